@@ -37,28 +37,17 @@ fn main() -> Outcome<()> {
     let mut arguments = std::env::args().skip(1);
     while let Some(argument) = arguments.next() {
         if argument == "--seconds" {
-            seconds = arguments
-                .next()
-                .ok_or("--seconds needs a number")?
-                .parse()?;
+            seconds = arguments.next().ok_or("--seconds needs a number")?.parse()?;
         } else {
             dir = argument.into();
         }
     }
-    let runtime = tokio::runtime::Builder::new_multi_thread()
-        .enable_all()
-        .build()?;
-    println!(
-        "| chunk | callers | puts/s | MiB/s | of plain writes | gets/s | MiB/s | of plain reads |"
-    );
+    let runtime = tokio::runtime::Builder::new_multi_thread().enable_all().build()?;
+    println!("| chunk | callers | puts/s | MiB/s | of plain writes | gets/s | MiB/s | of plain reads |");
     println!("|---:|---:|---:|---:|---:|---:|---:|---:|");
     for chunk_bytes in [1 << 20, 16 << 10] {
         for callers in [1, 64] {
-            let case = Case {
-                chunk_bytes,
-                callers,
-                time: Duration::from_secs_f64(seconds),
-            };
+            let case = Case { chunk_bytes, callers, time: Duration::from_secs_f64(seconds) };
             let plain = plain(&dir, case)?;
             let store = runtime.block_on(store(&dir, case))?;
             print_row(case, plain, store);
@@ -123,10 +112,7 @@ fn plain(dir: &Path, case: Case) -> Outcome<Rates> {
     let reads = join(readers.collect())?;
     let gets_per_second = reads.iter().sum::<u64>() as f64 / started.elapsed().as_secs_f64();
     std::fs::remove_dir_all(dir)?;
-    Ok(Rates {
-        puts_per_second,
-        gets_per_second,
-    })
+    Ok(Rates { puts_per_second, gets_per_second })
 }
 
 fn join(threads: Vec<std::thread::JoinHandle<std::io::Result<u64>>>) -> Outcome<Vec<u64>> {
@@ -169,19 +155,14 @@ async fn store(dir: &Path, case: Case) -> Outcome<Rates> {
     let dir = fresh(dir)?;
     let disk = dir.join("disk");
     initialize_disk(&disk)?;
-    let options = StoreOptions {
-        cache_bytes: 0,
-        ..StoreOptions::default()
-    };
+    let options = StoreOptions { cache_bytes: 0, ..StoreOptions::default() };
     let store = Store::open(&[disk], options).await?;
 
     let started = Instant::now();
     let mut writers = Vec::new();
     for caller in 0..case.callers {
         let store = store.clone();
-        writers.push(tokio::spawn(
-            async move { writer(&store, caller, case).await },
-        ));
+        writers.push(tokio::spawn(async move { writer(&store, caller, case).await }));
     }
     let mut hashes = Vec::new();
     for writer in writers {
@@ -195,9 +176,7 @@ async fn store(dir: &Path, case: Case) -> Outcome<Rates> {
     let mut readers = Vec::new();
     for _ in 0..case.callers {
         let (store, hashes, next) = (store.clone(), hashes.clone(), next.clone());
-        readers.push(tokio::spawn(async move {
-            reader(&store, &hashes, &next, case).await
-        }));
+        readers.push(tokio::spawn(async move { reader(&store, &hashes, &next, case).await }));
     }
     let mut gets = 0;
     for reader in readers {
@@ -207,10 +186,7 @@ async fn store(dir: &Path, case: Case) -> Outcome<Rates> {
     store.close().await;
     drop(store);
     std::fs::remove_dir_all(dir)?;
-    Ok(Rates {
-        puts_per_second,
-        gets_per_second,
-    })
+    Ok(Rates { puts_per_second, gets_per_second })
 }
 
 async fn writer(store: &Store, caller: usize, case: Case) -> Outcome<Vec<ChunkHash>> {

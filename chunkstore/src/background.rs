@@ -20,16 +20,10 @@ pub struct Pace {
 
 impl Pace {
     /// For compaction: room comes back within minutes, and writers keep most of a disk.
-    pub const COMPACTION: Self = Self {
-        bytes_per_second: 32 << 20,
-        idle: Duration::from_secs(60),
-    };
+    pub const COMPACTION: Self = Self { bytes_per_second: 32 << 20, idle: Duration::from_secs(60) };
 
     /// For scrubbing: 4 TB in 12 days, so that damage is found long before a second copy gets it too.
-    pub const SCRUB: Self = Self {
-        bytes_per_second: 4 << 20,
-        idle: Duration::from_secs(24 * 3600),
-    };
+    pub const SCRUB: Self = Self { bytes_per_second: 4 << 20, idle: Duration::from_secs(24 * 3600) };
 }
 
 /// Bytes that one step of a scrub deals with on each disk: what is read in a burst.
@@ -53,12 +47,7 @@ pub async fn compact(store: &Store, pace: &Pace, stop: impl Future<Output = ()>)
 
 /// Scrubs until `stop` is done, and reports each damaged chunk to `corrupt`. When nobody listens any more it
 /// goes on: damaged chunks are set aside all the same, and [`Store::list`] names them.
-pub async fn scrub(
-    store: &Store,
-    pace: &Pace,
-    corrupt: &mpsc::Sender<ChunkHash>,
-    stop: impl Future<Output = ()>,
-) {
+pub async fn scrub(store: &Store, pace: &Pace, corrupt: &mpsc::Sender<ChunkHash>, stop: impl Future<Output = ()>) {
     let mut stop = pin!(stop);
     let status = store.status().await;
     let disks = status.disks.iter().filter(|disk| disk.id.is_some()).count();
@@ -91,12 +80,7 @@ pub async fn scrub(
 }
 
 /// Waits for as long as the work should have taken; `false` when `stop` is done.
-async fn pause(
-    pace: &Pace,
-    bytes: u64,
-    took: Duration,
-    stop: std::pin::Pin<&mut impl Future<Output = ()>>,
-) -> bool {
+async fn pause(pace: &Pace, bytes: u64, took: Duration, stop: std::pin::Pin<&mut impl Future<Output = ()>>) -> bool {
     tokio::select! {
         biased;
         () = stop => false,
@@ -123,10 +107,7 @@ mod tests {
     use super::*;
     use crate::{Chunk, StoreOptions, initialize_disk};
 
-    const FAST: Pace = Pace {
-        bytes_per_second: 1 << 30,
-        idle: Duration::from_millis(5),
-    };
+    const FAST: Pace = Pace { bytes_per_second: 1 << 30, idle: Duration::from_millis(5) };
 
     async fn store(dir: &Path) -> Store {
         initialize_disk(dir).unwrap();
@@ -218,10 +199,7 @@ mod tests {
 
     #[test]
     fn work_takes_the_time_that_it_should() {
-        let pace = Pace {
-            bytes_per_second: 1_000,
-            idle: Duration::from_secs(60),
-        };
+        let pace = Pace { bytes_per_second: 1_000, idle: Duration::from_secs(60) };
         let pause = |bytes, ms| pause_after(&pace, bytes, Duration::from_millis(ms));
         assert_eq!(pause(500, 0), Duration::from_millis(500));
         assert_eq!(pause(500, 200), Duration::from_millis(300));

@@ -24,17 +24,11 @@ pub(crate) struct Blocking {
 
 impl Blocking {
     pub(crate) fn new(threads: Threads, calls_max: usize) -> Self {
-        Self {
-            threads,
-            calls: Arc::new(Semaphore::new(calls_max.max(1))),
-        }
+        Self { threads, calls: Arc::new(Semaphore::new(calls_max.max(1))) }
     }
 
     /// Runs `work`, after a wait when there are too many. A panic of `work` goes on in the caller.
-    pub(crate) async fn run<T: Send + 'static>(
-        &self,
-        work: impl FnOnce() -> T + Send + 'static,
-    ) -> T {
+    pub(crate) async fn run<T: Send + 'static>(&self, work: impl FnOnce() -> T + Send + 'static) -> T {
         // The semaphore is never closed.
         let call = self.calls.clone().acquire_owned().await;
         if self.threads == Threads::Inline {

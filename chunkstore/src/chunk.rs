@@ -75,11 +75,7 @@ impl FromStr for ChunkHash {
 /// Hexadecimal where people read, 32 bytes elsewhere.
 impl Serialize for ChunkHash {
     fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
-        if serializer.is_human_readable() {
-            serializer.collect_str(self)
-        } else {
-            self.0.serialize(serializer)
-        }
+        if serializer.is_human_readable() { serializer.collect_str(self) } else { self.0.serialize(serializer) }
     }
 }
 
@@ -131,14 +127,7 @@ impl Chunk {
     /// Checks bytes that came under the name `hash`.
     pub fn verified(hash: ChunkHash, bytes: Bytes) -> Result<Self, InvalidChunk> {
         let chunk = Self::new(bytes)?;
-        if chunk.hash == hash {
-            Ok(chunk)
-        } else {
-            Err(InvalidChunk::Mismatch {
-                expected: hash,
-                found: chunk.hash,
-            })
-        }
+        if chunk.hash == hash { Ok(chunk) } else { Err(InvalidChunk::Mismatch { expected: hash, found: chunk.hash }) }
     }
 
     /// The name.
@@ -183,17 +172,8 @@ mod tests {
         assert_eq!(text.parse(), Ok(hash));
         assert_eq!(format!("{hash:?}"), "af1349b9…");
         assert_eq!(serde_json::to_string(&hash).unwrap(), format!("\"{text}\""));
-        assert_eq!(
-            serde_json::from_str::<ChunkHash>(&format!("\"{text}\"")).unwrap(),
-            hash
-        );
-        for wrong in [
-            "",
-            "af13",
-            &text[1..],
-            &format!("{text}00"),
-            &text.replace('a', "g"),
-        ] {
+        assert_eq!(serde_json::from_str::<ChunkHash>(&format!("\"{text}\"")).unwrap(), hash);
+        for wrong in ["", "af13", &text[1..], &format!("{text}00"), &text.replace('a', "g")] {
             assert_eq!(wrong.parse::<ChunkHash>(), Err(InvalidHash), "{wrong}");
         }
     }
@@ -212,22 +192,10 @@ mod tests {
     fn a_chunk_has_the_right_name_or_does_not_exist() {
         let bytes = Bytes::from_static(b"chunk");
         let chunk = Chunk::new(bytes.clone()).unwrap();
-        assert_eq!(
-            Chunk::verified(chunk.hash(), bytes.clone()),
-            Ok(chunk.clone())
-        );
+        assert_eq!(Chunk::verified(chunk.hash(), bytes.clone()), Ok(chunk.clone()));
         let other = ChunkHash::of(b"other");
-        assert_eq!(
-            Chunk::verified(other, bytes),
-            Err(InvalidChunk::Mismatch {
-                expected: other,
-                found: chunk.hash()
-            })
-        );
+        assert_eq!(Chunk::verified(other, bytes), Err(InvalidChunk::Mismatch { expected: other, found: chunk.hash() }));
         let large = Bytes::from(vec![0; CHUNK_BYTES_MAX + 1]);
-        assert!(matches!(
-            Chunk::new(large),
-            Err(InvalidChunk::TooLarge { .. })
-        ));
+        assert!(matches!(Chunk::new(large), Err(InvalidChunk::TooLarge { .. })));
     }
 }

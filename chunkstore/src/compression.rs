@@ -17,9 +17,7 @@ pub(crate) enum Encoding {
 impl Encoding {
     /// The encoding of that number, if there is one.
     pub(crate) fn from_number(number: u8) -> Option<Self> {
-        [Self::Plain, Self::Zstd]
-            .into_iter()
-            .find(|encoding| *encoding as u8 == number)
+        [Self::Plain, Self::Zstd].into_iter().find(|encoding| *encoding as u8 == number)
     }
 }
 
@@ -39,12 +37,7 @@ pub struct CompressionOptions {
 
 impl Default for CompressionOptions {
     fn default() -> Self {
-        Self {
-            enabled: true,
-            level: 1,
-            chunk_bytes_min: 512,
-            ratio_max: 0.9,
-        }
+        Self { enabled: true, level: 1, chunk_bytes_min: 512, ratio_max: 0.9 }
     }
 }
 
@@ -65,14 +58,8 @@ pub(crate) struct Payload {
 pub(crate) fn encode(plain: &Bytes, options: &CompressionOptions) -> Payload {
     let compressed = compress_if_it_pays(plain, options);
     match compressed {
-        Some(bytes) => Payload {
-            encoding: Encoding::Zstd,
-            bytes,
-        },
-        None => Payload {
-            encoding: Encoding::Plain,
-            bytes: plain.clone(),
-        },
+        Some(bytes) => Payload { encoding: Encoding::Zstd, bytes },
+        None => Payload { encoding: Encoding::Plain, bytes: plain.clone() },
     }
 }
 
@@ -109,26 +96,17 @@ fn samples_compress(plain: &[u8], options: &CompressionOptions) -> bool {
 pub(crate) struct InvalidPayload;
 
 /// Decodes a stored payload. Allocates `plain_bytes`, whatever the payload claims.
-pub(crate) fn decode(
-    stored: Bytes,
-    encoding: Encoding,
-    plain_bytes: usize,
-) -> Result<Bytes, InvalidPayload> {
+pub(crate) fn decode(stored: Bytes, encoding: Encoding, plain_bytes: usize) -> Result<Bytes, InvalidPayload> {
     let plain = match encoding {
         Encoding::Plain => stored,
         Encoding::Zstd => {
             let mut plain = vec![0; plain_bytes];
-            let bytes =
-                zstd_safe::decompress(&mut plain[..], &stored).map_err(|_| InvalidPayload)?;
+            let bytes = zstd_safe::decompress(&mut plain[..], &stored).map_err(|_| InvalidPayload)?;
             plain.truncate(bytes);
             plain.into()
         }
     };
-    if plain.len() == plain_bytes {
-        Ok(plain)
-    } else {
-        Err(InvalidPayload)
-    }
+    if plain.len() == plain_bytes { Ok(plain) } else { Err(InvalidPayload) }
 }
 
 #[cfg(test)]
@@ -154,27 +132,13 @@ mod tests {
 
     #[test]
     fn what_compresses_is_compressed_and_nothing_else() {
-        let text = |bytes| {
-            b"a line of a log, like so many. "
-                .iter()
-                .copied()
-                .cycle()
-                .take(bytes)
-                .collect()
-        };
+        let text = |bytes| b"a line of a log, like so many. ".iter().copied().cycle().take(bytes).collect();
         for bytes in [512, 60_000, 1 << 20] {
             let payload = round_trip(text(bytes));
             assert_eq!(payload.encoding, Encoding::Zstd, "{bytes}");
             assert!(payload.bytes.len() < bytes / 4);
         }
-        for plain in [
-            vec![],
-            text(1),
-            text(511),
-            noise(512, 1),
-            noise(60_000, 1),
-            noise(1 << 20, 1),
-        ] {
+        for plain in [vec![], text(1), text(511), noise(512, 1), noise(60_000, 1), noise(1 << 20, 1)] {
             assert_eq!(round_trip(plain).encoding, Encoding::Plain);
         }
         // The samples are noise, the rest is not: not worth a second look.
@@ -183,10 +147,7 @@ mod tests {
             mixed[start..start + SAMPLE_BYTES].copy_from_slice(&noise(SAMPLE_BYTES, start));
         }
         assert_eq!(round_trip(mixed).encoding, Encoding::Plain);
-        let off = CompressionOptions {
-            enabled: false,
-            ..CompressionOptions::default()
-        };
+        let off = CompressionOptions { enabled: false, ..CompressionOptions::default() };
         assert_eq!(encode(&text(9_000).into(), &off).encoding, Encoding::Plain);
     }
 
@@ -195,20 +156,11 @@ mod tests {
         let plain = Bytes::from(vec![7; 10_000]);
         let payload = encode(&plain, &CompressionOptions::default());
         for wrong in [0, 9_999, 10_001] {
-            assert_eq!(
-                decode(payload.bytes.clone(), Encoding::Zstd, wrong),
-                Err(InvalidPayload)
-            );
-            assert_eq!(
-                decode(plain.clone(), Encoding::Plain, wrong),
-                Err(InvalidPayload)
-            );
+            assert_eq!(decode(payload.bytes.clone(), Encoding::Zstd, wrong), Err(InvalidPayload));
+            assert_eq!(decode(plain.clone(), Encoding::Plain, wrong), Err(InvalidPayload));
         }
         for garbage in [vec![], noise(100, 1)] {
-            assert_eq!(
-                decode(garbage.into(), Encoding::Zstd, 100),
-                Err(InvalidPayload)
-            );
+            assert_eq!(decode(garbage.into(), Encoding::Zstd, 100), Err(InvalidPayload));
         }
     }
 }

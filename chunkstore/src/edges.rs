@@ -28,9 +28,7 @@ pub struct SystemEdges {
 
 impl Default for SystemEdges {
     fn default() -> Self {
-        Self {
-            started: Instant::now(),
-        }
+        Self { started: Instant::now() }
     }
 }
 

@@ -94,9 +94,7 @@ pub enum PinError {
 #[derive(Debug, Clone, PartialEq, Eq, Error)]
 pub enum CollectError {
     /// Pins from before the start may still hold: they are kept in memory only.
-    #[error(
-        "garbage collection cannot run until all pins from before startup have expired; retry in {wait_ms} ms"
-    )]
+    #[error("garbage collection cannot run until all pins from before startup have expired; retry in {wait_ms} ms")]
     TooEarly {
         /// How long to wait.
         wait_ms: u64,

@@ -31,11 +31,7 @@ impl HashLocks {
     /// Waits for the lock of a chunk. Whoever holds one waits for no other but by [`Self::lock_all`].
     pub(crate) async fn lock(&self, hash: ChunkHash) -> HashGuard {
         let lock = self.locks.lock().entry(hash).or_default().clone();
-        let mut guard = HashGuard {
-            hash,
-            held: None,
-            locks: self.locks.clone(),
-        };
+        let mut guard = HashGuard { hash, held: None, locks: self.locks.clone() };
         guard.held = Some(lock.lock_owned().await);
         guard
     }
@@ -71,10 +67,7 @@ impl Drop for HashGuard {
         drop(self.held.take());
         let mut locks = self.locks.lock();
         // References are only added under this mutex: a single one is that of the table.
-        if locks
-            .get(&self.hash)
-            .is_some_and(|lock| Arc::strong_count(lock) == 1)
-        {
+        if locks.get(&self.hash).is_some_and(|lock| Arc::strong_count(lock) == 1) {
             locks.remove(&self.hash);
         }
     }

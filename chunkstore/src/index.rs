@@ -11,8 +11,8 @@ mod rocks;
 use std::io;
 
 pub(crate) use entry::{
-    Entry, Location, Position, SegmentStats, chunk_key, chunk_of_key, chunks_end, decode_count,
-    encode_count, meta_key, segment_key, segment_of_key, segments_range,
+    Entry, Location, Position, SegmentStats, chunk_key, chunk_of_key, chunks_end, decode_count, encode_count, meta_key,
+    segment_key, segment_of_key, segments_range,
 };
 pub(crate) use rocks::{IndexShared, RocksIndex};
 

@@ -61,7 +61,7 @@ pub use options::StoreOptions;
 pub use pins::UploadId;
 pub use split::{SplitParameters, Splitter, split_bytes};
 pub use store::{
-    ChunkInfo, Collected, CompactionStep, DiskStatus, Listed, PutOutcome, ScrubStep, Store,
-    StoreStatus, initialize_disk,
+    ChunkInfo, Collected, CompactionStep, DiskStatus, Listed, PutOutcome, ScrubStep, Store, StoreStatus,
+    initialize_disk,
 };
 pub use volume::DiskState;

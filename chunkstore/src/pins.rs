@@ -57,26 +57,12 @@ pub(crate) struct Pins {
 
 impl Pins {
     pub(crate) fn new(limits: PinLimits) -> Self {
-        Self {
-            uploads: HashMap::new(),
-            crowd_since_ms: 0,
-            crowd_until: Duration::ZERO,
-            limits,
-        }
+        Self { uploads: HashMap::new(), crowd_since_ms: 0, crowd_until: Duration::ZERO, limits }
     }
 
     /// Uploads are about to rely on chunks whose put time will be `now_ms` or later. Their pins last for another lease.
-    pub(crate) fn pin(
-        &mut self,
-        uploads: impl IntoIterator<Item = UploadId>,
-        now: Duration,
-        now_ms: u64,
-    ) {
-        let PinLimits {
-            lease,
-            upload_time_max,
-            uploads_max,
-        } = self.limits;
+    pub(crate) fn pin(&mut self, uploads: impl IntoIterator<Item = UploadId>, now: Duration, now_ms: u64) {
+        let PinLimits { lease, upload_time_max, uploads_max } = self.limits;
         if self.uploads.len() >= uploads_max {
             self.expire(now);
         }
@@ -84,11 +70,7 @@ impl Pins {
         let since_ms = self.crowd_ms(now, now_ms).unwrap_or(now_ms).min(now_ms);
         let begun = || {
             let expires_max = now + upload_time_max;
-            Pin {
-                since_ms,
-                expires: (now + lease).min(expires_max),
-                expires_max,
-            }
+            Pin { since_ms, expires: (now + lease).min(expires_max), expires_max }
         };
         for upload in uploads {
             let is_full = self.uploads.len() >= uploads_max;
@@ -164,11 +146,8 @@ mod tests {
     const A: UploadId = UploadId(1);
     const B: UploadId = UploadId(2);
     const C: UploadId = UploadId(3);
-    const LIMITS: PinLimits = PinLimits {
-        lease: Duration::from_secs(10),
-        upload_time_max: Duration::from_secs(100),
-        uploads_max: 2,
-    };
+    const LIMITS: PinLimits =
+        PinLimits { lease: Duration::from_secs(10), upload_time_max: Duration::from_secs(100), uploads_max: 2 };
 
     /// Pins at a time that both clocks have.
     struct At(Pins);

@@ -65,12 +65,7 @@ impl Layout {
         for group in 0..GROUPS {
             rank(group, &hosts, copies, &mut ranked);
         }
-        Ok(Self {
-            copies,
-            takers,
-            hosts,
-            ranked,
-        })
+        Ok(Self { copies, takers, hosts, ranked })
     }
 
     /// Its hosts, by id.
@@ -86,9 +81,7 @@ impl Layout {
     /// All hosts for a chunk, the best first, those that shall hold nothing last.
     pub fn ranked(&self, hash: &ChunkHash) -> impl Iterator<Item = u64> + '_ {
         let at = hash.prefix(GROUP_BITS) as usize * self.hosts.len();
-        self.ranked[at..at + self.hosts.len()]
-            .iter()
-            .map(|host| self.hosts[usize::from(*host)].id)
+        self.ranked[at..at + self.hosts.len()].iter().map(|host| self.hosts[usize::from(*host)].id)
     }
 
     /// The hosts that shall hold a chunk, the best first.
@@ -115,11 +108,8 @@ impl Layout {
 
 /// Appends the ranking of one group: by falling score, but the first `copies` from as many zones as there are.
 fn rank(group: u32, hosts: &[StorageHost], copies: usize, ranked: &mut Vec<u8>) {
-    let mut scored: Vec<(f64, usize)> = hosts
-        .iter()
-        .enumerate()
-        .map(|(place, host)| (score(group, host), place))
-        .collect();
+    let mut scored: Vec<(f64, usize)> =
+        hosts.iter().enumerate().map(|(place, host)| (score(group, host), place)).collect();
     scored.sort_by(|a, b| b.0.total_cmp(&a.0).then(a.1.cmp(&b.1)));
     let mut order: Vec<usize> = scored.into_iter().map(|(_, place)| place).collect();
     let mut taken = 0;
@@ -127,8 +117,7 @@ fn rank(group: u32, hosts: &[StorageHost], copies: usize, ranked: &mut Vec<u8>) 
         let mut zones = BTreeSet::new();
         order.retain(|place| {
             let host = &hosts[*place];
-            let is_new =
-                host.weight > 0 && (host.zone.is_empty() || zones.insert(host.zone.as_str()));
+            let is_new = host.weight > 0 && (host.zone.is_empty() || zones.insert(host.zone.as_str()));
             let takes = is_new && taken < copies;
             if takes {
                 taken += 1;
@@ -143,9 +132,7 @@ fn rank(group: u32, hosts: &[StorageHost], copies: usize, ranked: &mut Vec<u8>) 
 
 fn score(group: u32, host: &StorageHost) -> f64 {
     let mut hasher = blake3::Hasher::new();
-    hasher
-        .update(&group.to_le_bytes())
-        .update(&host.id.to_le_bytes());
+    hasher.update(&group.to_le_bytes()).update(&host.id.to_le_bytes());
     let mut first = [0; 8];
     first.copy_from_slice(&hasher.finalize().as_bytes()[..8]);
     // Uniform in (0, 1).
@@ -162,11 +149,7 @@ mod tests {
     fn hosts(of: &[(&str, u32)]) -> Vec<StorageHost> {
         of.iter()
             .zip(1..)
-            .map(|((zone, weight), id)| StorageHost {
-                id,
-                zone: (*zone).to_owned(),
-                weight: *weight,
-            })
+            .map(|((zone, weight), id)| StorageHost { id, zone: (*zone).to_owned(), weight: *weight })
             .collect()
     }
 
@@ -199,10 +182,8 @@ mod tests {
     fn zones_are_used_up_before_one_is_used_twice() {
         let layout = layout(&[("a", 9), ("a", 9), ("b", 1), ("c", 1), ("a", 9)]);
         for name in names() {
-            let zones: BTreeSet<&str> = layout
-                .holders(&name)
-                .map(|id| layout.hosts()[id as usize - 1].zone.as_str())
-                .collect();
+            let zones: BTreeSet<&str> =
+                layout.holders(&name).map(|id| layout.hosts()[id as usize - 1].zone.as_str()).collect();
             assert_eq!(zones.len(), 3);
         }
         let one_zone = self::layout(&[("a", 1), ("a", 1), ("a", 1)]);

@@ -67,15 +67,7 @@ pub(crate) enum BadHeader {
 impl RecordHeader {
     /// A record without payload.
     pub(crate) fn bare(kind: RecordKind, hash: ChunkHash, put_ms: u64) -> Self {
-        Self {
-            kind,
-            encoding: Encoding::Plain,
-            stored_bytes: 0,
-            plain_bytes: 0,
-            payload_crc: 0,
-            put_ms,
-            hash,
-        }
+        Self { kind, encoding: Encoding::Plain, stored_bytes: 0, plain_bytes: 0, payload_crc: 0, put_ms, hash }
     }
 
     /// The header of a record at `offset`.
@@ -96,11 +88,7 @@ impl RecordHeader {
 
     /// Reads the header of a record at `offset`. Whatever it returns may be trusted as far as its lengths
     /// go; the payload has its own checksum, and the chunk its name.
-    pub(crate) fn decode(
-        bytes: &[u8; HEADER_BYTES],
-        key: &SegmentKey,
-        offset: u64,
-    ) -> Result<Self, BadHeader> {
+    pub(crate) fn decode(bytes: &[u8; HEADER_BYTES], key: &SegmentKey, offset: u64) -> Result<Self, BadHeader> {
         if bytes[..2] != MAGIC {
             return Err(BadHeader::Magic);
         }
@@ -124,22 +112,14 @@ impl RecordHeader {
             put_ms: u64_at(bytes, 16),
             hash: ChunkHash::from_bytes(hash),
         };
-        if header.lengths_are_right() {
-            Ok(header)
-        } else {
-            Err(BadHeader::Content)
-        }
+        if header.lengths_are_right() { Ok(header) } else { Err(BadHeader::Content) }
     }
 
     fn lengths_are_right(&self) -> bool {
         let lengths = (self.stored_bytes, self.plain_bytes);
         match (self.kind, self.encoding) {
-            (RecordKind::Put, Encoding::Plain) => {
-                lengths.0 == lengths.1 && lengths.1 as usize <= CHUNK_BYTES_MAX
-            }
-            (RecordKind::Put, Encoding::Zstd) => {
-                lengths.0 < lengths.1 && lengths.1 as usize <= CHUNK_BYTES_MAX
-            }
+            (RecordKind::Put, Encoding::Plain) => lengths.0 == lengths.1 && lengths.1 as usize <= CHUNK_BYTES_MAX,
+            (RecordKind::Put, Encoding::Zstd) => lengths.0 < lengths.1 && lengths.1 as usize <= CHUNK_BYTES_MAX,
             (RecordKind::Touch | RecordKind::Tombstone, Encoding::Plain) => lengths == (0, 0),
             (RecordKind::Touch | RecordKind::Tombstone, Encoding::Zstd) => false,
         }
@@ -226,54 +206,29 @@ mod tests {
             flipped[bit / 8] ^= 1 << (bit % 8);
             assert!(RecordHeader::decode(&flipped, &KEY, 640).is_err(), "{bit}");
         }
-        assert_eq!(
-            RecordHeader::decode(&bytes, &KEY, 704),
-            Err(BadHeader::Check)
-        );
-        assert_eq!(
-            RecordHeader::decode(&bytes, &[4; 32], 640),
-            Err(BadHeader::Check)
-        );
+        assert_eq!(RecordHeader::decode(&bytes, &KEY, 704), Err(BadHeader::Check));
+        assert_eq!(RecordHeader::decode(&bytes, &[4; 32], 640), Err(BadHeader::Check));
     }
 
     #[test]
     fn lengths_that_no_release_writes_are_refused() {
         let wrong = [
             put(Encoding::Plain, 5, 6),
-            put(
-                Encoding::Plain,
-                1 + CHUNK_BYTES_MAX as u32,
-                1 + CHUNK_BYTES_MAX as u32,
-            ),
+            put(Encoding::Plain, 1 + CHUNK_BYTES_MAX as u32, 1 + CHUNK_BYTES_MAX as u32),
             put(Encoding::Zstd, 9, 9),
             put(Encoding::Zstd, 5, 1 + CHUNK_BYTES_MAX as u32),
-            RecordHeader {
-                kind: RecordKind::Touch,
-                ..put(Encoding::Plain, 5, 5)
-            },
-            RecordHeader {
-                kind: RecordKind::Tombstone,
-                ..put(Encoding::Zstd, 0, 0)
-            },
+            RecordHeader { kind: RecordKind::Touch, ..put(Encoding::Plain, 5, 5) },
+            RecordHeader { kind: RecordKind::Tombstone, ..put(Encoding::Zstd, 0, 0) },
         ];
         for header in wrong {
             let bytes = header.encode(&KEY, 0);
-            assert_eq!(
-                RecordHeader::decode(&bytes, &KEY, 0),
-                Err(BadHeader::Content)
-            );
+            assert_eq!(RecordHeader::decode(&bytes, &KEY, 0), Err(BadHeader::Content));
         }
     }
 
     #[test]
     fn records_take_whole_units() {
-        for (stored, room) in [
-            (0, 64),
-            (1, 128),
-            (64, 128),
-            (65, 192),
-            (u32::MAX, (1 << 32) + 64),
-        ] {
+        for (stored, room) in [(0, 64), (1, 128), (64, 128), (65, 192), (u32::MAX, (1 << 32) + 64)] {
             assert_eq!(record_bytes(stored), room);
         }
     }

@@ -54,11 +54,7 @@ impl SegmentHeader {
             && bytes[8..12] == VERSION.to_le_bytes()
             && bytes[CHECK_OFFSET..] == hash.as_bytes()[..8];
         is_right.then(|| {
-            let mut header = Self {
-                disk: DiskId([0; 16]),
-                number: 0,
-                salt: [0; 16],
-            };
+            let mut header = Self { disk: DiskId([0; 16]), number: 0, salt: [0; 16] };
             header.disk.0.copy_from_slice(&bytes[16..32]);
             let mut number = [0; 8];
             number.copy_from_slice(&bytes[32..40]);
@@ -110,9 +106,7 @@ impl Segment {
     /// The payload of the record at `offset`, as it is stored.
     pub(crate) fn read_payload(&self, offset: u64, stored_bytes: u32) -> io::Result<Bytes> {
         let mut payload = vec![0; stored_bytes as usize];
-        let read = self
-            .file
-            .read_at(offset + HEADER_BYTES as u64, &mut payload)?;
+        let read = self.file.read_at(offset + HEADER_BYTES as u64, &mut payload)?;
         if read < payload.len() {
             return Err(io::ErrorKind::UnexpectedEof.into());
         }
@@ -146,13 +140,7 @@ pub(crate) struct Walk {
 impl Walk {
     /// Walks from `offset` on, a multiple of 64, to `end`.
     pub(crate) fn new(segment: Arc<Segment>, offset: u64, end: u64) -> Self {
-        Self {
-            segment,
-            offset: offset.max(FIRST_RECORD),
-            end,
-            window: Vec::new(),
-            window_offset: 0,
-        }
+        Self { segment, offset: offset.max(FIRST_RECORD), end, window: Vec::new(), window_offset: 0 }
     }
 
     /// Where the walk goes on.
@@ -170,24 +158,15 @@ impl Walk {
         let from = self.offset;
         loop {
             if self.offset >= self.end {
-                return (from < self.offset).then_some(Found::Damage {
-                    from,
-                    to: self.offset,
-                });
+                return (from < self.offset).then_some(Found::Damage { from, to: self.offset });
             }
             match self.header() {
                 Ok(header) if from == self.offset => {
                     self.offset += header.record_bytes();
-                    return Some(Found::Record {
-                        offset: from,
-                        header,
-                    });
+                    return Some(Found::Record { offset: from, header });
                 }
                 Ok(_) => {
-                    return Some(Found::Damage {
-                        from,
-                        to: self.offset,
-                    });
+                    return Some(Found::Damage { from, to: self.offset });
                 }
                 Err(skip_to) => self.offset = skip_to,
             }
@@ -219,19 +198,14 @@ impl Walk {
         if !is_inside {
             let next_sector = (self.offset + 1).next_multiple_of(SECTOR_BYTES);
             let readable = self.read_window(WINDOW_BYTES).is_ok()
-                || self
-                    .read_window((next_sector - self.offset) as usize)
-                    .is_ok();
+                || self.read_window((next_sector - self.offset) as usize).is_ok();
             if !readable {
                 self.window.clear();
                 return Err(next_sector);
             }
         }
         let start = (self.offset - self.window_offset) as usize;
-        self.window
-            .get(start..)
-            .and_then(|rest| rest.first_chunk())
-            .ok_or(self.end)
+        self.window.get(start..).and_then(|rest| rest.first_chunk()).ok_or(self.end)
     }
 
     fn read_window(&mut self, bytes: usize) -> io::Result<()> {

@@ -61,17 +61,8 @@ pub struct InvalidParameters {
 impl SplitParameters {
     /// Checks that the sizes are in order and within what the algorithm takes.
     pub fn check(&self) -> Result<(), InvalidParameters> {
-        let invalid = |reason| {
-            Err(InvalidParameters {
-                parameters: *self,
-                reason,
-            })
-        };
-        let sizes = [
-            self.chunk_bytes_min as usize,
-            self.chunk_bytes_average as usize,
-            self.chunk_bytes_max as usize,
-        ];
+        let invalid = |reason| Err(InvalidParameters { parameters: *self, reason });
+        let sizes = [self.chunk_bytes_min as usize, self.chunk_bytes_average as usize, self.chunk_bytes_max as usize];
         let [smallest, average, largest] = sizes;
         if sizes.iter().any(|bytes| bytes % 2 != 0) {
             return invalid("sizes must be even");
@@ -92,10 +83,8 @@ impl SplitParameters {
     /// the stream: less would cut where only the buffer ends.
     fn first_cut(&self, bytes: &[u8]) -> usize {
         let SplitAlgorithm::FastCdc2020 = self.algorithm;
-        let (mask_short, mask_long) = v2020::select_masks(
-            self.chunk_bytes_average as usize,
-            v2020::Normalization::Level1,
-        );
+        let (mask_short, mask_long) =
+            v2020::select_masks(self.chunk_bytes_average as usize, v2020::Normalization::Level1);
         let (_, end) = v2020::cut(
             bytes,
             self.chunk_bytes_min as usize,
@@ -158,10 +147,7 @@ impl<R: AsyncRead + Unpin> Splitter<R> {
         parameters.check()?;
         Ok(Self {
             source,
-            schedule: Schedule {
-                current: parameters,
-                change: None,
-            },
+            schedule: Schedule { current: parameters, change: None },
             buffer: BytesMut::new(),
             is_long: false,
             ended: false,
@@ -169,11 +155,7 @@ impl<R: AsyncRead + Unpin> Splitter<R> {
     }
 
     /// Changes to `parameters` after the chunk that completes the next `bytes` of the stream.
-    pub fn switch_after(
-        mut self,
-        bytes: usize,
-        parameters: SplitParameters,
-    ) -> Result<Self, InvalidParameters> {
+    pub fn switch_after(mut self, bytes: usize, parameters: SplitParameters) -> Result<Self, InvalidParameters> {
         parameters.check()?;
         self.schedule.change = Some((bytes, parameters));
         Ok(self)
@@ -210,11 +192,7 @@ impl<R: AsyncRead + Unpin> Splitter<R> {
             }
             (chunks, (buffer, schedule))
         };
-        let (chunks, rest) = if is_small {
-            cut()
-        } else {
-            tokio::task::spawn_blocking(cut).await?
-        };
+        let (chunks, rest) = if is_small { cut() } else { tokio::task::spawn_blocking(cut).await? };
         (self.buffer, self.schedule) = rest;
         let chunks: Result<Vec<Chunk>, _> = chunks.into_iter().collect();
         chunks.map_err(io::Error::other)
@@ -240,10 +218,7 @@ impl<R: AsyncRead + Unpin> Splitter<R> {
 }
 
 /// Cuts bytes that are in memory.
-pub fn split_bytes(
-    mut bytes: Bytes,
-    parameters: SplitParameters,
-) -> Result<Vec<Chunk>, InvalidParameters> {
+pub fn split_bytes(mut bytes: Bytes, parameters: SplitParameters) -> Result<Vec<Chunk>, InvalidParameters> {
     parameters.check()?;
     let mut chunks = Vec::new();
     while !bytes.is_empty() {
@@ -282,17 +257,9 @@ mod tests {
     struct Dribble(Bytes, StdRng);
 
     impl AsyncRead for Dribble {
-        fn poll_read(
-            mut self: Pin<&mut Self>,
-            _: &mut Context<'_>,
-            out: &mut ReadBuf<'_>,
-        ) -> Poll<io::Result<()>> {
+        fn poll_read(mut self: Pin<&mut Self>, _: &mut Context<'_>, out: &mut ReadBuf<'_>) -> Poll<io::Result<()>> {
             let most = out.remaining().min(self.0.len());
-            let piece = if most < 2 {
-                most
-            } else {
-                self.1.random_range(1..=most)
-            };
+            let piece = if most < 2 { most } else { self.1.random_range(1..=most) };
             out.put_slice(&self.0.split_to(piece));
             Poll::Ready(Ok(()))
         }
@@ -337,13 +304,7 @@ mod tests {
 
     #[tokio::test]
     async fn chunks_in_batches_are_the_same() {
-        for (bytes, batch) in [
-            (0, 1),
-            (1, 1),
-            (40_000, 1),
-            (300_000, 20_000),
-            (300_000, 1 << 20),
-        ] {
+        for (bytes, batch) in [(0, 1), (1, 1), (40_000, 1), (300_000, 20_000), (300_000, 1 << 20)] {
             let content = Bytes::from(noise(bytes, 11));
             let source = Dribble(content.clone(), StdRng::seed_from_u64(5));
             let mut splitter = Splitter::new(source, SMALL).unwrap();
@@ -355,11 +316,7 @@ mod tests {
                 }
                 chunks.extend(next);
             }
-            assert_eq!(
-                chunks,
-                split_bytes(content, SMALL).unwrap(),
-                "{bytes} {batch}"
-            );
+            assert_eq!(chunks, split_bytes(content, SMALL).unwrap(), "{bytes} {batch}");
         }
     }
 
@@ -386,9 +343,7 @@ mod tests {
         let mut state = 1_u64;
         let mut content = Vec::new();
         for _ in 0..40_000 {
-            state = state
-                .wrapping_mul(6_364_136_223_846_793_005)
-                .wrapping_add(1);
+            state = state.wrapping_mul(6_364_136_223_846_793_005).wrapping_add(1);
             content.push((state >> 56) as u8);
         }
         let chunks = split_bytes(Bytes::from(content), SMALL).unwrap();
@@ -403,47 +358,24 @@ mod tests {
         let before = noise(1 << 20, 3);
         let mut after = before.clone();
         after.splice(500_000..500_000, noise(100, 4));
-        let known: HashSet<_> = split_bytes(before.into(), SMALL)
-            .unwrap()
-            .iter()
-            .map(Chunk::hash)
-            .collect();
+        let known: HashSet<_> = split_bytes(before.into(), SMALL).unwrap().iter().map(Chunk::hash).collect();
         let new = split_bytes(after.into(), SMALL)
             .unwrap()
             .into_iter()
             .filter(|chunk| !known.contains(&chunk.hash()))
             .count();
-        assert!(
-            (1..=4).contains(&new),
-            "{new} new chunks of {}",
-            known.len()
-        );
+        assert!((1..=4).contains(&new), "{new} new chunks of {}", known.len());
     }
 
     #[test]
     fn parameters_that_cannot_cut_are_refused() {
         DEFAULT_PARAMETERS.check().unwrap();
         let wrong = [
-            SplitParameters {
-                chunk_bytes_min: 0,
-                ..SMALL
-            },
-            SplitParameters {
-                chunk_bytes_min: 1_025,
-                ..SMALL
-            },
-            SplitParameters {
-                chunk_bytes_average: 1_024,
-                ..SMALL
-            },
-            SplitParameters {
-                chunk_bytes_max: 4_096,
-                ..SMALL
-            },
-            SplitParameters {
-                chunk_bytes_max: 32 << 20,
-                ..SMALL
-            },
+            SplitParameters { chunk_bytes_min: 0, ..SMALL },
+            SplitParameters { chunk_bytes_min: 1_025, ..SMALL },
+            SplitParameters { chunk_bytes_average: 1_024, ..SMALL },
+            SplitParameters { chunk_bytes_max: 4_096, ..SMALL },
+            SplitParameters { chunk_bytes_max: 32 << 20, ..SMALL },
         ];
         for parameters in wrong {
             assert!(parameters.check().is_err(), "{parameters:?}");
@@ -454,9 +386,6 @@ mod tests {
             stored,
             r#"{"algorithm":"fastcdc-2020","chunk_bytes_min":262144,"chunk_bytes_average":1048576,"chunk_bytes_max":4194304}"#
         );
-        assert_eq!(
-            serde_json::from_str::<SplitParameters>(&stored).unwrap(),
-            DEFAULT_PARAMETERS
-        );
+        assert_eq!(serde_json::from_str::<SplitParameters>(&stored).unwrap(), DEFAULT_PARAMETERS);
     }
 }

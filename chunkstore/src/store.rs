@@ -38,10 +38,7 @@ use crate::writer_queue::{Answered, WriterQueue};
 /// Makes `dir` a disk for chunks. It must be empty or not exist.
 pub fn initialize_disk(dir: &Path) -> Result<DiskId, InitializeError> {
     let edges = SystemEdges::default();
-    let random = edges.random().map_err(|source| InitializeError::Io {
-        path: dir.display().to_string(),
-        source,
-    })?;
+    let random = edges.random().map_err(|source| InitializeError::Io { path: dir.display().to_string(), source })?;
     let disk = DiskId(random);
     Marker { disk }.write(dir)?;
     Ok(disk)
@@ -100,10 +97,7 @@ impl Store {
         for dir in dirs {
             match FileDisk::open(dir, shared.clone()) {
                 Ok(disk) => disks.push(Arc::new(disk)),
-                Err(error) => absent.push(Absent {
-                    name: dir.display().to_string(),
-                    reason: describe(&error),
-                }),
+                Err(error) => absent.push(Absent { name: dir.display().to_string(), reason: describe(&error) }),
             }
         }
         Self::mount(disks, absent, options, edges, Threads::Pool).await
@@ -135,13 +129,8 @@ impl Store {
             match blocking.run(open).await {
                 Ok(volume) => {
                     let volume = Arc::new(volume);
-                    let queue = WriterQueue::start(volume.clone(), &options, threads)
-                        .map_err(OpenError::Thread)?;
-                    mounted.push(Mounted {
-                        volume,
-                        queue,
-                        compaction: AsyncMutex::new(None),
-                    });
+                    let queue = WriterQueue::start(volume.clone(), &options, threads).map_err(OpenError::Thread)?;
+                    mounted.push(Mounted { volume, queue, compaction: AsyncMutex::new(None) });
                 }
                 Err(error) => {
                     tracing::error!(disk = name, %error, "disk cannot be opened");
@@ -174,9 +163,7 @@ impl Store {
             edges,
             options,
         };
-        Ok(Self {
-            inner: Arc::new(inner),
-        })
+        Ok(Self { inner: Arc::new(inner) })
     }
 
     /// Finishes pending writes, syncs the indexes and rejects further changes. Skipping this loses no data; the next start
@@ -187,19 +174,13 @@ impl Store {
     }
 
     /// Runs a blocking call.
-    async fn blocking<T: Send + 'static>(
-        &self,
-        work: impl FnOnce(&Inner) -> T + Send + 'static,
-    ) -> T {
+    async fn blocking<T: Send + 'static>(&self, work: impl FnOnce(&Inner) -> T + Send + 'static) -> T {
         let inner = self.inner.clone();
         self.inner.blocking.run(move || work(&inner)).await
     }
 
     /// Applies the changes on all disks in parallel and returns each result. The locks are held until all have finished.
-    async fn submit_all(
-        &self,
-        changes: Vec<Vec<(Change, Option<HashGuard>)>>,
-    ) -> Vec<(ChunkHash, Answered)> {
+    async fn submit_all(&self, changes: Vec<Vec<(Change, Option<HashGuard>)>>) -> Vec<(ChunkHash, Answered)> {
         let at_disks = self.inner.disks.iter().zip(changes);
         let submitted = at_disks.map(|(disk, changes)| async move {
             let hashes: Vec<_> = changes.iter().map(|(change, _)| change.hash()).collect();
@@ -241,9 +222,7 @@ fn cache_cost_bytes(bytes: &Bytes) -> u32 {
 
 fn check_different(disks: &[Arc<dyn Disk>]) -> Result<(), OpenError> {
     for (number, disk) in disks.iter().enumerate() {
-        let twin = disks[..number]
-            .iter()
-            .find(|other| other.marker() == disk.marker());
+        let twin = disks[..number].iter().find(|other| other.marker() == disk.marker());
         if let Some(twin) = twin {
             return Err(OpenError::SameDisk(twin.name(), disk.name()));
         }

@@ -32,9 +32,7 @@ use crate::chunk::ChunkHash;
 use crate::compression;
 use crate::disk::{Disk, DiskId, DiskSpace};
 use crate::edges::Edges;
-use crate::index::{
-    Entry, Index, IndexItem, Location, Position, SegmentStats, chunk_key, chunk_of_key, chunks_end,
-};
+use crate::index::{Entry, Index, IndexItem, Location, Position, SegmentStats, chunk_key, chunk_of_key, chunks_end};
 use crate::mutant;
 use crate::segment::{Segment, file_name};
 
@@ -170,11 +168,7 @@ impl Volume {
     }
 
     /// Up to `count_max` chunks behind `after` in the order of their names.
-    pub(crate) fn list(
-        &self,
-        after: Option<&ChunkHash>,
-        count_max: usize,
-    ) -> io::Result<Vec<(ChunkHash, Entry)>> {
+    pub(crate) fn list(&self, after: Option<&ChunkHash>, count_max: usize) -> io::Result<Vec<(ChunkHash, Entry)>> {
         let mut from = chunk_key(&ChunkHash::from_bytes([0; ChunkHash::BYTES]));
         if let Some(after) = after {
             from = chunk_key(after);
@@ -203,15 +197,11 @@ impl Volume {
 
     /// Reads a chunk as it is stored, unchecked.
     fn read_stored(&self, at: &Location) -> Result<Bytes, ReadError> {
-        let segment = self
-            .segment(at.segment)
-            .map_err(|error| match error.kind() {
-                io::ErrorKind::NotFound => ReadError::Gone,
-                _ => self.read_failed(error),
-            })?;
-        segment
-            .read_payload(at.offset, at.stored_bytes)
-            .map_err(|error| self.read_failed(error))
+        let segment = self.segment(at.segment).map_err(|error| match error.kind() {
+            io::ErrorKind::NotFound => ReadError::Gone,
+            _ => self.read_failed(error),
+        })?;
+        segment.read_payload(at.offset, at.stored_bytes).map_err(|error| self.read_failed(error))
     }
 
     /// Tells a place that cannot be read from a machine that is short of something.
@@ -220,8 +210,7 @@ impl Volume {
             return ReadError::Corrupt("the segment ends in the middle of the record");
         }
         if error.raw_os_error() == Some(yunbase_os::READ_ERROR) {
-            self.health
-                .read_error(&self.name, self.options.read_errors_max);
+            self.health.read_error(&self.name, self.options.read_errors_max);
             return ReadError::Corrupt("the device returned a read error");
         }
         ReadError::Io(error)
@@ -251,8 +240,7 @@ impl Volume {
         let prepared = draft.prepare(position);
         self.index.write(&prepared.writes)?;
         self.segments.write().extend(prepared.stats);
-        self.quarantined
-            .store(prepared.quarantined, Ordering::Relaxed);
+        self.quarantined.store(prepared.quarantined, Ordering::Relaxed);
         Ok(())
     }
 

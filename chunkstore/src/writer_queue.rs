@@ -64,16 +64,10 @@ impl Drop for WriterQueue {
 
 impl WriterQueue {
     /// Starts the writer of `volume`.
-    pub(crate) fn start(
-        volume: Arc<Volume>,
-        options: &StoreOptions,
-        threads: Threads,
-    ) -> io::Result<Self> {
+    pub(crate) fn start(volume: Arc<Volume>, options: &StoreOptions, threads: Threads) -> io::Result<Self> {
         let (requests, receiver) = mpsc::channel(options.queue_changes_max.max(1));
-        let limits = Limits {
-            batch_bytes_max: options.batch_bytes_max,
-            batch_changes_max: options.batch_changes_max.max(1),
-        };
+        let limits =
+            Limits { batch_bytes_max: options.batch_bytes_max, batch_changes_max: options.batch_changes_max.max(1) };
         let running = match threads {
             Threads::Pool => Running::Thread(
                 std::thread::Builder::new()
@@ -101,10 +95,7 @@ impl WriterQueue {
     }
 
     /// Adds changes and waits for all their answers, which are in the same order.
-    pub(crate) async fn submit_all(
-        &self,
-        changes: Vec<(Change, Option<HashGuard>)>,
-    ) -> Vec<Answered> {
+    pub(crate) async fn submit_all(&self, changes: Vec<(Change, Option<HashGuard>)>) -> Vec<Answered> {
         let mut answers = Vec::with_capacity(changes.len());
         for (change, guard) in changes {
             answers.push(self.enqueue(change, guard).await);
@@ -119,26 +110,16 @@ impl WriterQueue {
         answered
     }
 
-    async fn enqueue(
-        &self,
-        change: Change,
-        guard: Option<HashGuard>,
-    ) -> Result<oneshot::Receiver<Answered>, Answered> {
+    async fn enqueue(&self, change: Change, guard: Option<HashGuard>) -> Result<oneshot::Receiver<Answered>, Answered> {
         let Some(requests) = self.requests.lock().clone() else {
             return Err(closed());
         };
         // A chunk larger than the whole queue waits until the queue is empty and then passes alone.
-        let bytes = u32::try_from(change.payload_bytes())
-            .unwrap_or(u32::MAX)
-            .min(self.room_max);
+        let bytes = u32::try_from(change.payload_bytes()).unwrap_or(u32::MAX).min(self.room_max);
         let room = self.room.clone().acquire_many_owned(bytes).await;
         let room = room.map_err(|_| closed())?;
         let (answer, receiver) = oneshot::channel();
-        let waiting = Waiting {
-            guard,
-            room,
-            answer,
-        };
+        let waiting = Waiting { guard, room, answer };
         let sent = requests.send(Request { change, waiting }).await;
         sent.map_err(|_| closed())?;
         Ok(receiver)
@@ -162,10 +143,7 @@ impl WriterQueue {
 }
 
 fn closed() -> Answered {
-    Answered {
-        result: Err(CommitError::Closed),
-        guard: None,
-    }
+    Answered { result: Err(CommitError::Closed), guard: None }
 }
 
 /// Part of the last commit's time that the next one may wait for callers who are about to come back.
@@ -189,18 +167,10 @@ impl Linger {
         self.wait_max = took / LINGER_PART;
     }
 
-    fn gather(
-        &self,
-        batch: &mut Vec<Request>,
-        requests: &mut mpsc::Receiver<Request>,
-        limits: &Limits,
-    ) {
+    fn gather(&self, batch: &mut Vec<Request>, requests: &mut mpsc::Receiver<Request>, limits: &Limits) {
         let started = Instant::now();
         let mut has_room = gather(batch, requests, limits);
-        while has_room
-            && batch.len() < self.expected
-            && started.elapsed() + LINGER_STEP < self.wait_max
-        {
+        while has_room && batch.len() < self.expected && started.elapsed() + LINGER_STEP < self.wait_max {
             std::thread::sleep(LINGER_STEP);
             has_room = gather(batch, requests, limits);
         }
@@ -231,11 +201,7 @@ async fn run_inline(volume: Arc<Volume>, mut requests: mpsc::Receiver<Request>, 
 }
 
 /// Takes what waits, as far as the limits of a batch go; whether it has room for more.
-fn gather(
-    batch: &mut Vec<Request>,
-    requests: &mut mpsc::Receiver<Request>,
-    limits: &Limits,
-) -> bool {
+fn gather(batch: &mut Vec<Request>, requests: &mut mpsc::Receiver<Request>, limits: &Limits) -> bool {
     let payloads = batch.iter().map(|request| request.change.payload_bytes());
     let mut bytes: usize = payloads.sum();
     while bytes < limits.batch_bytes_max && batch.len() < limits.batch_changes_max {
@@ -249,17 +215,12 @@ fn gather(
 }
 
 fn commit(volume: &Volume, batch: Vec<Request>) {
-    let (changes, waiting): (Vec<_>, Vec<_>) = batch
-        .into_iter()
-        .map(|request| (request.change, request.waiting))
-        .unzip();
+    let (changes, waiting): (Vec<_>, Vec<_>) =
+        batch.into_iter().map(|request| (request.change, request.waiting)).unzip();
     let results = volume.commit(changes);
     for (waiting, result) in waiting.into_iter().zip(results) {
         drop(waiting.room);
         // Who is gone has stopped waiting; its change is durable all the same.
-        let _ = waiting.answer.send(Answered {
-            result,
-            guard: waiting.guard,
-        });
+        let _ = waiting.answer.send(Answered { result, guard: waiting.guard });
     }
 }

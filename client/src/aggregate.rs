@@ -40,12 +40,7 @@ pub struct Aggregate<T> {
 
 impl<T> Aggregate<T> {
     pub(crate) fn new(client: Client, collection: String, pipeline: Vec<Document>) -> Self {
-        Self {
-            client,
-            collection,
-            pipeline,
-            result: PhantomData,
-        }
+        Self { client, collection, pipeline, result: PhantomData }
     }
 
     /// Adds a stage, for example `{"$match": {..}}`.
@@ -69,9 +64,7 @@ impl<T> Aggregate<T> {
         let stages = self.pipeline.iter();
         Ok(proto::Aggregate {
             collection: self.collection.clone(),
-            pipeline: stages
-                .map(|stage| wire::from_document(stage, "stage"))
-                .collect::<Result<_>>()?,
+            pipeline: stages.map(|stage| wire::from_document(stage, "stage")).collect::<Result<_>>()?,
         })
     }
 
@@ -91,14 +84,9 @@ impl<T> Aggregate<T> {
 
     /// The execution plan, with the documents that each stage consumed.
     pub async fn explain(&self) -> Result<Document> {
-        let explain = proto::Explain {
-            op: Some(proto::explain::Op::Aggregate(self.request()?)),
-        };
+        let explain = proto::Explain { op: Some(proto::explain::Op::Aggregate(self.request()?)) };
         let documents = described(self.client.execute(Op::Explain(explain)).await?)?;
-        documents
-            .into_iter()
-            .next()
-            .ok_or_else(|| Error::malformed("the node returned no query plan"))
+        documents.into_iter().next().ok_or_else(|| Error::malformed("the node returned no query plan"))
     }
 }
 
@@ -106,11 +94,7 @@ impl<T: DeserializeOwned> Aggregate<T> {
     /// The whole result. Fails rather than truncates at the node's limits.
     pub async fn all(&self) -> Result<Vec<T>> {
         match self.client.execute(Op::Aggregate(self.request()?)).await? {
-            response::Result::Found(found) => found
-                .documents
-                .iter()
-                .map(|document| wire::to_value(document))
-                .collect(),
+            response::Result::Found(found) => found.documents.iter().map(|document| wire::to_value(document)).collect(),
             _ => Err(unexpected("aggregation")),
         }
     }

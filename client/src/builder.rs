@@ -37,15 +37,8 @@ impl ClientBuilder {
     }
 
     /// Signs with a secret key, which is itself never sent.
-    pub fn credentials(
-        mut self,
-        secret_id: impl Into<String>,
-        secret_key: impl Into<String>,
-    ) -> Self {
-        self.credentials = Some(Credentials::SecretKey {
-            secret_id: secret_id.into(),
-            secret_key: secret_key.into(),
-        });
+    pub fn credentials(mut self, secret_id: impl Into<String>, secret_key: impl Into<String>) -> Self {
+        self.credentials = Some(Credentials::SecretKey { secret_id: secret_id.into(), secret_key: secret_key.into() });
         self
     }
 
@@ -95,10 +88,7 @@ impl ClientBuilder {
     /// Takes addresses, environment and key from the `dev.json` of a development cluster (the file or its folder).
     pub fn dev_json(self, path: impl AsRef<Path>) -> Result<Self> {
         let dev = DevJson::read(path)?;
-        Ok(self
-            .endpoints(dev.http)
-            .env(dev.env)
-            .credentials(dev.secret_id, dev.secret_key))
+        Ok(self.endpoints(dev.http).env(dev.env).credentials(dev.secret_id, dev.secret_key))
     }
 
     /// Builds the client and connects. Fails if no endpoint is reachable by the deadline.
@@ -114,28 +104,17 @@ impl ClientBuilder {
             return Err(Error::invalid("a client requires at least one endpoint"));
         }
         if self.endpoints.len() > ENDPOINTS_MAX {
-            return Err(Error::invalid(format!(
-                "a client accepts at most {ENDPOINTS_MAX} endpoints"
-            )));
+            return Err(Error::invalid(format!("a client accepts at most {ENDPOINTS_MAX} endpoints")));
         }
         if self.env.is_empty() {
             return Err(Error::invalid("no environment is set; call env()"));
         }
         let ca_certificate_pem = self.ca_certificate_pem.as_deref();
-        let endpoints: Result<Vec<Endpoint>> = self
-            .endpoints
-            .iter()
-            .map(|uri| Endpoint::new(uri, ca_certificate_pem, &self.options))
-            .collect();
-        let first = self
-            .first_endpoint
-            .unwrap_or_else(|| usize::from(rand::random::<u16>()));
+        let endpoints: Result<Vec<Endpoint>> =
+            self.endpoints.iter().map(|uri| Endpoint::new(uri, ca_certificate_pem, &self.options)).collect();
+        let first = self.first_endpoint.unwrap_or_else(|| usize::from(rand::random::<u16>()));
         let retry_if = self.retry_if.unwrap_or(|_, _| true);
-        let core = Core::new(
-            Endpoints::new(endpoints?, first),
-            self.credentials,
-            retry_if,
-        );
+        let core = Core::new(Endpoints::new(endpoints?, first), self.credentials, retry_if);
         Ok(Client::new(core, self.env, self.options.deadline))
     }
 }
@@ -153,14 +132,11 @@ mod tests {
 
     #[test]
     fn what_is_missing_is_named() {
-        let message =
-            |builder: ClientBuilder| builder.connect_lazily().unwrap_err().message().to_owned();
+        let message = |builder: ClientBuilder| builder.connect_lazily().unwrap_err().message().to_owned();
         assert!(message(Client::builder().env("e")).contains("endpoint"));
         assert!(message(Client::builder().endpoint("http://a:1")).contains("env()"));
         assert!(message(Client::builder().env("e").endpoint("a:1")).contains("http://"));
-        let many = Client::builder()
-            .env("e")
-            .endpoints((0..100).map(|n| format!("http://a:{n}")));
+        let many = Client::builder().env("e").endpoints((0..100).map(|n| format!("http://a:{n}")));
         assert!(message(many).contains("at most"));
     }
 

@@ -27,62 +27,37 @@ pub(crate) struct Call {
 
 impl Call {
     /// An idempotent request.
-    pub(crate) fn repeatable(
-        service: &'static str,
-        method: &'static str,
-        deadline: Duration,
-    ) -> Self {
-        Self {
-            service,
-            method,
-            class: Class::Repeatable,
-            deadline,
-            content_bytes: 0,
-            is_long_running: false,
-        }
+    pub(crate) fn repeatable(service: &'static str, method: &'static str, deadline: Duration) -> Self {
+        Self { service, method, class: Class::Repeatable, deadline, content_bytes: 0, is_long_running: false }
     }
 
     /// A request that is not retried if it may have arrived.
     pub(crate) fn once(service: &'static str, method: &'static str, deadline: Duration) -> Self {
-        Self {
-            class: Class::Once,
-            ..Self::repeatable(service, method, deadline)
-        }
+        Self { class: Class::Once, ..Self::repeatable(service, method, deadline) }
     }
 
     /// Timeout of one attempt, which leaves time to fail over from an unresponsive node. Uploads (the link may be slow),
     /// long-running requests and requests that cannot be retried get the whole deadline.
     fn attempt_max(&self) -> Duration {
         match self.class {
-            Class::Repeatable if self.content_bytes == 0 && !self.is_long_running => {
-                self.deadline / 2
-            }
+            Class::Repeatable if self.content_bytes == 0 && !self.is_long_running => self.deadline / 2,
             _ => self.deadline,
         }
     }
 
     /// Sets the size counted against the in-flight limit.
     pub(crate) fn with_content_bytes(self, content_bytes: usize) -> Self {
-        Self {
-            content_bytes,
-            ..self
-        }
+        Self { content_bytes, ..self }
     }
 
     /// Raises the deadline to at least `deadline_min`.
     pub(crate) fn within(self, deadline_min: Duration) -> Self {
-        Self {
-            deadline: self.deadline.max(deadline_min),
-            ..self
-        }
+        Self { deadline: self.deadline.max(deadline_min), ..self }
     }
 
     /// Marks a long-running request: only a connection failure, not silence, indicates a dead node.
     pub(crate) fn long_running(self) -> Self {
-        Self {
-            is_long_running: true,
-            ..self
-        }
+        Self { is_long_running: true, ..self }
     }
 }
 
@@ -141,22 +116,15 @@ impl Client {
             let endpoint = endpoints.pick_responsive().await;
             let connecting = endpoints.get(endpoint).files();
             let connected = tokio::time::timeout(call.attempt_max(), connecting).await;
-            let channel = match connected
-                .unwrap_or_else(|_| Err(Status::unavailable("connection timed out")))
-            {
+            let channel = match connected.unwrap_or_else(|_| Err(Status::unavailable("connection timed out"))) {
                 Ok(channel) => channel,
                 Err(status) => {
                     let reason = format!("{}: {}", endpoints.get(endpoint).uri, status.message());
                     if status.code() == Code::PermissionDenied {
-                        return Err(Error::new(
-                            ErrorKind::Unauthenticated,
-                            "UNAUTHENTICATED",
-                            reason,
-                        ));
+                        return Err(Error::new(ErrorKind::Unauthenticated, "UNAUTHENTICATED", reason));
                     }
                     endpoints.leave(endpoint);
-                    progress.last =
-                        Some(self.core().allow_retry(Error::unavailable(reason), began)?);
+                    progress.last = Some(self.core().allow_retry(Error::unavailable(reason), began)?);
                     continue;
                 }
             };
@@ -191,24 +159,18 @@ impl Client {
                 }
             }
         }
-        Err(Error::unavailable(
-            "gave up after the maximum number of attempts",
-        ))
+        Err(Error::unavailable("gave up after the maximum number of attempts"))
     }
 
     fn signed<Q>(&self, call: Call, message: Q) -> Result<Request<Q>> {
         let mut request = Request::new(message);
         if let Some(credentials) = &self.core().credentials {
-            let now_s = SystemTime::now()
-                .duration_since(UNIX_EPOCH)
-                .map_or(0, |since| since.as_secs());
+            let now_s = SystemTime::now().duration_since(UNIX_EPOCH).map_or(0, |since| since.as_secs());
             let method = format!("/yunbase.v1.{}/{}", call.service, call.method);
             let value = credentials.authorization(&method, now_s, &auth::nonce());
-            let value = value.parse().map_err(|_| {
-                Error::invalid(
-                    "the credentials contain characters that are not allowed in a header",
-                )
-            })?;
+            let value = value
+                .parse()
+                .map_err(|_| Error::invalid("the credentials contain characters that are not allowed in a header"))?;
             request.metadata_mut().insert("authorization", value);
         }
         Ok(request)
@@ -223,9 +185,8 @@ fn deadline_error(deadline: Duration, progress: &Progress) -> Error {
             Error::new(ErrorKind::Unavailable, last.code().to_owned(), message)
         }
         last => {
-            let before = last.as_ref().map_or_else(String::new, |error| {
-                format!("; previous error: {}", error.message())
-            });
+            let before =
+                last.as_ref().map_or_else(String::new, |error| format!("; previous error: {}", error.message()));
             let message = format!("no response within {deadline:?}{before}");
             Error::new(ErrorKind::DeadlineExceeded, "DEADLINE_EXCEEDED", message)
         }

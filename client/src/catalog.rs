@@ -75,28 +75,18 @@ impl Index {
     /// Then `path`, which holds GeoJSON. At most one per index.
     #[must_use]
     pub fn then_geo(mut self, path: impl Into<String>) -> Self {
-        self.fields.push(proto::IndexField {
-            path: path.into(),
-            descending: false,
-            geo: true,
-        });
+        self.fields.push(proto::IndexField { path: path.into(), descending: false, geo: true });
         self
     }
 
     /// A text index on some string fields, for `$text` searches.
     pub fn text<P: AsRef<str>>(paths: impl IntoIterator<Item = P>) -> Self {
-        let paths = paths
-            .into_iter()
-            .map(|path| format!("{TEXT_PREFIX}{}", path.as_ref()));
+        let paths = paths.into_iter().map(|path| format!("{TEXT_PREFIX}{}", path.as_ref()));
         paths.fold(Self::new(), Self::then_ascending)
     }
 
     fn then(mut self, path: String, descending: bool) -> Self {
-        self.fields.push(proto::IndexField {
-            path,
-            descending,
-            geo: false,
-        });
+        self.fields.push(proto::IndexField { path, descending, geo: false });
         self
     }
 
@@ -154,31 +144,17 @@ impl Index {
 impl Client {
     /// Creates an empty collection.
     pub async fn create_collection(&self, name: impl Into<String>) -> Result<()> {
-        self.done(Op::CreateCollection(proto::CreateCollection {
-            collection: name.into(),
-        }))
-        .await
+        self.done(Op::CreateCollection(proto::CreateCollection { collection: name.into() })).await
     }
 
     /// Removes a collection with all its documents and indexes.
     pub async fn drop_collection(&self, name: impl Into<String>) -> Result<()> {
-        self.done(Op::DropCollection(proto::DropCollection {
-            collection: name.into(),
-        }))
-        .await
+        self.done(Op::DropCollection(proto::DropCollection { collection: name.into() })).await
     }
 
     /// Renames a collection, keeping its documents and indexes.
-    pub async fn rename_collection(
-        &self,
-        name: impl Into<String>,
-        to: impl Into<String>,
-    ) -> Result<()> {
-        self.done(Op::RenameCollection(proto::RenameCollection {
-            collection: name.into(),
-            to: to.into(),
-        }))
-        .await
+    pub async fn rename_collection(&self, name: impl Into<String>, to: impl Into<String>) -> Result<()> {
+        self.done(Op::RenameCollection(proto::RenameCollection { collection: name.into(), to: to.into() })).await
     }
 
     /// Sets the JSON Schema (draft 4 with `bsonType`) that future writes to a collection must satisfy.
@@ -198,10 +174,7 @@ impl Client {
 
     /// Describes each collection: name, number of documents, indexes.
     pub async fn list_collections(&self) -> Result<Vec<Document>> {
-        described(
-            self.execute(Op::ListCollections(proto::ListCollections {}))
-                .await?,
-        )
+        described(self.execute(Op::ListCollections(proto::ListCollections {})).await?)
     }
 
     async fn done(&self, op: Op) -> Result<()> {
@@ -222,42 +195,29 @@ impl<T> Collection<T> {
             unique: index.unique,
             sparse: index.sparse,
             partial: from_document(&index.partial, "partial filter")?,
-            expire_after_seconds: index
-                .expire_after
-                .map(|time| u32::try_from(time.as_secs()).unwrap_or(u32::MAX)),
+            expire_after_seconds: index.expire_after.map(|time| u32::try_from(time.as_secs()).unwrap_or(u32::MAX)),
         };
         self.client().done(Op::CreateIndex(create)).await
     }
 
     /// Removes an index.
     pub async fn drop_index(&self, name: impl Into<String>) -> Result<()> {
-        let drop = proto::DropIndex {
-            collection: self.name().to_owned(),
-            name: name.into(),
-        };
+        let drop = proto::DropIndex { collection: self.name().to_owned(), name: name.into() };
         self.client().done(Op::DropIndex(drop)).await
     }
 
     /// Sets the access rules for end users: `{"mode": "READONLY"}` or `{"mode": "CUSTOM", "rule": {...}}`. An empty
     /// document resets them. They apply on every node once this returns.
     pub async fn set_access(&self, access: &Document) -> Result<()> {
-        let set = proto::SetAccess {
-            collection: self.name().to_owned(),
-            access: from_document(access, "access")?,
-        };
+        let set = proto::SetAccess { collection: self.name().to_owned(), access: from_document(access, "access")? };
         self.client().done(Op::SetAccess(set)).await
     }
 
     /// The access rules for end users. Empty if unset, which means PRIVATE.
     pub async fn access(&self) -> Result<Document> {
-        let get = proto::GetAccess {
-            collection: self.name().to_owned(),
-        };
+        let get = proto::GetAccess { collection: self.name().to_owned() };
         let mut documents = described(self.client().execute(Op::GetAccess(get)).await?)?;
-        match documents
-            .pop()
-            .and_then(|mut document| document.remove("access"))
-        {
+        match documents.pop().and_then(|mut document| document.remove("access")) {
             Some(Bson::Document(access)) => Ok(access),
             _ => Err(unexpected("access document")),
         }
@@ -265,9 +225,7 @@ impl<T> Collection<T> {
 
     /// Describes each index and its state.
     pub async fn list_indexes(&self) -> Result<Vec<Document>> {
-        let list = proto::ListIndexes {
-            collection: self.name().to_owned(),
-        };
+        let list = proto::ListIndexes { collection: self.name().to_owned() };
         described(self.client().execute(Op::ListIndexes(list)).await?)
     }
 }

@@ -108,22 +108,14 @@ impl Core {
     async fn admit(&self, request_bytes: usize) -> Option<OwnedSemaphorePermit> {
         let units = 1 + (request_bytes / IN_FLIGHT_UNIT_BYTES) as u32;
         // The semaphore is never closed. If it were, the request would bypass the limit.
-        self.in_flight
-            .clone()
-            .acquire_many_owned(units.min(IN_FLIGHT_MAX))
-            .await
-            .ok()
+        self.in_flight.clone().acquire_many_owned(units.min(IN_FLIGHT_MAX)).await.ok()
     }
 
     /// Waits for in-flight capacity for `bytes` of file data.
     pub(crate) async fn admit_content(&self, bytes: usize) -> Option<OwnedSemaphorePermit> {
         let units = u32::try_from(bytes.div_ceil(IN_FLIGHT_UNIT_BYTES)).unwrap_or(u32::MAX);
         // As above.
-        self.files_in_flight
-            .clone()
-            .acquire_many_owned(units.min(FILE_IN_FLIGHT_MAX))
-            .await
-            .ok()
+        self.files_in_flight.clone().acquire_many_owned(units.min(FILE_IN_FLIGHT_MAX)).await.ok()
     }
 
     /// Returns the error as `Ok` if a request that `began` then may be retried after it.
@@ -142,19 +134,8 @@ impl Core {
             .unwrap_or_else(|| self.endpoints.pick())
     }
 
-    async fn attempt(
-        &self,
-        endpoint: usize,
-        request: Request,
-        leader: &Leader,
-        progress: &mut Progress,
-    ) -> Attempt {
-        let link = match self
-            .endpoints
-            .get(endpoint)
-            .link(self.credentials.as_ref())
-            .await
-        {
+    async fn attempt(&self, endpoint: usize, request: Request, leader: &Leader, progress: &mut Progress) -> Attempt {
+        let link = match self.endpoints.get(endpoint).link(self.credentials.as_ref()).await {
             Ok(link) => link,
             Err(error) => return Attempt::NotSent(error),
         };
@@ -193,18 +174,11 @@ impl Core {
                 }
             }
             let endpoint = self.choose(class, leader);
-            let request = Request {
-                deadline_ms: node_deadline_ms(deadline),
-                ..request.clone()
-            };
+            let request = Request { deadline_ms: node_deadline_ms(deadline), ..request.clone() };
             let outcome = self.attempt(endpoint, request, leader, progress).await;
             match retry::decide(class, progress.ambiguous, outcome) {
                 Next::Finish(result) => return Ok(result),
-                Next::Again {
-                    because,
-                    hint,
-                    ambiguous,
-                } => {
+                Next::Again { because, hint, ambiguous } => {
                     tracing::debug!(%because, attempt, "retrying request");
                     leader.forget(endpoint);
                     if !hint.is_some_and(|hint| self.endpoints.follow(&hint)) {
@@ -212,9 +186,7 @@ impl Core {
                     }
                     progress.ambiguous |= ambiguous;
                     if !(self.retry_if)(&because, began.elapsed()) {
-                        return Err(RequestError::Failed(
-                            because.with_unknown(progress.ambiguous),
-                        ));
+                        return Err(RequestError::Failed(because.with_unknown(progress.ambiguous)));
                     }
                     progress.last = Some(because);
                 }
@@ -222,9 +194,7 @@ impl Core {
                 Next::NewSession(error) => return Err(RequestError::SessionGone(error)),
             }
         }
-        Err(RequestError::Failed(Error::unavailable(
-            "gave up after the maximum number of attempts",
-        )))
+        Err(RequestError::Failed(Error::unavailable("gave up after the maximum number of attempts")))
     }
 }
 
@@ -242,18 +212,8 @@ impl Client {
     }
 
     pub(crate) fn new(core: Core, env: String, deadline: Duration) -> Self {
-        let scope = Arc::new(Scope {
-            env,
-            session: SessionSlot::default(),
-            leader: Leader::default(),
-        });
-        Self {
-            core: Arc::new(core),
-            scope,
-            deadline,
-            read_level: ReadLevel::Linearizable,
-            operation: None,
-        }
+        let scope = Arc::new(Scope { env, session: SessionSlot::default(), leader: Leader::default() });
+        Self { core: Arc::new(core), scope, deadline, read_level: ReadLevel::Linearizable, operation: None }
     }
 
     /// The environment this handle acts on.
@@ -264,37 +224,24 @@ impl Client {
     /// A handle to another environment over the same connections. Keep and clone it: each call opens its own session.
     pub fn with_env(&self, env: impl Into<String>) -> Self {
         Self {
-            scope: Arc::new(Scope {
-                env: env.into(),
-                session: SessionSlot::default(),
-                leader: Leader::default(),
-            }),
+            scope: Arc::new(Scope { env: env.into(), session: SessionSlot::default(), leader: Leader::default() }),
             ..self.clone()
         }
     }
 
     /// A handle with a different request timeout.
     pub fn with_deadline(&self, deadline: Duration) -> Self {
-        Self {
-            deadline,
-            ..self.clone()
-        }
+        Self { deadline, ..self.clone() }
     }
 
     /// A handle whose writes are one operation in the history of their collection, so that they can be undone together.
     pub fn with_new_operation(&self) -> Self {
-        Self {
-            operation: Some(self.core.requests.fetch_add(1, Ordering::Relaxed)),
-            ..self.clone()
-        }
+        Self { operation: Some(self.core.requests.fetch_add(1, Ordering::Relaxed)), ..self.clone() }
     }
 
     /// A handle with this read level.
     pub fn with_read_level(&self, read_level: ReadLevel) -> Self {
-        Self {
-            read_level,
-            ..self.clone()
-        }
+        Self { read_level, ..self.clone() }
     }
 
     /// A typed view of a collection; it need not exist yet.
@@ -327,20 +274,9 @@ impl Client {
         let mut progress = Progress::default();
         let connecting = async {
             for attempt in 0_u32.. {
-                tokio::time::sleep(retry::pause(
-                    attempt,
-                    self.core.endpoints.len(),
-                    &mut rand::rng(),
-                ))
-                .await;
+                tokio::time::sleep(retry::pause(attempt, self.core.endpoints.len(), &mut rand::rng())).await;
                 let endpoint = self.core.endpoints.pick();
-                let Err(reason) = self
-                    .core
-                    .endpoints
-                    .get(endpoint)
-                    .link(self.core.credentials.as_ref())
-                    .await
-                else {
+                let Err(reason) = self.core.endpoints.get(endpoint).link(self.core.credentials.as_ref()).await else {
                     return Ok(());
                 };
                 match retry::decide(Class::Repeatable, false, Attempt::NotSent(reason)) {
@@ -356,13 +292,8 @@ impl Client {
         };
         let connected = tokio::time::timeout_at(deadline, connecting).await;
         connected.unwrap_or_else(|_| {
-            let reason = progress
-                .last
-                .map_or_else(String::new, |error| format!(": {}", error.message()));
-            Err(Error::unavailable(format!(
-                "no endpoint could be reached within {:?}{reason}",
-                self.deadline
-            )))
+            let reason = progress.last.map_or_else(String::new, |error| format!(": {}", error.message()));
+            Err(Error::unavailable(format!("no endpoint could be reached within {:?}{reason}", self.deadline)))
         })
     }
 
@@ -381,9 +312,7 @@ impl Client {
             let ticket = match tokio::time::timeout_at(deadline, self.ticket(deadline)).await {
                 Ok(ticket) => ticket?,
                 Err(_) => {
-                    return Err(self
-                        .deadline_error(&Progress::default())
-                        .with_request_id(&request.request_id));
+                    return Err(self.deadline_error(&Progress::default()).with_request_id(&request.request_id));
                 }
             };
             request.session = ticket.session.id;
@@ -421,32 +350,16 @@ impl Client {
     }
 
     /// Retries `request` until it completes or times out.
-    async fn run(
-        &self,
-        request: &Request,
-        deadline: Instant,
-    ) -> Result<response::Result, RequestError> {
-        let class = if request.session == 0 {
-            Class::Repeatable
-        } else {
-            Class::Sequenced
-        };
+    async fn run(&self, request: &Request, deadline: Instant) -> Result<response::Result, RequestError> {
+        let class = if request.session == 0 { Class::Repeatable } else { Class::Sequenced };
         let mut progress = Progress::default();
-        let settling =
-            self.core
-                .settle(request, class, &self.scope.leader, deadline, &mut progress);
-        let settled = tokio::time::timeout_at(deadline, settling)
-            .await
-            .unwrap_or_else(|_| {
-                let unknown = class == Class::Sequenced && (progress.sent || progress.ambiguous);
-                Err(RequestError::Failed(
-                    self.deadline_error(&progress).with_unknown(unknown),
-                ))
-            });
+        let settling = self.core.settle(request, class, &self.scope.leader, deadline, &mut progress);
+        let settled = tokio::time::timeout_at(deadline, settling).await.unwrap_or_else(|_| {
+            let unknown = class == Class::Sequenced && (progress.sent || progress.ambiguous);
+            Err(RequestError::Failed(self.deadline_error(&progress).with_unknown(unknown)))
+        });
         settled.map_err(|ending| match ending {
-            RequestError::Failed(error) => {
-                RequestError::Failed(error.with_request_id(&request.request_id))
-            }
+            RequestError::Failed(error) => RequestError::Failed(error.with_request_id(&request.request_id)),
             gone => gone,
         })
     }
@@ -459,9 +372,8 @@ impl Client {
                 Error::new(ErrorKind::Unavailable, last.code().to_owned(), message)
             }
             last => {
-                let before = last.as_ref().map_or_else(String::new, |error| {
-                    format!("; previous error: {}", error.message())
-                });
+                let before =
+                    last.as_ref().map_or_else(String::new, |error| format!("; previous error: {}", error.message()));
                 let message = format!("no response within {:?}{before}", self.deadline);
                 Error::new(ErrorKind::DeadlineExceeded, "DEADLINE_EXCEEDED", message)
             }
@@ -481,13 +393,9 @@ impl Client {
             return Ok(session);
         }
         // Safe to retry: a duplicate only opens an unused session.
-        let opened = self
-            .run(&self.request(Op::OpenSession(OpenSession {})), deadline)
-            .await?;
+        let opened = self.run(&self.request(Op::OpenSession(OpenSession {})), deadline).await?;
         let response::Result::SessionOpened(opened) = opened else {
-            return Err(Error::malformed(
-                "the node returned an unexpected response when opening a session",
-            ));
+            return Err(Error::malformed("the node returned an unexpected response when opening a session"));
         };
         if opened.session == 0 {
             return Err(Error::malformed("the node opened a session without an id"));
@@ -500,9 +408,7 @@ impl Client {
 
 impl std::fmt::Debug for Client {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        f.debug_struct("Client")
-            .field("env", &self.scope.env)
-            .finish_non_exhaustive()
+        f.debug_struct("Client").field("env", &self.scope.env).finish_non_exhaustive()
     }
 }
 

@@ -39,11 +39,7 @@ pub struct Updated {
 
 impl<T> Collection<T> {
     pub(crate) fn new(client: Client, name: String) -> Self {
-        Self {
-            client,
-            name,
-            documents: PhantomData,
-        }
+        Self { client, name, documents: PhantomData }
     }
 
     /// Its name.
@@ -70,10 +66,7 @@ impl<T> Collection<T> {
     /// How many documents match.
     pub async fn count(&self, filter: impl Into<Filter>) -> Result<u64> {
         let filter = wire::from_document(&filter.into().0, "filter")?;
-        let count = proto::Count {
-            collection: self.name.clone(),
-            filter,
-        };
+        let count = proto::Count { collection: self.name.clone(), filter };
         match self.client.execute(Op::Count(count)).await? {
             response::Result::Counted(counted) => Ok(counted.count),
             _ => Err(unexpected("count")),
@@ -81,39 +74,18 @@ impl<T> Collection<T> {
     }
 
     /// Changes the first match.
-    pub async fn update_one(
-        &self,
-        filter: impl Into<Filter>,
-        update: impl Into<Update>,
-    ) -> Result<Updated> {
-        self.update(self.request(&filter.into(), &update.into())?)
-            .await
+    pub async fn update_one(&self, filter: impl Into<Filter>, update: impl Into<Update>) -> Result<Updated> {
+        self.update(self.request(&filter.into(), &update.into())?).await
     }
 
     /// Changes all matches.
-    pub async fn update_many(
-        &self,
-        filter: impl Into<Filter>,
-        update: impl Into<Update>,
-    ) -> Result<Updated> {
-        self.update(proto::Update {
-            multi: true,
-            ..self.request(&filter.into(), &update.into())?
-        })
-        .await
+    pub async fn update_many(&self, filter: impl Into<Filter>, update: impl Into<Update>) -> Result<Updated> {
+        self.update(proto::Update { multi: true, ..self.request(&filter.into(), &update.into())? }).await
     }
 
     /// Changes the first match, or creates a document from filter and update when nothing matches.
-    pub async fn upsert(
-        &self,
-        filter: impl Into<Filter>,
-        update: impl Into<Update>,
-    ) -> Result<Updated> {
-        self.update(proto::Update {
-            upsert: true,
-            ..self.request(&filter.into(), &update.into())?
-        })
-        .await
+    pub async fn upsert(&self, filter: impl Into<Filter>, update: impl Into<Update>) -> Result<Updated> {
+        self.update(proto::Update { upsert: true, ..self.request(&filter.into(), &update.into())? }).await
     }
 
     fn request(&self, filter: &Filter, update: &Update) -> Result<proto::Update> {
@@ -131,20 +103,11 @@ impl<T> Collection<T> {
     }
 
     async fn update_returning(&self, update: proto::Update) -> Result<(Updated, Option<Bytes>)> {
-        let response::Result::Updated(updated) = self.client.execute(Op::Update(update)).await?
-        else {
+        let response::Result::Updated(updated) = self.client.execute(Op::Update(update)).await? else {
             return Err(unexpected("update"));
         };
-        let upserted_id = updated
-            .upserted_id
-            .as_ref()
-            .map(|id| wire::to_id(id))
-            .transpose()?;
-        let counts = Updated {
-            matched: updated.matched,
-            modified: updated.modified,
-            upserted_id,
-        };
+        let upserted_id = updated.upserted_id.as_ref().map(|id| wire::to_id(id)).transpose()?;
+        let counts = Updated { matched: updated.matched, modified: updated.modified, upserted_id };
         Ok((counts, updated.document))
     }
 
@@ -160,11 +123,7 @@ impl<T> Collection<T> {
 
     async fn remove(&self, filter: &Filter, multi: bool) -> Result<u64> {
         let filter = wire::from_document(&filter.0, "filter")?;
-        let remove = proto::Remove {
-            collection: self.name.clone(),
-            filter,
-            multi,
-        };
+        let remove = proto::Remove { collection: self.name.clone(), filter, multi };
         match self.client.execute(Op::Remove(remove)).await? {
             response::Result::Removed(removed) => Ok(removed.removed),
             _ => Err(unexpected("removal")),
@@ -173,12 +132,8 @@ impl<T> Collection<T> {
 
     async fn insert(&self, documents: Vec<Bytes>) -> Result<Vec<Bson>> {
         let count = documents.len();
-        let insert = proto::Insert {
-            collection: self.name.clone(),
-            documents,
-        };
-        let response::Result::Inserted(inserted) = self.client.execute(Op::Insert(insert)).await?
-        else {
+        let insert = proto::Insert { collection: self.name.clone(), documents };
+        let response::Result::Inserted(inserted) = self.client.execute(Op::Insert(insert)).await? else {
             return Err(unexpected("insert"));
         };
         if inserted.ids.len() != count {
@@ -197,20 +152,12 @@ impl<T> Collection<T> {
 
     /// Inserts or replaces the document with this `_id`, given as encoded BSON.
     pub async fn put_raw(&self, id: &Bson, document: Bytes) -> Result<Updated> {
-        self.update(self.replacement(wire::id_filter(id)?, document, true))
-            .await
+        self.update(self.replacement(wire::id_filter(id)?, document, true)).await
     }
 
     fn replacement(&self, filter: Bytes, document: Bytes, upsert: bool) -> proto::Update {
         let collection = self.name.clone();
-        proto::Update {
-            collection,
-            filter,
-            update: document,
-            replace: true,
-            upsert,
-            ..proto::Update::default()
-        }
+        proto::Update { collection, filter, update: document, replace: true, upsert, ..proto::Update::default() }
     }
 }
 
@@ -222,27 +169,17 @@ impl<T: Serialize> Collection<T> {
     }
 
     /// Inserts documents, all or none, and returns their `_id`s in order.
-    pub async fn insert_many<'a>(
-        &self,
-        documents: impl IntoIterator<Item = &'a T>,
-    ) -> Result<Vec<Bson>>
+    pub async fn insert_many<'a>(&self, documents: impl IntoIterator<Item = &'a T>) -> Result<Vec<Bson>>
     where
         T: 'a,
     {
-        self.insert(
-            documents
-                .into_iter()
-                .map(wire::from_value)
-                .collect::<Result<_>>()?,
-        )
-        .await
+        self.insert(documents.into_iter().map(wire::from_value).collect::<Result<_>>()?).await
     }
 
     /// Replaces the first match with `document`, keeping its `_id`.
     pub async fn replace_one(&self, filter: impl Into<Filter>, document: &T) -> Result<Updated> {
         let filter = wire::from_document(&filter.into().0, "filter")?;
-        self.update(self.replacement(filter, wire::from_value(document)?, false))
-            .await
+        self.update(self.replacement(filter, wire::from_value(document)?, false)).await
     }
 
     /// Inserts or replaces the document with this `_id`.
@@ -264,19 +201,10 @@ impl<T: DeserializeOwned> Collection<T> {
     }
 
     /// Updates the first match and returns the new document.
-    pub async fn find_one_and_update(
-        &self,
-        filter: impl Into<Filter>,
-        update: impl Into<Update>,
-    ) -> Result<Option<T>> {
-        let request = proto::Update {
-            return_document: true,
-            ..self.request(&filter.into(), &update.into())?
-        };
+    pub async fn find_one_and_update(&self, filter: impl Into<Filter>, update: impl Into<Update>) -> Result<Option<T>> {
+        let request = proto::Update { return_document: true, ..self.request(&filter.into(), &update.into())? };
         let (_, document) = self.update_returning(request).await?;
-        document
-            .map(|document| wire::to_value(&document))
-            .transpose()
+        document.map(|document| wire::to_value(&document)).transpose()
     }
 }
 
@@ -299,10 +227,7 @@ impl<T> Collection<T> {
     pub async fn explain(&self, op: proto::explain::Op) -> Result<Document> {
         let explain = proto::Explain { op: Some(op) };
         let documents = crate::find::described(self.client.execute(Op::Explain(explain)).await?)?;
-        documents
-            .into_iter()
-            .next()
-            .ok_or_else(|| Error::malformed("the node returned no query plan"))
+        documents.into_iter().next().ok_or_else(|| Error::malformed("the node returned no query plan"))
     }
 }
 

@@ -64,13 +64,7 @@ pub struct Cursor<T> {
 
 impl<T> Cursor<T> {
     pub(crate) fn new(client: Client, collection: String, opening: Op) -> Self {
-        Self {
-            client,
-            collection,
-            request: Some(opening),
-            position: Bytes::new(),
-            result: PhantomData,
-        }
+        Self { client, collection, request: Some(opening), position: Bytes::new(), result: PhantomData }
     }
 
     /// The next page as BSON; `None` after the last one.
@@ -83,11 +77,7 @@ impl<T> Cursor<T> {
         };
         self.position = found.next.slice(TOKEN_BYTES.min(found.next.len())..);
         self.request = (!found.next.is_empty()).then(|| {
-            Op::Find(proto::Find {
-                collection: self.collection.clone(),
-                after: found.next,
-                ..proto::Find::default()
-            })
+            Op::Find(proto::Find { collection: self.collection.clone(), after: found.next, ..proto::Find::default() })
         });
         Ok(Some(found.documents))
     }

@@ -31,8 +31,7 @@ pub(crate) fn decide(class: Class, status: &Status) -> Next {
             _ if details.retry != Retry::Never => ErrorKind::Unavailable,
             code => kind_of(code),
         };
-        let error = Error::new(kind, details.code.to_owned(), status.message())
-            .with_request_id(details.request_id);
+        let error = Error::new(kind, details.code.to_owned(), status.message()).with_request_id(details.request_id);
         return match (details.retry, class) {
             (Retry::Never, _) => Next::Fail(error),
             (Retry::Safe, _) | (Retry::SameSequence, Class::Repeatable) => Next::Again(error),
@@ -126,82 +125,33 @@ mod tests {
     fn advice_of_nodes_is_followed() {
         let status = |retry| failed(Code::Unavailable, "X", "no", retry, "r");
         for (class, retry, expected) in [
-            (
-                Class::Once,
-                Retry::Never,
-                (false, ErrorKind::Refused, false),
-            ),
-            (
-                Class::Once,
-                Retry::Safe,
-                (true, ErrorKind::Unavailable, false),
-            ),
-            (
-                Class::Once,
-                Retry::SameSequence,
-                (false, ErrorKind::Unavailable, true),
-            ),
-            (
-                Class::Repeatable,
-                Retry::SameSequence,
-                (true, ErrorKind::Unavailable, false),
-            ),
-            (
-                Class::Repeatable,
-                Retry::Never,
-                (false, ErrorKind::Refused, false),
-            ),
+            (Class::Once, Retry::Never, (false, ErrorKind::Refused, false)),
+            (Class::Once, Retry::Safe, (true, ErrorKind::Unavailable, false)),
+            (Class::Once, Retry::SameSequence, (false, ErrorKind::Unavailable, true)),
+            (Class::Repeatable, Retry::SameSequence, (true, ErrorKind::Unavailable, false)),
+            (Class::Repeatable, Retry::Never, (false, ErrorKind::Refused, false)),
         ] {
-            assert_eq!(
-                ending(class, &status(retry)),
-                expected,
-                "{class:?} {retry:?}"
-            );
+            assert_eq!(ending(class, &status(retry)), expected, "{class:?} {retry:?}");
         }
-        let Next::Fail(error) = decide(
-            Class::Repeatable,
-            &failed(
-                Code::NotFound,
-                "STORAGE_FILE_NONEXIST",
-                "no",
-                Retry::Never,
-                "r9",
-            ),
-        ) else {
+        let Next::Fail(error) =
+            decide(Class::Repeatable, &failed(Code::NotFound, "STORAGE_FILE_NONEXIST", "no", Retry::Never, "r9"))
+        else {
             panic!("must fail")
         };
-        assert_eq!(
-            (error.code(), error.request_id()),
-            ("STORAGE_FILE_NONEXIST", "r9")
-        );
+        assert_eq!((error.code(), error.request_id()), ("STORAGE_FILE_NONEXIST", "r9"));
     }
 
     #[test]
     fn a_broken_connection_leaves_open_what_may_happen_once_only() {
         let broken = Status::unknown("transport error");
-        assert_eq!(
-            ending(Class::Repeatable, &broken),
-            (true, ErrorKind::Unavailable, false)
-        );
-        assert_eq!(
-            ending(Class::Once, &broken),
-            (false, ErrorKind::Unavailable, true)
-        );
+        assert_eq!(ending(Class::Repeatable, &broken), (true, ErrorKind::Unavailable, false));
+        assert_eq!(ending(Class::Once, &broken), (false, ErrorKind::Unavailable, true));
         let too_large = Status::out_of_range("the answer is too large");
-        assert_eq!(
-            ending(Class::Once, &too_large),
-            (false, ErrorKind::Refused, true)
-        );
-        assert_eq!(
-            ending(Class::Repeatable, &too_large),
-            (false, ErrorKind::Refused, false)
-        );
+        assert_eq!(ending(Class::Once, &too_large), (false, ErrorKind::Refused, true));
+        assert_eq!(ending(Class::Repeatable, &too_large), (false, ErrorKind::Refused, false));
         let mut never_sent = Status::unavailable("error trying to connect");
         never_sent.set_source(Arc::new(tonic::ConnectError("refused".into())));
-        assert_eq!(
-            ending(Class::Once, &never_sent),
-            (true, ErrorKind::Unavailable, false)
-        );
+        assert_eq!(ending(Class::Once, &never_sent), (true, ErrorKind::Unavailable, false));
     }
 
     #[test]

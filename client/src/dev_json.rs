@@ -42,20 +42,11 @@ impl DevJson {
     /// Reads `path`, which is the file or its folder.
     pub fn read(path: impl AsRef<Path>) -> Result<Self> {
         let path = path.as_ref();
-        let file: PathBuf = if path.is_dir() {
-            path.join("dev.json")
-        } else {
-            path.to_owned()
-        };
-        let refuse =
-            |reason: String| Error::invalid(format!("cannot use {}: {reason}", file.display()));
-        let size_bytes = std::fs::metadata(&file)
-            .map_err(|error| refuse(error.to_string()))?
-            .len();
+        let file: PathBuf = if path.is_dir() { path.join("dev.json") } else { path.to_owned() };
+        let refuse = |reason: String| Error::invalid(format!("cannot use {}: {reason}", file.display()));
+        let size_bytes = std::fs::metadata(&file).map_err(|error| refuse(error.to_string()))?.len();
         if size_bytes > DEV_JSON_BYTES_MAX {
-            return Err(refuse(format!(
-                "it is larger than {DEV_JSON_BYTES_MAX} bytes"
-            )));
+            return Err(refuse(format!("it is larger than {DEV_JSON_BYTES_MAX} bytes")));
         }
         let text = std::fs::read_to_string(&file).map_err(|error| refuse(error.to_string()))?;
         serde_json::from_str(&text).map_err(|error| refuse(error.to_string()))
@@ -64,10 +55,7 @@ impl DevJson {
 
 impl fmt::Debug for DevJson {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.debug_struct("DevJson")
-            .field("env", &self.env)
-            .field("http", &self.http)
-            .finish_non_exhaustive()
+        f.debug_struct("DevJson").field("env", &self.env).field("http", &self.http).finish_non_exhaustive()
     }
 }
 
@@ -90,18 +78,10 @@ mod tests {
     fn folder_and_file_both_name_it() {
         let folder = std::env::temp_dir().join(format!("yunbase-dev-json-{}", std::process::id()));
         std::fs::create_dir_all(&folder).unwrap();
-        assert!(
-            DevJson::read(&folder)
-                .unwrap_err()
-                .message()
-                .contains("dev.json")
-        );
+        assert!(DevJson::read(&folder).unwrap_err().message().contains("dev.json"));
         std::fs::write(folder.join("dev.json"), TEXT).unwrap();
         assert_eq!(DevJson::read(&folder).unwrap().secret_id, "id");
-        assert_eq!(
-            DevJson::read(folder.join("dev.json")).unwrap().secret_id,
-            "id"
-        );
+        assert_eq!(DevJson::read(folder.join("dev.json")).unwrap().secret_id, "id");
         std::fs::write(folder.join("dev.json"), "{").unwrap();
         assert!(DevJson::read(&folder).is_err());
         std::fs::remove_dir_all(&folder).unwrap();

@@ -16,9 +16,8 @@ use tonic::{Code, Status};
 use crate::auth::Credentials;
 use crate::error::{Error, Result};
 use crate::limits::{
-    FILE_CONNECTION_WINDOW_BYTES, FILE_KEEP_ALIVE_INTERVAL, FILE_KEEP_ALIVE_TIMEOUT,
-    FILE_STREAM_WINDOW_BYTES, NEXT_ENDPOINT_DELAY, Options, RECONNECT_MAX, RECONNECT_MIN,
-    WINDOW_BYTES,
+    FILE_CONNECTION_WINDOW_BYTES, FILE_KEEP_ALIVE_INTERVAL, FILE_KEEP_ALIVE_TIMEOUT, FILE_STREAM_WINDOW_BYTES,
+    NEXT_ENDPOINT_DELAY, Options, RECONNECT_MAX, RECONNECT_MIN, WINDOW_BYTES,
 };
 use crate::link::{Link, LinkError};
 use crate::tls::{self, causes};
@@ -53,21 +52,13 @@ struct State {
 }
 
 impl Endpoint {
-    pub(crate) fn new(
-        uri: &str,
-        ca_certificate_pem: Option<&str>,
-        options: &Options,
-    ) -> Result<Self> {
+    pub(crate) fn new(uri: &str, ca_certificate_pem: Option<&str>, options: &Options) -> Result<Self> {
         let uri = uri.trim_end_matches('/').to_owned();
         let refuse = |error: tonic::transport::Error| {
-            Error::invalid(format!(
-                "endpoint {uri:?} must be an address like http://host:7600: {error}"
-            ))
+            Error::invalid(format!("endpoint {uri:?} must be an address like http://host:7600: {error}"))
         };
         if !uri.starts_with("http://") && !uri.starts_with("https://") {
-            return Err(Error::invalid(format!(
-                "endpoint {uri:?} must begin with http:// or https://"
-            )));
+            return Err(Error::invalid(format!("endpoint {uri:?} must begin with http:// or https://")));
         }
         let mut transport = TonicEndpoint::from_shared(uri.clone())
             .map_err(refuse)?
@@ -80,9 +71,8 @@ impl Endpoint {
             .keep_alive_while_idle(true);
         if uri.starts_with("https://") {
             let configured = transport.tls_config(tls::config(ca_certificate_pem));
-            transport = configured.map_err(|error| {
-                Error::invalid(format!("cannot set up TLS for {uri}: {}", causes(&error)))
-            })?;
+            transport = configured
+                .map_err(|error| Error::invalid(format!("cannot set up TLS for {uri}: {}", causes(&error))))?;
         }
         Ok(Self {
             uri,
@@ -130,14 +120,8 @@ impl Endpoint {
         self.files.get_or_try_init(connect).await.cloned()
     }
 
-    fn connect(
-        &self,
-        direct: TonicEndpoint,
-        timeout: Duration,
-    ) -> BoxFuture<'_, Result<transport::Connected, Status>> {
-        Box::pin(async move {
-            transport::connect(&direct, self.ca_certificate_pem.as_deref(), timeout, None).await
-        })
+    fn connect(&self, direct: TonicEndpoint, timeout: Duration) -> BoxFuture<'_, Result<transport::Connected, Status>> {
+        Box::pin(async move { transport::connect(&direct, self.ca_certificate_pem.as_deref(), timeout, None).await })
     }
 
     async fn open_link(&self, credentials: Option<&Credentials>) -> Result<Link, LinkError> {
@@ -150,8 +134,7 @@ impl Endpoint {
             true => self.connect_timeout.saturating_mul(TUNNEL_TIMEOUT_FACTOR),
             false => self.connect_timeout,
         };
-        let opened =
-            tokio::time::timeout(timeout, Link::open(connected.channel, credentials)).await;
+        let opened = tokio::time::timeout(timeout, Link::open(connected.channel, credentials)).await;
         opened.unwrap_or_else(|_| Err(LinkError::Broken("connection timed out".to_owned())))
     }
 
@@ -162,19 +145,14 @@ impl Endpoint {
         };
         let mut request = http::Request::new(tonic::body::Body::empty());
         *request.uri_mut() = http::Uri::from_static("/healthz");
-        let is_ready = std::future::poll_fn(|context| channel.poll_ready(context))
-            .await
-            .is_ok();
+        let is_ready = std::future::poll_fn(|context| channel.poll_ready(context)).await.is_ok();
         let responds = is_ready && channel.call(request).await.is_ok();
         self.has_responded.store(responds, Ordering::Relaxed);
         responds
     }
 
     /// The live connection, made now if there is none.
-    pub(crate) async fn link(
-        &self,
-        credentials: Option<&Credentials>,
-    ) -> Result<Arc<Link>, LinkError> {
+    pub(crate) async fn link(&self, credentials: Option<&Credentials>) -> Result<Arc<Link>, LinkError> {
         if let Some(link) = self.live() {
             return Ok(link);
         }
@@ -182,10 +160,7 @@ impl Endpoint {
         if let Some(link) = self.live() {
             return Ok(link);
         }
-        if self
-            .backoff_until()
-            .is_some_and(|until| until > Instant::now())
-        {
+        if self.backoff_until().is_some_and(|until| until > Instant::now()) {
             return Err(LinkError::Broken(format!(
                 "{} was unreachable on a recent attempt: {}",
                 self.uri,
@@ -197,17 +172,12 @@ impl Endpoint {
         match opened {
             Ok(link) => {
                 let link = Arc::new(link);
-                *state = State {
-                    link: Some(link.clone()),
-                    ..State::default()
-                };
+                *state = State { link: Some(link.clone()), ..State::default() };
                 Ok(link)
             }
             Err(reason) => {
                 tracing::debug!(endpoint = %self.uri, ?reason, "cannot connect");
-                let pause = RECONNECT_MIN
-                    .saturating_mul(1 << state.failures.min(10))
-                    .min(RECONNECT_MAX);
+                let pause = RECONNECT_MIN.saturating_mul(1 << state.failures.min(10)).min(RECONNECT_MAX);
                 state.failures = state.failures.saturating_add(1);
                 state.backoff_until = Some(Instant::now() + pause);
                 let (LinkError::Broken(text) | LinkError::Unauthenticated(text)) = &reason;
@@ -247,8 +217,7 @@ impl Endpoints {
         if self.list[preferred].backoff_until().is_none() {
             return preferred;
         }
-        let backoffs: Vec<Option<Instant>> =
-            self.list.iter().map(Endpoint::backoff_until).collect();
+        let backoffs: Vec<Option<Instant>> = self.list.iter().map(Endpoint::backoff_until).collect();
         pick(preferred, &backoffs, Instant::now())
     }
 
@@ -279,13 +248,9 @@ impl Endpoints {
 
     /// Moves on from an endpoint that failed, unless another caller has done so already.
     pub(crate) fn leave(&self, failed: usize) {
-        self.list[failed]
-            .has_responded
-            .store(false, Ordering::Relaxed);
+        self.list[failed].has_responded.store(false, Ordering::Relaxed);
         let next = (failed + 1) % self.list.len();
-        let _ = self
-            .preferred
-            .compare_exchange(failed, next, Ordering::Relaxed, Ordering::Relaxed);
+        let _ = self.preferred.compare_exchange(failed, next, Ordering::Relaxed, Ordering::Relaxed);
     }
 
     /// Finds a configured endpoint by address. Credentials are never sent elsewhere.
@@ -293,16 +258,12 @@ impl Endpoints {
         if address.is_empty() {
             return None;
         }
-        self.list
-            .iter()
-            .position(|endpoint| authority(&endpoint.uri) == authority(address))
+        self.list.iter().position(|endpoint| authority(&endpoint.uri) == authority(address))
     }
 
     /// Whether an endpoint is out of its reconnect backoff.
     pub(crate) fn is_available(&self, index: usize) -> bool {
-        self.list[index]
-            .backoff_until()
-            .is_none_or(|until| until <= Instant::now())
+        self.list[index].backoff_until().is_none_or(|until| until <= Instant::now())
     }
 
     /// Switches to the endpoint in a node's hint, if configured.
@@ -316,20 +277,15 @@ impl Endpoints {
 }
 
 fn authority(uri: &str) -> &str {
-    uri.split_once("://")
-        .map_or(uri, |(_, rest)| rest)
-        .trim_end_matches('/')
+    uri.split_once("://").map_or(uri, |(_, rest)| rest).trim_end_matches('/')
 }
 
 /// The first endpoint from `preferred` on that is not in backoff, or else the one whose backoff ends first.
 fn pick(preferred: usize, backoff_until: &[Option<Instant>], now: Instant) -> usize {
     let count = backoff_until.len();
     let from_preferred = || (0..count).map(|offset| (preferred + offset) % count);
-    let available =
-        from_preferred().find(|&index| backoff_until[index].is_none_or(|until| until <= now));
-    available
-        .or_else(|| from_preferred().min_by_key(|&index| backoff_until[index]))
-        .unwrap_or(preferred)
+    let available = from_preferred().find(|&index| backoff_until[index].is_none_or(|until| until <= now));
+    available.or_else(|| from_preferred().min_by_key(|&index| backoff_until[index])).unwrap_or(preferred)
 }
 
 #[cfg(test)]
@@ -362,14 +318,7 @@ mod tests {
     #[test]
     fn only_the_first_who_saw_a_failure_moves_on() {
         let endpoint = |uri| Endpoint::new(uri, None, &Options::default()).unwrap();
-        let endpoints = Endpoints::new(
-            vec![
-                endpoint("http://a:1"),
-                endpoint("http://b:2"),
-                endpoint("http://c:3"),
-            ],
-            0,
-        );
+        let endpoints = Endpoints::new(vec![endpoint("http://a:1"), endpoint("http://b:2"), endpoint("http://c:3")], 0);
         endpoints.leave(0);
         endpoints.leave(0);
         assert_eq!(endpoints.pick(), 1);
@@ -378,10 +327,7 @@ mod tests {
     #[test]
     fn endpoints_must_be_urls() {
         for wrong in ["", "127.0.0.1:7600", "http://", "ftp://a"] {
-            assert!(
-                Endpoint::new(wrong, None, &Options::default()).is_err(),
-                "{wrong}"
-            );
+            assert!(Endpoint::new(wrong, None, &Options::default()).is_err(), "{wrong}");
         }
     }
 }

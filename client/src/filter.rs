@@ -33,10 +33,7 @@ pub fn any(filters: impl IntoIterator<Item = Filter>) -> Filter {
 }
 
 fn combine(operator: &str, filters: impl IntoIterator<Item = Filter>) -> Filter {
-    let members: Array = filters
-        .into_iter()
-        .map(|filter| Bson::Document(filter.0))
-        .collect();
+    let members: Array = filters.into_iter().map(|filter| Bson::Document(filter.0)).collect();
     Filter(doc! { operator: members })
 }
 
@@ -71,27 +68,13 @@ fn compare(path: String, operator: &str, value: Bson) -> Filter {
 }
 
 /// The value is one of `values`.
-pub fn is_in<V: Into<Bson>>(
-    path: impl Into<String>,
-    values: impl IntoIterator<Item = V>,
-) -> Filter {
-    compare(
-        path.into(),
-        "$in",
-        Bson::Array(values.into_iter().map(Into::into).collect()),
-    )
+pub fn is_in<V: Into<Bson>>(path: impl Into<String>, values: impl IntoIterator<Item = V>) -> Filter {
+    compare(path.into(), "$in", Bson::Array(values.into_iter().map(Into::into).collect()))
 }
 
 /// The value is none of `values`.
-pub fn not_in<V: Into<Bson>>(
-    path: impl Into<String>,
-    values: impl IntoIterator<Item = V>,
-) -> Filter {
-    compare(
-        path.into(),
-        "$nin",
-        Bson::Array(values.into_iter().map(Into::into).collect()),
-    )
+pub fn not_in<V: Into<Bson>>(path: impl Into<String>, values: impl IntoIterator<Item = V>) -> Filter {
+    compare(path.into(), "$nin", Bson::Array(values.into_iter().map(Into::into).collect()))
 }
 
 /// Whether there is a value at `path`.
@@ -140,19 +123,13 @@ impl TryFrom<&RawDocumentBuf> for Filter {
 
     fn try_from(document: &RawDocumentBuf) -> Result<Self, Error> {
         let document = Document::try_from(document.as_ref());
-        document
-            .map(Self)
-            .map_err(|error| Error::invalid(format!("the filter is not valid BSON: {error}")))
+        document.map(Self).map_err(|error| Error::invalid(format!("the filter is not valid BSON: {error}")))
     }
 }
 
 impl std::fmt::Display for Filter {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        write!(
-            f,
-            "{}",
-            Bson::Document(self.0.clone()).into_relaxed_extjson()
-        )
+        write!(f, "{}", Bson::Document(self.0.clone()).into_relaxed_extjson())
     }
 }
 
@@ -171,14 +148,8 @@ mod tests {
     #[test]
     fn chains_stay_flat_and_mixtures_nest() {
         let chain = eq("a", 1).and(eq("b", 2)).and(eq("c", 3));
-        assert_eq!(
-            chain.0,
-            doc! {"$and": [{"a": {"$eq": 1}}, {"b": {"$eq": 2}}, {"c": {"$eq": 3}}]}
-        );
+        assert_eq!(chain.0, doc! {"$and": [{"a": {"$eq": 1}}, {"b": {"$eq": 2}}, {"c": {"$eq": 3}}]});
         let mixed = eq("a", 1).and(eq("b", 2)).or(doc! {"c": 3});
-        assert_eq!(
-            mixed.0,
-            doc! {"$or": [{"$and": [{"a": {"$eq": 1}}, {"b": {"$eq": 2}}]}, {"c": 3}]}
-        );
+        assert_eq!(mixed.0, doc! {"$or": [{"$and": [{"a": {"$eq": 1}}, {"b": {"$eq": 2}}]}, {"c": 3}]});
     }
 }

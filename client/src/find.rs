@@ -135,31 +135,9 @@ impl<T> Find<T> {
 
     /// Reads the documents into another type, for example after a projection.
     pub fn typed<U>(self) -> Find<U> {
-        let Self {
-            client,
-            collection,
-            filter,
-            projection,
-            sort,
-            skip,
-            limit,
-            page_documents,
-            after,
-            result: _,
-        } = self;
+        let Self { client, collection, filter, projection, sort, skip, limit, page_documents, after, result: _ } = self;
         let result = PhantomData;
-        Find {
-            client,
-            collection,
-            filter,
-            projection,
-            sort,
-            skip,
-            limit,
-            page_documents,
-            after,
-            result,
-        }
+        Find { client, collection, filter, projection, sort, skip, limit, page_documents, after, result }
     }
 
     fn request(&self, page: u64) -> Result<proto::Find> {
@@ -176,18 +154,10 @@ impl<T> Find<T> {
 
     /// Returns the execution plan instead of the result.
     pub async fn explain(&self) -> Result<Document> {
-        let find = proto::Find {
-            limit: self.limit,
-            ..self.request(u64::MAX)?
-        };
-        let explain = proto::Explain {
-            op: Some(proto::explain::Op::Find(find)),
-        };
+        let find = proto::Find { limit: self.limit, ..self.request(u64::MAX)? };
+        let explain = proto::Explain { op: Some(proto::explain::Op::Find(find)) };
         let documents = described(self.client.execute(Op::Explain(explain)).await?)?;
-        documents
-            .into_iter()
-            .next()
-            .ok_or_else(|| Error::malformed("the node returned no query plan"))
+        documents.into_iter().next().ok_or_else(|| Error::malformed("the node returned no query plan"))
     }
 
     /// A cursor over the whole result, as of one moment. For administrators.
@@ -233,11 +203,7 @@ impl<T> Find<T> {
     where
         T: 'static,
     {
-        let reader = PageReader {
-            find: self,
-            page: VecDeque::new(),
-            ended: false,
-        };
+        let reader = PageReader { find: self, page: VecDeque::new(), ended: false };
         futures::stream::try_unfold(reader, async |mut reader| {
             let document = reader.next().await?;
             Ok(document.map(|document| (document, reader)))
@@ -249,25 +215,14 @@ impl<T: DeserializeOwned> Find<T> {
     /// One page: as many documents as [`limit`](Self::limit) and the size of a page allow.
     pub async fn page(&self) -> Result<Page<T>> {
         let found = self.raw_page(self.page_documents).await?;
-        let documents = found
-            .documents
-            .iter()
-            .map(|document| wire::to_value(document))
-            .collect::<Result<_>>()?;
-        Ok(Page {
-            documents,
-            next: found.next,
-        })
+        let documents = found.documents.iter().map(|document| wire::to_value(document)).collect::<Result<_>>()?;
+        Ok(Page { documents, next: found.next })
     }
 
     /// The first document, if any matches.
     pub async fn first(&self) -> Result<Option<T>> {
         let found = self.raw_page(1).await?;
-        found
-            .documents
-            .first()
-            .map(|document| wire::to_value(document))
-            .transpose()
+        found.documents.first().map(|document| wire::to_value(document)).transpose()
     }
 
     /// All documents of the result, in memory. Set a [`limit`](Self::limit) when there may be many.
@@ -275,11 +230,7 @@ impl<T: DeserializeOwned> Find<T> {
     where
         T: 'static,
     {
-        let mut reader = PageReader {
-            find: self,
-            page: VecDeque::new(),
-            ended: false,
-        };
+        let mut reader = PageReader { find: self, page: VecDeque::new(), ended: false };
         let mut documents = Vec::new();
         while let Some(document) = reader.next().await? {
             documents.push(wire::to_value(&document)?);
@@ -336,18 +287,14 @@ impl<T> PageReader<T> {
 }
 
 pub(crate) fn unexpected(operation: &str) -> Error {
-    Error::malformed(format!(
-        "the node returned an unexpected response to the {operation} request"
-    ))
+    Error::malformed(format!("the node returned an unexpected response to the {operation} request"))
 }
 
 pub(crate) fn described(result: response::Result) -> Result<Vec<Document>> {
     match result {
-        response::Result::Described(described) => described
-            .documents
-            .iter()
-            .map(|document| wire::to_value(document))
-            .collect(),
+        response::Result::Described(described) => {
+            described.documents.iter().map(|document| wire::to_value(document)).collect()
+        }
         _ => Err(unexpected("description")),
     }
 }

@@ -26,13 +26,7 @@ pub(crate) struct Frames {
 
 impl Frames {
     pub(crate) fn new(queue: mpsc::Receiver<Request>) -> Self {
-        Self {
-            queue,
-            gathered: Vec::new(),
-            held: None,
-            yielded: false,
-            is_concurrent: false,
-        }
+        Self { queue, gathered: Vec::new(), held: None, yielded: false, is_concurrent: false }
     }
 }
 
@@ -76,9 +70,7 @@ impl Stream for Frames {
             return Poll::Pending;
         }
         this.is_concurrent = this.gathered.len() > 1;
-        Poll::Ready(Some(RequestFrame {
-            requests: std::mem::take(&mut this.gathered),
-        }))
+        Poll::Ready(Some(RequestFrame { requests: std::mem::take(&mut this.gathered) }))
     }
 }
 
@@ -90,15 +82,8 @@ mod tests {
     use crate::proto::{Insert, request};
 
     fn request(id: u64, document_bytes: usize) -> Request {
-        let insert = Insert {
-            collection: "c".into(),
-            documents: vec![vec![0; document_bytes].into()],
-        };
-        Request {
-            id,
-            op: Some(request::Op::Insert(insert)),
-            ..Request::default()
-        }
+        let insert = Insert { collection: "c".into(), documents: vec![vec![0; document_bytes].into()] };
+        Request { id, op: Some(request::Op::Insert(insert)), ..Request::default() }
     }
 
     async fn frames(requests: Vec<Request>) -> Vec<Vec<u64>> {
@@ -107,44 +92,22 @@ mod tests {
             sender.send(request).await.unwrap();
         }
         drop(sender);
-        Frames::new(receiver)
-            .map(|frame| frame.requests.iter().map(|r| r.id).collect())
-            .collect()
-            .await
+        Frames::new(receiver).map(|frame| frame.requests.iter().map(|r| r.id).collect()).collect().await
     }
 
     #[tokio::test]
     async fn everything_that_waits_goes_into_one_frame() {
-        assert_eq!(
-            frames((0..100).map(|id| request(id, 100)).collect()).await,
-            vec![(0..100).collect::<Vec<_>>()]
-        );
+        assert_eq!(frames((0..100).map(|id| request(id, 100)).collect()).await, vec![(0..100).collect::<Vec<_>>()]);
     }
 
     #[tokio::test]
     async fn frames_are_bounded_by_count_and_bytes() {
-        let sizes: Vec<usize> = frames((0..600).map(|id| request(id, 10)).collect())
-            .await
-            .iter()
-            .map(Vec::len)
-            .collect();
-        assert_eq!(
-            sizes,
-            vec![
-                FRAME_REQUESTS_MAX,
-                FRAME_REQUESTS_MAX,
-                600 - 2 * FRAME_REQUESTS_MAX
-            ]
-        );
+        let sizes: Vec<usize> =
+            frames((0..600).map(|id| request(id, 10)).collect()).await.iter().map(Vec::len).collect();
+        assert_eq!(sizes, vec![FRAME_REQUESTS_MAX, FRAME_REQUESTS_MAX, 600 - 2 * FRAME_REQUESTS_MAX]);
         let large = FRAME_BYTES_MAX / 2 + 1;
-        assert_eq!(
-            frames(vec![request(1, large), request(2, large), request(3, 10)]).await,
-            vec![vec![1], vec![2, 3]]
-        );
+        assert_eq!(frames(vec![request(1, large), request(2, large), request(3, 10)]).await, vec![vec![1], vec![2, 3]]);
         let huge = FRAME_BYTES_MAX * 3;
-        assert_eq!(
-            frames(vec![request(1, 5), request(2, huge), request(3, 5)]).await,
-            vec![vec![1], vec![2], vec![3]]
-        );
+        assert_eq!(frames(vec![request(1, 5), request(2, huge), request(3, 5)]).await, vec![vec![1], vec![2], vec![3]]);
     }
 }

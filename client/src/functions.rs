@@ -35,16 +35,16 @@ use crate::client::Client;
 use crate::decision::{Class, Next, decide};
 use crate::error::{Error, Result};
 use crate::limits::{
-    FUNCTION_CALL_DEADLINE_MIN, FUNCTION_DEPLOY_DEADLINE_MIN, FUNCTION_LOG_OVERLAP,
-    FUNCTION_LOG_RESUMES_MAX, FUNCTION_LOG_SEEN_MAX, MESSAGE_BYTES_MAX,
+    FUNCTION_CALL_DEADLINE_MIN, FUNCTION_DEPLOY_DEADLINE_MIN, FUNCTION_LOG_OVERLAP, FUNCTION_LOG_RESUMES_MAX,
+    FUNCTION_LOG_SEEN_MAX, MESSAGE_BYTES_MAX,
 };
 use crate::proto;
 use crate::proto::functions_client::FunctionsClient;
 
 pub use crate::proto::{
-    ChangeTrigger, DeployFunctionsResponse as Deployed, DeployedFunction,
-    DescribeFunctionResponse as FunctionDetail, FunctionConfig, FunctionInfo, FunctionLogEntry,
-    FunctionLogLine, FunctionVersion, InvokeFunctionResponse as Called, TimerTrigger,
+    ChangeTrigger, DeployFunctionsResponse as Deployed, DeployedFunction, DescribeFunctionResponse as FunctionDetail,
+    FunctionConfig, FunctionInfo, FunctionLogEntry, FunctionLogLine, FunctionVersion, InvokeFunctionResponse as Called,
+    TimerTrigger,
 };
 
 /// Name of the service in the protocol.
@@ -72,9 +72,8 @@ pub struct Settings {
 
 impl std::fmt::Debug for Settings {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        let names = |pairs: &[(String, String)]| -> Vec<String> {
-            pairs.iter().map(|(name, _)| name.clone()).collect()
-        };
+        let names =
+            |pairs: &[(String, String)]| -> Vec<String> { pairs.iter().map(|(name, _)| name.clone()).collect() };
         f.debug_struct("Settings")
             .field("variables", &names(&self.variables))
             .field("secrets", &names(&self.secrets))
@@ -105,18 +104,12 @@ pub struct LogQuery {
 impl LogQuery {
     /// Calls of one function.
     pub fn of(function: impl Into<String>) -> Self {
-        Self {
-            function: function.into(),
-            ..Self::default()
-        }
+        Self { function: function.into(), ..Self::default() }
     }
 
     /// Also streams new entries until the stream is dropped.
     pub fn following(self) -> Self {
-        Self {
-            follow: true,
-            ..self
-        }
+        Self { follow: true, ..self }
     }
 }
 
@@ -137,53 +130,30 @@ impl Functions {
     /// Deploys several functions atomically. With `dry_run`, only validates them.
     ///
     /// Packages are files of the environment: put them with [`Storage`](crate::Storage) first.
-    pub async fn deploy(
-        &self,
-        functions: Vec<DeployedFunction>,
-        dry_run: bool,
-    ) -> Result<Deployed> {
+    pub async fn deploy(&self, functions: Vec<DeployedFunction>, dry_run: bool) -> Result<Deployed> {
         let call = match dry_run {
             true => self.repeatable("Deploy"),
             // A retry would conflict with the first attempt.
             false => self.once("Deploy"),
         };
-        let message = proto::DeployFunctionsRequest {
-            env: self.env_name(),
-            functions,
-            dry_run,
-        };
+        let message = proto::DeployFunctionsRequest { env: self.env_name(), functions, dry_run };
         let call = call.within(FUNCTION_DEPLOY_DEADLINE_MIN).long_running();
-        self.call(call, message, |mut client, request| async move {
-            client.deploy(request).await
-        })
-        .await
+        self.call(call, message, |mut client, request| async move { client.deploy(request).await }).await
     }
 
     /// All functions, by name.
     pub async fn list(&self) -> Result<Vec<FunctionInfo>> {
-        let message = proto::ListFunctionsRequest {
-            env: self.env_name(),
-        };
+        let message = proto::ListFunctionsRequest { env: self.env_name() };
         let call = self.repeatable("List");
-        let reply = self
-            .call(call, message, |mut client, request| async move {
-                client.list(request).await
-            })
-            .await?;
+        let reply = self.call(call, message, |mut client, request| async move { client.list(request).await }).await?;
         Ok(reply.functions)
     }
 
     /// A function and its versions, the newest first.
     pub async fn describe(&self, name: &str) -> Result<FunctionDetail> {
-        let message = proto::DescribeFunctionRequest {
-            env: self.env_name(),
-            name: name.to_owned(),
-        };
+        let message = proto::DescribeFunctionRequest { env: self.env_name(), name: name.to_owned() };
         let call = self.repeatable("Describe");
-        self.call(call, message, |mut client, request| async move {
-            client.describe(request).await
-        })
-        .await
+        self.call(call, message, |mut client, request| async move { client.describe(request).await }).await
     }
 
     /// Makes an earlier version live again; `None` = the one that the live one replaced.
@@ -194,26 +164,16 @@ impl Functions {
             number: number.unwrap_or_default(),
         };
         let call = self.once("Rollback").within(FUNCTION_DEPLOY_DEADLINE_MIN);
-        let reply = self
-            .call(call, message, |mut client, request| async move {
-                client.rollback(request).await
-            })
-            .await?;
+        let reply =
+            self.call(call, message, |mut client, request| async move { client.rollback(request).await }).await?;
         required(reply.function)
     }
 
     /// Removes a function with its versions, triggers, variables and secrets; `false` when there was none.
     pub async fn delete(&self, name: &str) -> Result<bool> {
-        let message = proto::DeleteFunctionRequest {
-            env: self.env_name(),
-            name: name.to_owned(),
-        };
+        let message = proto::DeleteFunctionRequest { env: self.env_name(), name: name.to_owned() };
         let call = self.once("Delete");
-        let reply = self
-            .call(call, message, |mut client, request| async move {
-                client.delete(request).await
-            })
-            .await?;
+        let reply = self.call(call, message, |mut client, request| async move { client.delete(request).await }).await?;
         Ok(reply.existed)
     }
 
@@ -227,11 +187,8 @@ impl Functions {
             removed: settings.removed,
         };
         let call = self.once("Configure").within(FUNCTION_DEPLOY_DEADLINE_MIN);
-        let reply = self
-            .call(call, message, |mut client, request| async move {
-                client.configure(request).await
-            })
-            .await?;
+        let reply =
+            self.call(call, message, |mut client, request| async move { client.configure(request).await }).await?;
         required(reply.function)
     }
 
@@ -239,12 +196,7 @@ impl Functions {
     ///
     /// With a `request_id`, the call is retried until its outcome is known, and runs once. Otherwise a lost response yields an
     /// error with [`is_unknown`](Error::is_unknown) set.
-    pub async fn invoke(
-        &self,
-        name: &str,
-        event: impl Into<Bytes>,
-        request_id: Option<&str>,
-    ) -> Result<Called> {
+    pub async fn invoke(&self, name: &str, event: impl Into<Bytes>, request_id: Option<&str>) -> Result<Called> {
         self.invoke_version(name, 0, event, request_id).await
     }
 
@@ -268,17 +220,11 @@ impl Functions {
             request_id: request_id.unwrap_or_default().to_owned(),
         };
         let call = call.within(FUNCTION_CALL_DEADLINE_MIN).long_running();
-        self.call(call, message, |mut client, request| async move {
-            client.invoke(request).await
-        })
-        .await
+        self.call(call, message, |mut client, request| async move { client.invoke(request).await }).await
     }
 
     /// The output and outcome of calls, oldest first. With `follow`, only an error ends the stream.
-    pub fn logs(
-        &self,
-        query: LogQuery,
-    ) -> impl Stream<Item = Result<FunctionLogEntry>> + Send + use<> {
+    pub fn logs(&self, query: LogQuery) -> impl Stream<Item = Result<FunctionLogEntry>> + Send + use<> {
         let following = LogStream {
             functions: self.clone(),
             query,
@@ -305,10 +251,7 @@ impl Functions {
             follow: query.follow,
         };
         let call = self.repeatable("Logs");
-        self.call(call, message, |mut client, request| async move {
-            client.logs(request).await
-        })
-        .await
+        self.call(call, message, |mut client, request| async move { client.logs(request).await }).await
     }
 
     async fn call<Q, A, F>(
@@ -411,9 +354,7 @@ impl LogStream {
             self.seen.pop_front();
         }
         self.seen.push_back(key);
-        let ended_ms = entry
-            .started_at_ms
-            .saturating_add((entry.took_us / 1000) as i64);
+        let ended_ms = entry.started_at_ms.saturating_add((entry.took_us / 1000) as i64);
         let overlap_ms = FUNCTION_LOG_OVERLAP.as_millis() as i64;
         self.query.since_ms = self.query.since_ms.max(ended_ms.saturating_sub(overlap_ms));
         true

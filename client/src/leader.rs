@@ -30,9 +30,7 @@ impl Leader {
 
     /// Clears the leader if it is still `failed`; it may have changed since.
     pub(crate) fn forget(&self, failed: usize) {
-        let _ = self
-            .0
-            .compare_exchange(failed, UNKNOWN, Ordering::Relaxed, Ordering::Relaxed);
+        let _ = self.0.compare_exchange(failed, UNKNOWN, Ordering::Relaxed, Ordering::Relaxed);
     }
 }
 

@@ -30,9 +30,7 @@ pub(crate) enum LinkError {
 impl From<Status> for LinkError {
     fn from(status: Status) -> Self {
         match status.code() {
-            Code::Unauthenticated | Code::PermissionDenied => {
-                Self::Unauthenticated(status.message().to_owned())
-            }
+            Code::Unauthenticated | Code::PermissionDenied => Self::Unauthenticated(status.message().to_owned()),
             code => Self::Broken(format!("{code}: {}", status.message())),
         }
     }
@@ -101,21 +99,15 @@ impl Drop for Waiting<'_> {
 
 impl Link {
     /// Opens the stream over `channel`.
-    pub(crate) async fn open(
-        channel: Channel,
-        credentials: Option<&Credentials>,
-    ) -> Result<Self, LinkError> {
+    pub(crate) async fn open(channel: Channel, credentials: Option<&Credentials>) -> Result<Self, LinkError> {
         let (queue, receiver) = mpsc::channel(QUEUE_REQUESTS_MAX);
         let mut request = tonic::Request::new(Frames::new(receiver));
         if let Some(credentials) = credentials {
-            let now_s = SystemTime::now()
-                .duration_since(UNIX_EPOCH)
-                .map_or(0, |since| since.as_secs());
+            let now_s = SystemTime::now().duration_since(UNIX_EPOCH).map_or(0, |since| since.as_secs());
             let value = credentials.authorization(auth::CALL_METHOD, now_s, &auth::nonce());
             let value = value.parse().map_err(|_| {
                 LinkError::Unauthenticated(
-                    "the credentials contain characters that are not allowed in a header"
-                        .to_owned(),
+                    "the credentials contain characters that are not allowed in a header".to_owned(),
                 )
             })?;
             request.metadata_mut().insert("authorization", value);
@@ -126,11 +118,7 @@ impl Link {
         let answers = client.call(request).await?.into_inner();
         let shared = Arc::new(Shared::default());
         tokio::spawn(read(answers, shared.clone()));
-        Ok(Self {
-            queue,
-            shared,
-            next_id: AtomicU64::new(1),
-        })
+        Ok(Self { queue, shared, next_id: AtomicU64::new(1) })
     }
 
     /// Whether requests may still be sent.
@@ -150,10 +138,7 @@ impl Link {
             }
             pending.waiters.insert(id, waiter);
         }
-        let waiting = Waiting {
-            shared: &self.shared,
-            id,
-        };
+        let waiting = Waiting { shared: &self.shared, id };
         // When the queue is closed the reader is about to end the link and tells every waiter why.
         let _ = self.queue.send(request).await;
         let answer = answer.await;

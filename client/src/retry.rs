@@ -63,27 +63,20 @@ pub(crate) fn decide(class: Class, was_ambiguous: bool, attempt: Attempt) -> Nex
     let may_have_happened = class == Class::Sequenced;
     let unknown = was_ambiguous && may_have_happened;
     match attempt {
-        Attempt::Answered(Some(response::Result::Failure(failure))) => {
-            after_failure(class, unknown, failure)
-        }
+        Attempt::Answered(Some(response::Result::Failure(failure))) => after_failure(class, unknown, failure),
         Attempt::Answered(Some(result)) => Next::Finish(result),
-        Attempt::Answered(None) => Next::Fail(
-            Error::malformed("the node sent an empty response").with_unknown(may_have_happened),
-        ),
-        Attempt::NotSent(LinkError::Unauthenticated(text))
-        | Attempt::Lost(LinkError::Unauthenticated(text)) => Next::Fail(
-            Error::new(ErrorKind::Unauthenticated, "UNAUTHENTICATED", text).with_unknown(unknown),
-        ),
-        Attempt::NotSent(LinkError::Broken(text)) => Next::Again {
-            because: Error::unavailable(text),
-            hint: None,
-            ambiguous: false,
-        },
-        Attempt::Lost(LinkError::Broken(text)) => Next::Again {
-            because: Error::unavailable(text),
-            hint: None,
-            ambiguous: may_have_happened,
-        },
+        Attempt::Answered(None) => {
+            Next::Fail(Error::malformed("the node sent an empty response").with_unknown(may_have_happened))
+        }
+        Attempt::NotSent(LinkError::Unauthenticated(text)) | Attempt::Lost(LinkError::Unauthenticated(text)) => {
+            Next::Fail(Error::new(ErrorKind::Unauthenticated, "UNAUTHENTICATED", text).with_unknown(unknown))
+        }
+        Attempt::NotSent(LinkError::Broken(text)) => {
+            Next::Again { because: Error::unavailable(text), hint: None, ambiguous: false }
+        }
+        Attempt::Lost(LinkError::Broken(text)) => {
+            Next::Again { because: Error::unavailable(text), hint: None, ambiguous: may_have_happened }
+        }
     }
 }
 
@@ -96,8 +89,7 @@ fn after_failure(class: Class, unknown: bool, failure: Failure) -> Next {
         code if is_authentication(code) => ErrorKind::Unauthenticated,
         _ => ErrorKind::Refused,
     };
-    let error =
-        Error::new(kind, failure.code, failure.message).with_request_id(&failure.request_id);
+    let error = Error::new(kind, failure.code, failure.message).with_request_id(&failure.request_id);
     match (kind, retry) {
         (ErrorKind::SessionExpired, Retry::Safe) if !unknown => Next::NewSession(error),
         (ErrorKind::SessionExpired, _) => Next::Fail(error.with_unknown(class == Class::Sequenced)),
@@ -107,16 +99,8 @@ fn after_failure(class: Class, unknown: bool, failure: Failure) -> Next {
             let broken = class == Class::Sequenced && error.code() == NODE_BROKEN;
             Next::Fail(error.with_unknown(silent || broken))
         }
-        (_, Retry::Safe) => Next::Again {
-            because: error,
-            hint,
-            ambiguous: false,
-        },
-        (_, Retry::SameSequence) => Next::Again {
-            because: error,
-            hint,
-            ambiguous: class == Class::Sequenced,
-        },
+        (_, Retry::Safe) => Next::Again { because: error, hint, ambiguous: false },
+        (_, Retry::SameSequence) => Next::Again { because: error, hint, ambiguous: class == Class::Sequenced },
     }
 }
 
@@ -128,10 +112,8 @@ fn leaves_outcome_unknown(kind: ErrorKind, code: &str) -> bool {
 
 /// Authentication and permission errors.
 fn is_authentication(code: &str) -> bool {
-    matches!(
-        code,
-        "UNAUTHENTICATED" | "PERMISSION_DENIED" | "DATABASE_PERMISSION_DENIED"
-    ) || code.starts_with("SIGN_PARAM_INVALID")
+    matches!(code, "UNAUTHENTICATED" | "PERMISSION_DENIED" | "DATABASE_PERMISSION_DENIED")
+        || code.starts_with("SIGN_PARAM_INVALID")
         || code.starts_with("INVALID_CREDENTIALS")
 }
 
@@ -143,9 +125,7 @@ pub(crate) fn pause(attempt: u32, endpoints: usize, rng: &mut impl Rng) -> Durat
     let Some(round) = attempt.checked_sub(endpoints as u32) else {
         return Duration::ZERO;
     };
-    let longest = BACKOFF_MIN
-        .saturating_mul(1 << round.min(10))
-        .min(BACKOFF_MAX);
+    let longest = BACKOFF_MIN.saturating_mul(1 << round.min(10)).min(BACKOFF_MAX);
     longest.mul_f64(rng.random_range(0.5..1.0))
 }
 
@@ -174,76 +154,39 @@ mod tests {
     #[test]
     fn an_answer_finishes() {
         let done = || Attempt::Answered(Some(response::Result::Done(Done {})));
-        assert!(matches!(
-            decide(Class::Sequenced, true, done()),
-            Next::Finish(_)
-        ));
-        assert!(matches!(
-            decide(Class::Repeatable, false, done()),
-            Next::Finish(_)
-        ));
+        assert!(matches!(decide(Class::Sequenced, true, done()), Next::Finish(_)));
+        assert!(matches!(decide(Class::Repeatable, false, done()), Next::Finish(_)));
     }
 
     #[test]
     fn a_lost_write_is_ambiguous_and_a_lost_read_is_not() {
-        assert!(matches!(
-            decide(Class::Sequenced, false, lost()),
-            Next::Again {
-                ambiguous: true,
-                ..
-            }
-        ));
-        assert!(matches!(
-            decide(Class::Repeatable, false, lost()),
-            Next::Again {
-                ambiguous: false,
-                ..
-            }
-        ));
+        assert!(matches!(decide(Class::Sequenced, false, lost()), Next::Again { ambiguous: true, .. }));
+        assert!(matches!(decide(Class::Repeatable, false, lost()), Next::Again { ambiguous: false, .. }));
         let not_sent = Attempt::NotSent(LinkError::Broken("refused".into()));
-        assert!(matches!(
-            decide(Class::Sequenced, false, not_sent),
-            Next::Again {
-                ambiguous: false,
-                ..
-            }
-        ));
+        assert!(matches!(decide(Class::Sequenced, false, not_sent), Next::Again { ambiguous: false, .. }));
     }
 
     #[test]
     fn refusals_are_final_and_known_even_after_an_ambiguous_attempt() {
-        let Next::Fail(error) = decide(
-            Class::Sequenced,
-            true,
-            failure("DATABASE_DUPLICATE_WRITE", Retry::Never),
-        ) else {
+        let Next::Fail(error) = decide(Class::Sequenced, true, failure("DATABASE_DUPLICATE_WRITE", Retry::Never))
+        else {
             panic!("a refusal must fail");
         };
-        assert_eq!(
-            (error.kind(), error.is_unknown(), error.request_id()),
-            (ErrorKind::Refused, false, "r1")
-        );
+        assert_eq!((error.kind(), error.is_unknown(), error.request_id()), (ErrorKind::Refused, false, "r1"));
     }
 
     #[test]
     fn a_refused_key_after_an_ambiguous_attempt_is_unknown() {
-        for (ambiguous, class, unknown) in [
-            (true, Class::Sequenced, true),
-            (false, Class::Sequenced, false),
-            (true, Class::Repeatable, false),
-        ] {
+        for (ambiguous, class, unknown) in
+            [(true, Class::Sequenced, true), (false, Class::Sequenced, false), (true, Class::Repeatable, false)]
+        {
             let attempts = [
                 failure("SIGN_PARAM_INVALID", Retry::Never),
                 Attempt::NotSent(LinkError::Unauthenticated("no".into())),
             ];
             for attempt in attempts {
-                let Next::Fail(error) = decide(class, ambiguous, attempt) else {
-                    panic!("must fail")
-                };
-                assert_eq!(
-                    (error.kind(), error.is_unknown()),
-                    (ErrorKind::Unauthenticated, unknown)
-                );
+                let Next::Fail(error) = decide(class, ambiguous, attempt) else { panic!("must fail") };
+                assert_eq!((error.kind(), error.is_unknown()), (ErrorKind::Unauthenticated, unknown));
             }
         }
     }
@@ -267,36 +210,16 @@ mod tests {
     #[test]
     fn retry_advice_is_followed() {
         let next = decide(Class::Sequenced, false, failure("UNAVAILABLE", Retry::Safe));
-        assert!(
-            matches!(next, Next::Again { ambiguous: false, hint: Some(hint), .. } if hint == "http://b")
-        );
-        let next = decide(
-            Class::Sequenced,
-            false,
-            failure("UNAVAILABLE", Retry::SameSequence),
-        );
-        assert!(matches!(
-            next,
-            Next::Again {
-                ambiguous: true,
-                ..
-            }
-        ));
+        assert!(matches!(next, Next::Again { ambiguous: false, hint: Some(hint), .. } if hint == "http://b"));
+        let next = decide(Class::Sequenced, false, failure("UNAVAILABLE", Retry::SameSequence));
+        assert!(matches!(next, Next::Again { ambiguous: true, .. }));
     }
 
     #[test]
     fn an_expired_session_is_replaced_only_when_nothing_can_have_happened() {
-        let next = decide(
-            Class::Sequenced,
-            false,
-            failure(SESSION_EXPIRED, Retry::Safe),
-        );
+        let next = decide(Class::Sequenced, false, failure(SESSION_EXPIRED, Retry::Safe));
         assert!(matches!(next, Next::NewSession(_)));
-        for (ambiguous, retry) in [
-            (true, Retry::Safe),
-            (false, Retry::Never),
-            (true, Retry::SameSequence),
-        ] {
+        for (ambiguous, retry) in [(true, Retry::Safe), (false, Retry::Never), (true, Retry::SameSequence)] {
             let next = decide(Class::Sequenced, ambiguous, failure(SESSION_EXPIRED, retry));
             assert!(matches!(next, Next::Fail(error) if error.is_unknown()));
         }
@@ -304,30 +227,12 @@ mod tests {
 
     #[test]
     fn nonsense_is_an_error_and_never_a_panic() {
-        let Next::Fail(error) = decide(Class::Sequenced, false, Attempt::Answered(None)) else {
-            panic!("must fail")
-        };
+        let Next::Fail(error) = decide(Class::Sequenced, false, Attempt::Answered(None)) else { panic!("must fail") };
         assert!(error.is_unknown());
-        let mut odd = Failure {
-            retry: 99,
-            ..Failure::default()
-        };
+        let mut odd = Failure { retry: 99, ..Failure::default() };
         odd.code = "X".into();
-        let next = decide(
-            Class::Sequenced,
-            false,
-            Attempt::Answered(Some(response::Result::Failure(odd))),
-        );
-        assert!(
-            matches!(
-                next,
-                Next::Again {
-                    ambiguous: true,
-                    ..
-                }
-            ),
-            "unknown advice is read as the careful one"
-        );
+        let next = decide(Class::Sequenced, false, Attempt::Answered(Some(response::Result::Failure(odd))));
+        assert!(matches!(next, Next::Again { ambiguous: true, .. }), "unknown advice is read as the careful one");
     }
 
     #[test]
@@ -338,10 +243,7 @@ mod tests {
         }
         for attempt in 3..100 {
             let pause = pause(attempt, 3, &mut rng);
-            assert!(
-                pause >= BACKOFF_MIN / 2 && pause <= BACKOFF_MAX,
-                "{attempt}: {pause:?}"
-            );
+            assert!(pause >= BACKOFF_MIN / 2 && pause <= BACKOFF_MAX, "{attempt}: {pause:?}");
         }
         assert!(pause(u32::MAX, 1, &mut rng) >= BACKOFF_MAX / 2);
     }

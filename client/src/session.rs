@@ -25,11 +25,7 @@ pub(crate) struct Window {
 impl Window {
     /// A window of at most `size` sequences, from 1 on.
     pub(crate) fn new(size: u64) -> Self {
-        Self {
-            size: size.clamp(1, SESSION_WINDOW_MAX),
-            next: 1,
-            settled: VecDeque::new(),
-        }
+        Self { size: size.clamp(1, SESSION_WINDOW_MAX), next: 1, settled: VecDeque::new() }
     }
 
     /// The next sequence, or `None` while the window is full.
@@ -45,9 +41,7 @@ impl Window {
     /// `sequence` will not be sent again. Returns how far the window moved.
     pub(crate) fn settle(&mut self, sequence: u64) -> usize {
         let lowest = self.next - self.settled.len() as u64;
-        let place = sequence
-            .checked_sub(lowest)
-            .and_then(|offset| self.settled.get_mut(offset as usize));
+        let place = sequence.checked_sub(lowest).and_then(|offset| self.settled.get_mut(offset as usize));
         let Some(place) = place else { return 0 };
         *place = true;
         let moved = self.settled.iter().take_while(|settled| **settled).count();
@@ -74,15 +68,8 @@ struct SessionState {
 
 impl Session {
     pub(crate) fn new(id: u64, window: u32) -> Self {
-        let state = SessionState {
-            window: Window::new(u64::from(window)),
-            used: Instant::now(),
-        };
-        Self {
-            id,
-            state: Mutex::new(state),
-            moved: Notify::new(),
-        }
+        let state = SessionState { window: Window::new(u64::from(window)), used: Instant::now() };
+        Self { id, state: Mutex::new(state), moved: Notify::new() }
     }
 
     fn state(&self) -> MutexGuard<'_, SessionState> {
@@ -108,10 +95,7 @@ impl Session {
                 state.window.take()
             };
             if let Some(sequence) = taken {
-                return Ticket {
-                    sequence,
-                    session: self.clone(),
-                };
+                return Ticket { sequence, session: self.clone() };
             }
             moved.await;
         }
@@ -175,22 +159,12 @@ mod tests {
     #[test]
     fn window_holds_back_while_its_oldest_is_open() {
         let mut window = Window::new(3);
-        assert_eq!(
-            [window.take(), window.take(), window.take(), window.take()],
-            [Some(1), Some(2), Some(3), None]
-        );
+        assert_eq!([window.take(), window.take(), window.take(), window.take()], [Some(1), Some(2), Some(3), None]);
         assert_eq!(window.settle(2), 0);
         assert_eq!(window.settle(3), 0);
-        assert_eq!(
-            window.take(),
-            None,
-            "sequence 1 is still open, 4 would push its outcome out"
-        );
+        assert_eq!(window.take(), None, "sequence 1 is still open, 4 would push its outcome out");
         assert_eq!(window.settle(1), 3);
-        assert_eq!(
-            [window.take(), window.take(), window.take(), window.take()],
-            [Some(4), Some(5), Some(6), None]
-        );
+        assert_eq!([window.take(), window.take(), window.take(), window.take()], [Some(4), Some(5), Some(6), None]);
     }
 
     #[test]

@@ -50,25 +50,16 @@ pub struct Sites {
 impl Client {
     /// The static site of the environment.
     pub fn sites(&self) -> Sites {
-        Sites {
-            client: self.clone(),
-        }
+        Sites { client: self.clone() }
     }
 }
 
 impl Sites {
     /// Makes `files` the live version. With `dry_run`, only reports what would change.
-    pub async fn deploy(
-        &self,
-        files: Vec<LocalFile>,
-        settings: SiteSettings,
-        dry_run: bool,
-    ) -> Result<Deployed> {
+    pub async fn deploy(&self, files: Vec<LocalFile>, settings: SiteSettings, dry_run: bool) -> Result<Deployed> {
         let id = Bytes::copy_from_slice(&rand::random::<[u8; 16]>());
-        let without_content = files.iter().map(|file| proto::SiteFile {
-            path: file.path.clone(),
-            pieces: Bytes::new(),
-        });
+        let without_content =
+            files.iter().map(|file| proto::SiteFile { path: file.path.clone(), pieces: Bytes::new() });
         let mut request = proto::DeploySiteRequest {
             env: self.client.env().to_owned(),
             upload: id.clone(),
@@ -83,10 +74,7 @@ impl Sites {
             file.pieces = pieces;
         }
         request.dry_run = dry_run;
-        Ok(Deployed {
-            response: self.send_deploy(request).await?,
-            sent_bytes: uploaded.sent_bytes,
-        })
+        Ok(Deployed { response: self.send_deploy(request).await?, sent_bytes: uploaded.sent_bytes })
     }
 
     /// The site's URL and versions.
@@ -101,10 +89,7 @@ impl Sites {
     /// Makes version `number` live, or else the version that the live one replaced.
     pub async fn rollback(&self, number: Option<u64>) -> Result<SiteInfo> {
         let call = Call::once(SERVICE, "Rollback", self.client.deadline());
-        let message = proto::RollbackSiteRequest {
-            env: self.client.env().to_owned(),
-            number: number.unwrap_or(0),
-        };
+        let message = proto::RollbackSiteRequest { env: self.client.env().to_owned(), number: number.unwrap_or(0) };
         let send = |channel, request| async move { service(channel).rollback(request).await };
         required(self.client.call(call, message, send).await?.site)
     }

@@ -57,9 +57,7 @@ use crate::proto;
 use crate::proto::storage_client::StorageClient;
 
 pub use download::Download;
-pub use file::{
-    Condition, DeletedFile, DeletedPage, FileLink, FilePage, FileQuery, NewFile, Stored, StoredFile,
-};
+pub use file::{Condition, DeletedFile, DeletedPage, FileLink, FilePage, FileQuery, NewFile, Stored, StoredFile};
 pub use inspect::{FileDetail, FileUsage, VerifyReport};
 pub use split::Fingerprint;
 pub use yunbase_protocol::{PUBLIC_URL, proof};
@@ -91,37 +89,21 @@ impl Storage {
 
     /// Chunking parameters, fetched once per client.
     async fn parameters(&self) -> Result<Parameters> {
-        let cached = self
-            .client
-            .core()
-            .file_parameters
-            .get_or_try_init(|| async {
-                let message = proto::StorageParametersRequest {
-                    env: self.env_name(),
-                };
-                let call = self.repeatable("Parameters");
-                let reply = self
-                    .call(call, message, |mut client, request| async move {
-                        client.parameters(request).await
-                    })
-                    .await?;
-                Parameters::of(&reply)
-            });
+        let cached = self.client.core().file_parameters.get_or_try_init(|| async {
+            let message = proto::StorageParametersRequest { env: self.env_name() };
+            let call = self.repeatable("Parameters");
+            let reply =
+                self.call(call, message, |mut client, request| async move { client.parameters(request).await }).await?;
+            Parameters::of(&reply)
+        });
         cached.await.cloned()
     }
 
     /// A file's metadata; `None` if it does not exist.
     pub async fn stat(&self, path: &str) -> Result<Option<StoredFile>> {
-        let message = proto::StatFileRequest {
-            env: self.env_name(),
-            path: path.to_owned(),
-        };
+        let message = proto::StatFileRequest { env: self.env_name(), path: path.to_owned() };
         let reply = self
-            .call(
-                self.repeatable("Stat"),
-                message,
-                |mut client, request| async move { client.stat(request).await },
-            )
+            .call(self.repeatable("Stat"), message, |mut client, request| async move { client.stat(request).await })
             .await?;
         Ok(reply.file.map(StoredFile::from))
     }
@@ -136,11 +118,7 @@ impl Storage {
             limit: query.limit,
         };
         let reply = self
-            .call(
-                self.repeatable("List"),
-                message,
-                |mut client, request| async move { client.list(request).await },
-            )
+            .call(self.repeatable("List"), message, |mut client, request| async move { client.list(request).await })
             .await?;
         Ok(reply.into())
     }
@@ -153,12 +131,7 @@ impl Storage {
             page: VecDeque<StoredFile>,
             ended: bool,
         }
-        let walk = Walk {
-            storage: self.clone(),
-            query: FileQuery::below(prefix),
-            page: VecDeque::new(),
-            ended: false,
-        };
+        let walk = Walk { storage: self.clone(), query: FileQuery::below(prefix), page: VecDeque::new(), ended: false };
         futures::stream::try_unfold(walk, |mut walk| async move {
             loop {
                 if let Some(file) = walk.page.pop_front() {
@@ -171,9 +144,7 @@ impl Storage {
                 match page.next {
                     // A cursor that does not advance would loop forever.
                     Some(next) if next <= walk.query.after => {
-                        return Err(Error::malformed(
-                            "the node returned a listing cursor that does not advance",
-                        ));
+                        return Err(Error::malformed("the node returned a listing cursor that does not advance"));
                     }
                     Some(next) => walk.query.after = next,
                     None => walk.ended = true,
@@ -185,17 +156,10 @@ impl Storage {
 
     /// Deletes a file; `false` when there was none.
     pub async fn delete(&self, path: &str, condition: Condition) -> Result<bool> {
-        let message = proto::DeleteFileRequest {
-            env: self.env_name(),
-            path: path.to_owned(),
-            condition: condition.into(),
-        };
+        let message =
+            proto::DeleteFileRequest { env: self.env_name(), path: path.to_owned(), condition: condition.into() };
         let reply = self
-            .call(
-                self.once("Delete"),
-                message,
-                |mut client, request| async move { client.delete(request).await },
-            )
+            .call(self.once("Delete"), message, |mut client, request| async move { client.delete(request).await })
             .await?;
         Ok(reply.deleted)
     }
@@ -209,38 +173,23 @@ impl Storage {
             limit: 0,
         };
         let call = self.repeatable("ListDeleted");
-        let reply = self
-            .call(call, message, |mut client, request| async move {
-                client.list_deleted(request).await
-            })
-            .await?;
+        let reply =
+            self.call(call, message, |mut client, request| async move { client.list_deleted(request).await }).await?;
         reply.try_into()
     }
 
     /// Restores a deleted file by its version. Fails if another file now has its path.
     pub async fn restore(&self, version: &str) -> Result<StoredFile> {
-        let message = proto::RestoreFileRequest {
-            env: self.env_name(),
-            version: version.to_owned(),
-        };
+        let message = proto::RestoreFileRequest { env: self.env_name(), version: version.to_owned() };
         let reply = self
-            .call(
-                self.once("Restore"),
-                message,
-                |mut client, request| async move { client.restore(request).await },
-            )
+            .call(self.once("Restore"), message, |mut client, request| async move { client.restore(request).await })
             .await?;
         file::required(reply.file)
     }
 
     /// Copies `from` and its properties to `to` without transferring content. With `from_version`, only that version is
     /// copied.
-    pub async fn copy(
-        &self,
-        from: &str,
-        from_version: Option<&str>,
-        to: impl Into<NewFile>,
-    ) -> Result<StoredFile> {
+    pub async fn copy(&self, from: &str, from_version: Option<&str>, to: impl Into<NewFile>) -> Result<StoredFile> {
         let message = proto::CopyFileRequest {
             env: self.env_name(),
             from: from.to_owned(),
@@ -249,11 +198,7 @@ impl Storage {
             keep_properties: true,
         };
         let reply = self
-            .call(
-                self.once("Copy"),
-                message,
-                |mut client, request| async move { client.copy(request).await },
-            )
+            .call(self.once("Copy"), message, |mut client, request| async move { client.copy(request).await })
             .await?;
         file::required(reply.file)
     }
@@ -266,24 +211,17 @@ impl Storage {
             life_s: life.map_or(0, |life| life.as_secs().max(1)),
         };
         let (reply, public_url) = self
-            .call(
-                self.repeatable("Link"),
-                message,
-                |mut client, request| async move {
-                    let response = client.link(request).await?;
-                    let url = response.metadata().get(PUBLIC_URL);
-                    let url = url.and_then(|url| url.to_str().ok()).map(str::to_owned);
-                    Ok(response.map(|link| (link, url)))
-                },
-            )
+            .call(self.repeatable("Link"), message, |mut client, request| async move {
+                let response = client.link(request).await?;
+                let url = response.metadata().get(PUBLIC_URL);
+                let url = url.and_then(|url| url.to_str().ok()).map(str::to_owned);
+                Ok(response.map(|link| (link, url)))
+            })
             .await?;
         // Every node accepts links issued by any other, so any endpoint will do.
         let endpoints = &self.client.core().endpoints;
         let origin = public_url.unwrap_or_else(|| endpoints.get(endpoints.pick()).uri.clone());
-        Ok(FileLink {
-            url: format!("{origin}{}", reply.path_and_query),
-            until_s: reply.until_s,
-        })
+        Ok(FileLink { url: format!("{origin}{}", reply.path_and_query), until_s: reply.until_s })
     }
 
     /// Sends `message` with `send`, with retries.

@@ -49,10 +49,7 @@ pub async fn connect(
     let started = Instant::now();
     let failure = match tokio::time::timeout(timeout, Box::pin(detect(direct))).await {
         Ok(Ok(Some(channel))) => {
-            return Ok(Connected {
-                channel,
-                is_tunnel: false,
-            });
+            return Ok(Connected { channel, is_tunnel: false });
         }
         Ok(Ok(None)) => None,
         Ok(Err(error)) if is_unreachable(&error) => {
@@ -63,10 +60,7 @@ pub async fn connect(
     };
     let proxy = Proxy::new(direct.uri(), ca_certificate_pem).map_err(Status::unavailable)?;
     match Box::pin(through_tunnel(proxy, timeout, request_timeout)).await {
-        Ok(channel) => Ok(Connected {
-            channel,
-            is_tunnel: true,
-        }),
+        Ok(channel) => Ok(Connected { channel, is_tunnel: true }),
         Err(error) => Err(match find_cause::<Refusal>(&error) {
             Some(refusal) => refusal.to_status(),
             None => Status::unavailable(causes(failure.as_ref().unwrap_or(&error))),
@@ -122,6 +116,5 @@ fn is_unreachable(error: &tonic::transport::Error) -> bool {
 }
 
 fn find_cause<'a, T: Error + 'static>(error: &'a (dyn Error + 'static)) -> Option<&'a T> {
-    std::iter::successors(Some(error), |&error| error.source())
-        .find_map(|error| error.downcast_ref::<T>())
+    std::iter::successors(Some(error), |&error| error.source()).find_map(|error| error.downcast_ref::<T>())
 }

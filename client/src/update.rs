@@ -70,10 +70,7 @@ impl Update {
     }
 
     fn with(mut self, operator: &str, path: String, value: Bson) -> Self {
-        let members = self
-            .0
-            .entry(operator)
-            .or_insert_with(|| Bson::Document(Document::new()));
+        let members = self.0.entry(operator).or_insert_with(|| Bson::Document(Document::new()));
         // A caller's document may hold a non-document under the operator; overwrite it.
         if let Bson::Document(members) = members {
             members.insert(path, value);
@@ -94,11 +91,7 @@ impl From<Document> for Update {
 
 impl std::fmt::Display for Update {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        write!(
-            f,
-            "{}",
-            Bson::Document(self.0.clone()).into_relaxed_extjson()
-        )
+        write!(f, "{}", Bson::Document(self.0.clone()).into_relaxed_extjson())
     }
 }
 
@@ -111,21 +104,12 @@ mod tests {
     #[test]
     fn operators_gather_under_one_key_each() {
         let update = set("a", 1).set("b", "x").inc("n", 2).unset("old");
-        assert_eq!(
-            update.0,
-            doc! {"$set": {"a": 1, "b": "x"}, "$inc": {"n": 2}, "$unset": {"old": ""}}
-        );
+        assert_eq!(update.0, doc! {"$set": {"a": 1, "b": "x"}, "$inc": {"n": 2}, "$unset": {"old": ""}});
     }
 
     #[test]
     fn hand_written_documents_can_be_continued() {
-        assert_eq!(
-            Update::from(doc! {"$set": {"a": 1}}).set("b", 2).0,
-            doc! {"$set": {"a": 1, "b": 2}}
-        );
-        assert_eq!(
-            Update::from(doc! {"$set": 7}).set("b", 2).0,
-            doc! {"$set": {"b": 2}}
-        );
+        assert_eq!(Update::from(doc! {"$set": {"a": 1}}).set("b", 2).0, doc! {"$set": {"a": 1, "b": 2}});
+        assert_eq!(Update::from(doc! {"$set": 7}).set("b", 2).0, doc! {"$set": {"b": 2}});
     }
 }

@@ -13,17 +13,13 @@ pub(crate) fn from_document(document: &Document, name: &str) -> Result<Bytes> {
         return Ok(Bytes::new());
     }
     let bytes = document.to_vec();
-    bytes
-        .map(Bytes::from)
-        .map_err(|error| Error::invalid(format!("cannot encode the {name} as BSON: {error}")))
+    bytes.map(Bytes::from).map_err(|error| Error::invalid(format!("cannot encode the {name} as BSON: {error}")))
 }
 
 /// Serializes a value to BSON.
 pub(crate) fn from_value<T: Serialize>(value: &T) -> Result<Bytes> {
     let bytes = bson::serialize_to_vec(value);
-    bytes
-        .map(Bytes::from)
-        .map_err(|error| Error::invalid(format!("the value is not a document: {error}")))
+    bytes.map(Bytes::from).map_err(|error| Error::invalid(format!("the value is not a document: {error}")))
 }
 
 /// Encodes `{_id: id}` for point reads, without an intermediate `Document`.
@@ -47,11 +43,7 @@ pub(crate) fn to_value<T: DeserializeOwned>(document: &[u8]) -> Result<T> {
 pub(crate) fn to_id(document: &[u8]) -> Result<Bson> {
     let malformed = || Error::malformed("the node sent an _id that is not BSON");
     let document = RawDocument::from_bytes(document).map_err(|_| malformed())?;
-    let (_, value): (_, RawBsonRef<'_>) = document
-        .iter()
-        .next()
-        .ok_or_else(malformed)?
-        .map_err(|_| malformed())?;
+    let (_, value): (_, RawBsonRef<'_>) = document.iter().next().ok_or_else(malformed)?.map_err(|_| malformed())?;
     Bson::try_from(value).map_err(|_| malformed())
 }
 
@@ -63,12 +55,7 @@ mod tests {
 
     #[test]
     fn ids_round_trip_and_garbage_is_an_error() {
-        for id in [
-            Bson::String("x".into()),
-            Bson::Int32(1),
-            Bson::Int64(1 << 40),
-            Bson::Double(0.5),
-        ] {
+        for id in [Bson::String("x".into()), Bson::Int32(1), Bson::Int64(1 << 40), Bson::Double(0.5)] {
             let mut document = Document::new();
             document.insert("", id.clone());
             assert_eq!(to_id(&document.to_vec().unwrap()).unwrap(), id);
@@ -87,13 +74,7 @@ mod tests {
 
     #[test]
     fn point_filters_equal_their_long_form() {
-        assert_eq!(
-            id_filter(&Bson::String("k".into())).unwrap(),
-            doc! {"_id": "k"}.to_vec().unwrap()
-        );
-        assert_eq!(
-            id_filter(&Bson::Double(1.5)).unwrap(),
-            doc! {"_id": {"$eq": 1.5}}.to_vec().unwrap()
-        );
+        assert_eq!(id_filter(&Bson::String("k".into())).unwrap(), doc! {"_id": "k"}.to_vec().unwrap());
+        assert_eq!(id_filter(&Bson::Double(1.5)).unwrap(), doc! {"_id": {"$eq": 1.5}}.to_vec().unwrap());
     }
 }

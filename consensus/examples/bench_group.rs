@@ -16,8 +16,8 @@ use tokio::net::TcpListener;
 use tokio::time::Instant;
 use tonic::transport::server::TcpIncoming;
 use yunbase_consensus::{
-    ClusterId, Command, Group, GroupId, GrpcNetwork, Host, HostOptions, LogEngine, LogOptions,
-    NodeId, Peer, StateMachine, plain_endpoints,
+    ClusterId, Command, Group, GroupId, GrpcNetwork, Host, HostOptions, LogEngine, LogOptions, NodeId, Peer,
+    StateMachine, plain_endpoints,
 };
 
 const VALUE_BYTES: usize = 1024;
@@ -60,13 +60,7 @@ struct Args {
 }
 
 fn args() -> Args {
-    let mut args = Args {
-        seconds: 3,
-        dir: None,
-        pipeline: None,
-        idle_groups: None,
-        heartbeat: None,
-    };
+    let mut args = Args { seconds: 3, dir: None, pipeline: None, idle_groups: None, heartbeat: None };
     let mut words = std::env::args().skip(1);
     while let Some(flag) = words.next() {
         let value = words.next().unwrap();
@@ -108,35 +102,20 @@ async fn start(dir: &Path, args: &Args) -> Vec<Host> {
         }
         let host = Host::start(options, log).unwrap();
         for group in 0..groups {
-            host.open_group(GroupId(group), Arc::new(Nothing::default()))
-                .await
-                .unwrap();
+            host.open_group(GroupId(group), Arc::new(Nothing::default())).await.unwrap();
         }
         let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
-        members.insert(
-            node as NodeId,
-            Peer {
-                address: listener.local_addr().unwrap().to_string(),
-            },
-        );
+        members.insert(node as NodeId, Peer { address: listener.local_addr().unwrap().to_string() });
         let service = host.peer_service();
         host.runtime().spawn(async move {
             let incoming = TcpIncoming::from(listener).with_nodelay(Some(true));
-            tonic::transport::Server::builder()
-                .add_service(service)
-                .serve_with_incoming(incoming)
-                .await
-                .unwrap();
+            tonic::transport::Server::builder().add_service(service).serve_with_incoming(incoming).await.unwrap();
         });
         hosts.push(host);
     }
     for group in 0..groups {
         let host = &hosts[group as usize % 3];
-        host.group(GroupId(group))
-            .unwrap()
-            .bootstrap(members.clone())
-            .await
-            .unwrap();
+        host.group(GroupId(group)).unwrap().bootstrap(members.clone()).await.unwrap();
     }
     hosts
 }
@@ -191,13 +170,8 @@ async fn measure(name: &str, group: &Group, clients: usize, seconds: u64, work: 
     let count = latencies.len();
     let after = group.metrics();
     let batch = match work {
-        Work::Write => {
-            (after.commands - before.commands) as f64 / (after.entries - before.entries) as f64
-        }
-        Work::Read => {
-            (after.reads - before.reads) as f64
-                / (after.read_rounds - before.read_rounds).max(1) as f64
-        }
+        Work::Write => (after.commands - before.commands) as f64 / (after.entries - before.entries) as f64,
+        Work::Read => (after.reads - before.reads) as f64 / (after.read_rounds - before.read_rounds).max(1) as f64,
     };
     println!(
         "{name:<14} {clients:>4} clients {:>8.0}/s  p50 {:>6} us  p99 {:>6} us  batch {batch:>6.1}  cpu {:>5.1} us/op",
@@ -212,10 +186,7 @@ async fn measure(name: &str, group: &Group, clients: usize, seconds: u64, work: 
 async fn main() {
     let args = args();
     let temporary = tempfile::tempdir().unwrap();
-    let dir = args
-        .dir
-        .clone()
-        .unwrap_or_else(|| temporary.path().to_owned());
+    let dir = args.dir.clone().unwrap_or_else(|| temporary.path().to_owned());
     let hosts = start(&dir, &args).await;
     let number = leader(&hosts, GroupId(0)).await;
     let leading = hosts[number].group(GroupId(0)).unwrap();
@@ -225,21 +196,11 @@ async fn main() {
         let (cpu_before, began) = (cpu(), Instant::now());
         tokio::time::sleep(Duration::from_secs(args.seconds)).await;
         let share = (cpu() - cpu_before).as_secs_f64() / began.elapsed().as_secs_f64();
-        println!(
-            "idle: {:.2} % of a core for each of three hosts",
-            share * 100.0 / 3.0
-        );
+        println!("idle: {:.2} % of a core for each of three hosts", share * 100.0 / 3.0);
         return;
     }
     // The first leader may still be on its way in.
-    while leading
-        .propose(
-            Bytes::from_static(b"first"),
-            Instant::now() + Duration::from_secs(1),
-        )
-        .await
-        .is_err()
-    {
+    while leading.propose(Bytes::from_static(b"first"), Instant::now() + Duration::from_secs(1)).await.is_err() {
         tokio::time::sleep(Duration::from_millis(10)).await;
     }
     for clients in [1, 64, 256] {
@@ -247,13 +208,6 @@ async fn main() {
     }
     for clients in [1, 64, 256] {
         measure("read leader", &leading, clients, args.seconds, Work::Read).await;
-        measure(
-            "read follower",
-            &following,
-            clients,
-            args.seconds,
-            Work::Read,
-        )
-        .await;
+        measure("read follower", &following, clients, args.seconds, Work::Read).await;
     }
 }

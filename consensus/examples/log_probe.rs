@@ -10,39 +10,19 @@ use yunbase_consensus::{GroupId, LogEngine, LogOptions, ProbeOptions, probe};
 #[tokio::main]
 async fn main() -> std::io::Result<()> {
     let mut arguments = std::env::args().skip(1);
-    let folder = arguments
-        .next()
-        .map_or_else(std::env::temp_dir, PathBuf::from);
-    let seconds = arguments
-        .next()
-        .and_then(|seconds| seconds.parse().ok())
-        .unwrap_or(3.0);
+    let folder = arguments.next().map_or_else(std::env::temp_dir, PathBuf::from);
+    let seconds = arguments.next().and_then(|seconds| seconds.parse().ok()).unwrap_or(3.0);
     let dir = tempfile::tempdir_in(folder)?;
 
     let engine = LogEngine::open(&dir.path().join("idle"), LogOptions::default())?;
-    println!(
-        "idle: {} KiB resident, groups {:?}",
-        resident_kib(),
-        engine.groups().len()
-    );
+    println!("idle: {} KiB resident, groups {:?}", resident_kib(), engine.groups().len());
     engine.drop_group(GroupId(0)).await?;
     engine.close().await?;
 
-    println!(
-        "waiters  appends/s  entries/sync  sync mean µs  append p50/p99 µs  write mean µs  resident KiB"
-    );
+    println!("waiters  appends/s  entries/sync  sync mean µs  append p50/p99 µs  write mean µs  resident KiB");
     for waiters in [1, 64, 256] {
-        let options = ProbeOptions {
-            waiters,
-            entry_bytes: 1024,
-            duration: Duration::from_secs_f64(seconds),
-        };
-        let report = probe(
-            &dir.path().join(waiters.to_string()),
-            LogOptions::default(),
-            &options,
-        )
-        .await?;
+        let options = ProbeOptions { waiters, entry_bytes: 1024, duration: Duration::from_secs_f64(seconds) };
+        let report = probe(&dir.path().join(waiters.to_string()), LogOptions::default(), &options).await?;
         let stats = &report.stats;
         println!(
             "{waiters:7}  {:9.0}  {:12.1}  {:12}  {:>8}/{:<8}  {:13}  {:12}",
@@ -60,12 +40,6 @@ async fn main() -> std::io::Result<()> {
 
 fn resident_kib() -> u64 {
     let status = std::fs::read_to_string(Path::new("/proc/self/status")).unwrap_or_default();
-    let line = status
-        .lines()
-        .find_map(|line| line.strip_prefix("VmRSS:"))
-        .unwrap_or_default();
-    line.trim()
-        .trim_end_matches(" kB")
-        .parse()
-        .unwrap_or_default()
+    let line = status.lines().find_map(|line| line.strip_prefix("VmRSS:")).unwrap_or_default();
+    line.trim().trim_end_matches(" kB").parse().unwrap_or_default()
 }

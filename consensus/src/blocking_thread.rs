@@ -23,15 +23,11 @@ pub(crate) struct BlockingThread {
 }
 
 /// Runs `work` in the runtime's blocking pool. An error means that it panicked.
-pub(crate) async fn run_blocking<T: Send + 'static>(
-    work: impl FnOnce() -> T + Send + 'static,
-) -> io::Result<T> {
+pub(crate) async fn run_blocking<T: Send + 'static>(work: impl FnOnce() -> T + Send + 'static) -> io::Result<T> {
     if is_deterministic() {
         return Ok(work());
     }
-    tokio::task::spawn_blocking(work)
-        .await
-        .map_err(io::Error::other)
+    tokio::task::spawn_blocking(work).await.map_err(io::Error::other)
 }
 
 impl BlockingThread {
@@ -41,19 +37,14 @@ impl BlockingThread {
             return Ok(Self { work: None });
         }
         let (work, queue) = mpsc::channel::<Work>();
-        std::thread::Builder::new()
-            .name(name)
-            .spawn(move || queue.into_iter().for_each(|work| work()))?;
+        std::thread::Builder::new().name(name).spawn(move || queue.into_iter().for_each(|work| work()))?;
         Ok(Self { work: Some(work) })
     }
 
     /// Runs `work` after everything given before. It runs to its end even if the caller stops
     /// waiting; each caller waits for its own work, so the queue is as long as there are callers.
     /// An error means that `work` panicked.
-    pub(crate) async fn run<T: Send + 'static>(
-        &self,
-        work: impl FnOnce() -> T + Send + 'static,
-    ) -> io::Result<T> {
+    pub(crate) async fn run<T: Send + 'static>(&self, work: impl FnOnce() -> T + Send + 'static) -> io::Result<T> {
         let Some(queue) = &self.work else {
             return Ok(work());
         };
@@ -90,12 +81,7 @@ mod tests {
         futures::future::join_all(runs).await;
         assert_eq!(*seen.lock(), (0..100).collect::<Vec<_>>());
         // `resume_unwind` panics without the message on stderr.
-        assert!(
-            thread
-                .run(|| std::panic::resume_unwind(Box::new(())))
-                .await
-                .is_err()
-        );
+        assert!(thread.run(|| std::panic::resume_unwind(Box::new(()))).await.is_err());
         assert_eq!(thread.run(|| 7).await.unwrap(), 7);
     }
 }

@@ -39,9 +39,7 @@ enum Voice {
 }
 
 impl Voice {
-    const USUAL: Self = Self::Speaks {
-        looks_in_minority: 0,
-    };
+    const USUAL: Self = Self::Speaks { looks_in_minority: 0 };
 
     fn after(self, reach: Reach, now: Instant, options: &RaftOptions) -> Self {
         match (self, reach) {
@@ -50,9 +48,7 @@ impl Voice {
             (Self::Silent { until }, _) if now < until => self,
             (Self::Speaks { looks_in_minority }, Reach::Minority) => match looks_in_minority + 1 {
                 // A follower's lease, its longest wait, and one more for a split vote.
-                LOOKS.. => Self::Silent {
-                    until: now + 3 * options.election_max,
-                },
+                LOOKS.. => Self::Silent { until: now + 3 * options.election_max },
                 looks_in_minority => Self::Speaks { looks_in_minority },
             },
             _ => Self::USUAL,
@@ -61,16 +57,12 @@ impl Voice {
 }
 
 fn reach(metrics: &RaftMetrics<TypeConfig>, lease: Duration) -> Reach {
-    if metrics
-        .last_quorum_acked
-        .is_some_and(|at| at.elapsed() < lease)
-    {
+    if metrics.last_quorum_acked.is_some_and(|at| at.elapsed() < lease) {
         return Reach::Quorum;
     }
     let voters = metrics.membership_config.membership().voter_ids();
-    let mut answers = voters
-        .filter(|voter| *voter != metrics.id)
-        .filter_map(|voter| *metrics.heartbeat.as_ref()?.get(&voter)?);
+    let mut answers =
+        voters.filter(|voter| *voter != metrics.id).filter_map(|voter| *metrics.heartbeat.as_ref()?.get(&voter)?);
     match answers.any(|at| at.elapsed() < lease) {
         true => Reach::Minority,
         false => Reach::Nobody,
@@ -96,9 +88,7 @@ pub(crate) async fn run(host: Weak<HostInner>, options: RaftOptions) {
                 voices.insert(key, voice.after(reach, Instant::now(), &options));
             }
         }
-        let silent = voices
-            .iter()
-            .filter(|(_, voice)| matches!(voice, Voice::Silent { .. }));
+        let silent = voices.iter().filter(|(_, voice)| matches!(voice, Voice::Silent { .. }));
         *host.peers.silent.write() = silent.map(|(key, _)| *key).collect();
     }
 }

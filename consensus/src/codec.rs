@@ -23,26 +23,13 @@ pub(crate) enum CodecError {
     TooShort { what: &'static str, length: usize },
     /// Another kind of record, or garbage.
     #[error("{what}: found magic {found:#04x}, expected {expected:#04x}")]
-    WrongMagic {
-        what: &'static str,
-        found: u8,
-        expected: u8,
-    },
+    WrongMagic { what: &'static str, found: u8, expected: u8 },
     /// Written by a later release.
-    #[error(
-        "{what}: version {found} is not supported by this release, which reads {known}; upgrade this node"
-    )]
-    UnknownVersion {
-        what: &'static str,
-        found: u8,
-        known: u8,
-    },
+    #[error("{what}: version {found} is not supported by this release, which reads {known}; upgrade this node")]
+    UnknownVersion { what: &'static str, found: u8, known: u8 },
     /// The body does not decode.
     #[error("{what}: {source}")]
-    Body {
-        what: &'static str,
-        source: bincode::Error,
-    },
+    Body { what: &'static str, source: bincode::Error },
 }
 
 impl From<CodecError> for io::Error {
@@ -65,10 +52,7 @@ pub(crate) struct Format {
 }
 
 fn options(body_bytes_max: u64) -> impl Options {
-    bincode::DefaultOptions::new()
-        .with_fixint_encoding()
-        .reject_trailing_bytes()
-        .with_limit(body_bytes_max)
+    bincode::DefaultOptions::new().with_fixint_encoding().reject_trailing_bytes().with_limit(body_bytes_max)
 }
 
 impl Format {
@@ -76,15 +60,11 @@ impl Format {
     pub(crate) fn encode<T: Serialize>(&self, value: &T) -> Result<Vec<u8>, CodecError> {
         let what = self.what;
         let body_error = |source| CodecError::Body { what, source };
-        let size = options(self.body_bytes_max)
-            .serialized_size(value)
-            .map_err(body_error)?;
+        let size = options(self.body_bytes_max).serialized_size(value).map_err(body_error)?;
         let mut record = Vec::with_capacity(size as usize + ENVELOPE_BYTES);
         record.push(self.magic);
         record.push(self.version);
-        options(self.body_bytes_max)
-            .serialize_into(&mut record, value)
-            .map_err(body_error)?;
+        options(self.body_bytes_max).serialize_into(&mut record, value).map_err(body_error)?;
         Ok(record)
     }
 
@@ -92,28 +72,15 @@ impl Format {
     pub(crate) fn decode<T: DeserializeOwned>(&self, record: &[u8]) -> Result<T, CodecError> {
         let what = self.what;
         let [magic, version, body @ ..] = record else {
-            return Err(CodecError::TooShort {
-                what,
-                length: record.len(),
-            });
+            return Err(CodecError::TooShort { what, length: record.len() });
         };
         if *magic != self.magic {
-            return Err(CodecError::WrongMagic {
-                what,
-                found: *magic,
-                expected: self.magic,
-            });
+            return Err(CodecError::WrongMagic { what, found: *magic, expected: self.magic });
         }
         if *version != self.version {
-            return Err(CodecError::UnknownVersion {
-                what,
-                found: *version,
-                known: self.version,
-            });
+            return Err(CodecError::UnknownVersion { what, found: *version, known: self.version });
         }
-        options(self.body_bytes_max)
-            .deserialize(body)
-            .map_err(|source| CodecError::Body { what, source })
+        options(self.body_bytes_max).deserialize(body).map_err(|source| CodecError::Body { what, source })
     }
 }
 
@@ -121,24 +88,13 @@ impl Format {
 mod tests {
     use super::*;
 
-    const FORMAT: Format = Format {
-        what: "sample",
-        magic: 0xA1,
-        version: 3,
-        body_bytes_max: 64,
-    };
+    const FORMAT: Format = Format { what: "sample", magic: 0xA1, version: 3, body_bytes_max: 64 };
 
     #[test]
     fn round_trips_and_has_a_fixed_layout() {
         let record = FORMAT.encode(&(7u32, vec![1u8, 2])).unwrap();
-        assert_eq!(
-            hex(&record),
-            "a103070000000200000000000000".to_owned() + "0102"
-        );
-        assert_eq!(
-            FORMAT.decode::<(u32, Vec<u8>)>(&record).unwrap(),
-            (7, vec![1, 2])
-        );
+        assert_eq!(hex(&record), "a103070000000200000000000000".to_owned() + "0102");
+        assert_eq!(FORMAT.decode::<(u32, Vec<u8>)>(&record).unwrap(), (7, vec![1, 2]));
     }
 
     #[test]
@@ -146,30 +102,15 @@ mod tests {
         let record = FORMAT.encode(&7u32).unwrap();
         let mut trailing = record.clone();
         trailing.push(0);
-        assert!(matches!(
-            FORMAT.decode::<u32>(&trailing),
-            Err(CodecError::Body { .. })
-        ));
-        assert!(matches!(
-            FORMAT.decode::<u32>(&record[..5]),
-            Err(CodecError::Body { .. })
-        ));
-        assert!(matches!(
-            FORMAT.decode::<u32>(&record[..1]),
-            Err(CodecError::TooShort { .. })
-        ));
+        assert!(matches!(FORMAT.decode::<u32>(&trailing), Err(CodecError::Body { .. })));
+        assert!(matches!(FORMAT.decode::<u32>(&record[..5]), Err(CodecError::Body { .. })));
+        assert!(matches!(FORMAT.decode::<u32>(&record[..1]), Err(CodecError::TooShort { .. })));
         let mut other = record.clone();
         other[0] = 0;
-        assert!(matches!(
-            FORMAT.decode::<u32>(&other),
-            Err(CodecError::WrongMagic { .. })
-        ));
+        assert!(matches!(FORMAT.decode::<u32>(&other), Err(CodecError::WrongMagic { .. })));
         other = record;
         other[1] = 9;
-        assert!(matches!(
-            FORMAT.decode::<u32>(&other),
-            Err(CodecError::UnknownVersion { .. })
-        ));
+        assert!(matches!(FORMAT.decode::<u32>(&other), Err(CodecError::UnknownVersion { .. })));
         assert!(FORMAT.encode(&vec![0u8; 65]).is_err());
         // A length prefix that claims more than the limit must fail before it allocates.
         let mut huge = vec![0xA1, 3];

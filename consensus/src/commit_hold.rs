@@ -64,34 +64,20 @@ mod tests {
     use crate::types::{Entry, LeaderId, LogId, Vote};
 
     fn log_id(index: u64) -> LogId {
-        LogId::new(
-            LeaderId {
-                term: 1,
-                node_id: 1,
-            },
-            index,
-        )
+        LogId::new(LeaderId { term: 1, node_id: 1 }, index)
     }
 
     fn append(entries: std::ops::Range<u64>, commit: u64) -> Append {
         Append {
             vote: Vote::new_committed(1, 1),
             prev_log_id: None,
-            entries: entries
-                .map(|index| Entry {
-                    log_id: log_id(index),
-                    payload: EntryPayload::Blank,
-                })
-                .collect(),
+            entries: entries.map(|index| Entry { log_id: log_id(index), payload: EntryPayload::Blank }).collect(),
             leader_commit: Some(log_id(commit)),
         }
     }
 
     /// Number of entries and commit of each append that came through.
-    async fn seen(
-        held: &mut (impl Stream<Item = Append> + Unpin),
-        count: usize,
-    ) -> Vec<(usize, u64)> {
+    async fn seen(held: &mut (impl Stream<Item = Append> + Unpin), count: usize) -> Vec<(usize, u64)> {
         let appends: Vec<_> = held.take(count).collect().await;
         appends
             .iter()
@@ -108,12 +94,7 @@ mod tests {
         let wanted = CommitWanted::default();
         let held = hold_commits(UnboundedReceiverStream::new(receiver), wanted.clone());
         let mut held = std::pin::pin!(held);
-        for each in [
-            append(1..2, 0),
-            append(2..2, 1),
-            append(2..4, 1),
-            append(4..4, 3),
-        ] {
+        for each in [append(1..2, 0), append(2..2, 1), append(2..4, 1), append(4..4, 3)] {
             sender.send(each).unwrap();
         }
         let begun = tokio::time::Instant::now();
@@ -127,10 +108,6 @@ mod tests {
 
         sender.send(append(4..4, 5)).unwrap();
         drop(sender);
-        assert_eq!(
-            seen(&mut held, 2).await,
-            [(0, 5)],
-            "the end lets go as well"
-        );
+        assert_eq!(seen(&mut held, 2).await, [(0, 5)], "the end lets go as well");
     }
 }

@@ -48,9 +48,7 @@ struct Marks {
 impl Marks {
     fn is_idle(&mut self, applied_bytes: u64, now: Instant) -> bool {
         match self.busy {
-            Some((bytes, at)) if applied_bytes.abs_diff(bytes) < IDLE_BYTES => {
-                now >= at + IDLE_TIME
-            }
+            Some((bytes, at)) if applied_bytes.abs_diff(bytes) < IDLE_BYTES => now >= at + IDLE_TIME,
             _ => {
                 self.busy = Some((applied_bytes, now));
                 false
@@ -59,16 +57,9 @@ impl Marks {
     }
 }
 
-fn plan(
-    status: &GroupStatus,
-    applied_bytes: u64,
-    marks: Marks,
-    options: &CompactionOptions,
-) -> Plan {
+fn plan(status: &GroupStatus, applied_bytes: u64, marks: Marks, options: &CompactionOptions) -> Plan {
     let since = |from: Option<u64>| {
-        status.applied.map_or(0, |applied| {
-            (applied + 1).saturating_sub(from.map_or(0, |from| from + 1))
-        })
+        status.applied.map_or(0, |applied| (applied + 1).saturating_sub(from.map_or(0, |from| from + 1)))
     };
     let many = since(status.snapshot) >= options.snapshot_entries;
     // A state that was found ahead of its log after a restart took the log's place: what lies between snapshot
@@ -88,10 +79,7 @@ pub(crate) async fn run(host: Weak<HostInner>, options: CompactionOptions) {
         return shorten_logs(&host, &options).await;
     }
     // Side by side, so that a long compaction delays no flush.
-    let (shorten, reclaim) = (
-        shorten_logs(&host, &options),
-        reclaim(&host, options.interval),
-    );
+    let (shorten, reclaim) = (shorten_logs(&host, &options), reclaim(&host, options.interval));
     futures::future::join(Box::pin(shorten), Box::pin(reclaim)).await;
 }
 
@@ -139,9 +127,7 @@ async fn shorten_logs(host: &Weak<HostInner>, options: &CompactionOptions) {
         marks.retain(|id, _| groups.iter().any(|group| group.id() == *id));
         let mut joint_now = BTreeSet::new();
         for group in groups {
-            if let Err(error) =
-                look_after(&group, options, marks.entry(group.id()).or_default()).await
-            {
+            if let Err(error) = look_after(&group, options, marks.entry(group.id()).or_default()).await {
                 tracing::error!(group = %group.id(), %error, "failed to flush the state or to shorten the log");
             }
             let status = group.status();
@@ -159,11 +145,7 @@ async fn shorten_logs(host: &Weak<HostInner>, options: &CompactionOptions) {
     }
 }
 
-async fn look_after(
-    group: &Group,
-    options: &CompactionOptions,
-    marks: &mut Marks,
-) -> io::Result<()> {
+async fn look_after(group: &Group, options: &CompactionOptions, marks: &mut Marks) -> io::Result<()> {
     let status = group.status();
     let applied_bytes = group.inner.state.applied_bytes();
     let plan = plan(&status, applied_bytes, *marks, options);
@@ -175,10 +157,7 @@ async fn look_after(
     if plan.snapshot {
         snapshot(group, status.snapshot).await;
     }
-    let retention = match (
-        is_short(group),
-        marks.is_idle(applied_bytes, Instant::now()),
-    ) {
+    let retention = match (is_short(group), marks.is_idle(applied_bytes, Instant::now())) {
         (true, _) => Retention::SHORT,
         (false, true) => Retention::IDLE,
         (false, false) => Retention::BUSY,
@@ -195,8 +174,7 @@ async fn limit_bytes(group: &Group, retention: Retention) -> io::Result<()> {
     // The status may not show a snapshot that has just been built.
     let current = state.snapshots().current_index();
     let covered = current.map_or(0, |index| sizes.up_to(index));
-    let is_wanted = (cut > current && covered < retention.step)
-        || state.pinned_bytes().await? >= retention.step.max(1);
+    let is_wanted = (cut > current && covered < retention.step) || state.pinned_bytes().await? >= retention.step.max(1);
     if is_wanted && !group.is_quarantined() && state.has_room_for_snapshot().await? {
         if status.applied > current {
             snapshot(group, current).await;
@@ -248,37 +226,14 @@ mod tests {
     fn what_is_due_follows_entries_and_bytes() {
         let options = CompactionOptions::default();
         let idle = plan(&status(100, 100, None), 0, Marks::default(), &options);
-        assert_eq!(
-            idle,
-            Plan {
-                flush: false,
-                snapshot: false
-            }
-        );
-        let many = plan(
-            &status(options.flush_entries + 10, 0, None),
-            0,
-            Marks::default(),
-            &options,
-        );
+        assert_eq!(idle, Plan { flush: false, snapshot: false });
+        let many = plan(&status(options.flush_entries + 10, 0, None), 0, Marks::default(), &options);
         assert!(many.flush && !many.snapshot);
-        let large = plan(
-            &status(10, 5, None),
-            options.flush_bytes,
-            Marks::default(),
-            &options,
-        );
+        let large = plan(&status(10, 5, None), options.flush_bytes, Marks::default(), &options);
         assert!(large.flush && !large.snapshot);
-        let flushed = Marks {
-            flush: options.flush_bytes,
-            busy: None,
-        };
+        let flushed = Marks { flush: options.flush_bytes, busy: None };
         assert!(!plan(&status(10, 5, None), options.flush_bytes, flushed, &options).flush);
-        let long = status(
-            options.snapshot_entries + 1,
-            options.snapshot_entries,
-            Some(0),
-        );
+        let long = status(options.snapshot_entries + 1, options.snapshot_entries, Some(0));
         assert!(plan(&long, 0, Marks::default(), &options).snapshot);
         let mut ahead = status(93, 93, Some(77));
         ahead.purged = Some(77);

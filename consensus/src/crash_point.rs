@@ -78,18 +78,11 @@ pub(crate) fn arm_from_environment() {
     };
     match parse(&value) {
         Some((point, passes)) => {
-            tracing::warn!(
-                point = point.name(),
-                passes,
-                "crash point armed: this process will abort on purpose"
-            );
+            tracing::warn!(point = point.name(), passes, "crash point armed: this process will abort on purpose");
             PASSES_LEFT.store(passes, Ordering::Relaxed);
             ARMED.store(point as u32 + 1, Ordering::Release);
         }
-        None => tracing::warn!(
-            value,
-            "{VARIABLE} is not a valid crash point; expected name or name:n"
-        ),
+        None => tracing::warn!(value, "{VARIABLE} is not a valid crash point; expected name or name:n"),
     }
 }
 
@@ -112,9 +105,7 @@ pub(crate) fn crash_point(point: CrashPoint, relevant: bool) {
 
 #[cold]
 fn pass(point: CrashPoint) {
-    if ARMED.load(Ordering::Acquire) == point as u32 + 1
-        && PASSES_LEFT.fetch_sub(1, Ordering::Relaxed) == 1
-    {
+    if ARMED.load(Ordering::Acquire) == point as u32 + 1 && PASSES_LEFT.fetch_sub(1, Ordering::Relaxed) == 1 {
         std::process::abort();
     }
 }
@@ -130,13 +121,7 @@ mod tests {
             assert_eq!(parse(point.name()), Some((*point, 1)));
             assert_eq!(parse(&format!("{}:7", point.name())), Some((*point, 7)));
         }
-        for nonsense in [
-            "",
-            "append",
-            "apply-before:0",
-            "apply-before:x",
-            "apply-before:",
-        ] {
+        for nonsense in ["", "append", "apply-before:0", "apply-before:x", "apply-before:"] {
             assert_eq!(parse(nonsense), None);
         }
     }

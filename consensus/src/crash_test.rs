@@ -19,10 +19,7 @@ const CHILD_DIR: &str = "YUNBASE_CRASH_TEST_DIR";
 /// Runs the test `child` of this binary as a process of its own.
 fn run(child: &str, dir: &Path, crash_point: Option<&str>) -> ExitStatus {
     let mut command = Command::new("/proc/self/exe");
-    command
-        .args(["--exact", child, "--quiet"])
-        .env(CHILD_DIR, dir)
-        .env_remove(VARIABLE);
+    command.args(["--exact", child, "--quiet"]).env(CHILD_DIR, dir).env_remove(VARIABLE);
     if let Some(armed) = crash_point {
         command.env(VARIABLE, armed);
     }
@@ -75,34 +72,18 @@ fn crash(point: CrashPoint, pass: u32) {
     let dir = tempfile::tempdir().unwrap();
     let child = "crash_test::child::work";
     let status = run(child, dir.path(), Some(&format!("{}:{pass}", point.name())));
-    assert!(
-        is_abort(status),
-        "{}:{pass} was not reached: {status}",
-        point.name()
-    );
+    assert!(is_abort(status), "{}:{pass} was not reached: {status}", point.name());
     let status = run(child, dir.path(), None);
     assert!(status.success(), "after {}:{pass}: {status}", point.name());
 }
 
 #[test]
 fn an_install_is_all_or_nothing_at_any_point() {
-    for point in [
-        CrashPoint::InstallAfterStaging,
-        CrashPoint::InstallBeforeRestore,
-        CrashPoint::InstallAfterRestore,
-    ] {
+    for point in [CrashPoint::InstallAfterStaging, CrashPoint::InstallBeforeRestore, CrashPoint::InstallAfterRestore] {
         let dir = tempfile::tempdir().unwrap();
         install::prepare(dir.path());
-        let status = run(
-            "crash_test::install::receive",
-            dir.path(),
-            Some(point.name()),
-        );
-        assert!(
-            is_abort(status),
-            "{} was not reached: {status}",
-            point.name()
-        );
+        let status = run("crash_test::install::receive", dir.path(), Some(point.name()));
+        assert!(is_abort(status), "{} was not reached: {status}", point.name());
         install::check(dir.path(), point);
         let status = run("crash_test::install::receive", dir.path(), None);
         assert!(status.success(), "after {}: {status}", point.name());

@@ -24,10 +24,7 @@ impl Determinism {
     /// Everything random on this thread follows from `seed` from now on.
     #[must_use]
     pub fn enter(seed: u64) -> Self {
-        Self {
-            before: SEED.replace(Some(seed)),
-            not_send: PhantomData,
-        }
+        Self { before: SEED.replace(Some(seed)), not_send: PhantomData }
     }
 }
 

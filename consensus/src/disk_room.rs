@@ -188,11 +188,9 @@ mod tests {
     #[test]
     fn a_follower_keeps_the_owners_part_of_the_reserve_from_ordinary_entries() {
         let room = SharedRoom::default();
-        for (admission, ordinary, from_reserve) in [
-            (Admission::Users, true, true),
-            (Admission::Owner, false, true),
-            (Admission::Nothing, false, false),
-        ] {
+        for (admission, ordinary, from_reserve) in
+            [(Admission::Users, true, true), (Admission::Owner, false, true), (Admission::Nothing, false, false)]
+        {
             room.set_admission(admission);
             assert_eq!(room.takes_entries(false), ordinary);
             assert_eq!(room.takes_entries(true), from_reserve);

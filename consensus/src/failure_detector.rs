@@ -37,23 +37,13 @@ impl FailureDetector {
     }
 
     pub(crate) fn suspects(&self, node: NodeId) -> bool {
-        self.0
-            .lock()
-            .get(&node)
-            .is_some_and(|ticks| *ticks > LEASE_TICKS)
+        self.0.lock().get(&node).is_some_and(|ticks| *ticks > LEASE_TICKS)
     }
 
     /// Counts one tick for each of `leaders`, forgets all other nodes, and returns the counts.
     fn tick(&self, leaders: impl Iterator<Item = NodeId>) -> BTreeMap<NodeId, u32> {
         let mut silence = self.0.lock();
-        let next = |node| {
-            (
-                node,
-                silence
-                    .get(&node)
-                    .map_or(1, |ticks| ticks.saturating_add(1)),
-            )
-        };
+        let next = |node| (node, silence.get(&node).map_or(1, |ticks| ticks.saturating_add(1)));
         *silence = leaders.map(next).collect();
         silence.clone()
     }
@@ -88,11 +78,7 @@ fn followed_groups(host: &HostInner) -> BTreeMap<NodeId, (Peer, Vec<Group>)> {
     for group in host.groups() {
         let leader = group.watch_leader().borrow().leader.clone();
         if let Some((leader, peer)) = leader.filter(|(id, _)| *id != host.peers.node_id) {
-            followed
-                .entry(leader)
-                .or_insert((peer, Vec::new()))
-                .1
-                .push(group);
+            followed.entry(leader).or_insert((peer, Vec::new())).1.push(group);
         }
     }
     followed
@@ -123,9 +109,6 @@ mod tests {
         assert!(!detector.suspects(1));
         detector.heard(2);
         detector.tick([1, 2].into_iter());
-        assert_eq!(
-            [1, 2, 3].map(|node| detector.suspects(node)),
-            [true, false, false]
-        );
+        assert_eq!([1, 2, 3].map(|node| detector.suspects(node)), [true, false, false]);
     }
 }

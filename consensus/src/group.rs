@@ -80,32 +80,13 @@ pub(crate) struct GroupInner {
 impl Group {
     /// Starts the tasks of a group around its running Raft, on `runtime`.
     pub(crate) fn start(parts: GroupParts, proposals: ProposalOptions, runtime: &Handle) -> Self {
-        let GroupParts {
-            id,
-            raft,
-            log,
-            state,
-            peers,
-            counters,
-            commit_wanted,
-            room,
-            abstains_until,
-            lease,
-        } = parts;
+        let GroupParts { id, raft, log, state, peers, counters, commit_wanted, room, abstains_until, lease } = parts;
         let proposer = Proposer::new(raft.clone(), proposals, counters.clone(), runtime.clone());
-        let (reads, rounds) = ReadIndex::new(
-            id,
-            raft.clone(),
-            &peers,
-            counters.clone(),
-            commit_wanted,
-            room.clone(),
-        );
+        let (reads, rounds) = ReadIndex::new(id, raft.clone(), &peers, counters.clone(), commit_wanted, room.clone());
         for round in rounds {
             runtime.spawn(round);
         }
-        let (sender, leadership) =
-            watch::channel(status::leadership(&raft.server_metrics().borrow_watched()));
+        let (sender, leadership) = watch::channel(status::leadership(&raft.server_metrics().borrow_watched()));
         runtime.spawn(publish_leadership(raft.server_metrics(), sender));
         let receiver = SnapshotReceiver::default();
         let inner = GroupInner {
@@ -124,9 +105,7 @@ impl Group {
             leadership,
             room_checked: Mutex::new((0, Instant::now())),
         };
-        Self {
-            inner: Arc::new(inner),
-        }
+        Self { inner: Arc::new(inner) }
     }
 
     /// The group's id.
@@ -177,11 +156,7 @@ impl Group {
     ///
     /// An error other than [`ProposeError::Unknown`] means that the command has not taken effect and
     /// never will.
-    pub async fn propose(
-        &self,
-        payload: Bytes,
-        deadline: Instant,
-    ) -> Result<Proposed, ProposeError> {
+    pub async fn propose(&self, payload: Bytes, deadline: Instant) -> Result<Proposed, ProposeError> {
         self.propose_up_to(Admission::All, payload, deadline).await
     }
 
@@ -197,9 +172,7 @@ impl Group {
             let leadership = self.inner.leadership.borrow();
             // Leadership gained is noticed late here, leadership of others is news worth passing on.
             if !leadership.here && leadership.leader.is_some() {
-                return Err(ProposeError::NotLeader {
-                    leader: leadership.leader.clone(),
-                });
+                return Err(ProposeError::NotLeader { leader: leadership.leader.clone() });
             }
             if self.is_quarantined() {
                 return Err(ProposeError::NotLeader { leader: None });
@@ -220,11 +193,7 @@ impl Group {
     }
 
     /// Like [`Self::read_barrier`], with a choice of what to rely on.
-    pub async fn read_barrier_by(
-        &self,
-        barrier: Barrier,
-        deadline: Instant,
-    ) -> Result<u64, ReadError> {
+    pub async fn read_barrier_by(&self, barrier: Barrier, deadline: Instant) -> Result<u64, ReadError> {
         if self.is_quarantined() {
             let reason = QUARANTINED.to_owned();
             return Err(ReadError::Unavailable { reason });
@@ -246,12 +215,7 @@ impl Group {
 
     /// Another member of this group.
     pub(crate) fn peer(&self, node: NodeId, peer: &Peer) -> GroupPeer {
-        let GroupInner {
-            id,
-            peers,
-            counters,
-            ..
-        } = &*self.inner;
+        let GroupInner { id, peers, counters, .. } = &*self.inner;
         GroupPeer::new(peers.clone(), *id, counters.clone(), node, peer)
     }
 
@@ -317,9 +281,7 @@ impl Group {
         if matches!(change, MembershipChange::AddLearner(..)) {
             self.inner.reads.sole_member.end();
         }
-        Box::pin(
-            async move { membership::change(&self.inner.raft, change, expected, deadline).await },
-        )
+        Box::pin(async move { membership::change(&self.inner.raft, change, expected, deadline).await })
     }
 
     /// Starts to send the log to a new member that does not vote yet.
@@ -330,8 +292,7 @@ impl Group {
         expected: MembershipVersion,
         deadline: Instant,
     ) -> Result<Members, MembershipError> {
-        self.change_members(MembershipChange::AddLearner(node, peer), expected, deadline)
-            .await
+        self.change_members(MembershipChange::AddLearner(node, peer), expected, deadline).await
     }
 
     /// Lets learners vote.
@@ -341,8 +302,7 @@ impl Group {
         expected: MembershipVersion,
         deadline: Instant,
     ) -> Result<Members, MembershipError> {
-        self.change_members(MembershipChange::Promote(nodes), expected, deadline)
-            .await
+        self.change_members(MembershipChange::Promote(nodes), expected, deadline).await
     }
 
     /// Takes a member out.
@@ -352,16 +312,11 @@ impl Group {
         expected: MembershipVersion,
         deadline: Instant,
     ) -> Result<Members, MembershipError> {
-        self.change_members(MembershipChange::Remove([node].into()), expected, deadline)
-            .await
+        self.change_members(MembershipChange::Remove([node].into()), expected, deadline).await
     }
 
     /// Hands leadership to another voter and waits until it leads. Only on the leader.
-    pub async fn transfer_leader(
-        &self,
-        to: NodeId,
-        deadline: Instant,
-    ) -> Result<(), MembershipError> {
+    pub async fn transfer_leader(&self, to: NodeId, deadline: Instant) -> Result<(), MembershipError> {
         let mut leadership = self.watch_leader();
         loop {
             {
@@ -369,9 +324,7 @@ impl Group {
                 match &leadership.leader {
                     Some((leader, _)) if *leader == to => return Ok(()),
                     Some(_) if !leadership.here => {
-                        return Err(MembershipError::NotLeader {
-                            leader: leadership.leader.clone(),
-                        });
+                        return Err(MembershipError::NotLeader { leader: leadership.leader.clone() });
                     }
                     _ => {}
                 }
@@ -379,22 +332,14 @@ impl Group {
             if !self.status().members.voters.contains(&to) {
                 return Err(MembershipError::UnknownMember { node: to });
             }
-            self.inner
-                .raft
-                .trigger()
-                .transfer_leader(to)
-                .await
-                .map_err(|_| MembershipError::Stopped)?;
+            self.inner.raft.trigger().transfer_leader(to).await.map_err(|_| MembershipError::Stopped)?;
             let retry = Instant::now() + TRANSFER_RETRY;
-            let elected = leadership
-                .wait_for(|now| now.leader.as_ref().is_some_and(|(leader, _)| *leader == to));
+            let elected = leadership.wait_for(|now| now.leader.as_ref().is_some_and(|(leader, _)| *leader == to));
             match tokio::time::timeout_at(retry.min(deadline), elected).await {
                 Ok(Ok(_)) => return Ok(()),
                 Ok(Err(_)) => return Err(MembershipError::Stopped),
                 Err(_) if Instant::now() >= deadline => {
-                    return Err(MembershipError::Unknown {
-                        reason: crate::UnknownReason::Deadline,
-                    });
+                    return Err(MembershipError::Unknown { reason: crate::UnknownReason::Deadline });
                 }
                 Err(_) => {}
             }
@@ -403,22 +348,12 @@ impl Group {
 
     /// Takes a snapshot, after which the log may be purged up to it. Returns before it is complete.
     pub async fn trigger_snapshot(&self) -> Result<(), MembershipError> {
-        self.inner
-            .raft
-            .trigger()
-            .snapshot()
-            .await
-            .map_err(|_| MembershipError::Stopped)
+        self.inner.raft.trigger().snapshot().await.map_err(|_| MembershipError::Stopped)
     }
 
     /// Drops log entries up to `index`, as far as a snapshot holds them.
     pub async fn purge_log(&self, index: u64) -> Result<(), MembershipError> {
-        self.inner
-            .raft
-            .trigger()
-            .purge_log(index)
-            .await
-            .map_err(|_| MembershipError::Stopped)
+        self.inner.raft.trigger().purge_log(index).await.map_err(|_| MembershipError::Stopped)
     }
 }
 
@@ -433,14 +368,7 @@ async fn publish_leadership(
         publish(&sender, now);
         if changes.changed().await.is_err() {
             let term = sender.borrow().term;
-            publish(
-                &sender,
-                Leadership {
-                    leader: None,
-                    term,
-                    here: false,
-                },
-            );
+            publish(&sender, Leadership { leader: None, term, here: false });
             return;
         }
     }

@@ -52,9 +52,7 @@ pub type EndpointFactory = Arc<dyn Fn(NodeId, &str) -> Result<Endpoint, String> 
 
 /// Endpoints without TLS, for tests and single machines.
 pub fn plain_endpoints() -> EndpointFactory {
-    Arc::new(|_, address| {
-        Endpoint::from_shared(format!("http://{address}")).map_err(|error| error.to_string())
-    })
+    Arc::new(|_, address| Endpoint::from_shared(format!("http://{address}")).map_err(|error| error.to_string()))
 }
 
 /// [`PeerNetwork`] over gRPC.
@@ -68,18 +66,12 @@ pub struct GrpcNetwork {
 impl GrpcNetwork {
     /// A network without connections; they are made when needed.
     pub fn new(endpoints: EndpointFactory) -> Self {
-        Self {
-            endpoints,
-            runtime: Mutex::new(None),
-            lanes: Mutex::default(),
-        }
+        Self { endpoints, runtime: Mutex::new(None), lanes: Mutex::default() }
     }
 
     fn lane(&self, to: NodeId, address: &str, lane: Lane) -> Arc<LaneLink> {
         let mut lanes = self.lanes.lock();
-        let link = lanes
-            .entry((to, lane))
-            .or_insert_with(|| LaneLink::new(address));
+        let link = lanes.entry((to, lane)).or_insert_with(|| LaneLink::new(address));
         if link.address != address {
             *link = LaneLink::new(address);
         }
@@ -97,22 +89,14 @@ impl PeerNetwork for GrpcNetwork {
         timeout: Duration,
     ) -> BoxFuture<'static, Result<PeerResponse, PeerError>> {
         let link = self.lane(parties.to, address, lane);
-        let answer = match link.send(
-            parties,
-            &self.endpoints,
-            self.runtime.lock().as_ref(),
-            request.0,
-        ) {
+        let answer = match link.send(parties, &self.endpoints, self.runtime.lock().as_ref(), request.0) {
             Ok(answer) => answer,
             Err(error) => return futures::future::ready(Err(error)).boxed(),
         };
         async move {
             match tokio::time::timeout(timeout, answer).await {
                 Ok(result) => result,
-                Err(_) => Err(PeerError::Timeout {
-                    to: parties.to,
-                    after: timeout,
-                }),
+                Err(_) => Err(PeerError::Timeout { to: parties.to, after: timeout }),
             }
         }
         .boxed()
@@ -143,35 +127,21 @@ struct LaneLink {
 
 enum LinkState {
     /// No connection. Requests fail until `retry_at`; `pause` is what the next failure adds.
-    Down {
-        retry_at: Instant,
-        pause: Duration,
-        detail: String,
-    },
+    Down { retry_at: Instant, pause: Duration, detail: String },
     /// A stream that is up or coming up.
-    Up {
-        outgoing: mpsc::Sender<proto::Request>,
-        waiting: Waiting,
-    },
+    Up { outgoing: mpsc::Sender<proto::Request>, waiting: Waiting },
 }
 
 impl LaneLink {
     fn new(address: &str) -> Arc<Self> {
         Arc::new(Self {
             address: address.to_owned(),
-            state: Mutex::new(LinkState::Down {
-                retry_at: Instant::now(),
-                pause: RETRY_MIN,
-                detail: String::new(),
-            }),
+            state: Mutex::new(LinkState::Down { retry_at: Instant::now(), pause: RETRY_MIN, detail: String::new() }),
         })
     }
 
     fn retry_now(&self) {
-        if let LinkState::Down {
-            retry_at, pause, ..
-        } = &mut *self.state.lock()
-        {
+        if let LinkState::Down { retry_at, pause, .. } = &mut *self.state.lock() {
             *retry_at = Instant::now();
             *pause = RETRY_MIN;
         }
@@ -187,28 +157,14 @@ impl LaneLink {
     ) -> Result<PendingAnswer<PeerResponse, PeerError>, PeerError> {
         let to = parties.to;
         let mut state = self.state.lock();
-        if let LinkState::Down {
-            retry_at,
-            pause,
-            detail,
-        } = &*state
-        {
+        if let LinkState::Down { retry_at, pause, detail } = &*state {
             if Instant::now() < *retry_at {
-                return Err(PeerError::Unreachable {
-                    to,
-                    detail: format!("waiting to reconnect after: {detail}"),
-                });
+                return Err(PeerError::Unreachable { to, detail: format!("waiting to reconnect after: {detail}") });
             }
-            let endpoint = endpoints(to, &self.address)
-                .map_err(|detail| PeerError::Unreachable { to, detail })?;
+            let endpoint = endpoints(to, &self.address).map_err(|detail| PeerError::Unreachable { to, detail })?;
             let (outgoing, queue) = mpsc::channel(LANE_QUEUE_REQUESTS);
             let waiting = Waiting::default();
-            let link = Link {
-                lane: self.clone(),
-                parties,
-                waiting: waiting.clone(),
-                pause: *pause,
-            };
+            let link = Link { lane: self.clone(), parties, waiting: waiting.clone(), pause: *pause };
             let run = link.run(endpoint, outgoing.clone(), queue);
             match runtime {
                 Some(runtime) => runtime.spawn(run),
@@ -217,20 +173,16 @@ impl LaneLink {
             *state = LinkState::Up { outgoing, waiting };
         }
         let LinkState::Up { outgoing, waiting } = &*state else {
-            return Err(PeerError::Unreachable {
-                to,
-                detail: "not connected".to_owned(),
-            });
+            return Err(PeerError::Unreachable { to, detail: "not connected".to_owned() });
         };
         let answer = waiting.wait()?;
         request.id = answer.id();
         // Kept under the lock of the state, so that ids go out in order and none slips in after a break.
         outgoing.try_send(request).map_err(|error| match error {
             mpsc::error::TrySendError::Full(_) => PeerError::Full { to },
-            mpsc::error::TrySendError::Closed(_) => PeerError::Unreachable {
-                to,
-                detail: "the connection was just lost".to_owned(),
-            },
+            mpsc::error::TrySendError::Closed(_) => {
+                PeerError::Unreachable { to, detail: "the connection was just lost".to_owned() }
+            }
         })?;
         Ok(answer)
     }
@@ -306,8 +258,8 @@ impl Link {
         // A slow peer must not be sent what its caller has given up meanwhile and asks for anew, behind it in the queue: it
         // would never get to anything that still counts, and the queue would grow.
         let waiting = self.waiting.clone();
-        let awaited = ReceiverStream::new(queue)
-            .filter(move |request| futures::future::ready(waiting.is_awaited(request.id)));
+        let awaited =
+            ReceiverStream::new(queue).filter(move |request| futures::future::ready(waiting.is_awaited(request.id)));
         let requests = requests.chain(awaited);
         let mut answers = match client.exchange(requests).await {
             Ok(response) => response.into_inner(),
@@ -333,9 +285,7 @@ impl Link {
 
 /// The reason for a refused connection. Release 0.1.0 gives no remedy for a protocol mismatch, so it is added here.
 fn explain(refused: proto::Refused) -> String {
-    if refused.reason() == Reason::WrongProtocol
-        && !refused.detail.contains(PROTOCOL_MISMATCH_REMEDY)
-    {
+    if refused.reason() == Reason::WrongProtocol && !refused.detail.contains(PROTOCOL_MISMATCH_REMEDY) {
         return format!("{}: {PROTOCOL_MISMATCH_REMEDY}", refused.detail);
     }
     refused.detail
@@ -360,11 +310,7 @@ mod tests {
     #[test]
     fn a_protocol_mismatch_gives_the_upgrade_step_once() {
         let refusal = |reason: Reason, detail: &str| {
-            explain(proto::Refused {
-                reason: reason.into(),
-                detail: detail.to_owned(),
-                leader: 0,
-            })
+            explain(proto::Refused { reason: reason.into(), detail: detail.to_owned(), leader: 0 })
         };
         let explained = refusal(Reason::WrongProtocol, "protocol 1, not 2");
         assert!(explained.contains("stop all nodes"), "{explained}");

@@ -115,14 +115,8 @@ impl Host {
             runtime,
             options,
         });
-        let compaction = inner.runtime.spawn(compaction::run(
-            Arc::downgrade(&inner),
-            inner.options.compaction.clone(),
-        ));
-        let check = inner.runtime.spawn(check_quorum::run(
-            Arc::downgrade(&inner),
-            inner.options.raft.clone(),
-        ));
+        let compaction = inner.runtime.spawn(compaction::run(Arc::downgrade(&inner), inner.options.compaction.clone()));
+        let check = inner.runtime.spawn(check_quorum::run(Arc::downgrade(&inner), inner.options.raft.clone()));
         *inner.tasks.lock() = vec![("raft-compaction", compaction), ("raft-quorum", check)];
         Ok(Self { inner })
     }
@@ -138,10 +132,8 @@ impl Host {
     pub fn enable_fast_failover(&self) {
         let inner = &self.inner;
         inner.fast_failover.call_once(|| {
-            let detector = inner.runtime.spawn(failure_detector::run(
-                Arc::downgrade(inner),
-                inner.options.raft.clone(),
-            ));
+            let detector =
+                inner.runtime.spawn(failure_detector::run(Arc::downgrade(inner), inner.options.raft.clone()));
             inner.tasks.lock().push(("raft-failover", detector));
         });
     }
@@ -203,11 +195,7 @@ impl Host {
 
     /// Opens a replica: an empty one that waits for its first leader or a bootstrap, or the one that
     /// this node had before, brought up to the log's committed part.
-    pub async fn open_group(
-        &self,
-        id: GroupId,
-        state: Arc<dyn StateMachine>,
-    ) -> Result<Group, HostError> {
+    pub async fn open_group(&self, id: GroupId, state: Arc<dyn StateMachine>) -> Result<Group, HostError> {
         let _opening = self.inner.opening.lock().await;
         if self.inner.stopped.load(Ordering::Acquire) {
             return Err(HostError::Stopped);
@@ -216,10 +204,7 @@ impl Host {
             return Err(HostError::AlreadyOpen(id));
         }
         let inner = self.inner.clone();
-        let opened = self
-            .inner
-            .runtime
-            .spawn(async move { inner.open(id, state).await });
+        let opened = self.inner.runtime.spawn(async move { inner.open(id, state).await });
         let group = opened.await.map_err(|_| HostError::Stopped)??;
         self.inner.groups.write().insert(id, group.clone());
         Ok(group)
@@ -297,13 +282,7 @@ async fn hand_over(group: &Group) {
         .followers
         .iter()
         .filter(|(node, _)| status.members.voters.contains(node))
-        .min_by_key(|(_, follower)| {
-            (
-                follower.silent_for.is_none(),
-                follower.lag,
-                follower.silent_for,
-            )
-        });
+        .min_by_key(|(_, follower)| (follower.silent_for.is_none(), follower.lag, follower.silent_for));
     if let Some((successor, _)) = successor {
         let deadline = Instant::now() + HANDOVER_TIMEOUT;
         if let Err(error) = group.transfer_leader(*successor, deadline).await {
@@ -329,11 +308,7 @@ impl HostInner {
             abstains_until += options.raft.read_lease();
         }
         let opening = {
-            let (log, apply, snapshots) = (
-                log.clone(),
-                options.apply.clone(),
-                options.snapshots.clone(),
-            );
+            let (log, apply, snapshots) = (log.clone(), options.apply.clone(), options.snapshots.clone());
             let folder = options.snapshot_dir.join(id.0.to_string());
             move || StateMachineStore::open(log, state, folder, apply, snapshots)
         };
@@ -355,10 +330,7 @@ impl HostInner {
         );
         let raft = RaftHandle::new(options.node_id, config, network, log.clone(), state.clone())
             .await
-            .map_err(|error| HostError::Group {
-                group: id,
-                detail: error.to_string(),
-            })?;
+            .map_err(|error| HostError::Group { group: id, detail: error.to_string() })?;
         let parts = GroupParts {
             id,
             raft,
@@ -371,11 +343,7 @@ impl HostInner {
             abstains_until,
             lease,
         };
-        Ok(Group::start(
-            parts,
-            options.proposals.clone(),
-            &self.runtime,
-        ))
+        Ok(Group::start(parts, options.proposals.clone(), &self.runtime))
     }
 }
 
@@ -404,15 +372,9 @@ impl PeerHandler for Door {
         async move {
             let body = match group {
                 Some(group) => peer_handler::answer(&group, from, body).await,
-                None => refused(
-                    Reason::UnknownGroup,
-                    format!("group {group_id} is not open on this node"),
-                ),
+                None => refused(Reason::UnknownGroup, format!("group {group_id} is not open on this node")),
             };
-            PeerResponse(proto::Response {
-                id,
-                body: Some(body),
-            })
+            PeerResponse(proto::Response { id, body: Some(body) })
         }
         .boxed()
     }
@@ -422,16 +384,10 @@ impl HostInner {
     fn admit(&self, parties: Parties) -> Result<(), String> {
         let options = &self.options;
         if parties.cluster != options.cluster_id {
-            return Err(format!(
-                "this node belongs to cluster {}, not {}",
-                options.cluster_id, parties.cluster
-            ));
+            return Err(format!("this node belongs to cluster {}, not {}", options.cluster_id, parties.cluster));
         }
         if parties.to != options.node_id {
-            return Err(format!(
-                "this is node {}, not {}",
-                options.node_id, parties.to
-            ));
+            return Err(format!("this is node {}, not {}", options.node_id, parties.to));
         }
         if parties.from == options.node_id {
             return Err(format!(
@@ -445,11 +401,7 @@ impl HostInner {
     /// Whoever has just connected to us can be spoken to: do not sit out a pause from when it was away.
     fn peer_alive(&self, peer: NodeId) {
         self.options.network.peer_alive(peer);
-        let leading: Vec<Group> = self
-            .groups()
-            .into_iter()
-            .filter(|group| group.inner.raft.is_leader())
-            .collect();
+        let leading: Vec<Group> = self.groups().into_iter().filter(|group| group.inner.raft.is_leader()).collect();
         self.runtime.spawn(async move {
             for group in leading {
                 drop(group.inner.raft.trigger().reset_backoff([peer]).await);

@@ -91,17 +91,14 @@ pub use group::Group;
 pub use grpc_network::{EndpointFactory, GrpcNetwork, plain_endpoints};
 pub use host::Host;
 pub use log_engine::{
-    Ballot, DiskRecord, LATENCY_BUCKETS_MICROS, LogEngine, LogError, LogOptions, LogStats,
-    MemoryDisk, MountedDisk, ProbeOptions, ProbeReport, probe,
+    Ballot, DiskRecord, LATENCY_BUCKETS_MICROS, LogEngine, LogError, LogOptions, LogStats, MemoryDisk, MountedDisk,
+    ProbeOptions, ProbeReport, probe,
 };
 pub use membership::{Members, MembershipChange, MembershipVersion};
 pub use metrics::GroupMetrics;
-pub use options::{
-    CompactionOptions, HostOptions, ProposalOptions, RaftOptions, RaftRuntime, TransferOptions,
-};
+pub use options::{CompactionOptions, HostOptions, ProposalOptions, RaftOptions, RaftRuntime, TransferOptions};
 pub use peer_network::{
-    ClusterId, InvalidClusterId, Lane, Parties, PeerError, PeerHandler, PeerNetwork, PeerRequest,
-    PeerResponse,
+    ClusterId, InvalidClusterId, Lane, Parties, PeerError, PeerHandler, PeerNetwork, PeerRequest, PeerResponse,
 };
 pub use peer_service::{PeerEndpoint, PeerService};
 pub use pending_answers::{PendingAnswer, PendingAnswers};

@@ -98,9 +98,7 @@ impl LogEngine {
         crash_point::arm_from_environment();
         let disk: Arc<dyn LogDisk> = Arc::new(RocksDisk::open(dir, &options)?);
         Self::start(disk, options, |writer, queue| {
-            let thread = std::thread::Builder::new()
-                .name("raft-log".into())
-                .spawn(move || writer.run(&queue))?;
+            let thread = std::thread::Builder::new().name("raft-log".into()).spawn(move || writer.run(&queue))?;
             Ok(Drive::Thread(Mutex::new(Some(thread))))
         })
     }
@@ -108,9 +106,7 @@ impl LogEngine {
     /// Logs on a disk in memory, without a thread: each change is written and synced before the call
     /// that makes it returns, so that a simulation is deterministic.
     pub fn in_memory(disk: Arc<MemoryDisk>, options: &LogOptions) -> io::Result<Self> {
-        Self::start(disk, options.clone(), |writer, _| {
-            Ok(Drive::Inline(Mutex::new(writer)))
-        })
+        Self::start(disk, options.clone(), |writer, _| Ok(Drive::Inline(Mutex::new(writer))))
     }
 
     /// Logs on a simulated disk that takes time: before each write and before each sync a task of the
@@ -129,13 +125,8 @@ impl LogEngine {
 
     /// Logs on a disk in memory that are written when [`Self::pump`] is called.
     #[cfg(test)]
-    pub(crate) fn in_memory_pumped(
-        disk: Arc<MemoryDisk>,
-        options: &LogOptions,
-    ) -> io::Result<Self> {
-        Self::start(disk, options.clone(), |writer, _| {
-            Ok(Drive::Manual(Mutex::new(writer)))
-        })
+    pub(crate) fn in_memory_pumped(disk: Arc<MemoryDisk>, options: &LogOptions) -> io::Result<Self> {
+        Self::start(disk, options.clone(), |writer, _| Ok(Drive::Manual(Mutex::new(writer))))
     }
 
     fn start(
@@ -156,28 +147,12 @@ impl LogEngine {
         };
         let drive = drive(writer, queue.clone())?;
         let groups = Mutex::new(groups);
-        Ok(Self {
-            engine: Arc::new(Engine {
-                queue,
-                disk,
-                poison,
-                counters,
-                groups,
-                drive,
-                options,
-            }),
-        })
+        Ok(Self { engine: Arc::new(Engine { queue, disk, poison, counters, groups, drive, options }) })
     }
 
     /// The log of a group; empty if this node never had it.
     pub(crate) fn group(&self, id: GroupId) -> GroupLog {
-        let group = self
-            .engine
-            .groups
-            .lock()
-            .entry(id)
-            .or_insert_with(|| Arc::new(Group::new(id)))
-            .clone();
+        let group = self.engine.groups.lock().entry(id).or_insert_with(|| Arc::new(Group::new(id))).clone();
         GroupLog::new(self.engine.clone(), group)
     }
 
@@ -226,11 +201,7 @@ impl LogEngine {
     /// A number that identifies the batch that is being written or synced, if there is one.
     #[doc(hidden)]
     pub fn batch_in_progress(&self) -> Option<u64> {
-        let steps = self
-            .engine
-            .counters
-            .steps
-            .load(std::sync::atomic::Ordering::Relaxed);
+        let steps = self.engine.counters.steps.load(std::sync::atomic::Ordering::Relaxed);
         (steps % 2 == 1).then_some(steps)
     }
 
@@ -246,9 +217,7 @@ impl LogEngine {
             return Ok(());
         }
         let groups: Vec<SharedGroup> = engine.groups.lock().values().cloned().collect();
-        let sizes = groups
-            .iter()
-            .map(|group| group.lock().map_or(0, |state| state.sizes.total()));
+        let sizes = groups.iter().map(|group| group.lock().map_or(0, |state| state.sizes.total()));
         engine.disk.reclaim(sizes.sum(), is_short)
     }
 

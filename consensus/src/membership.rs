@@ -8,9 +8,7 @@ use std::{fmt, io};
 
 use openraft::alias::StoredMembershipOf;
 use openraft::async_runtime::WatchReceiver;
-use openraft::errors::{
-    ChangeMembershipError, ClientWriteError, InitializeError, PreconditionFailed, RaftError,
-};
+use openraft::errors::{ChangeMembershipError, ClientWriteError, InitializeError, PreconditionFailed, RaftError};
 use openraft::storage::{RaftLogStorage, RaftLogStorageExt};
 use openraft::{ChangeMembers, EntryPayload, LogId, Precondition, RaftLogReader};
 use tokio::time::Instant;
@@ -61,10 +59,7 @@ impl Members {
             version: MembershipVersion(*stored.log_id()),
             voters: membership.voter_ids().collect(),
             learners: membership.learner_ids().collect(),
-            peers: membership
-                .nodes()
-                .map(|(node, peer)| (*node, peer.clone()))
-                .collect(),
+            peers: membership.nodes().map(|(node, peer)| (*node, peer.clone())).collect(),
             changing: membership.get_joint_config().len() > 1,
         }
     }
@@ -93,19 +88,13 @@ pub(crate) async fn change(
 ) -> Result<Members, MembershipError> {
     let members = Members::of(&raft.metrics().borrow_watched().membership_config);
     let (change, retain) = translate(&members, change, expected)?;
-    let precondition = Precondition::LastMembershipLogId {
-        last_membership_log_id: expected.0,
-    };
+    let precondition = Precondition::LastMembershipLogId { last_membership_log_id: expected.0 };
     let written = raft.change_membership_if(change, retain, [precondition]);
     match tokio::time::timeout_at(deadline, written).await {
-        Ok(Ok(_)) => Ok(Members::of(
-            &raft.metrics().borrow_watched().membership_config,
-        )),
+        Ok(Ok(_)) => Ok(Members::of(&raft.metrics().borrow_watched().membership_config)),
         Ok(Err(RaftError::APIError(error))) => Err(refused(error, expected)),
         Ok(Err(RaftError::Fatal(_))) => Err(MembershipError::Stopped),
-        Err(_) => Err(MembershipError::Unknown {
-            reason: UnknownReason::Deadline,
-        }),
+        Err(_) => Err(MembershipError::Unknown { reason: UnknownReason::Deadline }),
     }
 }
 
@@ -119,36 +108,25 @@ fn translate(
     expected: MembershipVersion,
 ) -> Result<(ChangeMembers<NodeId, Peer>, bool), MembershipError> {
     if members.version != expected {
-        return Err(MembershipError::Conflict {
-            expected,
-            found: members.version,
-        });
+        return Err(MembershipError::Conflict { expected, found: members.version });
     }
     if members.changing {
         return Err(MembershipError::InProgress);
     }
     Ok(match change {
-        MembershipChange::AddLearner(node, peer) => {
-            (ChangeMembers::AddNodes([(node, peer)].into()), true)
-        }
+        MembershipChange::AddLearner(node, peer) => (ChangeMembers::AddNodes([(node, peer)].into()), true),
         MembershipChange::Promote(nodes) => (ChangeMembers::AddVoterIds(nodes), true),
         MembershipChange::ReplaceVoters(nodes) => (ChangeMembers::ReplaceAllVoters(nodes), true),
         MembershipChange::Remove(nodes) => {
             let voters: BTreeSet<NodeId> = nodes.intersection(&members.voters).copied().collect();
-            let learners: BTreeSet<NodeId> =
-                nodes.intersection(&members.learners).copied().collect();
-            let steps = vec![
-                ChangeMembers::RemoveVoters(voters),
-                ChangeMembers::RemoveNodes(learners),
-            ];
+            let learners: BTreeSet<NodeId> = nodes.intersection(&members.learners).copied().collect();
+            let steps = vec![ChangeMembers::RemoveVoters(voters), ChangeMembers::RemoveNodes(learners)];
             (ChangeMembers::Batch(steps), false)
         }
         MembershipChange::Readdress(node, _) if !members.peers.contains_key(&node) => {
             return Err(MembershipError::UnknownMember { node });
         }
-        MembershipChange::Readdress(node, peer) => {
-            (ChangeMembers::SetNodes([(node, peer)].into()), true)
-        }
+        MembershipChange::Readdress(node, peer) => (ChangeMembers::SetNodes([(node, peer)].into()), true),
     })
 }
 
@@ -164,32 +142,24 @@ pub(crate) async fn finish_change(raft: &RaftHandle) -> Result<(), MembershipErr
 
 fn refused(error: ClientWriteError<TypeConfig>, expected: MembershipVersion) -> MembershipError {
     match error {
-        ClientWriteError::ForwardToLeader(forward) => MembershipError::NotLeader {
-            leader: forward.leader_id.zip(forward.leader_node),
-        },
-        ClientWriteError::LogEntryDiscarded(_) => MembershipError::Unknown {
-            reason: UnknownReason::LeaderChanged,
-        },
+        ClientWriteError::ForwardToLeader(forward) => {
+            MembershipError::NotLeader { leader: forward.leader_id.zip(forward.leader_node) }
+        }
+        ClientWriteError::LogEntryDiscarded(_) => MembershipError::Unknown { reason: UnknownReason::LeaderChanged },
         ClientWriteError::PreconditionFailed(PreconditionFailed::LastMembershipLogIdMismatch {
             expected: required,
             actual,
-        }) if MembershipVersion(required) == expected => MembershipError::Conflict {
-            expected,
-            found: MembershipVersion(actual),
-        },
+        }) if MembershipVersion(required) == expected => {
+            MembershipError::Conflict { expected, found: MembershipVersion(actual) }
+        }
         // The second half of the change was overtaken: the first half is in effect.
-        ClientWriteError::PreconditionFailed(_) => MembershipError::Unknown {
-            reason: UnknownReason::LeaderChanged,
-        },
+        ClientWriteError::PreconditionFailed(_) => MembershipError::Unknown { reason: UnknownReason::LeaderChanged },
         ClientWriteError::ChangeMembershipError(error) => match error {
-            ChangeMembershipError::InProgress(_)
-            | ChangeMembershipError::UncommittedLeaderLog(_) => MembershipError::InProgress,
-            ChangeMembershipError::LearnerNotFound(missing) => MembershipError::UnknownMember {
-                node: missing.node_id,
-            },
-            other => MembershipError::Invalid {
-                detail: other.to_string(),
-            },
+            ChangeMembershipError::InProgress(_) | ChangeMembershipError::UncommittedLeaderLog(_) => {
+                MembershipError::InProgress
+            }
+            ChangeMembershipError::LearnerNotFound(missing) => MembershipError::UnknownMember { node: missing.node_id },
+            other => MembershipError::Invalid { detail: other.to_string() },
         },
     }
 }
@@ -201,10 +171,7 @@ pub(crate) async fn force_single(mut log: GroupLog, node: NodeId, own: Peer) -> 
     let known = voted.max(last.map(|last| last.leader_id.term));
     let term = known.unwrap_or(0) + FORCED_TERM_STEP;
     log.save_vote(&Vote::new(term, node)).await?;
-    let leader = LeaderId {
-        term,
-        node_id: node,
-    };
+    let leader = LeaderId { term, node_id: node };
     let members = Membership::new(vec![BTreeSet::from([node])], BTreeMap::from([(node, own)]));
     let entry = Entry {
         log_id: LogId::new(leader, last.map_or(0, |last| last.index + 1)),
@@ -213,19 +180,12 @@ pub(crate) async fn force_single(mut log: GroupLog, node: NodeId, own: Peer) -> 
     log.blocking_append([entry]).await.map_err(io::Error::other)
 }
 
-pub(crate) async fn bootstrap(
-    raft: &RaftHandle,
-    members: BTreeMap<NodeId, Peer>,
-) -> Result<(), MembershipError> {
+pub(crate) async fn bootstrap(raft: &RaftHandle, members: BTreeMap<NodeId, Peer>) -> Result<(), MembershipError> {
     match raft.initialize(members).await {
         Ok(()) => Ok(()),
-        Err(RaftError::APIError(InitializeError::NotAllowed(_))) => {
-            Err(MembershipError::AlreadyBootstrapped)
-        }
+        Err(RaftError::APIError(InitializeError::NotAllowed(_))) => Err(MembershipError::AlreadyBootstrapped),
         Err(RaftError::APIError(InitializeError::NotInMembers(error))) => {
-            Err(MembershipError::Invalid {
-                detail: error.to_string(),
-            })
+            Err(MembershipError::Invalid { detail: error.to_string() })
         }
         Err(RaftError::Fatal(_)) => Err(MembershipError::Stopped),
     }
@@ -236,10 +196,7 @@ mod tests {
     use super::*;
 
     fn at(index: u64) -> MembershipVersion {
-        let leader_id = LeaderId {
-            term: 1,
-            node_id: 1,
-        };
+        let leader_id = LeaderId { term: 1, node_id: 1 };
         MembershipVersion(Some(LogId::new(leader_id, index)))
     }
 
@@ -275,16 +232,9 @@ mod tests {
 
     #[test]
     fn a_change_is_translated_by_the_membership_it_was_made_for() {
-        let members = Members {
-            version: at(7),
-            voters: [1, 2, 3].into(),
-            ..Members::default()
-        };
+        let members = Members { version: at(7), voters: [1, 2, 3].into(), ..Members::default() };
         let refused = translate(&members, MembershipChange::Remove([1].into()), at(6));
-        let conflict = MembershipError::Conflict {
-            expected: at(6),
-            found: at(7),
-        };
+        let conflict = MembershipError::Conflict { expected: at(6), found: at(7) };
         assert_eq!(refused.map(drop), Err(conflict));
     }
 }

@@ -13,33 +13,20 @@ use crate::wire::{self, Malformed, Reason, RequestBody, ResponseBody, proto, ref
 /// Answers one request. The first poll hands it to Raft, which fixes its place in the order.
 pub(crate) async fn answer(group: &Group, from: NodeId, body: Option<RequestBody>) -> ResponseBody {
     let result = match body {
-        Some(RequestBody::Append(_) | RequestBody::SnapshotInstall(_))
-            if !group.inner.lease.renew() =>
-        {
-            Err(Refusal {
-                reason: Reason::Busy,
-                detail: "this node is voting for a new leader".to_owned(),
-            })
+        Some(RequestBody::Append(_) | RequestBody::SnapshotInstall(_)) if !group.inner.lease.renew() => {
+            Err(Refusal { reason: Reason::Busy, detail: "this node is voting for a new leader".to_owned() })
         }
         Some(RequestBody::Probe(_)) => Ok(ResponseBody::Welcome(proto::Welcome {})),
         Some(RequestBody::Append(append)) => append_entries(group, append).await,
         Some(RequestBody::Vote(vote)) => self::vote(group, &vote, false).await,
         Some(RequestBody::PreVote(vote)) => self::vote(group, &vote, true).await,
-        Some(RequestBody::ReadIndex(read)) => {
-            Ok(group.reads().index_for_follower(read.lease).await)
-        }
+        Some(RequestBody::ReadIndex(read)) => Ok(group.reads().index_for_follower(read.lease).await),
         Some(RequestBody::TransferLeader(_)) if group.is_quarantined() => Err(quarantined()),
         Some(RequestBody::TransferLeader(transfer)) => transfer_leader(group, &transfer).await,
-        Some(RequestBody::SnapshotOffer(_)) if group.inner.room.get() != DiskRoom::Enough => {
-            Err(no_room())
-        }
-        Some(RequestBody::SnapshotOffer(offer)) => {
-            group.inner.receiver.offered(group, from, offer).await
-        }
+        Some(RequestBody::SnapshotOffer(_)) if group.inner.room.get() != DiskRoom::Enough => Err(no_room()),
+        Some(RequestBody::SnapshotOffer(offer)) => group.inner.receiver.offered(group, from, offer).await,
         Some(RequestBody::SnapshotPart(part)) => group.inner.receiver.part(group, part).await,
-        Some(RequestBody::SnapshotInstall(install)) => {
-            group.inner.receiver.install(group, install).await
-        }
+        Some(RequestBody::SnapshotInstall(install)) => group.inner.receiver.install(group, install).await,
         Some(RequestBody::Hello(_)) | None => Err(Malformed("unknown peer request type").into()),
     };
     result.unwrap_or_else(|refusal| refused(refusal.reason, refusal.detail))
@@ -53,19 +40,13 @@ pub(crate) struct Refusal {
 
 impl From<Malformed> for Refusal {
     fn from(error: Malformed) -> Self {
-        Self {
-            reason: Reason::Invalid,
-            detail: error.to_string(),
-        }
+        Self { reason: Reason::Invalid, detail: error.to_string() }
     }
 }
 
 impl From<RaftError<TypeConfig>> for Refusal {
     fn from(error: RaftError<TypeConfig>) -> Self {
-        Self {
-            reason: Reason::Stopped,
-            detail: error.to_string(),
-        }
+        Self { reason: Reason::Stopped, detail: error.to_string() }
     }
 }
 
@@ -89,17 +70,11 @@ async fn append_entries(group: &Group, append: proto::Append) -> Answer {
 }
 
 fn quarantined() -> Refusal {
-    Refusal {
-        reason: Reason::Storage,
-        detail: QUARANTINED.to_owned(),
-    }
+    Refusal { reason: Reason::Storage, detail: QUARANTINED.to_owned() }
 }
 
 fn no_room() -> Refusal {
-    Refusal {
-        reason: Reason::Storage,
-        detail: "this node's disk is nearly full".to_owned(),
-    }
+    Refusal { reason: Reason::Storage, detail: "this node's disk is nearly full".to_owned() }
 }
 
 async fn vote(group: &Group, vote: &proto::Vote, only_asking: bool) -> Answer {
@@ -108,8 +83,7 @@ async fn vote(group: &Group, vote: &proto::Vote, only_asking: bool) -> Answer {
     if !request.leadership_transfer && Instant::now() < group.inner.abstains_until {
         return Err(Refusal {
             reason: Reason::Busy,
-            detail: "this node has just started, and its previous leader may still hold a lease"
-                .to_owned(),
+            detail: "this node has just started, and its previous leader may still hold a lease".to_owned(),
         });
     }
     let response = if only_asking && vote.takeover {
@@ -127,19 +101,10 @@ async fn vote(group: &Group, vote: &proto::Vote, only_asking: bool) -> Answer {
 async fn transfer_leader(group: &Group, transfer: &proto::TransferLeader) -> Answer {
     let request = wire::transfer_from_wire(transfer)?;
     let reply = match group.inner.raft.handle_transfer_leader(request).await {
-        Ok(Ok(())) => proto::TransferLeaderReply {
-            accepted: true,
-            detail: String::new(),
-        },
-        Ok(Err(error)) => proto::TransferLeaderReply {
-            accepted: false,
-            detail: error.to_string(),
-        },
+        Ok(Ok(())) => proto::TransferLeaderReply { accepted: true, detail: String::new() },
+        Ok(Err(error)) => proto::TransferLeaderReply { accepted: false, detail: error.to_string() },
         Err(fatal) => {
-            return Err(Refusal {
-                reason: Reason::Stopped,
-                detail: fatal.to_string(),
-            });
+            return Err(Refusal { reason: Reason::Stopped, detail: fatal.to_string() });
         }
     };
     Ok(ResponseBody::TransferLeader(reply))

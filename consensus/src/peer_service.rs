@@ -17,9 +17,7 @@ use tonic::{Status, Streaming};
 use crate::grpc_network::MESSAGE_MAX_BYTES;
 use crate::peer_network::{ClusterId, Parties, PeerHandler, PeerRequest};
 use crate::wire::proto::peer_server::{Peer, PeerServer};
-use crate::wire::{
-    PROTOCOL, PROTOCOL_MISMATCH_REMEDY, Reason, RequestBody, ResponseBody, proto, refused,
-};
+use crate::wire::{PROTOCOL, PROTOCOL_MISMATCH_REMEDY, Reason, RequestBody, ResponseBody, proto, refused};
 
 /// Requests under way on one stream.
 const STREAM_MAX_REQUESTS: usize = 256;
@@ -54,14 +52,8 @@ impl Peer for PeerEndpoint {
         request: tonic::Request<Streaming<proto::Request>>,
     ) -> Result<tonic::Response<Answers>, Status> {
         let (sender, receiver) = mpsc::channel(ANSWER_QUEUE);
-        self.runtime.spawn(serve_stream(
-            self.handler.clone(),
-            request.into_inner(),
-            sender,
-        ));
-        Ok(tonic::Response::new(Box::pin(ReceiverStream::new(
-            receiver,
-        ))))
+        self.runtime.spawn(serve_stream(self.handler.clone(), request.into_inner(), sender));
+        Ok(tonic::Response::new(Box::pin(ReceiverStream::new(receiver))))
     }
 }
 
@@ -78,10 +70,7 @@ async fn serve_stream(
         Ok(from) => (Some(from), ResponseBody::Welcome(proto::Welcome {})),
         Err(refusal) => (None, refusal),
     };
-    let welcome = proto::Response {
-        id: 0,
-        body: Some(welcome),
-    };
+    let welcome = proto::Response { id: 0, body: Some(welcome) };
     if answers.send(Ok(welcome)).await.is_err() {
         return;
     }
@@ -117,32 +106,18 @@ async fn serve_stream(
 /// Checks the first message; returns who speaks.
 fn admit(handler: &dyn PeerHandler, first: proto::Request) -> Result<u64, ResponseBody> {
     let Some(RequestBody::Hello(hello)) = first.body else {
-        return Err(refused(
-            Reason::Invalid,
-            "the first message on a peer connection must be hello",
-        ));
+        return Err(refused(Reason::Invalid, "the first message on a peer connection must be hello"));
     };
     if hello.protocol != PROTOCOL {
-        let detail = format!(
-            "this node uses peer protocol {PROTOCOL}, not {}: {PROTOCOL_MISMATCH_REMEDY}",
-            hello.protocol
-        );
+        let detail =
+            format!("this node uses peer protocol {PROTOCOL}, not {}: {PROTOCOL_MISMATCH_REMEDY}", hello.protocol);
         return Err(refused(Reason::WrongProtocol, detail));
     }
     let Ok(cluster) = <[u8; 16]>::try_from(hello.cluster_id.as_ref()) else {
-        return Err(refused(
-            Reason::WrongCluster,
-            "the cluster id must be 16 bytes long",
-        ));
+        return Err(refused(Reason::WrongCluster, "the cluster id must be 16 bytes long"));
     };
-    let parties = Parties {
-        cluster: ClusterId(cluster),
-        from: hello.from,
-        to: hello.to,
-    };
-    handler
-        .admit(parties)
-        .map_err(|detail| refused(Reason::WrongCluster, detail))?;
+    let parties = Parties { cluster: ClusterId(cluster), from: hello.from, to: hello.to };
+    handler.admit(parties).map_err(|detail| refused(Reason::WrongCluster, detail))?;
     handler.connected(parties.from);
     Ok(hello.from)
 }

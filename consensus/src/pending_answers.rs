@@ -30,21 +30,13 @@ struct Table<T, E> {
 
 impl<T, E> Clone for PendingAnswers<T, E> {
     fn clone(&self) -> Self {
-        Self {
-            table: self.table.clone(),
-        }
+        Self { table: self.table.clone() }
     }
 }
 
 impl<T, E> Default for PendingAnswers<T, E> {
     fn default() -> Self {
-        Self {
-            table: Arc::new(Mutex::new(Table {
-                last_id: 0,
-                waiting: HashMap::new(),
-                ended: None,
-            })),
-        }
+        Self { table: Arc::new(Mutex::new(Table { last_id: 0, waiting: HashMap::new(), ended: None })) }
     }
 }
 
@@ -59,11 +51,7 @@ impl<T, E: Clone> PendingAnswers<T, E> {
         let id = table.last_id;
         let (sender, receiver) = oneshot::channel();
         table.waiting.insert(id, sender);
-        Ok(PendingAnswer {
-            id,
-            receiver,
-            among: self.clone(),
-        })
+        Ok(PendingAnswer { id, receiver, among: self.clone() })
     }
 
     /// Delivers the answer to request `id`. One that nobody waits for, any more or at all, is dropped.
@@ -123,9 +111,9 @@ impl<T, E> Future for PendingAnswer<T, E> {
     type Output = Result<T, E>;
 
     fn poll(mut self: Pin<&mut Self>, cx: &mut Context<'_>) -> Poll<Self::Output> {
-        Pin::new(&mut self.receiver).poll(cx).map(|received| {
-            received.expect("the sending half leaves the table, which we hold, only to send")
-        })
+        Pin::new(&mut self.receiver)
+            .poll(cx)
+            .map(|received| received.expect("the sending half leaves the table, which we hold, only to send"))
     }
 }
 

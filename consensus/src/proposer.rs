@@ -53,12 +53,8 @@ struct Share {
 
 impl Drop for Share {
     fn drop(&mut self) {
-        self.counters
-            .in_flight_commands
-            .fetch_sub(1, Ordering::Relaxed);
-        self.counters
-            .in_flight_bytes
-            .fetch_sub(self.bytes, Ordering::Relaxed);
+        self.counters.in_flight_commands.fetch_sub(1, Ordering::Relaxed);
+        self.counters.in_flight_bytes.fetch_sub(self.bytes, Ordering::Relaxed);
     }
 }
 
@@ -137,15 +133,7 @@ impl Proposer {
         counters: Arc<GroupCounters>,
         runtime: Handle,
     ) -> Self {
-        Self {
-            shared: Arc::new(Shared {
-                raft,
-                options,
-                counters,
-                runtime,
-                line: Mutex::default(),
-            }),
-        }
+        Self { shared: Arc::new(Shared { raft, options, counters, runtime, line: Mutex::default() }) }
     }
 
     pub(crate) async fn propose(&self, payload: Bytes, deadline: Instant) -> Outcome {
@@ -154,11 +142,7 @@ impl Proposer {
         let (waiter, outcome) = oneshot::channel();
         let starts = {
             let mut line = shared.line.lock();
-            line.waiting.push_back(Proposal {
-                payload,
-                waiter,
-                _share: share,
-            });
+            line.waiting.push_back(Proposal { payload, waiter, _share: share });
             line.start_gathering(&shared.options)
         };
         if starts {
@@ -166,12 +150,8 @@ impl Proposer {
         }
         let outcome = match tokio::time::timeout_at(deadline, outcome).await {
             Ok(Ok(outcome)) => outcome,
-            Ok(Err(_)) => Err(ProposeError::Unknown {
-                reason: UnknownReason::Stopped,
-            }),
-            Err(_) => Err(ProposeError::Unknown {
-                reason: UnknownReason::Deadline,
-            }),
+            Ok(Err(_)) => Err(ProposeError::Unknown { reason: UnknownReason::Stopped }),
+            Err(_) => Err(ProposeError::Unknown { reason: UnknownReason::Deadline }),
         };
         if matches!(outcome, Err(ProposeError::Unknown { .. })) {
             GroupCounters::add(&shared.counters.unknown, 1);
@@ -183,20 +163,12 @@ impl Proposer {
 impl Shared {
     fn take_share(&self, bytes: usize) -> Result<Share, ProposeError> {
         if bytes > self.options.command_max_bytes {
-            return Err(ProposeError::TooLarge {
-                bytes,
-                max_bytes: self.options.command_max_bytes,
-            });
+            return Err(ProposeError::TooLarge { bytes, max_bytes: self.options.command_max_bytes });
         }
         let counters = &self.counters;
         let commands_before = counters.in_flight_commands.fetch_add(1, Ordering::Relaxed);
-        let bytes_before = counters
-            .in_flight_bytes
-            .fetch_add(bytes as u64, Ordering::Relaxed);
-        let share = Share {
-            counters: counters.clone(),
-            bytes: bytes as u64,
-        };
+        let bytes_before = counters.in_flight_bytes.fetch_add(bytes as u64, Ordering::Relaxed);
+        let share = Share { counters: counters.clone(), bytes: bytes as u64 };
         let over = commands_before >= self.options.in_flight_max_commands as u64
             || bytes_before + bytes as u64 > self.options.in_flight_max_bytes as u64;
         if over {
@@ -225,11 +197,7 @@ impl Shared {
         loop {
             let proposals = {
                 let mut line = self.line.lock();
-                let proposals = if line.has_room(&self.options) {
-                    line.take_batch(&self.options)
-                } else {
-                    Vec::new()
-                };
+                let proposals = if line.has_room(&self.options) { line.take_batch(&self.options) } else { Vec::new() };
                 if proposals.is_empty() {
                     line.is_gathering = false;
                     return;
@@ -249,12 +217,7 @@ impl Shared {
         GroupCounters::add(&self.counters.commands, proposals.len() as u64);
         GroupCounters::add(&self.counters.command_bytes, batch.size_bytes() as u64);
         let raft = self.raft.clone();
-        let submitted = Submitted {
-            at: Instant::now(),
-            commands: proposals.len(),
-            proposals,
-            shared: self,
-        };
+        let submitted = Submitted { at: Instant::now(), commands: proposals.len(), proposals, shared: self };
         let responder = Responder::new(move |result| submitted.conclude(result));
         // When Raft has stopped the responder is dropped, which tells the callers.
         drop(raft.client_write_ff(batch, Some(responder)).await);
@@ -283,15 +246,13 @@ impl Submitted {
                 return;
             }
             // The entry was refused before it was appended, so it has not happened and never will.
-            Err(ClientWriteError::ForwardToLeader(forward)) => ProposeError::NotLeader {
-                leader: forward.leader_id.zip(forward.leader_node),
-            },
-            Err(ClientWriteError::LogEntryDiscarded(_)) => ProposeError::Unknown {
-                reason: UnknownReason::LeaderChanged,
-            },
-            Ok(_) | Err(_) => ProposeError::Unknown {
-                reason: UnknownReason::Stopped,
-            },
+            Err(ClientWriteError::ForwardToLeader(forward)) => {
+                ProposeError::NotLeader { leader: forward.leader_id.zip(forward.leader_node) }
+            }
+            Err(ClientWriteError::LogEntryDiscarded(_)) => {
+                ProposeError::Unknown { reason: UnknownReason::LeaderChanged }
+            }
+            Ok(_) | Err(_) => ProposeError::Unknown { reason: UnknownReason::Stopped },
         };
         for proposal in proposals {
             drop(proposal.waiter.send(Err(error.clone())));

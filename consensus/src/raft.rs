@@ -25,8 +25,7 @@ pub(crate) fn config(
     raft: &RaftOptions,
     compaction: &CompactionOptions,
 ) -> Result<Arc<Config>, HostError> {
-    let millis =
-        |duration: std::time::Duration| u64::try_from(duration.as_millis()).unwrap_or(u64::MAX);
+    let millis = |duration: std::time::Duration| u64::try_from(duration.as_millis()).unwrap_or(u64::MAX);
     let heartbeat = millis(raft.heartbeat);
     // How late a heartbeat may be without a follower standing for election; openraft looks every 13/64 of an interval.
     let spare = millis(raft.election_min).saturating_sub(heartbeat + heartbeat * 13 / 64 + 1);
@@ -61,8 +60,5 @@ pub(crate) fn config(
         allow_log_reversion: Some(true),
         ..Config::default()
     };
-    config
-        .validate()
-        .map(Arc::new)
-        .map_err(|error| HostError::InvalidOptions(error.to_string()))
+    config.validate().map(Arc::new).map_err(|error| HostError::InvalidOptions(error.to_string()))
 }

@@ -15,8 +15,8 @@ use openraft::base::{BoxFuture, BoxStream};
 use openraft::errors::{RPCError, ReplicationClosed, StreamingError, Timeout, Unreachable};
 use openraft::network::{RPCOption, RaftNetworkFactory, RaftNetworkV2};
 use openraft::raft::{
-    AppendEntriesRequest, AppendEntriesResponse, SnapshotResponse, StreamAppendResult,
-    TransferLeaderError, TransferLeaderRequest, TransferLeaderResponse, VoteRequest, VoteResponse,
+    AppendEntriesRequest, AppendEntriesResponse, SnapshotResponse, StreamAppendResult, TransferLeaderError,
+    TransferLeaderRequest, TransferLeaderResponse, VoteRequest, VoteResponse,
 };
 use openraft::{OptionalSend, RPCTypes};
 use parking_lot::RwLock;
@@ -70,13 +70,7 @@ impl GroupPeer {
         target: NodeId,
         peer: &Peer,
     ) -> Self {
-        Self {
-            context,
-            group,
-            counters,
-            target,
-            address: peer.address.clone(),
-        }
+        Self { context, group, counters, target, address: peer.address.clone() }
     }
 
     pub(crate) fn counters(&self) -> &GroupCounters {
@@ -95,45 +89,25 @@ impl GroupPeer {
         timeout: Duration,
     ) -> impl Future<Output = Result<ResponseBody, PeerError>> + Send + use<> {
         let to = self.target;
-        let parties = Parties {
-            cluster: self.context.cluster,
-            from: self.context.node_id,
-            to,
-        };
-        let request = PeerRequest(proto::Request {
-            id: 0,
-            group: self.group.0,
-            body: Some(body),
-        });
+        let parties = Parties { cluster: self.context.cluster, from: self.context.node_id, to };
+        let request = PeerRequest(proto::Request { id: 0, group: self.group.0, body: Some(body) });
         let address = self.context.addresses.read().get(&to).cloned();
         let address = address.as_deref().unwrap_or(&self.address);
-        let answer = self
-            .context
-            .network
-            .call(parties, address, lane, request, timeout);
+        let answer = self.context.network.call(parties, address, lane, request, timeout);
         async move {
             let response = answer.await?;
-            response.0.body.ok_or_else(|| PeerError::Unreachable {
-                to,
-                detail: "the response is empty".to_owned(),
-            })
+            response.0.body.ok_or_else(|| PeerError::Unreachable { to, detail: "the response is empty".to_owned() })
         }
     }
 
-    fn append_body(
-        &self,
-        request: &AppendEntriesRequest<TypeConfig>,
-    ) -> Result<RequestBody, Malformed> {
+    fn append_body(&self, request: &AppendEntriesRequest<TypeConfig>) -> Result<RequestBody, Malformed> {
         let mut append = wire::append_to_wire(request)?;
         append.from_reserve = self.context.room.uses_reserve(self.group);
         Ok(RequestBody::Append(append))
     }
 
     /// Decodes the reply to an append, and notes the room that the follower reports in it.
-    fn appended(
-        &self,
-        reply: &proto::AppendReply,
-    ) -> Result<AppendEntriesResponse<TypeConfig>, Malformed> {
+    fn appended(&self, reply: &proto::AppendReply) -> Result<AppendEntriesResponse<TypeConfig>, Malformed> {
         let admission = Admission::from_number(reply.admission);
         self.context.room.set_of_peer(self.target, admission);
         wire::append_reply_from_wire(reply)
@@ -141,12 +115,9 @@ impl GroupPeer {
 
     fn failed(&self, action: RPCTypes, error: &PeerError) -> RpcError {
         match error {
-            PeerError::Timeout { to, after } => RPCError::Timeout(Timeout {
-                action,
-                id: self.context.node_id,
-                target: *to,
-                timeout: *after,
-            }),
+            PeerError::Timeout { to, after } => {
+                RPCError::Timeout(Timeout { action, id: self.context.node_id, target: *to, timeout: *after })
+            }
             error => RPCError::Unreachable(Unreachable::new(error)),
         }
     }
@@ -157,23 +128,16 @@ impl GroupPeer {
         lane: Lane,
         request: &AppendEntriesRequest<TypeConfig>,
         timeout: Duration,
-    ) -> impl Future<Output = Result<(StreamAppendResult<TypeConfig>, bool), RpcError>> + Send + use<>
-    {
+    ) -> impl Future<Output = Result<(StreamAppendResult<TypeConfig>, bool), RpcError>> + Send + use<> {
         let previous = request.prev_log_id;
-        let last = request
-            .entries
-            .last()
-            .map(|entry| entry.log_id)
-            .or(previous);
+        let last = request.entries.last().map(|entry| entry.log_id).or(previous);
         let reign = (self.group, request.vote.leader_id.term);
         let sent = if lane == Lane::Control && self.context.silent.read().contains(&reign) {
             Err(RPCError::Unreachable(Unreachable::from_string(
                 "this leader has no quorum and is pausing heartbeats so that a new leader can be elected",
             )))
         } else {
-            self.append_body(request)
-                .map(|body| self.call(lane, body, timeout))
-                .map_err(malformed)
+            self.append_body(request).map(|body| self.call(lane, body, timeout)).map_err(malformed)
         };
         let peer = self.clone();
         async move {
@@ -188,9 +152,7 @@ impl GroupPeer {
                 AppendEntriesResponse::PartialSuccess(matched) => *matched == last,
                 // A conflict with nothing before the entries cannot be; without this check openraft panics.
                 AppendEntriesResponse::Conflict if previous.is_none() => {
-                    return Err(malformed(Malformed(
-                        "conflict reported before the first entry",
-                    )));
+                    return Err(malformed(Malformed("conflict reported before the first entry")));
                 }
                 AppendEntriesResponse::Conflict | AppendEntriesResponse::HigherVote(_) => false,
             };
@@ -207,11 +169,7 @@ fn malformed(error: Malformed) -> RpcError {
 fn unexpected(answer: &ResponseBody) -> RpcError {
     let detail = match answer {
         ResponseBody::Refused(refused) => {
-            format!(
-                "peer rejected the request: {:?} {}",
-                refused.reason(),
-                refused.detail
-            )
+            format!("peer rejected the request: {:?} {}", refused.reason(), refused.detail)
         }
         _ => "peer returned an unexpected response type".to_owned(),
     };
@@ -237,24 +195,11 @@ impl NetworkFactory {
         snapshots: Arc<SnapshotStore>,
         lease: Arc<Lease>,
     ) -> Self {
-        Self {
-            context,
-            group,
-            counters,
-            commit_wanted,
-            snapshots,
-            lease,
-        }
+        Self { context, group, counters, commit_wanted, snapshots, lease }
     }
 
     fn client(&self, target: NodeId, peer: &Peer, append_lane: Lane) -> GroupNetwork {
-        let peer = GroupPeer::new(
-            self.context.clone(),
-            self.group,
-            self.counters.clone(),
-            target,
-            peer,
-        );
+        let peer = GroupPeer::new(self.context.clone(), self.group, self.counters.clone(), target, peer);
         GroupNetwork {
             peer,
             append_lane,
@@ -317,10 +262,7 @@ impl RaftNetworkV2<TypeConfig> for GroupNetwork {
         &'s mut self,
         input: S,
         option: RPCOption,
-    ) -> BoxFuture<
-        's,
-        Result<BoxStream<'s, Result<StreamAppendResult<TypeConfig>, RpcError>>, RpcError>,
-    >
+    ) -> BoxFuture<'s, Result<BoxStream<'s, Result<StreamAppendResult<TypeConfig>, RpcError>>, RpcError>>
     where
         S: Stream<Item = AppendEntriesRequest<TypeConfig>> + OptionalSend + Unpin + 'static,
     {
@@ -335,24 +277,20 @@ impl RaftNetworkV2<TypeConfig> for GroupNetwork {
             .map(move |request| peer.append(lane, &request, timeout))
             .buffered(depth)
             .map(move |answer| match answer {
-                Ok((Ok(matched), _))
-                    if straggler
-                        .is_lapped(matched.map(|id| id.index), snapshots.current_index()) =>
-                {
+                Ok((Ok(matched), _)) if straggler.is_lapped(matched.map(|id| id.index), snapshots.current_index()) => {
                     let reason = Unreachable::from_string("the follower is two snapshots behind");
                     Err(RPCError::Unreachable(reason))
                 }
                 answer => answer,
             });
-        let until_failure =
-            futures::stream::unfold(Some(Box::pin(answers)), |answers| async move {
-                let mut answers = answers?;
-                let (result, go_on) = match answers.next().await? {
-                    Ok((result, complete)) => (Ok(result), complete),
-                    Err(error) => (Err(error), false),
-                };
-                Some((result, go_on.then_some(answers)))
-            });
+        let until_failure = futures::stream::unfold(Some(Box::pin(answers)), |answers| async move {
+            let mut answers = answers?;
+            let (result, go_on) = match answers.next().await? {
+                Ok((result, complete)) => (Ok(result), complete),
+                Err(error) => (Err(error), false),
+            };
+            Some((result, go_on.then_some(answers)))
+        });
         let answers: BoxStream<'s, _> = Box::pin(until_failure);
         Box::pin(async move { Ok(answers) })
     }
@@ -412,10 +350,9 @@ impl RaftNetworkV2<TypeConfig> for GroupNetwork {
         match self.peer.call(Lane::Control, body, option.soft_ttl()).await {
             Ok(ResponseBody::TransferLeader(reply)) if reply.accepted => Ok(Ok(())),
             // The reasons differ only in words here: the transfer is off, and the log says why.
-            Ok(ResponseBody::TransferLeader(_)) => Ok(Err(TransferLeaderError::LogNotFlushed {
-                expected: req.last_log_id().copied(),
-                actual: None,
-            })),
+            Ok(ResponseBody::TransferLeader(_)) => {
+                Ok(Err(TransferLeaderError::LogNotFlushed { expected: req.last_log_id().copied(), actual: None }))
+            }
             Ok(other) => Err(unexpected(&other)),
             Err(error) => Err(self.peer.failed(RPCTypes::TransferLeader, &error)),
         }

@@ -83,13 +83,7 @@ impl ReadIndex {
         let mut tasks = Vec::new();
         for lease in [false, true] {
             let (sender, waiting) = mpsc::channel(ROUND_MAX_READS);
-            let round = Round {
-                group,
-                raft: raft.clone(),
-                peers: peers.clone(),
-                counters: counters.clone(),
-                lease,
-            };
+            let round = Round { group, raft: raft.clone(), peers: peers.clone(), counters: counters.clone(), lease };
             rounds.insert(lease, sender);
             tasks.push(run_rounds(round, waiting));
         }
@@ -109,11 +103,7 @@ impl ReadIndex {
 
     /// Waits until this node's state reflects everything acknowledged before the call; returns the
     /// applied index.
-    pub(crate) async fn barrier(
-        &self,
-        barrier: Barrier,
-        deadline: Instant,
-    ) -> Result<u64, ReadError> {
+    pub(crate) async fn barrier(&self, barrier: Barrier, deadline: Instant) -> Result<u64, ReadError> {
         GroupCounters::add(&self.counters.reads, 1);
         let attempts = async {
             loop {
@@ -125,20 +115,14 @@ impl ReadIndex {
         };
         match tokio::time::timeout_at(deadline, attempts).await {
             Ok(result) => result.inspect(|_| self.sole_member.passed_barrier(&self.raft)),
-            Err(_) => Err(ReadError::Unavailable {
-                reason: self.obstacle(),
-            }),
+            Err(_) => Err(ReadError::Unavailable { reason: self.obstacle() }),
         }
     }
 
     /// Gives a follower the index it has to apply before it may read; only on the leader.
     pub(crate) async fn index_for_follower(&self, lease: bool) -> ResponseBody {
         let refused = |reason: Reason, detail: String, leader: Option<NodeId>| {
-            ResponseBody::Refused(proto::Refused {
-                reason: reason.into(),
-                detail,
-                leader: leader.unwrap_or(0),
-            })
+            ResponseBody::Refused(proto::Refused { reason: reason.into(), detail, leader: leader.unwrap_or(0) })
         };
         if !self.raft.is_leader() {
             let leader = self.raft.current_leader().await;
@@ -149,9 +133,7 @@ impl ReadIndex {
         match self.index(lease).await {
             Ok(Ok(index)) => ResponseBody::ReadIndex(proto::ReadIndexReply { index }),
             Ok(Err(reason)) => refused(Reason::NoQuorum, reason, None),
-            Err(ReadError::Overloaded) => {
-                refused(Reason::Busy, "too many reads are queued".to_owned(), None)
-            }
+            Err(ReadError::Overloaded) => refused(Reason::Busy, "too many reads are queued".to_owned(), None),
             Err(_) => refused(Reason::Stopped, String::new(), None),
         }
     }
@@ -176,11 +158,7 @@ impl ReadIndex {
             return Ok(index);
         }
         let mut progress = self.raft.watch_apply_progress();
-        let reached = progress.wait_until(|applied| {
-            applied
-                .as_ref()
-                .is_some_and(|applied| applied.index >= index)
-        });
+        let reached = progress.wait_until(|applied| applied.as_ref().is_some_and(|applied| applied.index >= index));
         tokio::select! {
             biased;
             reached = reached => {
@@ -195,8 +173,7 @@ impl ReadIndex {
 
     /// Records whether the leader's entries may be stored in the owner's part of the disk reserve.
     pub(crate) fn set_leader_uses_reserve(&self, uses_reserve: bool) {
-        self.leader_uses_reserve
-            .store(uses_reserve, Ordering::Relaxed);
+        self.leader_uses_reserve.store(uses_reserve, Ordering::Relaxed);
     }
 
     /// Returns when this node is a follower that refuses the entries that a read would wait for.
@@ -216,9 +193,7 @@ impl ReadIndex {
         let metrics = metrics.borrow_watched();
         match metrics.current_leader {
             None => "no leader is known".to_owned(),
-            Some(leader) => format!(
-                "leader {leader} was not confirmed by a quorum, or this node lags behind it"
-            ),
+            Some(leader) => format!("leader {leader} was not confirmed by a quorum, or this node lags behind it"),
         }
     }
 }
@@ -254,20 +229,13 @@ impl Round {
             let applied = metrics.borrow_watched().last_applied;
             return Ok(applied.map_or(0, |applied| applied.index));
         }
-        let answer_age_max = if self.lease {
-            self.peers.raft.read_lease()
-        } else {
-            Duration::ZERO
-        };
-        let option =
-            LinearizerOption::new(Some(answer_age_max), true).with_wait_timeout(ROUND_TIMEOUT);
+        let answer_age_max = if self.lease { self.peers.raft.read_lease() } else { Duration::ZERO };
+        let option = LinearizerOption::new(Some(answer_age_max), true).with_wait_timeout(ROUND_TIMEOUT);
         match self.raft.get_read_linearizer(option).await {
             Ok(linearizer) => Ok(linearizer.read_log_id().index()),
             Err(RaftError::APIError(LinearizableReadError::ForwardToLeader(forward))) => {
                 if forward.reason == ForwardReason::LeadershipTransfer {
-                    return Err(RoundError::Transient(
-                        "leadership is being transferred".to_owned(),
-                    ));
+                    return Err(RoundError::Transient("leadership is being transferred".to_owned()));
                 }
                 match forward.leader_id.zip(forward.leader_node) {
                     Some((leader, peer)) => self.ask(leader, &peer).await,
@@ -283,17 +251,9 @@ impl Round {
 
     async fn ask(&self, leader: NodeId, peer: &Peer) -> RoundResult {
         if leader == self.peers.node_id {
-            return Err(RoundError::Transient(
-                "this node is about to become the leader".to_owned(),
-            ));
+            return Err(RoundError::Transient("this node is about to become the leader".to_owned()));
         }
-        let asked = GroupPeer::new(
-            self.peers.clone(),
-            self.group,
-            self.counters.clone(),
-            leader,
-            peer,
-        );
+        let asked = GroupPeer::new(self.peers.clone(), self.group, self.counters.clone(), leader, peer);
         let request = RequestBody::ReadIndex(proto::ReadIndex { lease: self.lease });
         // A leader that is paused or cut off answers nobody, and all reads of this node wait behind this round.
         let mut roles = self.raft.server_metrics();
@@ -307,9 +267,7 @@ impl Round {
         match answer {
             Ok(ResponseBody::ReadIndex(reply)) => Ok(reply.index),
             Ok(ResponseBody::Refused(refused)) => Err(RoundError::Transient(refused.detail)),
-            Ok(_) => Err(RoundError::Transient(
-                "the leader returned an unexpected response type".to_owned(),
-            )),
+            Ok(_) => Err(RoundError::Transient("the leader returned an unexpected response type".to_owned())),
             Err(error) => Err(RoundError::Transient(error.to_string())),
         }
     }

@@ -10,39 +10,18 @@ use openraft::EntryPayload;
 use serde::{Deserialize, Serialize};
 
 use crate::codec::Format;
-use crate::types::{
-    Batch, Entry, LeaderId, LogId, Membership, NodeId, Peer, StoredMembership, Vote,
-};
+use crate::types::{Batch, Entry, LeaderId, LogId, Membership, NodeId, Peer, StoredMembership, Vote};
 
 /// Largest encoded entry: the proposer bounds a batch far below this.
 const ENTRY_BYTES_MAX: u64 = 256 << 20;
 /// Largest encoded membership, progress or other small record: thousands of members.
 const SMALL_RECORD_BYTES_MAX: u64 = 1 << 20;
 
-const ENTRY: Format = Format {
-    what: "log entry",
-    magic: 0xE1,
-    version: 1,
-    body_bytes_max: ENTRY_BYTES_MAX,
-};
-const VOTE: Format = Format {
-    what: "vote",
-    magic: 0xE2,
-    version: 1,
-    body_bytes_max: SMALL_RECORD_BYTES_MAX,
-};
-const LOG_ID: Format = Format {
-    what: "log id",
-    magic: 0xE3,
-    version: 1,
-    body_bytes_max: SMALL_RECORD_BYTES_MAX,
-};
-const PROGRESS: Format = Format {
-    what: "applied progress",
-    magic: 0xE4,
-    version: 1,
-    body_bytes_max: SMALL_RECORD_BYTES_MAX,
-};
+const ENTRY: Format = Format { what: "log entry", magic: 0xE1, version: 1, body_bytes_max: ENTRY_BYTES_MAX };
+const VOTE: Format = Format { what: "vote", magic: 0xE2, version: 1, body_bytes_max: SMALL_RECORD_BYTES_MAX };
+const LOG_ID: Format = Format { what: "log id", magic: 0xE3, version: 1, body_bytes_max: SMALL_RECORD_BYTES_MAX };
+const PROGRESS: Format =
+    Format { what: "applied progress", magic: 0xE4, version: 1, body_bytes_max: SMALL_RECORD_BYTES_MAX };
 
 /// A [`LogId`] on disk.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
@@ -54,23 +33,13 @@ pub(crate) struct LogIdRecord {
 
 impl From<&LogId> for LogIdRecord {
     fn from(id: &LogId) -> Self {
-        Self {
-            term: id.leader_id.term,
-            node: id.leader_id.node_id,
-            index: id.index,
-        }
+        Self { term: id.leader_id.term, node: id.leader_id.node_id, index: id.index }
     }
 }
 
 impl From<LogIdRecord> for LogId {
     fn from(record: LogIdRecord) -> Self {
-        Self::new(
-            LeaderId {
-                term: record.term,
-                node_id: record.node,
-            },
-            record.index,
-        )
+        Self::new(LeaderId { term: record.term, node_id: record.node }, record.index)
     }
 }
 
@@ -93,10 +62,7 @@ impl From<&Membership> for MembershipRecord {
     fn from(membership: &Membership) -> Self {
         Self {
             configs: membership.get_joint_config().clone(),
-            peers: membership
-                .nodes()
-                .map(|(id, peer)| (*id, peer.clone()))
-                .collect(),
+            peers: membership.nodes().map(|(id, peer)| (*id, peer.clone())).collect(),
         }
     }
 }
@@ -108,12 +74,8 @@ impl TryFrom<MembershipRecord> for Membership {
         if record.configs.is_empty() && record.peers.is_empty() {
             return Ok(Self::default());
         }
-        Self::new(record.configs, record.peers).map_err(|error| {
-            io::Error::new(
-                io::ErrorKind::InvalidData,
-                format!("membership record: {error}"),
-            )
-        })
+        Self::new(record.configs, record.peers)
+            .map_err(|error| io::Error::new(io::ErrorKind::InvalidData, format!("membership record: {error}")))
     }
 }
 
@@ -126,10 +88,7 @@ pub(crate) struct StoredMembershipRecord {
 
 impl From<&StoredMembership> for StoredMembershipRecord {
     fn from(stored: &StoredMembership) -> Self {
-        Self {
-            log_id: stored.log_id().as_ref().map(Into::into),
-            membership: stored.membership().into(),
-        }
+        Self { log_id: stored.log_id().as_ref().map(Into::into), membership: stored.membership().into() }
     }
 }
 
@@ -137,10 +96,7 @@ impl TryFrom<StoredMembershipRecord> for StoredMembership {
     type Error = io::Error;
 
     fn try_from(record: StoredMembershipRecord) -> io::Result<Self> {
-        Ok(Self::new(
-            record.log_id.map(Into::into),
-            record.membership.try_into()?,
-        ))
+        Ok(Self::new(record.log_id.map(Into::into), record.membership.try_into()?))
     }
 }
 
@@ -177,36 +133,19 @@ pub(crate) fn decode_entry(record: &[u8]) -> io::Result<Entry> {
         Payload::Commands(batch) => EntryPayload::Normal(batch),
         Payload::Membership(membership) => EntryPayload::Membership(membership.try_into()?),
     };
-    Ok(Entry {
-        log_id: log_id.into(),
-        payload,
-    })
+    Ok(Entry { log_id: log_id.into(), payload })
 }
 
 /// Encodes a vote.
 pub(crate) fn encode_vote(vote: &Vote) -> io::Result<Vec<u8>> {
-    let record = VoteRecord {
-        term: vote.leader_id.term,
-        node: vote.leader_id.node_id,
-        committed: vote.committed,
-    };
+    let record = VoteRecord { term: vote.leader_id.term, node: vote.leader_id.node_id, committed: vote.committed };
     Ok(VOTE.encode(&record)?)
 }
 
 /// Decodes a vote.
 pub(crate) fn decode_vote(record: &[u8]) -> io::Result<Vote> {
-    let VoteRecord {
-        term,
-        node,
-        committed,
-    } = VOTE.decode(record)?;
-    Ok(Vote {
-        leader_id: LeaderId {
-            term,
-            node_id: node,
-        },
-        committed,
-    })
+    let VoteRecord { term, node, committed } = VOTE.decode(record)?;
+    Ok(Vote { leader_id: LeaderId { term, node_id: node }, committed })
 }
 
 /// Encodes an optional log id; `None` is a record too, so that a log can be emptied by a write.
@@ -216,9 +155,7 @@ pub(crate) fn encode_log_id(log_id: Option<&LogId>) -> io::Result<Vec<u8>> {
 
 /// Decodes an optional log id.
 pub(crate) fn decode_log_id(record: &[u8]) -> io::Result<Option<LogId>> {
-    Ok(LOG_ID
-        .decode::<Option<LogIdRecord>>(record)?
-        .map(Into::into))
+    Ok(LOG_ID.decode::<Option<LogIdRecord>>(record)?.map(Into::into))
 }
 
 /// How far a state machine has applied its log; stored by the state machine with every batch.
@@ -242,12 +179,8 @@ impl Progress {
         let Some(record) = record else {
             return Ok(Self::default());
         };
-        let (last_applied, membership): (Option<LogIdRecord>, StoredMembershipRecord) =
-            PROGRESS.decode(record)?;
-        Ok(Self {
-            last_applied: last_applied.map(Into::into),
-            membership: membership.try_into()?,
-        })
+        let (last_applied, membership): (Option<LogIdRecord>, StoredMembershipRecord) = PROGRESS.decode(record)?;
+        Ok(Self { last_applied: last_applied.map(Into::into), membership: membership.try_into()? })
     }
 }
 
@@ -263,30 +196,11 @@ mod tests {
     use super::*;
 
     fn log_id(term: u64, node: u64, index: u64) -> LogId {
-        LogId::new(
-            LeaderId {
-                term,
-                node_id: node,
-            },
-            index,
-        )
+        LogId::new(LeaderId { term, node_id: node }, index)
     }
 
     fn membership() -> Membership {
-        let peers = BTreeMap::from([
-            (
-                1,
-                Peer {
-                    address: "a:1".into(),
-                },
-            ),
-            (
-                2,
-                Peer {
-                    address: "b:2".into(),
-                },
-            ),
-        ]);
+        let peers = BTreeMap::from([(1, Peer { address: "a:1".into() }), (2, Peer { address: "b:2".into() })]);
         Membership::new(vec![BTreeSet::from([1])], peers).unwrap()
     }
 
@@ -298,41 +212,17 @@ mod tests {
     #[test]
     fn records_have_golden_bytes() {
         let batch = Batch::pack([Bytes::from_static(b"hi")].iter());
-        let entry = Entry {
-            log_id: log_id(1, 2, 3),
-            payload: EntryPayload::Normal(batch),
-        };
+        let entry = Entry { log_id: log_id(1, 2, 3), payload: EntryPayload::Normal(batch) };
         let log_id_hex = "010000000000000002000000000000000300000000000000";
         assert_eq!(
             hex(&encode_entry(&entry).unwrap()),
-            format!(
-                "e101{log_id_hex}010000000100000006000000000000000200000068{:02x}",
-                b'i'
-            )
+            format!("e101{log_id_hex}010000000100000006000000000000000200000068{:02x}", b'i')
         );
-        let blank = Entry {
-            log_id: log_id(1, 2, 3),
-            payload: EntryPayload::Blank,
-        };
-        assert_eq!(
-            hex(&encode_entry(&blank).unwrap()),
-            format!("e101{log_id_hex}00000000")
-        );
-        let vote = Vote {
-            leader_id: LeaderId {
-                term: 1,
-                node_id: 2,
-            },
-            committed: true,
-        };
-        assert_eq!(
-            hex(&encode_vote(&vote).unwrap()),
-            "e2010100000000000000020000000000000001"
-        );
-        assert_eq!(
-            hex(&encode_log_id(Some(&log_id(1, 2, 3))).unwrap()),
-            format!("e30101{log_id_hex}")
-        );
+        let blank = Entry { log_id: log_id(1, 2, 3), payload: EntryPayload::Blank };
+        assert_eq!(hex(&encode_entry(&blank).unwrap()), format!("e101{log_id_hex}00000000"));
+        let vote = Vote { leader_id: LeaderId { term: 1, node_id: 2 }, committed: true };
+        assert_eq!(hex(&encode_vote(&vote).unwrap()), "e2010100000000000000020000000000000001");
+        assert_eq!(hex(&encode_log_id(Some(&log_id(1, 2, 3))).unwrap()), format!("e30101{log_id_hex}"));
         assert_eq!(hex(&encode_log_id(None).unwrap()), "e30100");
         let progress = Progress {
             last_applied: Some(log_id(1, 2, 3)),
@@ -357,37 +247,23 @@ mod tests {
             EntryPayload::Membership(membership()),
         ];
         for payload in payloads {
-            let entry = Entry {
-                log_id: log_id(7, 8, 9),
-                payload,
-            };
+            let entry = Entry { log_id: log_id(7, 8, 9), payload };
             assert_eq!(decode_entry(&encode_entry(&entry).unwrap()).unwrap(), entry);
         }
         for vote in [Vote::new(3, 4), Vote::new_committed(5, 6)] {
             assert_eq!(decode_vote(&encode_vote(&vote).unwrap()).unwrap(), vote);
         }
         for id in [None, Some(log_id(1, 2, u64::MAX))] {
-            assert_eq!(
-                decode_log_id(&encode_log_id(id.as_ref()).unwrap()).unwrap(),
-                id
-            );
+            assert_eq!(decode_log_id(&encode_log_id(id.as_ref()).unwrap()).unwrap(), id);
         }
         for membership in [Membership::default(), membership()] {
-            let progress = Progress {
-                last_applied: Some(log_id(2, 1, 5)),
-                membership: StoredMembership::new(None, membership),
-            };
-            assert_eq!(
-                Progress::decode(Some(&progress.encode().unwrap())).unwrap(),
-                progress
-            );
+            let progress =
+                Progress { last_applied: Some(log_id(2, 1, 5)), membership: StoredMembership::new(None, membership) };
+            assert_eq!(Progress::decode(Some(&progress.encode().unwrap())).unwrap(), progress);
         }
         assert_eq!(Progress::decode(None).unwrap(), Progress::default());
         assert_eq!(applied_index(None).unwrap(), None);
-        let progress = Progress {
-            last_applied: Some(log_id(2, 1, 5)),
-            ..Progress::default()
-        };
+        let progress = Progress { last_applied: Some(log_id(2, 1, 5)), ..Progress::default() };
         let encoded = progress.encode().unwrap();
         assert_eq!(applied_index(Some(&encoded)).unwrap(), Some(5));
     }

@@ -68,9 +68,7 @@ pub(crate) enum SnapshotError {
         part: u32,
     },
     /// A part whose bytes are not what the manifest says: damaged on the way, or on the sender's disk.
-    #[error(
-        "part {part} of snapshot file {name} does not match the hash in the manifest; send it again"
-    )]
+    #[error("part {part} of snapshot file {name} does not match the hash in the manifest; send it again")]
     Corrupted {
         /// The file.
         name: String,

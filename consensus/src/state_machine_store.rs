@@ -42,10 +42,7 @@ pub struct ApplyOptions {
 
 impl Default for ApplyOptions {
     fn default() -> Self {
-        Self {
-            apply_commands_max: 4_096,
-            apply_bytes_max: 4 << 20,
-        }
+        Self { apply_commands_max: 4_096, apply_bytes_max: 4 << 20 }
     }
 }
 
@@ -82,8 +79,7 @@ impl StateMachineStore {
     ) -> io::Result<Self> {
         let group = log.id();
         let progress = Progress::decode(state_machine.progress()?.as_deref())?;
-        let snapshots =
-            SnapshotStore::open(snapshot_dir, group, progress.last_applied, snapshot_options)?;
+        let snapshots = SnapshotStore::open(snapshot_dir, group, progress.last_applied, snapshot_options)?;
         log.set_flushed(progress.last_applied)?;
         if let Some(applied) = progress.last_applied {
             log.catch_up_to(applied)?;
@@ -112,7 +108,7 @@ impl StateMachineStore {
 
     /// The last entry that the state reflects. Unlike openraft's metrics, it never lags behind a reply.
     pub(crate) fn applied_index(&self) -> u64 {
-        (self.shared.progress.lock().last_applied).map_or(0, |applied| applied.index)
+        self.shared.progress.lock().last_applied.map_or(0, |applied| applied.index)
     }
 
     /// Bytes of commands applied since this was opened.
@@ -129,10 +125,7 @@ impl StateMachineStore {
     /// Bytes that only the current snapshot keeps on disk, because the state has compacted them away.
     pub(crate) async fn pinned_bytes(&self) -> io::Result<u64> {
         let shared = self.shared.clone();
-        run_blocking(move || {
-            (shared.snapshots).pinned_bytes(|name| shared.state_machine.links_file(name))
-        })
-        .await
+        run_blocking(move || shared.snapshots.pinned_bytes(|name| shared.state_machine.links_file(name))).await
     }
 
     /// Whether the disk has room for the flush that a snapshot needs. A failed flush stops the group.
@@ -186,19 +179,13 @@ impl Shared {
             match &entry.payload {
                 EntryPayload::Blank => {}
                 EntryPayload::Membership(membership) => {
-                    progress.membership =
-                        StoredMembership::new(Some(entry.log_id), membership.clone());
+                    progress.membership = StoredMembership::new(Some(entry.log_id), membership.clone());
                 }
                 EntryPayload::Normal(batch) => {
                     for (position, payload) in (0..).zip(batch.commands()) {
                         let log_index = entry.log_id.index;
-                        let payload =
-                            payload.ok_or_else(|| malformed(self.group, &entry.log_id))?;
-                        commands.push(Command {
-                            log_index,
-                            position,
-                            payload,
-                        });
+                        let payload = payload.ok_or_else(|| malformed(self.group, &entry.log_id))?;
+                        commands.push(Command { log_index, position, payload });
                     }
                 }
             }
@@ -208,17 +195,11 @@ impl Shared {
         let replies = self.state_machine.apply(&commands, &progress.encode()?)?;
         crash_point(CrashPoint::ApplyAfter, true);
         if replies.len() != commands.len() {
-            let message = format!(
-                "{}: {} replies to {} commands",
-                self.group,
-                replies.len(),
-                commands.len()
-            );
+            let message = format!("{}: {} replies to {} commands", self.group, replies.len(), commands.len());
             return Err(io::Error::other(message));
         }
         *self.progress.lock() = progress;
-        self.applied_bytes
-            .fetch_add(piece.bytes as u64, Ordering::Relaxed);
+        self.applied_bytes.fetch_add(piece.bytes as u64, Ordering::Relaxed);
         piece.answer(replies);
         Ok(())
     }
@@ -229,20 +210,14 @@ impl Shared {
         crash_point(CrashPoint::InstallBeforeRestore, true);
         let had_state = self.progress.lock().last_applied.is_some();
         let restored = if mutant::has("partial-snapshot-install") && had_state {
-            Progress {
-                last_applied: meta.last_log_id,
-                membership: meta.last_membership.clone(),
-            }
+            Progress { last_applied: meta.last_log_id, membership: meta.last_membership.clone() }
         } else {
             self.state_machine.restore(restoring.path())?;
             Progress::decode(self.state_machine.progress()?.as_deref())?
         };
         crash_point(CrashPoint::InstallAfterRestore, true);
         if restored.last_applied != meta.last_log_id {
-            let message = format!(
-                "{}: the restored state does not match the snapshot's metadata",
-                self.group
-            );
+            let message = format!("{}: the restored state does not match the snapshot's metadata", self.group);
             return Err(io::Error::new(io::ErrorKind::InvalidData, message));
         }
         self.snapshots.make_current(snapshot)?;
@@ -275,9 +250,7 @@ fn malformed(group: GroupId, log_id: &LogId) -> io::Error {
     )
 }
 
-async fn blocking<T: Send + 'static>(
-    work: impl FnOnce() -> io::Result<T> + Send + 'static,
-) -> io::Result<T> {
+async fn blocking<T: Send + 'static>(work: impl FnOnce() -> io::Result<T> + Send + 'static) -> io::Result<T> {
     run_blocking(work).await?
 }
 
@@ -341,10 +314,7 @@ impl RaftStateMachine<TypeConfig> for StateMachineStore {
                 piece.push(next?);
             }
             let shared = self.shared.clone();
-            self.shared
-                .thread
-                .run(move || shared.apply(piece))
-                .await??;
+            self.shared.thread.run(move || shared.apply(piece)).await??;
         }
         Ok(())
     }
@@ -357,29 +327,19 @@ impl RaftStateMachine<TypeConfig> for StateMachineStore {
         self.clone()
     }
 
-    async fn install_snapshot(
-        &mut self,
-        meta: &SnapshotMeta,
-        snapshot: SnapshotData,
-    ) -> Result<(), io::Error> {
+    async fn install_snapshot(&mut self, meta: &SnapshotMeta, snapshot: SnapshotData) -> Result<(), io::Error> {
         // A truncation that cleared the way for this snapshot is not synced by itself. The restore below
         // is durable at once, so the log has to be durable first: a restart must never find a state
         // that is ahead of a log which contradicts it.
         self.shared.log.sync().await?;
         let shared = self.shared.clone();
         let meta = meta.clone();
-        self.shared
-            .thread
-            .run(move || shared.install(&meta, &snapshot))
-            .await?
+        self.shared.thread.run(move || shared.install(&meta, &snapshot)).await?
     }
 
     async fn get_current_snapshot(&mut self) -> Result<Option<Snapshot>, io::Error> {
         let current = self.shared.snapshots.current();
-        Ok(current.map(|snapshot| Snapshot {
-            meta: snapshot.meta(),
-            snapshot,
-        }))
+        Ok(current.map(|snapshot| Snapshot { meta: snapshot.meta(), snapshot }))
     }
 }
 
@@ -392,10 +352,7 @@ impl RaftSnapshotBuilder<TypeConfig> for StateMachineStore {
         blocking(move || {
             let snapshot = shared.build()?;
             drop(permit);
-            Ok(Snapshot {
-                meta: snapshot.meta(),
-                snapshot,
-            })
+            Ok(Snapshot { meta: snapshot.meta(), snapshot })
         })
         .await
     }

@@ -17,9 +17,7 @@ struct Builder {
 }
 
 impl StoreBuilder<TypeConfig, GroupLog, StateMachineStore, TempDir> for Builder {
-    async fn build(
-        &self,
-    ) -> Result<(TempDir, GroupLog, StateMachineStore), StorageError<TypeConfig>> {
+    async fn build(&self) -> Result<(TempDir, GroupLog, StateMachineStore), StorageError<TypeConfig>> {
         let dir = tempfile::tempdir().unwrap();
         let options = LogOptions::default();
         let engine = if self.on_disk {

@@ -45,11 +45,7 @@ impl Drop for Expired<'_> {
 impl Lease {
     /// A lease that starts now, because the replica may have granted one just before a restart.
     pub(crate) fn new(duration: Duration) -> Self {
-        Self {
-            duration,
-            state: Mutex::new((Instant::now() + duration, 0)),
-            takeover_term: AtomicU64::new(0),
-        }
+        Self { duration, state: Mutex::new((Instant::now() + duration, 0)), takeover_term: AtomicU64::new(0) }
     }
 
     /// Call before passing a leader's request to Raft. If it returns false, the request must be refused.
@@ -100,39 +96,22 @@ pub(crate) async fn attempt(group: Group) {
 /// Whether a quorum agrees to replace the leader of `vote` with this replica, and no voter objects.
 async fn poll(group: &Group, vote: &VoteOf<TypeConfig>) -> bool {
     let (peers, own) = (&group.inner.peers, group.inner.peers.node_id);
-    let stored = group
-        .inner
-        .raft
-        .server_metrics()
-        .borrow_watched()
-        .membership_config
-        .clone();
+    let stored = group.inner.raft.server_metrics().borrow_watched().membership_config.clone();
     let members = stored.membership();
     if !members.voter_ids().any(|voter| voter == own) {
         return false;
     }
     let ballot = VoteOf::<TypeConfig>::new(vote.leader_id.term + 1, own);
-    let request = proto::Vote {
-        takeover: true,
-        ..wire::vote_request_to_wire(&VoteRequest::new(ballot, last_log(group)))
-    };
+    let request =
+        proto::Vote { takeover: true, ..wire::vote_request_to_wire(&VoteRequest::new(ballot, last_log(group))) };
     let ask = |voter: NodeId| async move {
         let peer = group.peer(voter, members.get_node(&voter)?);
-        match peer
-            .call(
-                Lane::Control,
-                RequestBody::PreVote(request),
-                peers.raft.heartbeat,
-            )
-            .await
-        {
+        match peer.call(Lane::Control, RequestBody::PreVote(request), peers.raft.heartbeat).await {
             Ok(ResponseBody::Vote(reply)) => Some((voter, reply.granted)),
             _ => None,
         }
     };
-    let others = members
-        .voter_ids()
-        .filter(|voter| ![own, vote.leader_id.node_id].contains(voter));
+    let others = members.voter_ids().filter(|voter| ![own, vote.leader_id.node_id].contains(voter));
     let mut agreed = BTreeSet::from([own]);
     for (voter, granted) in join_all(others.map(ask)).await.into_iter().flatten() {
         if !granted {
@@ -145,10 +124,7 @@ async fn poll(group: &Group, vote: &VoteOf<TypeConfig>) -> bool {
 }
 
 /// Answers a candidate's [`poll`]. The answer promises nothing.
-pub(crate) fn answer_poll(
-    group: &Group,
-    request: &VoteRequest<TypeConfig>,
-) -> VoteResponse<TypeConfig> {
+pub(crate) fn answer_poll(group: &Group, request: &VoteRequest<TypeConfig>) -> VoteResponse<TypeConfig> {
     let (vote, last_log) = (current_vote(group), last_log(group));
     let candidate = request.vote.leader_id;
     let granted = is_suspected(group, &vote)

@@ -14,12 +14,7 @@ use serde::{Deserialize, Serialize};
 use crate::codec::Format;
 use crate::state_machine::{Command, StateMachine};
 
-const STATE: Format = Format {
-    what: "test state",
-    magic: 0x7E,
-    version: 1,
-    body_bytes_max: 1 << 30,
-};
+const STATE: Format = Format { what: "test state", magic: 0x7E, version: 1, body_bytes_max: 1 << 30 };
 const STATE_FILE: &str = "state";
 const BALLAST_FILE: &str = "ballast.bin";
 
@@ -47,16 +42,8 @@ impl TestStateMachine {
     pub(crate) fn open_with_ballast(dir: &Path, ballast_bytes: usize) -> io::Result<Self> {
         fs::create_dir_all(dir)?;
         let path = dir.join(STATE_FILE);
-        let state = if path.exists() {
-            STATE.decode(&fs::read(path)?)?
-        } else {
-            State::default()
-        };
-        Ok(Self {
-            dir: dir.to_owned(),
-            state: Mutex::new(state),
-            ballast_bytes,
-        })
+        let state = if path.exists() { STATE.decode(&fs::read(path)?)? } else { State::default() };
+        Ok(Self { dir: dir.to_owned(), state: Mutex::new(state), ballast_bytes })
     }
 
     pub(crate) fn state(&self) -> State {
@@ -82,11 +69,7 @@ impl StateMachine for TestStateMachine {
         let mut replies = Vec::with_capacity(commands.len());
         for command in commands {
             let position = (command.log_index, command.position);
-            assert!(
-                Some(position) > state.last_position,
-                "{position:?} applied after {:?}",
-                state.last_position
-            );
+            assert!(Some(position) > state.last_position, "{position:?} applied after {:?}", state.last_position);
             state.last_position = Some(position);
             state.applied_commands += 1;
             let text = String::from_utf8_lossy(&command.payload).into_owned();

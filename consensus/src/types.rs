@@ -37,16 +37,11 @@ impl Batch {
         let mut packed = BytesMut::with_capacity(size);
         let mut count = 0;
         for command in commands {
-            packed.put_u32_le(
-                u32::try_from(command.len()).expect("a command is bounded far below 4 GiB"),
-            );
+            packed.put_u32_le(u32::try_from(command.len()).expect("a command is bounded far below 4 GiB"));
             packed.extend_from_slice(command);
             count += 1;
         }
-        Self {
-            count,
-            packed: packed.freeze(),
-        }
+        Self { count, packed: packed.freeze() }
     }
 
     /// Takes over a packed buffer that came from a log or a peer; `None` when it does not hold
@@ -159,8 +154,7 @@ impl openraft::RaftTypeConfig for TypeConfig {
     type LeaderId = openraft::impls::leader_id_adv::LeaderId<u64, NodeId>;
     type Vote = openraft::impls::Vote<Self::LeaderId>;
     type Payload = openraft::EntryPayload<Batch, NodeId, Peer>;
-    type Entry =
-        openraft::Entry<<Self::LeaderId as openraft::vote::RaftLeaderId>::Committed, Self::Payload>;
+    type Entry = openraft::Entry<<Self::LeaderId as openraft::vote::RaftLeaderId>::Committed, Self::Payload>;
     type AsyncRuntime = crate::executor::Executor;
     type Responder<T>
         = Responder<T>

@@ -122,10 +122,7 @@ impl<T> OrderedReceiver<T> {
 impl<T> Clone for OrderedReceiver<T> {
     fn clone(&self) -> Self {
         self.channel.receivers.fetch_add(1, Ordering::AcqRel);
-        Self {
-            channel: self.channel.clone(),
-            seen: self.seen,
-        }
+        Self { channel: self.channel.clone(), seen: self.seen }
     }
 }
 
@@ -171,10 +168,7 @@ impl Watch for WatchChannel {
             changed: Notify::new(),
         });
         let receiver = OrderedReceiver::new(channel.clone());
-        (
-            Sender::Ordered(OrderedSender(channel)),
-            Receiver::Ordered(receiver),
-        )
+        (Sender::Ordered(OrderedSender(channel)), Receiver::Ordered(receiver))
     }
 }
 
@@ -219,9 +213,7 @@ impl<T: OptionalSend + OptionalSync> WatchSender<WatchChannel, T> for Sender<T> 
     fn subscribe(&self) -> Receiver<T> {
         match self {
             Self::Tokio(sender) => Receiver::Tokio(sender.subscribe()),
-            Self::Ordered(OrderedSender(channel)) => {
-                Receiver::Ordered(OrderedReceiver::new(channel.clone()))
-            }
+            Self::Ordered(OrderedSender(channel)) => Receiver::Ordered(OrderedReceiver::new(channel.clone())),
         }
     }
 }

@@ -6,20 +6,12 @@
 use bincode::Options;
 use openraft::alias::{CommittedLeaderIdOf, EntryOf, LogIdOf, VoteOf};
 use openraft::entry::RaftEntry;
-use openraft::raft::{
-    AppendEntriesRequest, AppendEntriesResponse, TransferLeaderRequest, VoteRequest, VoteResponse,
-};
+use openraft::raft::{AppendEntriesRequest, AppendEntriesResponse, TransferLeaderRequest, VoteRequest, VoteResponse};
 use openraft::{EntryPayload, Membership};
 
 use crate::types::{Batch, NodeId, Peer, TypeConfig};
 
-#[allow(
-    missing_docs,
-    unreachable_pub,
-    unused_qualifications,
-    clippy::all,
-    clippy::pedantic
-)]
+#[allow(missing_docs, unreachable_pub, unused_qualifications, clippy::all, clippy::pedantic)]
 pub(crate) mod proto {
     tonic::include_proto!("yunbase.peer.v1");
 }
@@ -33,7 +25,8 @@ pub(crate) use proto::response::Body as ResponseBody;
 pub const PROTOCOL: u32 = 2;
 
 /// What an operator must do about nodes with different protocol versions.
-pub const PROTOCOL_MISMATCH_REMEDY: &str = "the nodes run different releases; stop all nodes, install the same release on each, then start them again";
+pub const PROTOCOL_MISMATCH_REMEDY: &str =
+    "the nodes run different releases; stop all nodes, install the same release on each, then start them again";
 
 /// Upper bound for an encoded membership: a group has a handful of members with short addresses.
 const MEMBERSHIP_MAX_BYTES: u64 = 64 * 1024;
@@ -49,29 +42,15 @@ type LeaderId = CommittedLeaderIdOf<TypeConfig>;
 pub(crate) struct Malformed(pub(crate) &'static str);
 
 pub(crate) fn log_id_to_wire(log_id: &LogId) -> proto::LogId {
-    proto::LogId {
-        term: log_id.leader_id.term,
-        leader: log_id.leader_id.node_id,
-        index: log_id.index,
-    }
+    proto::LogId { term: log_id.leader_id.term, leader: log_id.leader_id.node_id, index: log_id.index }
 }
 
 pub(crate) fn log_id_from_wire(log_id: &proto::LogId) -> LogId {
-    LogId::new(
-        LeaderId {
-            term: log_id.term,
-            node_id: log_id.leader,
-        },
-        log_id.index,
-    )
+    LogId::new(LeaderId { term: log_id.term, node_id: log_id.leader }, log_id.index)
 }
 
 pub(crate) fn vote_to_wire(vote: &Vote) -> proto::Ballot {
-    proto::Ballot {
-        term: vote.leader_id.term,
-        node: vote.leader_id.node_id,
-        committed: vote.committed,
-    }
+    proto::Ballot { term: vote.leader_id.term, node: vote.leader_id.node_id, committed: vote.committed }
 }
 
 pub(crate) fn vote_from_wire(ballot: Option<&proto::Ballot>) -> Result<Vote, Malformed> {
@@ -84,18 +63,14 @@ pub(crate) fn vote_from_wire(ballot: Option<&proto::Ballot>) -> Result<Vote, Mal
 }
 
 fn membership_options() -> impl Options {
-    bincode::DefaultOptions::new()
-        .with_fixint_encoding()
-        .reject_trailing_bytes()
-        .with_limit(MEMBERSHIP_MAX_BYTES)
+    bincode::DefaultOptions::new().with_fixint_encoding().reject_trailing_bytes().with_limit(MEMBERSHIP_MAX_BYTES)
 }
 
 fn entry_to_wire(entry: &Entry) -> Result<proto::Entry, Malformed> {
     let payload = match &entry.payload {
         EntryPayload::Blank => None,
         EntryPayload::Normal(batch) => Some(proto::entry::Payload::Commands(proto::Commands {
-            count: u32::try_from(batch.len())
-                .map_err(|_| Malformed("too many commands in an entry"))?,
+            count: u32::try_from(batch.len()).map_err(|_| Malformed("too many commands in an entry"))?,
             packed: batch.packed().clone(),
         })),
         EntryPayload::Membership(membership) => Some(proto::entry::Payload::Membership(
@@ -105,10 +80,7 @@ fn entry_to_wire(entry: &Entry) -> Result<proto::Entry, Malformed> {
                 .into(),
         )),
     };
-    Ok(proto::Entry {
-        log_id: Some(log_id_to_wire(&entry.log_id)),
-        payload,
-    })
+    Ok(proto::Entry { log_id: Some(log_id_to_wire(&entry.log_id)), payload })
 }
 
 fn entry_from_wire(entry: proto::Entry) -> Result<Entry, Malformed> {
@@ -118,39 +90,31 @@ fn entry_from_wire(entry: proto::Entry) -> Result<Entry, Malformed> {
         Some(proto::entry::Payload::Commands(commands)) => {
             // The log's tail keeps entries for long, and a slice would keep the stream's whole buffer, which can have megabytes.
             let packed = bytes::Bytes::copy_from_slice(&commands.packed);
-            EntryPayload::Normal(Batch::from_packed(commands.count, packed).ok_or(Malformed(
-                "the commands of an entry do not match their count",
-            ))?)
+            EntryPayload::Normal(
+                Batch::from_packed(commands.count, packed)
+                    .ok_or(Malformed("the commands of an entry do not match their count"))?,
+            )
         }
         Some(proto::entry::Payload::Membership(bytes)) => {
-            let membership: Membership<NodeId, Peer> = membership_options()
-                .deserialize(&bytes)
-                .map_err(|_| Malformed("a membership cannot be decoded"))?;
+            let membership: Membership<NodeId, Peer> =
+                membership_options().deserialize(&bytes).map_err(|_| Malformed("a membership cannot be decoded"))?;
             EntryPayload::Membership(membership)
         }
     };
     Ok(Entry::new(log_id, payload))
 }
 
-pub(crate) fn append_to_wire(
-    request: &AppendEntriesRequest<TypeConfig>,
-) -> Result<proto::Append, Malformed> {
+pub(crate) fn append_to_wire(request: &AppendEntriesRequest<TypeConfig>) -> Result<proto::Append, Malformed> {
     Ok(proto::Append {
         ballot: Some(vote_to_wire(&request.vote)),
         previous: request.prev_log_id.as_ref().map(log_id_to_wire),
         leader_commit: request.leader_commit.as_ref().map(log_id_to_wire),
-        entries: request
-            .entries
-            .iter()
-            .map(entry_to_wire)
-            .collect::<Result<_, _>>()?,
+        entries: request.entries.iter().map(entry_to_wire).collect::<Result<_, _>>()?,
         from_reserve: false,
     })
 }
 
-pub(crate) fn append_from_wire(
-    append: proto::Append,
-) -> Result<AppendEntriesRequest<TypeConfig>, Malformed> {
+pub(crate) fn append_from_wire(append: proto::Append) -> Result<AppendEntriesRequest<TypeConfig>, Malformed> {
     let prev_log_id = append.previous.as_ref().map(log_id_from_wire);
     let mut next_index = prev_log_id.map_or(0, |id| id.index + 1);
     let mut entries = Vec::with_capacity(append.entries.len());
@@ -159,9 +123,7 @@ pub(crate) fn append_from_wire(
         if entry.log_id.index != next_index {
             return Err(Malformed("the entries of an append are not consecutive"));
         }
-        next_index = next_index
-            .checked_add(1)
-            .ok_or(Malformed("log index overflows"))?;
+        next_index = next_index.checked_add(1).ok_or(Malformed("log index overflows"))?;
         entries.push(entry);
     }
     Ok(AppendEntriesRequest {
@@ -172,22 +134,15 @@ pub(crate) fn append_from_wire(
     })
 }
 
-pub(crate) fn append_reply_to_wire(
-    response: &AppendEntriesResponse<TypeConfig>,
-) -> proto::AppendReply {
+pub(crate) fn append_reply_to_wire(response: &AppendEntriesResponse<TypeConfig>) -> proto::AppendReply {
     use proto::append_reply::Outcome;
     let outcome = match response {
         AppendEntriesResponse::Success => Some(Outcome::Success(true)),
         AppendEntriesResponse::Conflict => Some(Outcome::Conflict(true)),
         AppendEntriesResponse::HigherVote(vote) => Some(Outcome::HigherBallot(vote_to_wire(vote))),
-        AppendEntriesResponse::PartialSuccess(matched) => {
-            matched.as_ref().map(log_id_to_wire).map(Outcome::Partial)
-        }
+        AppendEntriesResponse::PartialSuccess(matched) => matched.as_ref().map(log_id_to_wire).map(Outcome::Partial),
     };
-    proto::AppendReply {
-        outcome,
-        admission: 0,
-    }
+    proto::AppendReply { outcome, admission: 0 }
 }
 
 pub(crate) fn append_reply_from_wire(
@@ -197,12 +152,8 @@ pub(crate) fn append_reply_from_wire(
     Ok(match &reply.outcome {
         Some(Outcome::Success(_)) => AppendEntriesResponse::Success,
         Some(Outcome::Conflict(_)) => AppendEntriesResponse::Conflict,
-        Some(Outcome::HigherBallot(ballot)) => {
-            AppendEntriesResponse::HigherVote(vote_from_wire(Some(ballot))?)
-        }
-        Some(Outcome::Partial(matched)) => {
-            AppendEntriesResponse::PartialSuccess(Some(log_id_from_wire(matched)))
-        }
+        Some(Outcome::HigherBallot(ballot)) => AppendEntriesResponse::HigherVote(vote_from_wire(Some(ballot))?),
+        Some(Outcome::Partial(matched)) => AppendEntriesResponse::PartialSuccess(Some(log_id_from_wire(matched))),
         None => AppendEntriesResponse::PartialSuccess(None),
     })
 }
@@ -216,9 +167,7 @@ pub(crate) fn vote_request_to_wire(request: &VoteRequest<TypeConfig>) -> proto::
     }
 }
 
-pub(crate) fn vote_request_from_wire(
-    vote: &proto::Vote,
-) -> Result<VoteRequest<TypeConfig>, Malformed> {
+pub(crate) fn vote_request_from_wire(vote: &proto::Vote) -> Result<VoteRequest<TypeConfig>, Malformed> {
     let ballot = vote_from_wire(vote.ballot.as_ref())?;
     let mut request = VoteRequest::new(ballot, vote.last_log.as_ref().map(log_id_from_wire));
     request.leadership_transfer = vote.leadership_transfer;
@@ -233,9 +182,7 @@ pub(crate) fn vote_reply_to_wire(response: &VoteResponse<TypeConfig>) -> proto::
     }
 }
 
-pub(crate) fn vote_reply_from_wire(
-    reply: &proto::VoteReply,
-) -> Result<VoteResponse<TypeConfig>, Malformed> {
+pub(crate) fn vote_reply_from_wire(reply: &proto::VoteReply) -> Result<VoteResponse<TypeConfig>, Malformed> {
     Ok(VoteResponse::new(
         vote_from_wire(reply.ballot.as_ref())?,
         reply.last_log.as_ref().map(log_id_from_wire),
@@ -243,9 +190,7 @@ pub(crate) fn vote_reply_from_wire(
     ))
 }
 
-pub(crate) fn transfer_to_wire(
-    request: &TransferLeaderRequest<TypeConfig>,
-) -> proto::TransferLeader {
+pub(crate) fn transfer_to_wire(request: &TransferLeaderRequest<TypeConfig>) -> proto::TransferLeader {
     proto::TransferLeader {
         from_leader: Some(vote_to_wire(request.from_leader())),
         to: *request.to_node_id(),
@@ -265,11 +210,7 @@ pub(crate) fn transfer_from_wire(
 
 /// A refusal as the answer to any request.
 pub(crate) fn refused(reason: Reason, detail: impl Into<String>) -> ResponseBody {
-    ResponseBody::Refused(proto::Refused {
-        reason: reason.into(),
-        detail: detail.into(),
-        leader: 0,
-    })
+    ResponseBody::Refused(proto::Refused { reason: reason.into(), detail: detail.into(), leader: 0 })
 }
 
 #[cfg(test)]
@@ -282,10 +223,7 @@ mod tests {
         let buffer = Batch::pack([&command]).packed().clone();
         let entry = entry_from_wire(proto::Entry {
             log_id: Some(proto::LogId::default()),
-            payload: Some(proto::entry::Payload::Commands(proto::Commands {
-                count: 1,
-                packed: buffer.clone(),
-            })),
+            payload: Some(proto::entry::Payload::Commands(proto::Commands { count: 1, packed: buffer.clone() })),
         });
         assert!(buffer.is_unique());
         let payload = entry.unwrap().payload;

@@ -65,10 +65,7 @@ impl Session {
     /// Runs `yunbase backup ARGUMENTS` on the run's repository. The command is killed if the future is dropped.
     pub async fn backup(&self, arguments: &[&str]) -> Result<(), String> {
         let access = &self.access;
-        let backups = self
-            .backups
-            .as_ref()
-            .ok_or("the session has no backup repository; call `with_backups`")?;
+        let backups = self.backups.as_ref().ok_or("the session has no backup repository; call `with_backups`")?;
         let mut command = tokio::process::Command::new(&backups.binary);
         command
             .arg("backup")
@@ -103,10 +100,7 @@ impl Session {
     /// Another session that begins with the same node, and reaches all of them through a relay only.
     pub async fn relayed(&self) -> io::Result<(Self, Relay)> {
         let relay = Relay::to(&self.access.urls).await?;
-        let through = Access {
-            urls: relay.urls().to_vec(),
-            ..self.access.clone()
-        };
+        let through = Access { urls: relay.urls().to_vec(), ..self.access.clone() };
         let session = through.session(self.first).map_err(io::Error::other)?;
         Ok((session, relay))
     }
@@ -115,10 +109,7 @@ impl Session {
 impl Access {
     /// A new session that begins with the node of index `first`.
     pub fn session(&self, first: usize) -> yunbase_client::Result<Session> {
-        let options = Options {
-            deadline: ANSWER_MAX,
-            ..Options::default()
-        };
+        let options = Options { deadline: ANSWER_MAX, ..Options::default() };
         let client = Client::builder()
             .endpoints(self.urls.clone())
             .first_endpoint(first % self.urls.len().max(1))
@@ -126,21 +117,12 @@ impl Access {
             .env(&self.env)
             .options(options)
             .connect_lazily()?;
-        Ok(Session {
-            client,
-            http: Http::new(self, first),
-            access: self.clone(),
-            first,
-            backups: None,
-        })
+        Ok(Session { client, http: Http::new(self, first), access: self.clone(), first, backups: None })
     }
 
     /// A session that speaks to the node at `url` alone: what that replica says. It may have joined since clients began.
     pub fn session_of(&self, url: &str) -> yunbase_client::Result<Session> {
-        let alone = Self {
-            urls: vec![url.to_owned()],
-            ..self.clone()
-        };
+        let alone = Self { urls: vec![url.to_owned()], ..self.clone() };
         alone.session(0)
     }
 }

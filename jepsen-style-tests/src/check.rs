@@ -94,20 +94,12 @@ pub struct Verdict {
 impl Verdict {
     /// Nothing is wrong.
     pub fn valid() -> Self {
-        Self {
-            validity: Validity::Valid,
-            anomalies: Vec::new(),
-            notes: Vec::new(),
-        }
+        Self { validity: Validity::Valid, anomalies: Vec::new(), notes: Vec::new() }
     }
 
     /// It cannot be told, and why.
     pub fn unknown(reason: impl Into<String>) -> Self {
-        Self {
-            validity: Validity::Unknown,
-            anomalies: Vec::new(),
-            notes: vec![reason.into()],
-        }
+        Self { validity: Validity::Unknown, anomalies: Vec::new(), notes: vec![reason.into()] }
     }
 
     /// Invalid when there are anomalies.

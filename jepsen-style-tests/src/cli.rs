@@ -128,18 +128,9 @@ pub(crate) fn main() -> ExitCode {
         }
         Command::Run(arguments) => runs::one(arguments),
         Command::Suite { only, time, common } => runs::suite(&only, time, &common),
-        Command::Soak {
-            minutes,
-            seed,
-            time,
-            workload,
-            common,
-        } => runs::soak(minutes, seed, time, &workload, &common),
+        Command::Soak { minutes, seed, time, workload, common } => runs::soak(minutes, seed, time, &workload, &common),
         Command::Mutants { only, common } => runs::mutants(&only, &common),
-        Command::Simulate {
-            seed,
-            seeds: Some(count),
-        } => simulate::many(seed, count),
+        Command::Simulate { seed, seeds: Some(count) } => simulate::many(seed, count),
         Command::Simulate { seed, seeds: None } => simulate::one(seed),
         Command::Render { folder } => runs::render(&folder),
     };

@@ -93,10 +93,7 @@ impl Cluster {
     /// Where all nodes do, in order.
     pub fn urls(&self) -> Vec<String> {
         let nodes = self.nodes.read();
-        nodes
-            .iter()
-            .map(|node| format!("http://{}", node.http))
-            .collect()
+        nodes.iter().map(|node| format!("http://{}", node.http)).collect()
     }
 
     /// The environment to use.
@@ -137,12 +134,8 @@ impl Cluster {
     /// TCP segments with a wrong checksum that node `k` has received, by its kernel's count.
     pub fn checksum_errors(&self, k: usize) -> Result<u64, ClusterError> {
         match &self.node(k)?.namespace {
-            Some(namespace) => namespace
-                .checksum_errors()
-                .during(|| format!("read the network counters of node {k}")),
-            None => Err(ClusterError::NotAvailable(
-                "the node has no network of its own".to_owned(),
-            )),
+            Some(namespace) => namespace.checksum_errors().during(|| format!("read the network counters of node {k}")),
+            None => Err(ClusterError::NotAvailable("the node has no network of its own".to_owned())),
         }
     }
 
@@ -198,9 +191,7 @@ impl Drop for Cluster {
         self.undo.run_all();
         // They are gone; this takes away the zombies.
         for node in self.all() {
-            let _ = node.with_process(&self.undo, |process| {
-                process.wait(control::DEATH_MAX, &self.undo)
-            });
+            let _ = node.with_process(&self.undo, |process| process.wait(control::DEATH_MAX, &self.undo));
         }
     }
 }

@@ -89,10 +89,7 @@ impl History {
         for event in &self.events {
             if event.kind == Kind::Invoke {
                 open.insert(event.process, operations.len());
-                operations.push(Operation {
-                    invoke: event,
-                    completion: None,
-                });
+                operations.push(Operation { invoke: event, completion: None });
             } else if let Some(at) = open.remove(&event.process) {
                 operations[at].completion = Some(event);
             }

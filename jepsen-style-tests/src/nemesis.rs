@@ -51,11 +51,7 @@ pub struct Fault {
 
 impl Fault {
     fn new(targets: impl Into<Vec<usize>>, what: impl Into<String>) -> Self {
-        Self {
-            targets: targets.into(),
-            what: what.into(),
-            killed: false,
-        }
+        Self { targets: targets.into(), what: what.into(), killed: false }
     }
 
     /// The same, that `killed` all its targets or did not.
@@ -78,9 +74,7 @@ pub struct Proof {
 
 impl Proof {
     fn of(facts: impl IntoIterator<Item = String>) -> Self {
-        Self {
-            facts: facts.into_iter().collect(),
-        }
+        Self { facts: facts.into_iter().collect() }
     }
 }
 
@@ -150,10 +144,7 @@ pub trait Nemesis: Send {
     /// Takes the fault away, and starts again the nodes that it has ended; they need not be ready yet.
     ///
     /// * When this returns, with whatever result, the fault is no longer in force.
-    fn stop<'a>(
-        &'a mut self,
-        cluster: &'a Arc<Cluster>,
-    ) -> BoxFuture<'a, Result<Proof, NemesisError>>;
+    fn stop<'a>(&'a mut self, cluster: &'a Arc<Cluster>) -> BoxFuture<'a, Result<Proof, NemesisError>>;
 }
 
 /// Fails without a proof.

@@ -15,18 +15,8 @@ pub struct Pair {
     pub time: Duration,
 }
 
-const fn pair(
-    workload: &'static str,
-    nemeses: &'static [&'static str],
-    nodes: usize,
-    seconds: u64,
-) -> Pair {
-    Pair {
-        workload,
-        nemeses,
-        nodes,
-        time: Duration::from_secs(seconds),
-    }
+const fn pair(workload: &'static str, nemeses: &'static [&'static str], nodes: usize, seconds: u64) -> Pair {
+    Pair { workload, nemeses, nodes, time: Duration::from_secs(seconds) }
 }
 
 const MOVES: &[&str] = &["move-environment", "move-kill-leader"];
@@ -67,19 +57,11 @@ pub struct Mutant {
 }
 
 const fn mutant(name: &'static str, about: &'static str, caught_by: Pair) -> Mutant {
-    Mutant {
-        name,
-        about,
-        caught_by: Some(caught_by),
-    }
+    Mutant { name, about, caught_by: Some(caught_by) }
 }
 
 const fn simulated(name: &'static str, about: &'static str) -> Mutant {
-    Mutant {
-        name,
-        about,
-        caught_by: None,
-    }
+    Mutant { name, about, caught_by: None }
 }
 
 /// All of them.
@@ -115,11 +97,7 @@ pub const MUTANTS: &[Mutant] = &[
         "what a restarted node catches up with takes effect twice, and sessions do not notice",
         pair("counter", &["kill-all", "kill-leader"], 3, 30),
     ),
-    mutant(
-        "forget-session",
-        "a request that is repeated takes effect again",
-        pair("dedup", &["kill-leader"], 3, 15),
-    ),
+    mutant("forget-session", "a request that is repeated takes effect again", pair("dedup", &["kill-leader"], 3, 15)),
     mutant(
         "unique-outside-apply",
         "a unique index is not checked where writes are in order",
@@ -135,11 +113,7 @@ pub const MUTANTS: &[Mutant] = &[
         "a transaction commits although what it read has changed",
         pair("list-append", &[], 3, 15),
     ),
-    mutant(
-        "torn-commit",
-        "only the first write of a transaction takes effect",
-        pair("bank", &[], 3, 15),
-    ),
+    mutant("torn-commit", "only the first write of a transaction takes effect", pair("bank", &[], 3, 15)),
     mutant(
         "index-forgets-new",
         "a document that changed is not entered into an index again now and then",
@@ -150,11 +124,7 @@ pub const MUTANTS: &[Mutant] = &[
         "an index that is being built does not hear of writes",
         pair("index-build", &[], 3, 25),
     ),
-    mutant(
-        "expire-early",
-        "documents expire before their time",
-        pair("ttl", &[], 3, 15),
-    ),
+    mutant("expire-early", "documents expire before their time", pair("ttl", &[], 3, 15)),
     mutant(
         "drop-change-event",
         "a change is missing from the change log now and then",
@@ -165,16 +135,8 @@ pub const MUTANTS: &[Mutant] = &[
         "a file is acknowledged when its chunks are on one node, and brought to others later",
         pair("files", &["replace-node", "kill-one"], 3, 40),
     ),
-    mutant(
-        "collect-pinned",
-        "chunks that an upload relies on are collected",
-        pair("files", &[], 1, 30),
-    ),
-    mutant(
-        "serve-unverified",
-        "chunks are served without a look at their hash",
-        pair("files", &["bit-rot"], 3, 40),
-    ),
+    mutant("collect-pinned", "chunks that an upload relies on are collected", pair("files", &[], 1, 30)),
+    mutant("serve-unverified", "chunks are served without a look at their hash", pair("files", &["bit-rot"], 3, 40)),
     mutant(
         "forget-outcome",
         "that a function has run is not kept the first time, and whoever asks again has it run again",
@@ -186,14 +148,8 @@ pub const MUTANTS: &[Mutant] = &[
         pair("triggers", &[], 3, 15),
     ),
     simulated("forget-vote", "a restarted node forgets whom it voted for"),
-    simulated(
-        "vote-before-fsync",
-        "a vote is given before it is on the disk",
-    ),
-    simulated(
-        "partial-snapshot-install",
-        "a snapshot is taken note of, but a state that is there already stays",
-    ),
+    simulated("vote-before-fsync", "a vote is given before it is on the disk"),
+    simulated("partial-snapshot-install", "a snapshot is taken note of, but a state that is there already stays"),
 ];
 
 /// Workloads and the faults that they are never under, because what they promise rests on what the fault takes away.
@@ -202,10 +158,7 @@ const APART: &[(&str, &[&str])] = &[
     ("ttl", &["clock-skew", "clock-jump", "clock-at-boot"]),
     // Tokens expire by the wall clock.
     ("sessions", &["clock-skew", "clock-jump", "clock-at-boot"]),
-    (
-        "function-reads",
-        &["clock-skew", "clock-jump", "clock-at-boot"],
-    ),
+    ("function-reads", &["clock-skew", "clock-jump", "clock-at-boot"]),
     // A restore goes by the leader's clock.
     ("backup", &["clock-skew", "clock-jump", "clock-at-boot"]),
 ];
@@ -215,13 +168,8 @@ const ONLY: &[(&str, &str)] = &[("bit-rot", "files")];
 
 /// Whether a workload can say anything under a fault.
 pub fn goes_with(workload: &str, nemesis: &str) -> bool {
-    let of_another = ONLY
-        .iter()
-        .any(|(fault, name)| *fault == nemesis && *name != workload);
-    !of_another
-        && !APART
-            .iter()
-            .any(|(name, faults)| *name == workload && faults.contains(&nemesis))
+    let of_another = ONLY.iter().any(|(fault, name)| *fault == nemesis && *name != workload);
+    !of_another && !APART.iter().any(|(name, faults)| *name == workload && faults.contains(&nemesis))
 }
 
 /// The workload and the faults of the `turn`th run of a soak; `None` without workloads.
@@ -230,18 +178,11 @@ pub fn goes_with(workload: &str, nemesis: &str) -> bool {
 ///   the soak begins.
 /// * A run has two faults. Where N is even, one run in N / 2 has a third.
 /// * Faults that have met are each with another one the next time.
-pub fn rotation<'n>(
-    turn: u64,
-    workloads: &'n [String],
-    nemeses: &'n [String],
-) -> Option<(&'n str, Vec<String>)> {
+pub fn rotation<'n>(turn: u64, workloads: &'n [String], nemeses: &'n [String]) -> Option<(&'n str, Vec<String>)> {
     let count = workloads.len().max(1) as u64;
     let (round, place) = (turn / count, turn % count);
     let workload = workloads.get(place as usize)?;
-    let faults: Vec<&String> = nemeses
-        .iter()
-        .filter(|nemesis| goes_with(workload, nemesis))
-        .collect();
+    let faults: Vec<&String> = nemeses.iter().filter(|nemesis| goes_with(workload, nemesis)).collect();
     // One of each half, in turn. The second half is shorter by one, so that it is ahead by one whenever the first begins anew, and
     // the pairs differ. With pairs alone this cannot be for an even number: what is left over comes as a third.
     let half = faults.len().div_ceil(2);
@@ -251,11 +192,7 @@ pub fn rotation<'n>(
     // is too short for one workload to meet all of them has met them all the same.
     let (at_first, at_second) = (round + 3 * place, round + 2 * place);
     let is_third_due = at_first.is_multiple_of(half.max(1) as u64);
-    let chosen = [
-        in_turn(first, at_first),
-        in_turn(second, at_second),
-        third.first().filter(|_| is_third_due),
-    ];
+    let chosen = [in_turn(first, at_first), in_turn(second, at_second), third.first().filter(|_| is_third_due)];
     let chosen = chosen.into_iter().flatten();
     Some((workload, chosen.map(|name| (*name).clone()).collect()))
 }
@@ -273,9 +210,7 @@ mod tests {
 
     #[test]
     fn all_pairs_name_what_there_is() {
-        let of_mutants = MUTANTS
-            .iter()
-            .filter_map(|mutant| mutant.caught_by.as_ref());
+        let of_mutants = MUTANTS.iter().filter_map(|mutant| mutant.caught_by.as_ref());
         for pair in SUITE.iter().chain(of_mutants) {
             assert!(workload::by_name(pair.workload).is_some(), "{pair:?}");
             for name in pair.nemeses {
@@ -331,16 +266,10 @@ mod tests {
     fn a_workload_meets_all_its_faults_as_soon_as_pairs_can() {
         let (workloads, nemeses) = all_names();
         // Of a soak of all workloads, of some, and of one; with all faults, and where one is not available.
-        for workloads in [
-            &workloads[..],
-            &workloads[workloads.len() - 2..],
-            &workloads[3..4],
-        ] {
+        for workloads in [&workloads[..], &workloads[workloads.len() - 2..], &workloads[3..4]] {
             for nemeses in [&nemeses[..], &nemeses[1..]] {
                 for (place, workload) in workloads.iter().enumerate() {
-                    let its = nemeses
-                        .iter()
-                        .filter(|nemesis| goes_with(workload, nemesis));
+                    let its = nemeses.iter().filter(|nemesis| goes_with(workload, nemesis));
                     let its: BTreeSet<&String> = its.collect();
                     let enough = its.len().div_ceil(2);
                     let rounds = faults_of(place, 400..400 + 5 * enough, workloads, nemeses);
@@ -348,11 +277,7 @@ mod tests {
                         let met: BTreeSet<&String> = window.iter().flatten().collect();
                         assert_eq!(met, its, "{workload}");
                         let thirds = window.iter().filter(|faults| faults.len() == 3).count();
-                        assert_eq!(
-                            thirds,
-                            usize::from(its.len().is_multiple_of(2)),
-                            "{workload}"
-                        );
+                        assert_eq!(thirds, usize::from(its.len().is_multiple_of(2)), "{workload}");
                         assert!(window.iter().all(|faults| faults.len() >= 2), "{workload}");
                     }
                     // The next time each is with another one.
@@ -368,9 +293,7 @@ mod tests {
     #[test]
     fn a_short_soak_meets_all_faults_too() {
         let (workloads, nemeses) = all_names();
-        let of_all = nemeses
-            .iter()
-            .filter(|nemesis| !ONLY.iter().any(|(only, _)| only == nemesis));
+        let of_all = nemeses.iter().filter(|nemesis| !ONLY.iter().any(|(only, _)| only == nemesis));
         let of_all: BTreeSet<String> = of_all.cloned().collect();
         let rounds = 3 * workloads.len() as u64;
         for first in 6000..6400 {

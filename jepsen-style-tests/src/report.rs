@@ -122,24 +122,12 @@ pub enum Error {
 impl Run {
     /// Writes all files into `folder`, which must exist.
     pub fn write(&self, folder: &Path) -> Result<(), Error> {
-        history::write(&self.history, folder).map_err(|error| Error::Io {
-            file: folder.join("history.edn"),
-            error,
-        })?;
+        history::write(&self.history, folder).map_err(|error| Error::Io { file: folder.join("history.edn"), error })?;
         let file = folder.join("run.json");
-        let json = serde_json::to_vec_pretty(self).map_err(|error| Error::Json {
-            file: file.clone(),
-            error,
-        })?;
+        let json = serde_json::to_vec_pretty(self).map_err(|error| Error::Json { file: file.clone(), error })?;
         save(&file, &json)?;
-        save(
-            &folder.join("results.json"),
-            format!("{:#}\n", results::results(self)).as_bytes(),
-        )?;
-        save(
-            &folder.join("nemesis.jsonl"),
-            results::nemesis(&self.faults).as_bytes(),
-        )?;
+        save(&folder.join("results.json"), format!("{:#}\n", results::results(self)).as_bytes())?;
+        save(&folder.join("nemesis.jsonl"), results::nemesis(&self.faults).as_bytes())?;
         self.render(folder)
     }
 
@@ -151,12 +139,9 @@ impl Run {
     /// Reads a run that was written.
     pub fn read(folder: &Path) -> Result<Self, Error> {
         let file = folder.join("run.json");
-        let opened = File::open(&file).map_err(|error| Error::Io {
-            file: file.clone(),
-            error,
-        })?;
-        let mut run: Self = serde_json::from_reader(BufReader::new(opened))
-            .map_err(|error| Error::Json { file, error })?;
+        let opened = File::open(&file).map_err(|error| Error::Io { file: file.clone(), error })?;
+        let mut run: Self =
+            serde_json::from_reader(BufReader::new(opened)).map_err(|error| Error::Json { file, error })?;
         let file = folder.join("history.jsonl");
         run.history = history::read(&file).map_err(|error| Error::History { file, error })?;
         Ok(run)
@@ -164,10 +149,7 @@ impl Run {
 }
 
 fn save(file: &Path, bytes: &[u8]) -> Result<(), Error> {
-    fs::write(file, bytes).map_err(|error| Error::Io {
-        file: file.to_owned(),
-        error,
-    })
+    fs::write(file, bytes).map_err(|error| Error::Io { file: file.to_owned(), error })
 }
 
 #[cfg(test)]
@@ -188,16 +170,10 @@ mod tests {
         let again = Run::read(folder.path()).unwrap();
         assert_eq!(again.verdict, run.verdict);
         assert_eq!(again.availability, run.availability);
-        assert_eq!(
-            again.availability,
-            Availability::measure(&again.history, &again.faults)
-        );
+        assert_eq!(again.availability, Availability::measure(&again.history, &again.faults));
         again.render(folder.path()).unwrap();
         let drawn = fs::read_to_string(folder.path().join("report.html")).unwrap();
-        assert!(
-            drawn == page,
-            "the page is another one when it is drawn again"
-        );
+        assert!(drawn == page, "the page is another one when it is drawn again");
         let kept = fs::read_to_string(folder.path().join("history.edn")).unwrap();
         assert!(kept == edn, "drawing the page again touched the history");
     }
@@ -211,10 +187,7 @@ mod tests {
             events: Vec::new(),
             edges: Vec::new(),
         };
-        let run = Run {
-            beside: Verdict::of(vec![refusal.clone()]),
-            ..sample::run(2_000)
-        };
+        let run = Run { beside: Verdict::of(vec![refusal.clone()]), ..sample::run(2_000) };
         run.write(folder.path()).unwrap();
         let mut again = Run::read(folder.path()).unwrap();
         let workload = workload::by_name(&again.workload).unwrap();
@@ -245,10 +218,7 @@ mod tests {
         // What else is done to the node does not matter, nor what a fault of that name does on other days.
         for name in ["truncate", "replace-node", "io-error-read"] {
             for killed in [true, false] {
-                let record = FaultRecord {
-                    killed,
-                    ..sample::fault(name, &["n1 (leader)"], 0, 1)
-                };
+                let record = FaultRecord { killed, ..sample::fault(name, &["n1 (leader)"], 0, 1) };
                 assert_eq!(record.kills_a_leader(), killed, "{name}");
             }
         }

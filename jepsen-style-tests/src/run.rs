@@ -131,21 +131,11 @@ impl RunOptions {
     fn needs(&self) -> Result<Needs, RunError> {
         let mut needs = Needs::default();
         for name in &self.nemeses {
-            let nemesis =
-                nemesis::by_name(name).ok_or_else(|| RunError::NoNemesis(name.clone()))?;
+            let nemesis = nemesis::by_name(name).ok_or_else(|| RunError::NoNemesis(name.clone()))?;
             if !plan::goes_with(&self.workload, name) {
-                return Err(RunError::SaysNothing {
-                    workload: self.workload.clone(),
-                    nemesis: name.clone(),
-                });
+                return Err(RunError::SaysNothing { workload: self.workload.clone(), nemesis: name.clone() });
             }
-            nemesis
-                .needs()
-                .available()
-                .map_err(|why| RunError::NotAvailable {
-                    name: name.clone(),
-                    why,
-                })?;
+            nemesis.needs().available().map_err(|why| RunError::NotAvailable { name: name.clone(), why })?;
             needs = needs.and(nemesis.needs());
             if self.nodes < needs.nodes_min {
                 let why = format!("needs at least {} nodes: --nodes", needs.nodes_min);
@@ -159,9 +149,8 @@ impl RunOptions {
 
 /// Carries out a run and writes its files. `progress` is told a line now and then.
 pub async fn run(options: &RunOptions, progress: &dyn Fn(&str)) -> Result<Run, RunError> {
-    let workload: Arc<dyn Workload> = workload::by_name(&options.workload)
-        .ok_or_else(|| RunError::NoWorkload(options.workload.clone()))?
-        .into();
+    let workload: Arc<dyn Workload> =
+        workload::by_name(&options.workload).ok_or_else(|| RunError::NoWorkload(options.workload.clone()))?.into();
     let needs = options.needs()?;
     std::fs::create_dir_all(&options.out)?;
     let started = SystemTime::now();
@@ -175,11 +164,7 @@ pub async fn run(options: &RunOptions, progress: &dyn Fn(&str)) -> Result<Run, R
         seed: options.seed,
         disk_images: needs.disk_images,
         shim: needs.shim,
-        environment: options
-            .mutant
-            .iter()
-            .map(|mutant| ("YUNBASE_MUTANT".to_owned(), mutant.clone()))
-            .collect(),
+        environment: options.mutant.iter().map(|mutant| ("YUNBASE_MUTANT".to_owned(), mutant.clone())).collect(),
         configuration: CONFIGURATION.to_owned(),
     })
     .await?;
@@ -188,19 +173,11 @@ pub async fn run(options: &RunOptions, progress: &dyn Fn(&str)) -> Result<Run, R
     let clients = InBackground(Some(clients));
     let outcome = run_on(&handle, &cluster, workload, options, progress, started).await;
     drop(clients);
-    let logs = cluster
-        .numbers()
-        .into_iter()
-        .filter_map(|k| cluster.log(k).ok());
+    let logs = cluster.numbers().into_iter().filter_map(|k| cluster.log(k).ok());
     let logs: Vec<PathBuf> = logs.collect();
-    tokio::task::spawn_blocking(move || drop(cluster))
-        .await
-        .map_err(std::io::Error::other)?;
+    tokio::task::spawn_blocking(move || drop(cluster)).await.map_err(std::io::Error::other)?;
     let mut run = outcome?;
-    run.logs = logs
-        .iter()
-        .filter_map(|log| relative(log, &options.out))
-        .collect();
+    run.logs = logs.iter().filter_map(|log| relative(log, &options.out)).collect();
     run.write(&options.out)?;
     Ok(run)
 }
@@ -217,12 +194,7 @@ impl Drop for InBackground {
 }
 
 fn relative(file: &Path, folder: &Path) -> Option<String> {
-    Some(
-        file.strip_prefix(folder)
-            .ok()?
-            .to_string_lossy()
-            .into_owned(),
-    )
+    Some(file.strip_prefix(folder).ok()?.to_string_lossy().into_owned())
 }
 
 async fn run_on(
@@ -244,10 +216,7 @@ async fn run_on(
         repository: std::path::absolute(cluster.options().folder.join("backups"))?,
     };
     let prepared = clients.spawn(prepare(workload.clone(), access.clone(), backups.clone()));
-    prepared
-        .await
-        .map_err(std::io::Error::other)?
-        .map_err(RunError::Prepare)?;
+    prepared.await.map_err(std::io::Error::other)?.map_err(RunError::Prepare)?;
     let load = Arc::new(Load {
         workload,
         access,
@@ -257,9 +226,7 @@ async fn run_on(
         clients: options.clients,
         stop: AtomicBool::new(false),
     });
-    let at_work: Vec<_> = (0..options.clients)
-        .map(|number| clients.spawn(load.clone().client(number)))
-        .collect();
+    let at_work: Vec<_> = (0..options.clients).map(|number| clients.spawn(load.clone().client(number))).collect();
     let until = Instant::now() + options.time;
     let (now, in_force) = tokio::sync::watch::channel(String::new());
     let schedule = Schedule {
@@ -315,9 +282,7 @@ async fn run_on(
     let history = load.recorder.history();
     let availability = Availability::measure(&history, &faults.records);
     let (of_history, beside) = judge(&load, &history, &faults, &availability).await?;
-    let unix_ms = started
-        .duration_since(UNIX_EPOCH)
-        .map_or(0, |since| since.as_millis() as u64);
+    let unix_ms = started.duration_since(UNIX_EPOCH).map_or(0, |since| since.as_millis() as u64);
     Ok(Run {
         workload: options.workload.clone(),
         nemeses: options.nemeses.clone(),
@@ -347,17 +312,10 @@ fn mode_name(mode: Mode) -> String {
 fn line(load: &Load, until: Instant, in_force: &str) -> String {
     let counts = load.recorder.counts();
     let left = until.saturating_duration_since(Instant::now()).as_secs();
-    format!(
-        "{left:>4} s left  {:>7} ok {:>5} fail {:>4} info {in_force}",
-        counts.ok, counts.fail, counts.info
-    )
+    format!("{left:>4} s left  {:>7} ok {:>5} fail {:>4} info {in_force}", counts.ok, counts.fail, counts.info)
 }
 
-async fn prepare(
-    workload: Arc<dyn Workload>,
-    access: Access,
-    backups: Backups,
-) -> Result<(), String> {
+async fn prepare(workload: Arc<dyn Workload>, access: Access, backups: Backups) -> Result<(), String> {
     let session = access.session(0).map_err(|error| error.to_string())?;
     let session = session.with_backups(backups);
     let given_up = Instant::now() + PREPARE_MAX;
@@ -372,11 +330,7 @@ async fn prepare(
 
 /// The workload's last steps through the node at `url`, by processes of their own.
 async fn last_looks(load: Arc<Load>, node: usize, url: String) -> Result<(), String> {
-    let session = load
-        .access
-        .session_of(&url)
-        .map_err(|error| error.to_string())?
-        .with_backups(load.backups.clone());
+    let session = load.access.session_of(&url).map_err(|error| error.to_string())?.with_backups(load.backups.clone());
     let mut process = OBSERVERS + node as u64 * 1_000_000;
     for step in load.workload.last() {
         let given_up = Instant::now() + LAST_MAX;
@@ -385,11 +339,7 @@ async fn last_looks(load: Arc<Load>, node: usize, url: String) -> Result<(), Str
             match load.take(process, &session, &step).await {
                 Outcome::Ok(_) => break,
                 Outcome::Fail(why) | Outcome::Info(why) if Instant::now() > given_up => {
-                    return Err(format!(
-                        "the last '{}' through node {}: {why}",
-                        step.f,
-                        node + 1
-                    ));
+                    return Err(format!("the last '{}' through node {}: {why}", step.f, node + 1));
                 }
                 _ => tokio::time::sleep(PAUSE).await,
             }
@@ -407,21 +357,14 @@ async fn judge(
 ) -> Result<(Verdict, Verdict), RunError> {
     let (workload, judged) = (load.workload.clone(), history.clone());
     // One that was never put in force is over within microseconds.
-    let in_force = faults
-        .records
-        .iter()
-        .filter(|fault| !fault.proof.is_empty());
-    let windows = in_force
-        .map(|fault| (fault.start_ns, fault.end_ns))
-        .collect();
+    let in_force = faults.records.iter().filter(|fault| !fault.proof.is_empty());
+    let windows = in_force.map(|fault| (fault.start_ns, fault.end_ns)).collect();
     let evidence = Evidence::default().with_windows(windows);
     let both = move || {
         let of_history = digests::judge(&*workload, &judged);
         (of_history, evidence.check(&judged))
     };
-    let (of_history, mut beside) = tokio::task::spawn_blocking(both)
-        .await
-        .map_err(std::io::Error::other)?;
+    let (of_history, mut beside) = tokio::task::spawn_blocking(both).await.map_err(std::io::Error::other)?;
     for violation in &faults.violations {
         beside = beside.and(Verdict::of(vec![Anomaly {
             name: "violation".into(),
@@ -436,9 +379,7 @@ async fn judge(
     let of_clients = history.events.iter().filter(|one| one.process < OBSERVERS);
     let ok = of_clients.filter(|one| one.kind == Kind::Ok).count();
     if ok < OK_MIN {
-        beside = beside.and(Verdict::unknown(format!(
-            "only {ok} operations took effect"
-        )));
+        beside = beside.and(Verdict::unknown(format!("only {ok} operations took effect")));
     }
     Ok((of_history, beside.and(late(faults, availability))))
 }
@@ -454,18 +395,10 @@ fn late(faults: &Faults, availability: &Availability) -> Verdict {
     let mut anomalies = Vec::new();
     for (fault, measured) in faults.records.iter().zip(&availability.faults) {
         let mut tell = |name: &str, explanation: String| {
-            anomalies.push(Anomaly {
-                name: name.to_owned(),
-                explanation,
-                events: Vec::new(),
-                edges: Vec::new(),
-            });
+            anomalies.push(Anomaly { name: name.to_owned(), explanation, events: Vec::new(), edges: Vec::new() });
         };
         if measured.recovers_late() {
-            let what = format!(
-                "service was not back soon after {} ended: {:?}",
-                fault.name, measured.recovery
-            );
+            let what = format!("service was not back soon after {} ended: {:?}", fault.name, measured.recovery);
             tell("slow recovery", what);
         }
         if measured.fails_over_late() {
@@ -507,9 +440,6 @@ mod tests {
             mutant: None,
         };
         let refused = options.needs().map(drop).unwrap_err().to_string();
-        assert!(
-            refused.contains("`ttl`") && refused.contains("clock-skew"),
-            "{refused}"
-        );
+        assert!(refused.contains("`ttl`") && refused.contains("clock-skew"), "{refused}");
     }
 }

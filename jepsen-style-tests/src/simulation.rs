@@ -117,10 +117,7 @@ impl Outcome {
 
     /// The command that runs this seed again.
     pub fn replay_command(&self) -> String {
-        format!(
-            "cargo run --release -p jepsen-style-tests -- simulate --seed {}",
-            self.seed
-        )
+        format!("cargo run --release -p jepsen-style-tests -- simulate --seed {}", self.seed)
     }
 }
 
@@ -164,10 +161,7 @@ pub fn run_seed(seed: u64, options: &SimulationOptions) -> Result<Outcome, Simul
         false => tempfile::tempdir()?,
     };
     let _determinism = Determinism::enter(seed);
-    let runtime = tokio::runtime::Builder::new_current_thread()
-        .enable_time()
-        .start_paused(true)
-        .build()?;
+    let runtime = tokio::runtime::Builder::new_current_thread().enable_time().start_paused(true).build()?;
     Ok(runtime.block_on(run(seed, options, folder.path().to_owned())))
 }
 

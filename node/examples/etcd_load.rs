@@ -135,17 +135,13 @@ impl Kv {
 
     async fn put(&mut self, key: String, value: Bytes) -> anyhow::Result<()> {
         let key = key.into();
-        self.call::<_, PutResponse>("/etcdserverpb.KV/Put", PutRequest { key, value })
-            .await
-            .map(drop)
+        self.call::<_, PutResponse>("/etcdserverpb.KV/Put", PutRequest { key, value }).await.map(drop)
     }
 
     /// The length of the value of `key`, if it is there.
     async fn value_bytes(&mut self, key: String) -> anyhow::Result<Option<usize>> {
         let key = key.into();
-        let found: RangeResponse = self
-            .call("/etcdserverpb.KV/Range", RangeRequest { key })
-            .await?;
+        let found: RangeResponse = self.call("/etcdserverpb.KV/Range", RangeRequest { key }).await?;
         Ok(found.kvs.first().map(|found| found.value.len()))
     }
 }
@@ -260,10 +256,7 @@ async fn fill(shared: &Arc<Shared>, connections: &[Kv]) -> anyhow::Result<()> {
 async fn main() -> anyhow::Result<()> {
     let arguments = Arguments::parse();
     for seconds in [arguments.seconds, arguments.warmup_seconds] {
-        ensure!(
-            (0.0..=86_400.0).contains(&seconds),
-            "times must be between 0 and 86400 seconds"
-        );
+        ensure!((0.0..=86_400.0).contains(&seconds), "times must be between 0 and 86400 seconds");
     }
     let mut rng = SmallRng::from_os_rng();
     let shared = Arc::new(Shared::new(&arguments, &mut rng));

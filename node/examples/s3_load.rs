@@ -95,10 +95,7 @@ struct Noise {
 
 impl Noise {
     fn new(bytes: u64) -> Self {
-        Self {
-            rng: SmallRng::from_os_rng(),
-            left: bytes,
-        }
+        Self { rng: SmallRng::from_os_rng(), left: bytes }
     }
 }
 
@@ -106,10 +103,7 @@ impl Body for Noise {
     type Data = Bytes;
     type Error = Infallible;
 
-    fn poll_frame(
-        mut self: Pin<&mut Self>,
-        _: &mut Context<'_>,
-    ) -> Poll<Option<Result<Frame<Bytes>, Infallible>>> {
+    fn poll_frame(mut self: Pin<&mut Self>, _: &mut Context<'_>) -> Poll<Option<Result<Frame<Bytes>, Infallible>>> {
         if self.left == 0 {
             return Poll::Ready(None);
         }
@@ -154,10 +148,7 @@ impl Bucket {
     async fn get(&self, object: &str, bytes_expected: u64) -> anyhow::Result<()> {
         let answer = self.request(Method::GET, object, 0).await?;
         let bytes = read(answer).await?;
-        ensure!(
-            bytes == bytes_expected,
-            "{object} has {bytes} bytes instead of {bytes_expected}"
-        );
+        ensure!(bytes == bytes_expected, "{object} has {bytes} bytes instead of {bytes_expected}");
         Ok(())
     }
 
@@ -181,10 +172,7 @@ impl Bucket {
         let text = Limited::new(answer.into_body(), REFUSAL_BYTES_MAX);
         let text = text.collect().await.map(|text| text.to_bytes());
         let text = text.unwrap_or_default();
-        bail!(
-            "{method} {path}: {status} {}",
-            String::from_utf8_lossy(&text)
-        )
+        bail!("{method} {path}: {status} {}", String::from_utf8_lossy(&text))
     }
 
     /// Signature version 4, in headers. Names of buckets and objects here have no character that it would encode.
@@ -349,19 +337,11 @@ fn buckets(arguments: &Arguments) -> anyhow::Result<Vec<Bucket>> {
     connector.set_nodelay(true);
     let http = Client::builder(TokioExecutor::new()).build(connector);
     let name: Arc<str> = arguments.bucket.as_str().into();
-    let key = Arc::new(Key {
-        id: arguments.access_key_id.clone(),
-        secret: arguments.secret_access_key.clone(),
-    });
+    let key = Arc::new(Key { id: arguments.access_key_id.clone(), secret: arguments.secret_access_key.clone() });
     let endpoints = arguments.endpoints.iter().map(|endpoint| {
         let authority = endpoint.authority();
         let authority = authority.with_context(|| format!("{endpoint} names no host"))?;
-        Ok(Bucket {
-            http: http.clone(),
-            authority: authority.to_string(),
-            name: name.clone(),
-            key: key.clone(),
-        })
+        Ok(Bucket { http: http.clone(), authority: authority.to_string(), name: name.clone(), key: key.clone() })
     });
     endpoints.collect()
 }
@@ -370,10 +350,7 @@ fn buckets(arguments: &Arguments) -> anyhow::Result<Vec<Bucket>> {
 async fn main() -> anyhow::Result<()> {
     let arguments = Arguments::parse();
     for seconds in [arguments.seconds, arguments.warmup_seconds] {
-        ensure!(
-            (0.0..=86_400.0).contains(&seconds),
-            "times must be between 0 and 86400 seconds"
-        );
+        ensure!((0.0..=86_400.0).contains(&seconds), "times must be between 0 and 86400 seconds");
     }
     let buckets = buckets(&arguments)?;
     if arguments.workload == Workload::Get {

@@ -53,9 +53,7 @@ unsafe impl GlobalAlloc for Allocator {
 mod tests {
     fn anonymous_mib() -> usize {
         let status = std::fs::read_to_string("/proc/self/status").unwrap();
-        let line = status
-            .lines()
-            .find_map(|line| line.strip_prefix("RssAnon:"));
+        let line = status.lines().find_map(|line| line.strip_prefix("RssAnon:"));
         let kib = line.unwrap().trim_end_matches("kB").trim();
         kib.parse::<usize>().unwrap() >> 10
     }

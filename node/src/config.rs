@@ -8,10 +8,7 @@
 mod keys;
 mod memory;
 mod node;
-#[cfg_attr(
-    not(target_os = "linux"),
-    allow(dead_code, reason = "`recovery` needs Linux")
-)]
+#[cfg_attr(not(target_os = "linux"), allow(dead_code, reason = "`recovery` needs Linux"))]
 mod saved;
 mod security;
 
@@ -104,46 +101,32 @@ impl Layers {
     /// Starts from the defaults.
     pub fn defaults() -> Self {
         Self {
-            values: KEYS
-                .iter()
-                .map(|key| (key.name, (key.default.to_owned(), Source::Default)))
-                .collect(),
+            values: KEYS.iter().map(|key| (key.name, (key.default.to_owned(), Source::Default))).collect(),
             path: None,
         }
     }
 
     /// Lays the keys of a TOML file over what is there.
     pub fn with_file(mut self, path: &Path) -> Result<Self, ConfigError> {
-        let text = yunbase_base::text::read_file(path).map_err(|reason| ConfigError::Read {
+        let text = yunbase_base::text::read_file(path)
+            .map_err(|reason| ConfigError::Read { path: path.to_owned(), reason })?;
+        let table: toml::Table = text.parse().map_err(|error: toml::de::Error| ConfigError::Parse {
             path: path.to_owned(),
-            reason,
+            reason: error.to_string(),
         })?;
-        let table: toml::Table =
-            text.parse()
-                .map_err(|error: toml::de::Error| ConfigError::Parse {
-                    path: path.to_owned(),
-                    reason: error.to_string(),
-                })?;
         for (name, value) in table {
             let text = match value {
                 toml::Value::String(text) => text,
-                toml::Value::Integer(_) | toml::Value::Float(_) | toml::Value::Boolean(_) => {
-                    value.to_string()
-                }
+                toml::Value::Integer(_) | toml::Value::Float(_) | toml::Value::Boolean(_) => value.to_string(),
                 toml::Value::Array(items) => items
                     .iter()
-                    .map(|item| {
-                        item.as_str()
-                            .map_or_else(|| item.to_string(), str::to_owned)
-                    })
+                    .map(|item| item.as_str().map_or_else(|| item.to_string(), str::to_owned))
                     .collect::<Vec<_>>()
                     .join(","),
                 toml::Value::Datetime(_) | toml::Value::Table(_) => {
                     return Err(ConfigError::Parse {
                         path: path.to_owned(),
-                        reason: format!(
-                            "key `{name}` must be a string, a number, a boolean or a list"
-                        ),
+                        reason: format!("key `{name}` must be a string, a number, a boolean or a list"),
                     });
                 }
             };
@@ -154,10 +137,7 @@ impl Layers {
     }
 
     /// Lays `YUNBASE_*` variables over what is there; `lookup` reads the environment.
-    pub fn with_environment(
-        mut self,
-        lookup: impl Fn(&str) -> Option<String>,
-    ) -> Result<Self, ConfigError> {
+    pub fn with_environment(mut self, lookup: impl Fn(&str) -> Option<String>) -> Result<Self, ConfigError> {
         for key in KEYS {
             if let Some(value) = lookup(&key.variable()) {
                 self.set(key.name, value, Source::Environment)?;
@@ -168,10 +148,7 @@ impl Layers {
 
     /// Sets one key.
     pub fn set(&mut self, name: &str, value: String, source: Source) -> Result<(), ConfigError> {
-        let key = KEYS
-            .iter()
-            .find(|key| key.name == name)
-            .ok_or_else(|| ConfigError::UnknownKey(name.to_owned()))?;
+        let key = KEYS.iter().find(|key| key.name == name).ok_or_else(|| ConfigError::UnknownKey(name.to_owned()))?;
         self.values.insert(key.name, (value, source));
         Ok(())
     }
@@ -195,61 +172,32 @@ impl Layers {
     }
 
     fn invalid(&self, name: &str, reason: impl Into<String>) -> ConfigError {
-        ConfigError::BadValue {
-            key: name.to_owned(),
-            source_name: self.source(name),
-            reason: reason.into(),
-        }
+        ConfigError::BadValue { key: name.to_owned(), source_name: self.source(name), reason: reason.into() }
     }
 
     fn list(&self, name: &str) -> Vec<String> {
-        self.text(name)
-            .split(',')
-            .map(str::trim)
-            .filter(|item| !item.is_empty())
-            .map(str::to_owned)
-            .collect()
+        self.text(name).split(',').map(str::trim).filter(|item| !item.is_empty()).map(str::to_owned).collect()
     }
 
     fn networks(&self, name: &'static str) -> Result<Vec<IpNet>, ConfigError> {
         let parsed = self.list(name).into_iter().map(|text| {
             let network = text.parse::<IpNet>();
-            network.map_err(|error| {
-                self.invalid(
-                    name,
-                    format!("`{text}`: {error}; write networks as 10.1.2.0/24"),
-                )
-            })
+            network.map_err(|error| self.invalid(name, format!("`{text}`: {error}; write networks as 10.1.2.0/24")))
         });
         parsed.collect()
     }
 
     pub(crate) fn optional(&self, name: &str) -> Option<String> {
-        Some(self.text(name))
-            .filter(|text| !text.is_empty())
-            .map(str::to_owned)
+        Some(self.text(name)).filter(|text| !text.is_empty()).map(str::to_owned)
     }
 
     /// Every key with its value (secrets masked) and source, in table order.
     pub fn explain(&self) -> Vec<Explained> {
         KEYS.iter()
             .map(|key| {
-                let (value, source) = self
-                    .values
-                    .get(key.name)
-                    .cloned()
-                    .unwrap_or((String::new(), Source::Default));
-                let value = if key.secret && !value.is_empty() {
-                    "(hidden)".to_owned()
-                } else {
-                    value
-                };
-                Explained {
-                    name: key.name,
-                    value,
-                    source: source.to_string(),
-                    help: key.help,
-                }
+                let (value, source) = self.values.get(key.name).cloned().unwrap_or((String::new(), Source::Default));
+                let value = if key.secret && !value.is_empty() { "(hidden)".to_owned() } else { value };
+                Explained { name: key.name, value, source: source.to_string(), help: key.help }
             })
             .collect()
     }
@@ -425,12 +373,8 @@ impl Config {
         let caches = memory::Caches::from_layers(layers)?;
         let config = Self {
             data_dir: yunbase_os::plain_path(layers.text("data_dir")),
-            peer_advertise: layers
-                .optional("peer_advertise")
-                .unwrap_or_else(|| peer_address.clone()),
-            http_advertise: layers
-                .optional("http_advertise")
-                .unwrap_or_else(|| http_address.clone()),
+            peer_advertise: layers.optional("peer_advertise").unwrap_or_else(|| peer_address.clone()),
+            http_advertise: layers.optional("http_advertise").unwrap_or_else(|| http_address.clone()),
             http_address,
             peer_address,
             s3_address: layers.optional("s3_address"),
@@ -460,9 +404,7 @@ impl Config {
             chunk_audit_interval: seconds("chunk_audit_interval_s")?,
             file_retention: seconds("file_retention_s")?,
             functions_runtime: match layers.text("functions_runtime") {
-                "" => {
-                    yunbase_functions::host::runtime_directory(Path::new(layers.text("data_dir")))
-                }
+                "" => yunbase_functions::host::runtime_directory(Path::new(layers.text("data_dir"))),
                 folder => PathBuf::from(folder),
             },
             functions_node: PathBuf::from(layers.text("functions_node")),
@@ -494,10 +436,7 @@ impl Config {
             return wrong("replicas", "must be 1, 3 or 5");
         }
         if self.bootstrap && !self.join.is_empty() {
-            return wrong(
-                "join",
-                "cannot both bootstrap a cluster and join one; set only one of bootstrap and join",
-            );
+            return wrong("join", "cannot both bootstrap a cluster and join one; set only one of bootstrap and join");
         }
         if !self.join.is_empty() && self.join_token.is_none() {
             return wrong(
@@ -505,9 +444,7 @@ impl Config {
                 "required to join a cluster; run `yunbase cluster token` on a member to get the token",
             );
         }
-        if self.raft_election_min < self.raft_heartbeat * 4 / 3
-            || self.raft_election_max <= self.raft_election_min
-        {
+        if self.raft_election_min < self.raft_heartbeat * 4 / 3 || self.raft_election_max <= self.raft_election_min {
             return wrong(
                 "raft_election_min_ms",
                 "must be at least a third longer than the heartbeat and below raft_election_max_ms",
@@ -520,10 +457,7 @@ impl Config {
             return wrong("cors_origins", &reason);
         }
         if self.bootstrap_secret_id.is_some() != self.bootstrap_secret_key.is_some() {
-            return wrong(
-                "bootstrap_secret_key",
-                "bootstrap_secret_id and bootstrap_secret_key must be set together",
-            );
+            return wrong("bootstrap_secret_key", "bootstrap_secret_id and bootstrap_secret_key must be set together");
         }
         if self.bootstrap_operator.is_some() != self.bootstrap_operator_password.is_some() {
             return wrong(
@@ -531,9 +465,7 @@ impl Config {
                 "bootstrap_operator and bootstrap_operator_password must be set together",
             );
         }
-        if let (Some(name), Some(password)) =
-            (&self.bootstrap_operator, &self.bootstrap_operator_password)
-        {
+        if let (Some(name), Some(password)) = (&self.bootstrap_operator, &self.bootstrap_operator_password) {
             let limits = OperatorLimits::default();
             if let Err(error) = check_name(&name.to_lowercase(), &limits) {
                 return wrong("bootstrap_operator", &error.message);
@@ -557,35 +489,28 @@ mod tests {
     fn later_layers_win_and_say_so() {
         let folder = tempfile::tempdir().expect("a temporary folder");
         let path = folder.path().join("yunbase.toml");
-        std::fs::write(&path, "http_address = \"10.0.0.1:7600\"\ngroups = 4\njoin = [\"a:1\", \"b:2\"]\njoin_token = \"t\"\n")
-            .expect("write");
+        std::fs::write(
+            &path,
+            "http_address = \"10.0.0.1:7600\"\ngroups = 4\njoin = [\"a:1\", \"b:2\"]\njoin_token = \"t\"\n",
+        )
+        .expect("write");
         let mut layers = Layers::defaults()
             .with_file(&path)
             .expect("file")
             .with_environment(|name| (name == "YUNBASE_GROUPS").then(|| "2".to_owned()))
             .expect("environment");
-        layers
-            .set("replicas", "1".to_owned(), Source::Flag)
-            .expect("flag");
+        layers.set("replicas", "1".to_owned(), Source::Flag).expect("flag");
         let config = Config::from_layers(&layers).expect("valid");
         assert_eq!((config.groups, config.replicas), (2, 1));
         assert_eq!(config.join, ["a:1", "b:2"]);
         assert_eq!(config.http_advertise, "10.0.0.1:7600");
 
         let explained = layers.explain();
-        let source = |name: &str| {
-            explained
-                .iter()
-                .find(|line| line.name == name)
-                .map(|line| line.source.clone())
-        };
+        let source = |name: &str| explained.iter().find(|line| line.name == name).map(|line| line.source.clone());
         assert_eq!(source("groups").as_deref(), Some("environment"));
         assert_eq!(source("http_address").as_deref(), Some("file"));
         assert_eq!(source("zone").as_deref(), Some("default"));
-        let token = explained
-            .iter()
-            .find(|line| line.name == "join_token")
-            .expect("listed");
+        let token = explained.iter().find(|line| line.name == "join_token").expect("listed");
         assert_eq!(token.value, "(hidden)");
     }
 
@@ -594,9 +519,7 @@ mod tests {
         let mut layers = Layers::defaults();
         let address = |layers: &Layers| Config::from_layers(layers).expect("valid").s3_address;
         assert_eq!(address(&layers).as_deref(), Some("127.0.0.1:7602"));
-        layers
-            .set("s3_address", String::new(), Source::File)
-            .expect("known key");
+        layers.set("s3_address", String::new(), Source::File).expect("known key");
         assert_eq!(address(&layers), None);
     }
 
@@ -619,35 +542,15 @@ mod tests {
     #[test]
     fn mistakes_are_named() {
         let mut layers = Layers::defaults();
-        assert!(matches!(
-            layers.set("htp_address", String::new(), Source::Flag),
-            Err(ConfigError::UnknownKey(_))
-        ));
-        layers
-            .set("groups", "many".to_owned(), Source::Flag)
-            .expect("known key");
-        let error = Config::from_layers(&layers)
-            .expect_err("not a number")
-            .to_string();
-        assert!(
-            error.contains("groups") && error.contains("flag"),
-            "{error}"
-        );
-        layers
-            .set("groups", "65".to_owned(), Source::Flag)
-            .expect("known key");
+        assert!(matches!(layers.set("htp_address", String::new(), Source::Flag), Err(ConfigError::UnknownKey(_))));
+        layers.set("groups", "many".to_owned(), Source::Flag).expect("known key");
+        let error = Config::from_layers(&layers).expect_err("not a number").to_string();
+        assert!(error.contains("groups") && error.contains("flag"), "{error}");
+        layers.set("groups", "65".to_owned(), Source::Flag).expect("known key");
         assert!(Config::from_layers(&layers).is_err());
         let mut layers = Layers::defaults();
-        layers
-            .set(
-                "cors_origins",
-                "https://a.example, b.example".to_owned(),
-                Source::Flag,
-            )
-            .expect("known key");
-        let error = Config::from_layers(&layers)
-            .expect_err("not an origin")
-            .to_string();
+        layers.set("cors_origins", "https://a.example, b.example".to_owned(), Source::Flag).expect("known key");
+        let error = Config::from_layers(&layers).expect_err("not an origin").to_string();
         assert!(error.contains("`b.example`"), "{error}");
     }
 }

@@ -78,11 +78,7 @@ fn except_on_hosts_of_envs(routes: Router, has_env: Box<HasEnv>) -> Router {
     routes.route_layer(from_fn_with_state(has_env, refuse_hosts_of_envs))
 }
 
-async fn refuse_hosts_of_envs(
-    State(has_env): State<Arc<HasEnv>>,
-    request: Request,
-    next: Next,
-) -> Response {
+async fn refuse_hosts_of_envs(State(has_env): State<Arc<HasEnv>>, request: Request, next: Next) -> Response {
     let (parts, body) = request.into_parts();
     match env_of_host(&parts).filter(|env| has_env(env)) {
         Some(env) => {
@@ -103,25 +99,16 @@ async fn page(State(console): State<Arc<Console>>, request: Parts) -> Response {
     console.page(&request)
 }
 
-async fn file_or_page(
-    State(console): State<Arc<Console>>,
-    Path(path): Path<String>,
-    request: Parts,
-) -> Response {
+async fn file_or_page(State(console): State<Arc<Console>>, Path(path): Path<String>, request: Parts) -> Response {
     let headers = &request.headers;
     if path != PAGE
         && let Some(file) = console.assets.answer(&path, headers)
     {
         // A picture that is opened by itself is a document, too, and may do nothing.
-        return guarded(
-            file,
-            "default-src 'none'; style-src 'unsafe-inline'; frame-ancestors 'none'",
-        );
+        return guarded(file, "default-src 'none'; style-src 'unsafe-inline'; frame-ancestors 'none'");
     }
     // A page of another release asks for files that are no more. An environment may have the folder's name, though.
-    let accepted = headers
-        .get(header::ACCEPT)
-        .and_then(|value| value.to_str().ok());
+    let accepted = headers.get(header::ACCEPT).and_then(|value| value.to_str().ok());
     let wants_page = accepted.is_some_and(|accepted| accepted.contains("text/html"));
     if path.starts_with(HASHED) && !wants_page {
         return StatusCode::NOT_FOUND.into_response();
@@ -139,9 +126,7 @@ impl Console {
             None => nodes.clone(),
         };
         let page = self.assets.text(PAGE).unwrap_or(NOT_BUILT);
-        let page = page
-            .replace("%CSP_NONCE%", &nonce)
-            .replace("%NODES%", &nodes);
+        let page = page.replace("%CSP_NONCE%", &nonce).replace("%NODES%", &nodes);
         let headers = [
             (header::CONTENT_TYPE, "text/html; charset=utf-8"),
             // Without an ETag: the nonce is another one each time.
@@ -153,9 +138,7 @@ impl Console {
     /// The members, for a browser that has reached one of them directly. Others must not learn private addresses, and
     /// could not use them.
     fn members_for(&self, request: &Parts) -> Vec<String> {
-        let is_proxied = PROXY_HEADERS
-            .iter()
-            .any(|name| request.headers.contains_key(*name));
+        let is_proxied = PROXY_HEADERS.iter().any(|name| request.headers.contains_key(*name));
         let origin = HeaderValue::try_from(format!("http://{}", host(request)));
         let is_member = origin.is_ok_and(|origin| self.members.contains(&origin));
         match is_member && !is_proxied && request.extensions.get::<Secure>().is_none() {
@@ -181,14 +164,8 @@ fn guarded(mut answer: Response, policy: &str) -> Response {
         (header::CONTENT_SECURITY_POLICY, policy),
         (header::X_CONTENT_TYPE_OPTIONS, "nosniff"),
         (header::REFERRER_POLICY, "no-referrer"),
-        (
-            HeaderName::from_static("cross-origin-opener-policy"),
-            "same-origin",
-        ),
-        (
-            HeaderName::from_static("permissions-policy"),
-            "camera=(), geolocation=(), microphone=(), payment=(), usb=()",
-        ),
+        (HeaderName::from_static("cross-origin-opener-policy"), "same-origin"),
+        (HeaderName::from_static("permissions-policy"), "camera=(), geolocation=(), microphone=(), payment=(), usb=()"),
     ];
     for (name, value) in headers {
         if let Ok(value) = HeaderValue::from_str(value) {
@@ -212,14 +189,8 @@ mod tests {
 
     async fn ask(path: &str, headers: &[(&str, &str)]) -> (u16, HeaderMap, Bytes) {
         let code = "let a = 1;".repeat(100);
-        let files = [
-            (
-                PAGE,
-                r#"<meta nonce="%CSP_NONCE%"><meta content="%NODES%">"#,
-            ),
-            (SCRIPT, &code),
-            ("icon.svg", "<svg/>"),
-        ];
+        let files =
+            [(PAGE, r#"<meta nonce="%CSP_NONCE%"><meta content="%NODES%">"#), (SCRIPT, &code), ("icon.svg", "<svg/>")];
         let files = files.map(|(path, text)| (path.to_owned(), Bytes::from(text.to_owned())));
         let members = MemberOrigins::of(&["10.0.0.1:7600", "10.0.0.2:7600"]);
         let mut request = Request::get(path);
@@ -239,34 +210,20 @@ mod tests {
     async fn every_place_is_the_page() {
         for path in ["/", "/console"] {
             let (status, headers, _) = ask(path, &[]).await;
-            assert_eq!(
-                (status, &headers["location"]),
-                (307, &HeaderValue::from_static(HOME))
-            );
+            assert_eq!((status, &headers["location"]), (307, &HeaderValue::from_static(HOME)));
         }
         let html = [("accept", "text/html,*/*;q=0.8"), ("host", "10.0.0.1:7600")];
-        for path in [
-            "/console/",
-            "/console/index.html",
-            "/console/demo/files/a.png",
-            "/console/assets/data",
-        ] {
+        for path in ["/console/", "/console/index.html", "/console/demo/files/a.png", "/console/assets/data"] {
             let (status, headers, body) = ask(path, &html).await;
             assert_eq!(
                 (status, &headers["content-type"]),
                 (200, &HeaderValue::from_static("text/html; charset=utf-8"))
             );
             let body = String::from_utf8(body.to_vec()).unwrap();
-            assert!(
-                body.ends_with(r#"<meta content="http://10.0.0.1:7600 http://10.0.0.2:7600">"#),
-                "{body}"
-            );
+            assert!(body.ends_with(r#"<meta content="http://10.0.0.1:7600 http://10.0.0.2:7600">"#), "{body}");
             let nonce = body.split('"').nth(1).unwrap();
             let policy = headers["content-security-policy"].to_str().unwrap();
-            assert!(
-                policy.contains(&format!("style-src 'self' 'nonce-{nonce}';")),
-                "{policy}"
-            );
+            assert!(policy.contains(&format!("style-src 'self' 'nonce-{nonce}';")), "{policy}");
             for whom in ["connect-src", "frame-src"] {
                 let expected = format!("{whom} 'self' http://10.0.0.1:7600 http://10.0.0.2:7600;");
                 assert!(policy.contains(&expected), "{policy}");
@@ -288,16 +245,10 @@ mod tests {
 
     #[tokio::test]
     async fn private_addresses_are_not_shown_through_a_proxy_or_a_public_name() {
-        let proxied = [
-            ("host", "10.0.0.1:7600"),
-            ("x-forwarded-for", "203.0.113.9"),
-        ];
+        let proxied = [("host", "10.0.0.1:7600"), ("x-forwarded-for", "203.0.113.9")];
         for request in [&proxied[..], &[("host", "api.example.com")]] {
             let response = format!("{:?}", ask(HOME, request).await);
-            assert!(
-                response.starts_with("(200") && !response.contains("10.0.0."),
-                "{response}"
-            );
+            assert!(response.starts_with("(200") && !response.contains("10.0.0."), "{response}");
         }
     }
 
@@ -314,17 +265,11 @@ mod tests {
         let (status, headers, plain) = ask(&path, &[]).await;
         assert_eq!((status, plain.len()), (200, 1000));
         assert_eq!(headers["content-type"], "text/javascript; charset=utf-8");
-        assert!(
-            headers["cache-control"]
-                .to_str()
-                .unwrap()
-                .contains("immutable")
-        );
+        assert!(headers["cache-control"].to_str().unwrap().contains("immutable"));
         let (_, zipped, small) = ask(&path, &[("accept-encoding", "br, gzip;q=0.8")]).await;
         assert_eq!(zipped["content-encoding"], "gzip");
         let mut read = String::new();
-        std::io::Read::read_to_string(&mut flate2::read::GzDecoder::new(&small[..]), &mut read)
-            .unwrap();
+        std::io::Read::read_to_string(&mut flate2::read::GzDecoder::new(&small[..]), &mut read).unwrap();
         assert_eq!(read.as_bytes(), plain);
 
         let (_, icon, _) = ask("/console/icon.svg", &[("accept-encoding", "gzip")]).await;
@@ -340,12 +285,7 @@ mod tests {
 
     #[tokio::test]
     async fn files_of_another_release_are_missing() {
-        assert_eq!(
-            ask("/console/assets/main-0000.js", &[("accept", "*/*")])
-                .await
-                .0,
-            404
-        );
+        assert_eq!(ask("/console/assets/main-0000.js", &[("accept", "*/*")]).await.0, 404);
     }
 
     #[tokio::test]
@@ -354,10 +294,6 @@ mod tests {
         let request = Request::get("/console/demo").body(Body::empty()).unwrap();
         let answer = router.oneshot(request).await.unwrap();
         let body = answer.into_body().collect().await.unwrap().to_bytes();
-        assert!(
-            String::from_utf8(body.to_vec())
-                .unwrap()
-                .contains("node/console/run build")
-        );
+        assert!(String::from_utf8(body.to_vec()).unwrap().contains("node/console/run build"));
     }
 }

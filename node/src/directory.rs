@@ -24,11 +24,7 @@ pub struct Directory {
 impl Directory {
     /// Looks up in `map`, and catches up through `router`.
     pub fn new(map: SharedMap, router: Arc<Router>) -> Self {
-        Self {
-            functions: FunctionKeys::of_cluster(map.clone()),
-            map,
-            router,
-        }
+        Self { functions: FunctionKeys::of_cluster(map.clone()), map, router }
     }
 }
 

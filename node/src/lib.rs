@@ -14,10 +14,7 @@ pub mod costs;
 pub mod directory;
 pub mod metrics;
 pub mod node;
-#[cfg_attr(
-    not(target_os = "linux"),
-    allow(dead_code, reason = "`cluster recover` needs Linux")
-)]
+#[cfg_attr(not(target_os = "linux"), allow(dead_code, reason = "`cluster recover` needs Linux"))]
 mod recovery;
 mod released_paths;
 mod sdk;

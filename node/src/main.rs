@@ -12,10 +12,7 @@ static ALLOCATOR: allocator::Allocator = allocator::Allocator;
 fn main() -> ExitCode {
     // Before anything else: what locks a function in has to be alone in its process.
     #[cfg(target_os = "linux")]
-    if std::env::args_os()
-        .nth(1)
-        .is_some_and(|argument| argument == yunbase::functions::SANDBOX_COMMAND)
-    {
+    if std::env::args_os().nth(1).is_some_and(|argument| argument == yunbase::functions::SANDBOX_COMMAND) {
         return yunbase_functions::sandbox::inside();
     }
     #[cfg(target_os = "linux")]
@@ -34,9 +31,7 @@ fn run() -> ExitCode {
     let thread = std::thread::Builder::new().name("main".to_owned());
     let run = || ExitCode::from(yunbase::cli::run());
     match thread.stack_size(8 << 20).spawn(run) {
-        Ok(thread) => thread
-            .join()
-            .unwrap_or_else(|panic| std::panic::resume_unwind(panic)),
+        Ok(thread) => thread.join().unwrap_or_else(|panic| std::panic::resume_unwind(panic)),
         Err(error) => {
             eprintln!("error: failed to start a thread: {error}");
             ExitCode::FAILURE

@@ -45,8 +45,7 @@ pub struct NodeHealth {
     pub(crate) traffic: Traffic,
     pub(crate) chunks: StatusBoard,
     pub(crate) backup_ages: watch::Receiver<Option<Vec<Age>>>,
-    pub(crate) payments:
-        watch::Receiver<std::collections::BTreeMap<String, yunbase_proto::PayStatus>>,
+    pub(crate) payments: watch::Receiver<std::collections::BTreeMap<String, yunbase_proto::PayStatus>>,
     pub(crate) key_is_settled: Arc<AtomicBool>,
     pub(crate) jobs: Supervisor,
     pub(crate) wanted: Wanted,
@@ -81,10 +80,7 @@ impl NodeHealth {
             if !map.belongs(id, self.node_id) {
                 continue;
             }
-            let group = self
-                .router
-                .group(id)
-                .ok_or_else(|| format!("group {id} has not been opened yet"))?;
+            let group = self.router.group(id).ok_or_else(|| format!("group {id} has not been opened yet"))?;
             if group.leader().is_none() {
                 return Err(format!("group {id} has no leader"));
             }
@@ -121,9 +117,7 @@ impl Health for NodeHealth {
             && !map.keys.contains_key(key)
             && !self.key_is_settled.load(Ordering::Acquire)
         {
-            return Err(
-                "the access key from the configuration has not been created yet".to_owned(),
-            );
+            return Err("the access key from the configuration has not been created yet".to_owned());
         }
         let fitness = self.map.fitness();
         if fitness.is_stopping() {
@@ -146,22 +140,14 @@ impl Health for NodeHealth {
         let verdicts = self.map.fitness().verdicts();
         self.map.lifecycle().level() >= TAKEOVER_LEVEL
             && !self.map.fitness().is_withdrawn()
-            && verdicts
-                .nodes
-                .values()
-                .any(|one| one.is_silent && !one.is_heard_by_others)
+            && verdicts.nodes.values().any(|one| one.is_silent && !one.is_heard_by_others)
     }
 
     fn metrics(&self) -> String {
         let mut registry = Registry::with_prefix("yunbase");
         let process: Gauge<i64, AtomicI64> = Gauge::default();
         process.set(i64::try_from(resident_bytes()).unwrap_or(i64::MAX));
-        registry.register_with_unit(
-            "resident_memory",
-            "Resident memory of the process",
-            Unit::Bytes,
-            process,
-        );
+        registry.register_with_unit("resident_memory", "Resident memory of the process", Unit::Bytes, process);
         let room: Gauge<i64, AtomicI64> = Gauge::default();
         room.set(match self.host.disk_room() {
             DiskRoom::Enough => 0,
@@ -175,26 +161,15 @@ impl Health for NodeHealth {
         );
         let ready: Gauge<i64, AtomicI64> = Gauge::default();
         ready.set(i64::from(self.ready().is_ok()));
-        registry.register(
-            "ready",
-            "Whether the node is ready to serve requests",
-            ready,
-        );
+        registry.register("ready", "Whether the node is ready to serve requests", ready);
         self.group_metrics(&mut registry);
         self.log_metrics(&mut registry);
         let recorder = self.router.recorder();
         recorder.register_metrics(&mut registry);
         self.traffic.register(&mut registry);
-        backups::register(
-            &mut registry,
-            self.backup_ages.borrow().as_deref().unwrap_or_default(),
-        );
+        backups::register(&mut registry, self.backup_ages.borrow().as_deref().unwrap_or_default());
         payments::register(&mut registry, &self.payments.borrow());
-        storage::register(
-            &mut registry,
-            recorder.disk_free_bytes(),
-            &self.chunks.get(),
-        );
+        storage::register(&mut registry, recorder.disk_free_bytes(), &self.chunks.get());
         jobs::register(&mut registry, &self.jobs.statuses());
         self.realtime.register(&mut registry);
         self.functions.register_metrics(&mut registry);
@@ -220,66 +195,33 @@ impl NodeHealth {
         let warnings = GroupCounter::default();
         let signed = |value: u64| i64::try_from(value).unwrap_or(i64::MAX);
         for group in self.router.groups() {
-            let label = GroupLabel {
-                group: group.id().0,
-            };
+            let label = GroupLabel { group: group.id().0 };
             let status = group.status();
-            leading
-                .get_or_create(&label)
-                .set(i64::from(group.is_leader()));
-            term.get_or_create(&label)
-                .set(signed(status.leadership.term));
-            committed
-                .get_or_create(&label)
-                .set(signed(status.committed.unwrap_or(0)));
-            applied
-                .get_or_create(&label)
-                .set(signed(status.applied.unwrap_or(0)));
+            leading.get_or_create(&label).set(i64::from(group.is_leader()));
+            term.get_or_create(&label).set(signed(status.leadership.term));
+            committed.get_or_create(&label).set(signed(status.committed.unwrap_or(0)));
+            applied.get_or_create(&label).set(signed(status.applied.unwrap_or(0)));
             let counted = group.group().metrics();
             commands.get_or_create(&label).inc_by(counted.commands);
             entries.get_or_create(&label).inc_by(counted.entries);
             reads.get_or_create(&label).inc_by(counted.reads);
             let effects = group.database().applied_effects();
-            expired
-                .get_or_create(&label)
-                .inc_by(effects.expired_documents);
-            warnings
-                .get_or_create(&label)
-                .inc_by(effects.validation_warnings);
+            expired.get_or_create(&label).inc_by(effects.expired_documents);
+            warnings.get_or_create(&label).inc_by(effects.validation_warnings);
         }
-        registry.register(
-            "group_leading",
-            "Whether this node is the leader of the group",
-            leading,
-        );
+        registry.register("group_leading", "Whether this node is the leader of the group", leading);
         registry.register("group_term", "Raft term of the group", term);
-        registry.register(
-            "group_committed_index",
-            "Last committed log index known to this node",
-            committed,
-        );
-        registry.register(
-            "group_applied_index",
-            "Last log index applied on this node",
-            applied,
-        );
+        registry.register("group_committed_index", "Last committed log index known to this node", committed);
+        registry.register("group_applied_index", "Last log index applied on this node", applied);
         registry.register("group_commands", "Commands proposed on this node", commands);
-        registry.register(
-            "group_entries",
-            "Log entries that carried the commands proposed on this node",
-            entries,
-        );
+        registry.register("group_entries", "Log entries that carried the commands proposed on this node", entries);
         registry.register("group_reads", "Read barriers requested on this node", reads);
         registry.register(
             "group_validation_warnings",
             "Documents stored on this node that violate a collection schema in warn-only mode",
             warnings,
         );
-        registry.register(
-            "group_expired_documents",
-            "Documents removed by TTL indexes on this node",
-            expired,
-        );
+        registry.register("group_expired_documents", "Documents removed by TTL indexes on this node", expired);
     }
 
     fn log_metrics(&self, registry: &mut Registry) {

@@ -78,13 +78,9 @@ impl Node {
             () = cancelled => Ok(None),
         };
         match (outcome, opened) {
-            (Ok(Some((failure, http, draining))), Some(opened)) => Ok(Some(Self {
-                opened,
-                data_dir,
-                failure,
-                http,
-                draining,
-            })),
+            (Ok(Some((failure, http, draining))), Some(opened)) => {
+                Ok(Some(Self { opened, data_dir, failure, http, draining }))
+            }
             (outcome, opened) => {
                 if let Some(opened) = opened {
                     opened.abandon().await;
@@ -116,12 +112,7 @@ impl Node {
         let (node, resources) = Replication::open(config, data, lock).await?;
         let opened = opened.insert(resources);
         let disks = chunks::disks_of(&opened.chunks).await;
-        let services = Arc::new(Services::new(
-            &node,
-            opened,
-            files,
-            (checked.connections_max, checked.streams_max),
-        )?);
+        let services = Arc::new(Services::new(&node, opened, files, (checked.connections_max, checked.streams_max))?);
         services.functions.fence(&services.inside);
         // Before the groups open: they may need their peers to elect a leader.
         tasks::serve_peers(&node, &services, peer_port, opened)?;
@@ -129,9 +120,7 @@ impl Node {
         // Critical, because only this run knows which closed databases are still in use.
         let groups = groups.run(services.peers.clone(), node.stopping.clone());
         node.jobs.adopt_critical("groups", tokio::spawn(groups));
-        let Replication {
-            config, identity, ..
-        } = &node;
+        let Replication { config, identity, .. } = &node;
 
         let failure = node.jobs.failure().subscribe();
         disk::start(&node, opened.chunks.clone());
@@ -198,10 +187,7 @@ impl Node {
         let opened = self.opened;
         opened.stop.send_replace(true);
         let mut http = self.http;
-        if tokio::time::timeout(drain_timeout, &mut http)
-            .await
-            .is_err()
-        {
+        if tokio::time::timeout(drain_timeout, &mut http).await.is_err() {
             http.abort();
             tracing::info!("drain timeout expired; remaining requests were aborted");
         }

@@ -20,8 +20,7 @@ use yunbase_base::cluster::layout::{MOVES, MoveRecord};
 use yunbase_base::cluster::lifecycle::RECOVERIES;
 use yunbase_base::cluster::map::SharedMap;
 use yunbase_base::cluster::records::{
-    CLUSTER_ENV, ENVIRONMENTS, EnvRecord, NODES, NodeRecord, REMOVED_NODES, RemovedNode, SETTINGS,
-    SettingsRecord,
+    CLUSTER_ENV, ENVIRONMENTS, EnvRecord, NODES, NodeRecord, REMOVED_NODES, RemovedNode, SETTINGS, SettingsRecord,
 };
 use yunbase_base::cluster::store::ClusterStore;
 use yunbase_base::identity::{DataDir, DirLock, Identity, random_id};
@@ -50,13 +49,9 @@ const OFFLINE: &str = "the node is offline";
 pub(crate) enum Refused {
     #[error("{} is not the data folder of a node", .0.display())]
     NoNode(PathBuf),
-    #[error(
-        "this node is not a member of its cluster, or has not received the list of members; recover another node"
-    )]
+    #[error("this node is not a member of its cluster, or has not received the list of members; recover another node")]
     NoMember,
-    #[error(
-        "the recovery of {0} was interrupted; run `yunbase cluster recover --data-dir {0} --yes` again"
-    )]
+    #[error("the recovery of {0} was interrupted; run `yunbase cluster recover --data-dir {0} --yes` again")]
     Unfinished(String),
 }
 
@@ -111,24 +106,12 @@ impl Offline {
         data.claim_log(Some(&identity.disk_id))?;
         let log = LogEngine::open(&data.consensus(), LogOptions::default());
         let log = log.context("failed to open the Raft log")?;
-        let network = Arc::new(GrpcNetwork::new(Arc::new(|_, _: &str| {
-            Err(OFFLINE.to_owned())
-        })));
+        let network = Arc::new(GrpcNetwork::new(Arc::new(|_, _: &str| Err(OFFLINE.to_owned()))));
         let (node, cluster) = (identity.node_id, identity.cluster_id.parse()?);
-        let host = Host::start(
-            HostOptions::new(node, cluster, network, data.snapshots()),
-            log,
-        )?;
+        let host = Host::start(HostOptions::new(node, cluster, network, data.snapshots()), log)?;
         let shared = RocksShared::new(CACHE_BYTES, CACHE_BYTES);
         let cluster = open_database(&data, 0, &shared).await?;
-        Ok(Self {
-            data,
-            identity,
-            host,
-            cluster,
-            shared,
-            _lock: lock,
-        })
+        Ok(Self { data, identity, host, cluster, shared, _lock: lock })
     }
 
     /// Opens group 0, and returns a router that has only that group.
@@ -139,14 +122,9 @@ impl Offline {
         let state = Arc::new(DatabaseState::new(database.clone()));
         let applied = state.watch_applied();
         let group = self.host.open_group(GroupId(0), state).await?;
-        let (spill, recorder) = (
-            SpillFolder::open(self.data.spill())?,
-            router.recorder().clone(),
-        );
+        let (spill, recorder) = (SpillFolder::open(self.data.spill())?, router.recorder().clone());
         let threads = ScanThreads::new();
-        router.add_group(GroupRuntime::new(
-            group, database, applied, threads, spill, recorder, now_ms,
-        ));
+        router.add_group(GroupRuntime::new(group, database, applied, threads, spill, recorder, now_ms));
         Ok(Arc::new(RouterHandle(router)))
     }
 }
@@ -158,10 +136,7 @@ async fn records<T: DeserializeOwned>(
     level: ReadLevel,
 ) -> anyhow::Result<Vec<T>> {
     let store = SystemStore::new(execute.clone(), TIMEOUT, Arc::new(|_| Layout::default()));
-    let scope = Scope {
-        env: CLUSTER_ENV.to_owned(),
-        request_id: MARKER.to_owned(),
-    };
+    let scope = Scope { env: CLUSTER_ENV.to_owned(), request_id: MARKER.to_owned() };
     let (mut all, mut find) = (Vec::new(), FindOp::default());
     loop {
         let (page, next) = store.find(&scope, collection, find.clone(), level).await?;
@@ -177,27 +152,14 @@ async fn records<T: DeserializeOwned>(
 
 /// The highest data group, including those that were added.
 async fn last_group(execute: &Arc<dyn Execute>, level: ReadLevel) -> anyhow::Result<u32> {
-    let settings = records::<SettingsRecord>(execute, SETTINGS, level)
-        .await?
-        .pop();
+    let settings = records::<SettingsRecord>(execute, SETTINGS, level).await?.pop();
     Ok(settings.ok_or(Refused::NoMember)?.groups.try_into()?)
 }
 
 fn last_change_ms(database: &Database) -> Option<i64> {
     let last = database.last_change().ok()?;
-    let before = Position {
-        log_index: last.log_index.checked_sub(1)?,
-        op: u32::MAX - 1,
-    };
-    Some(
-        database
-            .changes(before, 1, 0)
-            .ok()?
-            .changes
-            .first()?
-            .1
-            .now_ms,
-    )
+    let before = Position { log_index: last.log_index.checked_sub(1)?, op: u32::MAX - 1 };
+    Some(database.changes(before, 1, 0).ok()?.changes.first()?.1.now_ms)
 }
 
 /// Whether the replica that should have `env` lacks it because of a move. The groups of a survivor end at different moments.
@@ -211,17 +173,11 @@ impl Survivor {
         let offline = Offline::open(folder).await?;
         let execute = offline.open_cluster_group().await?;
         let mut others: Vec<NodeRecord> = records(&execute, NODES, ReadLevel::Stale).await?;
-        let environments: Vec<EnvRecord> =
-            records(&execute, ENVIRONMENTS, ReadLevel::Stale).await?;
+        let environments: Vec<EnvRecord> = records(&execute, ENVIRONMENTS, ReadLevel::Stale).await?;
         let moves: Vec<MoveRecord> = records(&execute, MOVES, ReadLevel::Stale).await?;
         let schedule: Vec<bson::Document> = records(&execute, SCHEDULE, ReadLevel::Stale).await?;
-        let repository = schedule
-            .iter()
-            .find_map(|one| one.get_str("repository").ok())
-            .map(str::to_owned);
-        let own = others
-            .iter()
-            .position(|node| node.id.unsigned_abs() == offline.identity.node_id);
+        let repository = schedule.iter().find_map(|one| one.get_str("repository").ok()).map(str::to_owned);
+        let own = others.iter().position(|node| node.id.unsigned_abs() == offline.identity.node_id);
         let own = others.remove(own.ok_or(Refused::NoMember)?);
 
         let mut by_group: BTreeMap<i64, Vec<String>> = BTreeMap::new();
@@ -234,10 +190,7 @@ impl Survivor {
                 0 => offline.cluster.clone(),
                 _ => open_database(&offline.data, group, &offline.shared).await?,
             };
-            let (id, state) = (
-                GroupId(group),
-                Arc::new(DatabaseState::new(database.clone())),
-            );
+            let (id, state) = (GroupId(group), Arc::new(DatabaseState::new(database.clone())));
             let opened = match offline.host.group(id) {
                 Some(opened) => opened,
                 None => offline.host.open_group(id, state).await?,
@@ -246,9 +199,7 @@ impl Survivor {
             offline.host.close_group(id).await;
             let environments = by_group.remove(&i64::from(group)).unwrap_or_default();
             let mut in_transit = environments.clone();
-            in_transit.retain(|env| {
-                is_in_transit(database, env, moves.iter().any(|one| one.env == *env))
-            });
+            in_transit.retain(|env| is_in_transit(database, env, moves.iter().any(|one| one.env == *env)));
             replicas.push(Replica {
                 group,
                 is_member: opened.is_member(),
@@ -259,13 +210,7 @@ impl Survivor {
             // Opening a group takes its state for durable.
             database.flush()?;
         }
-        Ok(Self {
-            own,
-            others,
-            replicas,
-            repository,
-            offline,
-        })
+        Ok(Self { own, others, replicas, repository, offline })
     }
 
     /// Makes the node the only member. It can be run again after an interruption.
@@ -273,9 +218,7 @@ impl Survivor {
         let Offline { data, host, .. } = &self.offline;
         let marker = data.path().join(MARKER);
         durable_file::write(&marker, "marker", 1, &true)?;
-        let own = || Peer {
-            address: self.own.peer_address.clone(),
-        };
+        let own = || Peer { address: self.own.peer_address.clone() };
         host.force_single_member(GroupId(0), own()).await?;
         let execute = self.offline.open_cluster_group().await?;
         for group in 1..=last_group(&execute, ReadLevel::Linearizable).await? {
@@ -290,30 +233,16 @@ impl Survivor {
                 changes.put_numbered(NODES, node.id, &node)?;
                 continue;
             }
-            let removed = RemovedNode {
-                id: node.id,
-                disk_id: node.disk_id,
-                removed_at_ms: now_ms(),
-            };
+            let removed = RemovedNode { id: node.id, disk_id: node.disk_id, removed_at_ms: now_ms() };
             changes.remove_numbered(NODES, node.id);
             changes.put_numbered(REMOVED_NODES, node.id, &removed)?;
         }
-        changes.put(
-            RECOVERIES,
-            &id,
-            &bson::doc! { "_id": &id, "at_ms": now_ms() },
-        )?;
-        let origin = Origin {
-            by: format!("node:{}", self.own.id),
-            ..Origin::default()
-        };
+        changes.put(RECOVERIES, &id, &bson::doc! { "_id": &id, "at_ms": now_ms() })?;
+        let origin = Origin { by: format!("node:{}", self.own.id), ..Origin::default() };
         let act = Act::new("cluster.recover", format!("node {}", self.own.id));
         changes.tell(Audit::new(execute.clone(), Arc::new(SystemClock)).entry(&origin, &act)?);
         let is_committed = ClusterStore::new(execute, TIMEOUT).commit(changes).await?;
-        anyhow::ensure!(
-            is_committed,
-            "failed to remove the other nodes; run the command again"
-        );
+        anyhow::ensure!(is_committed, "failed to remove the other nodes; run the command again");
         host.shutdown().await?;
         std::fs::remove_file(&marker)?;
         Ok(yunbase_os::sync_folder(data.path())?)
@@ -337,24 +266,12 @@ mod tests {
     #[test]
     fn a_replica_with_part_of_a_move_lacks_the_environment() {
         for step in [MoveStep::Release, MoveStep::Begin { last_id: 1 }] {
-            let database =
-                Database::open(Box::new(MemoryStore::new()), Options::default()).unwrap();
+            let database = Database::open(Box::new(MemoryStore::new()), Options::default()).unwrap();
             assert!(!is_in_transit(&database, "shop", false));
             // Group 0 knows of the move, but nothing has arrived.
             assert!(is_in_transit(&database, "shop", true));
-            let payload = &Management::Move { epoch: 1, step }
-                .encode("shop", 0)
-                .unwrap();
-            database
-                .apply(
-                    &[Entry {
-                        log_index: 1,
-                        position: 0,
-                        payload,
-                    }],
-                    b"1",
-                )
-                .unwrap();
+            let payload = &Management::Move { epoch: 1, step }.encode("shop", 0).unwrap();
+            database.apply(&[Entry { log_index: 1, position: 0, payload }], b"1").unwrap();
             assert!(is_in_transit(&database, "shop", false));
         }
     }

@@ -16,16 +16,15 @@ pub mod audit {
 
 pub mod auth {
     pub use yunbase_auth::{
-        AccessTokens, Auth, AuthError, AuthLimits, AuthResult, Credentials, KnownAs, Random,
-        Reason, Scope, SystemRandom, admin, audit, grpc, is_login_action, keys, operators, rest,
-        service, sweep, web_login_action,
+        AccessTokens, Auth, AuthError, AuthLimits, AuthResult, Credentials, KnownAs, Random, Reason, Scope,
+        SystemRandom, admin, audit, grpc, is_login_action, keys, operators, rest, service, sweep, web_login_action,
     };
 
     pub mod records {
         pub use yunbase_auth::records::{
-            AuthSettings, GRANTS, GrantRecord, IDENTITIES, IdentityRecord, KEYS, PROVIDERS,
-            Profile, SETTINGS, SETTINGS_ID, SessionRecord, SigningKeyRecord, THROTTLE, TICKET_KEYS,
-            ThrottleRecord, TicketKeyRecord, USERS, UserRecord, WechatRecord,
+            AuthSettings, GRANTS, GrantRecord, IDENTITIES, IdentityRecord, KEYS, PROVIDERS, Profile, SETTINGS,
+            SETTINGS_ID, SessionRecord, SigningKeyRecord, THROTTLE, TICKET_KEYS, ThrottleRecord, TicketKeyRecord,
+            USERS, UserRecord, WechatRecord,
         };
         pub use yunbase_base::call::login_type_of;
         pub use yunbase_base::collections::SESSIONS;
@@ -36,9 +35,9 @@ pub mod cli {
     pub use crate::command::{config, run, serve};
     pub use yunbase_bench as bench;
     pub use yunbase_cli::{
-        backup, cluster, connect, db, dev_layout, dispatch, doctor, ejson, env, environment, exit,
-        export, failure, import, index_wait, json_file, key, management, moment, operators, output,
-        policy, rules, status, storage, target, users,
+        backup, cluster, connect, db, dev_layout, dispatch, doctor, ejson, env, environment, exit, export, failure,
+        import, index_wait, json_file, key, management, moment, operators, output, policy, rules, status, storage,
+        target, users,
     };
     pub use yunbase_project::{deploy, dev, functions};
 }
@@ -47,8 +46,8 @@ pub mod cluster {
     pub use crate::directory;
     pub use yunbase_base::cluster::{map, placement, records, refresh, store};
     pub use yunbase_cluster::{
-        balancer, digest, divergence, encryption, files_left, monitor, placement_service,
-        reconcile, removal, standing, upgrade,
+        balancer, digest, divergence, encryption, files_left, monitor, placement_service, reconcile, removal, standing,
+        upgrade,
     };
 
     pub mod changes {
@@ -56,17 +55,13 @@ pub mod cluster {
     }
 
     pub mod inspect {
-        pub use yunbase_cluster::inspect::{
-            Inspect, Statements, assemble, best_views, own_views_of_leaders,
-        };
+        pub use yunbase_cluster::inspect::{Inspect, Statements, assemble, best_views, own_views_of_leaders};
     }
 
     pub mod founding {
         pub use crate::node::membership::node_record;
         pub use yunbase_base::collections::check_env_name;
-        pub use yunbase_cluster::founding::{
-            ensure_bootstrap_key, ensure_env, ensure_key, ensure_preset,
-        };
+        pub use yunbase_cluster::founding::{ensure_bootstrap_key, ensure_env, ensure_key, ensure_preset};
 
         /// Writes the initial records of a cluster that has no master key.
         pub async fn found(
@@ -82,9 +77,7 @@ pub mod cluster {
     }
 
     pub mod join {
-        pub use yunbase_cluster::join::{
-            JoinRefused, MembershipService, add_master_key, add_protocol, check_protocol,
-        };
+        pub use yunbase_cluster::join::{JoinRefused, MembershipService, add_master_key, add_protocol, check_protocol};
 
         /// Joins a cluster that has no master key.
         pub async fn join(
@@ -131,24 +124,21 @@ pub mod forward {
 
 pub mod functions {
     pub use crate::node::functions::FunctionParts;
-    pub use yunbase_base::functions::call::{
-        self, CallFunctions, FunctionAnswer, FunctionCall, Source,
-    };
+    pub use yunbase_base::functions::call::{self, CallFunctions, FunctionAnswer, FunctionCall, Source};
     pub use yunbase_base::functions::keys::FunctionKeys;
     pub use yunbase_base::functions::limits;
     pub use yunbase_base::functions::paths::Paths;
     pub use yunbase_faas::{
-        EngineConfig, EngineOptions, FunctionDependencies, FunctionService, NodeFunctions,
-        PeerFunctions, SANDBOX_COMMAND, change_log_position,
+        EngineConfig, EngineOptions, FunctionDependencies, FunctionService, NodeFunctions, PeerFunctions,
+        SANDBOX_COMMAND, change_log_position,
     };
 
     pub mod record {
         pub use yunbase_base::collections::VERSIONS;
         pub use yunbase_base::functions::paths::{PATHS, PathRecord};
         pub use yunbase_faas::record::{
-            CHANGES, ChangeRecord, ChangeTrigger, DEAD_LETTERS, DeadLetter, FUNCTIONS,
-            FunctionRecord, LOGS, LogBatch, LogRecord, Missed, RUNS, RunOutcome, RunRecord, TIMERS,
-            Timer, TimerRecord, VersionConfig, VersionRecord,
+            CHANGES, ChangeRecord, ChangeTrigger, DEAD_LETTERS, DeadLetter, FUNCTIONS, FunctionRecord, LOGS, LogBatch,
+            LogRecord, Missed, RUNS, RunOutcome, RunRecord, TIMERS, Timer, TimerRecord, VersionConfig, VersionRecord,
         };
     }
 }
@@ -173,8 +163,7 @@ pub mod group_runtime {
 pub mod insight {
     pub use yunbase_api::insight::service::InsightService;
     pub use yunbase_insight::{
-        EndedCall, InsightPeers, PeerInsight, Ran, Recorder, called, events, limits, peers,
-        queries, recorder, series,
+        EndedCall, InsightPeers, PeerInsight, Ran, Recorder, called, events, limits, peers, queries, recorder, series,
     };
 }
 
@@ -185,8 +174,8 @@ pub mod json_api {
 pub mod operators {
     pub use yunbase_auth::operators::qr_login as scans;
     pub use yunbase_auth::operators::{
-        OperatorLimits, Operators, SignedIn, access, first_run, gate, http, is_access_token,
-        limits, qr_login, records, service, sweep,
+        OperatorLimits, Operators, SignedIn, access, first_run, gate, http, is_access_token, limits, qr_login, records,
+        service, sweep,
     };
     pub use yunbase_base::roles;
 
@@ -206,34 +195,31 @@ pub mod operators {
 pub mod realtime {
     pub use yunbase_api::realtime::by_rules;
     pub use yunbase_realtime::{
-        PATH, Realtime, ResultChange, ResultStream, StreamQuery, Tickets, Turn, access,
-        interrupted, limits, metrics, query, source,
+        PATH, Realtime, ResultChange, ResultStream, StreamQuery, Tickets, Turn, access, interrupted, limits, metrics,
+        query, source,
     };
 }
 
 pub mod router {
     pub use yunbase_base::transact::TransactionCall;
     pub use yunbase_router::{
-        Contact, FailFast, Leaders, OpenSessions, Router, RouterHandle, SessionFuture, disk_space,
-        forward, group_runtime, leader_hints, maintenance, sessions, state_bridge, transactions,
+        Contact, FailFast, Leaders, OpenSessions, Router, RouterHandle, SessionFuture, disk_space, forward,
+        group_runtime, leader_hints, maintenance, sessions, state_bridge, transactions,
     };
 }
 
 pub mod rules {
     pub use yunbase_api::rules as service;
     pub use yunbase_rules::{
-        Action, Collections, Denial, Denials, Documents, InForce, Principal, RuleCache, Rules,
-        access, ast, cache, condition, denials, fill_in, fold, implies, limits, owner, parse,
-        refusal, subject_of, trial,
+        Action, Collections, Denial, Denials, Documents, InForce, Principal, RuleCache, Rules, access, ast, cache,
+        condition, denials, fill_in, fold, implies, limits, owner, parse, refusal, subject_of, trial,
     };
 
     #[deprecated(note = "renamed to `Principal`")]
     pub type Asker<'a> = Principal<'a>;
 
     pub mod enforce {
-        pub use yunbase_rules::enforce::{
-            Collections, Documents, InForce, Principal, enforce, subject_of,
-        };
+        pub use yunbase_rules::enforce::{Collections, Documents, InForce, Principal, enforce, subject_of};
 
         #[deprecated(note = "renamed to `Principal`")]
         pub type Asker<'a> = Principal<'a>;
@@ -251,10 +237,10 @@ pub mod storage {
     pub use yunbase_api::storage as service;
     pub use yunbase_base::system_store::Scope;
     pub use yunbase_files::{
-        ChunkUpload, Condition, DeletedPage, FileBody, FileDetail, FileId, FilePath, FileRecord,
-        FileService, Files, Held, ListQuery, Listing, NewFile, StorageAccess, StorageError,
-        StorageLimits, StorageResult, Usage, access, address, backup, error, file_id, file_service,
-        limits, links, list, manifests, metadata, parts, path, possession, status, transfer,
+        ChunkUpload, Condition, DeletedPage, FileBody, FileDetail, FileId, FilePath, FileRecord, FileService, Files,
+        Held, ListQuery, Listing, NewFile, StorageAccess, StorageError, StorageLimits, StorageResult, Usage, access,
+        address, backup, error, file_id, file_service, limits, links, list, manifests, metadata, parts, path,
+        possession, status, transfer,
     };
 
     #[deprecated(note = "renamed to `FileService`")]
@@ -277,8 +263,8 @@ pub mod storage {
     pub mod blobs {
         pub use yunbase_files::blobs::replica_check as audit;
         pub use yunbase_files::blobs::{
-            BlobLimits, Blobs, PinnedContent, SPLIT, UploadUnderWay, WriteOptions, Written,
-            collect, content, layout, limits, peers, releases, repairs, replica_check, server,
+            BlobLimits, Blobs, PinnedContent, SPLIT, UploadUnderWay, WriteOptions, Written, collect, content, layout,
+            limits, peers, releases, repairs, replica_check, server,
         };
     }
 
@@ -290,17 +276,15 @@ pub mod storage {
     pub mod record {
         pub use yunbase_base::collections::FILES;
         pub use yunbase_files::record::{
-            CACHE_CONTROL, Content, DELETED_FILES, DeletedRecord, FileRecord, PARTS, PartRecord,
-            Piece, UPLOADS, UploadRecord,
+            CACHE_CONTROL, Content, DELETED_FILES, DeletedRecord, FileRecord, PARTS, PartRecord, Piece, UPLOADS,
+            UploadRecord,
         };
     }
 }
 
 pub mod transactions {
     pub use yunbase_base::transact::{Step, Transact};
-    pub use yunbase_router::transactions::{
-        CONFLICT, FAIL, NOT_EXIST, Named, Open, Registry, WorkingSet, Write,
-    };
+    pub use yunbase_router::transactions::{CONFLICT, FAIL, NOT_EXIST, Named, Open, Registry, WorkingSet, Write};
 }
 
 pub mod surface {

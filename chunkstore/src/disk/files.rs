@@ -26,15 +26,8 @@ impl FileDisk {
         let marker = Marker::read(dir)?;
         fs::create_dir_all(dir.join(SEGMENTS))
             .and_then(|()| yunbase_os::sync_folder(dir))
-            .map_err(|source| MarkerError::Io {
-                path: dir.display().to_string(),
-                source,
-            })?;
-        Ok(Self {
-            dir: dir.to_owned(),
-            marker,
-            shared,
-        })
+            .map_err(|source| MarkerError::Io { path: dir.display().to_string(), source })?;
+        Ok(Self { dir: dir.to_owned(), marker, shared })
     }
 
     fn path(&self, name: &str) -> PathBuf {
@@ -60,19 +53,12 @@ impl Disk for FileDisk {
     }
 
     fn create(&self, name: &str) -> io::Result<Arc<dyn DiskFile>> {
-        let file = OpenOptions::new()
-            .read(true)
-            .write(true)
-            .create_new(true)
-            .open(self.path(name))?;
+        let file = OpenOptions::new().read(true).write(true).create_new(true).open(self.path(name))?;
         Ok(Arc::new(PlainFile(file)))
     }
 
     fn open(&self, name: &str) -> io::Result<Arc<dyn DiskFile>> {
-        let file = OpenOptions::new()
-            .read(true)
-            .write(true)
-            .open(self.path(name))?;
+        let file = OpenOptions::new().read(true).write(true).open(self.path(name))?;
         Ok(Arc::new(PlainFile(file)))
     }
 
@@ -106,10 +92,7 @@ impl Disk for FileDisk {
 
     fn space(&self) -> io::Result<DiskSpace> {
         let space = yunbase_os::space(&self.dir)?;
-        Ok(DiskSpace {
-            free_bytes: space.free_bytes,
-            total_bytes: space.total_bytes,
-        })
+        Ok(DiskSpace { free_bytes: space.free_bytes, total_bytes: space.total_bytes })
     }
 
     fn open_index(&self) -> io::Result<Box<dyn Index>> {
@@ -176,13 +159,8 @@ mod tests {
         let dir = tempfile::tempdir().unwrap();
         let path = dir.path().join("disk");
         let shared = IndexShared::default();
-        assert!(matches!(
-            FileDisk::open(&path, shared.clone()),
-            Err(MarkerError::Missing { .. })
-        ));
-        let marker = Marker {
-            disk: DiskId([1; 16]),
-        };
+        assert!(matches!(FileDisk::open(&path, shared.clone()), Err(MarkerError::Missing { .. })));
+        let marker = Marker { disk: DiskId([1; 16]) };
         marker.write(&path).unwrap();
         let disk = FileDisk::open(&path, shared).unwrap();
         assert_eq!(disk.marker(), &marker);

@@ -81,10 +81,7 @@ impl Marker {
     pub(crate) fn decode(text: &str) -> Result<Self, &'static str> {
         let line = text.strip_suffix('\n').ok_or("truncated")?;
         let (body, check) = line.rsplit_once(' ').ok_or("not a marker file")?;
-        let fields = body
-            .strip_prefix(MAGIC)
-            .and_then(|rest| rest.strip_prefix(' '))
-            .ok_or("not a marker file")?;
+        let fields = body.strip_prefix(MAGIC).and_then(|rest| rest.strip_prefix(' ')).ok_or("not a marker file")?;
         if checksum(body) != check {
             return Err("checksum mismatch");
         }
@@ -101,30 +98,19 @@ impl Marker {
     pub(crate) fn read(dir: &Path) -> Result<Self, MarkerError> {
         let path = || dir.display().to_string();
         let mut text = String::new();
-        let read = File::open(dir.join(MARKER_FILE))
-            .and_then(|file| file.take(MARKER_BYTES_MAX).read_to_string(&mut text));
+        let read =
+            File::open(dir.join(MARKER_FILE)).and_then(|file| file.take(MARKER_BYTES_MAX).read_to_string(&mut text));
         match read {
-            Ok(_) => Self::decode(&text).map_err(|reason| MarkerError::Invalid {
-                path: path(),
-                reason,
-            }),
-            Err(error) if error.kind() == io::ErrorKind::NotFound => {
-                Err(MarkerError::Missing { path: path() })
-            }
-            Err(source) => Err(MarkerError::Io {
-                path: path(),
-                source,
-            }),
+            Ok(_) => Self::decode(&text).map_err(|reason| MarkerError::Invalid { path: path(), reason }),
+            Err(error) if error.kind() == io::ErrorKind::NotFound => Err(MarkerError::Missing { path: path() }),
+            Err(source) => Err(MarkerError::Io { path: path(), source }),
         }
     }
 
     /// Writes the marker into a directory, which is made if need be and must be empty.
     pub(crate) fn write(&self, dir: &Path) -> Result<(), MarkerError> {
         let path = || dir.display().to_string();
-        let io = |source| MarkerError::Io {
-            path: path(),
-            source,
-        };
+        let io = |source| MarkerError::Io { path: path(), source };
         fs::create_dir_all(dir).map_err(io)?;
         for item in fs::read_dir(dir).map_err(io)? {
             let name = item.map_err(io)?.file_name();
@@ -145,11 +131,7 @@ impl Marker {
         yunbase_os::sync_folder(dir)?;
         // The directory may be new itself.
         dir.parent().map_or(Ok(()), |parent| {
-            let parent = if parent.as_os_str().is_empty() {
-                Path::new(".")
-            } else {
-                parent
-            };
+            let parent = if parent.as_os_str().is_empty() { Path::new(".") } else { parent };
             yunbase_os::sync_folder(parent)
         })
     }
@@ -167,32 +149,18 @@ mod tests {
     fn markers_are_written_once_and_read_back() {
         let dir = tempfile::tempdir().unwrap();
         let path = dir.path().join("disk");
-        assert!(matches!(
-            Marker::read(&path),
-            Err(MarkerError::Missing { .. })
-        ));
-        let marker = Marker {
-            disk: DiskId([0xa5; 16]),
-        };
+        assert!(matches!(Marker::read(&path), Err(MarkerError::Missing { .. })));
+        let marker = Marker { disk: DiskId([0xa5; 16]) };
         marker.write(&path).unwrap();
         assert_eq!(Marker::read(&path).unwrap(), marker);
-        assert!(matches!(
-            marker.write(&path),
-            Err(MarkerError::NotEmpty { .. })
-        ));
+        assert!(matches!(marker.write(&path), Err(MarkerError::NotEmpty { .. })));
         fs::write(path.join(MARKER_FILE), "nonsense\n").unwrap();
-        assert!(matches!(
-            Marker::read(&path),
-            Err(MarkerError::Invalid { .. })
-        ));
+        assert!(matches!(Marker::read(&path), Err(MarkerError::Invalid { .. })));
     }
 
     #[test]
     fn every_change_of_a_marker_is_noticed() {
-        let text = Marker {
-            disk: DiskId([0xa5; 16]),
-        }
-        .encode();
+        let text = Marker { disk: DiskId([0xa5; 16]) }.encode();
         assert!(text.starts_with("yunbase chunk disk 1 a5a5a5a5"));
         for position in 0..text.len() {
             assert!(Marker::decode(&text[..position]).is_err());

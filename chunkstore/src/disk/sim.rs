@@ -82,13 +82,7 @@ impl SimDisk {
             capacity_bytes: u64::MAX,
             has_holes: false,
         };
-        Self {
-            marker: Marker {
-                disk: DiskId([id; 16]),
-            },
-            state: Arc::new(Mutex::new(state)),
-            index: Arc::default(),
-        }
+        Self { marker: Marker { disk: DiskId([id; 16]) }, state: Arc::new(Mutex::new(state)), index: Arc::default() }
     }
 
     /// Sets whether the file system can punch holes.
@@ -187,17 +181,12 @@ impl SimDisk {
     pub(crate) fn content(&self, name: &str) -> Vec<u8> {
         let state = self.state.lock();
         let file = state.files.get(name);
-        file.map(|file| file.lock().cached.clone())
-            .unwrap_or_default()
+        file.map(|file| file.lock().cached.clone()).unwrap_or_default()
     }
 
     /// Puts a file there, durably.
     pub(crate) fn plant(&self, name: &str, content: &[u8]) {
-        let file = SimFile {
-            cached: content.to_vec(),
-            device: content.to_vec(),
-            ..SimFile::default()
-        };
+        let file = SimFile { cached: content.to_vec(), device: content.to_vec(), ..SimFile::default() };
         let file = Arc::new(Mutex::new(file));
         let mut state = self.state.lock();
         state.files.insert(name.to_owned(), file.clone());
@@ -218,11 +207,7 @@ impl State {
     /// Counts an operation; the power may go before it.
     fn operate(&mut self) -> io::Result<()> {
         self.operations += 1;
-        if self
-            .faults
-            .power_off_at
-            .is_some_and(|at| self.operations >= at)
-        {
+        if self.faults.power_off_at.is_some_and(|at| self.operations >= at) {
             self.is_off = true;
         }
         if self.is_off {
@@ -404,14 +389,9 @@ impl DiskFile for OpenFile {
         let mut file = self.1.lock();
         let grows = (offset as usize + bytes.len()).saturating_sub(file.cached.len());
         let is_full = grows > room;
-        let part = if fails || is_full {
-            &bytes[..bytes.len() / 2]
-        } else {
-            bytes
-        };
+        let part = if fails || is_full { &bytes[..bytes.len() / 2] } else { bytes };
         SimFile::write(&mut file.cached, offset as usize, part);
-        file.pending
-            .push(Pending::Write(offset as usize, part.to_vec()));
+        file.pending.push(Pending::Write(offset as usize, part.to_vec()));
         match (fails, is_full) {
             (true, _) => Err(io::Error::from_raw_os_error(EIO)),
             (_, true) => Err(io::Error::from_raw_os_error(ENOSPC)),

@@ -80,31 +80,14 @@ impl SegmentStats {
     }
 
     pub(crate) fn encode(&self) -> Vec<u8> {
-        let numbers = [
-            self.file_bytes,
-            self.live_chunks,
-            self.live_record_bytes,
-            self.live_stored_bytes,
-            self.live_plain_bytes,
-        ];
+        let numbers =
+            [self.file_bytes, self.live_chunks, self.live_record_bytes, self.live_stored_bytes, self.live_plain_bytes];
         encode_numbers(&numbers)
     }
 
     pub(crate) fn decode(value: &[u8]) -> io::Result<Self> {
-        let [
-            file_bytes,
-            live_chunks,
-            live_record_bytes,
-            live_stored_bytes,
-            live_plain_bytes,
-        ] = decode_numbers(value)?;
-        Ok(Self {
-            file_bytes,
-            live_chunks,
-            live_record_bytes,
-            live_stored_bytes,
-            live_plain_bytes,
-        })
+        let [file_bytes, live_chunks, live_record_bytes, live_stored_bytes, live_plain_bytes] = decode_numbers(value)?;
+        Ok(Self { file_bytes, live_chunks, live_record_bytes, live_stored_bytes, live_plain_bytes })
     }
 }
 
@@ -177,16 +160,11 @@ fn decode_numbers<const N: usize>(value: &[u8]) -> io::Result<[u64; N]> {
         [VERSION, numbers @ ..] if numbers.len() == 8 * N => numbers,
         _ => return Err(invalid("number", value)),
     };
-    Ok(std::array::from_fn(|n| {
-        u64::from_le_bytes(std::array::from_fn(|i| numbers[8 * n + i]))
-    }))
+    Ok(std::array::from_fn(|n| u64::from_le_bytes(std::array::from_fn(|i| numbers[8 * n + i]))))
 }
 
 fn invalid(what: &str, value: &[u8]) -> io::Error {
-    io::Error::new(
-        io::ErrorKind::InvalidData,
-        format!("index contains an invalid {what} record: {value:02x?}"),
-    )
+    io::Error::new(io::ErrorKind::InvalidData, format!("index contains an invalid {what} record: {value:02x?}"))
 }
 
 /// Key of a chunk.
@@ -271,10 +249,7 @@ mod tests {
             live_plain_bytes: 5,
         };
         assert_eq!(SegmentStats::decode(&stats.encode()).unwrap(), stats);
-        let position = Position {
-            segment: 1,
-            offset: u64::MAX,
-        };
+        let position = Position { segment: 1, offset: u64::MAX };
         assert_eq!(Position::decode(&position.encode()).unwrap(), position);
         assert_eq!(decode_count(&encode_count(77)).unwrap(), 77);
     }

@@ -64,9 +64,7 @@ impl Index for MemoryIndex {
         let state = self.state.read();
         let range = state.items.range(from.to_vec()..to.to_vec());
         let items = range.take(count_max);
-        Ok(items
-            .map(|(key, value)| (key.clone(), value.clone()))
-            .collect())
+        Ok(items.map(|(key, value)| (key.clone(), value.clone())).collect())
     }
 
     fn write(&self, writes: &[IndexWrite]) -> io::Result<()> {

@@ -5,8 +5,8 @@ use std::io;
 use std::path::Path;
 
 use rocksdb::{
-    BlockBasedOptions, Cache, DB, DBCompressionType, FlushOptions, LogLevel, Options, ReadOptions,
-    WriteBatch, WriteOptions,
+    BlockBasedOptions, Cache, DB, DBCompressionType, FlushOptions, LogLevel, Options, ReadOptions, WriteBatch,
+    WriteOptions,
 };
 
 use super::{Index, IndexItem, IndexWrite};
@@ -21,10 +21,7 @@ pub(crate) struct IndexShared {
 impl IndexShared {
     /// A block cache of `cache_bytes` for all, and a write buffer for each.
     pub(crate) fn new(cache_bytes: usize, write_buffer_bytes: usize) -> Self {
-        Self {
-            cache: Cache::new_lru_cache(cache_bytes),
-            write_buffer_bytes,
-        }
+        Self { cache: Cache::new_lru_cache(cache_bytes), write_buffer_bytes }
     }
 }
 
@@ -147,10 +144,7 @@ mod tests {
     use super::*;
 
     fn write(key: &str, value: Option<&str>) -> IndexWrite {
-        IndexWrite {
-            key: key.into(),
-            value: value.map(Into::into),
-        }
+        IndexWrite { key: key.into(), value: value.map(Into::into) }
     }
 
     /// What simulations run on answers as RocksDB does.
@@ -161,17 +155,9 @@ mod tests {
         let memory = MemoryIndex::default();
         let stores: [&dyn Index; 2] = [&rocks, &memory];
         let batches = [
-            vec![
-                write("b", Some("1")),
-                write("a", Some("2")),
-                write("b", Some("3")),
-            ],
+            vec![write("b", Some("1")), write("a", Some("2")), write("b", Some("3"))],
             vec![write("a", None), write("c", Some("")), write("z", None)],
-            vec![
-                write("d", Some("4")),
-                write("d", None),
-                write("a", Some("5")),
-            ],
+            vec![write("d", Some("4")), write("d", None), write("a", Some("5"))],
         ];
         for batch in batches {
             for store in stores {

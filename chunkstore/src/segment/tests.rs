@@ -10,11 +10,7 @@ use crate::disk::Disk;
 use crate::disk::sim::SimDisk;
 use crate::record::{RecordHeader, RecordKind};
 
-const HEADER: SegmentHeader = SegmentHeader {
-    disk: DiskId([1; 16]),
-    number: 7,
-    salt: [9; 16],
-};
+const HEADER: SegmentHeader = SegmentHeader { disk: DiskId([1; 16]), number: 7, salt: [9; 16] };
 
 /// A segment of chunks of these sizes, with the offsets of their records.
 fn segment(sizes: &[usize]) -> (Vec<u8>, Vec<u64>) {
@@ -84,20 +80,12 @@ fn headers_and_names_survive() {
         flipped[bit / 8] ^= 1 << (bit % 8);
         assert_eq!(SegmentHeader::decode(&flipped), None, "{bit}");
     }
-    let other = SegmentHeader {
-        number: 8,
-        ..HEADER
-    };
+    let other = SegmentHeader { number: 8, ..HEADER };
     assert_ne!(other.key(), HEADER.key());
     assert_eq!(hex::encode(&HEADER.key()[..8]), GOLDEN_KEY);
     assert_eq!(file_name(0x1f), "000000000000001f.segment");
     assert_eq!(number_of("000000000000001f.segment"), Some(0x1f));
-    for name in [
-        "1f.segment",
-        "000000000000001F.segment",
-        "000000000000001f",
-        "x",
-    ] {
+    for name in ["1f.segment", "000000000000001F.segment", "000000000000001f", "x"] {
         assert_eq!(number_of(name), None);
     }
 }
@@ -117,14 +105,8 @@ fn a_walk_finds_every_record_also_behind_damage() {
         let mut others = offsets.clone();
         others.remove(number);
         assert_eq!(offsets_of(&found), others);
-        let end = offsets
-            .get(number + 1)
-            .copied()
-            .unwrap_or(content.len() as u64);
-        assert!(found.contains(&Found::Damage {
-            from: *offset,
-            to: end
-        }));
+        let end = offsets.get(number + 1).copied().unwrap_or(content.len() as u64);
+        assert!(found.contains(&Found::Damage { from: *offset, to: end }));
     }
 
     // Sectors that cannot be read cost the headers in them.
@@ -144,9 +126,7 @@ fn a_record_that_is_cut_short_is_none() {
     for bytes in FIRST_RECORD as usize..content.len() {
         let found = offsets_of(&walk(&disk_with(&content[..bytes])));
         // The padding does not matter.
-        let whole = offsets
-            .iter()
-            .filter(|offset| **offset as usize + 164 <= bytes);
+        let whole = offsets.iter().filter(|offset| **offset as usize + 164 <= bytes);
         assert_eq!(found.len(), whole.count(), "{bytes}");
     }
 }
@@ -163,10 +143,7 @@ fn content_that_looks_like_records_is_not_taken_for_one() {
 
     // The same records where they belong, but with the key of another segment.
     let mut content = inner;
-    let other = SegmentHeader {
-        salt: [8; 16],
-        ..HEADER
-    };
+    let other = SegmentHeader { salt: [8; 16], ..HEADER };
     content[..HEADER_BYTES].copy_from_slice(&other.encode());
     assert!(offsets_of(&walk(&disk_with(&content))).is_empty());
 }

@@ -56,17 +56,10 @@ enum Verdict {
 impl Store {
     /// Deletes the `candidates` that no upload can rely on and that were last put more than `grace` before `as_of_ms`, the
     /// Unix time in milliseconds at which the caller began its scan for references. A future time counts as now.
-    pub async fn collect(
-        &self,
-        candidates: &[ChunkHash],
-        as_of_ms: u64,
-    ) -> Result<Collected, CollectError> {
+    pub async fn collect(&self, candidates: &[ChunkHash], as_of_ms: u64) -> Result<Collected, CollectError> {
         let count_max = self.inner.options.hashes_per_call_max;
         if candidates.len() > count_max {
-            return Err(CollectError::TooManyHashes {
-                count: candidates.len(),
-                count_max,
-            });
+            return Err(CollectError::TooManyHashes { count: candidates.len(), count_max });
         }
         self.inner.check_pins_have_expired()?;
         let mut collected = Collected::default();
@@ -79,8 +72,7 @@ impl Store {
             let as_of_ms = as_of_ms.min(self.inner.edges.unix_ms());
             match as_of_ms.checked_sub(grace_ms) {
                 Some(put_ms_max) => {
-                    self.collect_group(guards, put_ms_max, None, &mut collected)
-                        .await;
+                    self.collect_group(guards, put_ms_max, None, &mut collected).await;
                 }
                 None => collected.fresh += guards.len(),
             }
@@ -95,13 +87,7 @@ impl Store {
         let mut collected = Collected::default();
         for group in candidates.chunks(GROUP) {
             let guards = self.inner.locks.lock_all(group).await;
-            self.collect_group(
-                guards,
-                fence_ms.saturating_sub(1),
-                Some(fence_ms),
-                &mut collected,
-            )
-            .await;
+            self.collect_group(guards, fence_ms.saturating_sub(1), Some(fence_ms), &mut collected).await;
         }
         collected
     }
@@ -143,11 +129,7 @@ impl Store {
                     // guards the deletion from a second disk.
                     let mut guard = Some(guard);
                     for disk in disks {
-                        let delete = Change::Delete {
-                            hash,
-                            put_ms_max,
-                            now_ms,
-                        };
+                        let delete = Change::Delete { hash, put_ms_max, now_ms };
                         deletions[disk].push((delete, guard.take()));
                     }
                 }
@@ -180,9 +162,7 @@ impl Inner {
         let open = self.edges.monotonic().saturating_sub(self.opened);
         let wait = self.options.pin_lease.saturating_sub(open);
         if wait > Duration::ZERO {
-            return Err(CollectError::TooEarly {
-                wait_ms: wait.as_millis().max(1) as u64,
-            });
+            return Err(CollectError::TooEarly { wait_ms: wait.as_millis().max(1) as u64 });
         }
         Ok(())
     }
@@ -209,10 +189,6 @@ impl Inner {
                 Err(_) => return Verdict::Fresh,
             }
         }
-        if disks.is_empty() {
-            Verdict::Absent
-        } else {
-            Verdict::Delete(disks)
-        }
+        if disks.is_empty() { Verdict::Absent } else { Verdict::Delete(disks) }
     }
 }

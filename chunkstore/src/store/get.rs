@@ -58,10 +58,7 @@ impl Store {
         let bytes = self.get(hash).await?;
         let total = bytes.len() as u64;
         if range.start > range.end || range.end > total {
-            return Err(GetError::Range {
-                range,
-                bytes: total,
-            });
+            return Err(GetError::Range { range, bytes: total });
         }
         Ok(bytes.slice(range.start as usize..range.end as usize))
     }
@@ -69,29 +66,18 @@ impl Store {
     /// A chunk's metadata, without reading it; `None` if it is absent.
     pub async fn info(&self, hash: ChunkHash) -> Result<Option<ChunkInfo>, GetError> {
         let read_info = move |inner: &Inner| inner.info(&hash);
-        self.blocking(read_info)
-            .await
-            .map_err(|error| GetError::Io {
-                hash,
-                source: Arc::new(error),
-            })
+        self.blocking(read_info).await.map_err(|error| GetError::Io { hash, source: Arc::new(error) })
     }
 
     /// The metadata of several chunks, without reading them.
     pub async fn infos(&self, hashes: Vec<ChunkHash>) -> io::Result<Vec<Option<ChunkInfo>>> {
-        self.blocking(move |inner| hashes.iter().map(|hash| inner.info(hash)).collect())
-            .await
+        self.blocking(move |inner| hashes.iter().map(|hash| inner.info(hash)).collect()).await
     }
 
     /// Up to `count_max` chunks after `after` in hash order, including damaged ones. A chunk that is put or
     /// deleted concurrently may or may not appear; all others appear once.
-    pub async fn list(
-        &self,
-        after: Option<ChunkHash>,
-        count_max: usize,
-    ) -> io::Result<Vec<Listed>> {
-        self.blocking(move |inner| inner.list(after.as_ref(), count_max))
-            .await
+    pub async fn list(&self, after: Option<ChunkHash>, count_max: usize) -> io::Result<Vec<Listed>> {
+        self.blocking(move |inner| inner.list(after.as_ref(), count_max)).await
     }
 }
 
@@ -102,37 +88,21 @@ impl Inner {
         for (disk, mounted) in self.disks.iter().enumerate() {
             match self.read_from(&mounted.volume, hash) {
                 Ok(Some(bytes)) => {
-                    return ReadOutcome {
-                        result: Ok(bytes),
-                        damaged,
-                    };
+                    return ReadOutcome { result: Ok(bytes), damaged };
                 }
                 Ok(None) => {}
                 Err(ReadFailure::Corrupt(entry, reason)) => {
-                    failure = Some(GetError::Corrupt {
-                        hash: *hash,
-                        reason,
-                    });
+                    failure = Some(GetError::Corrupt { hash: *hash, reason });
                     if !entry.is_corrupt {
-                        damaged.push(Damaged {
-                            disk,
-                            hash: *hash,
-                            at: entry.location,
-                        });
+                        damaged.push(Damaged { disk, hash: *hash, at: entry.location });
                     }
                 }
                 Err(ReadFailure::Io(error)) => {
-                    failure.get_or_insert(GetError::Io {
-                        hash: *hash,
-                        source: Arc::new(error),
-                    });
+                    failure.get_or_insert(GetError::Io { hash: *hash, source: Arc::new(error) });
                 }
             }
         }
-        ReadOutcome {
-            result: Err(failure.unwrap_or(GetError::NotFound(*hash))),
-            damaged,
-        }
+        ReadOutcome { result: Err(failure.unwrap_or(GetError::NotFound(*hash))), damaged }
     }
 
     fn read_from(&self, volume: &Volume, hash: &ChunkHash) -> Result<Option<Bytes>, ReadFailure> {
@@ -142,10 +112,7 @@ impl Inner {
                 return Ok(None);
             };
             if entry.is_corrupt {
-                return Err(ReadFailure::Corrupt(
-                    entry,
-                    "it was previously marked as corrupt",
-                ));
+                return Err(ReadFailure::Corrupt(entry, "it was previously marked as corrupt"));
             }
             if let Some(bytes) = self.cache.get(hash) {
                 return Ok(Some(bytes));
@@ -160,9 +127,7 @@ impl Inner {
                 Err(ReadError::Io(error)) => return Err(ReadFailure::Io(error)),
             }
         }
-        last.map_or(Ok(None), |entry| {
-            Err(ReadFailure::Corrupt(entry, "its segment file is missing"))
-        })
+        last.map_or(Ok(None), |entry| Err(ReadFailure::Corrupt(entry, "its segment file is missing")))
     }
 
     fn info(&self, hash: &ChunkHash) -> io::Result<Option<ChunkInfo>> {

@@ -55,10 +55,7 @@ impl Store {
         let mut slot = mounted.compaction.lock().await;
         let compaction = match slot.take() {
             Some(compaction) => Some(compaction),
-            None => {
-                self.blocking(move |inner| inner.disks[disk].volume.begin_compaction())
-                    .await?
-            }
+            None => self.blocking(move |inner| inner.disks[disk].volume.begin_compaction()).await?,
         };
         let Some(mut compaction) = compaction else {
             return Ok(());
@@ -95,9 +92,7 @@ impl Store {
     async fn rewrite(&self, disk: usize, changes: Vec<Change>) -> io::Result<()> {
         let changes = changes.into_iter().map(|change| (change, None)).collect();
         let answered = self.inner.disks[disk].queue.submit_all(changes).await;
-        let failed = answered
-            .into_iter()
-            .find_map(|answered| answered.result.err());
+        let failed = answered.into_iter().find_map(|answered| answered.result.err());
         failed.map_or(Ok(()), |error: CommitError| Err(io::Error::other(error)))
     }
 
@@ -149,7 +144,6 @@ impl Store {
         let hashes = part.corrupt.iter().map(|(hash, _)| *hash);
         total.corrupt.extend(hashes);
         let damaged = |(hash, at)| Damaged { disk, hash, at };
-        self.quarantine(part.corrupt.into_iter().map(damaged).collect())
-            .await;
+        self.quarantine(part.corrupt.into_iter().map(damaged).collect()).await;
     }
 }

@@ -19,10 +19,7 @@ impl Store {
     pub async fn pin(&self, upload: UploadId, hashes: &[ChunkHash]) -> Result<Vec<bool>, PinError> {
         let count_max = self.inner.options.hashes_per_call_max;
         if hashes.len() > count_max {
-            return Err(PinError::TooManyHashes {
-                count: hashes.len(),
-                count_max,
-            });
+            return Err(PinError::TooManyHashes { count: hashes.len(), count_max });
         }
         // The locks ensure that a collection either deletes a chunk before this lookup or sees the new pins.
         let guards = self.inner.locks.lock_all(hashes).await;
@@ -44,9 +41,8 @@ impl Store {
         }
         let touched = self.submit_all(touches).await.into_iter();
         // If the disk could not record the put time, the chunk must be sent again.
-        let here: HashMap<ChunkHash, bool> = touched
-            .map(|(hash, answered)| (hash, answered.result == Ok(Outcome::Done)))
-            .collect();
+        let here: HashMap<ChunkHash, bool> =
+            touched.map(|(hash, answered)| (hash, answered.result == Ok(Outcome::Done))).collect();
         let is_here = |hash| here.get(hash).copied().unwrap_or(false);
         Ok(hashes.iter().map(is_here).collect())
     }

@@ -72,9 +72,7 @@ impl Store {
                 }
             }
         };
-        let mut refused = PutError::ReadOnly {
-            reason: "every disk has failed".into(),
-        };
+        let mut refused = PutError::ReadOnly { reason: "every disk has failed".into() };
         for disk in disks {
             let change = encoded.change(chunk, put_ms);
             match self.submit(disk, change, &mut guard).await {
@@ -91,12 +89,7 @@ impl Store {
     }
 
     /// Submits a change together with its chunk's lock, and takes the lock back.
-    async fn submit(
-        &self,
-        disk: usize,
-        change: Change,
-        guard: &mut Option<HashGuard>,
-    ) -> Result<Outcome, CommitError> {
+    async fn submit(&self, disk: usize, change: Change, guard: &mut Option<HashGuard>) -> Result<Outcome, CommitError> {
         let queue = &self.inner.disks[disk].queue;
         let answered = queue.submit(change, guard.take()).await;
         *guard = answered.guard;
@@ -118,10 +111,7 @@ impl Inner {
     fn plan_write(&self, chunk: &Chunk) -> (Vec<usize>, Encoded) {
         let payload = compression::encode(chunk.bytes(), &self.options.compression);
         let payload_crc = crc32fast::hash(&payload.bytes);
-        let encoded = Encoded {
-            payload,
-            payload_crc,
-        };
+        let encoded = Encoded { payload, payload_crc };
         (self.disks_for(&chunk.hash()), encoded)
     }
 
@@ -129,8 +119,7 @@ impl Inner {
     pub(super) fn holder(&self, hash: &ChunkHash) -> Option<usize> {
         self.disks.iter().position(|disk| {
             // A disk whose index cannot be read has nothing that could be relied on.
-            !disk.volume.is_read_only()
-                && matches!(disk.volume.lookup(hash), Ok(Some(entry)) if !entry.is_corrupt)
+            !disk.volume.is_read_only() && matches!(disk.volume.lookup(hash), Ok(Some(entry)) if !entry.is_corrupt)
         })
     }
 

@@ -14,30 +14,18 @@ use crate::volume::{Change, Outcome};
 impl Store {
     /// Pins each chunk for its upload, as [`pin`](Self::pin) does, and stores it, as [`put`](Self::put) does. Outcomes are
     /// in the order of `puts`. An error means that nothing was stored.
-    pub async fn put_all(
-        &self,
-        puts: &[(UploadId, Chunk)],
-    ) -> Result<Vec<Result<(), PutError>>, PinError> {
+    pub async fn put_all(&self, puts: &[(UploadId, Chunk)]) -> Result<Vec<Result<(), PutError>>, PinError> {
         let count_max = self.inner.options.hashes_per_call_max;
         if puts.len() > count_max {
-            return Err(PinError::TooManyHashes {
-                count: puts.len(),
-                count_max,
-            });
+            return Err(PinError::TooManyHashes { count: puts.len(), count_max });
         }
         let hashes: Vec<ChunkHash> = puts.iter().map(|(_, chunk)| chunk.hash()).collect();
         // The locks ensure that a collection either deletes a chunk before this lookup or sees the new pins.
         let guards = self.inner.locks.lock_all(&hashes).await;
         let put_ms = self.inner.pin(puts.iter().map(|(upload, _)| *upload));
 
-        let by_hash: HashMap<ChunkHash, &Chunk> = puts
-            .iter()
-            .map(|(_, chunk)| (chunk.hash(), chunk))
-            .collect();
-        let chunks: Vec<Chunk> = guards
-            .iter()
-            .map(|guard| by_hash[&guard.hash()].clone())
-            .collect();
+        let by_hash: HashMap<ChunkHash, &Chunk> = puts.iter().map(|(_, chunk)| (chunk.hash(), chunk)).collect();
+        let chunks: Vec<Chunk> = guards.iter().map(|guard| by_hash[&guard.hash()].clone()).collect();
         let planned = self
             .blocking(move |inner| {
                 let plan = |chunk| (inner.plan(&chunk), chunk);
@@ -51,9 +39,7 @@ impl Store {
                     let hash = chunk.hash();
                     (Some(disk), Change::Touch { hash, put_ms })
                 }
-                Plan::Write(disks, encoded) => {
-                    (disks.first().copied(), encoded.change(&chunk, put_ms))
-                }
+                Plan::Write(disks, encoded) => (disks.first().copied(), encoded.change(&chunk, put_ms)),
             };
             // If no disk is usable, `put` below reports why.
             if let Some(disk) = disk {

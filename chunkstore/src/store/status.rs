@@ -66,8 +66,7 @@ impl Store {
     /// Whether a disk has less free space than twice its reserve.
     #[doc(hidden)]
     pub async fn is_short(&self) -> bool {
-        self.blocking(|inner| inner.disks.iter().any(|disk| disk.volume.is_short()))
-            .await
+        self.blocking(|inner| inner.disks.iter().any(|disk| disk.volume.is_short())).await
     }
 }
 
@@ -83,9 +82,7 @@ fn disk_status(volume: &crate::volume::Volume) -> DiskStatus {
         chunks: totals.live.live_chunks,
         plain_bytes: totals.live.live_plain_bytes,
         stored_bytes: totals.live.live_stored_bytes,
-        dead_bytes: totals
-            .file_bytes
-            .saturating_sub(totals.live.live_record_bytes + headers),
+        dead_bytes: totals.file_bytes.saturating_sub(totals.live.live_record_bytes + headers),
         corrupt_chunks: volume.quarantined(),
         read_errors: volume.read_errors(),
     }
@@ -95,9 +92,7 @@ fn absent_status(absent: &super::Absent) -> DiskStatus {
     DiskStatus {
         name: absent.name.clone(),
         id: None,
-        state: DiskState::Absent {
-            reason: absent.reason.clone(),
-        },
+        state: DiskState::Absent { reason: absent.reason.clone() },
         space: DiskSpace::default(),
         segments: 0,
         chunks: 0,

@@ -24,10 +24,7 @@ pub(crate) struct TestEdges {
 
 impl TestEdges {
     pub(crate) fn new() -> Arc<Self> {
-        Arc::new(Self {
-            now_ms: AtomicU64::new(1_000_000_000),
-            random: AtomicU64::new(1),
-        })
+        Arc::new(Self { now_ms: AtomicU64::new(1_000_000_000), random: AtomicU64::new(1) })
     }
 
     pub(crate) fn advance(&self, time: Duration) {
@@ -74,10 +71,7 @@ pub(crate) async fn open_sim(
     edges: &Arc<TestEdges>,
     options: StoreOptions,
 ) -> Result<Store, OpenError> {
-    let disks = disks
-        .iter()
-        .map(|disk| Arc::new(disk.clone()) as Arc<dyn Disk>)
-        .collect();
+    let disks = disks.iter().map(|disk| Arc::new(disk.clone()) as Arc<dyn Disk>).collect();
     Store::mount(disks, Vec::new(), options, edges.clone(), Threads::Inline).await
 }
 
@@ -88,10 +82,7 @@ pub(crate) fn chunk(number: u64, bytes: usize) -> Chunk {
         word.iter().copied().cycle().take(bytes).collect()
     } else {
         let mut content = vec![0; bytes];
-        blake3::Hasher::new()
-            .update(&number.to_le_bytes())
-            .finalize_xof()
-            .fill(&mut content);
+        blake3::Hasher::new().update(&number.to_le_bytes()).finalize_xof().fill(&mut content);
         content
     };
     Chunk::new(content.into()).unwrap()

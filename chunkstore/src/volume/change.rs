@@ -12,28 +12,13 @@ use crate::record::record_bytes;
 #[derive(Debug, Clone)]
 pub(crate) enum Change {
     /// Stores a chunk; one that is there is refreshed instead.
-    Put {
-        hash: ChunkHash,
-        payload: Payload,
-        plain_bytes: u32,
-        payload_crc: u32,
-        put_ms: u64,
-    },
+    Put { hash: ChunkHash, payload: Payload, plain_bytes: u32, payload_crc: u32, put_ms: u64 },
     /// Notes that a chunk which is there was put again.
     Touch { hash: ChunkHash, put_ms: u64 },
     /// Deletes a chunk that was last put at `put_ms_max` or before.
-    Delete {
-        hash: ChunkHash,
-        put_ms_max: u64,
-        now_ms: u64,
-    },
+    Delete { hash: ChunkHash, put_ms_max: u64, now_ms: u64 },
     /// Compaction: writes the record at `from` again, if it still is the chunk's.
-    Move {
-        hash: ChunkHash,
-        from: Location,
-        payload: Bytes,
-        payload_crc: u32,
-    },
+    Move { hash: ChunkHash, from: Location, payload: Bytes, payload_crc: u32 },
     /// Compaction: writes the chunk's put time again.
     KeepTouch { hash: ChunkHash },
     /// Compaction: writes the deletion again, if the chunk is still deleted.

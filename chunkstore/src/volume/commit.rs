@@ -87,11 +87,7 @@ impl Volume {
             return Err(self.write_failed(active, &error));
         }
         if appender.has_written() {
-            active
-                .segment
-                .file
-                .sync()
-                .map_err(|error| self.fail("sync a segment", &error))?;
+            active.segment.file.sync().map_err(|error| self.fail("sync a segment", &error))?;
             active.bytes = appender.end;
         }
         self.publish(draft, active)?;
@@ -102,9 +98,7 @@ impl Volume {
         if rolls {
             writer.active = None;
             // Bounds what a start reads again, to about one segment.
-            self.index
-                .flush()
-                .map_err(|error| self.fail("flush the index", &error))?;
+            self.index.flush().map_err(|error| self.fail("flush the index", &error))?;
         }
         Ok(())
     }
@@ -113,12 +107,8 @@ impl Volume {
         if draft.is_empty() {
             return Ok(());
         }
-        let position = Position {
-            segment: active.segment.number,
-            offset: active.bytes,
-        };
-        self.write_index(draft, Some(position))
-            .map_err(|error| self.fail("write the index", &error))
+        let position = Position { segment: active.segment.number, offset: active.bytes };
+        self.write_index(draft, Some(position)).map_err(|error| self.fail("write the index", &error))
     }
 
     /// Decides about a change and writes its record. An error fails everything that is staged.
@@ -185,15 +175,9 @@ impl Volume {
         let name = file_name(number);
         match self.write_segment_header(number, &name) {
             Ok(segment) => {
-                let stats = SegmentStats {
-                    file_bytes: FIRST_RECORD,
-                    ..SegmentStats::default()
-                };
+                let stats = SegmentStats { file_bytes: FIRST_RECORD, ..SegmentStats::default() };
                 self.segments.write().insert(number, stats);
-                Ok(Active {
-                    segment: Arc::new(segment),
-                    bytes: FIRST_RECORD,
-                })
+                Ok(Active { segment: Arc::new(segment), bytes: FIRST_RECORD })
             }
             Err(error) if is_full(&error) => {
                 // The file is empty; when it cannot be removed now, the next start does it.
@@ -205,37 +189,21 @@ impl Volume {
     }
 
     fn write_segment_header(&self, number: u64, name: &str) -> io::Result<Segment> {
-        let header = SegmentHeader {
-            disk: self.id,
-            number,
-            salt: self.edges.random()?,
-        };
+        let header = SegmentHeader { disk: self.id, number, salt: self.edges.random()? };
         let file = self.disk.create(name)?;
         file.write_at(0, &header.encode())?;
         file.sync()?;
         // A synced record in a file whose name is lost would be lost with it.
         self.disk.sync_names()?;
-        Ok(Segment {
-            number,
-            file,
-            key: Some(header.key()),
-        })
+        Ok(Segment { number, file, key: Some(header.key()) })
     }
 
     /// After a write that failed. Without room the segment is cut back to what it was, and goes on; with
     /// any other failure, or when cutting fails, what the disk holds is unknown.
     fn write_failed(&self, active: &Active, error: &io::Error) -> CommitError {
         let file = &active.segment.file;
-        let is_clean = is_full(error)
-            && file
-                .truncate(active.bytes)
-                .and_then(|()| file.sync())
-                .is_ok();
-        if is_clean {
-            self.out_of_space()
-        } else {
-            self.fail("write a segment", error)
-        }
+        let is_clean = is_full(error) && file.truncate(active.bytes).and_then(|()| file.sync()).is_ok();
+        if is_clean { self.out_of_space() } else { self.fail("write a segment", error) }
     }
 
     /// Notes that the file system has refused a write.
@@ -277,55 +245,24 @@ fn decide(draft: &mut Draft<'_>, change: Change) -> io::Result<Decision> {
         Ok(Decision::Record(header, bytes::Bytes::new(), outcome))
     };
     match change {
-        Change::Put {
-            hash,
-            payload,
-            plain_bytes,
-            payload_crc,
-            put_ms,
-        } => {
+        Change::Put { hash, payload, plain_bytes, payload_crc, put_ms } => {
             if draft.entry(&hash)?.is_some_and(|entry| is_healthy(&entry)) {
                 return bare(RecordKind::Touch, hash, put_ms, Outcome::Refreshed);
             }
-            let header = put_header(
-                hash,
-                payload.encoding,
-                &payload.bytes,
-                plain_bytes,
-                payload_crc,
-                put_ms,
-            );
+            let header = put_header(hash, payload.encoding, &payload.bytes, plain_bytes, payload_crc, put_ms);
             Ok(Decision::Record(header, payload.bytes, Outcome::Done))
         }
         Change::Touch { hash, put_ms } => match draft.entry(&hash)?.filter(is_healthy) {
             Some(_) => bare(RecordKind::Touch, hash, put_ms, Outcome::Done),
             None => Ok(Decision::Answer(Outcome::Skipped)),
         },
-        Change::Delete {
-            hash,
-            put_ms_max,
-            now_ms,
-        } => match draft.entry(&hash)? {
-            Some(entry) if entry.put_ms <= put_ms_max => {
-                bare(RecordKind::Tombstone, hash, now_ms, Outcome::Done)
-            }
+        Change::Delete { hash, put_ms_max, now_ms } => match draft.entry(&hash)? {
+            Some(entry) if entry.put_ms <= put_ms_max => bare(RecordKind::Tombstone, hash, now_ms, Outcome::Done),
             _ => Ok(Decision::Answer(Outcome::Skipped)),
         },
-        Change::Move {
-            hash,
-            from,
-            payload,
-            payload_crc,
-        } => match draft.entry(&hash)?.filter(is_healthy) {
+        Change::Move { hash, from, payload, payload_crc } => match draft.entry(&hash)?.filter(is_healthy) {
             Some(entry) if entry.location == from => {
-                let header = put_header(
-                    hash,
-                    from.encoding,
-                    &payload,
-                    from.plain_bytes,
-                    payload_crc,
-                    entry.put_ms,
-                );
+                let header = put_header(hash, from.encoding, &payload, from.plain_bytes, payload_crc, entry.put_ms);
                 Ok(Decision::Record(header, payload, Outcome::Done))
             }
             _ => Ok(Decision::Answer(Outcome::Skipped)),
@@ -341,11 +278,7 @@ fn decide(draft: &mut Draft<'_>, change: Change) -> io::Result<Decision> {
         },
         Change::MarkCorrupt { hash, at } => {
             let is_marked = draft.mark_corrupt(hash, &at)?;
-            Ok(Decision::Answer(if is_marked {
-                Outcome::Done
-            } else {
-                Outcome::Skipped
-            }))
+            Ok(Decision::Answer(if is_marked { Outcome::Done } else { Outcome::Skipped }))
         }
     }
 }
@@ -389,10 +322,7 @@ impl Appender {
         Self {
             file: active.segment.file.clone(),
             number: active.segment.number,
-            key: active
-                .segment
-                .key
-                .expect("the active segment was made by this process, with a key"),
+            key: active.segment.key.expect("the active segment was made by this process, with a key"),
             start: active.bytes,
             end: active.bytes,
             gathered: Vec::new(),

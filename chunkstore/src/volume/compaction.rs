@@ -65,8 +65,7 @@ impl Volume {
             return Ok(None);
         }
         let active = self.active_number();
-        let live_max =
-            (self.options.segment_bytes as f64 * self.options.compaction_live_ratio) as u64;
+        let live_max = (self.options.segment_bytes as f64 * self.options.compaction_live_ratio) as u64;
         let candidate = {
             let stuck = self.stuck.lock();
             let segments = self.segments.read();
@@ -85,16 +84,12 @@ impl Volume {
         };
         // The segment that is appended to must end first.
         let mut writer = self.writer.lock();
-        writer
-            .active
-            .take_if(|active| active.segment.number == number);
+        writer.active.take_if(|active| active.segment.number == number);
         drop(writer);
         let stats = self.segments.read().get(&number).copied();
         let file_bytes = stats.map_or(0, |stats| stats.file_bytes);
         let segment = self.segment(number)?;
-        Ok(Some(Compaction {
-            walk: Walk::new(segment, 0, file_bytes),
-        }))
+        Ok(Some(Compaction { walk: Walk::new(segment, 0, file_bytes) }))
     }
 
     /// Whether a segment is mostly deleted chunks that holes have not freed, such as those smaller than a block.
@@ -133,11 +128,7 @@ impl Volume {
     }
 
     /// What of the next part must be written again; about `bytes_max` of the segment at most.
-    pub(crate) fn compact_part(
-        &self,
-        compaction: &mut Compaction,
-        bytes_max: u64,
-    ) -> io::Result<CompactionPart> {
+    pub(crate) fn compact_part(&self, compaction: &mut Compaction, bytes_max: u64) -> io::Result<CompactionPart> {
         let number = compaction.number();
         let start = compaction.walk.offset();
         let mut changes = Vec::new();
@@ -153,48 +144,26 @@ impl Volume {
                 break;
             }
         }
-        Ok(CompactionPart {
-            changes,
-            bytes: compaction.walk.offset() - start,
-            is_last,
-        })
+        Ok(CompactionPart { changes, bytes: compaction.walk.offset() - start, is_last })
     }
 
-    fn still_needed(
-        &self,
-        number: u64,
-        offset: u64,
-        header: &RecordHeader,
-    ) -> io::Result<Option<Change>> {
+    fn still_needed(&self, number: u64, offset: u64, header: &RecordHeader) -> io::Result<Option<Change>> {
         let hash = header.hash;
         let entry = self.lookup(&hash)?;
         let needed = match (header.kind, entry) {
             (RecordKind::Put, Some(entry)) => {
                 let is_here = entry.location.segment == number && entry.location.offset == offset;
-                if is_here && !entry.is_corrupt {
-                    Some(self.move_of(hash, &entry.location)?)
-                } else {
-                    None
-                }
+                if is_here && !entry.is_corrupt { Some(self.move_of(hash, &entry.location)?) } else { None }
             }
             (RecordKind::Touch, Some(entry)) => {
-                let is_only_here = entry.location.segment != number
-                    && entry.put_ms <= header.put_ms
-                    && !entry.is_corrupt;
-                let is_recent =
-                    entry.put_ms.saturating_add(self.options.grace_ms) > self.edges.unix_ms();
+                let is_only_here =
+                    entry.location.segment != number && entry.put_ms <= header.put_ms && !entry.is_corrupt;
+                let is_recent = entry.put_ms.saturating_add(self.options.grace_ms) > self.edges.unix_ms();
                 (is_only_here && is_recent).then_some(Change::KeepTouch { hash })
             }
             (RecordKind::Tombstone, None) => {
-                let is_oldest = self
-                    .segments
-                    .read()
-                    .first_key_value()
-                    .is_none_or(|(oldest, _)| *oldest >= number);
-                (!is_oldest).then_some(Change::KeepTombstone {
-                    hash,
-                    deleted_ms: header.put_ms,
-                })
+                let is_oldest = self.segments.read().first_key_value().is_none_or(|(oldest, _)| *oldest >= number);
+                (!is_oldest).then_some(Change::KeepTombstone { hash, deleted_ms: header.put_ms })
             }
             (RecordKind::Put | RecordKind::Touch, None) | (RecordKind::Tombstone, Some(_)) => None,
         };
@@ -211,12 +180,7 @@ impl Volume {
         };
         let payload: Bytes = stored.clone();
         Ok(match check(&hash, from, stored) {
-            Ok(_) => Change::Move {
-                hash,
-                from: *from,
-                payload_crc: crc32fast::hash(&payload),
-                payload,
-            },
+            Ok(_) => Change::Move { hash, from: *from, payload_crc: crc32fast::hash(&payload), payload },
             Err(_) => Change::MarkCorrupt { hash, at: *from },
         })
     }
@@ -256,9 +220,7 @@ impl Volume {
     /// Whether the index has no chunk in a segment any more.
     pub(crate) fn is_emptied(&self, number: u64) -> bool {
         let segments = self.segments.read();
-        segments
-            .get(&number)
-            .is_some_and(|stats| stats.live_chunks == 0)
+        segments.get(&number).is_some_and(|stats| stats.live_chunks == 0)
     }
 
     /// Removes a segment that nothing needs any more; `false` if something does.
@@ -299,22 +261,13 @@ impl Volume {
     /// Removes what the index knows of a segment, and flushes everything before it: with the file, the place to
     /// read the index again from goes.
     fn forget_in_index(&self, number: u64) -> io::Result<()> {
-        let mut writes = vec![IndexWrite {
-            key: segment_key(number),
-            value: None,
-        }];
+        let mut writes = vec![IndexWrite { key: segment_key(number), value: None }];
         let position = self.index.get(&meta_key(POSITION))?;
         let position = position.map(|value| Position::decode(&value)).transpose()?;
         if position.is_some_and(|position| position.segment == number) {
             // Everything up to here is in the index, and here is nothing any more.
-            let next = Position {
-                segment: number + 1,
-                offset: 0,
-            };
-            writes.push(IndexWrite {
-                key: meta_key(POSITION),
-                value: Some(next.encode()),
-            });
+            let next = Position { segment: number + 1, offset: 0 };
+            writes.push(IndexWrite { key: meta_key(POSITION), value: Some(next.encode()) });
         }
         self.index.write(&writes)?;
         self.index.flush()

@@ -8,8 +8,7 @@ use parking_lot::RwLock;
 
 use crate::chunk::ChunkHash;
 use crate::index::{
-    Entry, Index, IndexWrite, Location, Position, SegmentStats, chunk_key, encode_count, meta_key,
-    segment_key,
+    Entry, Index, IndexWrite, Location, Position, SegmentStats, chunk_key, encode_count, meta_key, segment_key,
 };
 use crate::record::{RecordHeader, RecordKind};
 
@@ -39,13 +38,7 @@ pub(crate) struct Prepared {
 
 impl<'a> Draft<'a> {
     pub(crate) fn new(index: &'a dyn Index, segments: &'a SegmentTable, quarantined: u64) -> Self {
-        Self {
-            index,
-            segments,
-            entries: HashMap::new(),
-            stats: BTreeMap::new(),
-            quarantined,
-        }
+        Self { index, segments, entries: HashMap::new(), stats: BTreeMap::new(), quarantined }
     }
 
     /// Whether nothing would be written but the position.
@@ -68,12 +61,7 @@ impl<'a> Draft<'a> {
     }
 
     /// Carries out a record that stands at `offset` of `segment`.
-    pub(crate) fn apply(
-        &mut self,
-        header: &RecordHeader,
-        segment: u64,
-        offset: u64,
-    ) -> io::Result<()> {
+    pub(crate) fn apply(&mut self, header: &RecordHeader, segment: u64, offset: u64) -> io::Result<()> {
         self.lengthen(segment, offset + header.record_bytes());
         let old = self.entry(&header.hash)?;
         let new = match (header.kind, old) {
@@ -89,10 +77,7 @@ impl<'a> Draft<'a> {
                 put_ms: old.map_or(0, |old| old.put_ms).max(header.put_ms),
                 is_corrupt: false,
             }),
-            (RecordKind::Touch, Some(old)) => Some(Entry {
-                put_ms: old.put_ms.max(header.put_ms),
-                ..old
-            }),
+            (RecordKind::Touch, Some(old)) => Some(Entry { put_ms: old.put_ms.max(header.put_ms), ..old }),
             // The record with the chunk was lost, and with it what this one is about.
             (RecordKind::Touch, None) => return Ok(()),
             (RecordKind::Tombstone, _) => None,
@@ -105,10 +90,7 @@ impl<'a> Draft<'a> {
     pub(crate) fn mark_corrupt(&mut self, hash: ChunkHash, at: &Location) -> io::Result<bool> {
         match self.entry(&hash)? {
             Some(old) if old.location == *at && !old.is_corrupt => {
-                let new = Entry {
-                    is_corrupt: true,
-                    ..old
-                };
+                let new = Entry { is_corrupt: true, ..old };
                 self.replace(hash, Some(old), Some(new));
                 Ok(true)
             }
@@ -127,32 +109,16 @@ impl<'a> Draft<'a> {
     pub(crate) fn prepare(self, position: Option<Position>) -> Prepared {
         let mut writes = Vec::with_capacity(self.entries.len() + self.stats.len() + 2);
         for (hash, entry) in &self.entries {
-            writes.push(IndexWrite {
-                key: chunk_key(hash),
-                value: entry.map(|entry| entry.encode()),
-            });
+            writes.push(IndexWrite { key: chunk_key(hash), value: entry.map(|entry| entry.encode()) });
         }
         for (number, stats) in &self.stats {
-            writes.push(IndexWrite {
-                key: segment_key(*number),
-                value: Some(stats.encode()),
-            });
+            writes.push(IndexWrite { key: segment_key(*number), value: Some(stats.encode()) });
         }
-        writes.push(IndexWrite {
-            key: meta_key(QUARANTINED),
-            value: Some(encode_count(self.quarantined)),
-        });
+        writes.push(IndexWrite { key: meta_key(QUARANTINED), value: Some(encode_count(self.quarantined)) });
         if let Some(position) = position {
-            writes.push(IndexWrite {
-                key: meta_key(POSITION),
-                value: Some(position.encode()),
-            });
+            writes.push(IndexWrite { key: meta_key(POSITION), value: Some(position.encode()) });
         }
-        Prepared {
-            writes,
-            stats: self.stats,
-            quarantined: self.quarantined,
-        }
+        Prepared { writes, stats: self.stats, quarantined: self.quarantined }
     }
 
     fn replace(&mut self, hash: ChunkHash, old: Option<Entry>, new: Option<Entry>) {
@@ -226,10 +192,7 @@ mod tests {
         draft.apply(&put(hash, 40), 2, 64).unwrap();
         let moved = draft.entry(&hash).unwrap().unwrap();
         assert_eq!((moved.location.segment, moved.put_ms), (2, 50));
-        assert_eq!(
-            (draft.stats[&1].live_chunks, draft.stats[&2].live_chunks),
-            (0, 1)
-        );
+        assert_eq!((draft.stats[&1].live_chunks, draft.stats[&2].live_chunks), (0, 1));
 
         let touch = RecordHeader::bare(RecordKind::Touch, hash, 60);
         draft.apply(&touch, 1, 256).unwrap();
@@ -249,10 +212,7 @@ mod tests {
         draft.apply(&touch, 2, 320).unwrap();
         assert_eq!(draft.entry(&hash).unwrap(), None);
 
-        let prepared = draft.prepare(Some(Position {
-            segment: 2,
-            offset: 384,
-        }));
+        let prepared = draft.prepare(Some(Position { segment: 2, offset: 384 }));
         index.write(&prepared.writes).unwrap();
         assert_eq!(index.get(&chunk_key(&hash)).unwrap(), None);
         assert_eq!(prepared.stats[&2].file_bytes, 384);

@@ -37,9 +37,7 @@ pub(crate) struct Health {
 impl Health {
     pub(crate) fn state(&self) -> DiskState {
         match &*self.failure.lock() {
-            Some(reason) => DiskState::ReadOnly {
-                reason: reason.clone(),
-            },
+            Some(reason) => DiskState::ReadOnly { reason: reason.clone() },
             None if self.is_full.load(Ordering::Relaxed) => DiskState::Full,
             None => DiskState::Writable,
         }
@@ -54,11 +52,7 @@ impl Health {
     pub(crate) fn fail(&self, disk: &str, reason: String) {
         let mut failure = self.failure.lock();
         if failure.is_none() {
-            tracing::error!(
-                disk,
-                reason,
-                "disk is read-only until the store is reopened"
-            );
+            tracing::error!(disk, reason, "disk is read-only until the store is reopened");
             *failure = Some(reason);
             self.has_failed.store(true, Ordering::Release);
         }
@@ -81,10 +75,7 @@ impl Health {
     pub(crate) fn set_full(&self, disk: &str, is_full: bool) {
         if self.is_full.swap(is_full, Ordering::Relaxed) != is_full {
             if is_full {
-                tracing::warn!(
-                    disk,
-                    "disk no longer accepts new chunks: free space is down to the reserve"
-                );
+                tracing::warn!(disk, "disk no longer accepts new chunks: free space is down to the reserve");
             } else {
                 tracing::info!(disk, "disk accepts new chunks again");
             }

@@ -21,9 +21,7 @@ use super::health::Health;
 use super::{Volume, VolumeOptions, Writer};
 use crate::disk::Disk;
 use crate::edges::Edges;
-use crate::index::{
-    Index, Position, SegmentStats, decode_count, meta_key, segment_of_key, segments_range,
-};
+use crate::index::{Index, Position, SegmentStats, decode_count, meta_key, segment_of_key, segments_range};
 use crate::record::{RecordHeader, RecordKind};
 use crate::segment::{FIRST_RECORD, Found, Segment, Walk, file_name, number_of};
 
@@ -57,10 +55,7 @@ impl Volume {
                 (index, known)
             }
         };
-        let position = known.position.unwrap_or(Position {
-            segment: 0,
-            offset: 0,
-        });
+        let position = known.position.unwrap_or(Position { segment: 0, offset: 0 });
         let last = files.keys().next_back().copied().unwrap_or(0);
         let volume = Self {
             name: disk.name(),
@@ -71,10 +66,7 @@ impl Volume {
             health: Health::default(),
             segments: RwLock::new(known.segments),
             open_segments: Cache::new(options.open_segments_max),
-            writer: Mutex::new(Writer {
-                active: None,
-                next_number: 1 + last.max(position.segment),
-            }),
+            writer: Mutex::new(Writer { active: None, next_number: 1 + last.max(position.segment) }),
             quarantined: AtomicU64::new(known.quarantined),
             stuck: Mutex::default(),
             holes: Mutex::default(),
@@ -92,19 +84,13 @@ impl Volume {
         let Some((&last, _)) = files.last_key_value() else {
             return Ok(());
         };
-        self.segments
-            .write()
-            .retain(|number, _| files.contains_key(number));
+        self.segments.write().retain(|number, _| files.contains_key(number));
         for (&number, &file_bytes) in files {
             let mut segments = self.segments.write();
             segments.entry(number).or_default().file_bytes = file_bytes;
         }
         for (&number, &file_bytes) in files.range(position.segment..) {
-            let from = if number == position.segment {
-                position.offset.max(FIRST_RECORD)
-            } else {
-                FIRST_RECORD
-            };
+            let from = if number == position.segment { position.offset.max(FIRST_RECORD) } else { FIRST_RECORD };
             if number == last {
                 self.read_tail(number, from, file_bytes)?;
             } else {
@@ -132,11 +118,7 @@ impl Volume {
                 bytes = file_bytes - end,
                 "truncating unreadable data at the end of the last segment"
             );
-            if let Err(error) = segment
-                .file
-                .truncate(end)
-                .and_then(|()| segment.file.sync())
-            {
+            if let Err(error) = segment.file.truncate(end).and_then(|()| segment.file.sync()) {
                 self.fail("truncate the last segment", &error);
             }
             if let Some(stats) = self.segments.write().get_mut(&number) {
@@ -161,13 +143,7 @@ impl Volume {
     }
 
     /// Carries out the records of a segment from `from` on; returns where the last good one ends.
-    fn replay(
-        &self,
-        number: u64,
-        from: u64,
-        file_bytes: u64,
-        checks_payloads: bool,
-    ) -> io::Result<u64> {
+    fn replay(&self, number: u64, from: u64, file_bytes: u64, checks_payloads: bool) -> io::Result<u64> {
         let segment = self.segment(number)?;
         let mut walk = Walk::new(segment.clone(), from, file_bytes);
         let mut end = from.min(file_bytes);
@@ -234,9 +210,7 @@ fn open_index(
     if rebuilds {
         return Ok(None);
     }
-    let opened = disk
-        .open_index()
-        .and_then(|index| read_known(&*index).map(|known| (index, known)));
+    let opened = disk.open_index().and_then(|index| read_known(&*index).map(|known| (index, known)));
     match opened {
         Ok((index, known)) => match distrust(&known, files) {
             None => Ok(Some((index, known))),
@@ -279,9 +253,7 @@ fn read_known(index: &dyn Index) -> io::Result<Known> {
 /// Why the index does not fit the segments. What it knew of segments that are gone must not stay in it: chunks
 /// would be reported that nobody can read.
 fn distrust(known: &Known, files: &BTreeMap<u64, u64>) -> Option<&'static str> {
-    let is_lost = |(number, stats): (&u64, &SegmentStats)| {
-        stats.live_chunks > 0 && !files.contains_key(number)
-    };
+    let is_lost = |(number, stats): (&u64, &SegmentStats)| stats.live_chunks > 0 && !files.contains_key(number);
     if known.segments.iter().any(is_lost) {
         return Some("a segment file that contains chunks is missing");
     }

@@ -13,10 +13,7 @@ use crate::segment::{Found, Walk};
 const SCRUB: &str = "scrub";
 
 /// Where a scrub begins.
-pub(crate) const START: Position = Position {
-    segment: 0,
-    offset: 0,
-};
+pub(crate) const START: Position = Position { segment: 0, offset: 0 };
 
 /// What one part of a scrub found.
 #[derive(Debug, Default)]
@@ -37,19 +34,13 @@ impl Volume {
         let cursor = self.index.get(&meta_key(SCRUB))?;
         let cursor = cursor.map(|value| Position::decode(&value)).transpose()?;
         let part = self.scrub_from(cursor.unwrap_or(START), bytes_max)?;
-        self.index.write(&[IndexWrite {
-            key: meta_key(SCRUB),
-            value: Some(part.next.unwrap_or(START).encode()),
-        }])?;
+        self.index.write(&[IndexWrite { key: meta_key(SCRUB), value: Some(part.next.unwrap_or(START).encode()) }])?;
         Ok(part)
     }
 
     /// Scrubs about `bytes_max` from `cursor` on.
     pub(crate) fn scrub_from(&self, cursor: Position, bytes_max: u64) -> io::Result<ScrubPart> {
-        let mut part = ScrubPart {
-            next: Some(cursor),
-            ..ScrubPart::default()
-        };
+        let mut part = ScrubPart { next: Some(cursor), ..ScrubPart::default() };
         while let Some(cursor) = part.next
             && part.bytes < bytes_max
         {
@@ -59,12 +50,7 @@ impl Volume {
     }
 
     /// Scrubs from `cursor` on in one segment; returns where to go on, `None` behind the last segment.
-    fn scrub_segment(
-        &self,
-        cursor: Position,
-        bytes_max: u64,
-        part: &mut ScrubPart,
-    ) -> io::Result<Option<Position>> {
+    fn scrub_segment(&self, cursor: Position, bytes_max: u64, part: &mut ScrubPart) -> io::Result<Option<Position>> {
         let next = {
             let segments = self.segments.read();
             let mut later = segments.range(cursor.segment..);
@@ -73,11 +59,7 @@ impl Volume {
         let Some((number, stats)) = next else {
             return Ok(None);
         };
-        let from = if number == cursor.segment {
-            cursor.offset
-        } else {
-            0
-        };
+        let from = if number == cursor.segment { cursor.offset } else { 0 };
         let segment = match self.segment(number) {
             // Compacted in this moment.
             Err(error) if error.kind() == io::ErrorKind::NotFound => {
@@ -86,9 +68,7 @@ impl Volume {
             other => other?,
         };
         // What is in memory is not what is to be looked at. The last record may reach beyond the part.
-        segment
-            .file
-            .forget_cache(from, bytes_max.saturating_add(CHUNK_BYTES_MAX as u64))?;
+        segment.file.forget_cache(from, bytes_max.saturating_add(CHUNK_BYTES_MAX as u64))?;
         let mut walk = Walk::new(segment, from, stats.file_bytes);
         let start = walk.offset();
         while let Some(found) = walk.next() {
@@ -101,23 +81,14 @@ impl Volume {
             }
             if walk.offset() - start >= bytes_max {
                 part.bytes += walk.offset() - start;
-                return Ok(Some(Position {
-                    segment: number,
-                    offset: walk.offset(),
-                }));
+                return Ok(Some(Position { segment: number, offset: walk.offset() }));
             }
         }
         part.bytes += walk.offset() - start;
         Ok(Some(after(number)))
     }
 
-    fn scrub_chunk(
-        &self,
-        segment: u64,
-        offset: u64,
-        hash: ChunkHash,
-        part: &mut ScrubPart,
-    ) -> io::Result<()> {
+    fn scrub_chunk(&self, segment: u64, offset: u64, hash: ChunkHash, part: &mut ScrubPart) -> io::Result<()> {
         let Some(entry) = self.lookup(&hash)? else {
             return Ok(());
         };
@@ -139,13 +110,7 @@ impl Volume {
 
     /// Chunks whose headers are damaged may still be read, but would be lost when the index is made anew:
     /// they count as corrupt, so that they are put again.
-    fn scrub_damage(
-        &self,
-        segment: u64,
-        from: u64,
-        to: u64,
-        part: &mut ScrubPart,
-    ) -> io::Result<()> {
+    fn scrub_damage(&self, segment: u64, from: u64, to: u64, part: &mut ScrubPart) -> io::Result<()> {
         self.for_each_in(segment, |hash, entry| {
             if (from..to).contains(&entry.location.offset) {
                 tracing::warn!(disk = self.name(), %hash, "scrub found a corrupt record");
@@ -158,8 +123,5 @@ impl Volume {
 }
 
 fn after(segment: u64) -> Position {
-    Position {
-        segment: segment.saturating_add(1),
-        offset: 0,
-    }
+    Position { segment: segment.saturating_add(1), offset: 0 }
 }

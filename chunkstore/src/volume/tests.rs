@@ -32,10 +32,7 @@ fn put(number: u8, bytes: usize, put_ms: u64) -> Change {
         hash: ChunkHash::of(&payload),
         payload_crc: crc32fast::hash(&payload),
         plain_bytes: bytes as u32,
-        payload: Payload {
-            encoding: Encoding::Plain,
-            bytes: payload,
-        },
+        payload: Payload { encoding: Encoding::Plain, bytes: payload },
         put_ms,
     }
 }
@@ -56,27 +53,12 @@ fn one_sync_serves_a_batch_and_answers_are_in_order() {
     let changes = vec![
         put(1, 100, 5),
         put(1, 100, 6),
-        Change::Touch {
-            hash: hash(9, 9),
-            put_ms: 7,
-        },
+        Change::Touch { hash: hash(9, 9), put_ms: 7 },
         put(2, 100, 8),
-        Change::Delete {
-            hash: hash(2, 100),
-            put_ms_max: 7,
-            now_ms: 9,
-        },
-        Change::Delete {
-            hash: hash(1, 100),
-            put_ms_max: 6,
-            now_ms: 9,
-        },
+        Change::Delete { hash: hash(2, 100), put_ms_max: 7, now_ms: 9 },
+        Change::Delete { hash: hash(1, 100), put_ms_max: 6, now_ms: 9 },
     ];
-    let answers: Vec<_> = volume
-        .commit(changes)
-        .into_iter()
-        .map(Result::unwrap)
-        .collect();
+    let answers: Vec<_> = volume.commit(changes).into_iter().map(Result::unwrap).collect();
     use Outcome::{Done, Refreshed, Skipped};
     assert_eq!(answers, [Done, Refreshed, Skipped, Done, Skipped, Done]);
     // A file with its header, synced, and its name; then one write, one sync and one write of the index.
@@ -101,19 +83,9 @@ fn reading_segments_again_gives_what_writing_them_gave() {
                 let hash = hash(number, bytes);
                 changes.push(match rng.random_range(0..6) {
                     0..3 => put(number, bytes, now_ms),
-                    3 => Change::Touch {
-                        hash,
-                        put_ms: now_ms,
-                    },
-                    4 => Change::KeepTombstone {
-                        hash,
-                        deleted_ms: now_ms,
-                    },
-                    _ => Change::Delete {
-                        hash,
-                        put_ms_max: now_ms,
-                        now_ms,
-                    },
+                    3 => Change::Touch { hash, put_ms: now_ms },
+                    4 => Change::KeepTombstone { hash, deleted_ms: now_ms },
+                    _ => Change::Delete { hash, put_ms_max: now_ms, now_ms },
                 });
             }
             assert!(volume.commit(changes).iter().all(Result::is_ok));
@@ -140,10 +112,7 @@ fn a_torn_tail_is_cut_and_never_served() {
             let disk = SimDisk::new(1, seed);
             let volume = open(&disk, false);
             volume.commit(vec![put(1, 900, 1)]);
-            disk.set_faults(Faults {
-                power_off_at: Some(disk.operations() + power_off_at),
-                ..Faults::default()
-            });
+            disk.set_faults(Faults { power_off_at: Some(disk.operations() + power_off_at), ..Faults::default() });
             let answers = volume.commit(vec![put(2, 1_000, 2), put(3, 70_000, 2), put(4, 10, 2)]);
             drop(volume);
             disk.crash();
@@ -153,8 +122,7 @@ fn a_torn_tail_is_cut_and_never_served() {
                 entry.map(|entry| volume.read(&hash(number, bytes), &entry.location).unwrap())
             };
             assert!(is_there(1, 900).is_some());
-            for (answer, (number, bytes)) in answers.iter().zip([(2, 1_000), (3, 70_000), (4, 10)])
-            {
+            for (answer, (number, bytes)) in answers.iter().zip([(2, 1_000), (3, 70_000), (4, 10)]) {
                 assert!(is_there(number, bytes).is_some() || answer.is_err());
             }
             // Nothing but whole records is left.
@@ -179,12 +147,7 @@ fn an_index_that_does_not_fit_its_segments_is_made_anew() {
     disk.remove(&file_name(2)).unwrap();
     let volume = open(&disk, false);
     assert_eq!(chunks(&volume).len(), 7);
-    let (last, _) = volume
-        .segments
-        .read()
-        .last_key_value()
-        .map(|(n, s)| (*n, *s))
-        .unwrap();
+    let (last, _) = volume.segments.read().last_key_value().map(|(n, s)| (*n, *s)).unwrap();
     drop(volume);
     // What was synced of a segment is gone.
     let content = disk.content(&file_name(last));
@@ -200,10 +163,7 @@ fn an_index_that_does_not_fit_its_segments_is_made_anew() {
 fn the_segment_that_is_written_to_is_not_removed() {
     let volume = open(&SimDisk::new(1, 1), false);
     // Nothing that lives is in it.
-    let touch = Change::Touch {
-        hash: hash(9, 9),
-        put_ms: 7,
-    };
+    let touch = Change::Touch { hash: hash(9, 9), put_ms: 7 };
     volume.commit(vec![touch]);
     let active = volume.active_number().unwrap();
     assert!(volume.is_emptied(active));

@@ -36,14 +36,9 @@ impl Credentials {
     pub fn authorization(&self, method: &str, timestamp_s: u64, nonce: &str) -> String {
         match self {
             Self::ApiKey(key) => format!("Bearer {key}"),
-            Self::SecretKey {
-                secret_id,
-                secret_key,
-            } => {
+            Self::SecretKey { secret_id, secret_key } => {
                 let signature = sign(secret_key, method, timestamp_s, nonce);
-                format!(
-                    "{SCHEME} Credential={secret_id},Timestamp={timestamp_s},Nonce={nonce},Signature={signature}"
-                )
+                format!("{SCHEME} Credential={secret_id},Timestamp={timestamp_s},Nonce={nonce},Signature={signature}")
             }
         }
     }
@@ -65,16 +60,11 @@ pub fn string_to_sign(method: &str, timestamp_s: u64, nonce: &str) -> String {
 
 /// HMAC-SHA256 of [`string_to_sign`] under `secret_key`, in lower-case hex.
 pub fn sign(secret_key: &str, method: &str, timestamp_s: u64, nonce: &str) -> String {
-    hex::encode(
-        mac(secret_key, method, timestamp_s, nonce)
-            .finalize()
-            .into_bytes(),
-    )
+    hex::encode(mac(secret_key, method, timestamp_s, nonce).finalize().into_bytes())
 }
 
 fn mac(secret_key: &str, method: &str, timestamp_s: u64, nonce: &str) -> Hmac<Sha256> {
-    let mut mac = Hmac::<Sha256>::new_from_slice(secret_key.as_bytes())
-        .expect("HMAC takes keys of any length");
+    let mut mac = Hmac::<Sha256>::new_from_slice(secret_key.as_bytes()).expect("HMAC takes keys of any length");
     mac.update(string_to_sign(method, timestamp_s, nonce).as_bytes());
     mac
 }
@@ -149,9 +139,7 @@ impl<'a> Signed<'a> {
         };
         Ok(Self {
             secret_id: member("Credential")?,
-            timestamp_s: member("Timestamp")?
-                .parse()
-                .map_err(|_| ParseError::Member("Timestamp"))?,
+            timestamp_s: member("Timestamp")?.parse().map_err(|_| ParseError::Member("Timestamp"))?,
             nonce: member("Nonce")?,
             signature: member("Signature")?,
         })
@@ -162,9 +150,7 @@ impl<'a> Signed<'a> {
         let Ok(signature) = hex::decode(self.signature) else {
             return false;
         };
-        mac(secret_key, method, self.timestamp_s, self.nonce)
-            .verify_slice(&signature)
-            .is_ok()
+        mac(secret_key, method, self.timestamp_s, self.nonce).verify_slice(&signature).is_ok()
     }
 }
 
@@ -176,10 +162,7 @@ mod tests {
     const NONCE: &str = "00112233445566778899aabbccddeeff";
 
     fn credentials() -> Credentials {
-        Credentials::SecretKey {
-            secret_id: "AKIDtest".into(),
-            secret_key: KEY.into(),
-        }
+        Credentials::SecretKey { secret_id: "AKIDtest".into(), secret_key: KEY.into() }
     }
 
     #[test]
@@ -193,20 +176,12 @@ mod tests {
     #[test]
     fn what_is_signed_verifies_and_nothing_else_does() {
         let value = credentials().authorization(CALL_METHOD, 1_700_000_000, NONCE);
-        let Ok(Authorization::Signed(signed)) = Authorization::parse(&value) else {
-            panic!("not signed: {value}")
-        };
+        let Ok(Authorization::Signed(signed)) = Authorization::parse(&value) else { panic!("not signed: {value}") };
         assert_eq!(signed.secret_id, "AKIDtest");
         assert!(signed.verify(KEY, CALL_METHOD));
         assert!(!signed.verify("another", CALL_METHOD));
         assert!(!signed.verify(KEY, "/yunbase.v1.Data/Execute"));
-        assert!(
-            !Signed {
-                timestamp_s: 1_700_000_001,
-                ..signed
-            }
-            .verify(KEY, CALL_METHOD)
-        );
+        assert!(!Signed { timestamp_s: 1_700_000_001, ..signed }.verify(KEY, CALL_METHOD));
     }
 
     #[test]
@@ -222,16 +197,8 @@ mod tests {
         for value in refused {
             assert!(Authorization::parse(value).is_err(), "{value}");
         }
-        assert_eq!(
-            Authorization::parse(&"x".repeat(5000)),
-            Err(ParseError::TooLong)
-        );
-        let odd = Signed {
-            secret_id: "a",
-            timestamp_s: 1,
-            nonce: "n",
-            signature: "zz",
-        };
+        assert_eq!(Authorization::parse(&"x".repeat(5000)), Err(ParseError::TooLong));
+        let odd = Signed { secret_id: "a", timestamp_s: 1, nonce: "n", signature: "zz" };
         assert!(!odd.verify(KEY, CALL_METHOD));
     }
 

@@ -16,13 +16,7 @@ pub mod tunnel;
 pub const PUBLIC_URL: &str = "yunbase-public-url";
 
 /// The generated protocol types.
-#[allow(
-    missing_docs,
-    unreachable_pub,
-    unused_qualifications,
-    clippy::all,
-    clippy::pedantic
-)]
+#[allow(missing_docs, unreachable_pub, unused_qualifications, clippy::all, clippy::pedantic)]
 pub mod proto {
     tonic::include_proto!("yunbase.v1");
 

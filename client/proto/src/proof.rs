@@ -33,12 +33,7 @@ mod tests {
     fn neither_the_name_nor_another_content_tells_a_proof() {
         let proof = proof_of(b"content");
         let name = blake3::hash(b"content");
-        assert!(
-            !name
-                .as_bytes()
-                .windows(PROOF_BYTES)
-                .any(|part| part == proof)
-        );
+        assert!(!name.as_bytes().windows(PROOF_BYTES).any(|part| part == proof));
         assert_ne!(proof_of(name.as_bytes()), proof);
         assert_ne!(proof_of(b"content."), proof);
     }

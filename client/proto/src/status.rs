@@ -18,13 +18,7 @@ const SAFE: &str = "safe";
 const SAME_SEQUENCE: &str = "same-sequence";
 
 /// A failure as a status of class `class`.
-pub fn failed(
-    class: Code,
-    code: &str,
-    message: impl Into<String>,
-    retry: Retry,
-    request_id: &str,
-) -> Status {
+pub fn failed(class: Code, code: &str, message: impl Into<String>, retry: Retry, request_id: &str) -> Status {
     advised(Status::new(class, message), code, retry, request_id)
 }
 
@@ -84,11 +78,7 @@ mod tests {
     fn failures_survive_the_journey() {
         for retry in [Retry::Never, Retry::Safe, Retry::SameSequence] {
             let status = failed(Code::NotFound, "STORAGE_FILE_NONEXIST", "no", retry, "r1");
-            let expected = ErrorDetails {
-                code: "STORAGE_FILE_NONEXIST",
-                retry,
-                request_id: "r1",
-            };
+            let expected = ErrorDetails { code: "STORAGE_FILE_NONEXIST", retry, request_id: "r1" };
             assert_eq!(error_details(&status), Some(expected));
             assert_eq!((status.code(), status.message()), (Code::NotFound, "no"));
         }

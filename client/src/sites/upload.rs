@@ -15,9 +15,7 @@ use super::LocalFile;
 use crate::call::Call;
 use crate::client::Client;
 use crate::error::{Error, Result};
-use crate::limits::{
-    FILE_BATCH_BYTES, FILE_BATCH_CHUNKS_MAX, FILE_BATCHES_MAX, FILE_TRANSFER_DEADLINE_MIN,
-};
+use crate::limits::{FILE_BATCH_BYTES, FILE_BATCH_CHUNKS_MAX, FILE_BATCHES_MAX, FILE_TRANSFER_DEADLINE_MIN};
 use crate::proto;
 use crate::proto::storage_client::StorageClient;
 use crate::storage::proof::{PROOF_BYTES, proof_of};
@@ -42,12 +40,7 @@ pub(super) struct Uploaded {
 }
 
 /// Sends the chunks that the cluster lacks, or only counts them in a dry run.
-pub(super) async fn upload(
-    client: &Client,
-    id: Bytes,
-    files: Vec<LocalFile>,
-    dry_run: bool,
-) -> Result<Uploaded> {
+pub(super) async fn upload(client: &Client, id: Bytes, files: Vec<LocalFile>, dry_run: bool) -> Result<Uploaded> {
     let (sender, batches) = mpsc::channel(1);
     let reading = tokio::task::spawn_blocking(move || read(&files, &sender));
     let mut sent = ReceiverStream::new(batches)
@@ -59,9 +52,7 @@ pub(super) async fn upload(
         tickets.extend(issued);
         sent_bytes += bytes;
     }
-    let files = reading
-        .await
-        .map_err(|error| Error::invalid(format!("cannot read the files: {error}")))??;
+    let files = reading.await.map_err(|error| Error::invalid(format!("cannot read the files: {error}")))??;
     let encode = |chunks: Vec<(Hash, u32)>| {
         let mut pieces = Vec::new();
         for (hash, bytes) in chunks {
@@ -72,10 +63,7 @@ pub(super) async fn upload(
         }
         Bytes::from(pieces)
     };
-    Ok(Uploaded {
-        pieces: files.into_iter().map(encode).collect(),
-        sent_bytes,
-    })
+    Ok(Uploaded { pieces: files.into_iter().map(encode).collect(), sent_bytes })
 }
 
 /// Blocking. Passes each distinct chunk to `batches`, and returns the hashes and sizes of each file's chunks.
@@ -87,9 +75,7 @@ fn read(files: &[LocalFile], batches: &mpsc::Sender<Vec<Chunk>>) -> Result<Vec<V
     let (mut seen, mut batch, mut batch_bytes) = (HashSet::new(), Vec::new(), 0);
     let mut listed = Vec::with_capacity(files.len());
     for LocalFile { source, .. } in files {
-        let unreadable = |error: std::io::Error| {
-            Error::invalid(format!("cannot read {}: {error}", source.display()))
-        };
+        let unreadable = |error: std::io::Error| Error::invalid(format!("cannot read {}: {error}", source.display()));
         let mut file = std::fs::File::open(source).map_err(unreadable)?;
         let mut chunks = Vec::new();
         loop {
@@ -102,11 +88,7 @@ fn read(files: &[LocalFile], batches: &mpsc::Sender<Vec<Chunk>>) -> Result<Vec<V
             chunks.push((hash, content.len() as u32));
             if seen.insert(hash) {
                 batch_bytes += content.len();
-                batch.push(Chunk {
-                    hash,
-                    proof: proof_of(&content),
-                    content: content.into(),
-                });
+                batch.push(Chunk { hash, proof: proof_of(&content), content: content.into() });
             }
             if batch_bytes >= FILE_BATCH_BYTES || batch.len() >= FILE_BATCH_CHUNKS_MAX {
                 pass(std::mem::take(&mut batch))?;
@@ -122,12 +104,7 @@ fn read(files: &[LocalFile], batches: &mpsc::Sender<Vec<Chunk>>) -> Result<Vec<V
 }
 
 /// Returns the tickets of a batch, and the size of its chunks that were missing.
-async fn send(
-    client: &Client,
-    upload: Bytes,
-    batch: Vec<Chunk>,
-    dry_run: bool,
-) -> Result<(Vec<(Hash, Ticket)>, u64)> {
+async fn send(client: &Client, upload: Bytes, batch: Vec<Chunk>, dry_run: bool) -> Result<(Vec<(Hash, Ticket)>, u64)> {
     let env = client.env().to_owned();
     let lookup = proto::MissingChunksRequest {
         env: env.clone(),
@@ -136,8 +113,7 @@ async fn send(
         proofs: batch.iter().flat_map(|chunk| chunk.proof).collect(),
     };
     let call = Call::repeatable("Storage", "Missing", client.deadline());
-    let send_lookup =
-        |channel, request| async move { StorageClient::new(channel).missing(request).await };
+    let send_lookup = |channel, request| async move { StorageClient::new(channel).missing(request).await };
     let answer = client.call(call, lookup, send_lookup).await?;
     if answer.missing.len() != batch.len() {
         return Err(incomplete());
@@ -160,8 +136,7 @@ async fn send(
         let call = Call::repeatable("Storage", "PutChunks", client.deadline())
             .with_content_bytes(bytes)
             .within(FILE_TRANSFER_DEADLINE_MIN);
-        let put =
-            |channel, request| async move { StorageClient::new(channel).put_chunks(request).await };
+        let put = |channel, request| async move { StorageClient::new(channel).put_chunks(request).await };
         let answer = client.call(call, message, put).await?;
         tickets.extend(paired(&missing, &answer.tickets)?);
     }

@@ -98,21 +98,11 @@ impl Storage {
     }
 
     /// Downloads only this version of the file.
-    pub async fn get_version(
-        &self,
-        path: &str,
-        version: &str,
-        range: impl RangeBounds<u64>,
-    ) -> Result<Download> {
+    pub async fn get_version(&self, path: &str, version: &str, range: impl RangeBounds<u64>) -> Result<Download> {
         self.open(path, version, bounds(&range)).await
     }
 
-    async fn open(
-        &self,
-        path: &str,
-        version: &str,
-        (from, until): (u64, Option<u64>),
-    ) -> Result<Download> {
+    async fn open(&self, path: &str, version: &str, (from, until): (u64, Option<u64>)) -> Result<Download> {
         let Opened { file, answer } = self.request_range(path, version, from, until).await?;
         let until = until.unwrap_or(file.bytes).min(file.bytes).max(from);
         let state = DownloadState {
@@ -128,21 +118,10 @@ impl Storage {
             let piece = state.next().await?;
             Ok(piece.map(|piece| (piece, state)))
         });
-        Ok(Download {
-            file,
-            from,
-            until,
-            content: Box::pin(content),
-        })
+        Ok(Download { file, from, until, content: Box::pin(content) })
     }
 
-    async fn request_range(
-        &self,
-        path: &str,
-        version: &str,
-        from: u64,
-        until: Option<u64>,
-    ) -> Result<Opened> {
+    async fn request_range(&self, path: &str, version: &str, from: u64, until: Option<u64>) -> Result<Opened> {
         let message = proto::GetFileRequest {
             env: self.env_name(),
             path: path.to_owned(),
@@ -151,19 +130,13 @@ impl Storage {
             version: version.to_owned(),
         };
         let mut answer = self
-            .call(
-                self.repeatable("Get"),
-                message,
-                |mut client, request| async move { client.get(request).await },
-            )
+            .call(self.repeatable("Get"), message, |mut client, request| async move { client.get(request).await })
             .await?;
         // The node sends the metadata immediately or not at all.
         let deadline = self.client.deadline();
         let first = tokio::time::timeout(deadline, answer.message()).await;
         let first = first
-            .map_err(|_| {
-                Error::unavailable("the node stopped sending in the middle of its response")
-            })?
+            .map_err(|_| Error::unavailable("the node stopped sending in the middle of its response"))?
             .map_err(|status| match decide(Class::Repeatable, &status) {
                 Next::Fail(error) | Next::Again(error) => error,
             })?;
@@ -230,9 +203,7 @@ impl DownloadState {
                 Some(message) if message.content.is_empty() => {}
                 Some(message) => return Ok(message.content),
                 None => {
-                    return Err(Next::Again(Error::unavailable(
-                        "the download ended prematurely",
-                    )));
+                    return Err(Next::Again(Error::unavailable("the download ended prematurely")));
                 }
             }
         }

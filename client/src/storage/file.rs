@@ -46,8 +46,7 @@ impl From<proto::StoredFile> for StoredFile {
 
 /// Fails if a response has no file.
 pub(super) fn required(file: Option<proto::StoredFile>) -> Result<StoredFile> {
-    file.map(StoredFile::from)
-        .ok_or_else(|| Error::malformed("the node's response does not include a file"))
+    file.map(StoredFile::from).ok_or_else(|| Error::malformed("the node's response does not include a file"))
 }
 
 /// A deleted file.
@@ -72,16 +71,11 @@ impl TryFrom<proto::ListDeletedResponse> for DeletedPage {
     type Error = Error;
 
     fn try_from(reply: proto::ListDeletedResponse) -> Result<Self> {
-        let files = reply.files.into_iter().map(|deleted| {
-            Ok(DeletedFile {
-                file: required(deleted.file)?,
-                deleted_at_ms: deleted.deleted_at_ms,
-            })
-        });
-        Ok(Self {
-            files: files.collect::<Result<_>>()?,
-            next: Some(reply.next).filter(|next| !next.is_empty()),
-        })
+        let files = reply
+            .files
+            .into_iter()
+            .map(|deleted| Ok(DeletedFile { file: required(deleted.file)?, deleted_at_ms: deleted.deleted_at_ms }));
+        Ok(Self { files: files.collect::<Result<_>>()?, next: Some(reply.next).filter(|next| !next.is_empty()) })
     }
 }
 
@@ -125,10 +119,7 @@ pub struct NewFile {
 impl NewFile {
     /// A file at `path`. By default it replaces any existing file.
     pub fn at(path: impl Into<String>) -> Self {
-        Self {
-            path: path.into(),
-            ..Self::default()
-        }
+        Self { path: path.into(), ..Self::default() }
     }
 
     /// Sets the media type; the default depends on the file extension.
@@ -215,18 +206,12 @@ pub struct FileQuery {
 impl FileQuery {
     /// Everything whose path begins with `prefix`.
     pub fn below(prefix: impl Into<String>) -> Self {
-        Self {
-            prefix: prefix.into(),
-            ..Self::default()
-        }
+        Self { prefix: prefix.into(), ..Self::default() }
     }
 
     /// One level of a folder: `prefix` is empty or ends with `/`.
     pub fn level(prefix: impl Into<String>) -> Self {
-        Self {
-            delimiter: Some("/".to_owned()),
-            ..Self::below(prefix)
-        }
+        Self { delimiter: Some("/".to_owned()), ..Self::below(prefix) }
     }
 }
 

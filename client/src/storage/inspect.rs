@@ -107,15 +107,9 @@ impl From<proto::VerifyFilesReport> for VerifyReport {
 impl Storage {
     /// File counts and total sizes. Cheap regardless of the number of files.
     pub async fn usage(&self) -> Result<FileUsage> {
-        let message = proto::FileUsageRequest {
-            env: self.env_name(),
-        };
+        let message = proto::FileUsageRequest { env: self.env_name() };
         let reply = self
-            .call(
-                self.repeatable("Usage"),
-                message,
-                |mut client, request| async move { client.usage(request).await },
-            )
+            .call(self.repeatable("Usage"), message, |mut client, request| async move { client.usage(request).await })
             .await?;
         Ok(FileUsage {
             files: reply.files,
@@ -129,19 +123,11 @@ impl Storage {
 
     /// A file's replica placement.
     pub async fn describe(&self, path: &str) -> Result<FileDetail> {
-        let message = proto::DescribeFileRequest {
-            env: self.env_name(),
-            path: path.to_owned(),
-        };
+        let message = proto::DescribeFileRequest { env: self.env_name(), path: path.to_owned() };
         // A large file has many chunks to ask about.
-        let call = self
-            .repeatable("Describe")
-            .within(FILE_TRANSFER_DEADLINE_MIN);
-        let reply = self
-            .call(call, message, |mut client, request| async move {
-                client.describe(request).await
-            })
-            .await?;
+        let call = self.repeatable("Describe").within(FILE_TRANSFER_DEADLINE_MIN);
+        let reply =
+            self.call(call, message, |mut client, request| async move { client.describe(request).await }).await?;
         Ok(FileDetail {
             file: required(reply.file)?,
             chunks: reply.chunks,
@@ -157,29 +143,17 @@ impl Storage {
 
     /// Verifies every file in the environment; `deep` reads and hashes every replica. Calls `progress` periodically. An
     /// interrupted check is not resumed.
-    pub async fn verify(
-        &self,
-        deep: bool,
-        mut progress: impl FnMut(&VerifyReport) + Send,
-    ) -> Result<VerifyReport> {
-        let message = proto::VerifyFilesRequest {
-            env: self.env_name(),
-            deep,
-        };
+    pub async fn verify(&self, deep: bool, mut progress: impl FnMut(&VerifyReport) + Send) -> Result<VerifyReport> {
+        let message = proto::VerifyFilesRequest { env: self.env_name(), deep };
         // Reports come at most once per file, and one file may have many chunks.
         let pause_max = self.client.deadline().max(FILE_TRANSFER_DEADLINE_MIN);
         let call = Call::repeatable(SERVICE, "Verify", pause_max);
-        let mut reports = self
-            .call(call, message, |mut client, request| async move {
-                client.verify(request).await
-            })
-            .await?;
+        let mut reports =
+            self.call(call, message, |mut client, request| async move { client.verify(request).await }).await?;
         loop {
             let reply = tokio::time::timeout(pause_max, reports.message()).await;
             let reply = reply
-                .map_err(|_| {
-                    Error::unavailable(format!("no progress report received for {pause_max:?}"))
-                })?
+                .map_err(|_| Error::unavailable(format!("no progress report received for {pause_max:?}")))?
                 .map_err(|status| match decide(Class::Repeatable, &status) {
                     Next::Fail(error) | Next::Again(error) => error,
                 })?

@@ -42,12 +42,7 @@ impl Parameters {
             inline_pieces_max: reply.inline_pieces_max as usize,
             list_pieces_max: reply.list_pieces_max as usize,
         };
-        let Self {
-            chunk_bytes_min: min,
-            chunk_bytes_average: average,
-            chunk_bytes_max: max,
-            ..
-        } = parameters;
+        let Self { chunk_bytes_min: min, chunk_bytes_average: average, chunk_bytes_max: max, .. } = parameters;
         let in_range = (v2020::MINIMUM_MIN..=v2020::MINIMUM_MAX).contains(&min)
             && (v2020::AVERAGE_MIN..=v2020::AVERAGE_MAX).contains(&average)
             && (v2020::MAXIMUM_MIN..=v2020::MAXIMUM_MAX.min(FILE_CHUNK_BYTES_MAX)).contains(&max);
@@ -56,17 +51,14 @@ impl Parameters {
         let has_lists = parameters.list_pieces_max > 0;
         let is_small = parameters.small_file_bytes_max <= FILE_CHUNK_BYTES_MAX;
         if !(in_range && in_order && even && has_lists && is_small) {
-            return Err(Error::malformed(format!(
-                "the node returned invalid chunking parameters: {reply:?}"
-            )));
+            return Err(Error::malformed(format!("the node returned invalid chunking parameters: {reply:?}")));
         }
         Ok(parameters)
     }
 
     /// The end of the first chunk. `bytes` must hold a maximum-size chunk or reach the end of the input.
     fn first_cut(&self, bytes: &[u8]) -> usize {
-        let (mask_short, mask_long) =
-            v2020::select_masks(self.chunk_bytes_average, v2020::Normalization::Level1);
+        let (mask_short, mask_long) = v2020::select_masks(self.chunk_bytes_average, v2020::Normalization::Level1);
         let (_, end) = v2020::cut(
             bytes,
             self.chunk_bytes_min,
@@ -135,12 +127,7 @@ pub(super) struct Chunker<R> {
 
 impl<R: AsyncRead + Unpin> Chunker<R> {
     pub(super) fn new(source: R, parameters: Parameters) -> Self {
-        Self {
-            source,
-            parameters,
-            buffer: BytesMut::new(),
-            ended: false,
-        }
+        Self { source, parameters, buffer: BytesMut::new(), ended: false }
     }
 
     /// The whole input if it fits in `bytes_max`; otherwise the data read stays buffered for chunking.
@@ -165,9 +152,7 @@ impl<R: AsyncRead + Unpin> Chunker<R> {
         let cut = move || {
             let mut batch = Vec::new();
             // Until EOF, require a maximum-size chunk, or the end of the buffer would become a boundary.
-            while batch.len() < FILE_BATCH_CHUNKS_MAX
-                && (buffer.len() >= largest || (ended && !buffer.is_empty()))
-            {
+            while batch.len() < FILE_BATCH_CHUNKS_MAX && (buffer.len() >= largest || (ended && !buffer.is_empty())) {
                 let end = parameters.first_cut(&buffer);
                 let bytes = buffer.split_to(end).freeze();
                 let hash = *blake3::hash(&bytes).as_bytes();
@@ -203,24 +188,15 @@ pub struct Fingerprint {
 
 impl Fingerprint {
     /// Reads and cuts `source`.
-    pub(super) async fn of<R: AsyncRead + Unpin>(
-        source: R,
-        parameters: Parameters,
-    ) -> io::Result<Self> {
+    pub(super) async fn of<R: AsyncRead + Unpin>(source: R, parameters: Parameters) -> io::Result<Self> {
         let mut chunker = Chunker::new(source, parameters.clone());
         let mut pieces = Vec::new();
         let mut bytes = 0;
         while let Some(batch) = chunker.next_batch().await? {
-            bytes += batch
-                .iter()
-                .map(|chunk| chunk.bytes.len() as u64)
-                .sum::<u64>();
+            bytes += batch.iter().map(|chunk| chunk.bytes.len() as u64).sum::<u64>();
             pieces.extend(batch.iter().map(Chunk::piece));
         }
-        Ok(Self {
-            bytes,
-            content_hash: content_hash(&pieces, &parameters),
-        })
+        Ok(Self { bytes, content_hash: content_hash(&pieces, &parameters) })
     }
 }
 
@@ -231,14 +207,9 @@ fn content_hash(pieces: &[Piece], parameters: &Parameters) -> [u8; 32] {
     } else {
         let list = |listed: &[Piece]| Piece {
             hash: *blake3::hash(&encoded(listed)).as_bytes(),
-            bytes: listed
-                .iter()
-                .fold(0_u32, |sum, piece| sum.wrapping_add(piece.bytes)),
+            bytes: listed.iter().fold(0_u32, |sum, piece| sum.wrapping_add(piece.bytes)),
         };
-        let lists: Vec<Piece> = pieces
-            .chunks(parameters.list_pieces_max)
-            .map(list)
-            .collect();
+        let lists: Vec<Piece> = pieces.chunks(parameters.list_pieces_max).map(list).collect();
         encoded(&lists)
     };
     *blake3::hash(&inline).as_bytes()
@@ -265,9 +236,7 @@ mod tests {
     fn content() -> Vec<u8> {
         let mut state = 1_u64;
         let byte = |_| {
-            state = state
-                .wrapping_mul(6_364_136_223_846_793_005)
-                .wrapping_add(1);
+            state = state.wrapping_mul(6_364_136_223_846_793_005).wrapping_add(1);
             (state >> 56) as u8
         };
         (0..40_000).map(byte).collect()
@@ -289,16 +258,9 @@ mod tests {
         let chunks = chunks(&content).await;
         let lengths: Vec<usize> = chunks.iter().map(|chunk| chunk.bytes.len()).collect();
         assert_eq!(lengths, [4227, 4701, 5549, 4315, 9218, 3039, 8755, 196]);
-        let joined: Vec<u8> = chunks
-            .iter()
-            .flat_map(|chunk| chunk.bytes.to_vec())
-            .collect();
+        let joined: Vec<u8> = chunks.iter().flat_map(|chunk| chunk.bytes.to_vec()).collect();
         assert_eq!(joined, content);
-        assert!(
-            chunks
-                .iter()
-                .all(|chunk| chunk.hash == *blake3::hash(&chunk.bytes).as_bytes())
-        );
+        assert!(chunks.iter().all(|chunk| chunk.hash == *blake3::hash(&chunk.bytes).as_bytes()));
     }
 
     #[tokio::test]
@@ -307,10 +269,7 @@ mod tests {
         let content = content();
         for (bytes, is_small) in [(0, true), (1024, true), (1025, false), (40_000, false)] {
             let mut chunker = Chunker::new(&content[..bytes], parameters.clone());
-            let whole = chunker
-                .whole(parameters.small_file_bytes_max)
-                .await
-                .unwrap();
+            let whole = chunker.whole(parameters.small_file_bytes_max).await.unwrap();
             assert_eq!(whole.is_some(), is_small);
             let mut rest = 0;
             while let Some(batch) = chunker.next_batch().await.unwrap() {
@@ -328,20 +287,10 @@ mod tests {
         let whole = of(&content).await;
         assert_eq!(whole.bytes, 40_000);
         assert_eq!(of(&content).await, whole);
-        assert_ne!(
-            of(&content[..39_999]).await.content_hash,
-            whole.content_hash
-        );
+        assert_ne!(of(&content[..39_999]).await.content_hash, whole.content_hash);
         let pieces: Vec<Piece> = chunks(&content).await.iter().map(Chunk::piece).collect();
-        assert_eq!(
-            whole.content_hash,
-            *blake3::hash(&encoded(&pieces)).as_bytes()
-        );
-        let lists = Parameters {
-            inline_pieces_max: 3,
-            list_pieces_max: 5,
-            ..parameters.clone()
-        };
+        assert_eq!(whole.content_hash, *blake3::hash(&encoded(&pieces)).as_bytes());
+        let lists = Parameters { inline_pieces_max: 3, list_pieces_max: 5, ..parameters.clone() };
         assert_ne!(content_hash(&pieces, &lists), whole.content_hash);
     }
 

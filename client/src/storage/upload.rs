@@ -16,9 +16,7 @@ use super::proof::proof_of;
 use super::split::{Chunk, Chunker, Fingerprint, Piece};
 use super::{Storage, StoredFile};
 use crate::error::{Error, Result};
-use crate::limits::{
-    FILE_BATCHES_MAX, FILE_COMMIT_PIECES, FILE_MESSAGE_BYTES, FILE_TRANSFER_DEADLINE_MIN,
-};
+use crate::limits::{FILE_BATCHES_MAX, FILE_COMMIT_PIECES, FILE_MESSAGE_BYTES, FILE_TRANSFER_DEADLINE_MIN};
 use crate::proto;
 
 /// Size of a ticket.
@@ -94,11 +92,7 @@ impl Storage {
     }
 
     /// Stores bytes that are in memory.
-    pub async fn put_bytes(
-        &self,
-        file: impl Into<NewFile>,
-        content: impl Into<Bytes>,
-    ) -> Result<Stored> {
+    pub async fn put_bytes(&self, file: impl Into<NewFile>, content: impl Into<Bytes>) -> Result<Stored> {
         let content = content.into();
         if content.len() <= self.parameters().await?.small_file_bytes_max {
             return self.put_small(file.into(), content).await;
@@ -112,25 +106,15 @@ impl Storage {
         R: AsyncRead + Send + Unpin,
     {
         let parameters = self.parameters().await?;
-        Fingerprint::of(reader, parameters)
-            .await
-            .map_err(read_error)
+        Fingerprint::of(reader, parameters).await.map_err(read_error)
     }
 
     /// Uploads a small file in one message: a lookup would cost more than it saves.
     async fn put_small(&self, file: NewFile, content: Bytes) -> Result<Stored> {
         let sent_bytes = content.len() as u64;
         let call = self.once("Put").with_content_bytes(content.len());
-        let message = proto::PutFileRequest {
-            env: self.env_name(),
-            file: Some(file.into()),
-            content,
-        };
-        let reply = self
-            .call(call, message, |mut client, request| async move {
-                client.put(request).await
-            })
-            .await?;
+        let message = proto::PutFileRequest { env: self.env_name(), file: Some(file.into()), content };
+        let reply = self.call(call, message, |mut client, request| async move { client.put(request).await }).await?;
         let file = required(reply.file)?;
         Ok(Stored { file, sent_bytes })
     }
@@ -139,10 +123,7 @@ impl Storage {
     async fn send_batch(self, upload: Bytes, batch: Vec<Chunk>) -> Result<Sent> {
         let pieces: Vec<Piece> = batch.iter().map(Chunk::piece).collect();
         let mut seen = HashSet::new();
-        let chunks: Vec<Chunk> = batch
-            .into_iter()
-            .filter(|chunk| seen.insert(chunk.hash))
-            .collect();
+        let chunks: Vec<Chunk> = batch.into_iter().filter(|chunk| seen.insert(chunk.hash)).collect();
         let found = self.find(upload.clone(), &chunks).await?;
         let mut tickets: HashMap<[u8; 32], Ticket> = HashMap::with_capacity(chunks.len());
         let mut bytes = 0;
@@ -171,10 +152,7 @@ impl Storage {
             ticket.map(|ticket| TicketedPiece { piece, ticket })
         };
         let pieces: Option<Vec<TicketedPiece>> = pieces.into_iter().map(with_ticket).collect();
-        Ok(Sent {
-            pieces: pieces.ok_or_else(incomplete_reply)?,
-            bytes,
-        })
+        Ok(Sent { pieces: pieces.ok_or_else(incomplete_reply)?, bytes })
     }
 
     /// The tickets of those chunks that need not be sent.
@@ -182,32 +160,21 @@ impl Storage {
         let hashes: Vec<u8> = chunks.iter().flat_map(|chunk| chunk.hash).collect();
         let contents: Vec<Bytes> = chunks.iter().map(|chunk| chunk.bytes.clone()).collect();
         // Hashing would block the thread for milliseconds.
-        let prove =
-            move || -> Vec<u8> { contents.iter().flat_map(|bytes| proof_of(bytes)).collect() };
+        let prove = move || -> Vec<u8> { contents.iter().flat_map(|bytes| proof_of(bytes)).collect() };
         let proofs = tokio::task::spawn_blocking(prove).await;
         let proofs = proofs.map_err(|error| read_error(error.into()))?;
-        let message = proto::MissingChunksRequest {
-            env: self.env_name(),
-            upload,
-            hashes: hashes.into(),
-            proofs: proofs.into(),
-        };
-        let reply = self
-            .call(
-                self.repeatable("Missing"),
-                message,
-                |mut client, request| async move { client.missing(request).await },
-            )
+        let message =
+            proto::MissingChunksRequest { env: self.env_name(), upload, hashes: hashes.into(), proofs: proofs.into() };
+        let reply =
+            self.call(self.repeatable("Missing"), message, |mut client, request| async move {
+                client.missing(request).await
+            })
             .await?;
         found(&reply, chunks.len()).ok_or_else(incomplete_reply)
     }
 
     /// Sends chunks and returns their tickets.
-    async fn send_chunks(
-        &self,
-        upload: Bytes,
-        chunks: Vec<Chunk>,
-    ) -> Result<Vec<([u8; 32], Ticket)>> {
+    async fn send_chunks(&self, upload: Bytes, chunks: Vec<Chunk>) -> Result<Vec<([u8; 32], Ticket)>> {
         let hashes: Vec<[u8; 32]> = chunks.iter().map(|chunk| chunk.hash).collect();
         let bytes = chunks.iter().map(|chunk| chunk.bytes.len()).sum();
         let message = proto::PutChunksRequest {
@@ -216,48 +183,31 @@ impl Storage {
             chunks: chunks.into_iter().map(|chunk| chunk.bytes).collect(),
         };
         // Chunks are content-addressed, so this is idempotent.
-        let call = self
-            .repeatable("PutChunks")
-            .with_content_bytes(bytes)
-            .within(FILE_TRANSFER_DEADLINE_MIN);
-        let reply = self
-            .call(call, message, |mut client, request| async move {
-                client.put_chunks(request).await
-            })
-            .await?;
+        let call = self.repeatable("PutChunks").with_content_bytes(bytes).within(FILE_TRANSFER_DEADLINE_MIN);
+        let reply =
+            self.call(call, message, |mut client, request| async move { client.put_chunks(request).await }).await?;
         let tickets = tickets(&reply.tickets, hashes.len()).ok_or_else(incomplete_reply)?;
         Ok(hashes.into_iter().zip(tickets.iter().copied()).collect())
     }
 
-    async fn commit(
-        &self,
-        upload: Bytes,
-        file: NewFile,
-        pieces: &[TicketedPiece],
-    ) -> Result<StoredFile> {
+    async fn commit(&self, upload: Bytes, file: NewFile, pieces: &[TicketedPiece]) -> Result<StoredFile> {
         let mut messages = vec![proto::CommitFileRequest {
             env: self.env_name(),
             upload,
             file: Some(file.into()),
             pieces: Bytes::new(),
         }];
-        messages.extend(
-            pieces
-                .chunks(FILE_COMMIT_PIECES)
-                .map(|pieces| proto::CommitFileRequest {
-                    pieces: encoded(pieces).into(),
-                    ..proto::CommitFileRequest::default()
-                }),
-        );
-        let mut call = self
-            .once("Commit")
-            .with_content_bytes(pieces.len() * TicketedPiece::BYTES);
+        messages.extend(pieces.chunks(FILE_COMMIT_PIECES).map(|pieces| proto::CommitFileRequest {
+            pieces: encoded(pieces).into(),
+            ..proto::CommitFileRequest::default()
+        }));
+        let mut call = self.once("Commit").with_content_bytes(pieces.len() * TicketedPiece::BYTES);
         if pieces.len() > FILE_COMMIT_PIECES {
             // The cluster checks every chunk again.
             call = call.within(FILE_TRANSFER_DEADLINE_MIN);
         }
-        let reply = self
-            .call(call, messages, |mut client, request| async move {
+        let reply =
+            self.call(call, messages, |mut client, request| async move {
                 client.commit(request.map(tokio_stream::iter)).await
             })
             .await?;
@@ -308,10 +258,7 @@ mod tests {
         };
         let first: Ticket = [0, 1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12, 13, 14, 15];
         let second = first.map(|byte| byte + 16);
-        assert_eq!(
-            found(&reply(&[false, true, false], 32), 3),
-            Some(vec![Some(first), None, Some(second)])
-        );
+        assert_eq!(found(&reply(&[false, true, false], 32), 3), Some(vec![Some(first), None, Some(second)]));
         assert_eq!(found(&reply(&[true], 0), 1), Some(vec![None]));
         let wrong: [(&[bool], u8); 4] = [
             (&[false, true], 16),
@@ -320,11 +267,7 @@ mod tests {
             (&[false, true, false], 48),
         ];
         for (missing, bytes) in wrong {
-            assert_eq!(
-                found(&reply(missing, bytes), 3),
-                None,
-                "{missing:?} {bytes}"
-            );
+            assert_eq!(found(&reply(missing, bytes), 3), None, "{missing:?} {bytes}");
         }
     }
 }

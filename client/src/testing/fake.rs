@@ -23,8 +23,7 @@ use crate::proto::functions_server::FunctionsServer;
 use crate::proto::request::Op;
 use crate::proto::storage_server::StorageServer;
 use crate::proto::{
-    Failure, Request, RequestFrame, Response, ResponseFrame, Retry, WatchEvent, WatchRequest,
-    response,
+    Failure, Request, RequestFrame, Response, ResponseFrame, Retry, WatchEvent, WatchRequest, response,
 };
 use crate::{Client, ClientBuilder};
 
@@ -118,20 +117,10 @@ impl Fake {
     /// Starts `endpoints` endpoints over one empty store.
     pub async fn start(endpoints: usize) -> Self {
         let shared = Arc::new(Shared::default());
-        let mut fake = Self {
-            shared,
-            addresses: Vec::new(),
-            stops: Vec::new(),
-        };
+        let mut fake = Self { shared, addresses: Vec::new(), stops: Vec::new() };
         for endpoint in 0..endpoints {
-            let listener = TcpListener::bind("127.0.0.1:0")
-                .await
-                .expect("a loopback port is free");
-            fake.addresses.push(
-                listener
-                    .local_addr()
-                    .expect("a bound socket has an address"),
-            );
+            let listener = TcpListener::bind("127.0.0.1:0").await.expect("a loopback port is free");
+            fake.addresses.push(listener.local_addr().expect("a bound socket has an address"));
             lock(&fake.shared.faults).push(Faults::default());
             let (stop, stopped) = watch::channel(false);
             fake.stops.push(stop);
@@ -141,19 +130,11 @@ impl Fake {
     }
 
     fn serve(&self, endpoint: usize, listener: TcpListener, stopped: watch::Receiver<bool>) {
-        let service = Service {
-            endpoint,
-            shared: self.shared.clone(),
-            stopped: stopped.clone(),
-        };
-        let incoming = TcpListenerStream::new(listener)
-            .map(|socket| socket.inspect(|s| drop(s.set_nodelay(true))));
+        let service = Service { endpoint, shared: self.shared.clone(), stopped: stopped.clone() };
+        let incoming = TcpListenerStream::new(listener).map(|socket| socket.inspect(|s| drop(s.set_nodelay(true))));
         let server = tonic::transport::Server::builder()
             .initial_stream_window_size(crate::limits::WINDOW_BYTES)
-            .add_service(
-                DataServer::new(service)
-                    .max_decoding_message_size(crate::limits::MESSAGE_BYTES_MAX),
-            )
+            .add_service(DataServer::new(service).max_decoding_message_size(crate::limits::MESSAGE_BYTES_MAX))
             .add_service(
                 StorageServer::new(files::Service::new(self.shared.clone()))
                     .max_decoding_message_size(crate::limits::MESSAGE_BYTES_MAX),
@@ -186,19 +167,12 @@ impl Fake {
 
     /// Addresses of the endpoints.
     pub fn urls(&self) -> Vec<String> {
-        self.addresses
-            .iter()
-            .map(|address| format!("http://{address}"))
-            .collect()
+        self.addresses.iter().map(|address| format!("http://{address}")).collect()
     }
 
     /// A client builder for all endpoints that begins with the first.
     pub fn builder(&self) -> ClientBuilder {
-        Client::builder()
-            .endpoints(self.urls())
-            .credentials(SECRET_ID, SECRET_KEY)
-            .env("demo")
-            .first_endpoint(0)
+        Client::builder().endpoints(self.urls()).credentials(SECRET_ID, SECRET_KEY).env("demo").first_endpoint(0)
     }
 
     /// Makes `endpoint` the leader, which the others report in responses to writes.
@@ -218,9 +192,7 @@ impl Fake {
 
     /// Clears the injected faults.
     pub fn clear_faults(&self) {
-        lock(&self.shared.faults)
-            .iter_mut()
-            .for_each(|faults| *faults = Faults::default());
+        lock(&self.shared.faults).iter_mut().for_each(|faults| *faults = Faults::default());
     }
 
     /// Requests so far, in the order they arrived.
@@ -281,24 +253,12 @@ enum Outcome {
 impl Shared {
     fn handle(&self, endpoint: usize, request: Request) -> Outcome {
         let opens_session = matches!(request.op, Some(Op::OpenSession(_)));
-        let (session, sequence, deadline_ms) =
-            (request.session, request.sequence, request.deadline_ms);
-        lock(&self.seen).push(Seen {
-            endpoint,
-            session,
-            sequence,
-            deadline_ms,
-            opens_session,
-        });
+        let (session, sequence, deadline_ms) = (request.session, request.sequence, request.deadline_ms);
+        lock(&self.seen).push(Seen { endpoint, session, sequence, deadline_ms, opens_session });
         let fault = {
             let faults = &mut lock(&self.faults)[endpoint];
-            let next = if opens_session {
-                None
-            } else {
-                faults.next.pop_front()
-            };
-            next.or_else(|| faults.always.clone())
-                .unwrap_or(Fault::None)
+            let next = if opens_session { None } else { faults.next.pop_front() };
+            next.or_else(|| faults.always.clone()).unwrap_or(Fault::None)
         };
         let id = request.id;
         // Like a real cluster, followers report the leader in responses to writes.
@@ -306,33 +266,19 @@ impl Shared {
             .as_ref()
             .filter(|(leader, _)| *leader != endpoint && sequence != 0)
             .map_or_else(String::new, |(_, url)| url.clone());
-        let answer = |result| Response {
-            id,
-            result,
-            leader: leader.clone(),
-        };
+        let answer = |result| Response { id, result, leader: leader.clone() };
         let refusal = |code: &str, retry: Retry, hint: String| {
-            let failure = Failure {
-                code: code.into(),
-                retry: retry.into(),
-                hint,
-                ..failure(code, "as ordered")
-            };
+            let failure = Failure { code: code.into(), retry: retry.into(), hint, ..failure(code, "as ordered") };
             answer(Some(response::Result::Failure(failure)))
         };
         match fault {
-            Fault::Unavailable { hint } => {
-                Outcome::Answer(refusal("UNAVAILABLE", Retry::Safe, hint))
-            }
+            Fault::Unavailable { hint } => Outcome::Answer(refusal("UNAVAILABLE", Retry::Safe, hint)),
             Fault::Refuse { code, retry } => Outcome::Answer(refusal(code, retry, String::new())),
             Fault::CutBefore => Outcome::Cut,
             Fault::Empty => Outcome::Answer(answer(None)),
             Fault::Garbage => {
                 let documents = vec![vec![7; 9].into(), vec![].into(), vec![255; 40].into()];
-                let found = crate::proto::Found {
-                    documents,
-                    next: vec![1].into(),
-                };
+                let found = crate::proto::Found { documents, next: vec![1].into() };
                 Outcome::Answer(answer(Some(response::Result::Found(found))))
             }
             Fault::None | Fault::DropReply | Fault::CutAfter | Fault::Delay(_) => {
@@ -355,23 +301,14 @@ impl Data for Service {
     type CallStream = Frames;
 
     async fn call(&self, call: Call<Streaming<RequestFrame>>) -> Result<Reply<Frames>, Status> {
-        let value = call
-            .metadata()
-            .get("authorization")
-            .and_then(|value| value.to_str().ok())
-            .unwrap_or_default();
+        let value = call.metadata().get("authorization").and_then(|value| value.to_str().ok()).unwrap_or_default();
         match Authorization::parse(value) {
             Ok(Authorization::Signed(signed))
                 if signed.secret_id == SECRET_ID && signed.verify(SECRET_KEY, CALL_METHOD) => {}
             _ => return Err(Status::unauthenticated("the signature does not match")),
         }
         let (answers, outgoing) = mpsc::channel(16);
-        let task = serve_stream(
-            call.into_inner(),
-            answers,
-            self.endpoint,
-            self.shared.clone(),
-        );
+        let task = serve_stream(call.into_inner(), answers, self.endpoint, self.shared.clone());
         let stopped = self.stopped.clone();
         tokio::spawn(async move {
             tokio::select! {
@@ -385,9 +322,7 @@ impl Data for Service {
     type WatchStream = Pin<Box<dyn Stream<Item = Result<WatchEvent, Status>> + Send>>;
 
     async fn watch(&self, _: Call<WatchRequest>) -> Result<Reply<Self::WatchStream>, Status> {
-        Err(Status::unimplemented(
-            "the stand-in has no change log: watch a real server",
-        ))
+        Err(Status::unimplemented("the stand-in has no change log: watch a real server"))
     }
 
     async fn execute(&self, call: Call<Request>) -> Result<Reply<Response>, Status> {
@@ -416,11 +351,7 @@ async fn serve_stream(
                     let answers = answers.clone();
                     tokio::spawn(async move {
                         tokio::time::sleep(delay).await;
-                        let _ = answers
-                            .send(Ok(ResponseFrame {
-                                responses: vec![response],
-                            }))
-                            .await;
+                        let _ = answers.send(Ok(ResponseFrame { responses: vec![response] })).await;
                     });
                 }
             }

@@ -31,29 +31,14 @@ impl DevServer {
         let binary = binary().ok_or_else(|| {
             Error::invalid("no yunbase binary: build it with `cargo build --release` or name it in YUNBASE_BIN")
         })?;
-        let name = format!(
-            "yunbase-test-{}-{:08x}",
-            std::process::id(),
-            rand::random::<u32>()
-        );
+        let name = format!("yunbase-test-{}-{:08x}", std::process::id(), rand::random::<u32>());
         let folder = std::env::temp_dir().join(name);
-        let failed =
-            |what: &str, error: io::Error| Error::unavailable(format!("cannot {what}: {error}"));
+        let failed = |what: &str, error: io::Error| Error::unavailable(format!("cannot {what}: {error}"));
         std::fs::create_dir_all(&folder).map_err(|error| failed("make a folder", error))?;
-        let log = std::fs::File::create(folder.join("dev.log"))
-            .map_err(|error| failed("make a log", error))?;
-        let errors = log
-            .try_clone()
-            .map_err(|error| failed("share the log", error))?;
+        let log = std::fs::File::create(folder.join("dev.log")).map_err(|error| failed("make a log", error))?;
+        let errors = log.try_clone().map_err(|error| failed("share the log", error))?;
         let process = Command::new(&binary)
-            .args([
-                "dev",
-                "--ephemeral",
-                "--nodes",
-                &nodes.to_string(),
-                "--port",
-                &free_port(nodes).to_string(),
-            ])
+            .args(["dev", "--ephemeral", "--nodes", &nodes.to_string(), "--port", &free_port(nodes).to_string()])
             .arg("--dir")
             .arg(&folder)
             .stdin(Stdio::null())
@@ -78,9 +63,7 @@ impl DevServer {
             std::thread::sleep(Duration::from_millis(10));
         }
         let log = std::fs::read_to_string(self.folder.join("dev.log")).unwrap_or_default();
-        Err(Error::unavailable(format!(
-            "the server did not become ready; it said:\n{log}"
-        )))
+        Err(Error::unavailable(format!("the server did not become ready; it said:\n{log}")))
     }
 
     /// The folder with `dev.json`.
@@ -98,14 +81,9 @@ impl Drop for DevServer {
     fn drop(&mut self) {
         // `dev` ends its nodes when it is asked to; killing it outright would leave them behind.
         // A minimal system has `kill` only as a built-in of the shell.
-        let signalled = Command::new("sh")
-            .args(["-c", &format!("kill {}", self.process.id())])
-            .status();
+        let signalled = Command::new("sh").args(["-c", &format!("kill {}", self.process.id())]).status();
         let begun = Instant::now();
-        while signalled.is_ok()
-            && begun.elapsed() < STOP_MAX
-            && matches!(self.process.try_wait(), Ok(None))
-        {
+        while signalled.is_ok() && begun.elapsed() < STOP_MAX && matches!(self.process.try_wait(), Ok(None)) {
             std::thread::sleep(Duration::from_millis(10));
         }
         let _ = self.process.kill();
@@ -120,19 +98,11 @@ fn binary() -> Option<PathBuf> {
     }
     // A test runs from `<target>/<profile>/deps`; a documentation test from a temporary folder, with the target
     // folder in the environment or beside the workspace.
-    let from_test = std::env::current_exe()
-        .ok()
-        .and_then(|test| Some(test.parent()?.parent()?.join("yunbase")));
+    let from_test = std::env::current_exe().ok().and_then(|test| Some(test.parent()?.parent()?.join("yunbase")));
     let target = std::env::var_os("CARGO_TARGET_DIR").map(PathBuf::from);
     let workspace = Path::new(env!("CARGO_MANIFEST_DIR")).join("../target");
-    let from_target = [target, Some(workspace)]
-        .into_iter()
-        .flatten()
-        .map(|target| target.join("release/yunbase"));
-    from_test
-        .into_iter()
-        .chain(from_target)
-        .find(|candidate| candidate.is_file())
+    let from_target = [target, Some(workspace)].into_iter().flatten().map(|target| target.join("release/yunbase"));
+    from_test.into_iter().chain(from_target).find(|candidate| candidate.is_file())
 }
 
 /// The first of a range of free ports, outside the ephemeral range.

@@ -36,12 +36,8 @@ impl Refusal {
             502 | 503 => {
                 "because it cannot reach the node; check that the node is running and that proxy_pass has its HTTP address"
             }
-            504 => {
-                "because the node did not respond in time; check the node, and raise proxy_read_timeout in nginx"
-            }
-            _ => {
-                "instead of passing the request on; check the URL's scheme and port, and the proxy's error log"
-            }
+            504 => "because the node did not respond in time; check the node, and raise proxy_read_timeout in nginx",
+            _ => "instead of passing the request on; check the URL's scheme and port, and the proxy's error log",
         };
         let is_specific = matches!(status.as_u16(), 400 | 410 | 429 | 503) && !reason.is_empty();
         let message = match is_specific {

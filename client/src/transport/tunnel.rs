@@ -21,12 +21,9 @@ use hyper_util::rt::{TokioExecutor, TokioIo};
 use rustls::pki_types::CertificateDer;
 use rustls::pki_types::pem::PemObject as _;
 use tokio::io::{
-    AsyncRead, AsyncReadExt as _, AsyncWrite, AsyncWriteExt as _, DuplexStream, ReadBuf, ReadHalf,
-    WriteHalf,
+    AsyncRead, AsyncReadExt as _, AsyncWrite, AsyncWriteExt as _, DuplexStream, ReadBuf, ReadHalf, WriteHalf,
 };
-use yunbase_protocol::tunnel::{
-    BODY_BYTES_MAX, CLOSE, GATHER_WAIT, ID, OFFSET, OPEN, PATH_PREFIX, RECEIVE, SEND,
-};
+use yunbase_protocol::tunnel::{BODY_BYTES_MAX, CLOSE, GATHER_WAIT, ID, OFFSET, OPEN, PATH_PREFIX, RECEIVE, SEND};
 
 use super::refusal::{REASON_BYTES_MAX, Refusal};
 
@@ -55,9 +52,7 @@ impl Proxy {
         let is_https = uri.scheme_str() == Some("https");
         let mut roots = rustls::RootCertStore::empty();
         if let Some(pem) = ca_certificate_pem {
-            roots.add_parsable_certificates(
-                CertificateDer::pem_slice_iter(pem.as_bytes()).flatten(),
-            );
+            roots.add_parsable_certificates(CertificateDer::pem_slice_iter(pem.as_bytes()).flatten());
         } else if is_https {
             roots.add_parsable_certificates(rustls_native_certs::load_native_certs().certs);
         }
@@ -70,11 +65,8 @@ impl Proxy {
         let mut tcp = HttpConnector::new();
         tcp.enforce_http(false);
         tcp.set_nodelay(true);
-        let connector = HttpsConnectorBuilder::new()
-            .with_tls_config(tls)
-            .https_or_http()
-            .enable_http1()
-            .wrap_connector(tcp);
+        let connector =
+            HttpsConnectorBuilder::new().with_tls_config(tls).https_or_http().enable_http1().wrap_connector(tcp);
         Ok(Self {
             scheme: if is_https { "https" } else { "http" },
             authority: uri.authority().map(ToString::to_string).unwrap_or_default(),
@@ -87,13 +79,7 @@ impl Proxy {
     }
 
     /// Sends one step. Anything but a node's consent is an error.
-    async fn step(
-        &self,
-        name: &str,
-        id: &HeaderValue,
-        offset: u64,
-        body: Bytes,
-    ) -> Result<Response<Bytes>, BoxError> {
+    async fn step(&self, name: &str, id: &HeaderValue, offset: u64, body: Bytes) -> Result<Response<Bytes>, BoxError> {
         let url = format!("{}://{}{PATH_PREFIX}{name}", self.scheme, self.authority);
         let request = Request::post(url)
             .header(ID, id)
@@ -260,11 +246,7 @@ impl Stream {
 }
 
 impl AsyncRead for Stream {
-    fn poll_read(
-        mut self: Pin<&mut Self>,
-        context: &mut Context<'_>,
-        into: &mut ReadBuf<'_>,
-    ) -> Poll<io::Result<()>> {
+    fn poll_read(mut self: Pin<&mut Self>, context: &mut Context<'_>, into: &mut ReadBuf<'_>) -> Poll<io::Result<()>> {
         let before = into.filled().len();
         ready!(Pin::new(&mut self.pipe).poll_read(context, into))?;
         if into.filled().len() == before {
@@ -275,11 +257,7 @@ impl AsyncRead for Stream {
 }
 
 impl AsyncWrite for Stream {
-    fn poll_write(
-        mut self: Pin<&mut Self>,
-        context: &mut Context<'_>,
-        bytes: &[u8],
-    ) -> Poll<io::Result<usize>> {
+    fn poll_write(mut self: Pin<&mut Self>, context: &mut Context<'_>, bytes: &[u8]) -> Poll<io::Result<usize>> {
         self.check()?;
         Pin::new(&mut self.pipe).poll_write(context, bytes)
     }

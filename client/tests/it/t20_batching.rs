@@ -14,10 +14,8 @@ async fn concurrent_callers_share_frames() {
     let before = fake.frames().len();
     let collection = client.collection("c");
     let documents: Vec<_> = (0..32).map(|n| doc! {"_id": n}).collect();
-    let mut callers: Vec<_> = documents
-        .iter()
-        .map(|document| Box::pin(unconstrained(collection.insert_one(document))))
-        .collect();
+    let mut callers: Vec<_> =
+        documents.iter().map(|document| Box::pin(unconstrained(collection.insert_one(document)))).collect();
     // The transport runs on this thread, so it finds all requests queued.
     for caller in &mut callers {
         assert!(futures::poll!(caller).is_pending());
@@ -42,10 +40,7 @@ async fn the_window_holds_while_one_answer_is_late() {
         .collect();
     tokio::time::sleep(Duration::from_millis(75)).await;
     let sequences = fake.seen().iter().map(|seen| seen.sequence).max().unwrap();
-    assert!(
-        sequences <= 2 + 64,
-        "sequence {sequences} was sent while an early one was open"
-    );
+    assert!(sequences <= 2 + 64, "sequence {sequences} was sent while an early one was open");
     for caller in callers {
         caller.await.unwrap();
     }

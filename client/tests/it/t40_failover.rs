@@ -14,18 +14,10 @@ async fn a_dead_endpoint_is_left_and_found_again() {
     let client = fake.builder().connect().await.unwrap();
     client.create_collection("c").await.unwrap();
     fake.stop(0);
-    client
-        .collection("c")
-        .insert_one(&doc! {"_id": 1})
-        .await
-        .unwrap();
+    client.collection("c").insert_one(&doc! {"_id": 1}).await.unwrap();
     fake.restart(0).await;
     fake.stop(1);
-    client
-        .collection("c")
-        .insert_one(&doc! {"_id": 2})
-        .await
-        .unwrap();
+    client.collection("c").insert_one(&doc! {"_id": 2}).await.unwrap();
     assert_eq!(fake.seen().last().unwrap().endpoint, 0);
     assert_eq!(fake.store().documents("c").len(), 2);
 }
@@ -38,12 +30,7 @@ async fn connecting_skips_dead_endpoints_and_names_the_trouble_when_all_are_dead
     fake.builder().connect().await.unwrap();
     fake.stop(1);
     tokio::time::sleep(Duration::from_millis(20)).await;
-    let error = fake
-        .builder()
-        .deadline(Duration::from_millis(200))
-        .connect()
-        .await
-        .unwrap_err();
+    let error = fake.builder().deadline(Duration::from_millis(200)).connect().await.unwrap_err();
     assert_eq!(error.kind(), ErrorKind::Unavailable);
     assert!(error.message().contains("127.0.0.1"), "{error}");
 }
@@ -72,11 +59,7 @@ async fn a_hanging_endpoint_is_left_when_its_probe_stays_unanswered() {
         .unwrap();
     let begun = Instant::now();
     client.create_collection("c").await.unwrap();
-    assert!(
-        begun.elapsed() < Duration::from_secs(2),
-        "{:?}",
-        begun.elapsed()
-    );
+    assert!(begun.elapsed() < Duration::from_secs(2), "{:?}", begun.elapsed());
 }
 
 #[tokio::test]

@@ -13,12 +13,7 @@ use yunbase_client::{Client, ErrorKind};
 async fn answers_of_the_wrong_kind_are_errors() {
     crate::clock::start();
     let fake = Fake::start(1).await;
-    let client = fake
-        .builder()
-        .deadline(Duration::from_secs(2))
-        .connect()
-        .await
-        .unwrap();
+    let client = fake.builder().deadline(Duration::from_secs(2)).connect().await.unwrap();
     client.create_collection("c").await.unwrap();
     let collection = client.collection::<Document>("c");
     for fault in [Fault::Empty, Fault::Garbage] {
@@ -42,18 +37,10 @@ async fn an_endpoint_that_speaks_something_else_is_unavailable() {
         while let Ok((mut socket, _)) = listener.accept().await {
             let mut ignored = [0; 64];
             let _ = socket.read(&mut ignored).await;
-            let _ = socket
-                .write_all(b"HTTP/1.1 400 Bad Request\r\n\r\n\0\xff\xfe")
-                .await;
+            let _ = socket.write_all(b"HTTP/1.1 400 Bad Request\r\n\r\n\0\xff\xfe").await;
         }
     });
-    let client = Client::builder()
-        .endpoint(format!("http://{address}"))
-        .env("demo");
-    let error = client
-        .deadline(Duration::from_millis(200))
-        .connect()
-        .await
-        .unwrap_err();
+    let client = Client::builder().endpoint(format!("http://{address}")).env("demo");
+    let error = client.deadline(Duration::from_millis(200)).connect().await.unwrap_err();
     assert_eq!(error.kind(), ErrorKind::Unavailable);
 }

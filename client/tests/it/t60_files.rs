@@ -10,9 +10,7 @@ use yunbase_client::{Error, ErrorKind};
 fn noise(bytes: usize) -> Vec<u8> {
     let mut state = 7_u64;
     let byte = |_| {
-        state = state
-            .wrapping_mul(6_364_136_223_846_793_005)
-            .wrapping_add(1);
+        state = state.wrapping_mul(6_364_136_223_846_793_005).wrapping_add(1);
         (state >> 56) as u8
     };
     (0..bytes).map(byte).collect()
@@ -30,11 +28,7 @@ async fn content(storage: &Storage, path: &str) -> Result<Vec<u8>, Error> {
 
 fn count(fake: &Fake, method: &str) -> usize {
     let files = fake.files();
-    files
-        .requests
-        .iter()
-        .filter(|seen| **seen == method)
-        .count()
+    files.requests.iter().filter(|seen| **seen == method).count()
 }
 
 #[tokio::test]
@@ -43,23 +37,15 @@ async fn files_of_every_size_come_back_as_they_were() {
     let storage = storage(&fake);
     for bytes in [0, 1, 1024, 1025, 16_385, 300_000] {
         let content_of = noise(bytes);
-        let new = NewFile::at("a/b.bin")
-            .metadata("k", "v")
-            .content_type("x/y");
+        let new = NewFile::at("a/b.bin").metadata("k", "v").content_type("x/y");
         let stored = storage.put_bytes(new, content_of.clone()).await.unwrap();
         assert_eq!(stored.file.bytes, bytes as u64);
         assert_eq!(content(&storage, "a/b.bin").await.unwrap(), content_of);
         let stat = storage.stat("a/b.bin").await.unwrap().unwrap();
-        assert_eq!(
-            (stat.content_type.as_str(), stat.metadata["k"].as_str()),
-            ("x/y", "v")
-        );
+        assert_eq!((stat.content_type.as_str(), stat.metadata["k"].as_str()), ("x/y", "v"));
         let reader = std::io::Cursor::new(content_of);
         let print = storage.fingerprint(reader).await.unwrap();
-        assert_eq!(
-            (print.bytes, Some(print.content_hash)),
-            (stat.bytes, stat.content_hash)
-        );
+        assert_eq!((print.bytes, Some(print.content_hash)), (stat.bytes, stat.content_hash));
     }
     assert_eq!(storage.stat("none").await.unwrap(), None);
 }
@@ -75,11 +61,7 @@ async fn only_what_is_missing_is_sent() {
     assert_eq!(again.sent_bytes, 0);
     content[250_000] ^= 1;
     let edited = storage.put_bytes("a", content.clone()).await.unwrap();
-    assert!(
-        (1..=40_000).contains(&edited.sent_bytes),
-        "{}",
-        edited.sent_bytes
-    );
+    assert!((1..=40_000).contains(&edited.sent_bytes), "{}", edited.sent_bytes);
     assert_eq!(fake.files().received_bytes, 500_000 + edited.sent_bytes);
     assert_eq!(fake.files().contents()["a"], content);
 }
@@ -89,20 +71,13 @@ async fn chunks_are_sent_again_and_a_commit_is_not() {
     let fake = Fake::start(2).await;
     let storage = storage(&fake);
     // The first is for a question, and does nothing to it.
-    fake.fault_files([
-        FileFault::CutAfter(0),
-        FileFault::LoseAnswer,
-        FileFault::Unavailable,
-    ]);
+    fake.fault_files([FileFault::CutAfter(0), FileFault::LoseAnswer, FileFault::Unavailable]);
     storage.put_bytes("a", noise(100_000)).await.unwrap();
     assert_eq!((count(&fake, "Missing"), count(&fake, "PutChunks")), (1, 3));
     assert_eq!(count(&fake, "Commit"), 1);
     fake.fault_files([FileFault::LoseAnswer]);
     let error = storage.put_bytes("b", "small").await.unwrap_err();
-    assert_eq!(
-        (error.kind(), error.is_unknown()),
-        (ErrorKind::Unavailable, true)
-    );
+    assert_eq!((error.kind(), error.is_unknown()), (ErrorKind::Unavailable, true));
     assert_eq!(count(&fake, "Put"), 1);
     fake.fault_files([FileFault::Unavailable]);
     storage.put_bytes("c", "small").await.unwrap();
@@ -160,10 +135,7 @@ async fn listings_go_on_page_by_page() {
     let all: Vec<_> = storage.files("").try_collect().await.unwrap();
     assert_eq!(all.len(), 8);
     let page = storage.list(&FileQuery::level("b/")).await.unwrap();
-    assert_eq!(
-        (page.prefixes, page.files.len()),
-        (vec!["b/c/".to_owned()], 1)
-    );
+    assert_eq!((page.prefixes, page.files.len()), (vec!["b/c/".to_owned()], 1));
 }
 
 #[tokio::test]
@@ -180,16 +152,10 @@ async fn names_are_given_taken_and_conditions_hold() {
     let same = Condition::Version(stored.file.version);
     assert!(storage.delete("a", same).await.unwrap());
     assert!(!storage.delete("a", Condition::None).await.unwrap());
-    let link = storage
-        .link("b", Some(Duration::from_secs(60)))
-        .await
-        .unwrap();
+    let link = storage.link("b", Some(Duration::from_secs(60))).await.unwrap();
     assert!(link.url.starts_with(&fake.urls()[0]) && link.url.contains("/storage/demo/b?sign="));
     let missing = storage.get("a", ..).await.unwrap_err();
-    assert_eq!(
-        (missing.kind(), missing.code()),
-        (ErrorKind::Refused, "STORAGE_FILE_NONEXIST")
-    );
+    assert_eq!((missing.kind(), missing.code()), (ErrorKind::Refused, "STORAGE_FILE_NONEXIST"));
 }
 
 #[tokio::test]
@@ -208,24 +174,15 @@ async fn checks_report_to_their_end() {
     fake.files().verdict.lost_chunks = 2;
     let mut reports = 0;
     let report = storage.verify(true, |_| reports += 1).await.unwrap();
-    assert_eq!(
-        (report.lost_chunks, report.is_clean(), reports),
-        (2, false, 2)
-    );
+    assert_eq!((report.lost_chunks, report.is_clean(), reports), (2, false, 2));
 }
 
 #[tokio::test]
 async fn nothing_is_sent_to_a_node_that_accepts_connections_but_stays_silent() {
     let fake = Fake::start(1).await;
     let silent = std::net::TcpListener::bind("127.0.0.1:0").unwrap();
-    let builder = fake
-        .builder()
-        .endpoint(format!("http://{}", silent.local_addr().unwrap()));
-    let storage = builder
-        .first_endpoint(1)
-        .connect_lazily()
-        .unwrap()
-        .storage();
+    let builder = fake.builder().endpoint(format!("http://{}", silent.local_addr().unwrap()));
+    let storage = builder.first_endpoint(1).connect_lazily().unwrap().storage();
     // A delete is never sent twice.
     assert!(!storage.delete("a", Condition::None).await.unwrap());
 }

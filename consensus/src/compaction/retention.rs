@@ -21,31 +21,15 @@ pub(super) struct Retention {
 
 impl Retention {
     /// While the group is being written to.
-    pub(super) const BUSY: Self = Self {
-        keep: 16 << 20,
-        step: 128 << 20,
-        lag: u64::MAX,
-    };
+    pub(super) const BUSY: Self = Self { keep: 16 << 20, step: 128 << 20, lag: u64::MAX };
     /// Once it is not. Small, because it counts for each group of the node.
-    pub(super) const IDLE: Self = Self {
-        keep: 4 << 20,
-        step: 4 << 20,
-        lag: u64::MAX,
-    };
+    pub(super) const IDLE: Self = Self { keep: 4 << 20, step: 4 << 20, lag: u64::MAX };
     /// While the disk is short of space. Followers are then likely to be short too, and to refuse a snapshot.
-    pub(super) const SHORT: Self = Self {
-        keep: 4 << 20,
-        step: 1 << 20,
-        lag: 64 << 20,
-    };
+    pub(super) const SHORT: Self = Self { keep: 4 << 20, step: 1 << 20, lag: 64 << 20 };
 
     /// The same, with no limit above `bytes`.
     pub(super) fn at_most(self, bytes: u64) -> Self {
-        Self {
-            keep: self.keep.min(bytes),
-            step: self.step.min(bytes),
-            lag: self.lag.min(bytes),
-        }
+        Self { keep: self.keep.min(bytes), step: self.step.min(bytes), lag: self.lag.min(bytes) }
     }
 
     /// The index up to which the log is due to be purged.
@@ -77,11 +61,7 @@ mod tests {
         (1..=entries).for_each(|index| sizes.push(index, 1 << 20));
         let mut status = status(entries, entries, None);
         if let Some(matched) = follower {
-            let follower = FollowerStatus {
-                matched: Some(matched),
-                lag: entries - matched,
-                silent_for: Some(SILENCE),
-            };
+            let follower = FollowerStatus { matched: Some(matched), lag: entries - matched, silent_for: Some(SILENCE) };
             status.followers.insert(2, follower);
         }
         retention.at_most(512 << 20).cut(&status, &sizes)

@@ -20,10 +20,7 @@ const SEED: u64 = 0x5EED;
 /// Command `number` as key and value; the same in every process.
 fn command(number: u64) -> (String, String) {
     let mut random = StdRng::seed_from_u64(SEED ^ number);
-    (
-        format!("key{}", random.random_range(0..KEYS)),
-        format!("{number}-{}", random.random::<u32>()),
-    )
+    (format!("key{}", random.random_range(0..KEYS)), format!("{number}-{}", random.random::<u32>()))
 }
 
 /// The map after the first `count` commands.
@@ -37,9 +34,7 @@ struct Acknowledged {
 
 impl Acknowledged {
     fn new(dir: &Path) -> Self {
-        Self {
-            path: dir.join("acknowledged"),
-        }
+        Self { path: dir.join("acknowledged") }
     }
 
     fn read(&self) -> u64 {
@@ -55,14 +50,8 @@ impl Acknowledged {
 fn check(node: &SingleNode, acknowledged: u64) -> u64 {
     let state = node.state_machine.state();
     let applied = state.applied_commands;
-    assert!(
-        applied >= acknowledged,
-        "{acknowledged} commands were acknowledged, {applied} are there"
-    );
-    assert!(
-        applied <= acknowledged + 3,
-        "at most one batch was under way"
-    );
+    assert!(applied >= acknowledged, "{acknowledged} commands were acknowledged, {applied} are there");
+    assert!(applied <= acknowledged + 3, "at most one batch was under way");
     assert_eq!(state.values, model(applied));
     applied
 }
@@ -85,18 +74,11 @@ async fn work() {
                 Bytes::from(format!("{key}={value}"))
             })
             .collect();
-        let written = node
-            .raft
-            .client_write(Batch::pack(&commands))
-            .await
-            .unwrap();
+        let written = node.raft.client_write(Batch::pack(&commands)).await.unwrap();
         let before: Vec<Bytes> = (next..next + count)
             .map(|number| Bytes::from(model(number).remove(&command(number).0).unwrap_or_default()))
             .collect();
-        assert_eq!(
-            written.data.0, before,
-            "each command is answered by its own reply"
-        );
+        assert_eq!(written.data.0, before, "each command is answered by its own reply");
         next += count;
         acknowledged.write(next);
         batches += 1;

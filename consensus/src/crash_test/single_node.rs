@@ -8,9 +8,7 @@ use std::time::Duration;
 
 use openraft::errors::{RPCError, ReplicationClosed, StreamingError, Unreachable};
 use openraft::network::{RPCOption, RaftNetworkFactory, RaftNetworkV2};
-use openraft::raft::{
-    AppendEntriesRequest, AppendEntriesResponse, SnapshotResponse, VoteRequest, VoteResponse,
-};
+use openraft::raft::{AppendEntriesRequest, AppendEntriesResponse, SnapshotResponse, VoteRequest, VoteResponse};
 use openraft::{AnyError, Config, OptionalSend, Raft, SnapshotPolicy};
 
 use crate::log_engine::{LogEngine, LogOptions};
@@ -49,31 +47,15 @@ impl SingleNode {
             ..Config::default()
         };
         let config = Arc::new(config.validate().unwrap());
-        let raft = Raft::new(1, config, NoNetwork, log, store.clone())
-            .await
-            .unwrap();
+        let raft = Raft::new(1, config, NoNetwork, log, store.clone()).await.unwrap();
         if raft.is_initialized().await.unwrap() {
             raft.trigger().elect(false).await.unwrap();
         } else {
-            raft.initialize(BTreeMap::from([(
-                1,
-                Peer {
-                    address: "here".into(),
-                },
-            )]))
-            .await
-            .unwrap();
+            raft.initialize(BTreeMap::from([(1, Peer { address: "here".into() })])).await.unwrap();
         }
-        raft.wait(Some(PATIENCE))
-            .current_leader(1, "elected")
-            .await
-            .unwrap();
+        raft.wait(Some(PATIENCE)).current_leader(1, "elected").await.unwrap();
         raft.wait_for_recovery(Some(PATIENCE)).await.unwrap();
-        Self {
-            raft,
-            store,
-            state_machine,
-        }
+        Self { raft, store, state_machine }
     }
 
     /// Builds a snapshot and waits until the log is purged behind it.
@@ -81,15 +63,9 @@ impl SingleNode {
         let applied = self.raft.metrics().borrow_watched().last_applied.unwrap();
         self.raft.trigger().snapshot().await.unwrap();
         let purged = |metrics: &openraft::RaftMetrics<TypeConfig>| {
-            metrics
-                .purged
-                .is_some_and(|purged| purged.index + 3 >= applied.index)
+            metrics.purged.is_some_and(|purged| purged.index + 3 >= applied.index)
         };
-        self.raft
-            .wait(Some(PATIENCE))
-            .metrics(purged, "purged")
-            .await
-            .unwrap();
+        self.raft.wait(Some(PATIENCE)).metrics(purged, "purged").await.unwrap();
     }
 }
 

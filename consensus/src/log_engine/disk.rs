@@ -56,13 +56,7 @@ pub(crate) trait LogDisk: Send + Sync + 'static {
 
     /// Entries of `group` in `from..to` in index order, stopping after the first entry that brings
     /// the total to `bytes_max` or more. Whether indexes are missing is for the caller to judge.
-    fn read_entries(
-        &self,
-        group: GroupId,
-        from: u64,
-        to: u64,
-        bytes_max: usize,
-    ) -> io::Result<Vec<RawEntry>>;
+    fn read_entries(&self, group: GroupId, from: u64, to: u64, bytes_max: usize) -> io::Result<Vec<RawEntry>>;
 
     /// Every hard-state record of every group, in key order.
     fn read_hard(&self) -> io::Result<Vec<(HardKey, Vec<u8>)>>;

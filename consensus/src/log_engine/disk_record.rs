@@ -74,11 +74,7 @@ pub(super) fn describe(write: &DiskWrite, content: &Content) -> io::Result<Optio
                 Ok::<_, io::Error>((ballot, vote.committed))
             };
             let before = content.hard.get(key).map(|record| decode(record));
-            Ok(Some(DiskRecord::Vote {
-                group: key.group,
-                vote: decode(record)?,
-                before: before.transpose()?,
-            }))
+            Ok(Some(DiskRecord::Vote { group: key.group, vote: decode(record)?, before: before.transpose()? }))
         }
         _ => Ok(None),
     }

@@ -11,9 +11,7 @@ use crate::types::GroupId;
 pub enum LogError {
     /// A write or sync failed earlier, so what is on disk is unknown. The node must stop; after a
     /// restart the log is read back and the rest comes from the other replicas.
-    #[error(
-        "log storage failed earlier and rejects all operations until the node is restarted: {reason}"
-    )]
+    #[error("log storage failed earlier and rejects all operations until the node is restarted: {reason}")]
     Poisoned {
         /// The first failure.
         reason: String,
@@ -45,9 +43,7 @@ pub enum LogError {
         expected: u64,
     },
     /// Last entry and last-log-id record disagree: the disk lost or kept something it must not.
-    #[error(
-        "log of {group} ends at {found}, but the recorded end is {recorded}; restore this node from its peers"
-    )]
+    #[error("log of {group} ends at {found}, but the recorded end is {recorded}; restore this node from its peers")]
     Inconsistent {
         /// Whose log.
         group: GroupId,
@@ -81,10 +77,7 @@ pub enum LogError {
 impl LogError {
     /// Whether a node must not start on this log, because it would break a promise that it has made.
     pub fn forbids_start(&self) -> bool {
-        matches!(
-            self,
-            Self::TailLost { .. } | Self::WatermarkDamaged { .. } | Self::Inconsistent { .. }
-        )
+        matches!(self, Self::TailLost { .. } | Self::WatermarkDamaged { .. } | Self::Inconsistent { .. })
     }
 }
 

@@ -72,10 +72,7 @@ pub(crate) enum Checked {
 impl Group {
     /// A group with an empty log.
     pub(crate) fn new(id: GroupId) -> Self {
-        Self {
-            id,
-            state: Mutex::default(),
-        }
+        Self { id, state: Mutex::default() }
     }
 
     /// A group as its hard-state records describe it. `read` fetches entries from disk, to check that
@@ -99,40 +96,26 @@ impl Group {
         state.last = recorded_last.max(state.purged);
         let after_purged = state.purged.map_or(0, |purged| purged.index + 1);
         if let Some(recorded) = recorded_last.filter(|last| last.index >= after_purged) {
-            let inconsistent = |found: String| LogError::Inconsistent {
-                group: id,
-                found,
-                recorded: recorded.to_string(),
-            };
+            let inconsistent =
+                |found: String| LogError::Inconsistent { group: id, found, recorded: recorded.to_string() };
             let last = read(recorded.index, u64::MAX)?;
             let [last] = last.as_slice() else {
-                return Err(
-                    inconsistent(format!("{} entries at or after that index", last.len())).into(),
-                );
+                return Err(inconsistent(format!("{} entries at or after that index", last.len())).into());
             };
             let entry = decode(last)?;
             if entry.log_id != recorded {
                 return Err(inconsistent(entry.log_id.to_string()).into());
             }
-            state.first = read(after_purged, u64::MAX)?
-                .first()
-                .map(|entry| entry.index);
+            state.first = read(after_purged, u64::MAX)?.first().map(|entry| entry.index);
             if let (Some(purged), Some(first)) = (state.purged, state.first)
                 && first != purged.index + 1
             {
-                return Err(LogError::Hole {
-                    group: id,
-                    index: purged.index + 1,
-                }
-                .into());
+                return Err(LogError::Hole { group: id, index: purged.index + 1 }.into());
             }
         }
         // The committed position is written without a sync of its own, but after the entries it covers.
         state.committed = state.committed.min(state.last);
-        Ok(Self {
-            id,
-            state: Mutex::new(state),
-        })
+        Ok(Self { id, state: Mutex::new(state) })
     }
 
     pub(crate) fn id(&self) -> GroupId {
@@ -165,28 +148,14 @@ impl Group {
     }
 
     /// Plans a read of `from..to`, limited to about `bytes_max` of the tail.
-    pub(crate) fn plan_read(
-        &self,
-        from: u64,
-        to: u64,
-        bytes_max: usize,
-    ) -> Result<ReadPlan, LogError> {
+    pub(crate) fn plan_read(&self, from: u64, to: u64, bytes_max: usize) -> Result<ReadPlan, LogError> {
         let state = self.lock()?;
         let end = state.last.map_or(0, |last| last.index.saturating_add(1));
         let from = from.max(state.first.unwrap_or(end));
         let to = to.min(end).max(from);
         let disk_to = state.tail.start().unwrap_or(end).clamp(from, to);
-        let tail = if disk_to < to {
-            state.tail.read(disk_to, to, bytes_max)
-        } else {
-            Vec::new()
-        };
-        Ok(ReadPlan {
-            from,
-            disk_to,
-            tail,
-            truncations: state.truncations,
-        })
+        let tail = if disk_to < to { state.tail.read(disk_to, to, bytes_max) } else { Vec::new() };
+        Ok(ReadPlan { from, disk_to, tail, truncations: state.truncations })
     }
 
     /// Judges what a plan's disk part returned: entries in index order, complete up to the last one.
@@ -202,25 +171,16 @@ impl Group {
         }
         // A purge meanwhile may have removed the first entries, and only those.
         let first = state.first.unwrap_or(plan.disk_to).max(plan.from);
-        let entries: Vec<Entry> = entries
-            .into_iter()
-            .filter(|entry| entry.log_id.index >= first)
-            .collect();
+        let entries: Vec<Entry> = entries.into_iter().filter(|entry| entry.log_id.index >= first).collect();
         let mut expected = first;
         for entry in &entries {
             if entry.log_id.index != expected {
-                return Err(LogError::Hole {
-                    group: self.id,
-                    index: expected,
-                });
+                return Err(LogError::Hole { group: self.id, index: expected });
             }
             expected += 1;
         }
         if expected < plan.disk_to && (entries.is_empty() || !bytes_cut) {
-            return Err(LogError::Hole {
-                group: self.id,
-                index: expected,
-            });
+            return Err(LogError::Hole { group: self.id, index: expected });
         }
         Ok(Checked::Valid(entries))
     }
@@ -230,10 +190,7 @@ impl Group {
 pub(crate) fn decode(raw: &RawEntry) -> io::Result<Entry> {
     let entry = records::decode_entry(&raw.record)?;
     if entry.log_id.index != raw.index {
-        let message = format!(
-            "log entry {} is stored under index {}",
-            entry.log_id, raw.index
-        );
+        let message = format!("log entry {} is stored under index {}", entry.log_id, raw.index);
         return Err(io::Error::new(io::ErrorKind::InvalidData, message));
     }
     Ok(entry)
@@ -246,11 +203,7 @@ impl LogState {
         for entry in entries {
             let found = entry.log_id.index;
             if let Some(expected) = expected.filter(|expected| *expected != found) {
-                return Err(LogError::NotConsecutive {
-                    group,
-                    found,
-                    expected,
-                });
+                return Err(LogError::NotConsecutive { group, found, expected });
             }
             expected = Some(found + 1);
         }
@@ -258,7 +211,7 @@ impl LogState {
         for entry in entries {
             self.first.get_or_insert(entry.log_id.index);
             self.last = Some(entry.log_id);
-            (self.sizes).push(entry.log_id.index, entry_cost_bytes(entry) as u64);
+            self.sizes.push(entry.log_id.index, entry_cost_bytes(entry) as u64);
             self.tail.push(entry.clone(), self.next_ticket);
         }
         Ok(self.next_ticket)
@@ -277,10 +230,7 @@ impl LogState {
         if self.first.is_some_and(|first| first >= from) {
             self.first = None;
         }
-        Some(Operation::Truncate {
-            from,
-            last: self.last,
-        })
+        Some(Operation::Truncate { from, last: self.last })
     }
 
     /// Forgets the log up to `upto`, inclusive; returns the write that must follow, if any.
@@ -317,11 +267,7 @@ impl LogState {
 
     fn purge_flushed(&mut self) -> Option<Operation> {
         let (purged, flushed) = (self.purged?, self.flushed?);
-        self.purge_on_disk(if flushed.index < purged.index {
-            flushed
-        } else {
-            purged
-        })
+        self.purge_on_disk(if flushed.index < purged.index { flushed } else { purged })
     }
 
     fn purge_on_disk(&mut self, upto: LogId) -> Option<Operation> {
@@ -331,11 +277,7 @@ impl LogState {
             None => 0,
         };
         self.purged_on_disk = Some(upto);
-        Some(Operation::Purge {
-            from,
-            upto,
-            last: self.last,
-        })
+        Some(Operation::Purge { from, upto, last: self.last })
     }
 
     /// Up to where the state machine's effects are durable.

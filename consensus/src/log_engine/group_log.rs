@@ -79,8 +79,7 @@ impl GroupLog {
         } else {
             plan.tail.into_iter().next()
         };
-        Ok(entry
-            .is_some_and(|entry| entry.log_id.index == applied.index && entry.log_id != applied))
+        Ok(entry.is_some_and(|entry| entry.log_id.index == applied.index && entry.log_id != applied))
     }
 
     /// Up to where the state machine's effects are durable.
@@ -95,9 +94,7 @@ impl GroupLog {
 
     /// The engine that holds this log.
     pub(crate) fn engine(&self) -> LogEngine {
-        LogEngine {
-            engine: self.engine.clone(),
-        }
+        LogEngine { engine: self.engine.clone() }
     }
 
     /// Returns when every change submitted before is durable.
@@ -108,10 +105,7 @@ impl GroupLog {
     }
 
     /// Changes the state and submits the operation that makes the change durable, as one step.
-    fn change(
-        &self,
-        change: impl FnOnce(&mut super::group::LogState) -> Option<Operation>,
-    ) -> io::Result<()> {
+    fn change(&self, change: impl FnOnce(&mut super::group::LogState) -> Option<Operation>) -> io::Result<()> {
         self.engine.poison.check()?;
         let mut state = self.group.lock()?;
         if let Some(operation) = change(&mut state) {
@@ -135,15 +129,11 @@ impl GroupLog {
             }
             let entries = self.read_disk(plan.from, plan.disk_to, limit).await?;
             let bytes: usize = entries.iter().map(entry_cost_bytes).sum();
-            let Checked::Valid(mut entries) =
-                self.group.check_read(&plan, entries, bytes_max.is_some())?
-            else {
+            let Checked::Valid(mut entries) = self.group.check_read(&plan, entries, bytes_max.is_some())? else {
                 continue;
             };
             Counters::add(&self.engine.counters.disk_reads, entries.len());
-            let complete = entries
-                .last()
-                .is_none_or(|last| last.log_id.index + 1 == plan.disk_to);
+            let complete = entries.last().is_none_or(|last| last.log_id.index + 1 == plan.disk_to);
             if complete && bytes < limit {
                 Counters::add(&self.engine.counters.tail_reads, plan.tail.len());
                 entries.append(&mut plan.tail);
@@ -155,17 +145,8 @@ impl GroupLog {
     async fn read_disk(&self, from: u64, to: u64, bytes_max: usize) -> io::Result<Vec<Entry>> {
         let disk = self.engine.disk.clone();
         let group = self.id();
-        let read = move || {
-            disk.read_entries(group, from, to, bytes_max)?
-                .iter()
-                .map(decode)
-                .collect()
-        };
-        if self.engine.disk.reads_block() {
-            run_blocking(read).await?
-        } else {
-            read()
-        }
+        let read = move || disk.read_entries(group, from, to, bytes_max)?.iter().map(decode).collect();
+        if self.engine.disk.reads_block() { run_blocking(read).await? } else { read() }
     }
 }
 
@@ -228,13 +209,8 @@ impl RaftLogReader<TypeConfig> for GroupLog {
         Ok(self.group.lock()?.vote)
     }
 
-    async fn limited_get_log_entries(
-        &mut self,
-        start: u64,
-        end: u64,
-    ) -> Result<Vec<Entry>, io::Error> {
-        self.read(start, end, Some(self.engine.options.read_bytes_max))
-            .await
+    async fn limited_get_log_entries(&mut self, start: u64, end: u64) -> Result<Vec<Entry>, io::Error> {
+        self.read(start, end, Some(self.engine.options.read_bytes_max)).await
     }
 
     async fn entries_stream<RB>(
@@ -245,12 +221,7 @@ impl RaftLogReader<TypeConfig> for GroupLog {
         RB: RangeBounds<u64> + Clone + Debug + OptionalSend,
     {
         let (next, to) = bounds(range);
-        let start = EntryStream {
-            log: self.clone(),
-            next,
-            to,
-            ready: VecDeque::new(),
-        };
+        let start = EntryStream { log: self.clone(), next, to, ready: VecDeque::new() };
         Box::pin(stream::try_unfold(start, EntryStream::advance))
     }
 }
@@ -260,10 +231,7 @@ impl RaftLogStorage<TypeConfig> for GroupLog {
 
     async fn get_log_state(&mut self) -> Result<LogState<TypeConfig>, io::Error> {
         let state = self.group.lock()?;
-        Ok(LogState {
-            last_purged_log_id: state.purged,
-            last_log_id: state.last,
-        })
+        Ok(LogState { last_purged_log_id: state.purged, last_log_id: state.last })
     }
 
     async fn get_log_reader(&mut self) -> Self {
@@ -289,33 +257,17 @@ impl RaftLogStorage<TypeConfig> for GroupLog {
         Ok(self.group.lock()?.committed)
     }
 
-    async fn append<I>(
-        &mut self,
-        entries: I,
-        callback: IOFlushed<TypeConfig>,
-    ) -> Result<(), io::Error>
+    async fn append<I>(&mut self, entries: I, callback: IOFlushed<TypeConfig>) -> Result<(), io::Error>
     where
         I: IntoIterator<Item = Entry> + OptionalSend,
         I::IntoIter: OptionalSend,
     {
         let entries: Vec<Entry> = entries.into_iter().collect();
-        let room = self
-            .engine
-            .queue
-            .room(entries.iter().map(entry_cost_bytes).sum())
-            .await?;
+        let room = self.engine.queue.room(entries.iter().map(entry_cost_bytes).sum()).await?;
         self.engine.poison.check()?;
         let mut state = self.group.lock()?;
         let ticket = state.append(self.id(), &entries)?;
-        self.engine.queue.push(
-            &self.group,
-            Operation::Append {
-                entries,
-                ticket,
-                callback,
-                room,
-            },
-        )?;
+        self.engine.queue.push(&self.group, Operation::Append { entries, ticket, callback, room })?;
         drop(state);
         self.engine.pump_inline();
         Ok(())

@@ -28,31 +28,17 @@ impl LogKey {
 
     /// Reads a key back; anything that is not one is corruption.
     pub(crate) fn decode(key: &[u8]) -> io::Result<Self> {
-        let invalid = || {
-            io::Error::new(
-                io::ErrorKind::InvalidData,
-                format!("log key of {} bytes", key.len()),
-            )
-        };
+        let invalid = || io::Error::new(io::ErrorKind::InvalidData, format!("log key of {} bytes", key.len()));
         let (group, index) = key.split_first_chunk::<4>().ok_or_else(invalid)?;
         let index: [u8; 8] = index.try_into().map_err(|_| invalid())?;
-        Ok(Self {
-            group: GroupId(u32::from_be_bytes(*group)),
-            index: u64::from_be_bytes(index),
-        })
+        Ok(Self { group: GroupId(u32::from_be_bytes(*group)), index: u64::from_be_bytes(index) })
     }
 
     /// The smallest key after every entry of `group`; one byte longer than a key, so that it exists
     /// for the last group and index too.
     pub(crate) fn end_of_group(group: GroupId) -> [u8; Self::BYTES + 1] {
         let mut key = [0; Self::BYTES + 1];
-        key[..Self::BYTES].copy_from_slice(
-            &Self {
-                group,
-                index: u64::MAX,
-            }
-            .encode(),
-        );
+        key[..Self::BYTES].copy_from_slice(&Self { group, index: u64::MAX }.encode());
         key
     }
 }
@@ -98,29 +84,16 @@ impl HardKey {
 
     /// Reads a key back; anything that is not one is corruption or a later release's record.
     pub(crate) fn decode(key: &[u8]) -> io::Result<Self> {
-        let invalid = || {
-            io::Error::new(
-                io::ErrorKind::InvalidData,
-                format!("unknown hard-state key {key:02x?}"),
-            )
-        };
+        let invalid = || io::Error::new(io::ErrorKind::InvalidData, format!("unknown hard-state key {key:02x?}"));
         let (group, kind) = key.split_first_chunk::<4>().ok_or_else(invalid)?;
         let [kind] = *kind else { return Err(invalid()) };
-        let kind = HardKind::ALL
-            .into_iter()
-            .find(|k| *k as u8 == kind)
-            .ok_or_else(invalid)?;
-        Ok(Self {
-            group: GroupId(u32::from_be_bytes(*group)),
-            kind,
-        })
+        let kind = HardKind::ALL.into_iter().find(|k| *k as u8 == kind).ok_or_else(invalid)?;
+        Ok(Self { group: GroupId(u32::from_be_bytes(*group)), kind })
     }
 
     /// Every kind of record of `group`.
     pub(crate) fn all_of(group: GroupId) -> impl Iterator<Item = Self> {
-        HardKind::ALL
-            .into_iter()
-            .map(move |kind| Self { group, kind })
+        HardKind::ALL.into_iter().map(move |kind| Self { group, kind })
     }
 }
 
@@ -130,23 +103,12 @@ mod tests {
 
     #[test]
     fn keys_have_golden_bytes() {
-        let key = LogKey {
-            group: GroupId(0x0102_0304),
-            index: 0x0506_0708_090A_0B0C,
-        };
+        let key = LogKey { group: GroupId(0x0102_0304), index: 0x0506_0708_090A_0B0C };
         assert_eq!(key.encode(), [1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12]);
         assert_eq!(LogKey::decode(&key.encode()).unwrap(), key);
-        let key = HardKey {
-            group: GroupId(258),
-            kind: HardKind::Vote,
-        };
+        let key = HardKey { group: GroupId(258), kind: HardKind::Vote };
         assert_eq!(key.encode(), [0, 0, 1, 2, b'v']);
-        assert_eq!(
-            HardKey::all_of(GroupId(0))
-                .map(|k| k.encode()[4])
-                .collect::<Vec<_>>(),
-            b"clpv"
-        );
+        assert_eq!(HardKey::all_of(GroupId(0)).map(|k| k.encode()[4]).collect::<Vec<_>>(), b"clpv");
         for key in HardKey::all_of(GroupId(9)) {
             assert_eq!(HardKey::decode(&key.encode()).unwrap(), key);
         }
@@ -159,14 +121,7 @@ mod tests {
         let mut keys = Vec::new();
         for group in groups {
             for index in indexes {
-                keys.push(
-                    LogKey {
-                        group: GroupId(group),
-                        index,
-                    }
-                    .encode()
-                    .to_vec(),
-                );
+                keys.push(LogKey { group: GroupId(group), index }.encode().to_vec());
             }
             keys.push(LogKey::end_of_group(GroupId(group)).to_vec());
         }

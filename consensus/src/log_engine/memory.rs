@@ -106,11 +106,7 @@ impl MemoryDisk {
         for write in unsynced.iter().take(kept).flatten() {
             state.durable.apply(write);
         }
-        state.synced_bytes += unsynced
-            .iter()
-            .take(kept)
-            .map(|b| log_bytes(b))
-            .sum::<usize>();
+        state.synced_bytes += unsynced.iter().take(kept).map(|b| log_bytes(b)).sum::<usize>();
         state.visible = state.durable.clone();
         state.off = false;
         state.fail_sync_at = None;
@@ -123,13 +119,10 @@ impl MemoryDisk {
     pub fn crash_tearing(&self, mut survives: impl FnMut() -> bool) -> usize {
         let kept = {
             let state = self.state.lock();
-            let ends = state
-                .unsynced
-                .iter()
-                .scan(state.synced_bytes, |end, batch| {
-                    *end += log_bytes(batch);
-                    Some(*end)
-                });
+            let ends = state.unsynced.iter().scan(state.synced_bytes, |end, batch| {
+                *end += log_bytes(batch);
+                Some(*end)
+            });
             let ends: Vec<usize> = ends.collect();
             let first = state.synced_bytes / SECTOR_BYTES;
             let last = ends.last().map_or(first, |end| end.div_ceil(SECTOR_BYTES));
@@ -144,10 +137,7 @@ impl MemoryDisk {
     /// The disk as one run of a process has it: dead after the next crash.
     pub fn mount(self: &Arc<Self>) -> MountedDisk {
         let cycle = self.state.lock().cycles;
-        MountedDisk {
-            disk: self.clone(),
-            cycle,
-        }
+        MountedDisk { disk: self.clone(), cycle }
     }
 
     /// Number of batches that a crash may lose.
@@ -202,11 +192,7 @@ impl MemoryDisk {
     /// What was written since the last call.
     pub fn take_records(&self) -> Vec<DiskRecord> {
         let mut state = self.state.lock();
-        state
-            .records
-            .as_mut()
-            .map(std::mem::take)
-            .unwrap_or_default()
+        state.records.as_mut().map(std::mem::take).unwrap_or_default()
     }
 }
 
@@ -255,13 +241,7 @@ impl State {
         Ok(())
     }
 
-    fn read_entries(
-        &mut self,
-        group: GroupId,
-        from: u64,
-        to: u64,
-        bytes_max: usize,
-    ) -> io::Result<Vec<RawEntry>> {
+    fn read_entries(&mut self, group: GroupId, from: u64, to: u64, bytes_max: usize) -> io::Result<Vec<RawEntry>> {
         let mut entries = Vec::new();
         let mut bytes = 0;
         if from >= to {
@@ -277,10 +257,7 @@ impl State {
                 let message = "simulated block checksum mismatch";
                 return Err(io::Error::new(io::ErrorKind::InvalidData, message));
             }
-            entries.push(RawEntry {
-                index: key.index,
-                record: record.clone(),
-            });
+            entries.push(RawEntry { index: key.index, record: record.clone() });
             bytes += record.len();
             if bytes >= bytes_max {
                 break;
@@ -291,9 +268,7 @@ impl State {
 
     fn read_hard(&self) -> Vec<(HardKey, Vec<u8>)> {
         let records = self.visible.hard.iter();
-        records
-            .map(|(key, record)| (*key, record.clone()))
-            .collect()
+        records.map(|(key, record)| (*key, record.clone())).collect()
     }
 }
 
@@ -306,13 +281,7 @@ impl LogDisk for MemoryDisk {
         self.state.lock().sync()
     }
 
-    fn read_entries(
-        &self,
-        group: GroupId,
-        from: u64,
-        to: u64,
-        bytes_max: usize,
-    ) -> io::Result<Vec<RawEntry>> {
+    fn read_entries(&self, group: GroupId, from: u64, to: u64, bytes_max: usize) -> io::Result<Vec<RawEntry>> {
         self.state.lock().read_entries(group, from, to, bytes_max)
     }
 
@@ -337,9 +306,7 @@ impl MountedDisk {
     fn state(&self) -> io::Result<MutexGuard<'_, State>> {
         let state = self.disk.state.lock();
         if state.cycles != self.cycle {
-            return Err(io::Error::other(
-                "the process that had this disk was killed",
-            ));
+            return Err(io::Error::other("the process that had this disk was killed"));
         }
         Ok(state)
     }
@@ -354,13 +321,7 @@ impl LogDisk for MountedDisk {
         self.state()?.sync()
     }
 
-    fn read_entries(
-        &self,
-        group: GroupId,
-        from: u64,
-        to: u64,
-        bytes_max: usize,
-    ) -> io::Result<Vec<RawEntry>> {
+    fn read_entries(&self, group: GroupId, from: u64, to: u64, bytes_max: usize) -> io::Result<Vec<RawEntry>> {
         self.state()?.read_entries(group, from, to, bytes_max)
     }
 
@@ -382,10 +343,7 @@ mod tests {
 
     fn record(bytes: usize) -> Vec<DiskWrite> {
         let kind = HardKind::Vote;
-        vec![DiskWrite::PutHard(
-            HardKey { group: GROUP, kind },
-            vec![bytes as u8; bytes],
-        )]
+        vec![DiskWrite::PutHard(HardKey { group: GROUP, kind }, vec![bytes as u8; bytes])]
     }
 
     fn kept(disk: &MemoryDisk) -> Option<usize> {
@@ -404,13 +362,9 @@ mod tests {
 
     #[test]
     fn a_crash_keeps_the_batches_before_the_first_torn_one() {
-        for (lost_sector, whole, last) in [
-            (0, 0, None),
-            (1, 1, Some(450)),
-            (2, 1, Some(450)),
-            (3, 2, Some(1000)),
-            (4, 3, Some(200)),
-        ] {
+        for (lost_sector, whole, last) in
+            [(0, 0, None), (1, 1, Some(450)), (2, 1, Some(450)), (3, 2, Some(1000)), (4, 3, Some(200))]
+        {
             let disk = unsynced();
             let mut sector = 0;
             let survives = || {

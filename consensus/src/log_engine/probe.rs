@@ -55,35 +55,19 @@ struct Feed {
 
 /// Appends to a new log in the empty folder `dir` and reports how fast that was. What it wrote stays
 /// there for the caller to remove.
-pub async fn probe(
-    dir: &Path,
-    log_options: LogOptions,
-    options: &ProbeOptions,
-) -> io::Result<ProbeReport> {
+pub async fn probe(dir: &Path, log_options: LogOptions, options: &ProbeOptions) -> io::Result<ProbeReport> {
     let dir = dir.to_owned();
     let open = move || LogEngine::open(&dir, log_options);
-    let engine = tokio::task::spawn_blocking(open)
-        .await
-        .map_err(io::Error::other)??;
-    let feeds: Vec<_> = (0..GROUPS)
-        .map(|group| {
-            Arc::new(Mutex::new(Feed {
-                log: engine.group(GroupId(group)),
-                next: 0,
-            }))
-        })
-        .collect();
+    let engine = tokio::task::spawn_blocking(open).await.map_err(io::Error::other)??;
+    let feeds: Vec<_> =
+        (0..GROUPS).map(|group| Arc::new(Mutex::new(Feed { log: engine.group(GroupId(group)), next: 0 }))).collect();
     let command = Bytes::from(vec![b'x'; options.entry_bytes]);
     let started = Instant::now();
     let deadline = started + options.duration;
     let mut waiters = Vec::with_capacity(options.waiters);
     for waiter in 0..options.waiters {
         let feed = feeds[waiter % feeds.len()].clone();
-        waiters.push(tokio::spawn(wait_repeatedly(
-            feed,
-            command.clone(),
-            deadline,
-        )));
+        waiters.push(tokio::spawn(wait_repeatedly(feed, command.clone(), deadline)));
     }
     let mut latencies = Vec::new();
     for waiter in waiters {
@@ -93,12 +77,7 @@ pub async fn probe(
     let stats = engine.stats();
     engine.close().await?;
     latencies.sort_unstable();
-    let percentile = |percent: usize| {
-        latencies
-            .get(latencies.len() * percent / 100)
-            .copied()
-            .unwrap_or_default()
-    };
+    let percentile = |percent: usize| latencies.get(latencies.len() * percent / 100).copied().unwrap_or_default();
     Ok(ProbeReport {
         appends: latencies.len() as u64,
         elapsed,
@@ -108,19 +87,12 @@ pub async fn probe(
     })
 }
 
-async fn wait_repeatedly(
-    feed: Arc<Mutex<Feed>>,
-    command: Bytes,
-    deadline: Instant,
-) -> io::Result<Vec<Duration>> {
+async fn wait_repeatedly(feed: Arc<Mutex<Feed>>, command: Bytes, deadline: Instant) -> io::Result<Vec<Duration>> {
     let mut latencies = Vec::new();
     while Instant::now() < deadline {
         let started = Instant::now();
         let (done, flushed) = TypeConfig::oneshot();
-        feed.lock()
-            .await
-            .append(&command, IOFlushed::signal(done))
-            .await?;
+        feed.lock().await.append(&command, IOFlushed::signal(done)).await?;
         flushed.await.map_err(io::Error::other)??;
         latencies.push(started.elapsed());
     }
@@ -130,15 +102,7 @@ async fn wait_repeatedly(
 impl Feed {
     async fn append(&mut self, command: &Bytes, done: IOFlushed<TypeConfig>) -> io::Result<()> {
         let payload = EntryPayload::Normal(Batch::pack([command]));
-        self.log
-            .append(
-                [Entry {
-                    log_id: log_id(self.next),
-                    payload,
-                }],
-                done,
-            )
-            .await?;
+        self.log.append([Entry { log_id: log_id(self.next), payload }], done).await?;
         self.next += 1;
         if self.next > ENTRIES_KEPT && self.next.is_multiple_of(PURGE_STEP) {
             let upto = log_id(self.next - ENTRIES_KEPT);
@@ -150,11 +114,5 @@ impl Feed {
 }
 
 fn log_id(index: u64) -> LogId {
-    LogId::new(
-        LeaderId {
-            term: 1,
-            node_id: 1,
-        },
-        index,
-    )
+    LogId::new(LeaderId { term: 1, node_id: 1 }, index)
 }

@@ -25,46 +25,27 @@ pub(crate) struct Room {
 /// One change, waiting to be written.
 pub(crate) enum Operation {
     /// Entries that continue the group's log. Synced.
-    Append {
-        entries: Vec<Entry>,
-        ticket: Ticket,
-        callback: IOFlushed<TypeConfig>,
-        room: Room,
-    },
+    Append { entries: Vec<Entry>, ticket: Ticket, callback: IOFlushed<TypeConfig>, room: Room },
     /// A vote. Synced.
-    Vote {
-        vote: Vote,
-        done: oneshot::Sender<Result<(), LogError>>,
-        room: Room,
-    },
+    Vote { vote: Vote, done: oneshot::Sender<Result<(), LogError>>, room: Room },
     /// Removes the entries from an index on. Durable with the next append at the latest, which is all
     /// that Raft asks for: until then the old entries only reappear as what they were, uncommitted.
     Truncate { from: u64, last: Option<LogId> },
     /// Removes the entries up to a log id. Not synced: what reappears is merely old.
-    Purge {
-        from: u64,
-        upto: LogId,
-        last: Option<LogId>,
-    },
+    Purge { from: u64, upto: LogId, last: Option<LogId> },
     /// Notes a committed position. Not synced: it may lag.
     Committed { log_id: Option<LogId> },
     /// Removes the group. Synced.
-    Drop {
-        done: oneshot::Sender<Result<(), LogError>>,
-    },
+    Drop { done: oneshot::Sender<Result<(), LogError>> },
     /// Changes nothing; done when everything before it is durable.
-    Barrier {
-        done: oneshot::Sender<Result<(), LogError>>,
-    },
+    Barrier { done: oneshot::Sender<Result<(), LogError>> },
 }
 
 impl Operation {
     /// Whether someone waits for its durability.
     pub(crate) fn needs_sync(&self) -> bool {
         match self {
-            Self::Append { .. } | Self::Vote { .. } | Self::Drop { .. } | Self::Barrier { .. } => {
-                true
-            }
+            Self::Append { .. } | Self::Vote { .. } | Self::Drop { .. } | Self::Barrier { .. } => true,
             Self::Truncate { .. } | Self::Purge { .. } | Self::Committed { .. } => false,
         }
     }
@@ -123,18 +104,8 @@ impl Queue {
         let bytes = u32::try_from(bytes).unwrap_or(u32::MAX).min(self.bytes_max);
         let closed = |_| LogError::Closed;
         Ok(Room {
-            _bytes: self
-                .bytes
-                .clone()
-                .acquire_many_owned(bytes)
-                .await
-                .map_err(closed)?,
-            _operation: self
-                .operations
-                .clone()
-                .acquire_owned()
-                .await
-                .map_err(closed)?,
+            _bytes: self.bytes.clone().acquire_many_owned(bytes).await.map_err(closed)?,
+            _operation: self.operations.clone().acquire_owned().await.map_err(closed)?,
         })
     }
 
@@ -146,10 +117,7 @@ impl Queue {
             return Err(LogError::Closed);
         }
         let urgent = operation.needs_sync();
-        waiting.operations.push_back(Queued {
-            group: group.clone(),
-            operation,
-        });
+        waiting.operations.push_back(Queued { group: group.clone(), operation });
         if urgent {
             waiting.urgent += 1;
             self.wake.notify_one();
@@ -161,14 +129,8 @@ impl Queue {
     /// `None` when the queue is closed and empty.
     pub(crate) fn take_batch(&self) -> Option<Vec<Queued>> {
         let mut waiting = self.waiting.lock();
-        while waiting.urgent == 0
-            && !waiting.closed
-            && waiting.operations.len() < self.batch_ops_max
-        {
-            let timed_out = self
-                .wake
-                .wait_for(&mut waiting, self.lazy_write_delay)
-                .timed_out();
+        while waiting.urgent == 0 && !waiting.closed && waiting.operations.len() < self.batch_ops_max {
+            let timed_out = self.wake.wait_for(&mut waiting, self.lazy_write_delay).timed_out();
             if timed_out && !waiting.operations.is_empty() {
                 break;
             }

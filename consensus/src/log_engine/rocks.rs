@@ -7,9 +7,8 @@ use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 
 use bytes::Bytes;
 use rocksdb::{
-    BlockBasedOptions, BottommostLevelCompaction, Cache, ColumnFamily, ColumnFamilyDescriptor,
-    CompactOptions, DB, DBCompressionType, DBRecoveryMode, FlushOptions, Options, ReadOptions,
-    WriteBatch, WriteOptions,
+    BlockBasedOptions, BottommostLevelCompaction, Cache, ColumnFamily, ColumnFamilyDescriptor, CompactOptions, DB,
+    DBCompressionType, DBRecoveryMode, FlushOptions, Options, ReadOptions, WriteBatch, WriteOptions,
 };
 
 use super::disk::{DiskWrite, LogDisk, RawEntry};
@@ -81,9 +80,7 @@ impl RocksDisk {
     }
 
     fn family(&self, name: &str) -> io::Result<&ColumnFamily> {
-        self.db
-            .cf_handle(name)
-            .ok_or_else(|| io::Error::other(format!("log database has no column family {name}")))
+        self.db.cf_handle(name).ok_or_else(|| io::Error::other(format!("log database has no column family {name}")))
     }
 
     fn log_property(&self, name: &str) -> io::Result<u64> {
@@ -96,7 +93,7 @@ impl RocksDisk {
     fn compact(&self, blob_cutoff: f64) -> io::Result<()> {
         let log = self.family(LOG)?;
         let families = [log, self.family(HARD)?, self.family(COMMON)?];
-        (self.db.flush_cfs_opt(&families, &FlushOptions::default())).map_err(io_error)?;
+        self.db.flush_cfs_opt(&families, &FlushOptions::default()).map_err(io_error)?;
         let set_cutoff = |cutoff: f64| {
             let cutoff = cutoff.to_string();
             let options = [("blob_garbage_collection_age_cutoff", cutoff.as_str())];
@@ -106,7 +103,7 @@ impl RocksDisk {
         let mut options = CompactOptions::default();
         options.set_exclusive_manual_compaction(false);
         options.set_bottommost_level_compaction(BottommostLevelCompaction::ForceOptimized);
-        (self.db).compact_range_cf_opt(log, None::<&[u8]>, None::<&[u8]>, &options);
+        self.db.compact_range_cf_opt(log, None::<&[u8]>, None::<&[u8]>, &options);
         set_cutoff(BLOB_CUTOFF)
     }
 }
@@ -139,8 +136,7 @@ fn last_batch_on_disk(dir: &Path, options: &LogOptions) -> io::Result<u64> {
         return Ok(0);
     }
     let database = database_options(options);
-    let db = DB::open_cf_descriptors_read_only(&database, dir, families(options), false)
-        .map_err(io_error)?;
+    let db = DB::open_cf_descriptors_read_only(&database, dir, families(options), false).map_err(io_error)?;
     last_batch(&db)
 }
 
@@ -167,9 +163,7 @@ fn database_options(options: &LogOptions) -> Options {
     db.set_compaction_readahead_size(256 << 10);
     // The WAL is bounded by the write buffers; this catches a family that is written rarely and would
     // keep old WAL files alive.
-    db.set_max_total_wal_size(
-        4 * options.write_buffer_bytes as u64 * options.write_buffer_count_max.max(1) as u64,
-    );
+    db.set_max_total_wal_size(4 * options.write_buffer_bytes as u64 * options.write_buffer_count_max.max(1) as u64);
     // Table files are handed to the device as they are written, so that the end of a flush is not a
     // burst that delays the log's syncs. The WAL itself is synced by us.
     db.set_bytes_per_sync(1 << 20);
@@ -248,35 +242,15 @@ impl LogDisk for RocksDisk {
             match write {
                 DiskWrite::PutEntry(key, record) => batch.put_cf(log, key.encode(), record),
                 DiskWrite::DeleteEntries { group, from, to } => {
-                    let start = LogKey {
-                        group: *group,
-                        index: *from,
-                    }
-                    .encode();
+                    let start = LogKey { group: *group, index: *from }.encode();
                     match to {
-                        Some(to) => batch.delete_range_cf(
-                            log,
-                            start,
-                            LogKey {
-                                group: *group,
-                                index: *to,
-                            }
-                            .encode(),
-                        ),
-                        None => batch.delete_range_cf(
-                            log,
-                            &start[..],
-                            &LogKey::end_of_group(*group)[..],
-                        ),
+                        Some(to) => batch.delete_range_cf(log, start, LogKey { group: *group, index: *to }.encode()),
+                        None => batch.delete_range_cf(log, &start[..], &LogKey::end_of_group(*group)[..]),
                     }
                 }
                 DiskWrite::PutHard(key, record) => batch.put_cf(hard, key.encode(), record),
                 DiskWrite::DropGroup(group) => {
-                    let start = LogKey {
-                        group: *group,
-                        index: 0,
-                    }
-                    .encode();
+                    let start = LogKey { group: *group, index: 0 }.encode();
                     batch.delete_range_cf(log, &start[..], &LogKey::end_of_group(*group)[..]);
                     for key in HardKey::all_of(*group) {
                         batch.delete_cf(hard, key.encode());
@@ -290,12 +264,7 @@ impl LogDisk for RocksDisk {
         options.set_sync(false);
         self.db.write_opt(batch, &options).map_err(io_error)?;
         self.last_batch.store(number, Ordering::Relaxed);
-        let removes = |write: &DiskWrite| {
-            matches!(
-                write,
-                DiskWrite::DeleteEntries { .. } | DiskWrite::DropGroup(_)
-            )
-        };
+        let removes = |write: &DiskWrite| matches!(write, DiskWrite::DeleteEntries { .. } | DiskWrite::DropGroup(_));
         if writes.iter().any(removes) {
             self.has_removed.store(true, Ordering::Release);
         }
@@ -304,18 +273,11 @@ impl LogDisk for RocksDisk {
 
     fn sync(&self) -> io::Result<()> {
         self.db.flush_wal(true).map_err(io_error)?;
-        self.watermark
-            .publish(self.last_batch.load(Ordering::Relaxed));
+        self.watermark.publish(self.last_batch.load(Ordering::Relaxed));
         Ok(())
     }
 
-    fn read_entries(
-        &self,
-        group: GroupId,
-        from: u64,
-        to: u64,
-        bytes_max: usize,
-    ) -> io::Result<Vec<RawEntry>> {
+    fn read_entries(&self, group: GroupId, from: u64, to: u64, bytes_max: usize) -> io::Result<Vec<RawEntry>> {
         let mut entries = Vec::new();
         if from >= to {
             return Ok(entries);
@@ -328,10 +290,7 @@ impl LogDisk for RocksDisk {
         let mut iterator = self.db.raw_iterator_cf_opt(self.family(LOG)?, options);
         iterator.seek(LogKey { group, index: from }.encode());
         while let Some((key, record)) = iterator.item() {
-            entries.push(RawEntry {
-                index: LogKey::decode(key)?.index,
-                record: Bytes::copy_from_slice(record),
-            });
+            entries.push(RawEntry { index: LogKey::decode(key)?.index, record: Bytes::copy_from_slice(record) });
             bytes += record.len();
             if bytes >= bytes_max {
                 break;
@@ -344,10 +303,7 @@ impl LogDisk for RocksDisk {
 
     fn read_hard(&self) -> io::Result<Vec<(HardKey, Vec<u8>)>> {
         let mut records = Vec::new();
-        for item in self
-            .db
-            .iterator_cf(self.family(HARD)?, rocksdb::IteratorMode::Start)
-        {
+        for item in self.db.iterator_cf(self.family(HARD)?, rocksdb::IteratorMode::Start) {
             let (key, record) = item.map_err(io_error)?;
             records.push((HardKey::decode(&key)?, record.into_vec()));
         }
@@ -377,11 +333,7 @@ impl LogDisk for RocksDisk {
             let buffered = self.log_property("rocksdb.cur-size-all-mem-tables")?;
             let tables = self.log_property("rocksdb.live-sst-files-size")?;
             let blobs = self.log_property("rocksdb.live-blob-file-size")?;
-            let rewritten = if moves_blobs {
-                live_bytes
-            } else {
-                live_bytes.min(tables)
-            };
+            let rewritten = if moves_blobs { live_bytes } else { live_bytes.min(tables) };
             if buffered + tables + blobs <= stored_max {
                 break;
             }

@@ -26,11 +26,7 @@ impl Sizes {
                 run.last = index;
                 run.bytes += bytes;
             }
-            _ => self.0.push_back(Run {
-                first: index,
-                last: index,
-                bytes,
-            }),
+            _ => self.0.push_back(Run { first: index, last: index, bytes }),
         }
     }
 

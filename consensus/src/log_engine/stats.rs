@@ -5,9 +5,8 @@ use std::time::Duration;
 
 /// Upper bounds of the latency buckets, in microseconds; a last bucket takes the rest. Syncs of a
 /// calm disk take 0.1 to 0.3 ms, of a busy one some milliseconds.
-pub const LATENCY_BUCKETS_MICROS: [u64; 12] = [
-    50, 100, 200, 400, 800, 1_600, 3_200, 6_400, 12_800, 51_200, 204_800, 819_200,
-];
+pub const LATENCY_BUCKETS_MICROS: [u64; 12] =
+    [50, 100, 200, 400, 800, 1_600, 3_200, 6_400, 12_800, 51_200, 204_800, 819_200];
 
 /// A reading of the engine's counters since it was opened.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]

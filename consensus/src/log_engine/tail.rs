@@ -47,18 +47,10 @@ impl Tail {
 
     /// Adds the entry that continues the log.
     pub(crate) fn push(&mut self, entry: Entry, ticket: Ticket) {
-        debug_assert!(
-            self.slots
-                .back()
-                .is_none_or(|last| last.entry.log_id.index + 1 == entry.log_id.index)
-        );
+        debug_assert!(self.slots.back().is_none_or(|last| last.entry.log_id.index + 1 == entry.log_id.index));
         let cost_bytes = entry_cost_bytes(&entry);
         self.bytes += cost_bytes;
-        self.slots.push_back(Slot {
-            entry,
-            ticket,
-            cost_bytes,
-        });
+        self.slots.push_back(Slot { entry, ticket, cost_bytes });
     }
 
     /// Notes that every write up to `ticket` is durable, and evicts from the front what exceeds `bytes_max`.
@@ -100,12 +92,7 @@ impl Tail {
         let skip = usize::try_from(from.saturating_sub(start)).unwrap_or(usize::MAX);
         let mut bytes = 0usize;
         let mut entries = Vec::new();
-        for slot in self
-            .slots
-            .iter()
-            .skip(skip)
-            .take_while(|slot| slot.entry.log_id.index < to)
-        {
+        for slot in self.slots.iter().skip(skip).take_while(|slot| slot.entry.log_id.index < to) {
             entries.push(slot.entry.clone());
             bytes = bytes.saturating_add(slot.cost_bytes);
             if bytes >= bytes_max {
@@ -128,10 +115,7 @@ mod tests {
     use crate::types::{LeaderId, LogId};
 
     fn entry(term: u64, index: u64) -> Entry {
-        Entry {
-            log_id: LogId::new(LeaderId { term, node_id: 1 }, index),
-            payload: EntryPayload::Blank,
-        }
+        Entry { log_id: LogId::new(LeaderId { term, node_id: 1 }, index), payload: EntryPayload::Blank }
     }
 
     fn indexes(entries: &[Entry]) -> Vec<u64> {

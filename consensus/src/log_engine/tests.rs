@@ -29,19 +29,13 @@ fn log_id(term: u64, index: u64) -> LogId {
 fn entry(term: u64, index: u64, bytes: usize) -> Entry {
     let mut command = format!("{term}/{index}").into_bytes();
     command.resize(bytes.max(command.len()), b'.');
-    Entry {
-        log_id: log_id(term, index),
-        payload: EntryPayload::Normal(Batch::pack([Bytes::from(command)].iter())),
-    }
+    Entry { log_id: log_id(term, index), payload: EntryPayload::Normal(Batch::pack([Bytes::from(command)].iter())) }
 }
 
 /// Appends small entries; the receiver learns when they are durable.
 async fn submit(log: &mut GroupLog, term: u64, indexes: impl IntoIterator<Item = u64>) -> Flushed {
     let (done, flushed) = TypeConfig::oneshot();
-    let entries: Vec<Entry> = indexes
-        .into_iter()
-        .map(|index| entry(term, index, 16))
-        .collect();
+    let entries: Vec<Entry> = indexes.into_iter().map(|index| entry(term, index, 16)).collect();
     log.append(entries, IOFlushed::signal(done)).await.unwrap();
     flushed
 }
@@ -63,12 +57,7 @@ fn open(dir: &Path) -> LogEngine {
 
 async fn indexes(log: &mut GroupLog) -> Vec<u64> {
     use openraft::RaftLogReader;
-    log.try_get_log_entries(..)
-        .await
-        .unwrap()
-        .iter()
-        .map(|entry| entry.log_id.index)
-        .collect()
+    log.try_get_log_entries(..).await.unwrap().iter().map(|entry| entry.log_id.index).collect()
 }
 
 async fn last(log: &mut GroupLog) -> Option<LogId> {

@@ -92,10 +92,7 @@ impl Known {
             let watermark = path.display().to_string();
             return Err(LogError::WatermarkDamaged { watermark }.into());
         };
-        Ok(Some(Self {
-            durable,
-            next_place: (at + 1) % PLACES.len(),
-        }))
+        Ok(Some(Self { durable, next_place: (at + 1) % PLACES.len() }))
     }
 
     /// Refuses a log that ends with batch `last` if a later one was durable.
@@ -103,11 +100,7 @@ impl Known {
         if self.durable <= last {
             return Ok(());
         }
-        Err(LogError::TailLost {
-            last,
-            durable: self.durable,
-            watermark: folder.join(FILE).display().to_string(),
-        })
+        Err(LogError::TailLost { last, durable: self.durable, watermark: folder.join(FILE).display().to_string() })
     }
 }
 
@@ -138,14 +131,9 @@ impl Watermark {
         });
         let thread = {
             let shared = shared.clone();
-            std::thread::Builder::new()
-                .name("raft-watermark".into())
-                .spawn(move || shared.run())?
+            std::thread::Builder::new().name("raft-watermark".into()).spawn(move || shared.run())?
         };
-        Ok(Self {
-            shared,
-            thread: Some(thread),
-        })
+        Ok(Self { shared, thread: Some(thread) })
     }
 
     /// Everything up to `batch` is durable.
@@ -154,10 +142,7 @@ impl Watermark {
         if state.has_failed {
             return;
         }
-        let written = self
-            .shared
-            .file
-            .write_all_at(&encode(batch), PLACES[state.place]);
+        let written = self.shared.file.write_all_at(&encode(batch), PLACES[state.place]);
         if let Err(error) = written {
             state.fail(&error);
             return;
@@ -281,14 +266,7 @@ mod tests {
         assert_eq!(durable(dir.path()), Some(1000));
         let known = known.unwrap();
         assert_eq!(known.check(dir.path(), 1000), Ok(()));
-        assert!(matches!(
-            known.check(dir.path(), 999),
-            Err(LogError::TailLost {
-                last: 999,
-                durable: 1000,
-                ..
-            })
-        ));
+        assert!(matches!(known.check(dir.path(), 999), Err(LogError::TailLost { last: 999, durable: 1000, .. })));
     }
 
     #[test]

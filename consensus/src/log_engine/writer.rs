@@ -30,9 +30,7 @@ impl Poison {
     pub(crate) fn check(&self) -> Result<(), LogError> {
         match self.reason.get() {
             None => Ok(()),
-            Some(reason) => Err(LogError::Poisoned {
-                reason: reason.clone(),
-            }),
+            Some(reason) => Err(LogError::Poisoned { reason: reason.clone() }),
         }
     }
 
@@ -53,9 +51,7 @@ fn is_left_unsynced(operation: &Operation) -> bool {
     match operation {
         Operation::Append { entries, .. } => {
             mutant::has("reply-before-fsync")
-                && entries
-                    .first()
-                    .is_some_and(|entry| entry.log_id.index > FOUNDING_ENTRIES)
+                && entries.first().is_some_and(|entry| entry.log_id.index > FOUNDING_ENTRIES)
         }
         Operation::Vote { .. } => mutant::has("vote-before-fsync"),
         _ => false,
@@ -135,9 +131,7 @@ impl Writer {
 
     fn failed(&self, error: &io::Error) -> LogError {
         self.poison.set(error);
-        LogError::Poisoned {
-            reason: error.to_string(),
-        }
+        LogError::Poisoned { reason: error.to_string() }
     }
 
     fn conclude(&self, batch: Vec<Queued>, result: &Result<(), LogError>) {
@@ -171,15 +165,13 @@ impl Writer {
     }
 
     fn try_sync(&mut self, batch: &[Queued]) -> io::Result<()> {
-        let any =
-            |wanted: fn(&Operation) -> bool| batch.iter().any(|queued| wanted(&queued.operation));
+        let any = |wanted: fn(&Operation) -> bool| batch.iter().any(|queued| wanted(&queued.operation));
         let appends = any(|operation| matches!(operation, Operation::Append { .. }));
         let votes = any(|operation| matches!(operation, Operation::Vote { .. }));
         crash_point(CrashPoint::AppendBeforeSync, appends);
         crash_point(CrashPoint::VoteBeforeSync, votes);
-        let must_sync = batch
-            .iter()
-            .any(|queued| queued.operation.needs_sync() && !is_left_unsynced(&queued.operation));
+        let must_sync =
+            batch.iter().any(|queued| queued.operation.needs_sync() && !is_left_unsynced(&queued.operation));
         if self.unsynced && must_sync {
             let started = Instant::now();
             self.disk.sync()?;
@@ -200,10 +192,7 @@ impl Writer {
                 for entry in entries {
                     let record = records::encode_entry(entry)?;
                     bytes += record.len();
-                    let key = LogKey {
-                        group,
-                        index: entry.log_id.index,
-                    };
+                    let key = LogKey { group, index: entry.log_id.index };
                     writes.push(DiskWrite::PutEntry(key, Bytes::from(record)));
                 }
                 Counters::add(&self.counters.entries, entries.len());
@@ -214,42 +203,19 @@ impl Writer {
                 }
             }
             Operation::Vote { vote, .. } => {
-                writes.push(DiskWrite::PutHard(
-                    hard(HardKind::Vote),
-                    records::encode_vote(vote)?,
-                ));
+                writes.push(DiskWrite::PutHard(hard(HardKind::Vote), records::encode_vote(vote)?));
             }
             Operation::Truncate { from, last } => {
-                writes.push(DiskWrite::DeleteEntries {
-                    group,
-                    from: *from,
-                    to: None,
-                });
-                writes.push(DiskWrite::PutHard(
-                    hard(HardKind::Last),
-                    records::encode_log_id(last.as_ref())?,
-                ));
+                writes.push(DiskWrite::DeleteEntries { group, from: *from, to: None });
+                writes.push(DiskWrite::PutHard(hard(HardKind::Last), records::encode_log_id(last.as_ref())?));
             }
             Operation::Purge { from, upto, last } => {
-                writes.push(DiskWrite::DeleteEntries {
-                    group,
-                    from: *from,
-                    to: upto.index.checked_add(1),
-                });
-                writes.push(DiskWrite::PutHard(
-                    hard(HardKind::Purged),
-                    records::encode_log_id(Some(upto))?,
-                ));
-                writes.push(DiskWrite::PutHard(
-                    hard(HardKind::Last),
-                    records::encode_log_id(last.as_ref())?,
-                ));
+                writes.push(DiskWrite::DeleteEntries { group, from: *from, to: upto.index.checked_add(1) });
+                writes.push(DiskWrite::PutHard(hard(HardKind::Purged), records::encode_log_id(Some(upto))?));
+                writes.push(DiskWrite::PutHard(hard(HardKind::Last), records::encode_log_id(last.as_ref())?));
             }
             Operation::Committed { log_id } => {
-                writes.push(DiskWrite::PutHard(
-                    hard(HardKind::Committed),
-                    records::encode_log_id(log_id.as_ref())?,
-                ));
+                writes.push(DiskWrite::PutHard(hard(HardKind::Committed), records::encode_log_id(log_id.as_ref())?));
             }
             Operation::Drop { .. } => writes.push(DiskWrite::DropGroup(group)),
             Operation::Barrier { .. } => {}
@@ -259,12 +225,7 @@ impl Writer {
 
     fn complete(&self, queued: Queued, result: Result<(), LogError>) {
         match queued.operation {
-            Operation::Append {
-                ticket,
-                callback,
-                room,
-                ..
-            } => {
+            Operation::Append { ticket, callback, room, .. } => {
                 if result.is_ok() {
                     queued.group.append_completed(ticket, self.tail_bytes_max);
                 }

@@ -49,16 +49,11 @@ async fn leader(dir: &Path) -> (Host, Group) {
     let host = Host::start(options, log).unwrap();
     let state = Arc::new(TestStateMachine::open(&dir.join("state")).unwrap());
     let group = host.open_group(GROUP, state).await.unwrap();
-    let own = Member {
-        address: "127.0.0.1:1".to_owned(),
-    };
+    let own = Member { address: "127.0.0.1:1".to_owned() };
     group.bootstrap([(1, own)].into()).await.unwrap();
     let mut leadership = group.watch_leader();
     let elected = leadership.wait_for(|leadership| leadership.here);
-    tokio::time::timeout(PATIENCE, elected)
-        .await
-        .unwrap()
-        .unwrap();
+    tokio::time::timeout(PATIENCE, elected).await.unwrap().unwrap();
     (host, group)
 }
 
@@ -73,36 +68,19 @@ async fn serve(handler: Arc<Counted>) -> String {
 }
 
 fn request(id: u64, body: RequestBody) -> proto::Request {
-    proto::Request {
-        id,
-        group: GROUP.0,
-        body: Some(body),
-    }
+    proto::Request { id, group: GROUP.0, body: Some(body) }
 }
 
 fn hello(cluster: [u8; 16], from: NodeId, to: NodeId, protocol: u32) -> RequestBody {
-    RequestBody::Hello(proto::Hello {
-        protocol,
-        cluster_id: cluster.to_vec().into(),
-        from,
-        to,
-    })
+    RequestBody::Hello(proto::Hello { protocol, cluster_id: cluster.to_vec().into(), from, to })
 }
 
 /// What would depose any leader that listened to it: a candidate of a much later term with a longer log.
 fn candidacy() -> RequestBody {
     RequestBody::Vote(proto::Vote {
         takeover: false,
-        ballot: Some(proto::Ballot {
-            term: 99,
-            node: 9,
-            committed: false,
-        }),
-        last_log: Some(proto::LogId {
-            term: 98,
-            leader: 9,
-            index: 1_000_000,
-        }),
+        ballot: Some(proto::Ballot { term: 99, node: 9, committed: false }),
+        last_log: Some(proto::LogId { term: 98, leader: 9, index: 1_000_000 }),
         leadership_transfer: true,
     })
 }
@@ -131,51 +109,27 @@ async fn converse(url: &str, first: RequestBody, answers_max: usize) -> Vec<Resp
 async fn only_a_peer_of_ours_that_means_this_node_is_heard() {
     let dir = tempfile::tempdir().unwrap();
     let (host, group) = leader(dir.path()).await;
-    let handler = Arc::new(Counted {
-        door: host.peer_handler(),
-        heard: AtomicUsize::new(0),
-    });
+    let handler = Arc::new(Counted { door: host.peer_handler(), heard: AtomicUsize::new(0) });
     let url = serve(handler.clone()).await;
     let before = group.status().leadership;
     let strangers = [
-        (
-            "another cluster",
-            hello([8; 16], 9, 1, PROTOCOL),
-            "belongs to cluster",
-        ),
-        (
-            "another node is meant",
-            hello(OURS, 9, 2, PROTOCOL),
-            "this is node 1, not 2",
-        ),
-        (
-            "our own id",
-            hello(OURS, 1, 1, PROTOCOL),
-            "duplicate node id 1",
-        ),
-        (
-            "another protocol",
-            hello(OURS, 9, 1, PROTOCOL + 1),
-            "uses peer protocol",
-        ),
+        ("another cluster", hello([8; 16], 9, 1, PROTOCOL), "belongs to cluster"),
+        ("another node is meant", hello(OURS, 9, 2, PROTOCOL), "this is node 1, not 2"),
+        ("our own id", hello(OURS, 1, 1, PROTOCOL), "duplicate node id 1"),
+        ("another protocol", hello(OURS, 9, 1, PROTOCOL + 1), "uses peer protocol"),
         ("release 0.1.0", hello(OURS, 9, 1, 1), "stop all nodes"),
         ("no hello", candidacy(), "must be hello"),
     ];
     for (who, first, reason) in strangers {
         let said = converse(&url, first, usize::MAX).await;
-        let [ResponseBody::Refused(refusal)] = &said[..] else {
-            panic!("{who}: {said:?}")
-        };
+        let [ResponseBody::Refused(refusal)] = &said[..] else { panic!("{who}: {said:?}") };
         assert!(refusal.detail.contains(reason), "{who}: {}", refusal.detail);
         assert_eq!(handler.heard.load(Ordering::Relaxed), 0, "{who}");
         assert_eq!(group.status().leadership, before, "{who}");
     }
 
     let said = converse(&url, hello(OURS, 9, 1, PROTOCOL), 2).await;
-    assert!(
-        matches!(said[..], [ResponseBody::Welcome(_), ResponseBody::Vote(_)]),
-        "{said:?}"
-    );
+    assert!(matches!(said[..], [ResponseBody::Welcome(_), ResponseBody::Vote(_)]), "{said:?}");
     assert_eq!(handler.heard.load(Ordering::Relaxed), 1);
     host.shutdown().await.unwrap();
 }

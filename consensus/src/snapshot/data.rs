@@ -41,13 +41,7 @@ struct Folder {
 }
 
 impl SnapshotData {
-    pub(super) fn new(
-        path: PathBuf,
-        manifest: Manifest,
-        bytes: Vec<u8>,
-        keep: bool,
-        options: SnapshotOptions,
-    ) -> Self {
+    pub(super) fn new(path: PathBuf, manifest: Manifest, bytes: Vec<u8>, keep: bool, options: SnapshotOptions) -> Self {
         let folder = Folder {
             id: snapshot_id(&bytes),
             manifest,
@@ -57,9 +51,7 @@ impl SnapshotData {
             options,
             open: Mutex::new(None),
         };
-        Self {
-            folder: Arc::new(folder),
-        }
+        Self { folder: Arc::new(folder) }
     }
 
     /// The snapshot's identity.
@@ -85,10 +77,7 @@ impl SnapshotData {
     /// What openraft needs to know of it.
     pub(crate) fn meta(&self) -> openraft::alias::SnapshotMetaOf<TypeConfig> {
         let progress = &self.folder.manifest.progress;
-        openraft::SnapshotMeta {
-            last_log_id: progress.last_applied,
-            last_membership: progress.membership.clone(),
-        }
+        openraft::SnapshotMeta { last_log_id: progress.last_applied, last_membership: progress.membership.clone() }
     }
 
     /// Reads a part, within the node's read budget, and checks its hash, so that a damaged disk is
@@ -100,9 +89,7 @@ impl SnapshotData {
 
     fn read_part_blocking(&self, id: PartId) -> io::Result<Bytes> {
         let (manifest, _) = self.folder.manifest.part(id)?;
-        self.folder
-            .options
-            .wait_to_read(manifest.part_length_bytes(id.part));
+        self.folder.options.wait_to_read(manifest.part_length_bytes(id.part));
         let file = self.open(id.file, &manifest.name)?;
         Ok(Bytes::from(files::read_part(&file, manifest, id.part)?))
     }
@@ -164,10 +151,7 @@ impl std::fmt::Debug for SnapshotData {
 pub(super) fn load(path: &Path, expected_id: &str) -> io::Result<(Manifest, Vec<u8>)> {
     let bytes = files::read_file(&path.join(MANIFEST_FILE), super::MANIFEST_BYTES_MAX + 16)?;
     if snapshot_id(&bytes) != expected_id {
-        return Err(SnapshotError::CorruptedFile {
-            name: MANIFEST_FILE.into(),
-        }
-        .into());
+        return Err(SnapshotError::CorruptedFile { name: MANIFEST_FILE.into() }.into());
     }
     Ok((Manifest::decode(&bytes)?, bytes))
 }

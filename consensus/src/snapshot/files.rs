@@ -39,14 +39,9 @@ pub(super) fn rename(from: &Path, to: &Path) -> io::Result<()> {
 /// Reads a file that must not be longer than `bytes_max`.
 pub(super) fn read_file(path: &Path, bytes_max: u64) -> io::Result<Vec<u8>> {
     let mut content = Vec::new();
-    File::open(path)?
-        .take(bytes_max + 1)
-        .read_to_end(&mut content)?;
+    File::open(path)?.take(bytes_max + 1).read_to_end(&mut content)?;
     if content.len() as u64 > bytes_max {
-        return Err(io::Error::new(
-            io::ErrorKind::InvalidData,
-            format!("{} is too large", path.display()),
-        ));
+        return Err(io::Error::new(io::ErrorKind::InvalidData, format!("{} is too large", path.display())));
     }
     Ok(content)
 }
@@ -63,10 +58,7 @@ pub(super) fn hash_dir(
         let item = item?;
         let name = item.file_name().to_string_lossy().into_owned();
         if !item.file_type()?.is_file() || !is_plain_name(&name) {
-            return Err(SnapshotError::Name {
-                name: name.escape_debug().to_string(),
-            }
-            .into());
+            return Err(SnapshotError::Name { name: name.escape_debug().to_string() }.into());
         }
         files.push(match known(&item.path(), &name) {
             Some(file) => file,
@@ -106,12 +98,7 @@ fn hash_file(path: &Path, name: String, options: &SnapshotOptions) -> io::Result
         part_hashes.push(hash(&part));
         length_bytes += part.len() as u64;
     }
-    Ok(FileManifest {
-        name,
-        length_bytes,
-        hash: *whole.finalize().as_bytes(),
-        part_hashes,
-    })
+    Ok(FileManifest { name, length_bytes, hash: *whole.finalize().as_bytes(), part_hashes })
 }
 
 /// The hash of a part.
@@ -124,10 +111,7 @@ pub(super) fn check_file(path: &Path, manifest: &FileManifest) -> io::Result<()>
     let mut whole = blake3::Hasher::new();
     whole.update_reader(File::open(path)?)?;
     if whole.finalize().as_bytes() != &manifest.hash {
-        return Err(SnapshotError::CorruptedFile {
-            name: manifest.name.clone(),
-        }
-        .into());
+        return Err(SnapshotError::CorruptedFile { name: manifest.name.clone() }.into());
     }
     Ok(())
 }
@@ -141,19 +125,8 @@ pub(super) fn read_part(file: &File, manifest: &FileManifest, part: u32) -> io::
 }
 
 /// Checks length and hash of a part.
-pub(super) fn check_part(
-    bytes: &[u8],
-    manifest: &FileManifest,
-    part: u32,
-) -> Result<(), SnapshotError> {
+pub(super) fn check_part(bytes: &[u8], manifest: &FileManifest, part: u32) -> Result<(), SnapshotError> {
     let right = bytes.len() as u64 == manifest.part_length_bytes(part)
         && manifest.part_hashes.get(part as usize) == Some(&hash(bytes));
-    if right {
-        Ok(())
-    } else {
-        Err(SnapshotError::Corrupted {
-            name: manifest.name.clone(),
-            part,
-        })
-    }
+    if right { Ok(()) } else { Err(SnapshotError::Corrupted { name: manifest.name.clone(), part }) }
 }

@@ -23,12 +23,8 @@ pub(crate) const FILES_MAX: usize = 65_536;
 /// Length of a file name.
 pub(crate) const NAME_BYTES_MAX: usize = 128;
 
-const MANIFEST: Format = Format {
-    what: "snapshot manifest",
-    magic: 0xE5,
-    version: 1,
-    body_bytes_max: MANIFEST_BYTES_MAX,
-};
+const MANIFEST: Format =
+    Format { what: "snapshot manifest", magic: 0xE5, version: 1, body_bytes_max: MANIFEST_BYTES_MAX };
 
 /// A BLAKE3 hash.
 pub(crate) type Hash = [u8; 32];
@@ -83,38 +79,22 @@ impl Manifest {
 
     /// Decodes and validates.
     pub(crate) fn decode(bytes: &[u8]) -> io::Result<Self> {
-        type Parts = (
-            GroupId,
-            Option<LogIdRecord>,
-            StoredMembershipRecord,
-            Vec<FileManifest>,
-        );
+        type Parts = (GroupId, Option<LogIdRecord>, StoredMembershipRecord, Vec<FileManifest>);
         let (group, last_applied, membership, files): Parts = MANIFEST.decode(bytes)?;
-        let progress = Progress {
-            last_applied: last_applied.map(Into::into),
-            membership: membership.try_into()?,
-        };
-        let manifest = Self {
-            group,
-            progress,
-            files,
-        };
+        let progress = Progress { last_applied: last_applied.map(Into::into), membership: membership.try_into()? };
+        let manifest = Self { group, progress, files };
         manifest.validate()?;
         Ok(manifest)
     }
 
     fn validate(&self) -> Result<(), SnapshotError> {
         if self.files.len() > FILES_MAX {
-            return Err(SnapshotError::TooManyFiles {
-                files: self.files.len(),
-            });
+            return Err(SnapshotError::TooManyFiles { files: self.files.len() });
         }
         let mut names = HashSet::new();
         for file in &self.files {
             if !is_plain_name(&file.name) || !names.insert(file.name.as_str()) {
-                return Err(SnapshotError::Name {
-                    name: file.name.escape_debug().to_string(),
-                });
+                return Err(SnapshotError::Name { name: file.name.escape_debug().to_string() });
             }
             if file.length_bytes.div_ceil(PART_BYTES) != file.part_hashes.len() as u64 {
                 let parts = file.part_hashes.len();
@@ -132,19 +112,14 @@ impl Manifest {
     pub(crate) fn part(&self, id: PartId) -> Result<(&FileManifest, &Hash), SnapshotError> {
         let file = self.files.get(id.file as usize);
         file.and_then(|file| Some((file, file.part_hashes.get(id.part as usize)?)))
-            .ok_or(SnapshotError::NoSuchPart {
-                file: id.file,
-                part: id.part,
-            })
+            .ok_or(SnapshotError::NoSuchPart { file: id.file, part: id.part })
     }
 
     /// Every part, in order.
     pub(crate) fn parts(&self) -> impl Iterator<Item = PartId> + '_ {
-        (0..).zip(&self.files).flat_map(|(file, manifest)| {
-            (0..)
-                .zip(&manifest.part_hashes)
-                .map(move |(part, _)| PartId { file, part })
-        })
+        (0..)
+            .zip(&self.files)
+            .flat_map(|(file, manifest)| (0..).zip(&manifest.part_hashes).map(move |(part, _)| PartId { file, part }))
     }
 }
 
@@ -159,9 +134,7 @@ pub(crate) fn is_plain_name(name: &str) -> bool {
     !name.is_empty()
         && name.len() <= NAME_BYTES_MAX
         && !name.starts_with('.')
-        && name
-            .bytes()
-            .all(|byte| byte.is_ascii_alphanumeric() || matches!(byte, b'.' | b'_' | b'-'))
+        && name.bytes().all(|byte| byte.is_ascii_alphanumeric() || matches!(byte, b'.' | b'_' | b'-'))
 }
 
 #[cfg(test)]
@@ -169,29 +142,16 @@ mod tests {
     use super::*;
 
     fn manifest(files: Vec<FileManifest>) -> Manifest {
-        Manifest {
-            group: GroupId(3),
-            progress: Progress::default(),
-            files,
-        }
+        Manifest { group: GroupId(3), progress: Progress::default(), files }
     }
 
     fn file(name: &str, length_bytes: u64, parts: usize) -> FileManifest {
-        FileManifest {
-            name: name.into(),
-            length_bytes,
-            hash: [1; 32],
-            part_hashes: vec![[2; 32]; parts],
-        }
+        FileManifest { name: name.into(), length_bytes, hash: [1; 32], part_hashes: vec![[2; 32]; parts] }
     }
 
     #[test]
     fn round_trips_and_numbers_parts() {
-        let manifest = manifest(vec![
-            file("a", 0, 0),
-            file("b.sst", PART_BYTES, 1),
-            file("c", PART_BYTES + 1, 2),
-        ]);
+        let manifest = manifest(vec![file("a", 0, 0), file("b.sst", PART_BYTES, 1), file("c", PART_BYTES + 1, 2)]);
         let bytes = manifest.encode().unwrap();
         assert_eq!(Manifest::decode(&bytes).unwrap(), manifest);
         assert_eq!(snapshot_id(&bytes).len(), 32);
@@ -223,18 +183,7 @@ mod tests {
 
     #[test]
     fn refuses_names_and_sizes_that_lie() {
-        let hostile = [
-            "",
-            ".",
-            "..",
-            "../a",
-            "a/b",
-            "/etc/passwd",
-            "a\0",
-            "a\\b",
-            ".hidden",
-            "ä",
-        ];
+        let hostile = ["", ".", "..", "../a", "a/b", "/etc/passwd", "a\0", "a\\b", ".hidden", "ä"];
         for name in hostile {
             let bytes = manifest(vec![file(name, 1, 1)]).encode().unwrap();
             assert!(Manifest::decode(&bytes).is_err(), "{name:?}");

@@ -27,14 +27,8 @@ impl Default for SnapshotOptions {
 impl SnapshotOptions {
     /// One build at a time, and at most `read_bytes_per_second` read by builds and transfers together.
     pub fn new(read_bytes_per_second: u64) -> Self {
-        let reads = Throttle {
-            bytes_per_second: read_bytes_per_second.max(1),
-            free_at: Mutex::new(Instant::now()),
-        };
-        Self {
-            builds: Arc::new(Semaphore::new(1)),
-            reads: Arc::new(reads),
-        }
+        let reads = Throttle { bytes_per_second: read_bytes_per_second.max(1), free_at: Mutex::new(Instant::now()) };
+        Self { builds: Arc::new(Semaphore::new(1)), reads: Arc::new(reads) }
     }
 
     pub(super) fn builds(&self) -> Arc<Semaphore> {
@@ -73,10 +67,7 @@ mod tests {
     #[test]
     fn reads_are_spread_over_time_and_idle_time_is_not_saved_up() {
         let start = Instant::now();
-        let throttle = Throttle {
-            bytes_per_second: 1000,
-            free_at: Mutex::new(start),
-        };
+        let throttle = Throttle { bytes_per_second: 1000, free_at: Mutex::new(start) };
         assert_eq!(throttle.reserve(500, start), Duration::ZERO);
         assert_eq!(throttle.reserve(500, start), Duration::from_millis(500));
         let later = start + Duration::from_secs(60);

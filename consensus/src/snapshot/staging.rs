@@ -55,29 +55,11 @@ impl SnapshotStaging {
             present.push(open_file(&folder.join(&file.name), file)?);
         }
         files::write_file(&path.join(MANIFEST_FILE), &manifest_bytes)?;
-        let missing = present
-            .iter()
-            .flatten()
-            .filter(|present| !**present)
-            .count();
-        let progress = Mutex::new(Progress {
-            present,
-            missing,
-            ended: false,
-        });
+        let missing = present.iter().flatten().filter(|present| !**present).count();
+        let progress = Mutex::new(Progress { present, missing, ended: false });
         let id = snapshot_id(&manifest_bytes);
-        let inner = Inner {
-            id,
-            manifest,
-            manifest_bytes,
-            path,
-            staged_path,
-            options,
-            progress,
-        };
-        Ok(Self {
-            inner: Arc::new(inner),
-        })
+        let inner = Inner { id, manifest, manifest_bytes, path, staged_path, options, progress };
+        Ok(Self { inner: Arc::new(inner) })
     }
 
     /// The identity of the snapshot being received.
@@ -89,12 +71,7 @@ impl SnapshotStaging {
     pub(crate) fn missing(&self, count_max: usize) -> Vec<PartId> {
         let progress = self.inner.progress.lock();
         let is_missing = |id: &PartId| !progress.present[id.file as usize][id.part as usize];
-        self.inner
-            .manifest
-            .parts()
-            .filter(is_missing)
-            .take(count_max)
-            .collect()
+        self.inner.manifest.parts().filter(is_missing).take(count_max).collect()
     }
 
     /// Checks and writes a part. One that is there already is ignored. Blocks.
@@ -111,10 +88,7 @@ impl SnapshotStaging {
             return Ok(());
         }
         let path = self.inner.path.join(FILES_DIR).join(&file.name);
-        OpenOptions::new()
-            .write(true)
-            .open(path)?
-            .write_all_at(bytes, u64::from(id.part) * PART_BYTES)?;
+        OpenOptions::new().write(true).open(path)?.write_all_at(bytes, u64::from(id.part) * PART_BYTES)?;
         *present = true;
         progress.missing -= 1;
         Ok(())
@@ -128,10 +102,7 @@ impl SnapshotStaging {
             return Err(SnapshotError::Ended.into());
         }
         if progress.missing > 0 {
-            return Err(SnapshotError::Incomplete {
-                missing: progress.missing,
-            }
-            .into());
+            return Err(SnapshotError::Incomplete { missing: progress.missing }.into());
         }
         let folder = inner.path.join(FILES_DIR);
         for (number, file) in inner.manifest.files.iter().enumerate() {
@@ -177,15 +148,8 @@ impl SnapshotStaging {
 /// Gives a file its length and tells which of its parts are there.
 fn open_file(path: &Path, manifest: &super::manifest::FileManifest) -> io::Result<Vec<bool>> {
     let existed = path.exists();
-    let file = OpenOptions::new()
-        .read(true)
-        .write(true)
-        .create(true)
-        .truncate(false)
-        .open(path)?;
+    let file = OpenOptions::new().read(true).write(true).create(true).truncate(false).open(path)?;
     file.set_len(manifest.length_bytes)?;
     let parts = 0..u32::try_from(manifest.part_hashes.len()).unwrap_or(u32::MAX);
-    Ok(parts
-        .map(|part| existed && files::read_part(&file, manifest, part).is_ok())
-        .collect())
+    Ok(parts.map(|part| existed && files::read_part(&file, manifest, part).is_ok()).collect())
 }

@@ -114,28 +114,18 @@ impl SnapshotStore {
 
     /// Waits for the node's build slot.
     pub(crate) async fn build_permit(&self) -> io::Result<OwnedSemaphorePermit> {
-        self.options
-            .builds()
-            .acquire_owned()
-            .await
-            .map_err(io::Error::other)
+        self.options.builds().acquire_owned().await.map_err(io::Error::other)
     }
 
     /// Builds a snapshot and makes it the current one. `checkpoint` writes the state into the folder it
     /// is given and tells the progress of what it wrote. The caller holds the [build
     /// permit](Self::build_permit). Blocks.
-    pub(crate) fn build(
-        &self,
-        checkpoint: impl FnOnce(&Path) -> io::Result<Progress>,
-    ) -> io::Result<SnapshotData> {
+    pub(crate) fn build(&self, checkpoint: impl FnOnce(&Path) -> io::Result<Progress>) -> io::Result<SnapshotData> {
         self.build_unless(checkpoint, |current, built| current >= built)
     }
 
     /// Like [`Self::build`], but replaces the current snapshot only by one of the same entry, which Raft need not hear of.
-    pub(crate) fn refresh(
-        &self,
-        checkpoint: impl FnOnce(&Path) -> io::Result<Progress>,
-    ) -> io::Result<SnapshotData> {
+    pub(crate) fn refresh(&self, checkpoint: impl FnOnce(&Path) -> io::Result<Progress>) -> io::Result<SnapshotData> {
         self.build_unless(checkpoint, |current, built| current != built)
     }
 
@@ -160,8 +150,7 @@ impl SnapshotStore {
         files::remove_dir(&building)?;
         let folder = building.join(FILES_DIR);
         fs::create_dir_all(&folder)?;
-        let built = checkpoint(&folder)
-            .and_then(|progress| self.build_from(&building, &folder, progress, stays));
+        let built = checkpoint(&folder).and_then(|progress| self.build_from(&building, &folder, progress, stays));
         if built.is_err() {
             files::remove_dir(&building)?;
         }
@@ -175,10 +164,7 @@ impl SnapshotStore {
         progress: Progress,
         stays: fn(Option<LogId>, Option<LogId>) -> bool,
     ) -> io::Result<SnapshotData> {
-        if let Some(current) = self
-            .current()
-            .filter(|current| stays(current.last_log_id(), progress.last_applied))
-        {
+        if let Some(current) = self.current().filter(|current| stays(current.last_log_id(), progress.last_applied)) {
             // Nothing was applied since, or a newer one was installed meanwhile.
             files::remove_dir(building)?;
             return Ok(current);
@@ -187,19 +173,11 @@ impl SnapshotStore {
         // Most files of a large state outlive many snapshots.
         let known = |path: &Path, name: &str| {
             let before = before.as_ref()?;
-            let file = before
-                .manifest()
-                .files
-                .iter()
-                .find(|file| file.name == name)?;
+            let file = before.manifest().files.iter().find(|file| file.name == name)?;
             let earlier = before.with_path(|path| path.join(FILES_DIR).join(name));
             files::is_same_file(path, &earlier).then(|| file.clone())
         };
-        let manifest = Manifest {
-            group: self.group,
-            progress,
-            files: files::hash_dir(folder, known, &self.options)?,
-        };
+        let manifest = Manifest { group: self.group, progress, files: files::hash_dir(folder, known, &self.options)? };
         let bytes = manifest.encode()?;
         if let Some(same) = before.filter(|before| before.id() == snapshot_id(&bytes)) {
             files::remove_dir(building)?;
@@ -223,18 +201,11 @@ impl SnapshotStore {
     pub(crate) fn begin(&self, manifest: &[u8]) -> io::Result<SnapshotStaging> {
         let decoded = Manifest::decode(manifest)?;
         if decoded.group != self.group {
-            return Err(SnapshotError::WrongGroup {
-                found: decoded.group,
-                expected: self.group,
-            }
-            .into());
+            return Err(SnapshotError::WrongGroup { found: decoded.group, expected: self.group }.into());
         }
         let id = snapshot_id(manifest);
         let mut staging = self.staging.lock();
-        if let Some(running) = staging
-            .as_ref()
-            .filter(|running| running.id() == id && !running.has_ended())
-        {
+        if let Some(running) = staging.as_ref().filter(|running| running.id() == id && !running.has_ended()) {
             return Ok(running.clone());
         }
         if let Some(other) = staging.take() {
@@ -243,13 +214,7 @@ impl SnapshotStore {
         let path = self.dir.join(format!("{STAGING}{id}"));
         remove_others(&self.dir, STAGING, Some(&path))?;
         let staged = self.dir.join(format!("{STAGED}{id}"));
-        let begun = SnapshotStaging::open(
-            path,
-            staged,
-            decoded,
-            manifest.to_vec(),
-            self.options.clone(),
-        )?;
+        let begun = SnapshotStaging::open(path, staged, decoded, manifest.to_vec(), self.options.clone())?;
         *staging = Some(begun.clone());
         Ok(begun)
     }
@@ -257,16 +222,16 @@ impl SnapshotStore {
     /// Links a snapshot's files into a folder for the state machine to restore from, so that the
     /// snapshot itself stays whole. Blocks.
     pub(crate) fn prepare_restore(&self, snapshot: &SnapshotData) -> io::Result<RestoreFolder> {
-        let restoring = RestoreFolder {
-            path: self.dir.join(RESTORING),
-        };
+        let restoring = RestoreFolder { path: self.dir.join(RESTORING) };
         files::remove_dir(&restoring.path)?;
         fs::create_dir(&restoring.path)?;
         snapshot.with_path(|path| {
             let folder = path.join(FILES_DIR);
-            snapshot.manifest().files.iter().try_for_each(|file| {
-                fs::hard_link(folder.join(&file.name), restoring.path.join(&file.name))
-            })
+            snapshot
+                .manifest()
+                .files
+                .iter()
+                .try_for_each(|file| fs::hard_link(folder.join(&file.name), restoring.path.join(&file.name)))
         })?;
         files::sync_dir(&restoring.path)?;
         Ok(restoring)
@@ -276,9 +241,10 @@ impl SnapshotStore {
     /// this one was built, stays. Blocks.
     pub(crate) fn make_current(&self, snapshot: &SnapshotData) -> io::Result<()> {
         let mut current = self.current.lock();
-        if current.as_ref().is_some_and(|current| {
-            current.id() == snapshot.id() || current.last_log_id() > snapshot.last_log_id()
-        }) {
+        if current
+            .as_ref()
+            .is_some_and(|current| current.id() == snapshot.id() || current.last_log_id() > snapshot.last_log_id())
+        {
             return Ok(());
         }
         snapshot.move_to(self.dir.join(format!("{COMPLETE}{}", snapshot.id())))?;
@@ -295,11 +261,7 @@ fn folders(dir: &Path, prefix: &str) -> io::Result<Vec<(PathBuf, String)>> {
     let mut found = Vec::new();
     for item in fs::read_dir(dir)? {
         let item = item?;
-        if let Some(id) = item
-            .file_name()
-            .to_str()
-            .and_then(|name| name.strip_prefix(prefix))
-        {
+        if let Some(id) = item.file_name().to_str().and_then(|name| name.strip_prefix(prefix)) {
             found.push((item.path(), id.to_owned()));
         }
     }
@@ -348,11 +310,7 @@ fn settle_received(dir: &Path, applied: Option<LogId>) -> io::Result<()> {
             useful = Some((last, path));
         }
     }
-    remove_others(
-        dir,
-        STAGING,
-        useful.as_ref().map(|(_, path)| path.as_path()),
-    )
+    remove_others(dir, STAGING, useful.as_ref().map(|(_, path)| path.as_path()))
 }
 
 fn newest_complete(dir: &Path, options: &SnapshotOptions) -> io::Result<Option<SnapshotData>> {
@@ -362,10 +320,7 @@ fn newest_complete(dir: &Path, options: &SnapshotOptions) -> io::Result<Option<S
             Ok((manifest, bytes)) => {
                 // Not kept, so that the older of two goes away with its handle.
                 let snapshot = SnapshotData::new(path, manifest, bytes, false, options.clone());
-                if newest
-                    .as_ref()
-                    .is_none_or(|newest| newest.last_log_id() < snapshot.last_log_id())
-                {
+                if newest.as_ref().is_none_or(|newest| newest.last_log_id() < snapshot.last_log_id()) {
                     newest = Some(snapshot);
                 }
             }

@@ -8,8 +8,8 @@ use std::time::Duration;
 use bytes::Bytes;
 use tokio::time::Instant;
 use yunbase_consensus::{
-    Group, GroupId, Host, HostOptions, LogEngine, LogOptions, NodeId, Peer, ProposeError,
-    RaftOptions, RaftRuntime, SimFaults, SimNetwork,
+    Group, GroupId, Host, HostOptions, LogEngine, LogOptions, NodeId, Peer, ProposeError, RaftOptions, RaftRuntime,
+    SimFaults, SimNetwork,
 };
 
 use crate::cluster::{CLUSTER, test_raft};
@@ -27,10 +27,7 @@ pub struct Sim {
 impl Sim {
     pub async fn start(seed: u64, dir: &Path) -> Self {
         // A lost append is noticed by its time-out only.
-        let raft = RaftOptions {
-            append_timeout: Duration::from_millis(200),
-            ..test_raft()
-        };
+        let raft = RaftOptions { append_timeout: Duration::from_millis(200), ..test_raft() };
         Self::start_with(seed, dir, |options| options.raft = raft.clone()).await
     }
 
@@ -38,24 +35,13 @@ impl Sim {
         Self::start_nodes(3, seed, dir, tune).await
     }
 
-    pub async fn start_nodes(
-        nodes: NodeId,
-        seed: u64,
-        dir: &Path,
-        tune: impl Fn(&mut HostOptions),
-    ) -> Self {
+    pub async fn start_nodes(nodes: NodeId, seed: u64, dir: &Path, tune: impl Fn(&mut HostOptions)) -> Self {
         let network = SimNetwork::new(seed, SimFaults::default());
-        let (mut groups, mut states, mut hosts) =
-            (BTreeMap::new(), BTreeMap::new(), BTreeMap::new());
+        let (mut groups, mut states, mut hosts) = (BTreeMap::new(), BTreeMap::new(), BTreeMap::new());
         for node in 1..=nodes {
             let log = LogEngine::in_memory(Arc::default(), &LogOptions::default()).unwrap();
             let folder = dir.join(node.to_string());
-            let mut options = HostOptions::new(
-                node,
-                CLUSTER,
-                Arc::new(network.clone()),
-                folder.join("snapshots"),
-            );
+            let mut options = HostOptions::new(node, CLUSTER, Arc::new(network.clone()), folder.join("snapshots"));
             options.runtime = RaftRuntime::Current;
             tune(&mut options);
             let host = Host::start(options, log).unwrap();
@@ -65,16 +51,8 @@ impl Sim {
             states.insert(node, state);
             hosts.insert(node, host);
         }
-        groups[&1]
-            .bootstrap((1..=nodes).map(|node| (node, Peer::default())).collect())
-            .await
-            .unwrap();
-        Self {
-            network,
-            groups,
-            states,
-            hosts,
-        }
+        groups[&1].bootstrap((1..=nodes).map(|node| (node, Peer::default())).collect()).await.unwrap();
+        Self { network, groups, states, hosts }
     }
 
     /// A leader among `nodes` that its peers there agree on.
@@ -96,16 +74,8 @@ impl Sim {
         }
     }
 
-    pub async fn propose(
-        &self,
-        node: NodeId,
-        command: &str,
-        wait: Duration,
-    ) -> Result<(), ProposeError> {
+    pub async fn propose(&self, node: NodeId, command: &str, wait: Duration) -> Result<(), ProposeError> {
         let payload = Bytes::copy_from_slice(command.as_bytes());
-        self.groups[&node]
-            .propose(payload, Instant::now() + wait)
-            .await
-            .map(drop)
+        self.groups[&node].propose(payload, Instant::now() + wait).await.map(drop)
     }
 }

@@ -19,13 +19,7 @@ async fn a_follower_catches_up_from_the_log() {
     }
     cluster.start_node(follower).await;
     assert_eq!(cluster.converge(group).await.len(), 101);
-    assert_eq!(
-        cluster
-            .group(follower, group)
-            .metrics()
-            .snapshot_bytes_received,
-        0
-    );
+    assert_eq!(cluster.group(follower, group).metrics().snapshot_bytes_received, 0);
 }
 
 /// A short disk has the log cut by its bytes, also after a restart, but not by what a follower lacks.
@@ -106,9 +100,7 @@ async fn a_follower_catches_up_from_a_snapshot() {
     cluster.kill(follower).await;
     let large = "x".repeat(200_000);
     for number in 0..20 {
-        cluster
-            .put(group, &format!("k{number}={number}{large}"))
-            .await;
+        cluster.put(group, &format!("k{number}={number}{large}")).await;
     }
     let leading = cluster.group(leader, group);
     let applied = leading.read_barrier(soon()).await.unwrap();
@@ -120,25 +112,13 @@ async fn a_follower_catches_up_from_a_snapshot() {
     cluster.start_node(follower).await;
     cluster.put(group, "after=1").await;
     assert_eq!(cluster.converge(group).await.len(), 22);
-    assert!(
-        cluster
-            .group(follower, group)
-            .metrics()
-            .snapshot_bytes_received
-            > 4_000_000
-    );
+    assert!(cluster.group(follower, group).metrics().snapshot_bytes_received > 4_000_000);
 
     cluster.kill(follower).await;
     cluster.start_node(follower).await;
     cluster.put(group, "again=1").await;
     assert_eq!(cluster.converge(group).await.len(), 23);
-    assert_eq!(
-        cluster
-            .group(follower, group)
-            .metrics()
-            .snapshot_bytes_received,
-        0
-    );
+    assert_eq!(cluster.group(follower, group).metrics().snapshot_bytes_received, 0);
 }
 
 /// All members at once, without a goodbye: what was acknowledged is in the synced logs.

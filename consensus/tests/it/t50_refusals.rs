@@ -8,9 +8,9 @@ use futures::future::BoxFuture;
 use tokio::runtime::Handle;
 use tokio::time::Instant;
 use yunbase_consensus::{
-    Admission, ClusterId, Determinism, DiskRoom, Group, GroupId, GrpcNetwork, Host, HostOptions,
-    Lane, LogEngine, LogOptions, Parties, Peer, PeerError, PeerNetwork, PeerRequest, PeerResponse,
-    ProposeError, ReadError, SimFaults, UnknownReason, plain_endpoints,
+    Admission, ClusterId, Determinism, DiskRoom, Group, GroupId, GrpcNetwork, Host, HostOptions, Lane, LogEngine,
+    LogOptions, Parties, Peer, PeerError, PeerNetwork, PeerRequest, PeerResponse, ProposeError, ReadError, SimFaults,
+    UnknownReason, plain_endpoints,
 };
 
 use crate::cluster::{CLUSTER, Cluster, soon, test_raft, until};
@@ -31,27 +31,14 @@ async fn overload_is_refused_at_once() {
     settled(&leading).await;
     let proposals = (0..30).map(|number| {
         let leading = leading.clone();
-        async move {
-            leading
-                .propose(Bytes::from(format!("k{number}=1")), soon())
-                .await
-        }
+        async move { leading.propose(Bytes::from(format!("k{number}=1")), soon()).await }
     });
     let outcomes = futures::future::join_all(proposals).await;
     let taken = outcomes.iter().filter(|outcome| outcome.is_ok()).count();
-    let refused = outcomes
-        .iter()
-        .filter(|outcome| matches!(outcome, Err(ProposeError::Overloaded { .. })))
-        .count();
+    let refused = outcomes.iter().filter(|outcome| matches!(outcome, Err(ProposeError::Overloaded { .. }))).count();
     assert_eq!((taken, refused), (10, 20));
     let large = leading.propose(Bytes::from(vec![b'x'; 101]), soon()).await;
-    assert_eq!(
-        large,
-        Err(ProposeError::TooLarge {
-            bytes: 101,
-            max_bytes: 100
-        })
-    );
+    assert_eq!(large, Err(ProposeError::TooLarge { bytes: 101, max_bytes: 100 }));
     settled(&leading).await;
 }
 
@@ -174,24 +161,10 @@ async fn a_passed_deadline_leaves_the_outcome_unknown() {
     let sim = Sim::start(1, dir.path()).await;
     let leader = sim.leader(&[1, 2, 3]).await;
     let one_way = Duration::from_millis(30);
-    sim.network.set_faults(SimFaults {
-        delay_min: one_way,
-        delay_max: one_way,
-        ..SimFaults::default()
-    });
+    sim.network.set_faults(SimFaults { delay_min: one_way, delay_max: one_way, ..SimFaults::default() });
     let outcome = sim.propose(leader, "b=1", one_way).await;
-    assert_eq!(
-        outcome,
-        Err(ProposeError::Unknown {
-            reason: UnknownReason::Deadline
-        })
-    );
-    until(|| {
-        sim.states
-            .values()
-            .all(|state| state.content().applied == ["b=1"])
-    })
-    .await;
+    assert_eq!(outcome, Err(ProposeError::Unknown { reason: UnknownReason::Deadline }));
+    until(|| sim.states.values().all(|state| state.content().applied == ["b=1"])).await;
 }
 
 /// The network of a stranger, and how each of its requests ended.
@@ -234,53 +207,29 @@ async fn strangers_are_refused() {
     let dir = tempfile::tempdir().unwrap();
     // One claims another cluster, one addresses node 1 by the name of node 9.
     let other_cluster = ClusterId([8; 16]);
-    for (name, cluster_id, first, reason) in [
-        ("cluster", other_cluster, 1, "belongs to cluster"),
-        ("node", CLUSTER, 9, "this is node 1, not 9"),
-    ] {
+    for (name, cluster_id, first, reason) in
+        [("cluster", other_cluster, 1, "belongs to cluster"), ("node", CLUSTER, 9, "this is node 1, not 9")]
+    {
         let log = LogEngine::open(&dir.path().join(name), LogOptions::default()).unwrap();
         crate::exit::skip_global_destructors();
         let endings = Arc::new(Mutex::new(Vec::new()));
-        let network = Arc::new(Overheard {
-            network: GrpcNetwork::new(plain_endpoints()),
-            endings: Arc::clone(&endings),
-        });
-        let options = HostOptions::new(
-            7,
-            cluster_id,
-            network,
-            dir.path().join(format!("{name}-snapshots")),
-        );
+        let network =
+            Arc::new(Overheard { network: GrpcNetwork::new(plain_endpoints()), endings: Arc::clone(&endings) });
+        let options = HostOptions::new(7, cluster_id, network, dir.path().join(format!("{name}-snapshots")));
         let host = Host::start(options, log).unwrap();
         let state = Arc::new(Kv::open(&dir.path().join(format!("{name}-state"))));
         let stranger = host.open_group(group, state.clone()).await.unwrap();
-        let members = [
-            (
-                7,
-                Peer {
-                    address: "127.0.0.1:1".to_owned(),
-                },
-            ),
-            (first, cluster.peer(1)),
-        ];
+        let members = [(7, Peer { address: "127.0.0.1:1".to_owned() }), (first, cluster.peer(1))];
         stranger.bootstrap(members.into()).await.unwrap();
         let told = |ending: &Result<(), PeerError>| matches!(ending, Err(error) if error.to_string().contains(reason));
         until(|| endings.lock().unwrap().iter().any(told)).await;
-        let read = stranger
-            .read_barrier(Instant::now() + Duration::from_millis(2500))
-            .await;
-        assert!(
-            matches!(read, Err(ReadError::Unavailable { .. })),
-            "{name}: {read:?}"
-        );
+        let read = stranger.read_barrier(Instant::now() + Duration::from_millis(2500)).await;
+        assert!(matches!(read, Err(ReadError::Unavailable { .. })), "{name}: {read:?}");
         assert!(!stranger.watch_leader().borrow().here);
         assert_eq!(state.content().applied, [""; 0], "{name} learned of ours");
 
         let endings = std::mem::take(&mut *endings.lock().unwrap());
-        assert!(
-            endings.iter().all(Result::is_err),
-            "{name} got a word: {endings:?}"
-        );
+        assert!(endings.iter().all(Result::is_err), "{name} got a word: {endings:?}");
     }
     cluster.put(group, "a=2").await;
     assert_eq!(cluster.converge(group).await, ["a=1", "a=2"]);

@@ -7,8 +7,8 @@ use std::time::Duration;
 use futures::future::BoxFuture;
 use tokio::time::Instant;
 use yunbase_consensus::{
-    Barrier, Determinism, HostOptions, NodeId, Parties, PeerHandler, PeerRequest, PeerResponse,
-    ProposeError, RaftOptions, SimFaults,
+    Barrier, Determinism, HostOptions, NodeId, Parties, PeerHandler, PeerRequest, PeerResponse, ProposeError,
+    RaftOptions, SimFaults,
 };
 
 use crate::cluster::{soon, test_raft, until};
@@ -25,9 +25,7 @@ async fn a_leader_that_is_cut_off_neither_commits_nor_reads() {
         let dir = tempfile::tempdir().unwrap();
         let sim = Sim::start(seed, dir.path()).await;
         let old = sim.leader(&[1, 2, 3]).await;
-        sim.propose(old, "a=1", Duration::from_secs(5))
-            .await
-            .unwrap();
+        sim.propose(old, "a=1", Duration::from_secs(5)).await.unwrap();
 
         sim.network.partition(&BTreeSet::from([old]));
         // A lease outlives the cut by its length at most, and grants reads until then.
@@ -36,31 +34,20 @@ async fn a_leader_that_is_cut_off_neither_commits_nor_reads() {
         let lost = sim.propose(old, "lost=1", 3 * lease);
         let stale = sim.groups[&old].read_barrier_by(Barrier::Quorum, cut + 3 * lease);
         let (lost, stale) = tokio::join!(lost, stale);
-        assert!(
-            matches!(lost, Err(ProposeError::Unknown { .. })),
-            "{lost:?}"
-        );
+        assert!(matches!(lost, Err(ProposeError::Unknown { .. })), "{lost:?}");
         assert!(stale.is_err(), "{stale:?}");
-        let leased = sim.groups[&old]
-            .read_barrier_by(Barrier::Lease, Instant::now() + lease)
-            .await;
+        let leased = sim.groups[&old].read_barrier_by(Barrier::Lease, Instant::now() + lease).await;
         assert!(leased.is_err(), "{leased:?}");
         let others: Vec<NodeId> = (1..=3).filter(|node| *node != old).collect();
         let new = sim.leader(&others).await;
-        sim.propose(new, "b=1", Duration::from_secs(5))
-            .await
-            .unwrap();
+        sim.propose(new, "b=1", Duration::from_secs(5)).await.unwrap();
 
         sim.network.heal();
         sim.leader(&[1, 2, 3]).await;
         let deadline = Instant::now() + Duration::from_secs(20);
         for node in 1..=3 {
             sim.groups[&node].read_barrier(deadline).await.unwrap();
-            assert_eq!(
-                sim.states[&node].content().applied,
-                ["a=1", "b=1"],
-                "seed {seed} node {node}"
-            );
+            assert_eq!(sim.states[&node].content().applied, ["a=1", "b=1"], "seed {seed} node {node}");
         }
     });
     futures::future::join_all(cases).await;
@@ -106,10 +93,7 @@ async fn a_leader_that_reaches_a_minority_lets_the_majority_elect_another() {
     }
 
     // Clients do not rest: writes make the neighbour's log the longest, and each read asks for heartbeats.
-    let (wait, deadline) = (
-        test_raft().election_max,
-        Instant::now() + Duration::from_secs(10),
-    );
+    let (wait, deadline) = (test_raft().election_max, Instant::now() + Duration::from_secs(10));
     loop {
         let read = sim.groups[&old].read_barrier(Instant::now() + wait);
         let writes = [old, second, third].map(|node| sim.propose(node, "a=1", wait));
@@ -150,9 +134,7 @@ async fn a_restart_does_not_shorten_the_lease_of_a_leader() {
     sim.leader(&[restarted, impatient]).await;
 
     let deadline = Instant::now() + Duration::from_millis(200);
-    let stale = sim.groups[&old]
-        .read_barrier_by(Barrier::Lease, deadline)
-        .await;
+    let stale = sim.groups[&old].read_barrier_by(Barrier::Lease, deadline).await;
     assert!(stale.is_err(), "{stale:?}");
 }
 
@@ -165,19 +147,13 @@ async fn distant_members_serve_after_a_rest() {
     let sim = Sim::start_with(1, dir.path(), |_| {}).await;
     let leader = sim.leader(&[1, 2, 3]).await;
     let one_way = Duration::from_millis(160);
-    sim.network.set_faults(SimFaults {
-        delay_min: one_way,
-        delay_max: one_way,
-        ..SimFaults::default()
-    });
+    sim.network.set_faults(SimFaults { delay_min: one_way, delay_max: one_way, ..SimFaults::default() });
     tokio::time::sleep(RaftOptions::default().election_max * 3).await;
     let deadline = Instant::now() + Duration::from_secs(3);
     for node in 1..=3 {
         sim.groups[&node].read_barrier(deadline).await.unwrap();
     }
-    sim.propose(leader, "a=1", Duration::from_secs(3))
-        .await
-        .unwrap();
+    sim.propose(leader, "a=1", Duration::from_secs(3)).await.unwrap();
 }
 
 /// A follower that takes entries steadily, but would need a minute for all of them, does not keep its leader from
@@ -205,9 +181,7 @@ async fn a_slow_follower_does_not_hold_the_log_of_its_leader() {
     let matched = || leading.status().followers[&slow].matched;
     for _ in 0..2 {
         for _ in 0..120 {
-            sim.propose(leader, "a=1", Duration::from_secs(5))
-                .await
-                .unwrap();
+            sim.propose(leader, "a=1", Duration::from_secs(5)).await.unwrap();
         }
         let applied = leading.read_barrier(soon()).await.unwrap();
         leading.trigger_snapshot().await.unwrap();
@@ -251,12 +225,7 @@ async fn a_bad_network_loses_nothing() {
         let dir = tempfile::tempdir().unwrap();
         let sim = Sim::start(seed, dir.path()).await;
         sim.leader(&[1, 2, 3]).await;
-        let bad = SimFaults {
-            delay_max: Duration::from_millis(30),
-            loss: 0.05,
-            repeat: 0.1,
-            ..SimFaults::default()
-        };
+        let bad = SimFaults { delay_max: Duration::from_millis(30), loss: 0.05, repeat: 0.1, ..SimFaults::default() };
         sim.network.set_faults(bad);
         let mut acknowledged = Vec::new();
         for number in 0..40 {
@@ -276,19 +245,12 @@ async fn a_bad_network_loses_nothing() {
         }
         sim.network.set_faults(SimFaults::default());
         let deadline = Instant::now() + Duration::from_secs(30);
-        assert!(
-            acknowledged.len() >= 20,
-            "only {} acknowledged",
-            acknowledged.len()
-        );
+        assert!(acknowledged.len() >= 20, "only {} acknowledged", acknowledged.len());
         for node in 1..=3 {
             sim.groups[&node].read_barrier(deadline).await.unwrap();
             let applied = sim.states[&node].content().applied;
             for command in &acknowledged {
-                assert!(
-                    applied.contains(command),
-                    "seed {seed}: node {node} lacks {command}"
-                );
+                assert!(applied.contains(command), "seed {seed}: node {node} lacks {command}");
             }
         }
     });

@@ -34,18 +34,13 @@ async fn fail_over(sim: &Sim, others: &[NodeId]) -> Duration {
     let leader = sim.leader(others).await;
     sim.propose(leader, "a=2", ms(1000)).await.unwrap();
     let took = began.elapsed();
-    let stale = sim.groups[&1]
-        .read_barrier_by(Barrier::Lease, Instant::now() + ms(10))
-        .await;
+    let stale = sim.groups[&1].read_barrier_by(Barrier::Lease, Instant::now() + ms(10)).await;
     assert!(stale.is_err(), "{stale:?}");
     took
 }
 
 fn terms(sim: &Sim) -> Vec<u64> {
-    sim.groups
-        .values()
-        .map(|group| group.watch_leader().borrow().term)
-        .collect()
+    sim.groups.values().map(|group| group.watch_leader().borrow().term).collect()
 }
 
 #[tokio::test(start_paused = true)]
@@ -91,11 +86,7 @@ async fn short_outages_a_broken_link_and_a_slow_network_cause_no_election() {
 
     sim.network.heal();
     sleep(ms(2000)).await;
-    sim.network.set_faults(SimFaults {
-        delay_min: ms(120),
-        delay_max: ms(190),
-        ..SimFaults::default()
-    });
+    sim.network.set_faults(SimFaults { delay_min: ms(120), delay_max: ms(190), ..SimFaults::default() });
     sleep(ms(30_000)).await;
     assert_eq!(terms(&sim), before);
 }

@@ -16,11 +16,8 @@ const PREFIX: &str = "/v1/database/instances/(default)/databases/(default)";
 /// Codes that are the last word on a write. Whoever applies writes in their order refuses it, whatever was tried before; or the
 /// transaction was gone before anybody could commit it. Any other code may be about a second attempt of the node's, of whose first
 /// nobody knows: no room on the disk of the new leader, too many requests, no time, no session.
-const FINAL_CODES: [&str; 3] = [
-    "DATABASE_TRANSACTION_CONFLICT",
-    "DATABASE_TRANSACTION_NOT_EXIST",
-    "DATABASE_DUPLICATE_WRITE",
-];
+const FINAL_CODES: [&str; 3] =
+    ["DATABASE_TRANSACTION_CONFLICT", "DATABASE_TRANSACTION_NOT_EXIST", "DATABASE_DUPLICATE_WRITE"];
 /// A part of the message for a revoked session, whose code is that of any invalid token.
 const SESSION_ENDED: &str = "session has ended";
 
@@ -64,38 +61,21 @@ impl Http {
     }
 
     /// One request, never repeated.
-    pub async fn call(
-        &self,
-        method: &str,
-        path: &str,
-        body: Option<Value>,
-    ) -> Result<Value, Failed> {
-        let (path, headers) = (
-            format!("{PREFIX}{path}"),
-            [("authorization", self.authorization.as_str())],
-        );
+    pub async fn call(&self, method: &str, path: &str, body: Option<Value>) -> Result<Value, Failed> {
+        let (path, headers) = (format!("{PREFIX}{path}"), [("authorization", self.authorization.as_str())]);
         self.request(method, &path, &headers, body).await
     }
 
     /// Calls a function once, as the administrator.
     pub(crate) async fn invoke(&self, function: &str, event: Value) -> Result<Value, Failed> {
-        let (path, headers) = (
-            format!("/v1/functions/{function}"),
-            [("authorization", self.authorization.as_str())],
-        );
+        let (path, headers) = (format!("/v1/functions/{function}"), [("authorization", self.authorization.as_str())]);
         self.request("POST", &path, &headers, Some(event)).await
     }
 
     /// Whether a node accepts the session of an end user's access token for a query.
     pub(crate) async fn accepts(&self, token: &str, collection: &str) -> Result<bool, Failed> {
-        let (path, bearer) = (
-            format!("{PREFIX}/collections/{collection}/documents"),
-            format!("Bearer {token}"),
-        );
-        match self
-            .request("GET", &path, &[("authorization", &bearer)], None)
-            .await
-        {
+        let (path, bearer) = (format!("{PREFIX}/collections/{collection}/documents"), format!("Bearer {token}"));
+        match self.request("GET", &path, &[("authorization", &bearer)], None).await {
             Err(Failed::Refused(why)) if why == SESSION_ENDED => Ok(false),
             outcome => outcome.map(|_| true),
         }
@@ -112,10 +92,10 @@ impl Http {
         let at = self.at.load(Ordering::Relaxed);
         let url = &self.urls[at % self.urls.len()];
         let body = body.map(|body| body.to_string()).unwrap_or_default();
-        let with = |request: http::request::Builder, (name, value): &(&str, &str)| {
-            request.header(*name, *value)
-        };
-        let request = (headers.iter().fold(http::Request::builder(), with))
+        let with = |request: http::request::Builder, (name, value): &(&str, &str)| request.header(*name, *value);
+        let request = headers
+            .iter()
+            .fold(http::Request::builder(), with)
             .method(method)
             .uri(format!("{url}{path}"))
             .header("content-type", "application/json")
@@ -130,11 +110,7 @@ impl Http {
         };
         let failed = match tokio::time::timeout(ANSWER_MAX, answered).await {
             Ok(Ok((true, body))) => return Ok(body),
-            Ok(Ok((false, body)))
-                if body["message"]
-                    .as_str()
-                    .is_some_and(|text| text.contains(SESSION_ENDED)) =>
-            {
+            Ok(Ok((false, body))) if body["message"].as_str().is_some_and(|text| text.contains(SESSION_ENDED)) => {
                 return Err(Failed::Refused(SESSION_ENDED.to_owned()));
             }
             Ok(Ok((false, body))) => match Failed::of_code(body["code"].as_str()) {
@@ -145,9 +121,7 @@ impl Http {
             Err(_) => Failed::Unknown("no answer in time".to_owned()),
         };
         // Perhaps this node is gone: the next request goes to another.
-        let _ = self
-            .at
-            .compare_exchange(at, at + 1, Ordering::Relaxed, Ordering::Relaxed);
+        let _ = self.at.compare_exchange(at, at + 1, Ordering::Relaxed, Ordering::Relaxed);
         Err(failed)
     }
 
@@ -175,10 +149,7 @@ impl Http {
     pub async fn begin(&self) -> Result<Transaction<'_>, Failed> {
         let began = self.call("POST", "/transactions", None).await?;
         match began["transactionId"].as_str() {
-            Some(id) => Ok(Transaction {
-                http: self,
-                id: id.to_owned(),
-            }),
+            Some(id) => Ok(Transaction { http: self, id: id.to_owned() }),
             None => Err(Failed::Unknown("a transaction without an id".to_owned())),
         }
     }
@@ -203,15 +174,9 @@ impl Transaction<'_> {
 
     /// The documents that a query finds.
     pub async fn find(&self, collection: &str, query: &Value) -> Result<Vec<Value>, Failed> {
-        let query = percent_encoding::utf8_percent_encode(
-            &query.to_string(),
-            percent_encoding::NON_ALPHANUMERIC,
-        )
-        .to_string();
-        let path = format!(
-            "/collections/{collection}/documents?limit=1000&query={query}&transactionId={}",
-            self.id
-        );
+        let query =
+            percent_encoding::utf8_percent_encode(&query.to_string(), percent_encoding::NON_ALPHANUMERIC).to_string();
+        let path = format!("/collections/{collection}/documents?limit=1000&query={query}&transactionId={}", self.id);
         let found = self.http.call("GET", &path, None).await?;
         Ok(found["list"].as_array().cloned().unwrap_or_default())
     }

@@ -46,11 +46,7 @@ impl Relay {
             let node = url.trim_start_matches("http://").to_owned();
             listeners.spawn(listen(listener, node, next.clone()));
         }
-        Ok(Self {
-            urls: own,
-            next,
-            _listeners: listeners,
-        })
+        Ok(Self { urls: own, next, _listeners: listeners })
     }
 
     /// What to call instead of the nodes, in their order.

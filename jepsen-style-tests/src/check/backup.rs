@@ -55,9 +55,8 @@ fn compare(
 ) {
     let mut left: HashSet<&Value> = elements.iter().collect();
     let adds = adds.iter().filter(|add| add.outcome() != Kind::Fail);
-    let (present, absent): (Vec<&Operation<'_>>, Vec<_>) = adds
-        .copied()
-        .partition(|add| left.remove(&add.invoke.value));
+    let (present, absent): (Vec<&Operation<'_>>, Vec<_>) =
+        adds.copied().partition(|add| left.remove(&add.invoke.value));
     let mut report = |name: &str, problem: &str, add: &Operation<'_>| {
         let (event, element) = (restore.index, &add.invoke.value);
         let text = format!("the restore of event {event} {problem}: {element}");
@@ -77,10 +76,7 @@ fn compare(
         }
     }
     if let Some(element) = left.iter().min() {
-        let text = format!(
-            "event {} has {element}, which was never added",
-            restore.index
-        );
+        let text = format!("event {} has {element}, which was never added", restore.index);
         findings.anomaly("garbage", text, vec![restore.index]);
     }
 }

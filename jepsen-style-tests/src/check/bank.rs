@@ -22,11 +22,7 @@ pub struct Bank {
 impl Bank {
     /// Accounts that together always hold `total`.
     pub fn new(accounts: impl IntoIterator<Item = Value>, total: i64) -> Self {
-        Self {
-            accounts: accounts.into_iter().collect(),
-            total,
-            negative_allowed: false,
-        }
+        Self { accounts: accounts.into_iter().collect(), total, negative_allowed: false }
     }
 
     /// Balances may fall below zero.
@@ -39,9 +35,7 @@ impl Bank {
     fn judge(&self, event: &Event, findings: &mut Findings) {
         let balances: Option<Vec<(&Value, i64)>> = event.value.as_list().and_then(|list| {
             list.iter()
-                .map(|entry| {
-                    pair(entry).and_then(|(account, balance)| Some((account, balance.as_int()?)))
-                })
+                .map(|entry| pair(entry).and_then(|(account, balance)| Some((account, balance.as_int()?))))
                 .collect()
         });
         let Some(balances) = balances else {
@@ -51,28 +45,16 @@ impl Bank {
         let at = event.index;
         let seen: BTreeSet<&Value> = balances.iter().map(|(account, _)| *account).collect();
         if seen.len() != balances.len() || !seen.iter().copied().eq(&self.accounts) {
-            let text = format!(
-                "event {at} shows other accounts than there are: {}",
-                event.value
-            );
+            let text = format!("event {at} shows other accounts than there are: {}", event.value);
             findings.anomaly("wrong accounts", text, vec![at]);
             return;
         }
-        let total: i128 = balances
-            .iter()
-            .map(|(_, balance)| i128::from(*balance))
-            .sum();
+        let total: i128 = balances.iter().map(|(_, balance)| i128::from(*balance)).sum();
         if total != i128::from(self.total) {
-            let text = format!(
-                "event {at} shows a total of {total} instead of {}: {}",
-                self.total, event.value
-            );
+            let text = format!("event {at} shows a total of {total} instead of {}: {}", self.total, event.value);
             findings.anomaly("wrong total", text, vec![at]);
         }
-        if let Some((account, balance)) = balances
-            .iter()
-            .find(|(_, balance)| *balance < 0 && !self.negative_allowed)
-        {
+        if let Some((account, balance)) = balances.iter().find(|(_, balance)| *balance < 0 && !self.negative_allowed) {
             let text = format!("event {at} shows {balance} on account {account}");
             findings.anomaly("negative balance", text, vec![at]);
         }
@@ -96,10 +78,7 @@ impl Checker for Bank {
         if reads == 0 {
             findings.unknown("bank: nothing was read");
         }
-        findings.note(format!(
-            "bank: {reads} reads of {} accounts",
-            self.accounts.len()
-        ));
+        findings.note(format!("bank: {reads} reads of {} accounts", self.accounts.len()));
         findings.verdict()
     }
 }
@@ -126,10 +105,7 @@ mod tests {
         assert_valid(&bank().check(&story("[[b 3] [a 7]]")));
         assert_names(&bank().check(&story("[[a 10] [b 3]]")), &["wrong total"]);
         assert_names(&bank().check(&story("[[a 10]]")), &["wrong accounts"]);
-        assert_names(
-            &bank().check(&story("[[a 5] [a 5] [b 0]]")),
-            &["wrong accounts"],
-        );
+        assert_names(&bank().check(&story("[[a 5] [a 5] [b 0]]")), &["wrong accounts"]);
     }
 
     #[test]
@@ -141,10 +117,7 @@ mod tests {
 
     #[test]
     fn without_reads_nothing_is_known() {
-        assert_eq!(
-            bank().check(&History::default()).validity,
-            Validity::Unknown
-        );
+        assert_eq!(bank().check(&History::default()).validity, Validity::Unknown);
         assert_eq!(bank().check(&story("[a b]")).validity, Validity::Unknown);
     }
 }

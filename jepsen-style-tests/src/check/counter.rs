@@ -64,21 +64,10 @@ impl Checker for Counter {
         let mut findings = Findings::default();
         let keys = read(history, &mut findings);
         let mut reads = 0;
-        for (
-            key,
-            Key {
-                increments,
-                reads: of_key,
-            },
-        ) in keys
-        {
+        for (key, Key { increments, reads: of_key }) in keys {
             let sums = |certain: bool, positive: bool| {
                 let chosen = increments.iter().filter(|one| (one.amount > 0) == positive);
-                Sums::of(
-                    chosen
-                        .map(|one| (if certain { one.certain } else { one.invoke }, one.amount))
-                        .collect(),
-                )
+                Sums::of(chosen.map(|one| (if certain { one.certain } else { one.invoke }, one.amount)).collect())
             };
             let (must_rise, must_fall) = (sums(true, true), sums(true, false));
             let (may_rise, may_fall) = (sums(false, true), sums(false, false));
@@ -86,11 +75,7 @@ impl Checker for Counter {
                 let low = must_rise.before(read.invoke) + may_fall.before(read.end);
                 let high = may_rise.before(read.end) + must_fall.before(read.invoke);
                 if read.seen < low || read.seen > high {
-                    let name = if read.seen < low {
-                        "lost increment"
-                    } else {
-                        "too much"
-                    };
+                    let name = if read.seen < low { "lost increment" } else { "too much" };
                     let text = format!(
                         "event {} read {} from {key}, but only {low} to {high} is possible",
                         read.end, read.seen
@@ -139,10 +124,7 @@ fn read<'h>(history: &'h History, findings: &mut Findings) -> BTreeMap<&'h Value
                     seen,
                 });
             }
-            _ => findings.strange(
-                operation.invoke,
-                "an inc of [key amount] or a read of [key nil]",
-            ),
+            _ => findings.strange(operation.invoke, "an inc of [key amount] or a read of [key nil]"),
         }
     }
     keys
@@ -159,9 +141,7 @@ mod tests {
     }
 
     fn reads(increments: &str, seen: i64) -> Verdict {
-        judge(&format!(
-            "{increments}\n9 invoke read [k nil]\n9 ok read [k {seen}]"
-        ))
+        judge(&format!("{increments}\n9 invoke read [k nil]\n9 ok read [k {seen}]"))
     }
 
     #[test]
@@ -196,10 +176,7 @@ mod tests {
 
     #[test]
     fn without_reads_nothing_is_known() {
-        assert_eq!(
-            judge("0 invoke inc [k 1]\n0 ok inc [k 1]").validity,
-            Validity::Unknown
-        );
+        assert_eq!(judge("0 invoke inc [k 1]\n0 ok inc [k 1]").validity, Validity::Unknown);
         assert_eq!(judge("0 invoke inc 1").validity, Validity::Unknown);
     }
 }

@@ -35,18 +35,14 @@ impl Checker for Dedup {
             let outcome = operation.outcome();
             match operation.invoke.f.as_str() {
                 f @ ("request" | "repeated-request") => {
-                    let request = Request {
-                        invoke: operation.invoke.index,
-                        outcome,
-                    };
+                    let request = Request { invoke: operation.invoke.index, outcome };
                     if requests.insert(&operation.invoke.value, request).is_some() {
                         findings.strange(operation.invoke, "a request with an id of its own");
                     }
                     repeated += usize::from(f == "repeated-request" && outcome == Kind::Ok);
                 }
                 "final-read" => {
-                    let Some(completion) = operation.completion.filter(|_| outcome == Kind::Ok)
-                    else {
+                    let Some(completion) = operation.completion.filter(|_| outcome == Kind::Ok) else {
                         continue;
                     };
                     match completion.value.as_list() {
@@ -66,10 +62,8 @@ impl Checker for Dedup {
         if repeated == 0 {
             findings.unknown("dedup: no request is known to have been sent again");
         }
-        findings.note(format!(
-            "dedup: {} requests, {repeated} of them acknowledged after a lost answer",
-            requests.len()
-        ));
+        findings
+            .note(format!("dedup: {} requests, {repeated} of them acknowledged after a lost answer", requests.len()));
         findings.verdict()
     }
 }
@@ -85,32 +79,22 @@ fn judge(event: u64, list: &[Value], requests: &HashMap<&Value, Request>, findin
     for id in ids {
         let count = effects.get(id).copied().unwrap_or(0);
         let Some(request) = requests.get(id) else {
-            findings.anomaly(
-                "garbage",
-                format!("event {event} shows {id}, which nobody requested"),
-                vec![event],
-            );
+            findings.anomaly("garbage", format!("event {event} shows {id}, which nobody requested"), vec![event]);
             continue;
         };
         let begun = request.invoke;
         let events = vec![begun, event];
         match (request.outcome, count) {
             (Kind::Fail, 1..) => {
-                let text = format!(
-                    "request {id} (event {begun}) failed and took effect, as event {event} shows"
-                );
+                let text = format!("request {id} (event {begun}) failed and took effect, as event {event} shows");
                 findings.anomaly("failed request", text, events);
             }
             (Kind::Ok, 0) => {
-                let text = format!(
-                    "request {id} (event {begun}) was acknowledged, and event {event} does not show it"
-                );
+                let text = format!("request {id} (event {begun}) was acknowledged, and event {event} does not show it");
                 findings.anomaly("lost request", text, events);
             }
             (_, 2..) => {
-                let text = format!(
-                    "request {id} (event {begun}) took effect {count} times, as event {event} shows"
-                );
+                let text = format!("request {id} (event {begun}) took effect {count} times, as event {event} shows");
                 findings.anomaly("applied twice", text, events);
             }
             _ => {}

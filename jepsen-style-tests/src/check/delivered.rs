@@ -104,20 +104,12 @@ fn given(value: &Value) -> Option<BTreeMap<&Value, Vec<i64>>> {
         let mut versions = versions?;
         // Stable: what began within the same millisecond stays in the order in which it was noted.
         versions.sort_by_key(|(at, _)| *at);
-        given.insert(
-            id,
-            versions.into_iter().map(|(_, version)| version).collect(),
-        );
+        given.insert(id, versions.into_iter().map(|(_, version)| version).collect());
     }
     Some(given)
 }
 
-fn judge(
-    event: &Event,
-    given: &BTreeMap<&Value, Vec<i64>>,
-    changes: &Changes<'_>,
-    findings: &mut Findings,
-) {
+fn judge(event: &Event, given: &BTreeMap<&Value, Vec<i64>>, changes: &Changes<'_>, findings: &mut Findings) {
     let at = event.index;
     let (mut delivered, mut repeated) = (BTreeSet::new(), 0);
     for (id, versions) in given {
@@ -127,9 +119,8 @@ fn judge(
             let is_new = delivered.insert(change);
             let Some(written) = changes.acknowledged.get(&change) else {
                 if !changes.uncertain.contains(&change) && !changes.read.contains_key(&change) {
-                    let text = format!(
-                        "the function was given version {version} of {id}, which nobody wrote (event {at})"
-                    );
+                    let text =
+                        format!("the function was given version {version} of {id}, which nobody wrote (event {at})");
                     findings.anomaly("phantom change", text, vec![at]);
                 }
                 continue;
@@ -158,16 +149,10 @@ fn judge(
         }
     }
     if repeated > 1 + delivered.len() / REPEATED_ONE_IN {
-        let text = format!(
-            "{repeated} of {} changes came more than once (event {at})",
-            delivered.len()
-        );
+        let text = format!("{repeated} of {} changes came more than once (event {at})", delivered.len());
         findings.anomaly("repeated", text, vec![at]);
     }
-    findings.note(format!(
-        "triggers: {} changes delivered, {repeated} of them again",
-        delivered.len()
-    ));
+    findings.note(format!("triggers: {} changes delivered, {repeated} of them again", delivered.len()));
 }
 
 #[cfg(test)]
@@ -198,40 +183,22 @@ mod tests {
     fn every_acknowledged_change_is_delivered() {
         assert_valid(&judge("[[a [[1 10] [2 11] [3 12]]] [b [[1 10]]]]"));
         assert_valid(&judge("[[a [[1 10] [3 12]]] [b [[1 10]]]]"));
-        assert_names(
-            &judge("[[a [[1 10] [2 11]]] [b [[1 10]]]]"),
-            &["lost change"],
-        );
+        assert_names(&judge("[[a [[1 10] [2 11]]] [b [[1 10]]]]"), &["lost change"]);
         assert_names(&judge("[[a [[1 10] [3 12]]]]"), &["lost change"]);
     }
 
     #[test]
     fn what_was_not_written_is_not_delivered() {
-        assert_names(
-            &judge("[[a [[1 10] [3 12]]] [b [[1 10] [2 11]]]]"),
-            &["phantom change"],
-        );
-        assert_names(
-            &judge("[[a [[1 10] [3 12]]] [b [[1 10]]] [c [[1 10]]]]"),
-            &["phantom change"],
-        );
+        assert_names(&judge("[[a [[1 10] [3 12]]] [b [[1 10] [2 11]]]]"), &["phantom change"]);
+        assert_names(&judge("[[a [[1 10] [3 12]]] [b [[1 10]]] [c [[1 10]]]]"), &["phantom change"]);
     }
 
     #[test]
     fn only_the_newest_change_of_a_document_may_come_again() {
         assert_valid(&judge("[[a [[1 10] [1 11] [3 12]]] [b [[1 10]]]]"));
-        assert_names(
-            &judge("[[a [[1 10] [3 11] [1 12]]] [b [[1 10]]]]"),
-            &["out of order"],
-        );
-        assert_names(
-            &judge("[[a [[3 10] [1 11]]] [b [[1 10]]]]"),
-            &["out of order"],
-        );
-        assert_names(
-            &judge("[[a [[1 10] [1 11] [3 12] [3 13]]] [b [[1 10]]]]"),
-            &["repeated"],
-        );
+        assert_names(&judge("[[a [[1 10] [3 11] [1 12]]] [b [[1 10]]]]"), &["out of order"]);
+        assert_names(&judge("[[a [[3 10] [1 11]]] [b [[1 10]]]]"), &["out of order"]);
+        assert_names(&judge("[[a [[1 10] [1 11] [3 12] [3 13]]] [b [[1 10]]]]"), &["repeated"]);
     }
 
     #[test]

@@ -38,14 +38,8 @@ impl Checker for Digests {
                     findings.strange(event, "a digest of [[group replica applied digest] ...]");
                     continue;
                 };
-                last.entry(group)
-                    .or_default()
-                    .insert(replica, (*applied, event.index));
-                let known = at_place.entry((group, *applied)).or_insert(Digest {
-                    replica,
-                    digest,
-                    event: event.index,
-                });
+                last.entry(group).or_default().insert(replica, (*applied, event.index));
+                let known = at_place.entry((group, *applied)).or_insert(Digest { replica, digest, event: event.index });
                 if known.digest != digest {
                     let text = format!(
                         "group {group} at {applied}: replica {} has the digest {} (event {}), replica {replica} has {digest} (event {})",
@@ -57,9 +51,8 @@ impl Checker for Digests {
         }
         for (group, replicas) in &last {
             if replicas.len() < 2 {
-                findings.unknown(format!(
-                    "digests: group {group} has one replica only, and nothing to compare it with"
-                ));
+                findings
+                    .unknown(format!("digests: group {group} has one replica only, and nothing to compare it with"));
             }
             let behind = replicas.iter().min_by_key(|(_, (applied, _))| *applied);
             let ahead = replicas.iter().max_by_key(|(_, (applied, _))| *applied);
@@ -87,23 +80,15 @@ mod tests {
     use super::*;
 
     fn judge(digests: &[&str]) -> Verdict {
-        let lines = digests
-            .iter()
-            .map(|digest| format!("0 invoke digest\n0 ok digest {digest}\n"));
+        let lines = digests.iter().map(|digest| format!("0 invoke digest\n0 ok digest {digest}\n"));
         Digests.check(&history(&lines.collect::<String>()))
     }
 
     #[test]
     fn replicas_end_alike() {
-        assert_valid(&judge(&[
-            "[[g a 5 x] [g b 4 y]]",
-            "[[g a 6 z] [g b 6 z] [h a 1 q] [h b 1 q]]",
-        ]));
+        assert_valid(&judge(&["[[g a 5 x] [g b 4 y]]", "[[g a 6 z] [g b 6 z] [h a 1 q] [h b 1 q]]"]));
         assert_names(&judge(&["[[g a 5 x] [g b 5 y]]"]), &["replicas differ"]);
-        assert_names(
-            &judge(&["[[g a 5 x]]", "[[g b 5 y]]", "[[g a 6 z] [g b 6 z]]"]),
-            &["replicas differ"],
-        );
+        assert_names(&judge(&["[[g a 5 x]]", "[[g b 5 y]]", "[[g a 6 z] [g b 6 z]]"]), &["replicas differ"]);
         assert_names(&judge(&["[[g a 5 x] [g b 6 y]]"]), &["replica behind"]);
     }
 

@@ -21,12 +21,7 @@ pub struct Evidence {
 impl Default for Evidence {
     /// Little enough for the shortest useful run, a few seconds with a few clients; some workloads look but in the end.
     fn default() -> Self {
-        Self {
-            reads_min: 1,
-            concurrent_pairs_min: 20,
-            in_window_min: 1,
-            windows: Vec::new(),
-        }
+        Self { reads_min: 1, concurrent_pairs_min: 20, in_window_min: 1, windows: Vec::new() }
     }
 }
 
@@ -45,9 +40,7 @@ impl Checker for Evidence {
         let done = history.events.iter().filter(|event| event.kind == Kind::Ok);
         let reads = done.filter(|event| saw_data(event)).count() as u64;
         let pairs = concurrent_pairs(history);
-        findings.note(format!(
-            "evidence: {reads} reads saw data, {pairs} pairs of operations overlapped"
-        ));
+        findings.note(format!("evidence: {reads} reads saw data, {pairs} pairs of operations overlapped"));
         if reads < self.reads_min {
             findings.unknown(format!(
                 "too little evidence: {reads} reads saw data, at least {} are needed",
@@ -56,15 +49,14 @@ impl Checker for Evidence {
         }
         if pairs < self.concurrent_pairs_min {
             let min = self.concurrent_pairs_min;
-            findings.unknown(format!("too little evidence: {pairs} pairs of operations overlapped, at least {min} are needed"));
+            findings.unknown(format!(
+                "too little evidence: {pairs} pairs of operations overlapped, at least {min} are needed"
+            ));
         }
         let operations = history.operations();
         for (begin, end) in &self.windows {
             let inside = operations.iter().filter(|one| {
-                one.invoke.time <= *end
-                    && one
-                        .completion
-                        .is_none_or(|completion| completion.time >= *begin)
+                one.invoke.time <= *end && one.completion.is_none_or(|completion| completion.time >= *begin)
             });
             let count = inside.count() as u64;
             if count < self.in_window_min {
@@ -79,21 +71,16 @@ impl Checker for Evidence {
 }
 
 /// Operations that only show what is there to clients. Not `digest`: every run ends with one, whatever its clients saw.
-const READS: [&str; 7] = [
-    "read",
-    "final-read",
-    "find",
-    "check",
-    "watch",
-    "generate",
-    "restore",
-];
+const READS: [&str; 7] = ["read", "final-read", "find", "check", "watch", "generate", "restore"];
 
 fn saw_data(event: &Event) -> bool {
     match event.f.as_str() {
-        "txn" => event.value.as_list().unwrap_or_default().iter().any(|step| {
-            matches!(step.as_list(), Some([f, _, seen]) if f.as_word() == Some("r") && is_data(seen))
-        }),
+        "txn" => event
+            .value
+            .as_list()
+            .unwrap_or_default()
+            .iter()
+            .any(|step| matches!(step.as_list(), Some([f, _, seen]) if f.as_word() == Some("r") && is_data(seen))),
         f if READS.contains(&f) => match event.value.as_list() {
             // The key of a read and the moment of a restore are not data.
             Some([_, seen]) if f == "read" || f == "restore" => is_data(seen),
@@ -145,12 +132,7 @@ mod tests {
         2 ok write [k 1]";
 
     fn judge(reads_min: u64, concurrent_pairs_min: u64, windows: &[(u64, u64)]) -> Validity {
-        let evidence = Evidence {
-            reads_min,
-            concurrent_pairs_min,
-            in_window_min: 2,
-            windows: windows.to_vec(),
-        };
+        let evidence = Evidence { reads_min, concurrent_pairs_min, in_window_min: 2, windows: windows.to_vec() };
         evidence.check(&history(STORY)).validity
     }
 
@@ -164,10 +146,7 @@ mod tests {
     #[test]
     fn to_compare_replicas_is_not_to_read() {
         let digests = history("0 invoke digest\n0 ok digest [[1 1 5 x] [1 2 5 x]]");
-        let evidence = Evidence {
-            concurrent_pairs_min: 0,
-            ..Evidence::default()
-        };
+        let evidence = Evidence { concurrent_pairs_min: 0, ..Evidence::default() };
         assert_eq!(evidence.check(&digests).validity, Validity::Unknown);
     }
 
@@ -180,9 +159,6 @@ mod tests {
 
     #[test]
     fn nothing_proves_nothing() {
-        assert_eq!(
-            Evidence::default().check(&History::default()).validity,
-            Validity::Unknown
-        );
+        assert_eq!(Evidence::default().check(&History::default()).validity, Validity::Unknown);
     }
 }

@@ -39,12 +39,7 @@ impl Findings {
         let seen = self.seen.entry(name.to_owned()).or_default();
         *seen += 1;
         if *seen <= ANOMALIES_OF_A_NAME_MAX {
-            self.anomalies.push(Anomaly {
-                name: name.to_owned(),
-                explanation: explanation.into(),
-                events,
-                edges,
-            });
+            self.anomalies.push(Anomaly { name: name.to_owned(), explanation: explanation.into(), events, edges });
         }
     }
 
@@ -64,10 +59,7 @@ impl Findings {
         self.unknown = true;
         self.strange += 1;
         if self.strange <= STRANGE_EVENTS_MAX {
-            self.notes.push(format!(
-                "event {} ({} {}) is not {expected}",
-                event.index, event.f, event.value
-            ));
+            self.notes.push(format!("event {} ({} {}) is not {expected}", event.index, event.f, event.value));
         }
     }
 
@@ -85,25 +77,18 @@ impl Findings {
     pub fn verdict(mut self) -> Verdict {
         for (name, &seen) in &self.seen {
             if seen > ANOMALIES_OF_A_NAME_MAX {
-                self.notes.push(format!(
-                    "{name}: {seen} times, {ANOMALIES_OF_A_NAME_MAX} of them are listed"
-                ));
+                self.notes.push(format!("{name}: {seen} times, {ANOMALIES_OF_A_NAME_MAX} of them are listed"));
             }
         }
         if self.strange > STRANGE_EVENTS_MAX {
-            self.notes
-                .push(format!("{} events have an unexpected shape", self.strange));
+            self.notes.push(format!("{} events have an unexpected shape", self.strange));
         }
         let validity = match (self.anomalies.is_empty(), self.unknown) {
             (false, _) => Validity::Invalid,
             (true, true) => Validity::Unknown,
             (true, false) => Validity::Valid,
         };
-        Verdict {
-            validity,
-            anomalies: self.anomalies,
-            notes: self.notes,
-        }
+        Verdict { validity, anomalies: self.anomalies, notes: self.notes }
     }
 }
 

@@ -30,9 +30,7 @@ pub struct Index {
 impl Index {
     /// Of an index that is not unique: it only has to agree with the documents.
     pub fn with_repeating_keys() -> Self {
-        Self {
-            keys_may_repeat: true,
-        }
+        Self { keys_may_repeat: true }
     }
 }
 
@@ -77,9 +75,7 @@ impl Checker for Index {
         if checks == 0 {
             findings.unknown("index: it was never compared with the documents");
         }
-        findings.note(format!(
-            "index: compared with the documents {checks} times, asked for a key {finds} times"
-        ));
+        findings.note(format!("index: compared with the documents {checks} times, asked for a key {finds} times"));
         findings.verdict()
     }
 }
@@ -98,11 +94,7 @@ fn held_twice(key: &Value, holds: &[Hold<'_>], findings: &mut Findings) {
                 "document {} was given the key {key} (event {}), and document {} too (event {}), before it was given up",
                 earlier.id, earlier.from, hold.id, hold.from
             );
-            findings.anomaly(
-                "key acknowledged twice",
-                text,
-                vec![earlier.from, hold.from],
-            );
+            findings.anomaly("key acknowledged twice", text, vec![earlier.from, hold.from]);
         }
         if longest.is_none_or(|earlier| hold.until > earlier.until) {
             longest = Some(hold);
@@ -111,13 +103,7 @@ fn held_twice(key: &Value, holds: &[Hold<'_>], findings: &mut Findings) {
 }
 
 /// A look at the documents with one key.
-fn found(
-    event: &Event,
-    during: (u64, u64),
-    held: &Held<'_>,
-    holds: &Holds<'_>,
-    findings: &mut Findings,
-) {
+fn found(event: &Event, during: (u64, u64), held: &Held<'_>, holds: &Holds<'_>, findings: &mut Findings) {
     if let Some((_, Value::Text(said))) = pair(&event.value) {
         broken(event, said, findings);
         return;
@@ -139,9 +125,7 @@ fn found(
     }
     for id in ids {
         if let Some(gone) = holds.gone_before(id, key, during.0) {
-            let text = format!(
-                "event {at}: document {id} is found by the key {key}, which it lost at event {gone}"
-            );
+            let text = format!("event {at}: document {id} is found by the key {key}, which it lost at event {gone}");
             findings.anomaly("found by a key it lost", text, vec![gone, at]);
         }
     }
@@ -193,29 +177,18 @@ fn judge(event: &Event, keys_may_repeat: bool, findings: &mut Findings) {
         let mut ids = BTreeSet::new();
         for (id, key) in list {
             if !ids.insert(*id) {
-                findings.anomaly(
-                    "document twice",
-                    format!("event {at}: the {by} shows document {id} twice"),
-                    vec![at],
-                );
+                findings.anomaly("document twice", format!("event {at}: the {by} shows document {id} twice"), vec![at]);
             } else if let Some(other) = owner.insert(*key, *id)
                 && !keys_may_repeat
             {
-                let text = format!(
-                    "event {at}: by the {by}, documents {other} and {id} both have the key {key}"
-                );
+                let text = format!("event {at}: by the {by}, documents {other} and {id} both have the key {key}");
                 findings.anomaly("unique key twice", text, vec![at]);
             }
         }
     }
-    let (scan, index): (BTreeSet<_>, BTreeSet<_>) =
-        (scan.into_iter().collect(), index.into_iter().collect());
+    let (scan, index): (BTreeSet<_>, BTreeSet<_>) = (scan.into_iter().collect(), index.into_iter().collect());
     if let Some((id, key)) = scan.symmetric_difference(&index).next() {
-        let by = if scan.contains(&(*id, *key)) {
-            "scan"
-        } else {
-            "index"
-        };
+        let by = if scan.contains(&(*id, *key)) { "scan" } else { "index" };
         let text = format!("event {at}: document {id} with key {key} is shown by the {by} alone");
         findings.anomaly("index disagrees", text, vec![at]);
     }
@@ -228,9 +201,7 @@ mod tests {
     use super::*;
 
     fn check(scan: &str, index: &str) -> Verdict {
-        Index::default().check(&history(&format!(
-            "0 invoke check\n0 ok check {{:scan {scan}, :index {index}}}"
-        )))
+        Index::default().check(&history(&format!("0 invoke check\n0 ok check {{:scan {scan}, :index {index}}}")))
     }
 
     #[test]
@@ -243,10 +214,7 @@ mod tests {
 
     #[test]
     fn no_key_and_no_document_is_there_twice() {
-        assert_names(
-            &check("[[1 a] [2 a]]", "[[1 a] [2 a]]"),
-            &["unique key twice"],
-        );
+        assert_names(&check("[[1 a] [2 a]]", "[[1 a] [2 a]]"), &["unique key twice"]);
         assert_names(&check("[[1 a] [1 a]]", "[[1 a]]"), &["document twice"]);
     }
 
@@ -260,23 +228,15 @@ mod tests {
         let twice = ["document lost", "key acknowledged twice"];
         let failed = "0 invoke remove [1 a]\n0 fail remove [1 a]";
         assert_names(&judge(failed, "[[2 a]]"), &twice);
-        assert_valid(&judge(
-            "0 invoke remove [1 a]\n0 info remove [1 a]",
-            "[[2 a]]",
-        ));
-        assert_valid(&judge(
-            "0 invoke remove [1 b a]\n0 ok remove [1 b a]",
-            "[[2 a]]",
-        ));
+        assert_valid(&judge("0 invoke remove [1 a]\n0 info remove [1 a]", "[[2 a]]"));
+        assert_valid(&judge("0 invoke remove [1 b a]\n0 ok remove [1 b a]", "[[2 a]]"));
         let moved = "0 invoke update [1 a b]\n0 ok update [1 a b]";
         assert_valid(&judge(moved, "[[1 b] [2 a]]"));
         let stayed = "0 invoke update [1 a a]\n0 ok update [1 a a]";
         assert_names(&judge(stayed, "[[2 a]]"), &twice);
         // It is given up in the end, and yet too late.
         let late = "1 invoke insert [2 a]\n1 ok insert [2 a]\n0 invoke remove [1 a]\n0 ok remove [1 a]\n2 invoke check\n2 ok check {:scan [[2 a]], :index [[2 a]]}";
-        let judged = Index::default().check(&history(&format!(
-            "0 invoke insert [1 a]\n0 ok insert [1 a]\n{late}"
-        )));
+        let judged = Index::default().check(&history(&format!("0 invoke insert [1 a]\n0 ok insert [1 a]\n{late}")));
         assert_names(&judged, &twice[1..]);
     }
 
@@ -290,18 +250,9 @@ mod tests {
     fn what_certainly_has_a_key_is_found_by_it() {
         assert_valid(&found("[1]", ""));
         assert_names(&found("[]", ""), &["not found by its key"]);
-        assert_valid(&found(
-            "[]",
-            "3 invoke remove [1 a b]\n3 info remove [1 a b]",
-        ));
-        assert_valid(&found(
-            "[1]",
-            "3 invoke remove [1 a b]\n3 info remove [1 a b]",
-        ));
-        assert_names(
-            &found("[]", "3 invoke remove [1 a b]\n3 fail remove [1 a b]"),
-            &["not found by its key"],
-        );
+        assert_valid(&found("[]", "3 invoke remove [1 a b]\n3 info remove [1 a b]"));
+        assert_valid(&found("[1]", "3 invoke remove [1 a b]\n3 info remove [1 a b]"));
+        assert_names(&found("[]", "3 invoke remove [1 a b]\n3 fail remove [1 a b]"), &["not found by its key"]);
     }
 
     #[test]
@@ -316,7 +267,8 @@ mod tests {
 
     #[test]
     fn an_index_that_a_node_calls_broken_is_broken() {
-        let text = "0 invoke find [a nil]\n0 ok find [a names-nothing]\n2 invoke check\n2 ok check {:broken names-nothing}";
+        let text =
+            "0 invoke find [a nil]\n0 ok find [a names-nothing]\n2 invoke check\n2 ok check {:broken names-nothing}";
         assert_names(&Index::default().check(&history(text)), &["index broken"]);
     }
 
@@ -331,9 +283,7 @@ mod tests {
     #[test]
     fn without_checks_nothing_is_known() {
         assert_eq!(
-            Index::default()
-                .check(&history("0 invoke insert [1 a]\n0 ok insert [1 a]"))
-                .validity,
+            Index::default().check(&history("0 invoke insert [1 a]\n0 ok insert [1 a]")).validity,
             Validity::Unknown
         );
         assert_eq!(check("[1]", "[]").validity, Validity::Unknown);

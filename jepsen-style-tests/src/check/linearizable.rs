@@ -43,10 +43,7 @@ pub struct Linearizable<M> {
 impl<M: Model> Linearizable<M> {
     /// Judges each key by `model`.
     pub fn new(model: M) -> Self {
-        Self {
-            model,
-            steps_of_a_key_max: STEPS_OF_A_KEY_MAX,
-        }
+        Self { model, steps_of_a_key_max: STEPS_OF_A_KEY_MAX }
     }
 
     /// With another bound of the search.
@@ -87,9 +84,8 @@ impl<M: Model> Checker for Linearizable<M> {
                     let (explanation, events) = explain(key, &stuck, &certain, &maybe);
                     findings.anomaly("nonlinearizable", explanation, events);
                 }
-                KeyOutcome::OutOfBounds(why) => findings.unknown(format!(
-                    "key {key} with {operations} operations: {why}; use fewer operations a key"
-                )),
+                KeyOutcome::OutOfBounds(why) => findings
+                    .unknown(format!("key {key} with {operations} operations: {why}; use fewer operations a key")),
             }
             steps_left -= before - steps;
         }
@@ -98,11 +94,7 @@ impl<M: Model> Checker for Linearizable<M> {
 }
 
 impl<M: Model> Linearizable<M> {
-    fn keys<'h>(
-        &self,
-        history: &'h History,
-        findings: &mut Findings,
-    ) -> BTreeMap<&'h Value, KeyHistory<M::Call>> {
+    fn keys<'h>(&self, history: &'h History, findings: &mut Findings) -> BTreeMap<&'h Value, KeyHistory<M::Call>> {
         let mut keys: BTreeMap<&Value, KeyHistory<M::Call>> = BTreeMap::new();
         for operation in history.operations() {
             let outcome = operation.outcome();
@@ -122,24 +114,13 @@ impl<M: Model> Linearizable<M> {
                     continue;
                 }
             };
-            let calls = keys.entry(key).or_insert_with(|| KeyHistory {
-                certain: Vec::new(),
-                maybe: Vec::new(),
-            });
+            let calls = keys.entry(key).or_insert_with(|| KeyHistory { certain: Vec::new(), maybe: Vec::new() });
             match self.model.meaning(&operation.invoke.f, argument, result) {
                 Meaning::Call(call) => {
                     let invoke = operation.invoke.index;
                     match completion {
-                        Some(event) => calls.certain.push(Timed {
-                            call,
-                            invoke,
-                            end: event.index,
-                        }),
-                        None => calls.maybe.push(Timed {
-                            call,
-                            invoke,
-                            end: u64::MAX,
-                        }),
+                        Some(event) => calls.certain.push(Timed { call, invoke, end: event.index }),
+                        None => calls.maybe.push(Timed { call, invoke, end: u64::MAX }),
                     }
                 }
                 Meaning::Nothing => {}
@@ -151,10 +132,7 @@ impl<M: Model> Linearizable<M> {
 
     fn judge(&self, calls: KeyHistory<M::Call>, steps: &mut u64) -> KeyOutcome<M::State, M::Call> {
         let maybe = self.needed(&calls.certain, calls.maybe);
-        let mut configurations = vec![Configuration {
-            state: self.model.initial(),
-            taken: no_bits(maybe.len()),
-        }];
+        let mut configurations = vec![Configuration { state: self.model.initial(), taken: no_bits(maybe.len()) }];
         let mut stretches = quiet_cuts(calls.certain).into_iter().peekable();
         while let Some(certain) = stretches.next() {
             let last = stretches.peek().is_none();
@@ -168,21 +146,12 @@ impl<M: Model> Linearizable<M> {
     }
 
     /// Leaves out calls of unknown outcome that nothing needs, until none is left to leave out.
-    fn needed(
-        &self,
-        certain: &[Timed<M::Call>],
-        mut maybe: Vec<Timed<M::Call>>,
-    ) -> Vec<Timed<M::Call>> {
+    fn needed(&self, certain: &[Timed<M::Call>], mut maybe: Vec<Timed<M::Call>>) -> Vec<Timed<M::Call>> {
         loop {
             let keep: Vec<bool> = (0..maybe.len())
                 .map(|at| {
-                    let others = (0..maybe.len())
-                        .filter(|other| *other != at)
-                        .map(|other| &maybe[other]);
-                    certain
-                        .iter()
-                        .chain(others)
-                        .any(|witness| self.model.may_need(&witness.call, &maybe[at].call))
+                    let others = (0..maybe.len()).filter(|other| *other != at).map(|other| &maybe[other]);
+                    certain.iter().chain(others).any(|witness| self.model.may_need(&witness.call, &maybe[at].call))
                 })
                 .collect();
             let before = maybe.len();
@@ -239,11 +208,7 @@ fn explain<S: std::fmt::Display, C: std::fmt::Display>(
     if let Some((first, rest)) = stuck.open.split_first() {
         let _ = write!(text, ", and nothing explains {}", show(&certain[*first]));
         if !rest.is_empty() {
-            let beside = rest
-                .iter()
-                .take(OPEN_SHOWN_MAX)
-                .map(|at| show(&certain[*at]))
-                .collect();
+            let beside = rest.iter().take(OPEN_SHOWN_MAX).map(|at| show(&certain[*at])).collect();
             let _ = write!(text, "; open beside it: {}", list(beside));
         }
         for at in stuck.open.iter().take(OPEN_SHOWN_MAX + 1) {

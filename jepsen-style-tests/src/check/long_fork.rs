@@ -38,10 +38,7 @@ impl Checker for LongFork {
                     }
                 }
                 ("read", _) => {}
-                _ => findings.strange(
-                    operation.invoke,
-                    "a write of [key value] or a read of [[key nil] ...]",
-                ),
+                _ => findings.strange(operation.invoke, "a write of [key value] or a read of [[key nil] ...]"),
             }
         }
         for operation in operations.iter().filter(|one| one.invoke.f == "read") {
@@ -70,10 +67,8 @@ fn read<'h>(
         return;
     };
     let event = completion.index;
-    let entries: Option<Vec<(&Value, &Value)>> = completion
-        .value
-        .as_list()
-        .and_then(|list| list.iter().map(pair).collect());
+    let entries: Option<Vec<(&Value, &Value)>> =
+        completion.value.as_list().and_then(|list| list.iter().map(pair).collect());
     let Some(entries) = entries else {
         findings.strange(completion, "a list of [key value]");
         return;
@@ -82,25 +77,19 @@ fn read<'h>(
     for (key, value) in entries.iter().filter(|(_, value)| **value != Value::Nil) {
         match written.get(key) {
             Some((_, Kind::Fail, write)) => {
-                let text = format!(
-                    "event {event} shows {value} at {key}, whose write failed (event {write})"
-                );
+                let text = format!("event {event} shows {value} at {key}, whose write failed (event {write})");
                 findings.anomaly("failed write", text, vec![*write, event]);
             }
             Some((expected, _, write)) if expected == value && *write < event => {}
             _ => {
-                let text =
-                    format!("event {event} shows {value} at {key}, which nobody had written");
+                let text = format!("event {event} shows {value} at {key}, which nobody had written");
                 findings.anomaly("garbage", text, vec![event]);
             }
         }
         present.insert(*key);
     }
     let keys = entries.into_iter().map(|(key, _)| key).collect();
-    groups
-        .entry(keys)
-        .or_default()
-        .push(Read { event, present });
+    groups.entry(keys).or_default().push(Read { event, present });
 }
 
 /// Sets of which each contains the other or is contained stand in a row when sorted by size.
@@ -108,14 +97,11 @@ fn compare(group: &mut [Read<'_>], findings: &mut Findings) {
     group.sort_by_key(|read| read.present.len());
     for neighbours in group.windows(2) {
         let [small, large] = neighbours else { continue };
-        if let (Some(left), Some(right)) = (
-            small.present.difference(&large.present).next(),
-            large.present.difference(&small.present).next(),
-        ) {
+        if let (Some(left), Some(right)) =
+            (small.present.difference(&large.present).next(), large.present.difference(&small.present).next())
+        {
             let (one, two) = (small.event, large.event);
-            let text = format!(
-                "event {one} shows {left} and not {right}, event {two} shows {right} and not {left}"
-            );
+            let text = format!("event {one} shows {left} and not {right}, event {two} shows {right} and not {left}");
             findings.anomaly("long fork", text, vec![one, two]);
         }
     }
@@ -130,26 +116,15 @@ mod tests {
     fn judge(reads: &[&str]) -> Verdict {
         let mut text = "0 invoke write [x 1]\n1 invoke write [y 1]\n0 ok write [x 1]\n1 info write [y 1]\n5 invoke write [z 1]\n5 fail write [z 1]\n".to_owned();
         for (at, read) in reads.iter().enumerate() {
-            text += &format!(
-                "{0} invoke read [[x nil] [y nil]]\n{0} ok read {read}\n",
-                at + 10
-            );
+            text += &format!("{0} invoke read [[x nil] [y nil]]\n{0} ok read {read}\n", at + 10);
         }
         LongFork.check(&history(&text))
     }
 
     #[test]
     fn readers_agree_on_the_order_of_writes() {
-        assert_valid(&judge(&[
-            "[[x nil] [y nil]]",
-            "[[x 1] [y nil]]",
-            "[[x 1] [y 1]]",
-            "[[x 1] [y nil]]",
-        ]));
-        assert_names(
-            &judge(&["[[x 1] [y nil]]", "[[x 1] [y 1]]", "[[y 1] [x nil]]"]),
-            &["long fork"],
-        );
+        assert_valid(&judge(&["[[x nil] [y nil]]", "[[x 1] [y nil]]", "[[x 1] [y 1]]", "[[x 1] [y nil]]"]));
+        assert_names(&judge(&["[[x 1] [y nil]]", "[[x 1] [y 1]]", "[[y 1] [x nil]]"]), &["long fork"]);
         // Other keys, other group.
         assert_valid(&judge(&["[[x 1] [y nil]]", "[[x nil] [y 1] [z nil]]"]));
     }

@@ -23,9 +23,7 @@ pub struct Monotonic {
 impl Monotonic {
     /// Other processes' earlier operations count, too.
     pub fn across_processes() -> Self {
-        Self {
-            across_processes: true,
-        }
+        Self { across_processes: true }
     }
 }
 
@@ -41,8 +39,7 @@ impl Checker for Monotonic {
         let mut at_begin: HashMap<Process, Option<Highest>> = HashMap::new();
         let mut seen = 0;
         for event in &history.events {
-            let ("inc" | "read", Some((key, value))) = (event.f.as_str(), pair(&event.value))
-            else {
+            let ("inc" | "read", Some((key, value))) = (event.f.as_str(), pair(&event.value)) else {
                 findings.strange(event, "an inc or read of [key number]");
                 continue;
             };
@@ -71,16 +68,10 @@ impl Checker for Monotonic {
                     findings.anomaly(name, text, vec![earlier, event.index]);
                 }
             };
-            let own = of_process
-                .entry((event.process, key))
-                .or_insert((i64::MIN, event.index));
+            let own = of_process.entry((event.process, key)).or_insert((i64::MIN, event.index));
             judge(Some(*own), "the same process's", "went back");
             if self.across_processes {
-                judge(
-                    at_begin.remove(&event.process).flatten(),
-                    "the earlier",
-                    "stale",
-                );
+                judge(at_begin.remove(&event.process).flatten(), "the earlier", "stale");
             }
             for highest in [own, of_all.entry(key).or_insert((i64::MIN, event.index))] {
                 if number > highest.0 {
@@ -103,9 +94,9 @@ mod tests {
     use super::*;
 
     fn reads(values: &[(u64, &str)]) -> History {
-        let lines = values.iter().map(|(process, value)| {
-            format!("{process} invoke read [k nil]\n{process} ok read [k {value}]\n")
-        });
+        let lines = values
+            .iter()
+            .map(|(process, value)| format!("{process} invoke read [k nil]\n{process} ok read [k {value}]\n"));
         history(&lines.collect::<String>())
     }
 
@@ -114,10 +105,7 @@ mod tests {
         let rising = reads(&[(0, "nil"), (0, "1"), (0, "1"), (0, "3")]);
         assert_valid(&Monotonic::default().check(&rising));
         for falling in [[(0, "2"), (0, "1")], [(0, "1"), (0, "nil")]] {
-            assert_names(
-                &Monotonic::default().check(&reads(&falling)),
-                &["went back"],
-            );
+            assert_names(&Monotonic::default().check(&reads(&falling)), &["went back"]);
         }
         assert_valid(&Monotonic::default().check(&history(
             "0 invoke inc [k nil]\n0 ok inc [k 2]\n0 invoke read [other nil]\n0 ok read [other 1]\n0 invoke inc [k nil]\n0 info inc [k nil]",
@@ -129,23 +117,13 @@ mod tests {
         let two = reads(&[(0, "2"), (1, "1")]);
         assert_valid(&Monotonic::default().check(&two));
         assert_names(&Monotonic::across_processes().check(&two), &["stale"]);
-        let beside = history(
-            "1 invoke read [k nil]\n0 invoke read [k nil]\n0 ok read [k 2]\n1 ok read [k 1]",
-        );
+        let beside = history("1 invoke read [k nil]\n0 invoke read [k nil]\n0 ok read [k 2]\n1 ok read [k 1]");
         assert_valid(&Monotonic::across_processes().check(&beside));
     }
 
     #[test]
     fn without_numbers_nothing_is_known() {
-        assert_eq!(
-            Monotonic::default().check(&History::default()).validity,
-            Validity::Unknown
-        );
-        assert_eq!(
-            Monotonic::default()
-                .check(&history("0 invoke read k"))
-                .validity,
-            Validity::Unknown
-        );
+        assert_eq!(Monotonic::default().check(&History::default()).validity, Validity::Unknown);
+        assert_eq!(Monotonic::default().check(&history("0 invoke read k")).validity, Validity::Unknown);
     }
 }

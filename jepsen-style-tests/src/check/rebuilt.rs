@@ -29,18 +29,14 @@ pub struct Rebuilt {
 
 impl Default for Rebuilt {
     fn default() -> Self {
-        Self {
-            every_version: true,
-        }
+        Self { every_version: true }
     }
 }
 
 impl Rebuilt {
     /// Events may leave out versions, but never go back: for watches that merge changes.
     pub fn merging() -> Self {
-        Self {
-            every_version: false,
-        }
+        Self { every_version: false }
     }
 }
 
@@ -84,11 +80,7 @@ impl Checker for Rebuilt {
                     None => findings.strange(operation.invoke, "a write of [id version]"),
                 },
                 ("final-read", Some(event)) => {
-                    match event
-                        .value
-                        .as_list()
-                        .and_then(|list| list.iter().map(document).collect())
-                    {
+                    match event.value.as_list().and_then(|list| list.iter().map(document).collect()) {
                         Some(documents) => finals.push((event.index, documents)),
                         None => findings.strange(event, "a list of [id version]"),
                     }
@@ -148,8 +140,7 @@ impl Rebuilt {
             let at = event.index;
             let is_uncertain = written.uncertain.contains(&(id, version));
             if !is_uncertain && !written.acknowledged.contains(&(id, version)) {
-                let text =
-                    format!("event {at} tells of version {version} of {id}, which nobody wrote");
+                let text = format!("event {at} tells of version {version} of {id}, which nobody wrote");
                 findings.anomaly("phantom event", text, vec![at]);
             }
             let earlier = match is_uncertain {
@@ -161,9 +152,7 @@ impl Rebuilt {
                 let name = match version - before {
                     0 => Some("repeated event"),
                     ..0 => Some("event out of order"),
-                    2.. if self.every_version && (before + 1..version).any(is_missing) => {
-                        Some("missed event")
-                    }
+                    2.. if self.every_version && (before + 1..version).any(is_missing) => Some("missed event"),
                     _ => None,
                 };
                 if let Some(name) = name {
@@ -186,40 +175,24 @@ fn compare(
     finals: &[(u64, BTreeMap<&Value, i64>)],
     findings: &mut Findings,
 ) {
-    let events: usize = subscribers
-        .values()
-        .map(|subscriber| subscriber.events)
-        .sum();
-    findings.note(format!(
-        "watch: {} subscribers, {events} events",
-        subscribers.len()
-    ));
+    let events: usize = subscribers.values().map(|subscriber| subscriber.events).sum();
+    findings.note(format!("watch: {} subscribers, {events} events", subscribers.len()));
     if finals.is_empty() || events == 0 {
         findings.unknown("watch: there must be a final read and a subscriber with events");
     }
     for (process, subscriber) in subscribers.iter().filter(|(_, one)| !one.is_broken) {
         for (read, documents) in finals {
             let ids = documents.keys().chain(subscriber.documents.keys());
-            let different = ids
-                .copied()
-                .filter(|id| documents.get(id) != subscriber.documents.get(id))
-                .min();
+            let different = ids.copied().filter(|id| documents.get(id) != subscriber.documents.get(id)).min();
             let Some(id) = different else { continue };
-            let show = |version: Option<&i64>| {
-                version.map_or("absent".to_owned(), |version| {
-                    format!("at version {version}")
-                })
-            };
+            let show =
+                |version: Option<&i64>| version.map_or("absent".to_owned(), |version| format!("at version {version}"));
             let text = format!(
                 "the subscriber of process {process} ended with {id} {}, the collection with it {} (event {read})",
                 show(subscriber.documents.get(id)),
                 show(documents.get(id))
             );
-            findings.anomaly(
-                "rebuilt differently",
-                text,
-                vec![subscriber.last_event, *read],
-            );
+            findings.anomaly("rebuilt differently", text, vec![subscriber.last_event, *read]);
         }
     }
 }
@@ -257,27 +230,15 @@ mod tests {
     fn events_rebuild_the_collection() {
         assert_valid(&judge("[[:init a 1] [:put b 1] [:put a 2] [:remove b 2]]"));
         assert_valid(&judge("[[:init a 2]]"));
-        assert_names(
-            &judge("[[:init a 1] [:put b 1] [:put a 2]]"),
-            &["rebuilt differently"],
-        );
+        assert_names(&judge("[[:init a 1] [:put b 1] [:put a 2]]"), &["rebuilt differently"]);
         assert_names(&judge("[[:init a 1]]"), &["rebuilt differently"]);
     }
 
     #[test]
     fn each_event_comes_once_and_in_order() {
-        assert_names(
-            &judge("[[:put a 1] [:put a 1] [:put a 2]]"),
-            &["repeated event"],
-        );
-        assert_names(
-            &judge("[[:put a 2] [:put a 1] [:put a 2]]"),
-            &["event out of order"],
-        );
-        assert_names(
-            &judge("[[:put a 2] [:put c 1] [:remove c 1]]"),
-            &["phantom event", "repeated event"],
-        );
+        assert_names(&judge("[[:put a 1] [:put a 1] [:put a 2]]"), &["repeated event"]);
+        assert_names(&judge("[[:put a 2] [:put a 1] [:put a 2]]"), &["event out of order"]);
+        assert_names(&judge("[[:put a 2] [:put c 1] [:remove c 1]]"), &["phantom event", "repeated event"]);
     }
 
     #[test]
@@ -297,10 +258,7 @@ mod tests {
         };
         assert_valid(&told("[[:put a 1] [:put a 2] [:put a 3]]"));
         assert_valid(&told("[[:put a 1] [:put a 3]]"));
-        assert_names(
-            &told("[[:put a 1] [:put a 3] [:put a 2]]"),
-            &["rebuilt differently"],
-        );
+        assert_names(&told("[[:put a 1] [:put a 3] [:put a 2]]"), &["rebuilt differently"]);
     }
 
     #[test]
@@ -310,9 +268,6 @@ mod tests {
 
     #[test]
     fn without_events_or_end_nothing_is_known() {
-        assert_eq!(
-            Rebuilt::default().check(&History::default()).validity,
-            Validity::Unknown
-        );
+        assert_eq!(Rebuilt::default().check(&History::default()).validity, Validity::Unknown);
     }
 }

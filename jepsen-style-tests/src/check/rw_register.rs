@@ -49,11 +49,7 @@ impl Checker for RwRegister {
         let mut findings = Findings::default();
         let transactions = Transactions::read(history, &mut findings);
         transactions.report_direct(&mut findings);
-        let versions = Versions::of(
-            &transactions,
-            self.level == Level::StrictSerializable,
-            &mut findings,
-        );
+        let versions = Versions::of(&transactions, self.level == Level::StrictSerializable, &mut findings);
         let (mut edges, reasons) = versions.edges(&transactions);
         let data_edges = edges.len();
         let nodes: Vec<Node> = transactions.all.iter().map(|one| one.node).collect();

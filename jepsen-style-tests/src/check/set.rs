@@ -61,19 +61,12 @@ impl Checker for Set {
         }
         missing(&elements, &reads, &mut findings);
         disagreement(&reads, &mut findings);
-        findings.note(format!(
-            "set: {} elements, {} reads",
-            elements.len(),
-            reads.len()
-        ));
+        findings.note(format!("set: {} elements, {} reads", elements.len(), reads.len()));
         findings.verdict()
     }
 }
 
-fn read<'h>(
-    history: &'h History,
-    findings: &mut Findings,
-) -> (HashMap<&'h Value, Element>, Vec<Read<'h>>) {
+fn read<'h>(history: &'h History, findings: &mut Findings) -> (HashMap<&'h Value, Element>, Vec<Read<'h>>) {
     let mut elements = HashMap::new();
     let mut reads = Vec::new();
     for operation in history.operations() {
@@ -89,15 +82,11 @@ fn read<'h>(
                     },
                 };
                 if elements.insert(&operation.invoke.value, element).is_some() {
-                    findings.unknown(format!(
-                        "set: {} was added twice by the workload",
-                        operation.invoke.value
-                    ));
+                    findings.unknown(format!("set: {} was added twice by the workload", operation.invoke.value));
                 }
             }
             f @ ("read" | "final-read") => {
-                let Some(completion) = operation.completion.filter(|event| event.kind == Kind::Ok)
-                else {
+                let Some(completion) = operation.completion.filter(|event| event.kind == Kind::Ok) else {
                     continue;
                 };
                 let Some(list) = completion.value.as_list() else {
@@ -112,11 +101,7 @@ fn read<'h>(
                     }
                 }
                 let last = f == "final-read";
-                reads.push(Read {
-                    operation,
-                    seen,
-                    last,
-                });
+                reads.push(Read { operation, seen, last });
             }
             _ => findings.strange(operation.invoke, "an add, read or final-read"),
         }
@@ -159,10 +144,8 @@ fn disagreement(reads: &[Read<'_>], findings: &mut Findings) {
         let Some(element) = first.seen.symmetric_difference(&other.seen).min() else {
             continue;
         };
-        let events: Vec<u64> = [first, other]
-            .iter()
-            .filter_map(|read| Some(read.operation.completion?.index))
-            .collect();
+        let events: Vec<u64> =
+            [first, other].iter().filter_map(|read| Some(read.operation.completion?.index)).collect();
         let text = format!("the final reads of events {events:?} differ in {element}");
         findings.anomaly("disagreement", text, events);
     }
@@ -178,8 +161,7 @@ mod tests {
         Set.check(&history(text))
     }
 
-    const ADDS: &str =
-        "0 invoke add 1\n0 ok add 1\n0 invoke add 2\n0 fail add 2\n0 invoke add 3\n0 info add 3\n";
+    const ADDS: &str = "0 invoke add 1\n0 ok add 1\n0 invoke add 2\n0 fail add 2\n0 invoke add 3\n0 info add 3\n";
 
     fn reads(values: &[&str]) -> Verdict {
         let mut text = ADDS.to_owned();
@@ -203,17 +185,12 @@ mod tests {
         assert_names(&reads(&["[1 2]"]), &["failed add"]);
         assert_names(&reads(&["[1 9]"]), &["garbage"]);
         assert_names(&reads(&["[1 1]"]), &["duplicate elements"]);
-        assert_names(
-            &judge("1 invoke read nil\n1 ok read [1]\n0 invoke add 1\n0 ok add 1"),
-            &["garbage"],
-        );
+        assert_names(&judge("1 invoke read nil\n1 ok read [1]\n0 invoke add 1\n0 ok add 1"), &["garbage"]);
     }
 
     #[test]
     fn a_read_beside_an_add_may_miss_it() {
-        assert_valid(&judge(
-            "1 invoke read nil\n0 invoke add 1\n0 ok add 1\n1 ok read []",
-        ));
+        assert_valid(&judge("1 invoke read nil\n0 invoke add 1\n0 ok add 1\n1 ok read []"));
     }
 
     #[test]

@@ -36,15 +36,7 @@ pub(crate) fn history(text: &str) -> History {
 /// Adds an event; a microsecond passes between events.
 pub(crate) fn push(history: &mut History, process: Process, kind: Kind, f: &str, value: Value) {
     let time = history.events.len() as u64 * 1000;
-    history.push(Event {
-        index: 0,
-        time,
-        kind,
-        process,
-        f: f.to_owned(),
-        value,
-        error: None,
-    });
+    history.push(Event { index: 0, time, kind, process, f: f.to_owned(), value, error: None });
 }
 
 /// A history as [`history`] reads it, for messages.
@@ -58,11 +50,8 @@ pub(crate) fn show(history: &History) -> String {
 
 /// A value of `nil`, booleans, integers, words, keywords, lists and maps.
 pub(crate) fn edn(text: &str) -> Value {
-    let spaced = ["[", "]", "{", "}"]
-        .iter()
-        .fold(text.replace(',', " "), |text, sign| {
-            text.replace(sign, &format!(" {sign} "))
-        });
+    let spaced =
+        ["[", "]", "{", "}"].iter().fold(text.replace(',', " "), |text, sign| text.replace(sign, &format!(" {sign} ")));
     let mut tokens = spaced.split_whitespace().peekable();
     let value = edn_value(&mut tokens);
     assert!(tokens.next().is_none(), "one value: {text}");
@@ -83,11 +72,7 @@ fn edn_value(tokens: &mut Tokens<'_>) -> Value {
         "{" => {
             let mut members = Vec::new();
             while tokens.next_if_eq(&"}").is_none() {
-                let name = tokens
-                    .next()
-                    .expect("a key")
-                    .trim_start_matches(':')
-                    .to_owned();
+                let name = tokens.next().expect("a key").trim_start_matches(':').to_owned();
                 members.push((name, edn_value(tokens)));
             }
             Value::Map(members)
@@ -112,11 +97,7 @@ pub(crate) fn computed() -> Duration {
 
 /// The names found, each once.
 pub(crate) fn names(verdict: &Verdict) -> Vec<&str> {
-    let mut names: Vec<&str> = verdict
-        .anomalies
-        .iter()
-        .map(|anomaly| anomaly.name.as_str())
-        .collect();
+    let mut names: Vec<&str> = verdict.anomalies.iter().map(|anomaly| anomaly.name.as_str()).collect();
     names.sort_unstable();
     names.dedup();
     names
@@ -138,11 +119,7 @@ pub(crate) fn assert_names(verdict: &Verdict, expected: &[&str]) {
 /// The first anomaly of a name.
 #[track_caller]
 pub(crate) fn anomaly<'v>(verdict: &'v Verdict, name: &str) -> &'v Anomaly {
-    verdict
-        .anomalies
-        .iter()
-        .find(|anomaly| anomaly.name == name)
-        .unwrap_or_else(|| panic!("no {name} in {verdict:#?}"))
+    verdict.anomalies.iter().find(|anomaly| anomaly.name == name).unwrap_or_else(|| panic!("no {name} in {verdict:#?}"))
 }
 
 /// Every order of `0..count`.
@@ -246,16 +223,11 @@ impl Database {
     }
 
     fn run(mut self) -> History {
-        let mut clients: Vec<(Process, Client)> = (0..self.load.processes)
-            .map(|process| (process, Client::Idle))
-            .collect();
+        let mut clients: Vec<(Process, Client)> =
+            (0..self.load.processes).map(|process| (process, Client::Idle)).collect();
         let mut next_process = self.load.processes;
         let mut left = self.load.transactions;
-        while left > 0
-            || clients
-                .iter()
-                .any(|(_, client)| !matches!(client, Client::Idle))
-        {
+        while left > 0 || clients.iter().any(|(_, client)| !matches!(client, Client::Idle)) {
             let at = self.random.random_range(0..clients.len());
             let (process, client) = clients[at].clone();
             clients[at].1 = match client {
@@ -263,24 +235,14 @@ impl Database {
                 Client::Idle => {
                     left -= 1;
                     let steps = self.transaction();
-                    push(
-                        &mut self.history,
-                        process,
-                        Kind::Invoke,
-                        "txn",
-                        Value::List(steps.clone()),
-                    );
+                    push(&mut self.history, process, Kind::Invoke, "txn", Value::List(steps.clone()));
                     Client::Invoked(steps)
                 }
                 Client::Invoked(steps) => self.apply(steps),
                 Client::Half(mut done, mut rest) => {
                     let step = rest.remove(0);
                     done.push(self.step(&step));
-                    if rest.is_empty() {
-                        Client::Applied(done, Kind::Ok)
-                    } else {
-                        Client::Half(done, rest)
-                    }
+                    if rest.is_empty() { Client::Applied(done, Kind::Ok) } else { Client::Half(done, rest) }
                 }
                 Client::Applied(steps, kind) => {
                     push(&mut self.history, process, kind, "txn", Value::List(steps));
@@ -293,25 +255,11 @@ impl Database {
             };
         }
         if self.load.final_read {
-            let steps: Vec<Value> = (0..self.load.keys)
-                .map(|key| edn(&format!("[:r {key} nil]")))
-                .collect();
-            push(
-                &mut self.history,
-                next_process,
-                Kind::Invoke,
-                "txn",
-                Value::List(steps.clone()),
-            );
+            let steps: Vec<Value> = (0..self.load.keys).map(|key| edn(&format!("[:r {key} nil]"))).collect();
+            push(&mut self.history, next_process, Kind::Invoke, "txn", Value::List(steps.clone()));
             let now = self.states.len() - 1;
             let seen = steps.iter().map(|step| self.read(step, now)).collect();
-            push(
-                &mut self.history,
-                next_process,
-                Kind::Ok,
-                "txn",
-                Value::List(seen),
-            );
+            push(&mut self.history, next_process, Kind::Ok, "txn", Value::List(seen));
         }
         self.history
     }
@@ -383,15 +331,11 @@ impl Database {
     }
 
     fn step_on(state: &mut State, step: &Value) -> Value {
-        let [f, key, value] = step.as_list().expect("a step") else {
-            panic!("{step} is no step")
-        };
+        let [f, key, value] = step.as_list().expect("a step") else { panic!("{step} is no step") };
         let number = key.as_int().expect("a key");
         match f.as_word().expect("a word") {
             "append" => {
-                let list = state
-                    .entry(number)
-                    .or_insert_with(|| Rc::new(Value::List(Vec::new())));
+                let list = state.entry(number).or_insert_with(|| Rc::new(Value::List(Vec::new())));
                 if let Value::List(elements) = Rc::make_mut(list) {
                     elements.push(value.clone());
                 }
@@ -404,9 +348,7 @@ impl Database {
             _ => Value::List(vec![
                 f.clone(),
                 key.clone(),
-                state
-                    .get(&number)
-                    .map_or(Value::Nil, |value| (**value).clone()),
+                state.get(&number).map_or(Value::Nil, |value| (**value).clone()),
             ]),
         }
     }
@@ -459,9 +401,7 @@ pub(crate) fn mutate(history: &History, mutation: Mutation, seed: u64) -> Option
         Mutation::OkToFail => {
             let at = pick(history, &mut random, |event| event.kind == Kind::Ok)?;
             let process = changed.events[at].process;
-            let invoke = changed.events[..at]
-                .iter()
-                .rposition(|other| other.process == process)?;
+            let invoke = changed.events[..at].iter().rposition(|other| other.process == process)?;
             changed.events[at].kind = Kind::Fail;
             changed.events[at].value = changed.events[invoke].value.clone();
         }
@@ -492,9 +432,7 @@ pub(crate) fn mutate(history: &History, mutation: Mutation, seed: u64) -> Option
 }
 
 fn pick(history: &History, random: &mut StdRng, fits: impl Fn(&Event) -> bool) -> Option<usize> {
-    let places: Vec<usize> = (0..history.events.len())
-        .filter(|at| fits(&history.events[*at]))
-        .collect();
+    let places: Vec<usize> = (0..history.events.len()).filter(|at| fits(&history.events[*at])).collect();
     places.choose(random).copied()
 }
 
@@ -505,19 +443,12 @@ fn change_read(
     change: impl Fn(&mut Vec<Value>, &mut StdRng),
 ) -> Option<()> {
     let mut reads = Vec::new();
-    for (at, event) in history
-        .events
-        .iter()
-        .enumerate()
-        .filter(|(_, event)| event.kind == Kind::Ok)
-    {
+    for (at, event) in history.events.iter().enumerate().filter(|(_, event)| event.kind == Kind::Ok) {
         for (step, value) in event.value.as_list()?.iter().enumerate() {
             let [f, _, seen] = value.as_list()? else {
                 return None;
             };
-            if f.as_word() == Some("r")
-                && seen.as_list().is_some_and(|list| list.len() >= length_min)
-            {
+            if f.as_word() == Some("r") && seen.as_list().is_some_and(|list| list.len() >= length_min) {
                 reads.push((at, step));
             }
         }

@@ -64,10 +64,7 @@ type Dues<'h> = BTreeMap<i64, Vec<Run<'h>>>;
 impl Timers {
     /// With the period of each timer in milliseconds, and how late a due time may be passed over.
     pub fn new(periods: impl IntoIterator<Item = (&'static str, i64)>, late_ms: i64) -> Self {
-        Self {
-            periods: periods.into_iter().collect(),
-            late_ms,
-        }
+        Self { periods: periods.into_iter().collect(), late_ms }
     }
 }
 
@@ -95,17 +92,11 @@ impl Checker for Timers {
                             self.judge(event.index, timer, *period, during, &dues, &mut findings);
                         }
                         for timer in timers.keys() {
-                            let text = format!(
-                                "event {} shows a run of {timer}, which is no timer",
-                                event.index
-                            );
+                            let text = format!("event {} shows a run of {timer}, which is no timer", event.index);
                             findings.anomaly("garbage", text, vec![event.index]);
                         }
                     }
-                    None => findings.strange(
-                        event,
-                        "[deployed since [[timer due [[:begin|:end run at] ...]] ...]]",
-                    ),
+                    None => findings.strange(event, "[deployed since [[timer due [[:begin|:end run at] ...]] ...]]"),
                 },
                 _ => findings.strange(event, "a read or final-read"),
             }
@@ -140,10 +131,7 @@ fn runs(value: &Value) -> Option<(During, BTreeMap<&str, Dues<'_>>)> {
     let [deployed, since, entries] = value.as_list()? else {
         return None;
     };
-    let during = During {
-        deployed: deployed.as_int()?,
-        since: since.as_int()?,
-    };
+    let during = During { deployed: deployed.as_int()?, since: since.as_int()? };
     let mut timers: BTreeMap<&str, Dues<'_>> = BTreeMap::new();
     for entry in entries.as_list()? {
         let [timer, due, marks] = entry.as_list()? else {
@@ -157,11 +145,7 @@ fn runs(value: &Value) -> Option<(During, BTreeMap<&str, Dues<'_>>)> {
             };
             let at = at.as_int()?;
             match mark.as_word()? {
-                "begin" => runs.push(Run {
-                    name,
-                    began: at,
-                    ended: None,
-                }),
+                "begin" => runs.push(Run { name, began: at, ended: None }),
                 "end" => runs.iter_mut().find(|run| run.name == name)?.ended = Some(at),
                 _ => return None,
             }
@@ -181,31 +165,17 @@ fn still_there(
     seen.sort_unstable();
     for ((timer, due), (marks, read)) in seen {
         let runs = timers.get(timer).and_then(|dues| dues.get(due));
-        let left: usize = runs.map_or(0, |runs| {
-            runs.iter()
-                .map(|run| 1 + usize::from(run.ended.is_some()))
-                .sum()
-        });
+        let left: usize = runs.map_or(0, |runs| runs.iter().map(|run| 1 + usize::from(run.ended.is_some())).sum());
         if left < *marks {
-            let text = format!(
-                "event {read} shows {marks} marks of {timer} at {due}, event {} {left} of them",
-                event.index
-            );
+            let text =
+                format!("event {read} shows {marks} marks of {timer} at {due}, event {} {left} of them", event.index);
             findings.anomaly("vanished mark", text, vec![*read, event.index]);
         }
     }
 }
 
 impl Timers {
-    fn judge(
-        &self,
-        event: u64,
-        timer: &str,
-        period: i64,
-        during: During,
-        dues: &Dues<'_>,
-        findings: &mut Findings,
-    ) {
+    fn judge(&self, event: u64, timer: &str, period: i64, during: During, dues: &Dues<'_>, findings: &mut Findings) {
         let mut tell = |name: &str, text: String| {
             let text = format!("{text}, as event {event} shows");
             findings.anomaly(name, text, vec![event]);
@@ -220,10 +190,7 @@ impl Timers {
         let (mut passed, mut latest, mut outcomes_lost) = (0, 0, 0);
         for (due, runs) in dues {
             if due % period != 0 {
-                tell(
-                    "never due",
-                    format!("{timer} ran for {due}, which is none of its times"),
-                );
+                tell("never due", format!("{timer} ran for {due}, which is none of its times"));
                 continue;
             }
             let gone = (due - next).max(0) / period;
@@ -242,10 +209,7 @@ impl Timers {
             let late = first - due;
             latest = latest.max(late);
             if late < -EARLY_MS {
-                tell(
-                    "early",
-                    format!("{timer} ran for {due} {} ms before its time", -late),
-                );
+                tell("early", format!("{timer} ran for {due} {} ms before its time", -late));
             }
             // The timer went on behind the run that began last: an earlier one may have ended later, on a node that was paused.
             let last = runs.iter().max_by_key(|run| run.began);
@@ -254,10 +218,7 @@ impl Timers {
                 Repeated::No => {}
                 Repeated::TakenOver => outcomes_lost += 1,
                 Repeated::AtOnce(apart) => {
-                    tell(
-                        "ran twice",
-                        format!("{timer} ran twice for {due}, {apart} ms apart"),
-                    );
+                    tell("ran twice", format!("{timer} ran twice for {due}, {apart} ms apart"));
                 }
             }
             if newest.is_some_and(|newest| due < newest) && !has_ended(runs) {
@@ -268,10 +229,7 @@ impl Timers {
         if outcomes_lost > 1 + dues.len() / OUTCOMES_LOST_ONE_IN {
             tell(
                 "ran again",
-                format!(
-                    "{timer} ran again for {outcomes_lost} of {} due times that had ended",
-                    dues.len()
-                ),
+                format!("{timer} ran again for {outcomes_lost} of {} due times that had ended", dues.len()),
             );
         }
         match newest {
@@ -307,11 +265,7 @@ enum Repeated {
 }
 
 fn repeated(runs: &[Run<'_>]) -> Repeated {
-    let mut ended: Vec<i64> = runs
-        .iter()
-        .filter(|run| run.ended.is_some())
-        .map(|run| run.began)
-        .collect();
+    let mut ended: Vec<i64> = runs.iter().filter(|run| run.ended.is_some()).map(|run| run.began).collect();
     ended.sort_unstable();
     let apart = ended.windows(2).map(|pair| pair[1] - pair[0]).min();
     match apart {
@@ -343,9 +297,7 @@ mod tests {
     fn judge_deployed(deployed: i64, since: i64, dues: &[(i64, &[Ran<'_>])]) -> Verdict {
         let at = |seconds: f64| T + (seconds * 1000.0) as i64;
         let entries = dues.iter().map(|(due, runs)| {
-            let begins = runs
-                .iter()
-                .map(|(run, began, _)| format!("[:begin {run} {}]", at(*began)));
+            let begins = runs.iter().map(|(run, began, _)| format!("[:begin {run} {}]", at(*began)));
             let ended = runs.iter().filter(|(.., ended)| *ended > 0.0);
             let ends = ended.map(|(run, _, ended)| format!("[:end {run} {}]", at(*ended)));
             let marks: Vec<_> = begins.chain(ends).collect();
@@ -363,11 +315,7 @@ mod tests {
 
     #[test]
     fn every_due_time_runs_once() {
-        let on_time: &[(i64, &[_])] = &[
-            (1, &[("a", 1.1, 1.2)]),
-            (2, &[("b", 2.1, 2.2)]),
-            (3, &[("c", 3.1, 3.2)]),
-        ];
+        let on_time: &[(i64, &[_])] = &[(1, &[("a", 1.1, 1.2)]), (2, &[("b", 2.1, 2.2)]), (3, &[("c", 3.1, 3.2)])];
         assert_valid(&judge(3, on_time));
         assert_names(&judge(4, on_time), &["stopped"]);
         assert_names(&judge(3, &[on_time[0], on_time[2]]), &["missed"]);
@@ -376,14 +324,10 @@ mod tests {
 
     /// Due times that ran soon.
     fn soon(dues: std::ops::RangeInclusive<i64>) -> Vec<(i64, [Ran<'static>; 1])> {
-        dues.map(|due| (due, [("r", due as f64 + 0.1, due as f64 + 0.2)]))
-            .collect()
+        dues.map(|due| (due, [("r", due as f64 + 0.1, due as f64 + 0.2)])).collect()
     }
 
-    fn judge_after(
-        first: (i64, &[(&str, f64, f64)]),
-        rest: std::ops::RangeInclusive<i64>,
-    ) -> Verdict {
+    fn judge_after(first: (i64, &[(&str, f64, f64)]), rest: std::ops::RangeInclusive<i64>) -> Verdict {
         let since = *rest.end();
         let rest = soon(rest);
         let rest = rest.iter().map(|(due, runs)| (*due, runs.as_slice()));
@@ -406,10 +350,7 @@ mod tests {
     #[test]
     fn a_timer_begins_soon_after_its_deployment() {
         let runs = soon(14..=40);
-        let dues: Vec<_> = runs
-            .iter()
-            .map(|(due, runs)| (*due, runs.as_slice()))
-            .collect();
+        let dues: Vec<_> = runs.iter().map(|(due, runs)| (*due, runs.as_slice())).collect();
         assert_valid(&judge_deployed(10, 40, &dues));
         let verdict = judge_deployed(4, 40, &dues);
         assert_names(&verdict, &["missed"]);
@@ -435,10 +376,7 @@ mod tests {
     #[test]
     fn two_runs_within_a_claim_are_one_too_many() {
         for second in [("b", 1.1, 1.3), ("b", 1.15, 1.4), ("b", 3.0, 3.1)] {
-            assert_names(
-                &judge(1, &[(1, &[("a", 1.1, 1.2), second])]),
-                &["ran twice"],
-            );
+            assert_names(&judge(1, &[(1, &[("a", 1.1, 1.2), second])]), &["ran twice"]);
         }
     }
 
@@ -448,10 +386,7 @@ mod tests {
         let lost = |run: f64| [("a", run + 0.1, run + 0.2), ("b", run + 11.0, run + 11.1)];
         let runs = [lost(1.0), lost(2.0), lost(3.0)];
         let dues = |count: usize| -> Vec<(i64, &[_])> {
-            (1..)
-                .zip(runs.iter().map(|run| run.as_slice()))
-                .take(count)
-                .collect()
+            (1..).zip(runs.iter().map(|run| run.as_slice())).take(count).collect()
         };
         assert_valid(&judge(1, &dues(1)));
         assert_names(&judge(3, &dues(3)), &["ran again"]);
@@ -467,34 +402,15 @@ mod tests {
         };
         assert_valid(&end("[tick [1000 2]]", "[:begin a 1001] [:end a 1002]"));
         assert_valid(&end("[tick nil]", "[:begin a 1001] [:end a 1002]"));
-        assert_names(
-            &end("[tick [1000 3]]", "[:begin a 1001] [:end a 1002]"),
-            &["vanished mark"],
-        );
-        assert_names(
-            &end("[tick [2000 1]]", "[:begin a 1001] [:end a 1002]"),
-            &["vanished mark"],
-        );
+        assert_names(&end("[tick [1000 3]]", "[:begin a 1001] [:end a 1002]"), &["vanished mark"]);
+        assert_names(&end("[tick [2000 1]]", "[:begin a 1001] [:end a 1002]"), &["vanished mark"]);
     }
 
     #[test]
     fn what_was_never_due_does_not_run() {
         let run = "[:begin a 1001] [:end a 1002]";
-        assert_names(
-            &story(&format!(
-                "[0 1000 [[tick 1000 [{run}]] [tick 1500 [{run}]]]]"
-            )),
-            &["never due"],
-        );
-        assert_names(
-            &story(&format!(
-                "[0 1000 [[tick 1000 [{run}]] [other 1000 [{run}]]]]"
-            )),
-            &["garbage"],
-        );
-        assert_eq!(
-            story("[0 1000 [[tick 1000 [[:end a 1002]]]]]").validity,
-            Validity::Unknown
-        );
+        assert_names(&story(&format!("[0 1000 [[tick 1000 [{run}]] [tick 1500 [{run}]]]]")), &["never due"]);
+        assert_names(&story(&format!("[0 1000 [[tick 1000 [{run}]] [other 1000 [{run}]]]]")), &["garbage"]);
+        assert_eq!(story("[0 1000 [[tick 1000 [[:end a 1002]]]]]").validity, Validity::Unknown);
     }
 }

@@ -22,18 +22,12 @@ const OUTAGE_MIN_NS: u64 = 1_000 * NANOS_OF_A_MILLI;
 
 /// Times in which no insertion took effect, between two that did.
 fn outages(operations: &[Operation<'_>]) -> Vec<(u64, u64)> {
-    let inserted = operations
-        .iter()
-        .filter(|one| one.invoke.f == "insert" && one.outcome() == Kind::Ok);
-    let mut ends: Vec<u64> = inserted
-        .filter_map(|one| Some(one.completion?.time))
-        .collect();
+    let inserted = operations.iter().filter(|one| one.invoke.f == "insert" && one.outcome() == Kind::Ok);
+    let mut ends: Vec<u64> = inserted.filter_map(|one| Some(one.completion?.time)).collect();
     ends.sort_unstable();
     let pairs = ends.iter().zip(ends.iter().skip(1));
     let pairs = pairs.map(|(from, to)| (*from, *to));
-    pairs
-        .filter(|(from, to)| to - from > OUTAGE_MIN_NS)
-        .collect()
+    pairs.filter(|(from, to)| to - from > OUTAGE_MIN_NS).collect()
 }
 
 /// How much of the time from `from` to `to` is in one of `outages`.
@@ -73,25 +67,20 @@ impl Checker for Ttl {
         for operation in operations {
             match (operation.invoke.f.as_str(), pair(&operation.invoke.value)) {
                 ("insert", Some((id, life))) if life.as_int().is_some_and(|life| life >= 0) => {
-                    let document = Document {
-                        insert: operation,
-                        life_ms: life.as_int().map_or(0, i64::unsigned_abs),
-                        gone: None,
-                    };
+                    let document =
+                        Document { insert: operation, life_ms: life.as_int().map_or(0, i64::unsigned_abs), gone: None };
                     if documents.insert(id, document).is_some() {
                         findings.unknown(format!("ttl: the workload inserted {id} twice"));
                     }
                 }
                 ("read", Some(_)) | ("final-read", None) => {
-                    if let Some(event) = operation.completion.filter(|event| event.kind == Kind::Ok)
-                    {
+                    if let Some(event) = operation.completion.filter(|event| event.kind == Kind::Ok) {
                         reads.push((operation, event));
                     }
                 }
-                _ => findings.strange(
-                    operation.invoke,
-                    "an insert of [id life_ms], a read of [id nil], or a final-read",
-                ),
+                _ => {
+                    findings.strange(operation.invoke, "an insert of [id life_ms], a read of [id nil], or a final-read")
+                }
             }
         }
         reads.sort_by_key(|(_, event)| event.index);
@@ -105,19 +94,16 @@ impl Checker for Ttl {
                 match (documents.get_mut(id), there) {
                     (None, false) => {}
                     (Some(document), true)
-                        if document.insert.outcome() != Kind::Fail
-                            && document.insert.invoke.index < event.index =>
+                        if document.insert.outcome() != Kind::Fail && document.insert.invoke.index < event.index =>
                     {
                         self.there(id, document, (&read, event), &outages, &mut findings);
                     }
                     (_, true) => {
-                        let text =
-                            format!("event {} shows {id}, which was not inserted", event.index);
+                        let text = format!("event {} shows {id}, which was not inserted", event.index);
                         findings.anomaly("garbage", text, vec![event.index]);
                     }
                     (Some(document), false) => {
-                        expired +=
-                            usize::from(self.gone(id, document, &read, event, &mut findings));
+                        expired += usize::from(self.gone(id, document, &read, event, &mut findings));
                     }
                 }
             }
@@ -135,10 +121,7 @@ impl Checker for Ttl {
 }
 
 /// Which documents a read shows to be there, and which not: one, or all of them in the order of their insertion.
-fn shown<'h>(
-    event: &'h Event,
-    documents: &HashMap<&'h Value, Document<'h>>,
-) -> Option<Vec<(&'h Value, bool)>> {
+fn shown<'h>(event: &'h Event, documents: &HashMap<&'h Value, Document<'h>>) -> Option<Vec<(&'h Value, bool)>> {
     if event.f == "read" {
         return match pair(&event.value) {
             Some((id, Value::Bool(there))) => Some(vec![(id, *there)]),
@@ -146,10 +129,7 @@ fn shown<'h>(
         };
     }
     let left: HashSet<&Value> = event.value.as_list()?.iter().collect();
-    let mut gone: Vec<_> = documents
-        .iter()
-        .filter(|(id, _)| !left.contains(*id))
-        .collect();
+    let mut gone: Vec<_> = documents.iter().filter(|(id, _)| !left.contains(*id)).collect();
     gone.sort_unstable_by_key(|(_, document)| document.insert.invoke.index);
     let gone = gone.into_iter().map(|(id, _)| (*id, false));
     let there = event.value.as_list()?.iter().map(|id| (id, true));
@@ -167,18 +147,11 @@ impl Ttl {
     ) {
         let inserted = document.insert.invoke.index;
         if let Some(gone) = document.gone.filter(|gone| gone.index < read.invoke.index) {
-            let text = format!(
-                "event {} shows {id} again, which event {} showed gone",
-                event.index, gone.index
-            );
+            let text = format!("event {} shows {id} again, which event {} showed gone", event.index, gone.index);
             findings.anomaly("came back", text, vec![inserted, gone.index, event.index]);
         }
         // Of an insertion of unknown outcome nobody knows when it took effect.
-        let Some(done) = document
-            .insert
-            .completion
-            .filter(|done| done.kind == Kind::Ok)
-        else {
+        let Some(done) = document.insert.completion.filter(|done| done.kind == Kind::Ok) else {
             return;
         };
         let end = done.time + document.life_ms * NANOS_OF_A_MILLI;
@@ -186,10 +159,8 @@ impl Ttl {
         let away_ns = without_service(outages, end, read.invoke.time);
         if late_ns > self.late_ms * NANOS_OF_A_MILLI + away_ns {
             let late = late_ns / NANOS_OF_A_MILLI;
-            let text = format!(
-                "event {} shows {id} {late} ms behind its end (inserted at event {inserted})",
-                event.index
-            );
+            let text =
+                format!("event {} shows {id} {late} ms behind its end (inserted at event {inserted})", event.index);
             findings.anomaly("outlived its end", text, vec![inserted, event.index]);
         }
     }
@@ -203,11 +174,7 @@ impl Ttl {
         event: &'h Event,
         findings: &mut Findings,
     ) -> bool {
-        let Some(done) = document
-            .insert
-            .completion
-            .filter(|done| done.kind == Kind::Ok)
-        else {
+        let Some(done) = document.insert.completion.filter(|done| done.kind == Kind::Ok) else {
             return false;
         };
         if read.invoke.index < done.index {
@@ -221,10 +188,8 @@ impl Ttl {
         }
         let early = (end - event.time) / NANOS_OF_A_MILLI;
         let inserted = document.insert.invoke.index;
-        let text = format!(
-            "event {} misses {id} {early} ms before its end (inserted at event {inserted})",
-            event.index
-        );
+        let text =
+            format!("event {} misses {id} {early} ms before its end (inserted at event {inserted})", event.index);
         findings.anomaly("vanished early", text, vec![inserted, event.index]);
         false
     }
@@ -258,14 +223,8 @@ mod tests {
     fn documents_live_as_long_as_they_should() {
         assert_valid(&judge(OK, &[(50, true), (129, true), (129, false)]));
         assert_valid(&judge(OK, &[(95, false)]));
-        assert_names(
-            &judge(OK, &[(94, false), (200, false)]),
-            &["vanished early"],
-        );
-        assert_names(
-            &judge(OK, &[(131, true), (140, false)]),
-            &["outlived its end"],
-        );
+        assert_names(&judge(OK, &[(94, false), (200, false)]), &["vanished early"]);
+        assert_names(&judge(OK, &[(131, true), (140, false)]), &["outlived its end"]);
         assert_names(&judge(OK, &[(100, false), (110, true)]), &["came back"]);
     }
 
@@ -320,14 +279,8 @@ mod tests {
 
     #[test]
     fn nothing_is_known_of_the_end_of_an_insertion_of_unknown_outcome() {
-        assert_eq!(
-            judge("0 info insert [a 100]", &[(500, true)]).validity,
-            Validity::Unknown
-        );
-        assert_eq!(
-            names(&judge("0 fail insert [a 100]", &[(50, true)])),
-            ["garbage"]
-        );
+        assert_eq!(judge("0 info insert [a 100]", &[(500, true)]).validity, Validity::Unknown);
+        assert_eq!(names(&judge("0 fail insert [a 100]", &[(50, true)])), ["garbage"]);
     }
 
     #[test]

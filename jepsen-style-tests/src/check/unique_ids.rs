@@ -22,15 +22,11 @@ impl Checker for UniqueIds {
             if operation.invoke.f != "generate" {
                 findings.strange(operation.invoke, "a generate");
             }
-            let Some(completion) = operation.completion.filter(|event| event.kind == Kind::Ok)
-            else {
+            let Some(completion) = operation.completion.filter(|event| event.kind == Kind::Ok) else {
                 continue;
             };
             if let Some(before) = made.insert(&completion.value, completion.index) {
-                let text = format!(
-                    "events {before} and {} both made {}",
-                    completion.index, completion.value
-                );
+                let text = format!("events {before} and {} both made {}", completion.index, completion.value);
                 findings.anomaly("duplicate id", text, vec![before, completion.index]);
             }
         }
@@ -57,9 +53,6 @@ mod tests {
         };
         assert_valid(&UniqueIds.check(&story("ok generate b")));
         assert_names(&UniqueIds.check(&story("ok generate a")), &["duplicate id"]);
-        assert_eq!(
-            UniqueIds.check(&History::default()).validity,
-            Validity::Unknown
-        );
+        assert_eq!(UniqueIds.check(&History::default()).validity, Validity::Unknown);
     }
 }

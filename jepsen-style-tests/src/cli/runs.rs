@@ -67,12 +67,9 @@ fn carry_out(options: &RunOptions) -> anyhow::Result<Run> {
             let _ = std::io::stderr().flush();
         }
     };
-    let runtime = tokio::runtime::Builder::new_multi_thread()
-        .enable_all()
-        .build()?;
+    let runtime = tokio::runtime::Builder::new_multi_thread().enable_all().build()?;
     let outcome = runtime.block_on(async {
-        let mut terminate =
-            tokio::signal::unix::signal(tokio::signal::unix::SignalKind::terminate())?;
+        let mut terminate = tokio::signal::unix::signal(tokio::signal::unix::SignalKind::terminate())?;
         tokio::select! {
             outcome = run(options, &progress) => Ok(outcome?),
             // What is dropped here cleans up after itself.
@@ -128,11 +125,7 @@ pub(super) fn one(arguments: RunArguments) -> anyhow::Result<bool> {
 }
 
 /// `suite`
-pub(super) fn suite(
-    only: &[String],
-    seconds: Option<u64>,
-    common: &Common,
-) -> anyhow::Result<bool> {
+pub(super) fn suite(only: &[String], seconds: Option<u64>, common: &Common) -> anyhow::Result<bool> {
     let selected = suite_runs(only)?;
     let mut passed = 0;
     for &(at, pair) in &selected {
@@ -141,9 +134,7 @@ pub(super) fn suite(
         let pair = Pair { time, ..*pair };
         let mut options = common.options(&pair, SUITE_SEED + at as u64, out)?;
         // Without root what happens between hosts and to disks cannot be; what is left still proves something.
-        options
-            .nemeses
-            .retain(|name| is_possible(name, options.mode));
+        options.nemeses.retain(|name| is_possible(name, options.mode));
         let mut run = carry_out(&options)?;
         tell(&run, &options.out);
         for _ in 1..LOOKS_MAX {
@@ -158,10 +149,7 @@ pub(super) fn suite(
     }
     let failed = selected.len() - passed;
     let word = if failed == 0 { "ok" } else { "FAILED" };
-    println!(
-        "test result: {word}. {passed} passed; {failed} failed; the reports are in {}",
-        common.out.display()
-    );
+    println!("test result: {word}. {passed} passed; {failed} failed; the reports are in {}", common.out.display());
     Ok(failed == 0)
 }
 
@@ -177,17 +165,10 @@ fn suite_runs(only: &[String]) -> anyhow::Result<Vec<(usize, &'static Pair)>> {
     let is_known = |name: &str| SUITE.iter().any(|pair| is_named(pair, name));
     if let Some(unknown) = only.iter().find(|name| !is_known(name)) {
         let names: Vec<String> = SUITE.iter().map(run_name).collect();
-        bail!(
-            "the suite has no workload or run `{unknown}`; choose from {}",
-            names.join(", ")
-        );
+        bail!("the suite has no workload or run `{unknown}`; choose from {}", names.join(", "));
     }
     let is_selected = |pair: &Pair| only.is_empty() || only.iter().any(|name| is_named(pair, name));
-    Ok(SUITE
-        .iter()
-        .enumerate()
-        .filter(|(_, pair)| is_selected(pair))
-        .collect())
+    Ok(SUITE.iter().enumerate().filter(|(_, pair)| is_selected(pair)).collect())
 }
 
 /// Whether nothing is wrong but that service came back late, which a machine that is busy with something else does too.
@@ -205,9 +186,7 @@ fn is_possible(name: &str, mode: Mode) -> bool {
 /// What earlier soaks into the same folder came to.
 fn kept_lines(file: &Path) -> anyhow::Result<Vec<Line>> {
     match std::fs::read(file) {
-        Ok(text) => {
-            serde_json::from_slice(&text).with_context(|| format!("cannot read {}", file.display()))
-        }
+        Ok(text) => serde_json::from_slice(&text).with_context(|| format!("cannot read {}", file.display())),
         Err(error) if error.kind() == std::io::ErrorKind::NotFound => Ok(Vec::new()),
         Err(error) => Err(error).with_context(|| format!("cannot read {}", file.display())),
     }
@@ -218,23 +197,14 @@ fn workloads(only: &[String]) -> anyhow::Result<Vec<String>> {
     let all = workload::all();
     let mut names: Vec<String> = all.iter().map(|one| one.name().to_owned()).collect();
     if let Some(unknown) = only.iter().find(|name| !names.contains(name)) {
-        bail!(
-            "unknown workload '{unknown}'; available workloads: {}",
-            names.join(", ")
-        );
+        bail!("unknown workload '{unknown}'; available workloads: {}", names.join(", "));
     }
     names.retain(|name| only.is_empty() || only.contains(name));
     Ok(names)
 }
 
 /// `soak`: goes on where an earlier one into the same folder ended.
-pub(super) fn soak(
-    minutes: u64,
-    seed: u64,
-    time: u64,
-    only: &[String],
-    common: &Common,
-) -> anyhow::Result<bool> {
+pub(super) fn soak(minutes: u64, seed: u64, time: u64, only: &[String], common: &Common) -> anyhow::Result<bool> {
     let workloads = workloads(only)?;
     let nemeses: Vec<String> = nemesis::all()
         .iter()
@@ -255,20 +225,12 @@ pub(super) fn soak(
         if began.elapsed() >= Duration::from_secs(minutes * 60) {
             break;
         }
-        let (workload, chosen) =
-            rotation(seed, &workloads, &nemeses).context("no workload to run")?;
+        let (workload, chosen) = rotation(seed, &workloads, &nemeses).context("no workload to run")?;
         let name = format!("{seed:05}-{workload}");
         let usual = if seed % 4 == 3 { 5 } else { 3 };
-        let needed = chosen
-            .iter()
-            .filter_map(|name| nemesis::by_name(name))
-            .map(|nemesis| nemesis.needs().nodes_min);
-        let pair = Pair {
-            workload: "",
-            nemeses: &[],
-            nodes: needed.fold(usual, usize::max),
-            time: Duration::from_secs(time),
-        };
+        let needed = chosen.iter().filter_map(|name| nemesis::by_name(name)).map(|nemesis| nemesis.needs().nodes_min);
+        let pair =
+            Pair { workload: "", nemeses: &[], nodes: needed.fold(usual, usize::max), time: Duration::from_secs(time) };
         let mut options = common.options(&pair, seed, common.out.join(&name))?;
         options.workload = workload.to_owned();
         options.nemeses = chosen;
@@ -323,8 +285,7 @@ pub(super) fn mutants(only: &[String], common: &Common) -> anyhow::Result<bool> 
 /// `render`
 pub(super) fn render(folder: &Path) -> anyhow::Result<bool> {
     let mut run = Run::read(folder)?;
-    let workload = workload::by_name(&run.workload)
-        .with_context(|| format!("unknown workload '{}'", run.workload))?;
+    let workload = workload::by_name(&run.workload).with_context(|| format!("unknown workload '{}'", run.workload))?;
     judge_again(&mut run, &*workload);
     run.render(folder)?;
     tell(&run, folder);
@@ -338,10 +299,7 @@ mod tests {
     #[test]
     fn a_selected_suite_run_keeps_its_index() {
         assert_eq!(suite_runs(&[]).unwrap().len(), SUITE.len());
-        assert_eq!(
-            suite_runs(&["files".to_owned()]).unwrap(),
-            [(7, &SUITE[7]), (17, &SUITE[17])]
-        );
+        assert_eq!(suite_runs(&["files".to_owned()]).unwrap(), [(7, &SUITE[7]), (17, &SUITE[17])]);
         assert!(suite_runs(&["file".to_owned()]).is_err());
     }
 

@@ -14,10 +14,7 @@ const MUTANT_SEEDS: u64 = 2000;
 
 fn show_failure(outcome: &Outcome) {
     for violation in &outcome.violations {
-        println!(
-            "seed {}: {}: {}",
-            outcome.seed, violation.invariant, violation.detail
-        );
+        println!("seed {}: {}: {}", outcome.seed, violation.invariant, violation.detail);
     }
     println!("  {}", outcome.replay_command());
 }
@@ -32,18 +29,12 @@ pub(super) fn one(seed: u64) -> anyhow::Result<bool> {
             .without_time()
             .init();
     }
-    let options = SimulationOptions {
-        on_event: Some(|line| println!("{line}")),
-        ..SimulationOptions::default()
-    };
+    let options = SimulationOptions { on_event: Some(|line| println!("{line}")), ..SimulationOptions::default() };
     let outcome = run_seed(seed, &options)?;
     if !outcome.is_valid() {
         show_failure(&outcome);
     }
-    println!(
-        "{:?}, service resumed {:?} after the faults",
-        outcome.counts, outcome.served_after
-    );
+    println!("{:?}, service resumed {:?} after the faults", outcome.counts, outcome.served_after);
     Ok(outcome.is_valid())
 }
 
@@ -87,10 +78,7 @@ pub(super) fn catches(mutant: &Mutant) -> anyhow::Result<Option<String>> {
         .stdout(Stdio::piped())
         .stderr(Stdio::null())
         .spawn()?;
-    let said = process
-        .stdout
-        .take()
-        .context("cannot capture the output of the simulation")?;
+    let said = process.stdout.take().context("cannot capture the output of the simulation")?;
     let (mut caught, mut is_done) = (None, false);
     for line in BufReader::new(said).lines() {
         let line = line?;
@@ -104,10 +92,7 @@ pub(super) fn catches(mutant: &Mutant) -> anyhow::Result<Option<String>> {
     }
     process.wait()?;
     // A program that cannot run at all catches nothing, and misses nothing either.
-    ensure!(
-        caught.is_some() || is_done,
-        "the simulation did not complete"
-    );
+    ensure!(caught.is_some() || is_done, "the simulation did not complete");
     Ok(caught)
 }
 

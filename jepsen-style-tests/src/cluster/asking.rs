@@ -53,17 +53,9 @@ impl Cluster {
 
     async fn command(&self, k: usize, arguments: &[&str]) -> Result<Output, ClusterError> {
         let url = self.url(k)?;
-        let operator = Operator {
-            binary: self.options.binary.clone(),
-            secret_key: self.secret_key.clone(),
-        };
-        let arguments: Vec<String> = arguments
-            .iter()
-            .map(|&argument| argument.to_owned())
-            .collect();
-        self.on_clients(move || operator.run(&url, &arguments))
-            .await
-            .during(|| "run yunbase".to_owned())
+        let operator = Operator { binary: self.options.binary.clone(), secret_key: self.secret_key.clone() };
+        let arguments: Vec<String> = arguments.iter().map(|&argument| argument.to_owned()).collect();
+        self.on_clients(move || operator.run(&url, &arguments)).await.during(|| "run yunbase".to_owned())
     }
 
     /// How the cluster is in the eyes of node `k`.
@@ -71,14 +63,9 @@ impl Cluster {
         let seconds = STATUS_SECONDS.to_string();
         let arguments = ["status", "-o", "json", "--timeout", &seconds];
         let output = self.command(k, &arguments).await?;
-        let hosts: Vec<String> = self
-            .all()
-            .iter()
-            .map(|node| node.http.to_string())
-            .collect();
+        let hosts: Vec<String> = self.all().iter().map(|node| node.http.to_string()).collect();
         // It also answers when it is not well, and then ends with an error.
-        let answer =
-            serde_json::from_slice(&output.stdout).map(|status: Status| status.numbered(&hosts));
+        let answer = serde_json::from_slice(&output.stdout).map(|status: Status| status.numbered(&hosts));
         answer.map_err(|_| ClusterError::Command {
             what: format!("yunbase status through node {k}"),
             output: String::from_utf8_lossy(&output.stderr).trim().to_owned(),
@@ -87,11 +74,7 @@ impl Cluster {
 
     /// How the cluster is in the eyes of the node that knows the latest term of the environment's group.
     pub async fn status(&self) -> Result<Status, ClusterError> {
-        let running: Vec<usize> = self
-            .numbers()
-            .into_iter()
-            .filter(|k| self.is_running(*k))
-            .collect();
+        let running: Vec<usize> = self.numbers().into_iter().filter(|k| self.is_running(*k)).collect();
         let answers = join_all(running.iter().map(|k| self.status_of(*k))).await;
         let mut best: Option<(u64, bool, u64, Status)> = None;
         let mut why = "has no running node".to_owned();
@@ -101,20 +84,15 @@ impl Cluster {
                     let Some(group) = status.group_of(founding::ENV) else {
                         continue;
                     };
-                    let (term, has_leader, committed) =
-                        (group.term, group.leader.is_some(), group.committed);
-                    if best
-                        .as_ref()
-                        .is_none_or(|best| (best.0, best.1, best.2) < (term, has_leader, committed))
-                    {
+                    let (term, has_leader, committed) = (group.term, group.leader.is_some(), group.committed);
+                    if best.as_ref().is_none_or(|best| (best.0, best.1, best.2) < (term, has_leader, committed)) {
                         best = Some((term, has_leader, committed, status));
                     }
                 }
                 Err(error) => why = format!("does not say how it is: {error}"),
             }
         }
-        best.map(|(.., status)| status)
-            .ok_or(ClusterError::Cluster(why))
+        best.map(|(.., status)| status).ok_or(ClusterError::Cluster(why))
     }
 
     /// What each replica of each group holds, as a hash: at one place of the log, if they get there.
@@ -168,9 +146,7 @@ impl Cluster {
                 Err(why) => why,
             };
             if node.process(&self.undo).is_none() && !node.is_looked_after() {
-                let how = node
-                    .ended(&self.undo)
-                    .map_or_else(String::new, |status| format!(" ({status})"));
+                let how = node.ended(&self.undo).map_or_else(String::new, |status| format!(" ({status})"));
                 return Err(node.error(format!("has ended{how}")));
             }
             if Instant::now() > given_up {
@@ -189,14 +165,11 @@ impl Cluster {
     pub async fn wait_all_ready(&self, at_most: Duration) -> Result<(), ClusterError> {
         let given_up = Instant::now() + at_most;
         for k in self.numbers() {
-            self.wait_ready(k, given_up.saturating_duration_since(Instant::now()))
-                .await?;
+            self.wait_ready(k, given_up.saturating_duration_since(Instant::now())).await?;
         }
         while self.leader().await.is_none() {
             if Instant::now() > given_up {
-                return Err(ClusterError::Cluster(format!(
-                    "has no leader after {at_most:?}"
-                )));
+                return Err(ClusterError::Cluster(format!("has no leader after {at_most:?}")));
             }
             tokio::time::sleep(POLL).await;
         }

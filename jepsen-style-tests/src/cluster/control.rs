@@ -36,12 +36,7 @@ impl Cluster {
         self.end(k, Signal::SIGTERM, STOP_MAX)
     }
 
-    fn end(
-        &self,
-        k: usize,
-        signal: Signal,
-        at_most: Duration,
-    ) -> Result<Option<ExitStatus>, ClusterError> {
+    fn end(&self, k: usize, signal: Signal, at_most: Duration) -> Result<Option<ExitStatus>, ClusterError> {
         let node = self.node(k)?;
         node.set_unwanted();
         let ended = node.with_process(&self.undo, |process| {
@@ -105,9 +100,7 @@ impl Cluster {
     pub fn pause(&self, k: usize) -> Result<(), ClusterError> {
         let node = self.node(k)?;
         let process = self.running(&node)?;
-        process
-            .signal(Signal::SIGSTOP)
-            .during(|| format!("pause node {k}"))?;
+        process.signal(Signal::SIGSTOP).during(|| format!("pause node {k}"))?;
         node.set_paused(true);
         let given_up = Instant::now() + PAUSE_MAX;
         while self.state(k)? != "T" {
@@ -123,17 +116,14 @@ impl Cluster {
     pub fn resume(&self, k: usize) -> Result<(), ClusterError> {
         let node = self.node(k)?;
         let process = self.running(&node)?;
-        process
-            .signal(Signal::SIGCONT)
-            .during(|| format!("resume node {k}"))?;
+        process.signal(Signal::SIGCONT).during(|| format!("resume node {k}"))?;
         node.set_paused(false);
         Ok(())
     }
 
     /// Whether node `k` has a process that is not paused.
     pub fn is_running(&self, k: usize) -> bool {
-        self.node(k)
-            .is_ok_and(|node| node.process(&self.undo).is_some() && !node.is_paused())
+        self.node(k).is_ok_and(|node| node.process(&self.undo).is_some() && !node.is_paused())
     }
 
     /// The process id of node `k`, while it has a process.
@@ -149,9 +139,7 @@ impl Cluster {
     /// The state of its process as `/proc` has it: `T` when it is stopped.
     pub fn state(&self, k: usize) -> Result<String, ClusterError> {
         let node = self.node(k)?;
-        self.running(&node)?
-            .state()
-            .during(|| format!("look at node {k}"))
+        self.running(&node)?.state().during(|| format!("look at node {k}"))
     }
 
     /// How node `k` ended, when it does not run.
@@ -170,9 +158,7 @@ impl Cluster {
 
     /// The end of the log of node `k`.
     pub fn log_tail(&self, k: usize) -> String {
-        self.log(k)
-            .map(|log| super::process::tail(&log))
-            .unwrap_or_default()
+        self.log(k).map(|log| super::process::tail(&log)).unwrap_or_default()
     }
 
     fn running(&self, node: &Node) -> Result<ProcessId, ClusterError> {
@@ -190,9 +176,7 @@ impl Cluster {
         let node = self.node(k)?;
         match node.shim.is_some() {
             true => Ok(ShimOf(node)),
-            false => Err(ClusterError::NotAvailable(
-                "the cluster was started without the shim".to_owned(),
-            )),
+            false => Err(ClusterError::NotAvailable("the cluster was started without the shim".to_owned())),
         }
     }
 
@@ -207,9 +191,7 @@ impl Cluster {
     pub fn restore_power(&self, k: usize) -> Result<bool, ClusterError> {
         let node = self.node(k)?;
         if node.process(&self.undo).is_some() {
-            return Err(ClusterError::Refused(format!(
-                "node {k} runs on the disk that is to be unmounted"
-            )));
+            return Err(ClusterError::Refused(format!("node {k} runs on the disk that is to be unmounted")));
         }
         disk(&node)?.restore_power()
     }
@@ -233,16 +215,9 @@ impl Cluster {
     pub fn freeze_disk(&self, k: usize, at_most: Duration) -> Result<Freeze, ClusterError> {
         let node = self.node(k)?;
         let mount = disk(&node)?.path().to_owned();
-        let ticket = self
-            .undo
-            .push(Action::Unfreeze(mount))
-            .during(|| "write the undo table".to_owned())?;
+        let ticket = self.undo.push(Action::Unfreeze(mount)).during(|| "write the undo table".to_owned())?;
         let watchdog = disk(&node)?.freeze(at_most)?;
-        Ok(Freeze {
-            node,
-            watchdog,
-            ticket,
-        })
+        Ok(Freeze { node, watchdog, ticket })
     }
 
     /// Lets them go on.
@@ -260,9 +235,9 @@ impl Cluster {
 }
 
 fn disk(node: &Node) -> Result<&Disk, ClusterError> {
-    node.disk.as_ref().ok_or_else(|| {
-        ClusterError::NotAvailable("the cluster was started without disk images".to_owned())
-    })
+    node.disk
+        .as_ref()
+        .ok_or_else(|| ClusterError::NotAvailable("the cluster was started without disk images".to_owned()))
 }
 
 /// The shim of a node.

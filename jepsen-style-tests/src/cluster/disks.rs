@@ -43,8 +43,7 @@ impl Disk {
             command.args(["-q", "-F", "-m", "0"]).arg(&image)
         })?;
         // Stands until the end of the run, however often the image is mounted until then.
-        undo.push(Action::Unmount(mount.clone()))
-            .during(|| "write the undo table".to_owned())?;
+        undo.push(Action::Unmount(mount.clone())).during(|| "write the undo table".to_owned())?;
         let disk = Self { image, mount };
         disk.mount()?;
         Ok(disk)
@@ -56,24 +55,15 @@ impl Disk {
     }
 
     pub(super) fn mount(&self) -> Result<(), ClusterError> {
-        command("mount", "mount", |command| {
-            command
-                .args(["-o", "loop"])
-                .arg(&self.image)
-                .arg(&self.mount)
-        })
+        command("mount", "mount", |command| command.args(["-o", "loop"]).arg(&self.image).arg(&self.mount))
     }
 
     /// Takes the power: what is not on the disk is gone. The node must be killed next.
     pub(super) fn lose_power(&self) -> Result<(), ClusterError> {
         let during = || format!("take the power from {}", self.mount.display());
         // A file that nobody syncs: it has to be gone when the power is back, or no power was lost.
-        File::create(self.mount.join(CANARY))
-            .and_then(|mut file| file.write_all(b"never synced"))
-            .during(during)?;
-        File::open(&self.mount)
-            .and_then(|folder| sys::shut_down_file_system(&folder))
-            .during(during)
+        File::create(self.mount.join(CANARY)).and_then(|mut file| file.write_all(b"never synced")).during(during)?;
+        File::open(&self.mount).and_then(|folder| sys::shut_down_file_system(&folder)).during(during)
     }
 
     /// Unmounts and mounts it again, once nobody uses it; tells whether un-synced writes were really lost.
@@ -91,12 +81,7 @@ impl Disk {
     pub(super) fn fill(&self, left: u64) -> Result<u64, ClusterError> {
         let path = self.mount.join(FILL);
         let during = || format!("fill {}", path.display());
-        let file = OpenOptions::new()
-            .write(true)
-            .create(true)
-            .truncate(false)
-            .open(&path)
-            .during(during)?;
+        let file = OpenOptions::new().write(true).create(true).truncate(false).open(&path).during(during)?;
         let mut length = file.metadata().during(during)?.len().cast_signed();
         let free = || -> io::Result<u64> {
             let found = nix::sys::statvfs::statvfs(&self.mount)?;
@@ -104,9 +89,7 @@ impl Disk {
         };
         if left > 0 {
             let taken = free().during(during)?.saturating_sub(left).cast_signed();
-            nix::fcntl::posix_fallocate(&file, length, taken.max(1))
-                .map_err(io::Error::from)
-                .during(during)?;
+            nix::fcntl::posix_fallocate(&file, length, taken.max(1)).map_err(io::Error::from).during(during)?;
             return Ok((length + taken).cast_unsigned());
         }
         for step in FILL_STEPS {
@@ -147,18 +130,14 @@ impl Disk {
             .stderr(Stdio::null())
             .spawn()
             .during(|| "start the watchdog of a frozen disk".to_owned())?;
-        command("fsfreeze", "util-linux", |command| {
-            command.arg("-f").arg(&self.mount)
-        })?;
+        command("fsfreeze", "util-linux", |command| command.arg("-f").arg(&self.mount))?;
         Ok(watchdog)
     }
 }
 
 /// Lets writers go on.
 pub(super) fn unfreeze(mount: &Path) -> Result<(), ClusterError> {
-    command("fsfreeze", "util-linux", |command| {
-        command.arg("-u").arg(mount)
-    })
+    command("fsfreeze", "util-linux", |command| command.arg("-u").arg(mount))
 }
 
 /// Unmounts, waiting for the last user to be gone. What is not mounted is left alone.
@@ -181,23 +160,13 @@ pub(super) fn unmount(mount: &Path) -> Result<(), ClusterError> {
 
 fn is_mounted(mount: &Path) -> bool {
     let mounts = fs::read_to_string("/proc/self/mounts").unwrap_or_default();
-    mounts
-        .lines()
-        .filter_map(|line| line.split(' ').nth(1))
-        .any(|path| Path::new(path) == mount)
+    mounts.lines().filter_map(|line| line.split(' ').nth(1)).any(|path| Path::new(path) == mount)
 }
 
-fn command(
-    name: &str,
-    package: &str,
-    fill: impl FnOnce(&mut Command) -> &mut Command,
-) -> Result<(), ClusterError> {
+fn command(name: &str, package: &str, fill: impl FnOnce(&mut Command) -> &mut Command) -> Result<(), ClusterError> {
     let mut command = Command::new(name);
     fill(&mut command);
-    let output = command
-        .stdin(Stdio::null())
-        .output()
-        .during(|| format!("{name} (package {package})"))?;
+    let output = command.stdin(Stdio::null()).output().during(|| format!("{name} (package {package})"))?;
     match output.status.success() {
         true => Ok(()),
         false => Err(ClusterError::Command {

@@ -50,10 +50,7 @@ pub(crate) trait While<T> {
 
 impl<T> While<T> for io::Result<T> {
     fn during(self, what: impl FnOnce() -> String) -> Result<T, ClusterError> {
-        self.map_err(|source| ClusterError::Io {
-            what: what(),
-            source,
-        })
+        self.map_err(|source| ClusterError::Io { what: what(), source })
     }
 }
 

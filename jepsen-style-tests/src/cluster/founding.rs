@@ -33,8 +33,7 @@ impl Cluster {
     pub async fn start(options: ClusterOptions) -> Result<Arc<Self>, ClusterError> {
         check(&options)?;
         let undo = Undo::begin(&options.run_id).during(|| "begin the undo table".to_owned())?;
-        std::fs::create_dir_all(&options.folder)
-            .during(|| format!("create {}", options.folder.display()))?;
+        std::fs::create_dir_all(&options.folder).during(|| format!("create {}", options.folder.display()))?;
         let shim = match options.shim {
             true => Some(shim::compile(&options.folder)?),
             false => None,
@@ -88,9 +87,7 @@ impl Cluster {
     pub async fn rejoin(&self, k: usize) -> Result<(), ClusterError> {
         let node = self.node(k)?;
         if node.process(&self.undo).is_some() {
-            return Err(ClusterError::Refused(format!(
-                "node {k} runs on the disk that is to be wiped"
-            )));
+            return Err(ClusterError::Refused(format!("node {k} runs on the disk that is to be wiped")));
         }
         let data = node.data();
         if data.exists() {
@@ -134,9 +131,7 @@ impl Cluster {
         let mut nodes = self.nodes.write();
         let number = nodes.len() + 1;
         if number > NODES_MAX {
-            return Err(ClusterError::Refused(format!(
-                "a cluster here has at most {NODES_MAX} nodes"
-            )));
+            return Err(ClusterError::Refused(format!("a cluster here has at most {NODES_MAX} nodes")));
         }
         let node = Node::create(
             number,
@@ -162,9 +157,8 @@ impl Cluster {
         let given_up = Instant::now() + PLACED_MAX;
         loop {
             let placed = self.status().await.and_then(|status| {
-                let is_placed = |group: &super::Group| {
-                    group.leader.is_some() && group.voters().len() == self.options.nodes
-                };
+                let is_placed =
+                    |group: &super::Group| group.leader.is_some() && group.voters().len() == self.options.nodes;
                 match status.healthy && status.groups.iter().all(is_placed) {
                     true => Ok(()),
                     false => Err(ClusterError::Cluster(format!(
@@ -199,16 +193,11 @@ fn check(options: &ClusterOptions) -> Result<(), ClusterError> {
         return refuse("name the folder by its full path".to_owned());
     }
     if has_nodes(&options.folder) {
-        return refuse(format!(
-            "{} holds a cluster already; choose an empty folder",
-            options.folder.display()
-        ));
+        return refuse(format!("{} holds a cluster already; choose an empty folder", options.folder.display()));
     }
     let is_root = nix::unistd::geteuid().is_root();
     if !is_root && (options.mode == Mode::Namespaces || options.disk_images) {
-        return Err(ClusterError::NotAvailable(
-            "network namespaces and disk images need root".to_owned(),
-        ));
+        return Err(ClusterError::NotAvailable("network namespaces and disk images need root".to_owned()));
     }
     Ok(())
 }
@@ -221,9 +210,7 @@ fn has_nodes(folder: &Path) -> bool {
 fn network(seed: u64) -> Result<(Switch, Namespace), ClusterError> {
     let switch = Switch::start(seed).during(|| "start the switch".to_owned())?;
     let clients = Namespace::create().during(|| "make a network namespace".to_owned())?;
-    let tap = clients
-        .connect(CLIENT)
-        .during(|| "connect the clients' host".to_owned())?;
+    let tap = clients.connect(CLIENT).during(|| "connect the clients' host".to_owned())?;
     switch.plug(CLIENTS, tap);
     Ok((switch, clients))
 }

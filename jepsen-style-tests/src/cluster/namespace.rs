@@ -43,10 +43,7 @@ impl Namespace {
     }
 
     /// Does `work` inside, on a thread of its own. Processes that it starts stay inside.
-    pub(super) fn run<R: Send>(
-        &self,
-        work: impl FnOnce() -> io::Result<R> + Send,
-    ) -> io::Result<R> {
+    pub(super) fn run<R: Send>(&self, work: impl FnOnce() -> io::Result<R> + Send) -> io::Result<R> {
         on_a_thread(|| {
             self.enter()?;
             work()
@@ -119,18 +116,12 @@ fn ip_batch(batch: &str) -> io::Result<()> {
     let output = child.wait_with_output()?;
     match output.status.success() {
         true => Ok(()),
-        false => Err(io::Error::other(format!(
-            "ip: {}",
-            String::from_utf8_lossy(&output.stderr).trim()
-        ))),
+        false => Err(io::Error::other(format!("ip: {}", String::from_utf8_lossy(&output.stderr).trim()))),
     }
 }
 
 fn on_a_thread<R: Send>(work: impl FnOnce() -> io::Result<R> + Send) -> io::Result<R> {
     std::thread::scope(|scope| {
-        scope
-            .spawn(work)
-            .join()
-            .unwrap_or_else(|_| Err(io::Error::other("a thread in a namespace panicked")))
+        scope.spawn(work).join().unwrap_or_else(|_| Err(io::Error::other("a thread in a namespace panicked")))
     })
 }

@@ -56,18 +56,12 @@ impl Pair {
         let mut received = Vec::new();
         let mut buffer = [0; 64];
         for number in 0..count {
-            self.one
-                .send_to(&number.to_be_bytes(), at(2))
-                .expect("send");
+            self.one.send_to(&number.to_be_bytes(), at(2)).expect("send");
             // A pace that no buffer on the way is too small for.
             std::thread::sleep(Duration::from_micros(200));
         }
         loop {
-            let wait = if received.len() < expected {
-                PATIENCE
-            } else {
-                QUIET
-            };
+            let wait = if received.len() < expected { PATIENCE } else { QUIET };
             self.two.set_read_timeout(Some(wait)).expect("timeout");
             let Ok(length) = self.two.recv(&mut buffer) else {
                 break;
@@ -100,16 +94,10 @@ fn kernels_see_each_effect_and_nothing_when_it_is_gone() {
     let received = pair.under(loss, 300, 150).len();
     assert!((150..270).contains(&received), "{received}");
 
-    let twice = Effect {
-        duplication: 0.5,
-        ..none
-    };
+    let twice = Effect { duplication: 0.5, ..none };
     assert!(pair.under(twice, 100, 121).len() > 120);
 
-    let reordering = Effect {
-        reordering: 0.3,
-        ..none
-    };
+    let reordering = Effect { reordering: 0.3, ..none };
     let received = pair.under(reordering, 100, 100);
     assert_eq!(received.len(), 100);
     assert!(!received.is_sorted());
@@ -120,10 +108,7 @@ fn kernels_see_each_effect_and_nothing_when_it_is_gone() {
 #[test]
 fn one_way_cuts_leave_the_other_way_open() {
     let Some(pair) = pair() else { return };
-    let cut = Effect {
-        cut: true,
-        ..Effect::default()
-    };
+    let cut = Effect { cut: true, ..Effect::default() };
     pair.switch.links().add(vec![((1, 2), cut)]);
     assert!(pair.send(10, 0).is_empty());
     pair.two.send_to(b"back", at(1)).expect("send");
@@ -134,10 +119,7 @@ fn one_way_cuts_leave_the_other_way_open() {
 #[test]
 fn a_delay_is_what_a_round_trip_takes() -> io::Result<()> {
     let Some(pair) = pair() else { return Ok(()) };
-    let delay = Effect {
-        delay: Duration::from_millis(60),
-        ..Effect::default()
-    };
+    let delay = Effect { delay: Duration::from_millis(60), ..Effect::default() };
     pair.switch.links().add(vec![((1, 2), delay)]);
     let began = Instant::now();
     pair.one.send_to(b"ping", at(2))?;

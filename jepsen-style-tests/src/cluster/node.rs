@@ -69,9 +69,7 @@ impl Node {
             (Mode::Namespaces, Some(switch)) => {
                 let last = number as u8;
                 let namespace = Namespace::create().during(|| "make a network namespace".into())?;
-                let tap = namespace
-                    .connect(last)
-                    .during(|| format!("connect host {number}"))?;
+                let tap = namespace.connect(last).during(|| format!("connect host {number}"))?;
                 switch.plug(number, tap);
                 let at = |port| SocketAddr::from((address(last), port));
                 (at(HTTP_PORT), at(PEER_PORT), Some(namespace))
@@ -167,9 +165,7 @@ impl Node {
         life.look(undo)?;
         let result = life.process.as_mut().map(work);
         life.look(undo)?;
-        result
-            .transpose()
-            .during(|| format!("the process of node {}", self.number))
+        result.transpose().during(|| format!("the process of node {}", self.number))
     }
 
     /// Its process, if it runs or is paused.
@@ -192,18 +188,12 @@ impl Node {
     }
 
     /// Waits for the end of a process that has been told to end and is still there.
-    pub(super) fn wait_if_unwanted(
-        &self,
-        at_most: Duration,
-        undo: &Undo,
-    ) -> Result<(), ClusterError> {
+    pub(super) fn wait_if_unwanted(&self, at_most: Duration, undo: &Undo) -> Result<(), ClusterError> {
         let mut life = self.life.lock();
         if !life.wanted
             && let Some(process) = life.process.as_mut()
         {
-            process
-                .wait(at_most, undo)
-                .during(|| "wait for the end of a node".to_owned())?;
+            process.wait(at_most, undo).during(|| "wait for the end of a node".to_owned())?;
         }
         Ok(())
     }
@@ -244,11 +234,7 @@ impl Node {
 
     /// An error about it, with the end of its log.
     pub(super) fn error(&self, what: impl Into<String>) -> ClusterError {
-        ClusterError::Node {
-            node: self.number,
-            what: what.into(),
-            log: process::tail(&self.log()),
-        }
+        ClusterError::Node { node: self.number, what: what.into(), log: process::tail(&self.log()) }
     }
 }
 
@@ -258,9 +244,7 @@ impl Life {
         let Some(process) = self.process.as_mut() else {
             return Ok(());
         };
-        let ended = process
-            .ended(undo)
-            .during(|| "wait for a node".to_owned())?;
+        let ended = process.ended(undo).during(|| "wait for a node".to_owned())?;
         if ended.is_some() {
             self.ended = ended;
             self.process = None;

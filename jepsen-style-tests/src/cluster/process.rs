@@ -76,11 +76,7 @@ impl Process {
     }
 
     /// Waits for its end; `None` when that takes too long.
-    pub(super) fn wait(
-        &mut self,
-        at_most: Duration,
-        undo: &Undo,
-    ) -> io::Result<Option<ExitStatus>> {
+    pub(super) fn wait(&mut self, at_most: Duration, undo: &Undo) -> io::Result<Option<ExitStatus>> {
         let given_up = Instant::now() + at_most;
         loop {
             let status = self.ended(undo)?;

@@ -76,11 +76,7 @@ impl Shim {
             .open(&path)
             .and_then(|file| file.set_len(PAGE_BYTES).map(|()| file))
             .during(|| format!("create {}", path.display()))?;
-        Ok(Self {
-            library: library.to_owned(),
-            path,
-            page,
-        })
+        Ok(Self { library: library.to_owned(), path, page })
     }
 
     /// Has it loaded by the process of `command`, whose files are in `data`.
@@ -98,8 +94,7 @@ impl Shim {
 
     /// Moves the wall clock by this many nanoseconds, at once.
     pub fn set_clock_offset_ns(&self, offset_ns: i64) -> io::Result<()> {
-        self.page
-            .write_all_at(&offset_ns.to_ne_bytes(), 8 * CLOCK_OFFSET)
+        self.page.write_all_at(&offset_ns.to_ne_bytes(), 8 * CLOCK_OFFSET)
     }
 
     /// How often the node has been told a shifted time.
@@ -146,11 +141,7 @@ mod tests {
     fn shell(shim: &Shim, data: &Path, script: &str) -> (bool, String) {
         let mut command = Command::new("sh");
         shim.load(&mut command, data);
-        let output = command
-            .args(["-c", script])
-            .current_dir(data)
-            .output()
-            .expect("sh");
+        let output = command.args(["-c", script]).current_dir(data).output().expect("sh");
         let text = String::from_utf8_lossy(&output.stdout).into_owned();
         (output.status.success(), text)
     }
@@ -168,14 +159,7 @@ mod tests {
         shim.set_errors(Calls::Sync, 1000).expect("page");
         assert!(!shell(&shim, &data, write).0);
         assert_eq!(shim.errors(Calls::Sync).expect("page"), 1);
-        assert!(
-            shell(
-                &shim,
-                &data,
-                "dd if=/dev/zero of=../outside bs=8 count=1 conv=fsync"
-            )
-            .0
-        );
+        assert!(shell(&shim, &data, "dd if=/dev/zero of=../outside bs=8 count=1 conv=fsync").0);
         assert_eq!(shim.errors(Calls::Sync).expect("page"), 1);
         shim.set_errors(Calls::Sync, 0).expect("page");
 
@@ -184,8 +168,7 @@ mod tests {
         assert!(shim.errors(Calls::Read).expect("page") >= 1);
         shim.set_errors(Calls::Read, 0).expect("page");
 
-        shim.set_delay(Calls::Write, Duration::from_millis(300))
-            .expect("page");
+        shim.set_delay(Calls::Write, Duration::from_millis(300)).expect("page");
         let began = std::time::Instant::now();
         assert!(shell(&shim, &data, write).0);
         assert!(began.elapsed() >= Duration::from_millis(300));
@@ -203,10 +186,7 @@ mod tests {
         let before = seconds();
         shim.set_clock_offset_ns(-3_600_000_000_000).expect("page");
         let shifted = seconds();
-        assert!(
-            (3_500..=3_600).contains(&(before - shifted)),
-            "{before} {shifted}"
-        );
+        assert!((3_500..=3_600).contains(&(before - shifted)), "{before} {shifted}");
         assert!(shim.clock_shifted().expect("page") >= 1);
     }
 }

@@ -99,20 +99,14 @@ impl Status {
 
     /// The group of an environment.
     pub fn group_of(&self, env: &str) -> Option<&Group> {
-        self.groups
-            .iter()
-            .find(|group| group.environments.iter().any(|name| name == env))
+        self.groups.iter().find(|group| group.environments.iter().any(|name| name == env))
     }
 }
 
 impl Group {
     /// The nodes that vote in it.
     pub fn voters(&self) -> Vec<usize> {
-        self.replicas
-            .iter()
-            .filter(|replica| replica.voter)
-            .map(|replica| replica.node)
-            .collect()
+        self.replicas.iter().filter(|replica| replica.voter).map(|replica| replica.node).collect()
     }
 }
 

@@ -51,23 +51,16 @@ impl Switch {
         let links = Arc::new(Links::default());
         let hosts = Arc::new(Hosts::default());
         let end = Arc::new(AtomicBool::new(false));
-        let thread = std::thread::Builder::new()
-            .name("switch".to_owned())
-            .spawn({
-                let (links, hosts, end) = (links.clone(), hosts.clone(), end.clone());
-                move || {
-                    let mut schedule = Schedule::new(StdRng::seed_from_u64(seed));
-                    while !end.load(Ordering::Relaxed) {
-                        turn(&hosts, &links, &mut schedule);
-                    }
+        let thread = std::thread::Builder::new().name("switch".to_owned()).spawn({
+            let (links, hosts, end) = (links.clone(), hosts.clone(), end.clone());
+            move || {
+                let mut schedule = Schedule::new(StdRng::seed_from_u64(seed));
+                while !end.load(Ordering::Relaxed) {
+                    turn(&hosts, &links, &mut schedule);
                 }
-            })?;
-        Ok(Self {
-            links,
-            hosts,
-            end,
-            thread: Some(thread),
-        })
+            }
+        })?;
+        Ok(Self { links, hosts, end, thread: Some(thread) })
     }
 
     /// Plugs a host in.
@@ -93,24 +86,15 @@ impl Drop for Switch {
 fn turn(hosts: &Hosts, links: &Links, schedule: &mut Schedule) {
     let senders = hosts.lock().clone();
     let now = Instant::now();
-    let sleep = schedule
-        .next_due()
-        .map_or(SLEEP_MAX, |due| due.saturating_duration_since(now))
-        .min(SLEEP_MAX);
+    let sleep = schedule.next_due().map_or(SLEEP_MAX, |due| due.saturating_duration_since(now)).min(SLEEP_MAX);
     // Rounded up: a frame that is due within the millisecond must not make the thread spin.
     let milliseconds = sleep.as_micros().div_ceil(1000) as u16;
-    let mut wait: Vec<PollFd<'_>> = senders
-        .values()
-        .map(|tap| PollFd::new(tap.as_fd(), PollFlags::POLLIN))
-        .collect();
+    let mut wait: Vec<PollFd<'_>> = senders.values().map(|tap| PollFd::new(tap.as_fd(), PollFlags::POLLIN)).collect();
     if poll(&mut wait, PollTimeout::from(milliseconds)).is_err() {
         std::thread::sleep(Duration::from_millis(1));
         return;
     }
-    let ready: Vec<bool> = wait
-        .iter()
-        .map(|entry| entry.any().unwrap_or(false))
-        .collect();
+    let ready: Vec<bool> = wait.iter().map(|entry| entry.any().unwrap_or(false)).collect();
     let mut buffer = [0; FRAME_BYTES_MAX];
     for ((from, tap), _) in senders.iter().zip(ready).filter(|(_, ready)| *ready) {
         for _ in 0..TURN_FRAMES {

@@ -28,11 +28,7 @@ mod raw {
 
 /// Turns an open `/dev/net/tun` into the TAP device `name` of the network namespace in which it was opened.
 pub(super) fn make_tap(device: &File, name: &str) -> io::Result<()> {
-    let mut request = InterfaceRequest {
-        name: [0; 16],
-        flags: IFF_TAP | IFF_NO_PI,
-        unused: [0; 22],
-    };
+    let mut request = InterfaceRequest { name: [0; 16], flags: IFF_TAP | IFF_NO_PI, unused: [0; 22] };
     // The last byte stays zero: the kernel reads a C string.
     for (to, from) in request.name[..15].iter_mut().zip(name.bytes()) {
         *to = from;

@@ -33,9 +33,7 @@ pub struct ProcessId {
 impl ProcessId {
     /// The process that has this number now.
     pub fn of(pid: u32) -> io::Result<Self> {
-        let start_time = stat_field(pid, 22)?
-            .parse()
-            .map_err(|_| io::Error::other("no start time in /proc"))?;
+        let start_time = stat_field(pid, 22)?.parse().map_err(|_| io::Error::other("no start time in /proc"))?;
         Ok(Self { pid, start_time })
     }
 
@@ -46,8 +44,7 @@ impl ProcessId {
 
     /// Whether nothing of it is left that holds a file: a zombie whose threads wait for a disk holds all of them.
     fn is_gone(&self) -> bool {
-        let threads =
-            || fs::read_dir(format!("/proc/{}/task", self.pid)).map_or(0, Iterator::count);
+        let threads = || fs::read_dir(format!("/proc/{}/task", self.pid)).map_or(0, Iterator::count);
         !self.is_there() || (self.is_zombie() && threads() <= 1)
     }
 
@@ -67,10 +64,7 @@ impl ProcessId {
     /// Sends it a signal, unless it is gone.
     pub fn signal(&self, signal: Signal) -> io::Result<()> {
         if !self.is_alive() {
-            return Err(io::Error::new(
-                io::ErrorKind::NotFound,
-                format!("process {} is gone", self.pid),
-            ));
+            return Err(io::Error::new(io::ErrorKind::NotFound, format!("process {} is gone", self.pid)));
         }
         let pid = i32::try_from(self.pid).map_err(io::Error::other)?;
         Ok(kill(Pid::from_raw(pid), signal)?)
@@ -136,8 +130,7 @@ impl Action {
                             std::thread::sleep(Duration::from_millis(10));
                         }
                         outcome => {
-                            return outcome
-                                .map_err(|error| format!("remove {}: {error}", group.display()));
+                            return outcome.map_err(|error| format!("remove {}: {error}", group.display()));
                         }
                     }
                 }
@@ -198,19 +191,9 @@ impl Undo {
         undo_the_dead(&folder)?;
         let own = ProcessId::of(std::process::id())?;
         let path = folder.join(format!("undo-{run_id}-{}.jsonl", own.pid));
-        let file = OpenOptions::new()
-            .append(true)
-            .create_new(true)
-            .open(&path)?;
-        let undo = Arc::new(Self {
-            path,
-            state: Mutex::new(State {
-                file,
-                next: 0,
-                open: BTreeMap::new(),
-                closed: false,
-            }),
-        });
+        let file = OpenOptions::new().append(true).create_new(true).open(&path)?;
+        let undo =
+            Arc::new(Self { path, state: Mutex::new(State { file, next: 0, open: BTreeMap::new(), closed: false }) });
         undo.state.lock().write(&Line::Owner(own))?;
         LIVE.lock().push(Arc::downgrade(&undo));
         undo_at_signals();
@@ -254,10 +237,7 @@ fn carry_out_all(open: BTreeMap<u64, Action>, table: &Path) -> BTreeMap<u64, Act
     let mut failed = BTreeMap::new();
     for (number, action) in open.into_iter().rev() {
         if let Err(why) = action.carry_out() {
-            eprintln!(
-                "clean up: {why}; {} keeps it for the next run",
-                table.display()
-            );
+            eprintln!("clean up: {why}; {} keeps it for the next run", table.display());
             failed.insert(number, action);
         }
     }
@@ -316,10 +296,7 @@ fn undo_the_dead(folder: &Path) -> io::Result<()> {
 fn parse(text: &str) -> (Option<ProcessId>, BTreeMap<u64, Action>) {
     let mut owner = None;
     let mut open = BTreeMap::new();
-    for line in text
-        .lines()
-        .filter_map(|line| serde_json::from_str(line).ok())
-    {
+    for line in text.lines().filter_map(|line| serde_json::from_str(line).ok()) {
         match line {
             Line::Owner(process) => owner = Some(process),
             Line::Do(number, action) => {
@@ -340,23 +317,18 @@ static LIVE: Mutex<Vec<Weak<Undo>>> = Mutex::new(Vec::new());
 fn undo_at_signals() {
     static ONCE: Once = Once::new();
     ONCE.call_once(|| {
-        let waiting = std::thread::Builder::new()
-            .name("undo".to_owned())
-            .spawn(|| {
-                let Ok(runtime) = tokio::runtime::Builder::new_current_thread()
-                    .enable_all()
-                    .build()
-                else {
-                    return;
-                };
-                if runtime.block_on(interrupted()).is_ok() {
-                    let live = std::mem::take(&mut *LIVE.lock());
-                    for undo in live.iter().filter_map(Weak::upgrade) {
-                        undo.run_all();
-                    }
-                    std::process::exit(130);
+        let waiting = std::thread::Builder::new().name("undo".to_owned()).spawn(|| {
+            let Ok(runtime) = tokio::runtime::Builder::new_current_thread().enable_all().build() else {
+                return;
+            };
+            if runtime.block_on(interrupted()).is_ok() {
+                let live = std::mem::take(&mut *LIVE.lock());
+                for undo in live.iter().filter_map(Weak::upgrade) {
+                    undo.run_all();
                 }
-            });
+                std::process::exit(130);
+            }
+        });
         // Without the thread the next start undoes what is left.
         drop(waiting);
     });
@@ -388,24 +360,15 @@ mod tests {
         let folder = tempfile::tempdir().expect("folder");
         let (mut own, mut foreign, mut other) = (sleeper(), sleeper(), sleeper());
         let mut dead = Command::new("true").spawn().expect("true");
-        let owner = ProcessId {
-            pid: dead.id(),
-            start_time: 1,
-        };
+        let owner = ProcessId { pid: dead.id(), start_time: 1 };
         dead.wait().expect("wait");
         let table = |name: &str, lines: &[Line]| {
-            let text: Vec<String> = lines
-                .iter()
-                .map(|line| serde_json::to_string(line).expect("json"))
-                .collect();
+            let text: Vec<String> = lines.iter().map(|line| serde_json::to_string(line).expect("json")).collect();
             fs::write(folder.path().join(name), text.join("\n") + "\n{\"do\":[9,").expect("write");
         };
         let process = |child: &Child| ProcessId::of(child.id()).expect("process");
         // Of another start, so another process that has got the same number.
-        let mistaken = ProcessId {
-            start_time: process(&foreign).start_time + 1,
-            ..process(&foreign)
-        };
+        let mistaken = ProcessId { start_time: process(&foreign).start_time + 1, ..process(&foreign) };
         table(
             "undo-a-1.jsonl",
             &[
@@ -417,13 +380,7 @@ mod tests {
             ],
         );
         let live = ProcessId::of(std::process::id()).expect("process");
-        table(
-            "undo-b-2.jsonl",
-            &[
-                Line::Owner(live),
-                Line::Do(0, Action::Kill(process(&other))),
-            ],
-        );
+        table("undo-b-2.jsonl", &[Line::Owner(live), Line::Do(0, Action::Kill(process(&other)))]);
         undo_the_dead(folder.path()).expect("undo");
         assert!(!process_is_alive(&own));
         assert!(process_is_alive(&foreign));

@@ -59,9 +59,7 @@ impl Value {
     /// A member of a map.
     pub fn get(&self, name: &str) -> Option<&Value> {
         match self {
-            Self::Map(members) => members
-                .iter()
-                .find_map(|(key, value)| (key == name).then_some(value)),
+            Self::Map(members) => members.iter().find_map(|(key, value)| (key == name).then_some(value)),
             _ => None,
         }
     }
@@ -89,17 +87,12 @@ impl Value {
         match json {
             Json::Null => Self::Nil,
             Json::Bool(value) => Self::Bool(*value),
-            Json::Number(number) => number
-                .as_i64()
-                .map_or_else(|| Self::Text(number.to_string()), Self::Int),
+            Json::Number(number) => number.as_i64().map_or_else(|| Self::Text(number.to_string()), Self::Int),
             Json::String(text) => Self::Text(text.clone()),
             Json::Array(values) => Self::List(values.iter().map(Self::from_json).collect()),
-            Json::Object(members) => Self::Map(
-                members
-                    .iter()
-                    .map(|(key, value)| (key.clone(), Self::from_json(value)))
-                    .collect(),
-            ),
+            Json::Object(members) => {
+                Self::Map(members.iter().map(|(key, value)| (key.clone(), Self::from_json(value))).collect())
+            }
         }
     }
 }
@@ -157,28 +150,14 @@ mod tests {
             (
                 "value".into(),
                 Value::List(vec![
-                    Value::List(vec![
-                        Value::keyword("append"),
-                        Value::Int(3),
-                        Value::Int(-1),
-                    ]),
-                    Value::List(vec![
-                        Value::keyword("r"),
-                        Value::Text("a\"\n\u{1}".into()),
-                        Value::Nil,
-                    ]),
+                    Value::List(vec![Value::keyword("append"), Value::Int(3), Value::Int(-1)]),
+                    Value::List(vec![Value::keyword("r"), Value::Text("a\"\n\u{1}".into()), Value::Nil]),
                 ]),
             ),
             ("b".into(), Value::Bool(true)),
         ]);
-        assert_eq!(
-            value.to_string(),
-            r#"{:value [[:append 3 -1] [:r "a\"\n\u0001" nil]], :b true}"#
-        );
+        assert_eq!(value.to_string(), r#"{:value [[:append 3 -1] [:r "a\"\n\u0001" nil]], :b true}"#);
         let json = value.to_json().to_string();
-        assert_eq!(
-            json,
-            r#"{"value":[["append",3,-1],["r","a\"\n\u0001",null]],"b":true}"#
-        );
+        assert_eq!(json, r#"{"value":[["append",3,-1],["r","a\"\n\u0001",null]],"b":true}"#);
     }
 }

@@ -33,9 +33,7 @@ impl Kind {
     }
 
     fn of_word(word: &str) -> Option<Self> {
-        [Self::Invoke, Self::Ok, Self::Fail, Self::Info]
-            .into_iter()
-            .find(|kind| kind.word() == word)
+        [Self::Invoke, Self::Ok, Self::Fail, Self::Info].into_iter().find(|kind| kind.word() == word)
     }
 }
 
@@ -66,10 +64,7 @@ impl Event {
             process: count("process")?,
             f: value.get("f")?.as_word()?.to_owned(),
             value: value.get("value")?.clone(),
-            error: value
-                .get("error")
-                .and_then(Value::as_word)
-                .map(str::to_owned),
+            error: value.get("error").and_then(Value::as_word).map(str::to_owned),
         })
     }
 }
@@ -91,12 +86,8 @@ pub fn write(history: &History, folder: &Path) -> io::Result<()> {
 pub fn read(file: &Path) -> Result<History, FileError> {
     let mut history = History::default();
     for (at, line) in BufReader::new(File::open(file)?).lines().enumerate() {
-        let wrong = |reason: String| FileError::Line {
-            line: at + 1,
-            reason,
-        };
-        let json: serde_json::Value =
-            serde_json::from_str(&line?).map_err(|error| wrong(error.to_string()))?;
+        let wrong = |reason: String| FileError::Line { line: at + 1, reason };
+        let json: serde_json::Value = serde_json::from_str(&line?).map_err(|error| wrong(error.to_string()))?;
         let event = Event::of_value(&Value::from_json(&json))
             .ok_or_else(|| wrong("it has not the members of an event".to_owned()))?;
         history.push(event);
@@ -111,10 +102,7 @@ mod tests {
     #[test]
     fn a_history_is_read_as_it_was_written() {
         let mut history = History::default();
-        for (kind, error) in [
-            (Kind::Invoke, None),
-            (Kind::Info, Some("timeout".to_owned())),
-        ] {
+        for (kind, error) in [(Kind::Invoke, None), (Kind::Info, Some("timeout".to_owned()))] {
             history.push(Event {
                 index: 0,
                 time: 5,
@@ -129,8 +117,6 @@ mod tests {
         write(&history, folder.path()).unwrap();
         assert_eq!(read(&folder.path().join("history.jsonl")).unwrap(), history);
         let edn = std::fs::read_to_string(folder.path().join("history.edn")).unwrap();
-        assert!(edn.starts_with(
-            "{:index 0, :time 5, :type :invoke, :process 2, :f :write, :value [1 2]}\n"
-        ));
+        assert!(edn.starts_with("{:index 0, :time 5, :type :invoke, :process 2, :f :write, :value [1 2]}\n"));
     }
 }

@@ -101,24 +101,16 @@ impl Nemesis for BitRot {
             cluster.start_node(target)?;
             let (flipped, bytes) = damage?;
             self.rotten = Some((target, flipped, bytes));
-            Ok(Fault::new(
-                [target],
-                format!("{flipped} bits of {bytes} bytes of node {target} flipped"),
-            ))
+            Ok(Fault::new([target], format!("{flipped} bits of {bytes} bytes of node {target} flipped")))
         })
     }
 
-    fn stop<'a>(
-        &'a mut self,
-        cluster: &'a Arc<Cluster>,
-    ) -> BoxFuture<'a, Result<Proof, NemesisError>> {
+    fn stop<'a>(&'a mut self, cluster: &'a Arc<Cluster>) -> BoxFuture<'a, Result<Proof, NemesisError>> {
         Box::pin(async move {
             let (target, flipped, bytes) = self.rotten.take().ok_or_else(not_started)?;
             let ended = cluster.ended(target);
             cluster.start_node(target)?;
-            prove(flipped > 0, || {
-                format!("node {target} had no contents of files")
-            })?;
+            prove(flipped > 0, || format!("node {target} had no contents of files"))?;
             let mut facts = vec![format!("{flipped} bits of {bytes} bytes had flipped")];
             facts.extend(ended.map(|status| format!("the node ended ({status})")));
             Ok(Proof { facts })

@@ -23,10 +23,7 @@ const AT_BOOT_MS: std::ops::Range<i64> = 15_000..28_000;
 const BOOT_MAX: Duration = Duration::from_secs(30);
 
 fn needs() -> Needs {
-    Needs {
-        shim: true,
-        ..Needs::nodes(1)
-    }
+    Needs { shim: true, ..Needs::nodes(1) }
 }
 
 /// Every node has a wrong clock of its own.
@@ -51,11 +48,7 @@ struct AtBoot {
 }
 
 pub(super) fn all() -> Vec<Box<dyn Nemesis>> {
-    vec![
-        Box::new(Skew::default()),
-        Box::new(Jump::default()),
-        Box::new(AtBoot::default()),
-    ]
+    vec![Box::new(Skew::default()), Box::new(Jump::default()), Box::new(AtBoot::default())]
 }
 
 /// As often a little as a lot: both kinds find bugs.
@@ -111,10 +104,7 @@ impl Nemesis for Skew {
         })
     }
 
-    fn stop<'a>(
-        &'a mut self,
-        cluster: &'a Arc<Cluster>,
-    ) -> BoxFuture<'a, Result<Proof, NemesisError>> {
+    fn stop<'a>(&'a mut self, cluster: &'a Arc<Cluster>) -> BoxFuture<'a, Result<Proof, NemesisError>> {
         Box::pin(async move {
             let mut facts = Vec::new();
             let mut unaware = Vec::new();
@@ -125,9 +115,7 @@ impl Nemesis for Skew {
                     unaware.push(k);
                 }
             }
-            prove(!facts.is_empty() && unaware.is_empty(), || {
-                format!("{} never asked for the time", named(&unaware))
-            })?;
+            prove(!facts.is_empty() && unaware.is_empty(), || format!("{} never asked for the time", named(&unaware)))?;
             Ok(Proof { facts })
         })
     }
@@ -157,29 +145,19 @@ impl Nemesis for Jump {
             let chance = StdRng::seed_from_u64(rng.random());
             let task = tokio::spawn(jump(cluster.clone(), target, chance));
             self.jumping = Some((target, before, task));
-            Ok(Fault::new(
-                [target],
-                format!("the clock of node {target} jumps back and forth"),
-            ))
+            Ok(Fault::new([target], format!("the clock of node {target} jumps back and forth")))
         })
     }
 
-    fn stop<'a>(
-        &'a mut self,
-        cluster: &'a Arc<Cluster>,
-    ) -> BoxFuture<'a, Result<Proof, NemesisError>> {
+    fn stop<'a>(&'a mut self, cluster: &'a Arc<Cluster>) -> BoxFuture<'a, Result<Proof, NemesisError>> {
         Box::pin(async move {
             let (target, before, task) = self.jumping.take().ok_or_else(not_started)?;
             task.abort();
             // Only once the task is gone can it not set the clock once more.
             let _ = task.await;
             let shifted = end(cluster, target, before)?;
-            prove(shifted > 0, || {
-                format!("node {target} never asked for the time")
-            })?;
-            Ok(Proof::of([format!(
-                "node {target} was told {shifted} shifted times"
-            )]))
+            prove(shifted > 0, || format!("node {target} never asked for the time"))?;
+            Ok(Proof::of([format!("node {target} was told {shifted} shifted times")]))
         })
     }
 }
@@ -194,10 +172,7 @@ impl Nemesis for AtBoot {
     }
 
     fn needs(&self) -> Needs {
-        Needs {
-            shim: true,
-            ..Needs::nodes(3)
-        }
+        Needs { shim: true, ..Needs::nodes(3) }
     }
 
     fn comes_alone(&self) -> bool {
@@ -227,10 +202,7 @@ impl Nemesis for AtBoot {
         })
     }
 
-    fn stop<'a>(
-        &'a mut self,
-        cluster: &'a Arc<Cluster>,
-    ) -> BoxFuture<'a, Result<Proof, NemesisError>> {
+    fn stop<'a>(&'a mut self, cluster: &'a Arc<Cluster>) -> BoxFuture<'a, Result<Proof, NemesisError>> {
         Box::pin(async move {
             let (target, before) = self.booted.take().ok_or_else(not_started)?;
             let shifted = end(cluster, target, before)?;
@@ -247,9 +219,7 @@ impl Nemesis for AtBoot {
 async fn jump(cluster: Arc<Cluster>, target: usize, mut rng: StdRng) {
     loop {
         let offset_ns = offset_ms(&mut rng) * 1_000_000;
-        let is_set = cluster
-            .shim(target)
-            .is_ok_and(|shim| shim.set_clock_offset_ns(offset_ns).is_ok());
+        let is_set = cluster.shim(target).is_ok_and(|shim| shim.set_clock_offset_ns(offset_ns).is_ok());
         if !is_set {
             return;
         }

@@ -70,9 +70,7 @@ fn state_files(folder: &Path, depth: usize, found: &mut Vec<PathBuf>) -> std::io
             state_files(&path, depth + 1, found)?;
         }
         // What RocksDB prints about itself, and options that nobody reads, are no state.
-        let is_state = !["LOG", "LOCK", "IDENTITY", "OPTIONS", "chaos"]
-            .iter()
-            .any(|prefix| name.starts_with(prefix));
+        let is_state = !["LOG", "LOCK", "IDENTITY", "OPTIONS", "chaos"].iter().any(|prefix| name.starts_with(prefix));
         if kind.is_file() && is_state && entry.metadata()?.len() > 0 {
             found.push(path);
         }
@@ -112,30 +110,19 @@ fn sha256(path: &Path) -> std::io::Result<String> {
 }
 
 impl Corruption {
-    fn damage(
-        &self,
-        data: &Path,
-        node: usize,
-        rng: &mut StdRng,
-    ) -> Result<(Damaged, String), NemesisError> {
+    fn damage(&self, data: &Path, node: usize, rng: &mut StdRng) -> Result<(Damaged, String), NemesisError> {
         let mut files = Vec::new();
         state_files(data, 0, &mut files)?;
         // Folders come in no order of their own, and the seed shall decide.
         files.sort();
-        let path = files
-            .choose(rng)
-            .ok_or_else(|| NemesisError::NotAvailable(format!("node {node} has no files")))?
-            .clone();
+        let path =
+            files.choose(rng).ok_or_else(|| NemesisError::NotAvailable(format!("node {node} has no files")))?.clone();
         let copy = fs::read(&path)?;
         copy_folder(data, &backup_of(data))?;
         let before = sha256(&path)?;
         let length = copy.len() as u64;
         let file = OpenOptions::new().write(true).open(&path)?;
-        let shown = path
-            .strip_prefix(data)
-            .unwrap_or(&path)
-            .display()
-            .to_string();
+        let shown = path.strip_prefix(data).unwrap_or(&path).display().to_string();
         let (flipped, what) = match self.how {
             How::BitFlip => {
                 let at = rng.random_range(0..length);
@@ -148,10 +135,7 @@ impl Corruption {
             How::Truncate => {
                 let bytes = rng.random_range(1..=CUT_BYTES_MAX.min(length));
                 file.set_len(length - bytes)?;
-                (
-                    None,
-                    format!("{bytes} of {length} bytes cut off from {shown}"),
-                )
+                (None, format!("{bytes} of {length} bytes cut off from {shown}"))
             }
         };
         file.sync_all()?;
@@ -208,9 +192,7 @@ impl Nemesis for Corruption {
     fn about(&self) -> &'static str {
         match self.how {
             How::BitFlip => "a bit of a file of one stopped node is flipped, and the node started",
-            How::Truncate => {
-                "up to 4 KiB are cut off a file of one stopped node, and the node started"
-            }
+            How::Truncate => "up to 4 KiB are cut off a file of one stopped node, and the node started",
         }
     }
 
@@ -238,13 +220,9 @@ impl Nemesis for Corruption {
                         let tail = cluster.log_tail(target);
                         let last = tail.trim().lines().last().unwrap_or_default();
                         let why = last.to_owned();
-                        damaged
-                            .facts
-                            .push(format!("the node refused to run ({status}): {why}"));
+                        damaged.facts.push(format!("the node refused to run ({status}): {why}"));
                     }
-                    None => damaged
-                        .facts
-                        .push("the node runs with it and is not ready".to_owned()),
+                    None => damaged.facts.push("the node runs with it and is not ready".to_owned()),
                 },
             }
             self.damaged = Some(damaged);
@@ -252,28 +230,21 @@ impl Nemesis for Corruption {
         })
     }
 
-    fn stop<'a>(
-        &'a mut self,
-        cluster: &'a Arc<Cluster>,
-    ) -> BoxFuture<'a, Result<Proof, NemesisError>> {
+    fn stop<'a>(&'a mut self, cluster: &'a Arc<Cluster>) -> BoxFuture<'a, Result<Proof, NemesisError>> {
         Box::pin(async move {
             let mut damaged = self.damaged.take().ok_or_else(not_started)?;
             let node = damaged.node;
             if !damaged.refused
                 && let Some(status) = cluster.ended(node)
             {
-                damaged
-                    .facts
-                    .push(format!("the node ended later ({status})"));
+                damaged.facts.push(format!("the node ended later ({status})"));
             }
             // Files are changed only under a node that does not run.
             cluster.kill(node)?;
             let mended = damaged.mend();
             cluster.start_node(node)?;
             damaged.facts.push(mended?);
-            Ok(Proof {
-                facts: damaged.facts,
-            })
+            Ok(Proof { facts: damaged.facts })
         })
     }
 }
@@ -299,13 +270,8 @@ mod tests {
         let folder = folder();
         for seed in 0..20 {
             let mut rng = StdRng::seed_from_u64(seed);
-            let nemesis = Corruption {
-                how: How::BitFlip,
-                damaged: None,
-            };
-            let (damaged, _) = nemesis
-                .damage(&folder.path().join("data"), 1, &mut rng)
-                .expect("damage");
+            let nemesis = Corruption { how: How::BitFlip, damaged: None };
+            let (damaged, _) = nemesis.damage(&folder.path().join("data"), 1, &mut rng).expect("damage");
             assert!(damaged.path.ends_with("000004.log"));
             let now = fs::read(&damaged.path).expect("read");
             let changed = now.iter().filter(|byte| **byte != 7).count();
@@ -319,20 +285,13 @@ mod tests {
     fn a_file_cut_short_comes_back_only_to_a_node_that_refused() {
         let folder = folder();
         let mut rng = StdRng::seed_from_u64(1);
-        let nemesis = Corruption {
-            how: How::Truncate,
-            damaged: None,
-        };
-        let (damaged, _) = nemesis
-            .damage(&folder.path().join("data"), 1, &mut rng)
-            .expect("damage");
+        let nemesis = Corruption { how: How::Truncate, damaged: None };
+        let (damaged, _) = nemesis.damage(&folder.path().join("data"), 1, &mut rng).expect("damage");
         let short = fs::metadata(&damaged.path).expect("file").len();
         assert!(short < 9000);
         damaged.mend().expect("mend");
         assert_eq!(fs::metadata(&damaged.path).expect("file").len(), short);
-        let (mut damaged, _) = nemesis
-            .damage(&folder.path().join("data"), 1, &mut rng)
-            .expect("damage");
+        let (mut damaged, _) = nemesis.damage(&folder.path().join("data"), 1, &mut rng).expect("damage");
         // As RocksDB removes what the damaged file does not name.
         fs::remove_file(&damaged.path).expect("remove");
         damaged.refused = true;

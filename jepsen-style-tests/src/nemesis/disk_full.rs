@@ -36,10 +36,7 @@ impl Nemesis for DiskFull {
     }
 
     fn needs(&self) -> Needs {
-        Needs {
-            disk_images: true,
-            ..Needs::nodes(3)
-        }
+        Needs { disk_images: true, ..Needs::nodes(3) }
     }
 
     fn is_masked(&self) -> bool {
@@ -58,30 +55,19 @@ impl Nemesis for DiskFull {
             tokio::time::sleep(NOTICE).await;
             let bytes = cluster.fill_disk(target, 0)?;
             self.full = Some((target, bytes, cluster.is_disk_full(target)?));
-            Ok(Fault::new(
-                [target],
-                format!("the disk of node {target} is full"),
-            ))
+            Ok(Fault::new([target], format!("the disk of node {target} is full")))
         })
     }
 
-    fn stop<'a>(
-        &'a mut self,
-        cluster: &'a Arc<Cluster>,
-    ) -> BoxFuture<'a, Result<Proof, NemesisError>> {
+    fn stop<'a>(&'a mut self, cluster: &'a Arc<Cluster>) -> BoxFuture<'a, Result<Proof, NemesisError>> {
         Box::pin(async move {
             let (target, bytes, was_full) = self.full.take().ok_or_else(not_started)?;
             cluster.empty_disk(target)?;
             let ended = cluster.ended(target);
             cluster.start_node(target)?;
             cluster.look_after(target)?;
-            prove(was_full, || {
-                format!("{bytes} bytes were taken, and there was still space")
-            })?;
-            let mut facts = vec![format!(
-                "{} MiB were taken, and a write was refused with ENOSPC",
-                bytes >> 20
-            )];
+            prove(was_full, || format!("{bytes} bytes were taken, and there was still space"))?;
+            let mut facts = vec![format!("{} MiB were taken, and a write was refused with ENOSPC", bytes >> 20)];
             if let Some(status) = ended {
                 let what = format!("node {target} ended for want of space ({status})");
                 return Err(NemesisError::Violation(what));

@@ -24,12 +24,7 @@ struct IoErrors {
 pub(super) fn all() -> Vec<Box<dyn Nemesis>> {
     [Calls::Sync, Calls::Write, Calls::Read]
         .into_iter()
-        .map(|calls| {
-            Box::new(IoErrors {
-                calls,
-                failing: None,
-            }) as Box<dyn Nemesis>
-        })
+        .map(|calls| Box::new(IoErrors { calls, failing: None }) as Box<dyn Nemesis>)
         .collect()
 }
 
@@ -53,10 +48,7 @@ impl Nemesis for IoErrors {
     }
 
     fn needs(&self) -> Needs {
-        Needs {
-            shim: true,
-            ..Needs::nodes(3)
-        }
+        Needs { shim: true, ..Needs::nodes(3) }
     }
 
     fn start<'a>(
@@ -94,10 +86,7 @@ impl Nemesis for IoErrors {
         })
     }
 
-    fn stop<'a>(
-        &'a mut self,
-        cluster: &'a Arc<Cluster>,
-    ) -> BoxFuture<'a, Result<Proof, NemesisError>> {
+    fn stop<'a>(&'a mut self, cluster: &'a Arc<Cluster>) -> BoxFuture<'a, Result<Proof, NemesisError>> {
         Box::pin(async move {
             let (target, before) = self.failing.take().ok_or_else(not_started)?;
             let shim = cluster.shim(target)?;

@@ -26,30 +26,14 @@ struct Kill {
 }
 
 pub(super) fn all() -> Vec<Box<dyn Nemesis>> {
-    [
-        Whom::One,
-        Whom::Leader,
-        Whom::Minority,
-        Whom::Majority,
-        Whom::All,
-    ]
-    .into_iter()
-    .map(|whom| {
-        Box::new(Kill {
-            whom,
-            killed: Vec::new(),
-            facts: Vec::new(),
-        }) as Box<dyn Nemesis>
-    })
-    .collect()
+    [Whom::One, Whom::Leader, Whom::Minority, Whom::Majority, Whom::All]
+        .into_iter()
+        .map(|whom| Box::new(Kill { whom, killed: Vec::new(), facts: Vec::new() }) as Box<dyn Nemesis>)
+        .collect()
 }
 
 impl Kill {
-    async fn choose(
-        &self,
-        cluster: &Cluster,
-        rng: &mut StdRng,
-    ) -> Result<Vec<usize>, NemesisError> {
+    async fn choose(&self, cluster: &Cluster, rng: &mut StdRng) -> Result<Vec<usize>, NemesisError> {
         let size = cluster.size();
         let mut running = targets::running(cluster, rng);
         let count = match self.whom {
@@ -60,10 +44,7 @@ impl Kill {
             Whom::All => running.len(),
         };
         if running.len() < count || running.is_empty() {
-            return Err(NemesisError::NotAvailable(format!(
-                "only {} nodes run",
-                running.len()
-            )));
+            return Err(NemesisError::NotAvailable(format!("only {} nodes run", running.len())));
         }
         running.truncate(count);
         Ok(running)
@@ -86,9 +67,7 @@ impl Nemesis for Kill {
             Whom::One => "SIGKILL of a node by chance; it is started again at the end",
             Whom::Leader => "SIGKILL of the leader; it is started again at the end",
             Whom::Minority => "SIGKILL of as many nodes as leave a majority",
-            Whom::Majority => {
-                "SIGKILL of the smallest majority: nothing is served until they are back"
-            }
+            Whom::Majority => "SIGKILL of the smallest majority: nothing is served until they are back",
             Whom::All => "SIGKILL of all nodes within a moment",
         }
     }
@@ -117,22 +96,15 @@ impl Nemesis for Kill {
                 }
                 self.killed.push(k);
                 if is_killed(ended) {
-                    self.facts
-                        .push(format!("process {pid} of node {k} ended by signal 9"));
+                    self.facts.push(format!("process {pid} of node {k} ended by signal 9"));
                 }
             }
-            let fault = Fault::new(
-                self.killed.clone(),
-                format!("SIGKILL of {}", named(&self.killed)),
-            );
+            let fault = Fault::new(self.killed.clone(), format!("SIGKILL of {}", named(&self.killed)));
             Ok(fault.that_killed(self.facts.len() == self.killed.len()))
         })
     }
 
-    fn stop<'a>(
-        &'a mut self,
-        cluster: &'a Arc<Cluster>,
-    ) -> BoxFuture<'a, Result<Proof, NemesisError>> {
+    fn stop<'a>(&'a mut self, cluster: &'a Arc<Cluster>) -> BoxFuture<'a, Result<Proof, NemesisError>> {
         Box::pin(async move {
             let killed = std::mem::take(&mut self.killed);
             for k in &killed {
@@ -140,11 +112,7 @@ impl Nemesis for Kill {
             }
             let facts = std::mem::take(&mut self.facts);
             prove(!killed.is_empty() && facts.len() == killed.len(), || {
-                format!(
-                    "of {} only this is known: {}",
-                    named(&killed),
-                    facts.join("; ")
-                )
+                format!("of {} only this is known: {}", named(&killed), facts.join("; "))
             })?;
             Ok(Proof { facts })
         })

@@ -38,10 +38,7 @@ struct RollingRestart {
 }
 
 pub(super) fn all() -> Vec<Box<dyn Nemesis>> {
-    vec![
-        Box::new(LeaderTransfer::default()),
-        Box::new(RollingRestart::default()),
-    ]
+    vec![Box::new(LeaderTransfer::default()), Box::new(RollingRestart::default())]
 }
 
 impl Nemesis for LeaderTransfer {
@@ -67,33 +64,21 @@ impl Nemesis for LeaderTransfer {
             let leader = targets::leader(cluster).await?;
             let target = targets::follower(cluster, rng).await?;
             self.facts.extend(transfer(cluster, leader, target).await?);
-            Ok(Fault::new(
-                [leader, target],
-                format!("leadership handed from node {leader} to node {target}"),
-            ))
+            Ok(Fault::new([leader, target], format!("leadership handed from node {leader} to node {target}")))
         })
     }
 
-    fn stop<'a>(
-        &'a mut self,
-        _cluster: &'a Arc<Cluster>,
-    ) -> BoxFuture<'a, Result<Proof, NemesisError>> {
+    fn stop<'a>(&'a mut self, _cluster: &'a Arc<Cluster>) -> BoxFuture<'a, Result<Proof, NemesisError>> {
         Box::pin(async move {
             let facts = std::mem::take(&mut self.facts);
-            prove(!facts.is_empty(), || {
-                "the node asked to lead does not lead in a later term".to_owned()
-            })?;
+            prove(!facts.is_empty(), || "the node asked to lead does not lead in a later term".to_owned())?;
             Ok(Proof { facts })
         })
     }
 }
 
 /// Has `leader` hand the environment's group to `target`; what shows that it has, unless that is not seen in time.
-pub(super) async fn transfer(
-    cluster: &Cluster,
-    leader: usize,
-    target: usize,
-) -> Result<Option<String>, NemesisError> {
+pub(super) async fn transfer(cluster: &Cluster, leader: usize, target: usize) -> Result<Option<String>, NemesisError> {
     let before = cluster.group().await?;
     let id = cluster.status().await?.id_of(target);
     let id = id.ok_or_else(|| NemesisError::NotAvailable(format!("node {target} is no member")))?;
@@ -149,20 +134,13 @@ impl Nemesis for RollingRestart {
             order.shuffle(rng);
             let is_graceful = rng.random::<bool>();
             let signal = if is_graceful { "SIGTERM" } else { "SIGKILL" };
-            self.task = Some(tokio::spawn(restart(
-                cluster.clone(),
-                order.clone(),
-                is_graceful,
-            )));
+            self.task = Some(tokio::spawn(restart(cluster.clone(), order.clone(), is_graceful)));
             let what = format!("{} restarted in this order by {signal}", named(&order));
             Ok(Fault::new(order, what))
         })
     }
 
-    fn stop<'a>(
-        &'a mut self,
-        _cluster: &'a Arc<Cluster>,
-    ) -> BoxFuture<'a, Result<Proof, NemesisError>> {
+    fn stop<'a>(&'a mut self, _cluster: &'a Arc<Cluster>) -> BoxFuture<'a, Result<Proof, NemesisError>> {
         Box::pin(async move {
             let task = self.task.take().ok_or_else(not_started)?;
             let facts = task.await.map_err(std::io::Error::other)??;
@@ -172,11 +150,7 @@ impl Nemesis for RollingRestart {
     }
 }
 
-async fn restart(
-    cluster: Arc<Cluster>,
-    order: Vec<usize>,
-    is_graceful: bool,
-) -> Result<Vec<String>, ClusterError> {
+async fn restart(cluster: Arc<Cluster>, order: Vec<usize>, is_graceful: bool) -> Result<Vec<String>, ClusterError> {
     let mut facts = Vec::new();
     let given_up = Instant::now() + RESTARTS_MAX;
     for k in order {
@@ -199,18 +173,14 @@ async fn restart(
         let left = given_up.saturating_duration_since(Instant::now());
         let runs = cluster.start_node(k).is_ok() && cluster.wait_ready(k, left).await.is_ok();
         if let Ok(Some(status)) = &ended
-            && CRASHES
-                .iter()
-                .any(|crash| status.signal() == Some(*crash as i32))
+            && CRASHES.iter().any(|crash| status.signal() == Some(*crash as i32))
         {
             let what = format!("node {k} crashed while it stopped ({status})");
             return Err(ClusterError::Cluster(what));
         }
         if let (Ok(Some(status)), true) = (ended, runs) {
-            facts.push(format!(
-                "node {k}: process {old} ended ({status}), {} runs",
-                cluster.pid(k).unwrap_or_default()
-            ));
+            facts
+                .push(format!("node {k}: process {old} ended ({status}), {} runs", cluster.pid(k).unwrap_or_default()));
         }
     }
     Ok(facts)

@@ -61,29 +61,21 @@ impl Nemesis for Membership {
         })
     }
 
-    fn stop<'a>(
-        &'a mut self,
-        cluster: &'a Arc<Cluster>,
-    ) -> BoxFuture<'a, Result<Proof, NemesisError>> {
+    fn stop<'a>(&'a mut self, cluster: &'a Arc<Cluster>) -> BoxFuture<'a, Result<Proof, NemesisError>> {
         Box::pin(async move {
             let joining = self.joining.take().ok_or_else(not_started)?;
             let number = joining.await.map_err(std::io::Error::other)??;
             let given_up = Instant::now() + SEEN_MAX;
             loop {
                 let status = cluster.status().await?;
-                let is_member = status
-                    .nodes
-                    .iter()
-                    .any(|member| member.number == Some(number) && member.reachable);
+                let is_member = status.nodes.iter().any(|member| member.number == Some(number) && member.reachable);
                 if is_member {
                     return Ok(Proof::of([format!(
                         "node {number} is one of {} members, and reachable",
                         status.nodes.len()
                     )]));
                 }
-                prove(Instant::now() < given_up, || {
-                    format!("node {number} is no member: {}", status.sentence)
-                })?;
+                prove(Instant::now() < given_up, || format!("node {number} is no member: {}", status.sentence))?;
                 tokio::time::sleep(POLL).await;
             }
         })

@@ -40,10 +40,7 @@ impl Nemesis for MemoryPressure {
     }
 
     fn needs(&self) -> Needs {
-        Needs {
-            memory_groups: true,
-            ..Needs::nodes(3)
-        }
+        Needs { memory_groups: true, ..Needs::nodes(3) }
     }
 
     fn start<'a>(
@@ -65,17 +62,11 @@ impl Nemesis for MemoryPressure {
             let group = MemoryGroup::create(&name, process, cluster.undo())?;
             let (_, group) = self.pressed.insert((target, group));
             group.set_limit(LIMIT_BYTES)?;
-            Ok(Fault::new(
-                [target],
-                format!("node {target} may take {} KiB more", LIMIT_BYTES >> 10),
-            ))
+            Ok(Fault::new([target], format!("node {target} may take {} KiB more", LIMIT_BYTES >> 10)))
         })
     }
 
-    fn stop<'a>(
-        &'a mut self,
-        cluster: &'a Arc<Cluster>,
-    ) -> BoxFuture<'a, Result<Proof, NemesisError>> {
+    fn stop<'a>(&'a mut self, cluster: &'a Arc<Cluster>) -> BoxFuture<'a, Result<Proof, NemesisError>> {
         Box::pin(async move {
             let (target, group) = self.pressed.take().ok_or_else(not_started)?;
             let given_up = Instant::now() + LONGER_MAX;
@@ -89,12 +80,8 @@ impl Nemesis for MemoryPressure {
             let ended = cluster.ended(target);
             cluster.start_node(target)?;
             cluster.look_after(target)?;
-            prove(hits > 0, || {
-                format!("node {target} never ran into the bound")
-            })?;
-            let mut facts = vec![format!(
-                "node {target} ran into the bound {hits} times, {kills} kills by the kernel"
-            )];
+            prove(hits > 0, || format!("node {target} never ran into the bound"))?;
+            let mut facts = vec![format!("node {target} ran into the bound {hits} times, {kills} kills by the kernel")];
             facts.extend(ended.map(|status| format!("it ended ({status})")));
             Ok(Proof { facts })
         })

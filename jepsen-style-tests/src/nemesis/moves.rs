@@ -32,23 +32,13 @@ struct Moved {
 }
 
 pub(super) fn all() -> Vec<Box<dyn Nemesis>> {
-    let nemesis = |kills| {
-        Box::new(Moves {
-            kills,
-            killer: None,
-            running: None,
-        }) as Box<dyn Nemesis>
-    };
+    let nemesis = |kills| Box::new(Moves { kills, killer: None, running: None }) as Box<dyn Nemesis>;
     vec![nemesis(false), nemesis(true)]
 }
 
 impl Nemesis for Moves {
     fn name(&self) -> &'static str {
-        if self.kills {
-            "move-kill-leader"
-        } else {
-            "move-environment"
-        }
+        if self.kills { "move-kill-leader" } else { "move-environment" }
     }
 
     fn about(&self) -> &'static str {
@@ -77,27 +67,18 @@ impl Nemesis for Moves {
     ) -> BoxFuture<'a, Result<Fault, NemesisError>> {
         Box::pin(async move {
             let (wanted, end) = oneshot::channel();
-            self.running = Some((
-                end,
-                tokio::spawn(keep_moving(cluster.clone(), StdRng::from_rng(rng), wanted)),
-            ));
+            self.running = Some((end, tokio::spawn(keep_moving(cluster.clone(), StdRng::from_rng(rng), wanted))));
             self.killer = by_name("kill-leader").filter(|_| self.kills);
             let Some(killer) = &mut self.killer else {
                 return Ok(Fault::new([], "the environment moves repeatedly"));
             };
             tokio::time::sleep(Duration::from_millis(rng.random_range(100..1500))).await;
             let kill = killer.start(cluster, rng).await?;
-            Ok(Fault::new(
-                kill.targets,
-                format!("{} while the environment moves", kill.what),
-            ))
+            Ok(Fault::new(kill.targets, format!("{} while the environment moves", kill.what)))
         })
     }
 
-    fn stop<'a>(
-        &'a mut self,
-        cluster: &'a Arc<Cluster>,
-    ) -> BoxFuture<'a, Result<Proof, NemesisError>> {
+    fn stop<'a>(&'a mut self, cluster: &'a Arc<Cluster>) -> BoxFuture<'a, Result<Proof, NemesisError>> {
         Box::pin(async move {
             let (end, mut task) = self.running.take().ok_or_else(not_started)?;
             drop(end);
@@ -108,42 +89,23 @@ impl Nemesis for Moves {
 
             let Ok(pauses) = tokio::time::timeout(FINISH_MAX, &mut task).await else {
                 task.abort();
-                return Err(NemesisError::Violation(format!(
-                    "a move did not finish within {FINISH_MAX:?}"
-                )));
+                return Err(NemesisError::Violation(format!("a move did not finish within {FINISH_MAX:?}")));
             };
             let (pauses, mut proof) = (pauses.map_err(std::io::Error::other)?, killed?);
 
-            proof.facts.push(format!(
-                "{} moves, which held requests for {pauses:?} ms",
-                pauses.len()
-            ));
+            proof.facts.push(format!("{} moves, which held requests for {pauses:?} ms", pauses.len()));
             Ok(proof)
         })
     }
 }
 
 /// Returns the pause of each move. Few groups are used, so that the environment often returns to one.
-async fn keep_moving(
-    cluster: Arc<Cluster>,
-    mut rng: StdRng,
-    wanted: oneshot::Sender<()>,
-) -> Vec<u32> {
+async fn keep_moving(cluster: Arc<Cluster>, mut rng: StdRng, wanted: oneshot::Sender<()>) -> Vec<u32> {
     let mut pauses = Vec::new();
     while !wanted.is_closed() || pauses.is_empty() {
         let group: u32 = rng.random_range(1..=3);
         let number = group.to_string();
-        let command = [
-            "env",
-            "move",
-            cluster.env(),
-            "--group",
-            &number,
-            "--wait",
-            "5",
-            "-o",
-            "json",
-        ];
+        let command = ["env", "move", cluster.env(), "--group", &number, "--wait", "5", "-o", "json"];
         let moved: Moved = loop {
             let node = cluster.numbers().choose(&mut rng).copied().unwrap_or(1);
             let output = cluster.operate(node, &command).await.unwrap_or_default();

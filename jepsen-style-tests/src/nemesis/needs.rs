@@ -23,10 +23,7 @@ pub struct Needs {
 impl Needs {
     /// Nothing but enough nodes.
     pub(super) fn nodes(nodes_min: usize) -> Self {
-        Self {
-            nodes_min,
-            ..Self::default()
-        }
+        Self { nodes_min, ..Self::default() }
     }
 
     /// Whether this machine and this user have it; else what is missing, and how to get it.
@@ -121,15 +118,9 @@ mod tests {
         assert_eq!(Needs::nodes(3).met_by(&options), Ok(()));
         let why = Needs::nodes(5).met_by(&options).expect_err("five");
         assert!(why.contains("5 nodes"), "{why}");
-        let network = Needs {
-            namespaces: true,
-            ..Needs::nodes(3)
-        };
+        let network = Needs { namespaces: true, ..Needs::nodes(3) };
         assert!(network.met_by(&options).is_err());
-        let shim = Needs {
-            shim: true,
-            ..Needs::default()
-        };
+        let shim = Needs { shim: true, ..Needs::default() };
         assert!(shim.met_by(&options).is_err());
     }
 }

@@ -38,12 +38,7 @@ pub(super) fn all() -> Vec<Box<dyn Nemesis>> {
     use Kind::{Corrupt, Delay, Duplicate, Loss, Reorder, Slow};
     [Loss, Delay, Reorder, Duplicate, Corrupt, Slow]
         .into_iter()
-        .map(|kind| {
-            Box::new(Packets {
-                kind,
-                in_force: None,
-            }) as Box<dyn Nemesis>
-        })
+        .map(|kind| Box::new(Packets { kind, in_force: None }) as Box<dyn Nemesis>)
         .collect()
 }
 
@@ -54,55 +49,29 @@ impl Packets {
         let share = f64::from(percent) / 100.0;
         let none = Effect::default();
         match self.kind {
-            Kind::Loss => (
-                Effect {
-                    loss: share,
-                    ..none
-                },
-                format!("{percent} % of frames between nodes lost"),
-            ),
+            Kind::Loss => (Effect { loss: share, ..none }, format!("{percent} % of frames between nodes lost")),
             Kind::Delay => {
                 // There and back within a heartbeat: members further apart are no cluster.
                 let (delay, jitter) = (rng.random_range(20..=120), rng.random_range(0..=60));
                 (
-                    Effect {
-                        delay: Duration::from_millis(delay),
-                        jitter: Duration::from_millis(jitter),
-                        ..none
-                    },
+                    Effect { delay: Duration::from_millis(delay), jitter: Duration::from_millis(jitter), ..none },
                     format!("frames between nodes {delay} to {} ms late", delay + jitter),
                 )
             }
             Kind::Reorder => (
-                Effect {
-                    reordering: share,
-                    ..none
-                },
+                Effect { reordering: share, ..none },
                 format!("{percent} % of frames between nodes held back until others overtake them"),
             ),
-            Kind::Duplicate => (
-                Effect {
-                    duplication: share,
-                    ..none
-                },
-                format!("{percent} % of frames between nodes come twice"),
-            ),
+            Kind::Duplicate => {
+                (Effect { duplication: share, ..none }, format!("{percent} % of frames between nodes come twice"))
+            }
             Kind::Corrupt => (
-                Effect {
-                    corruption: share,
-                    ..none
-                },
+                Effect { corruption: share, ..none },
                 format!("{percent} % of frames between nodes with a bit flipped"),
             ),
             Kind::Slow => {
                 let kilobytes = rng.random_range(16..=64);
-                (
-                    Effect {
-                        bytes_per_second: Some(kilobytes * 1000),
-                        ..none
-                    },
-                    format!("{kilobytes} kB/s on each link"),
-                )
+                (Effect { bytes_per_second: Some(kilobytes * 1000), ..none }, format!("{kilobytes} kB/s on each link"))
             }
         }
     }
@@ -121,11 +90,7 @@ impl Packets {
 }
 
 fn checksum_errors(cluster: &Cluster) -> Result<Vec<u64>, NemesisError> {
-    let errors: Result<Vec<u64>, _> = cluster
-        .numbers()
-        .into_iter()
-        .map(|k| cluster.checksum_errors(k))
-        .collect();
+    let errors: Result<Vec<u64>, _> = cluster.numbers().into_iter().map(|k| cluster.checksum_errors(k)).collect();
     Ok(errors?)
 }
 
@@ -153,10 +118,7 @@ impl Nemesis for Packets {
     }
 
     fn needs(&self) -> Needs {
-        Needs {
-            namespaces: true,
-            ..Needs::nodes(3)
-        }
+        Needs { namespaces: true, ..Needs::nodes(3) }
     }
 
     fn start<'a>(
@@ -167,11 +129,8 @@ impl Nemesis for Packets {
         Box::pin(async move {
             let (effect, mut what) = self.effect(rng);
             let mut nodes = cluster.numbers();
-            let mut links: Vec<Link> = nodes
-                .iter()
-                .flat_map(|a| nodes.iter().map(move |b| (*a, *b)))
-                .filter(|(a, b)| a != b)
-                .collect();
+            let mut links: Vec<Link> =
+                nodes.iter().flat_map(|a| nodes.iter().map(move |b| (*a, *b))).filter(|(a, b)| a != b).collect();
             if self.kind == Kind::Slow {
                 let target = targets::leader_or_any(cluster, rng).await?;
                 links.retain(|(a, b)| *a == target || *b == target);
@@ -182,20 +141,12 @@ impl Nemesis for Packets {
             let before = network.counters(links.iter().copied());
             let checksum_errors = checksum_errors(cluster)?;
             let id = network.add(links.iter().map(|link| (*link, effect)).collect());
-            self.in_force = Some(InForce {
-                id,
-                links,
-                before,
-                checksum_errors,
-            });
+            self.in_force = Some(InForce { id, links, before, checksum_errors });
             Ok(Fault::new(nodes, what))
         })
     }
 
-    fn stop<'a>(
-        &'a mut self,
-        cluster: &'a Arc<Cluster>,
-    ) -> BoxFuture<'a, Result<Proof, NemesisError>> {
+    fn stop<'a>(&'a mut self, cluster: &'a Arc<Cluster>) -> BoxFuture<'a, Result<Proof, NemesisError>> {
         Box::pin(async move {
             let in_force = self.in_force.take().ok_or_else(not_started)?;
             let network = cluster.links()?;
@@ -210,9 +161,7 @@ impl Nemesis for Packets {
                     .zip(&in_force.checksum_errors)
                     .map(|(now, before)| now - before)
                     .sum();
-                prove(seen > 0, || {
-                    "no kernel has seen a wrong checksum".to_owned()
-                })?;
+                prove(seen > 0, || "no kernel has seen a wrong checksum".to_owned())?;
                 facts.push(format!("{seen} wrong checksums seen by the nodes' kernels"));
             }
             Ok(Proof { facts })

@@ -50,22 +50,13 @@ pub(super) fn all() -> Vec<Box<dyn Nemesis>> {
     use Shape::{Bridge, Flapping, Halves, Leader, OneWay, Ring};
     [Halves, Leader, OneWay, Bridge, Ring, Flapping]
         .into_iter()
-        .map(|shape| {
-            Box::new(Partition {
-                shape,
-                in_force: None,
-            }) as Box<dyn Nemesis>
-        })
+        .map(|shape| Box::new(Partition { shape, in_force: None }) as Box<dyn Nemesis>)
         .collect()
 }
 
 impl Partition {
     /// Which links are cut, whom that hits, and what to call it.
-    async fn plan(
-        &self,
-        cluster: &Cluster,
-        rng: &mut StdRng,
-    ) -> Result<(Vec<Link>, Vec<usize>, String), NemesisError> {
+    async fn plan(&self, cluster: &Cluster, rng: &mut StdRng) -> Result<(Vec<Link>, Vec<usize>, String), NemesisError> {
         let mut nodes = cluster.numbers();
         nodes.shuffle(rng);
         Ok(match self.shape {
@@ -84,16 +75,8 @@ impl Partition {
                 let target = targets::leader_or_any(cluster, rng).await?;
                 nodes.retain(|k| *k != target);
                 let is_deaf = rng.random::<bool>();
-                let links = nodes
-                    .iter()
-                    .map(|other| {
-                        if is_deaf {
-                            (*other, target)
-                        } else {
-                            (target, *other)
-                        }
-                    })
-                    .collect();
+                let links =
+                    nodes.iter().map(|other| if is_deaf { (*other, target) } else { (target, *other) }).collect();
                 let what = match is_deaf {
                     true => format!("node {target} hears nobody, all hear it"),
                     false => format!("nobody hears node {target}, it hears all"),
@@ -103,18 +86,11 @@ impl Partition {
             Shape::Bridge => {
                 let (bridge, rest) = (nodes[0], &nodes[1..]);
                 let (left, right) = rest.split_at(rest.len() / 2);
-                let what = format!(
-                    "{} cut off from {}; node {bridge} reaches both",
-                    named(left),
-                    named(right)
-                );
+                let what = format!("{} cut off from {}; node {bridge} reaches both", named(left), named(right));
                 (between(left, right), rest.to_vec(), what)
             }
             Shape::Ring => {
-                let what = format!(
-                    "a ring of {}: each reaches its two neighbours",
-                    named(&nodes)
-                );
+                let what = format!("a ring of {}: each reaches its two neighbours", named(&nodes));
                 (ring(&nodes), nodes, what)
             }
         })
@@ -123,9 +99,7 @@ impl Partition {
 
 /// The links between two sides, both ways.
 fn between(one: &[usize], other: &[usize]) -> Vec<Link> {
-    one.iter()
-        .flat_map(|a| other.iter().flat_map(move |b| [(*a, *b), (*b, *a)]))
-        .collect()
+    one.iter().flat_map(|a| other.iter().flat_map(move |b| [(*a, *b), (*b, *a)])).collect()
 }
 
 /// The links that are not between neighbours: with five nodes each sees a majority, and no two the same.
@@ -144,10 +118,7 @@ fn ring(nodes: &[usize]) -> Vec<Link> {
 }
 
 fn cut(links: &[Link]) -> Vec<(Link, Effect)> {
-    let effect = Effect {
-        cut: true,
-        ..Effect::default()
-    };
+    let effect = Effect { cut: true, ..Effect::default() };
     links.iter().map(|link| (*link, effect)).collect()
 }
 
@@ -230,10 +201,7 @@ impl Nemesis for Partition {
         })
     }
 
-    fn stop<'a>(
-        &'a mut self,
-        cluster: &'a Arc<Cluster>,
-    ) -> BoxFuture<'a, Result<Proof, NemesisError>> {
+    fn stop<'a>(&'a mut self, cluster: &'a Arc<Cluster>) -> BoxFuture<'a, Result<Proof, NemesisError>> {
         Box::pin(async move {
             let in_force = self.in_force.take().ok_or_else(not_started)?;
             let network = cluster.links()?;
@@ -247,10 +215,7 @@ impl Nemesis for Partition {
             }
             let frames = network.counters(in_force.links) - in_force.before;
             prove(frames.cut > 0, || "no frame was dropped".to_owned())?;
-            Ok(Proof::of([format!(
-                "{} frames dropped at the cut",
-                frames.cut
-            )]))
+            Ok(Proof::of([format!("{} frames dropped at the cut", frames.cut)]))
         })
     }
 }
@@ -264,10 +229,7 @@ mod tests {
         let nodes = [3, 1, 5, 2, 4];
         let cut = ring(&nodes);
         for a in nodes {
-            let reached: Vec<usize> = nodes
-                .into_iter()
-                .filter(|b| *b != a && !cut.contains(&(a, *b)))
-                .collect();
+            let reached: Vec<usize> = nodes.into_iter().filter(|b| *b != a && !cut.contains(&(a, *b))).collect();
             assert_eq!(reached.len(), 2, "{a}: {reached:?}");
         }
         assert!(cut.iter().all(|(a, b)| cut.contains(&(*b, *a))));

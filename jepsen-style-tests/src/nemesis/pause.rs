@@ -45,10 +45,7 @@ impl Nemesis for Pause {
         })
     }
 
-    fn stop<'a>(
-        &'a mut self,
-        cluster: &'a Arc<Cluster>,
-    ) -> BoxFuture<'a, Result<Proof, NemesisError>> {
+    fn stop<'a>(&'a mut self, cluster: &'a Arc<Cluster>) -> BoxFuture<'a, Result<Proof, NemesisError>> {
         Box::pin(async move {
             let (target, since) = self.paused.take().ok_or_else(not_started)?;
             if cluster.process(target).is_none() {
@@ -61,13 +58,8 @@ impl Nemesis for Pause {
             let state = cluster.state(target)?;
             let lasted = since.elapsed();
             cluster.resume(target)?;
-            prove(state == "T", || {
-                format!("node {target} was in state {state}")
-            })?;
-            Ok(Proof::of([format!(
-                "State: T of node {target} still after {} ms",
-                lasted.as_millis()
-            )]))
+            prove(state == "T", || format!("node {target} was in state {state}"))?;
+            Ok(Proof::of([format!("State: T of node {target} still after {} ms", lasted.as_millis())]))
         })
     }
 }

@@ -18,12 +18,7 @@ struct PowerLoss {
 pub(super) fn all() -> Vec<Box<dyn Nemesis>> {
     [false, true]
         .into_iter()
-        .map(|all| {
-            Box::new(PowerLoss {
-                all,
-                without_power: Vec::new(),
-            }) as Box<dyn Nemesis>
-        })
+        .map(|all| Box::new(PowerLoss { all, without_power: Vec::new() }) as Box<dyn Nemesis>)
         .collect()
 }
 
@@ -38,17 +33,12 @@ impl Nemesis for PowerLoss {
     fn about(&self) -> &'static str {
         match self.all {
             true => "the power of all nodes goes within a moment; un-synced writes are lost",
-            false => {
-                "the power of one node goes, often the leader's; its un-synced writes are lost"
-            }
+            false => "the power of one node goes, often the leader's; its un-synced writes are lost",
         }
     }
 
     fn needs(&self) -> Needs {
-        Needs {
-            disk_images: true,
-            ..Needs::nodes(1)
-        }
+        Needs { disk_images: true, ..Needs::nodes(1) }
     }
 
     fn start<'a>(
@@ -70,10 +60,7 @@ impl Nemesis for PowerLoss {
         })
     }
 
-    fn stop<'a>(
-        &'a mut self,
-        cluster: &'a Arc<Cluster>,
-    ) -> BoxFuture<'a, Result<Proof, NemesisError>> {
+    fn stop<'a>(&'a mut self, cluster: &'a Arc<Cluster>) -> BoxFuture<'a, Result<Proof, NemesisError>> {
         Box::pin(async move {
             let targets = std::mem::take(&mut self.without_power);
             if targets.is_empty() {
@@ -92,16 +79,8 @@ impl Nemesis for PowerLoss {
                 }
                 cluster.start_node(*k)?;
             }
-            prove(kept.is_empty(), || {
-                format!(
-                    "a file that nobody synced is still there on {}",
-                    named(&kept)
-                )
-            })?;
-            Ok(Proof::of([format!(
-                "a file written and not synced was gone from {}",
-                named(&targets)
-            )]))
+            prove(kept.is_empty(), || format!("a file that nobody synced is still there on {}", named(&kept)))?;
+            Ok(Proof::of([format!("a file written and not synced was gone from {}", named(&targets))]))
         })
     }
 }

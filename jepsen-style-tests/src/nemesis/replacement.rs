@@ -84,21 +84,16 @@ impl Replacement {
     /// replace it, whatever else goes wrong. Tells whether the node ran until it was killed.
     async fn strike(&mut self, cluster: &Arc<Cluster>, node: usize) -> Result<bool, NemesisError> {
         let status = cluster.status().await?;
-        let old = status.id_of(node).ok_or_else(|| {
-            NemesisError::NotAvailable(format!("node {node} is no member at this moment"))
-        })?;
+        let old = status
+            .id_of(node)
+            .ok_or_else(|| NemesisError::NotAvailable(format!("node {node} is no member at this moment")))?;
         let killed = is_killed(cluster.kill(node)?);
         if let Err(error) = possible(cluster, node, old).await {
             cluster.start_node(node)?;
             return Err(error.into());
         }
         let data = cluster.data_dir(node)?;
-        let under_way = self.under_way.insert(UnderWay {
-            node,
-            old,
-            members: ids(&status),
-            facts: Vec::new(),
-        });
+        let under_way = self.under_way.insert(UnderWay { node, old, members: ids(&status), facts: Vec::new() });
         match self.wiped {
             Wiped::Everything => under_way.facts.push(wipe(&data)?),
             Wiped::Log => {
@@ -116,9 +111,7 @@ async fn refusal(cluster: &Cluster, node: usize) -> Result<String, NemesisError>
     let ended = cluster.wait_ended(node, REFUSAL_MAX).await;
     cluster.kill(node)?;
     match ended.and_then(|status| status.code()) {
-        Some(UNSAFE) => Ok(format!(
-            "it refused to run as the one that it was (exit code {UNSAFE})"
-        )),
+        Some(UNSAFE) => Ok(format!("it refused to run as the one that it was (exit code {UNSAFE})")),
         other => Err(NemesisError::Violation(format!(
             "node {node} was started without its Raft log, and did not refuse to run: {other:?}"
         ))),
@@ -171,9 +164,7 @@ async fn remove(cluster: &Cluster, node: usize, old: u64) -> Result<(), ClusterE
 
 /// Waits until the new node votes, and tells how the members are then.
 async fn votes(cluster: &Cluster, under_way: &UnderWay) -> Result<String, NemesisError> {
-    let UnderWay {
-        node, old, members, ..
-    } = under_way;
+    let UnderWay { node, old, members, .. } = under_way;
     let given_up = Instant::now() + VOTES_MAX;
     // With more nodes than replicas it votes where placement has it.
     let everywhere = cluster.size() <= REPLICAS;
@@ -197,9 +188,7 @@ async fn votes(cluster: &Cluster, under_way: &UnderWay) -> Result<String, Nemesi
             }
             Err(error) => error.to_string(),
         };
-        prove(Instant::now() < given_up, || {
-            format!("node {node} has not taken the place of id {old}: {seen}")
-        })?;
+        prove(Instant::now() < given_up, || format!("node {node} has not taken the place of id {old}: {seen}"))?;
         tokio::time::sleep(POLL).await;
     }
 }
@@ -248,10 +237,7 @@ impl Nemesis for Replacement {
         })
     }
 
-    fn stop<'a>(
-        &'a mut self,
-        cluster: &'a Arc<Cluster>,
-    ) -> BoxFuture<'a, Result<Proof, NemesisError>> {
+    fn stop<'a>(&'a mut self, cluster: &'a Arc<Cluster>) -> BoxFuture<'a, Result<Proof, NemesisError>> {
         Box::pin(async move {
             let under_way = self.under_way.take().ok_or_else(not_started)?;
             let removed = remove(cluster, under_way.node, under_way.old).await;

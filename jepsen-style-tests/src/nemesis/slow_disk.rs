@@ -30,10 +30,7 @@ struct StuckDisk {
 }
 
 pub(super) fn all() -> Vec<Box<dyn Nemesis>> {
-    vec![
-        Box::new(SlowDisk::default()),
-        Box::new(StuckDisk::default()),
-    ]
+    vec![Box::new(SlowDisk::default()), Box::new(StuckDisk::default())]
 }
 
 impl Nemesis for SlowDisk {
@@ -46,10 +43,7 @@ impl Nemesis for SlowDisk {
     }
 
     fn needs(&self) -> Needs {
-        Needs {
-            shim: true,
-            ..Needs::nodes(3)
-        }
+        Needs { shim: true, ..Needs::nodes(3) }
     }
 
     fn start<'a>(
@@ -63,17 +57,11 @@ impl Nemesis for SlowDisk {
             let shim = cluster.shim(target)?;
             self.slow = Some((target, shim.delayed(Calls::Sync)?));
             shim.set_delay(Calls::Sync, Duration::from_millis(delay_ms))?;
-            Ok(Fault::new(
-                [target],
-                format!("each sync of node {target} takes {delay_ms} ms longer"),
-            ))
+            Ok(Fault::new([target], format!("each sync of node {target} takes {delay_ms} ms longer")))
         })
     }
 
-    fn stop<'a>(
-        &'a mut self,
-        cluster: &'a Arc<Cluster>,
-    ) -> BoxFuture<'a, Result<Proof, NemesisError>> {
+    fn stop<'a>(&'a mut self, cluster: &'a Arc<Cluster>) -> BoxFuture<'a, Result<Proof, NemesisError>> {
         Box::pin(async move {
             let (target, before) = self.slow.take().ok_or_else(not_started)?;
             let shim = cluster.shim(target)?;
@@ -95,9 +83,7 @@ impl Nemesis for SlowDisk {
 fn probe(folder: &Path) -> std::io::Result<Duration> {
     let path = folder.join("chaos-stuck-probe");
     let began = Instant::now();
-    std::fs::write(&path, b"stuck?")
-        .and_then(|()| std::fs::File::open(&path))
-        .and_then(|file| file.sync_all())?;
+    std::fs::write(&path, b"stuck?").and_then(|()| std::fs::File::open(&path)).and_then(|file| file.sync_all())?;
     let took = began.elapsed();
     std::fs::remove_file(path)?;
     Ok(took)
@@ -113,10 +99,7 @@ impl Nemesis for StuckDisk {
     }
 
     fn needs(&self) -> Needs {
-        Needs {
-            disk_images: true,
-            ..Needs::nodes(3)
-        }
+        Needs { disk_images: true, ..Needs::nodes(3) }
     }
 
     fn start<'a>(
@@ -131,17 +114,11 @@ impl Nemesis for StuckDisk {
             let freeze = cluster.freeze_disk(target, FROZEN_MAX)?;
             let probe = tokio::task::spawn_blocking(move || probe(&folder));
             self.stuck = Some((target, freeze, probe));
-            Ok(Fault::new(
-                [target],
-                format!("the disk of node {target} is stuck"),
-            ))
+            Ok(Fault::new([target], format!("the disk of node {target} is stuck")))
         })
     }
 
-    fn stop<'a>(
-        &'a mut self,
-        cluster: &'a Arc<Cluster>,
-    ) -> BoxFuture<'a, Result<Proof, NemesisError>> {
+    fn stop<'a>(&'a mut self, cluster: &'a Arc<Cluster>) -> BoxFuture<'a, Result<Proof, NemesisError>> {
         Box::pin(async move {
             let (target, freeze, probe) = self.stuck.take().ok_or_else(not_started)?;
             let thawed = cluster.thaw_disk(freeze);
@@ -150,9 +127,7 @@ impl Nemesis for StuckDisk {
             cluster.start_node(target)?;
             cluster.look_after(target)?;
             thawed?;
-            prove(waited >= STUCK_MIN, || {
-                format!("a write took only {} ms", waited.as_millis())
-            })?;
+            prove(waited >= STUCK_MIN, || format!("a write took only {} ms", waited.as_millis()))?;
             let mut facts = vec![format!("a write waited for {} ms", waited.as_millis())];
             facts.extend(ended.map(|status| format!("node {target} stopped itself ({status})")));
             Ok(Proof { facts })

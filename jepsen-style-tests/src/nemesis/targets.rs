@@ -8,30 +8,21 @@ use crate::cluster::Cluster;
 
 /// The nodes that run, in an order of chance.
 pub(super) fn running(cluster: &Cluster, rng: &mut StdRng) -> Vec<usize> {
-    let mut running: Vec<usize> = cluster
-        .numbers()
-        .into_iter()
-        .filter(|k| cluster.is_running(*k))
-        .collect();
+    let mut running: Vec<usize> = cluster.numbers().into_iter().filter(|k| cluster.is_running(*k)).collect();
     running.shuffle(rng);
     running
 }
 
 /// One node that runs.
 pub(super) fn any(cluster: &Cluster, rng: &mut StdRng) -> Result<usize, NemesisError> {
-    running(cluster, rng)
-        .into_iter()
-        .next()
-        .ok_or_else(|| NemesisError::NotAvailable("no node runs".to_owned()))
+    running(cluster, rng).into_iter().next().ok_or_else(|| NemesisError::NotAvailable("no node runs".to_owned()))
 }
 
 /// The leader of the environment's group, which must run.
 pub(super) async fn leader(cluster: &Cluster) -> Result<usize, NemesisError> {
     match cluster.leader().await {
         Some(leader) if cluster.is_running(leader) => Ok(leader),
-        _ => Err(NemesisError::NotAvailable(
-            "there is no leader at this moment".to_owned(),
-        )),
+        _ => Err(NemesisError::NotAvailable("there is no leader at this moment".to_owned())),
     }
 }
 
@@ -45,10 +36,7 @@ pub(super) async fn follower(cluster: &Cluster, rng: &mut StdRng) -> Result<usiz
 }
 
 /// The leader as often as not: most of what goes wrong goes wrong there.
-pub(super) async fn leader_or_any(
-    cluster: &Cluster,
-    rng: &mut StdRng,
-) -> Result<usize, NemesisError> {
+pub(super) async fn leader_or_any(cluster: &Cluster, rng: &mut StdRng) -> Result<usize, NemesisError> {
     let wants_leader = [true, false].into_iter().choose(rng) == Some(true);
     match leader(cluster).await {
         Ok(leader) if wants_leader => Ok(leader),

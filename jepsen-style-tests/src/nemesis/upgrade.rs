@@ -63,10 +63,7 @@ impl Nemesis for RollingUpgrade {
         })
     }
 
-    fn stop<'a>(
-        &'a mut self,
-        _cluster: &'a Arc<Cluster>,
-    ) -> BoxFuture<'a, Result<Proof, NemesisError>> {
+    fn stop<'a>(&'a mut self, _cluster: &'a Arc<Cluster>) -> BoxFuture<'a, Result<Proof, NemesisError>> {
         Box::pin(async move {
             let task = self.task.take().ok_or_else(not_started)?;
             task.await.map_err(std::io::Error::other)?
@@ -97,9 +94,7 @@ async fn upgrade(cluster: Arc<Cluster>, steps: Vec<(usize, u32)>) -> Result<Proo
     for (k, release) in steps {
         let members = cluster.status().await?.nodes;
         let member = members.iter().find(|member| member.number == Some(k));
-        let id = member
-            .ok_or_else(|| NemesisError::NoProof(format!("node {k} is no member")))?
-            .id;
+        let id = member.ok_or_else(|| NemesisError::NoProof(format!("node {k} is no member")))?.id;
         insist(&cluster, k, &["cluster", "can-stop", &id.to_string()]).await?;
         let stopping = cluster.clone();
         let ended = tokio::task::spawn_blocking(move || stopping.terminate(k)).await;
@@ -110,19 +105,13 @@ async fn upgrade(cluster: Arc<Cluster>, steps: Vec<(usize, u32)>) -> Result<Proo
                 facts.push(format!("node {k} restarted as release +{release}"));
             }
             ended => {
-                return Err(NemesisError::Violation(format!(
-                    "node {k} did not stop cleanly: {ended:?}"
-                )));
+                return Err(NemesisError::Violation(format!("node {k} did not stop cleanly: {ended:?}")));
             }
         }
         cluster.wait_ready(k, STEP_MAX).await?;
     }
     let after = level(&cluster, "finalize").await?;
-    let fact = format!(
-        "the feature level went from {} to {}",
-        before.unwrap_or(0),
-        after.unwrap_or(0)
-    );
+    let fact = format!("the feature level went from {} to {}", before.unwrap_or(0), after.unwrap_or(0));
     prove(after > before, || fact.clone())?;
     facts.push(fact);
     Ok(Proof { facts })

@@ -154,36 +154,23 @@ impl Availability {
         Self {
             operations: counts,
             longest_gap: gaps.iter().copied().max_by_key(Gap::length_ns),
-            faults: (0..faults.len())
-                .map(|at| measure_fault(at, faults, &operations, &gaps, end_ns))
-                .collect(),
+            faults: (0..faults.len()).map(|at| measure_fault(at, faults, &operations, &gaps, end_ns)).collect(),
         }
     }
 
     /// The slowest recovery from a single fault, of those that were seen to end.
     pub fn slowest_recovery_ns(&self) -> Option<u64> {
-        self.faults
-            .iter()
-            .filter(|fault| fault.alone)
-            .filter_map(|fault| fault.recovery.took_ns())
-            .max()
+        self.faults.iter().filter(|fault| fault.alone).filter_map(|fault| fault.recovery.took_ns()).max()
     }
 
     /// The most that the death of a single leader cost.
     pub fn slowest_failover_ns(&self) -> Option<u64> {
-        self.faults
-            .iter()
-            .filter(|fault| fault.alone && fault.leader_death)
-            .map(FaultAvailability::cost_ns)
-            .max()
+        self.faults.iter().filter(|fault| fault.alone && fault.leader_death).map(FaultAvailability::cost_ns).max()
     }
 
     /// How many faults broke one of the two limits.
     pub fn late(&self) -> usize {
-        self.faults
-            .iter()
-            .filter(|fault| fault.recovers_late() || fault.fails_over_late())
-            .count()
+        self.faults.iter().filter(|fault| fault.recovers_late() || fault.fails_over_late()).count()
     }
 }
 
@@ -218,9 +205,10 @@ fn measure_fault(
         recovery,
         leader_death: fault.kills_a_leader(),
         masked: nemesis::by_name(&fault.name).is_some_and(|nemesis| nemesis.is_masked()),
-        alone: faults.iter().enumerate().all(|(other, record)| {
-            other == at || record.end_ns < fault.start_ns || record.start_ns > alone_until_ns
-        }),
+        alone: faults
+            .iter()
+            .enumerate()
+            .all(|(other, record)| other == at || record.end_ns < fault.start_ns || record.start_ns > alone_until_ns),
     }
 }
 
@@ -264,17 +252,11 @@ fn gaps(history: &History) -> Vec<Gap> {
             continue;
         }
         let start_ns = waiting_since.unwrap_or(event.time);
-        gaps.push(Gap {
-            start_ns,
-            end_ns: event.time.max(start_ns),
-        });
+        gaps.push(Gap { start_ns, end_ns: event.time.max(start_ns) });
         waiting_since = (open > 0).then_some(event.time);
     }
     if let Some(start_ns) = waiting_since {
-        gaps.push(Gap {
-            start_ns,
-            end_ns: last_ns.max(start_ns),
-        });
+        gaps.push(Gap { start_ns, end_ns: last_ns.max(start_ns) });
     }
     gaps
 }
@@ -287,11 +269,7 @@ mod tests {
     const SECOND: u64 = 1_000_000_000;
 
     /// One operation a tenth of a second from `from` to `to` (in tenths), each by a process of its own.
-    fn steady(
-        from: u64,
-        to: u64,
-        outcome: Kind,
-    ) -> impl Iterator<Item = (u64, u64, Kind, &'static str)> {
+    fn steady(from: u64, to: u64, outcome: Kind) -> impl Iterator<Item = (u64, u64, Kind, &'static str)> {
         (from..to).map(move |tenth| {
             let start = tenth * SECOND / 10;
             (start, start + SECOND / 100, outcome, "write")
@@ -302,33 +280,17 @@ mod tests {
     fn a_steady_run_has_short_gaps() {
         let history = history(steady(0, 100, Kind::Ok));
         let figures = Availability::measure(&history, &[]);
-        assert_eq!(
-            figures.operations,
-            Counts {
-                ok: 100,
-                fail: 0,
-                info: 0
-            }
-        );
+        assert_eq!(figures.operations, Counts { ok: 100, fail: 0, info: 0 });
         assert_eq!(figures.longest_gap.unwrap().length_ns(), SECOND / 100);
     }
 
     #[test]
     fn an_outage_is_measured_from_the_last_ok_to_the_next() {
-        let history = history(
-            steady(0, 20, Kind::Ok)
-                .chain(steady(20, 40, Kind::Info))
-                .chain(steady(40, 60, Kind::Ok)),
-        );
+        let history =
+            history(steady(0, 20, Kind::Ok).chain(steady(20, 40, Kind::Info)).chain(steady(40, 60, Kind::Ok)));
         let faults = [fault("partition-halves", &["n1", "n2"], SECOND, 3 * SECOND)];
         let figures = Availability::measure(&history, &faults);
-        assert_eq!(
-            figures.longest_gap,
-            Some(Gap {
-                start_ns: 2 * SECOND,
-                end_ns: 4 * SECOND + SECOND / 100
-            })
-        );
+        assert_eq!(figures.longest_gap, Some(Gap { start_ns: 2 * SECOND, end_ns: 4 * SECOND + SECOND / 100 }));
         let fault = &figures.faults[0];
         assert_eq!(fault.longest_gap_ns, 2 * SECOND + SECOND / 100);
         assert_eq!(fault.failover, Wait::Took(SECOND / 100));
@@ -372,21 +334,15 @@ mod tests {
         let slow = outage(50);
         assert_eq!(slow.faults[0].failover, Wait::Took(1));
         // The next client asks at 1.1 s; the answer comes at 5.01 s.
-        assert_eq!(
-            slow.slowest_failover_ns(),
-            Some(5 * SECOND + SECOND / 100 - (SECOND + SECOND / 10))
-        );
+        assert_eq!(slow.slowest_failover_ns(), Some(5 * SECOND + SECOND / 100 - (SECOND + SECOND / 10)));
         assert!(slow.faults[0].fails_over_late());
         assert_eq!(slow.late(), 1);
     }
 
     #[test]
     fn the_limits_hold_for_single_faults_only() {
-        let history = history(
-            steady(0, 10, Kind::Ok)
-                .chain(steady(10, 80, Kind::Info))
-                .chain(steady(80, 90, Kind::Ok)),
-        );
+        let history =
+            history(steady(0, 10, Kind::Ok).chain(steady(10, 80, Kind::Info)).chain(steady(80, 90, Kind::Ok)));
         let faults = [
             fault("kill-leader", &["n1"], SECOND, 2 * SECOND),
             fault("partition-halves", &["n2"], 4 * SECOND, 7 * SECOND),
@@ -401,17 +357,11 @@ mod tests {
 
     #[test]
     fn the_next_fault_does_not_hide_an_outage_that_is_late_already() {
-        let history = history(
-            steady(0, 10, Kind::Ok)
-                .chain(steady(10, 110, Kind::Info))
-                .chain(steady(110, 120, Kind::Ok)),
-        );
+        let history =
+            history(steady(0, 10, Kind::Ok).chain(steady(10, 110, Kind::Info)).chain(steady(110, 120, Kind::Ok)));
         let second = |start| fault("pause", &["n2"], start, 10 * SECOND);
         let figures = |start| {
-            let faults = [
-                fault("kill-leader", &["n1"], SECOND, 2 * SECOND),
-                second(start),
-            ];
+            let faults = [fault("kill-leader", &["n1"], SECOND, 2 * SECOND), second(start)];
             Availability::measure(&history, &faults)
         };
         let late = figures(7 * SECOND + 1);
@@ -463,9 +413,6 @@ mod tests {
         let figures = Availability::measure(&history, &[]);
         assert_eq!(figures.operations.info, 2);
         assert_eq!(figures.longest_gap.unwrap().length_ns(), 4 * SECOND);
-        assert_eq!(
-            Availability::measure(&History::default(), &[]).longest_gap,
-            None
-        );
+        assert_eq!(Availability::measure(&History::default(), &[]).longest_gap, None);
     }
 }

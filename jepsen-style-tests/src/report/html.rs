@@ -25,11 +25,7 @@ const NOTES_MAX: usize = 100;
 const LOGS_MAX: usize = 200;
 
 /// What stays as it is in a link to a file beside the page. No colon: a link with a scheme would lead elsewhere.
-const PATH: &AsciiSet = &NON_ALPHANUMERIC
-    .remove(b'/')
-    .remove(b'-')
-    .remove(b'_')
-    .remove(b'.');
+const PATH: &AsciiSet = &NON_ALPHANUMERIC.remove(b'/').remove(b'-').remove(b'_').remove(b'.');
 
 /// A page with the style that all pages share.
 pub(super) fn document(title: &str, body: &Markup, script: &str) -> String {
@@ -166,17 +162,10 @@ fn sentence(run: &Run) -> String {
                 }
             }
             let anomalies = text::plural(run.verdict.anomalies.len() as u64, "anomaly");
-            format!(
-                "{anomalies} in {operations} {through}: {}",
-                names.join(", ")
-            )
+            format!("{anomalies} in {operations} {through}: {}", names.join(", "))
         }
         Validity::Unknown => {
-            let why = run
-                .verdict
-                .notes
-                .first()
-                .map_or("no reason given", |why| why);
+            let why = run.verdict.notes.first().map_or("no reason given", |why| why);
             format!(
                 "It could not be told whether {operations} {through} were right: {}",
                 text::clip(why.trim_end_matches('.'), 200)
@@ -188,22 +177,15 @@ fn sentence(run: &Run) -> String {
     match (late, figures.slowest_recovery_ns()) {
         (0, None) => {}
         (0, Some(slowest)) => {
-            sentence.push_str(&format!(
-                "; service was back within {}",
-                text::time(slowest)
-            ));
+            sentence.push_str(&format!("; service was back within {}", text::time(slowest)));
         }
-        (late, _) => sentence.push_str(&format!(
-            "; service came back too late after {}",
-            text::plural(late, "fault")
-        )),
+        (late, _) => sentence.push_str(&format!("; service came back too late after {}", text::plural(late, "fault"))),
     }
     match unproven.count() as u64 {
         0 => {}
-        unproven => sentence.push_str(&format!(
-            "; {} cannot be shown to have happened",
-            text::plural(unproven, "fault")
-        )),
+        unproven => {
+            sentence.push_str(&format!("; {} cannot be shown to have happened", text::plural(unproven, "fault")))
+        }
     }
     sentence.push('.');
     sentence
@@ -225,10 +207,7 @@ fn figures(run: &Run, timeline: &Timeline) -> Markup {
         ("Failed", text::count(figures.operations.fail)),
         ("Unknown", text::count(figures.operations.info)),
         ("p99 of ok", text::time(timeline.all.total.p99)),
-        (
-            "Longest gap",
-            time(figures.longest_gap.map(|gap| gap.length_ns())),
-        ),
+        ("Longest gap", time(figures.longest_gap.map(|gap| gap.length_ns()))),
         ("Slowest recovery", time(figures.slowest_recovery_ns())),
         ("Slowest failover", time(figures.slowest_failover_ns())),
     ];
@@ -282,20 +261,11 @@ fn seconds(run: &Run, timeline: &Timeline) -> String {
         .zip(&timeline.all.buckets)
         .map(|(counts, latency)| {
             let (p50, p99) = latency.map_or((0, 0), |latency| (latency.p50, latency.p99));
-            [
-                counts.ok,
-                counts.fail,
-                counts.info,
-                p50 / 1_000,
-                p99 / 1_000,
-            ]
+            [counts.ok, counts.fail, counts.info, p50 / 1_000, p99 / 1_000]
         })
         .collect();
-    let faults: Vec<_> = run
-        .faults
-        .iter()
-        .map(|fault| [fault.start_ns / 1_000_000, fault.end_ns / 1_000_000])
-        .collect();
+    let faults: Vec<_> =
+        run.faults.iter().map(|fault| [fault.start_ns / 1_000_000, fault.end_ns / 1_000_000]).collect();
     serde_json::json!({
         "width": timeline.bucket_ns / 1_000_000,
         "end": timeline.end_ns / 1_000_000,

@@ -18,12 +18,8 @@ pub(super) fn valid(validity: Validity) -> Json {
 /// What `results.json` holds.
 pub(super) fn results(run: &Run) -> Json {
     let figures = &run.availability;
-    let faults: Vec<Json> = run
-        .faults
-        .iter()
-        .zip(&figures.faults)
-        .map(|(record, fault)| of_fault(record, fault))
-        .collect();
+    let faults: Vec<Json> =
+        run.faults.iter().zip(&figures.faults).map(|(record, fault)| of_fault(record, fault)).collect();
     json!({
         "valid": valid(run.verdict.validity),
         "workload": run.workload,
@@ -83,15 +79,8 @@ fn milliseconds(nanoseconds: u64) -> f64 {
 
 /// What `nemesis.jsonl` holds: a line for each beginning and each end, by time.
 pub(super) fn nemesis(faults: &[FaultRecord]) -> String {
-    let mut lines: Vec<(u64, &str, &FaultRecord)> = faults
-        .iter()
-        .flat_map(|fault| {
-            [
-                (fault.start_ns, "begin", fault),
-                (fault.end_ns, "end", fault),
-            ]
-        })
-        .collect();
+    let mut lines: Vec<(u64, &str, &FaultRecord)> =
+        faults.iter().flat_map(|fault| [(fault.start_ns, "begin", fault), (fault.end_ns, "end", fault)]).collect();
     lines.sort_by_key(|(time, ..)| *time);
     let mut text = String::new();
     for (time, event, fault) in lines {
@@ -129,10 +118,7 @@ mod tests {
         assert_eq!(json["seed"], run.seed);
         assert_eq!(json["availability"]["faults"].as_array().unwrap().len(), 2);
         assert!(json["availability"]["longest_gap_ms"].is_f64());
-        assert_eq!(
-            json["notes"].as_array().unwrap().len(),
-            run.notes.len() + run.verdict.notes.len()
-        );
+        assert_eq!(json["notes"].as_array().unwrap().len(), run.notes.len() + run.verdict.notes.len());
 
         run.verdict = Verdict::unknown("out of memory");
         let json = results(&run);
@@ -151,34 +137,16 @@ mod tests {
 
     #[test]
     fn faults_are_told_by_time() {
-        let faults = [
-            sample::fault("pause", &["n1", "n2"], 10, 50),
-            sample::fault("loss", &["n3"], 20, 30),
-        ];
+        let faults = [sample::fault("pause", &["n1", "n2"], 10, 50), sample::fault("loss", &["n3"], 20, 30)];
         let text = nemesis(&faults);
-        let lines: Vec<Json> = text
-            .lines()
-            .map(|line| serde_json::from_str(line).unwrap())
-            .collect();
+        let lines: Vec<Json> = text.lines().map(|line| serde_json::from_str(line).unwrap()).collect();
         let told: Vec<_> = lines
             .iter()
             .map(|line| {
-                (
-                    line["time"].as_u64().unwrap(),
-                    line["event"].as_str().unwrap(),
-                    line["name"].as_str().unwrap(),
-                )
+                (line["time"].as_u64().unwrap(), line["event"].as_str().unwrap(), line["name"].as_str().unwrap())
             })
             .collect();
-        assert_eq!(
-            told,
-            [
-                (10, "begin", "pause"),
-                (20, "begin", "loss"),
-                (30, "end", "loss"),
-                (50, "end", "pause")
-            ]
-        );
+        assert_eq!(told, [(10, "begin", "pause"), (20, "begin", "loss"), (30, "end", "loss"), (50, "end", "pause")]);
         assert_eq!(lines[0]["targets"], json!(["n1", "n2"]));
         assert!(lines[3]["proof"].is_string() && lines[3]["what"].is_string());
     }

@@ -25,21 +25,11 @@ pub(super) fn fault(name: &str, targets: &[&str], start_ns: u64, end_ns: u64) ->
 
 /// An event without a value.
 pub(super) fn completed(process: u64, time: u64, kind: Kind, f: &str) -> Event {
-    Event {
-        index: 0,
-        time,
-        kind,
-        process,
-        f: f.to_owned(),
-        value: Value::Nil,
-        error: None,
-    }
+    Event { index: 0, time, kind, process, f: f.to_owned(), value: Value::Nil, error: None }
 }
 
 /// A history of operations (from, to, outcome, kind), each by a process of its own.
-pub(super) fn history<'f>(
-    operations: impl IntoIterator<Item = (u64, u64, Kind, &'f str)>,
-) -> History {
+pub(super) fn history<'f>(operations: impl IntoIterator<Item = (u64, u64, Kind, &'f str)>) -> History {
     let mut events = Vec::new();
     for (process, (start, end, outcome, f)) in (0..).zip(operations) {
         events.push(completed(process, start, Kind::Invoke, f));
@@ -73,19 +63,13 @@ impl Numbers {
 pub(super) fn run(events: u64) -> Run {
     let faults = vec![
         FaultRecord {
-            what: "SIGKILL of the node that led all groups; started again after the fault"
-                .to_owned(),
+            what: "SIGKILL of the node that led all groups; started again after the fault".to_owned(),
             proof: "exit by signal 9, process 4242 gone".to_owned(),
             ..fault("kill-leader", &["n2 (leader)"], 12 * SECOND, 22 * SECOND)
         },
         FaultRecord {
             what: format!("cut n1 and n3 from the others {HOSTILE}"),
-            ..fault(
-                "partition-majorities-ring",
-                &["n1", "n3"],
-                34 * SECOND,
-                46 * SECOND,
-            )
+            ..fault("partition-majorities-ring", &["n1", "n3"], 34 * SECOND, 46 * SECOND)
         },
     ];
     let mut history = load(events * 3 / 5);
@@ -133,16 +117,8 @@ fn load(operations: u64) -> History {
             let slow = (14..22).contains(&second) || (41..46).contains(&second);
             let (f, value) = operation(&mut numbers);
             let (kind, latency, error) = match (outage, numbers.next(100)) {
-                (true, 0..40) => (
-                    Kind::Info,
-                    900_000_000 + numbers.next(200_000_000),
-                    "timed out",
-                ),
-                (true, _) => (
-                    Kind::Fail,
-                    1_000_000 + numbers.next(90_000_000),
-                    "no leader",
-                ),
+                (true, 0..40) => (Kind::Info, 900_000_000 + numbers.next(200_000_000), "timed out"),
+                (true, _) => (Kind::Fail, 1_000_000 + numbers.next(90_000_000), "no leader"),
                 (false, 0..2) => (Kind::Fail, 2_000_000 + numbers.next(4_000_000), "conflict"),
                 (false, _) => {
                     let spread = 1_200_000 + numbers.next(3_000_000) * (1 + numbers.next(3));
@@ -150,15 +126,9 @@ fn load(operations: u64) -> History {
                     (Kind::Ok, spread * factor, "")
                 }
             };
-            let event = |kind, time| Event {
-                value: value.clone(),
-                ..completed(process, time, kind, f)
-            };
+            let event = |kind, time| Event { value: value.clone(), ..completed(process, time, kind, f) };
             events.push(event(Kind::Invoke, now));
-            events.push(Event {
-                error: (kind != Kind::Ok).then(|| error.to_owned()),
-                ..event(kind, now + latency)
-            });
+            events.push(Event { error: (kind != Kind::Ok).then(|| error.to_owned()), ..event(kind, now + latency) });
             if kind == Kind::Info {
                 process += clients;
             }
@@ -170,11 +140,7 @@ fn load(operations: u64) -> History {
 
 fn operation(numbers: &mut Numbers) -> (&'static str, Value) {
     let key = Value::Int(numbers.next(18) as i64);
-    let append = Value::List(vec![
-        Value::keyword("append"),
-        key.clone(),
-        Value::Int(numbers.next(500) as i64),
-    ]);
+    let append = Value::List(vec![Value::keyword("append"), key.clone(), Value::Int(numbers.next(500) as i64)]);
     let read = Value::List(vec![Value::keyword("r"), key, Value::ints([4, 9, 12])]);
     match numbers.next(10) {
         0..4 => ("read", Value::List(vec![read])),
@@ -195,7 +161,9 @@ fn anomalies(history: &History) -> Vec<Anomaly> {
     vec![
         Anomaly {
             name: "G-single".to_owned(),
-            explanation: "A transaction saw half of another: it read key 5 before the other's append and key 7 after it.".to_owned(),
+            explanation:
+                "A transaction saw half of another: it read key 5 before the other's append and key 7 after it."
+                    .to_owned(),
             events: vec![a, b, c],
             edges: vec![
                 (a, b, "wr: the second read 12 of key 5, which the first appended".to_owned()),
@@ -205,7 +173,8 @@ fn anomalies(history: &History) -> Vec<Anomaly> {
         },
         Anomaly {
             name: format!("lost update {HOSTILE}"),
-            explanation: "Two transactions read the same list of key 3 and both appended to it; one append is gone.".to_owned(),
+            explanation: "Two transactions read the same list of key 3 and both appended to it; one append is gone."
+                .to_owned(),
             events: vec![ok[middle + 20], ok[middle + 25], 99_999_999],
             edges: vec![
                 (ok[middle + 20], ok[middle + 25], "rw".to_owned()),

@@ -145,9 +145,7 @@ fn rows(lines: &[Line]) -> (BTreeMap<(String, String), Row<'_>>, Row<'_>) {
             true => "none".to_owned(),
             false => line.nemeses.join(", "),
         };
-        rows.entry((line.workload.clone(), nemeses))
-            .or_default()
-            .add(line);
+        rows.entry((line.workload.clone(), nemeses)).or_default().add(line);
         all.add(line);
     }
     (rows, all)
@@ -190,12 +188,7 @@ pub fn markdown(lines: &[Line]) -> String {
     text
 }
 
-fn write_table(
-    text: &mut String,
-    first: &str,
-    rows: &BTreeMap<&str, Row<'_>>,
-    all: Option<&Row<'_>>,
-) {
+fn write_table(text: &mut String, first: &str, rows: &BTreeMap<&str, Row<'_>>, all: Option<&Row<'_>>) {
     // Writing to a string does not fail.
     let _ = writeln!(text, "| {first} | {} |", COLUMNS.join(" | "));
     let _ = writeln!(text, "|---|{}", "---:|".repeat(COLUMNS.len()));
@@ -274,10 +267,7 @@ pub fn page(title: &str, lines: &[Line]) -> String {
 fn sentence(all: &Row<'_>) -> String {
     let late = match all.late {
         0 => "service always came back in time".to_owned(),
-        late => format!(
-            "service came back too late after {}",
-            text::plural(late, "fault")
-        ),
+        late => format!("service came back too late after {}", text::plural(late, "fault")),
     };
     format!(
         "{} of {} valid, {} not, {} unknown: {} through {}; {late}.",
@@ -337,11 +327,7 @@ mod tests {
             line("register", "kill-leader", 7, Validity::Valid),
             line("bank", "pause", 3, Validity::Valid),
             line("register", "kill-leader", 90, Validity::Unknown),
-            Line {
-                late: 1,
-                slowest_recovery_ns: Some(6_100_000_000),
-                ..line("bank", "pause", 4, Validity::Valid)
-            },
+            Line { late: 1, slowest_recovery_ns: Some(6_100_000_000), ..line("bank", "pause", 4, Validity::Valid) },
         ]
     }
 
@@ -377,10 +363,7 @@ mod tests {
             std::fs::write(std::path::Path::new(&folder).join("index.html"), &html).unwrap();
         }
         let page = well_formed::read(&html).unwrap();
-        assert!(
-            page.text
-                .contains("Not valid. 3 of 5 runs valid, 1 not, 1 unknown")
-        );
+        assert!(page.text.contains("Not valid. 3 of 5 runs valid, 1 not, 1 unknown"));
         assert!(page.text.contains("too late after 1 fault"));
         let links = page.values("href");
         assert!(links.contains(&"./register-7/report.html"));

@@ -73,10 +73,7 @@ struct Clipped {
 
 impl Clipped {
     fn new(letters: usize) -> Self {
-        Self {
-            text: String::new(),
-            left: letters,
-        }
+        Self { text: String::new(), left: letters }
     }
 }
 
@@ -165,38 +162,18 @@ mod tests {
         assert_eq!(plural(1, "anomaly"), "1 anomaly");
         assert_eq!(plural(2, "anomaly"), "2 anomalies");
         assert_eq!(plural(1_000, "operation"), "1,000 operations");
-        let times = [
-            0,
-            4_200,
-            1_234_567,
-            45_000_000,
-            999_000_000,
-            1_500_000_000,
-            5_400_000_000_000,
-        ];
-        assert_eq!(
-            times.map(time),
-            [
-                "0 s", "4.2 µs", "1.23 ms", "45 ms", "999 ms", "1.5 s", "90 min"
-            ]
-        );
+        let times = [0, 4_200, 1_234_567, 45_000_000, 999_000_000, 1_500_000_000, 5_400_000_000_000];
+        assert_eq!(times.map(time), ["0 s", "4.2 µs", "1.23 ms", "45 ms", "999 ms", "1.5 s", "90 min"]);
     }
 
     #[test]
     fn values_are_plain_and_bounded() {
-        let list = Value::List(vec![
-            Value::keyword("append"),
-            Value::Int(3),
-            Value::Nil,
-            Value::Text("two words".into()),
-        ]);
+        let list =
+            Value::List(vec![Value::keyword("append"), Value::Int(3), Value::Nil, Value::Text("two words".into())]);
         assert_eq!(value(&list, 80), r#"[append 3 nil "two words"]"#);
         let read_back = Value::from_json(&list.to_json());
         assert_eq!(value(&read_back, 80), value(&list, 80));
-        let map = Value::Map(vec![
-            ("a".into(), Value::Int(1)),
-            ("b".into(), Value::Bool(true)),
-        ]);
+        let map = Value::Map(vec![("a".into(), Value::Int(1)), ("b".into(), Value::Bool(true))]);
         assert_eq!(value(&map, 80), "{a 1, b true}");
         assert_eq!(value(&Value::ints(0..1_000_000), 8), "[0 1 2 3…");
         assert_eq!(clip("änderung", 3), "änd…");

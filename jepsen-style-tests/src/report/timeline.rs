@@ -33,18 +33,8 @@ impl Percentiles {
     pub fn of(latencies: &mut [u64]) -> Option<Self> {
         latencies.sort_unstable();
         let count = latencies.len();
-        let rank = |percent: usize| {
-            latencies
-                .get((count * percent).div_ceil(100).max(1) - 1)
-                .copied()
-        };
-        Some(Self {
-            count: count as u64,
-            p50: rank(50)?,
-            p95: rank(95)?,
-            p99: rank(99)?,
-            max: rank(100)?,
-        })
+        let rank = |percent: usize| latencies.get((count * percent).div_ceil(100).max(1) - 1).copied();
+        Some(Self { count: count as u64, p50: rank(50)?, p95: rank(95)?, p99: rank(99)?, max: rank(100)? })
     }
 }
 
@@ -106,11 +96,7 @@ impl Timeline {
             end_ns,
             outcomes,
             all: Latency::of("all".to_owned(), all),
-            by_f: names
-                .into_iter()
-                .zip(by_f)
-                .map(|(f, buckets)| Latency::of(f, buckets))
-                .collect(),
+            by_f: names.into_iter().zip(by_f).map(|(f, buckets)| Latency::of(f, buckets)).collect(),
         }
     }
 
@@ -127,10 +113,7 @@ impl Latency {
     fn of(f: String, mut buckets: Vec<Vec<u64>>) -> Self {
         Self {
             f,
-            buckets: buckets
-                .iter_mut()
-                .map(|latencies| Percentiles::of(latencies))
-                .collect(),
+            buckets: buckets.iter_mut().map(|latencies| Percentiles::of(latencies)).collect(),
             total: Percentiles::of(&mut buckets.concat()).unwrap_or_default(),
         }
     }
@@ -161,10 +144,7 @@ pub fn kinds(operations: &[Operation<'_>]) -> Vec<String> {
 
 /// The place of a kind among `names`.
 pub fn kind_of(names: &[String], f: &str) -> usize {
-    names
-        .iter()
-        .position(|name| name == f)
-        .unwrap_or(names.len().saturating_sub(1))
+    names.iter().position(|name| name == f).unwrap_or(names.len().saturating_sub(1))
 }
 
 #[cfg(test)]
@@ -178,16 +158,7 @@ mod tests {
     fn percentiles_are_by_nearest_rank() {
         let mut latencies: Vec<u64> = (1..=200).rev().collect();
         let percentiles = Percentiles::of(&mut latencies).unwrap();
-        assert_eq!(
-            percentiles,
-            Percentiles {
-                count: 200,
-                p50: 100,
-                p95: 190,
-                p99: 198,
-                max: 200
-            }
-        );
+        assert_eq!(percentiles, Percentiles { count: 200, p50: 100, p95: 190, p99: 198, max: 200 });
         assert_eq!(Percentiles::of(&mut [7]).unwrap().p99, 7);
         assert_eq!(Percentiles::of(&mut []), None);
     }
@@ -204,10 +175,7 @@ mod tests {
         let timeline = Timeline::of(&history);
         assert_eq!(timeline.bucket_ns, SECOND_NS);
         let counts = |ok, fail, info| Counts { ok, fail, info };
-        assert_eq!(
-            timeline.outcomes,
-            [counts(1, 1, 0), counts(1, 0, 0), counts(0, 0, 2)]
-        );
+        assert_eq!(timeline.outcomes, [counts(1, 1, 0), counts(1, 0, 0), counts(0, 0, 2)]);
         assert_eq!(timeline.by_f[0].f, "read");
         assert_eq!(timeline.by_f[0].total.max, 10 * MILLISECOND);
         assert_eq!(timeline.by_f[1].buckets[0].unwrap().p50, 1500 * MILLISECOND);
@@ -220,12 +188,8 @@ mod tests {
     fn buckets_and_kinds_are_bounded() {
         let day = 86_400 * SECOND_NS;
         let names: Vec<String> = (0..30).map(|number| format!("f{number}")).collect();
-        let history = history(
-            names
-                .iter()
-                .enumerate()
-                .map(|(at, f)| (at as u64, day + at as u64, Kind::Ok, f.as_str())),
-        );
+        let history =
+            history(names.iter().enumerate().map(|(at, f)| (at as u64, day + at as u64, Kind::Ok, f.as_str())));
         let timeline = Timeline::of(&history);
         assert!(timeline.outcomes.len() as u64 <= BUCKETS_MAX);
         assert_eq!(timeline.bucket_ns, 25 * SECOND_NS);

@@ -49,18 +49,12 @@ impl Load {
             if self.stop.load(Ordering::Relaxed) {
                 return;
             }
-            let place = Place {
-                client: number,
-                clients: self.clients,
-                step,
-            };
+            let place = Place { client: number, clients: self.clients, step };
             let next = self.workload.next(&mut rng, place);
             let pause = PAUSE_MAX.mul_f64(rng.random());
             let first = usize::try_from(number).unwrap_or(0);
             let first = first + usize::try_from(step / SESSION_STEPS).unwrap_or(0);
-            let going_on = session
-                .take()
-                .filter(|_| !step.is_multiple_of(SESSION_STEPS));
+            let going_on = session.take().filter(|_| !step.is_multiple_of(SESSION_STEPS));
             let held = match going_on {
                 Some(session) => session,
                 None => match self.access.session(first) {

@@ -31,10 +31,7 @@ pub(super) async fn take(cluster: &Arc<Cluster>, recorder: &Recorder) -> Result<
 }
 
 async fn ask(cluster: &Arc<Cluster>, recorder: &Recorder) -> Result<(), String> {
-    let step = Step {
-        f: F,
-        value: Value::Nil,
-    };
+    let step = Step { f: F, value: Value::Nil };
     recorder.invoke(PROCESS, &step);
     let outcome = match cluster.digests().await {
         Ok(replicas) => {
@@ -42,10 +39,7 @@ async fn ask(cluster: &Arc<Cluster>, recorder: &Recorder) -> Result<(), String> 
                 .iter()
                 .filter_map(|replica| {
                     let problem = replica.problem.as_ref()?;
-                    Some(format!(
-                        "id {} of group {}: {problem}",
-                        replica.node, replica.group
-                    ))
+                    Some(format!("id {} of group {}: {problem}", replica.node, replica.group))
                 })
                 .collect();
             if silent.is_empty() {
@@ -66,9 +60,7 @@ async fn ask(cluster: &Arc<Cluster>, recorder: &Recorder) -> Result<(), String> 
     };
     let doubt = match &outcome {
         Outcome::Ok(_) => Ok(()),
-        Outcome::Fail(why) | Outcome::Info(why) => {
-            Err(format!("the replicas could not be compared: {why}"))
-        }
+        Outcome::Fail(why) | Outcome::Info(why) => Err(format!("the replicas could not be compared: {why}")),
     };
     recorder.complete(PROCESS, &step, outcome);
     doubt
@@ -78,11 +70,7 @@ async fn ask(cluster: &Arc<Cluster>, recorder: &Recorder) -> Result<(), String> 
 ///
 /// A history without digests is one of a single node, or ended before they were taken, which the run itself tells.
 pub(super) fn judge(workload: &dyn Workload, history: &History) -> Verdict {
-    let (digests, events) = history
-        .events
-        .iter()
-        .cloned()
-        .partition::<Vec<_>, _>(|event| event.f == F);
+    let (digests, events) = history.events.iter().cloned().partition::<Vec<_>, _>(|event| event.f == F);
     let verdict = workload.checker().check(&History { events });
     match digests.iter().any(|event| event.value != Value::Nil) {
         true => verdict.and(Digests.check(&History { events: digests })),
@@ -99,27 +87,14 @@ mod tests {
 
     fn digest(applied: i64, digest: &str, node: i64) -> Value {
         let digest = Value::Text(digest.to_owned());
-        Value::List(vec![
-            Value::Int(1),
-            Value::Int(node),
-            Value::Int(applied),
-            digest,
-        ])
+        Value::List(vec![Value::Int(1), Value::Int(node), Value::Int(applied), digest])
     }
 
     fn judged(replicas: Option<Vec<Value>>) -> (Verdict, Verdict) {
         let workload = workload::by_name("set").expect("a workload");
         let mut history = History::default();
         let mut push = |kind, value| {
-            history.push(Event {
-                index: 0,
-                time: 0,
-                kind,
-                process: PROCESS,
-                f: F.to_owned(),
-                value,
-                error: None,
-            });
+            history.push(Event { index: 0, time: 0, kind, process: PROCESS, f: F.to_owned(), value, error: None });
         };
         push(Kind::Invoke, Value::Nil);
         match replicas {
@@ -142,12 +117,7 @@ mod tests {
     fn equal_replicas_and_none_leave_the_workload_its_own_verdict() {
         let (verdict, alone) = judged(Some(vec![digest(5, "x", 1), digest(5, "x", 2)]));
         assert_eq!(verdict.validity, alone.validity);
-        assert!(
-            verdict
-                .notes
-                .iter()
-                .any(|note| note.contains("1 groups compared"))
-        );
+        assert!(verdict.notes.iter().any(|note| note.contains("1 groups compared")));
         let (verdict, alone) = judged(None);
         assert_eq!(verdict, alone);
     }

@@ -109,11 +109,7 @@ struct Turns {
 
 impl Turns {
     fn new(names: &[String]) -> Self {
-        Self {
-            names: names.to_vec(),
-            round: Vec::new(),
-            owed: Vec::new(),
-        }
+        Self { names: names.to_vec(), round: Vec::new(), owed: Vec::new() }
     }
 
     /// The next fault, or two. When the time `is_over`, only `unproven` ones are due.
@@ -145,8 +141,7 @@ impl Turns {
         if self.round.is_empty() {
             self.round.clone_from(&self.names);
         }
-        self.round
-            .swap_remove(rng.random_range(0..self.round.len()))
+        self.round.swap_remove(rng.random_range(0..self.round.len()))
     }
 }
 
@@ -200,9 +195,7 @@ impl Schedule {
             while let Some(ended) = in_force.pop() {
                 in_vain.extend(self.stop(ended, is_alone, &mut faults).await);
             }
-            turns
-                .owed
-                .extend(in_vain.iter().map(|one| one.name.clone()));
+            turns.owed.extend(in_vain.iter().map(|one| one.name.clone()));
             robbed.extend(in_vain);
             let ok = self.recorder.counts().ok;
             self.now.send_replace(String::new());
@@ -286,10 +279,7 @@ impl Schedule {
     }
 
     async fn stop(&self, ended: InForce, is_alone: bool, faults: &mut Faults) -> Option<Robbed> {
-        let InForce {
-            mut nemesis,
-            mut record,
-        } = ended;
+        let InForce { mut nemesis, mut record } = ended;
         let outcome = nemesis.stop(&self.cluster).await;
         record.end_ns = self.recorder.now_ns();
         let mut robbed = None;
@@ -299,10 +289,7 @@ impl Schedule {
                 faults.violations.push(format!("{}: {what}", record.name));
             }
             Err(error @ NemesisError::NoProof(_)) if !is_alone => {
-                robbed = Some(Robbed {
-                    name: record.name.clone(),
-                    what: format!("{}: {error}", record.name),
-                });
+                robbed = Some(Robbed { name: record.name.clone(), what: format!("{}: {error}", record.name) });
             }
             Err(error) => faults.doubts.push(format!("{}: {error}", record.name)),
         }
@@ -336,14 +323,9 @@ mod tests {
 
     #[test]
     fn a_fault_without_proof_is_forgiven_only_where_it_has_shown_itself() {
-        let robbed = |name: &str| Robbed {
-            name: name.to_owned(),
-            what: format!("{name}: nothing"),
-        };
-        let mut faults = Faults {
-            records: vec![record("pause", "it stood"), record("kill-all", "")],
-            ..Faults::default()
-        };
+        let robbed = |name: &str| Robbed { name: name.to_owned(), what: format!("{name}: nothing") };
+        let mut faults =
+            Faults { records: vec![record("pause", "it stood"), record("kill-all", "")], ..Faults::default() };
         let all = names(&["pause", "kill-all"]);
         settle(&all, vec![robbed("pause"), robbed("kill-all")], &mut faults);
         assert_eq!(faults.notes, ["pause: nothing"]);
@@ -352,10 +334,7 @@ mod tests {
 
     #[test]
     fn a_fault_that_never_had_its_turn_makes_the_run_worth_nothing() {
-        let mut faults = Faults {
-            records: vec![record("pause", "it stood")],
-            ..Faults::default()
-        };
+        let mut faults = Faults { records: vec![record("pause", "it stood")], ..Faults::default() };
         settle(&names(&["pause", "kill-all"]), Vec::new(), &mut faults);
         assert_eq!(faults.doubts.len(), 1);
         assert!(faults.doubts[0].starts_with("kill-all "), "{faults:?}");
@@ -364,12 +343,7 @@ mod tests {
     #[test]
     fn what_waits_for_the_cluster_ends_last() {
         let ends_last = |name: &str| nemesis::by_name(name).is_some_and(|one| one.ends_last());
-        for name in [
-            "membership",
-            "replace-node",
-            "wipe-restart",
-            "rolling-restart",
-        ] {
+        for name in ["membership", "replace-node", "wipe-restart", "rolling-restart"] {
             assert!(ends_last(name), "{name}");
         }
         assert!(!ends_last("kill-majority"));

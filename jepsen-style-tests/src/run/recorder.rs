@@ -66,15 +66,7 @@ impl Recorder {
     fn push(&self, process: Process, kind: Kind, f: &str, value: Value, error: Option<String>) {
         // Stamped under the lock, so that the order is that of time.
         let mut history = self.history.lock();
-        history.push(Event {
-            index: 0,
-            time: self.now_ns(),
-            kind,
-            process,
-            f: f.to_owned(),
-            value,
-            error,
-        });
+        history.push(Event { index: 0, time: self.now_ns(), kind, process, f: f.to_owned(), value, error });
     }
 
     /// How many operations have ended.

@@ -111,20 +111,14 @@ impl Client {
         }
         let process = &processes[self.random.random_range(0..processes.len())];
         let by_lease = self.world.profile().clocks_agree() && self.random.random_bool(0.3);
-        let barrier = if by_lease {
-            Barrier::Lease
-        } else {
-            Barrier::Quorum
-        };
+        let barrier = if by_lease { Barrier::Lease } else { Barrier::Quorum };
         let patience = Duration::from_millis(self.random.random_range(100..1500));
         let floor = self.world.judge(|judge| judge.floor());
         let deadline = Instant::now() + patience;
         let careless = self.world.sabotaged_by(Sabotage::ReadsWithoutBarrier);
         let passed = async {
             match careless {
-                true => Ok(process
-                    .state
-                    .look(|state| state.last.map_or(0, |last| last.0))),
+                true => Ok(process.state.look(|state| state.last.map_or(0, |last| last.0))),
                 false => process.group.read_barrier_by(barrier, deadline).await,
             }
         };
@@ -136,12 +130,10 @@ impl Client {
                 self.world.event(format_args!(
                     "c{client} read {key}={value} from {node} at {last:?} after {index} {barrier:?}"
                 ));
-                self.world
-                    .judge(|judge| judge.read(key, value, last, index, floor));
+                self.world.judge(|judge| judge.read(key, value, last, index, floor));
             }
             Some(Err(_)) | None => {
-                self.world
-                    .event(format_args!("c{client} no barrier at {node}"));
+                self.world.event(format_args!("c{client} no barrier at {node}"));
                 self.world.judge(|judge| judge.read_failed());
             }
         }
@@ -151,22 +143,14 @@ impl Client {
     async fn command(&mut self, key: u64, action: Action) {
         self.number += 1;
         let floor = self.world.judge(|judge| judge.floor());
-        let mut command = SimCommand {
-            client: self.id,
-            number: self.number,
-            attempt: 0,
-            key,
-            action,
-        };
+        let mut command = SimCommand { client: self.id, number: self.number, attempt: 0, key, action };
         loop {
             if let Some(process) = self.choose() {
                 match self.attempt(&process, &command).await {
                     Attempt::Done(index, reply) => {
                         self.hint = Some(process.node);
-                        self.world
-                            .event(format_args!("{command:?} done at {index}: {reply:?}"));
-                        self.world
-                            .judge(|judge| judge.acknowledged(&command, floor, index, reply));
+                        self.world.event(format_args!("{command:?} done at {index}: {reply:?}"));
+                        self.world.judge(|judge| judge.acknowledged(&command, floor, index, reply));
                         return;
                     }
                     Attempt::Refused(hint) => {
@@ -191,21 +175,16 @@ impl Client {
     async fn attempt(&mut self, process: &Process, command: &SimCommand) -> Attempt {
         let patience = Duration::from_millis(self.random.random_range(50..1500));
         let deadline = Instant::now() + patience;
-        let proposed = process
-            .group
-            .propose(Bytes::from(command.encode()), deadline);
+        let proposed = process.group.propose(Bytes::from(command.encode()), deadline);
         match process.life.lived_through(proposed).await {
             Some(Ok(proposed)) => match SimReply::decode(&proposed.reply) {
                 Some(reply) => Attempt::Done(proposed.log_index, reply),
                 None => {
-                    self.world
-                        .judge(|judge| judge.violated("harness", "not a reply".to_owned()));
+                    self.world.judge(|judge| judge.violated("harness", "not a reply".to_owned()));
                     Attempt::Unknown
                 }
             },
-            Some(Err(ProposeError::NotLeader { leader })) => {
-                Attempt::Refused(leader.map(|(leader, _)| leader))
-            }
+            Some(Err(ProposeError::NotLeader { leader })) => Attempt::Refused(leader.map(|(leader, _)| leader)),
             Some(Err(ProposeError::Unknown { .. })) | None => Attempt::Unknown,
             Some(Err(_)) => Attempt::Refused(None),
         }

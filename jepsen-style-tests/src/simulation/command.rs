@@ -50,26 +50,13 @@ impl SimCommand {
             Action::Write(value) => (0, value, 0),
             Action::CompareAndSet(expected, value) => (1, expected, value),
         };
-        let words = [
-            self.client,
-            self.number,
-            self.attempt,
-            self.key,
-            kind,
-            first,
-            second,
-        ];
+        let words = [self.client, self.number, self.attempt, self.key, kind, first, second];
         words.iter().flat_map(|word| word.to_le_bytes()).collect()
     }
 
     /// Reads a command back; `None` when it is none.
     pub(super) fn decode(bytes: &[u8]) -> Option<Self> {
-        let words: Vec<u64> = bytes
-            .as_chunks::<8>()
-            .0
-            .iter()
-            .map(|word| u64::from_le_bytes(*word))
-            .collect();
+        let words: Vec<u64> = bytes.as_chunks::<8>().0.iter().map(|word| u64::from_le_bytes(*word)).collect();
         let words: [u64; COMMAND_WORDS] = words.try_into().ok()?;
         let [client, number, attempt, key, kind, first, second] = words;
         let action = match kind {
@@ -77,42 +64,22 @@ impl SimCommand {
             1 => Action::CompareAndSet(first, second),
             _ => return None,
         };
-        Some(Self {
-            client,
-            number,
-            attempt,
-            key,
-            action,
-        })
+        Some(Self { client, number, attempt, key, action })
     }
 }
 
 impl SimReply {
     /// The reply as bytes.
     pub(super) fn encode(&self) -> Vec<u8> {
-        let words = [
-            self.effect.0,
-            u64::from(self.effect.1),
-            u64::from(self.changed),
-            self.before,
-        ];
+        let words = [self.effect.0, u64::from(self.effect.1), u64::from(self.changed), self.before];
         words.iter().flat_map(|word| word.to_le_bytes()).collect()
     }
 
     /// Reads a reply back; `None` when it is none.
     pub(super) fn decode(bytes: &[u8]) -> Option<Self> {
-        let words: Vec<u64> = bytes
-            .as_chunks::<8>()
-            .0
-            .iter()
-            .map(|word| u64::from_le_bytes(*word))
-            .collect();
+        let words: Vec<u64> = bytes.as_chunks::<8>().0.iter().map(|word| u64::from_le_bytes(*word)).collect();
         let [index, position, changed, before] = words.try_into().ok()?;
-        Some(Self {
-            effect: (index, u32::try_from(position).ok()?),
-            changed: changed != 0,
-            before,
-        })
+        Some(Self { effect: (index, u32::try_from(position).ok()?), changed: changed != 0, before })
     }
 }
 
@@ -123,21 +90,11 @@ mod tests {
     #[test]
     fn commands_and_replies_round_trip() {
         for action in [Action::Write(7), Action::CompareAndSet(8, 9)] {
-            let command = SimCommand {
-                client: 1,
-                number: 2,
-                attempt: 3,
-                key: 4,
-                action,
-            };
+            let command = SimCommand { client: 1, number: 2, attempt: 3, key: 4, action };
             assert_eq!(SimCommand::decode(&command.encode()), Some(command));
         }
         assert_eq!(SimCommand::decode(b"short"), None);
-        let reply = SimReply {
-            effect: (5, 6),
-            changed: true,
-            before: 7,
-        };
+        let reply = SimReply { effect: (5, 6), changed: true, before: 7 };
         assert_eq!(SimReply::decode(&reply.encode()), Some(reply));
     }
 }

@@ -30,11 +30,7 @@ pub(super) async fn look_until(world: &World, end: Instant) {
 pub(super) async fn run(world: &World, end: Instant) {
     while Instant::now() < end && world.judge(|judge| judge.violations().is_empty()) {
         let pause = world.draw(|random| random.random_range(20..=world.profile().fault_pause_ms));
-        look_until(
-            world,
-            (Instant::now() + Duration::from_millis(pause)).min(end),
-        )
-        .await;
+        look_until(world, (Instant::now() + Duration::from_millis(pause)).min(end)).await;
         restart_some(world).await;
         let faults = &world.profile().faults;
         if faults.is_empty() {
@@ -84,9 +80,7 @@ async fn strike(world: &World, fault: Fault) {
         Fault::Partition => {
             world.network().heal();
             let machines = world.machines();
-            let side = machines
-                .into_iter()
-                .filter(|_| world.draw(|random| random.random_bool(0.5)));
+            let side = machines.into_iter().filter(|_| world.draw(|random| random.random_bool(0.5)));
             let side: BTreeSet<NodeId> = side.collect();
             world.cut(&side);
         }
@@ -108,14 +102,12 @@ async fn strike(world: &World, fault: Fault) {
             world.network().set_faults(weather);
         }
         Fault::SyncFailure => {
-            if let Some(disk) = any_process(world).and_then(|process| world.log_disk(process.node))
-            {
+            if let Some(disk) = any_process(world).and_then(|process| world.log_disk(process.node)) {
                 disk.fail_sync_after(world.draw(|random| random.random_range(0..3)));
             }
         }
         Fault::ReadFailure => {
-            if let Some(disk) = any_process(world).and_then(|process| world.log_disk(process.node))
-            {
+            if let Some(disk) = any_process(world).and_then(|process| world.log_disk(process.node)) {
                 disk.fail_reads(1);
             }
         }
@@ -159,9 +151,7 @@ async fn transfer(world: &World) {
     }
     let to = voters[world.draw(|random| random.random_range(0..voters.len()))];
     let deadline = Instant::now() + OPERATOR_PATIENCE;
-    let moved = leader
-        .life
-        .lived_through(leader.group.transfer_leader(to, deadline));
+    let moved = leader.life.lived_through(leader.group.transfer_leader(to, deadline));
     let moved = moved.await.map(|result| result.is_ok());
     world.event(format_args!("transfer to {to}: {moved:?}"));
 }
@@ -209,9 +199,7 @@ async fn change_members(world: &World) {
             continue;
         };
         let deadline = Instant::now() + OPERATOR_PATIENCE;
-        let changed = leader
-            .group
-            .change_members(change.clone(), status.members.version, deadline);
+        let changed = leader.group.change_members(change.clone(), status.members.version, deadline);
         let changed = leader.life.lived_through(changed).await;
         let changed = changed.map(|result| result.is_ok());
         world.event(format_args!("change {change:?}: {changed:?}"));

@@ -114,18 +114,9 @@ impl Judge {
     /// A disk took an entry or a vote.
     pub(super) fn written(&mut self, node: NodeId, record: &DiskRecord) {
         match record {
-            DiskRecord::Entry {
-                index,
-                ballot,
-                previous,
-                content,
-                ..
-            } => {
+            DiskRecord::Entry { index, ballot, previous, content, .. } => {
                 self.counts.entries_written += 1;
-                let known = self
-                    .entries
-                    .entry((*index, *ballot))
-                    .or_insert((*content, *previous));
+                let known = self.entries.entry((*index, *ballot)).or_insert((*content, *previous));
                 if known.1.is_none() {
                     known.1 = *previous;
                 }
@@ -149,14 +140,7 @@ impl Judge {
     }
 
     /// A replica applied a command.
-    pub(super) fn applied(
-        &mut self,
-        node: NodeId,
-        place: Place,
-        command: &SimCommand,
-        reply: SimReply,
-        digest: u64,
-    ) {
+    pub(super) fn applied(&mut self, node: NodeId, place: Place, command: &SimCommand, reply: SimReply, digest: u64) {
         if let Some(known) = self.digests.get(&place) {
             if *known != digest {
                 self.violated(
@@ -185,20 +169,14 @@ impl Judge {
         let expected = self.model.apply(place, command);
         self.digests.insert(place, self.model.digest);
         if self.model.digest != digest || expected != reply {
-            self.violated(
-                "state-machine equality",
-                format!("node {node} differs from the model at {place:?}"),
-            );
+            self.violated("state-machine equality", format!("node {node} differs from the model at {place:?}"));
         }
         let after = self.model.value(command.key);
         if after != before {
             let versions = self.versions.entry(command.key).or_default();
             versions.push((place, after));
         }
-        let first = self
-            .replies
-            .entry((command.client, command.number))
-            .or_insert(expected);
+        let first = self.replies.entry((command.client, command.number)).or_insert(expected);
         if *first != expected {
             let detail = format!("{command:?} took effect at {:?} and again", first.effect);
             self.violated("a repeated command takes effect once", detail);
@@ -221,13 +199,7 @@ impl Judge {
     }
 
     /// A client got a reply to a command that it first sent when the floor was `floor`.
-    pub(super) fn acknowledged(
-        &mut self,
-        command: &SimCommand,
-        floor: u64,
-        log_index: u64,
-        reply: SimReply,
-    ) {
+    pub(super) fn acknowledged(&mut self, command: &SimCommand, floor: u64, log_index: u64, reply: SimReply) {
         self.counts.acknowledged += 1;
         let known = self.replies.get(&(command.client, command.number));
         if known != Some(&reply) {
@@ -270,14 +242,7 @@ impl Judge {
 
     /// A client read `value` of `key` from a replica at `last` after a barrier at `index`; it asked when
     /// the floor was `floor`.
-    pub(super) fn read(
-        &mut self,
-        key: u64,
-        value: u64,
-        last: Option<Place>,
-        index: u64,
-        floor: u64,
-    ) {
+    pub(super) fn read(&mut self, key: u64, value: u64, last: Option<Place>, index: u64, floor: u64) {
         self.counts.reads += 1;
         if index < floor {
             let detail = format!("a read was served at {index}, {floor} was known before");
@@ -311,13 +276,7 @@ mod tests {
     use super::*;
 
     fn write(client: u64, number: u64, value: u64) -> SimCommand {
-        SimCommand {
-            client,
-            number,
-            attempt: 0,
-            key: 1,
-            action: Action::Write(value),
-        }
+        SimCommand { client, number, attempt: 0, key: 1, action: Action::Write(value) }
     }
 
     /// A judge and a replica that applied writes of 10 and 11 at indexes 1 and 2.
@@ -367,11 +326,7 @@ mod tests {
         judge.read(1, 10, Some((1, 0)), 1, judge.floor());
         judge.read(1, 10, replica.last, 2, 0);
         judge.read(1, 10, Some((1, 0)), 2, 0);
-        let expected = [
-            "real time",
-            "a read returns what was written",
-            "a barrier covers the state",
-        ];
+        let expected = ["real time", "a read returns what was written", "a barrier covers the state"];
         assert_eq!(invariants(&judge), expected);
     }
 
@@ -394,23 +349,13 @@ mod tests {
     fn notices_logs_that_do_not_match_and_votes_that_go_back() {
         let mut judge = Judge::default();
         let group = yunbase_consensus::GroupId(0);
-        let entry = |previous, content| DiskRecord::Entry {
-            group,
-            index: 5,
-            ballot: (2, 1),
-            previous,
-            content,
-        };
+        let entry = |previous, content| DiskRecord::Entry { group, index: 5, ballot: (2, 1), previous, content };
         judge.written(1, &entry(Some((1, 1)), 7));
         judge.written(2, &entry(None, 7));
         assert_eq!(judge.violations(), []);
         judge.written(2, &entry(Some((1, 2)), 7));
         judge.written(3, &entry(Some((1, 1)), 8));
-        let vote = |vote, before| DiskRecord::Vote {
-            group,
-            vote: (vote, false),
-            before: Some((before, false)),
-        };
+        let vote = |vote, before| DiskRecord::Vote { group, vote: (vote, false), before: Some((before, false)) };
         judge.written(1, &vote((3, 1), (2, 9)));
         judge.written(1, &vote((3, 1), (3, 2)));
         let expected = ["log matching", "log matching", "votes never go back"];

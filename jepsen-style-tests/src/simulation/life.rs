@@ -10,8 +10,7 @@ use futures::FutureExt;
 use futures::future::BoxFuture;
 use tokio::sync::Notify;
 use yunbase_consensus::{
-    Lane, NodeId, Parties, PeerError, PeerHandler, PeerNetwork, PeerRequest, PeerResponse,
-    SimNetwork,
+    Lane, NodeId, Parties, PeerError, PeerHandler, PeerNetwork, PeerRequest, PeerResponse, SimNetwork,
 };
 
 /// Whether a simulated process still runs.

@@ -7,8 +7,8 @@ use std::time::Duration;
 use rand::Rng;
 use rand::rngs::StdRng;
 use yunbase_consensus::{
-    ApplyOptions, CompactionOptions, HostOptions, LogOptions, ProposalOptions, RaftOptions,
-    SimFaults, SnapshotOptions, TransferOptions,
+    ApplyOptions, CompactionOptions, HostOptions, LogOptions, ProposalOptions, RaftOptions, SimFaults, SnapshotOptions,
+    TransferOptions,
 };
 
 /// A fault, or a thing that an operator does.
@@ -105,12 +105,7 @@ pub(super) fn weather(random: &mut StdRng) -> SimFaults {
 
 /// The network after everything is healed.
 pub(super) fn calm() -> SimFaults {
-    SimFaults {
-        delay_min: Duration::from_millis(0),
-        delay_max: Duration::from_millis(2),
-        loss: 0.0,
-        repeat: 0.0,
-    }
+    SimFaults { delay_min: Duration::from_millis(0), delay_max: Duration::from_millis(2), loss: 0.0, repeat: 0.0 }
 }
 
 impl Profile {
@@ -124,15 +119,11 @@ impl Profile {
             false => 1.0,
         });
         let clock_rates = clock_rates.collect();
-        let faults: Vec<Fault> = ALL
-            .into_iter()
-            .filter(|_| random.random_bool(0.45))
-            .collect();
-        let small_or =
-            |random: &mut StdRng, small: usize, usual: usize| match random.random_bool(0.5) {
-                true => random.random_range(1..=small),
-                false => usual,
-            };
+        let faults: Vec<Fault> = ALL.into_iter().filter(|_| random.random_bool(0.45)).collect();
+        let small_or = |random: &mut StdRng, small: usize, usual: usize| match random.random_bool(0.5) {
+            true => random.random_range(1..=small),
+            false => usual,
+        };
         let proposals = ProposalOptions::default();
         let proposals = ProposalOptions {
             batch_max_commands: small_or(random, 3, proposals.batch_max_commands),
@@ -166,10 +157,7 @@ impl Profile {
             install_timeout: Duration::from_millis(random.random_range(400..2000)),
             ..TransferOptions::default()
         };
-        let apply = ApplyOptions {
-            apply_commands_max: small_or(random, 3, 4096),
-            ..ApplyOptions::default()
-        };
+        let apply = ApplyOptions { apply_commands_max: small_or(random, 3, 4096), ..ApplyOptions::default() };
         let log = LogOptions::default();
         let log = LogOptions {
             batch_ops_max: small_or(random, 3, log.batch_ops_max),

@@ -67,13 +67,8 @@ pub(super) async fn recover(world: &World, options: &SimulationOptions) -> Durat
 /// Writes until a write is acknowledged.
 async fn serve(world: &World, healed: Instant, within: Duration) -> Option<Duration> {
     let floor = world.judge(|judge| judge.floor());
-    let mut command = SimCommand {
-        client: LAST_CLIENT,
-        number: 1,
-        attempt: 0,
-        key: 0,
-        action: Action::Write(u64::MAX),
-    };
+    let mut command =
+        SimCommand { client: LAST_CLIENT, number: 1, attempt: 0, key: 0, action: Action::Write(u64::MAX) };
     while healed.elapsed() < within {
         tokio::time::sleep(PAUSE).await;
         world.inspect();
@@ -83,9 +78,7 @@ async fn serve(world: &World, healed: Instant, within: Duration) -> Option<Durat
         };
         let deadline = Instant::now() + Duration::from_millis(500);
         let payload = Bytes::from(command.encode());
-        let proposed = leader
-            .life
-            .lived_through(leader.group.propose(payload, deadline));
+        let proposed = leader.life.lived_through(leader.group.propose(payload, deadline));
         if let Some(Ok(proposed)) = proposed.await
             && let Some(reply) = SimReply::decode(&proposed.reply)
         {
@@ -168,16 +161,14 @@ async fn replace(world: &World, leader: &Process, lost: NodeId) -> String {
     let members = status.members;
     let votes = members.voters.contains(&lost);
     let change = if votes && members.voters.len() <= 3 {
-        let learner = members
-            .learners
-            .iter()
-            .find(|node| world.process(**node).is_some());
+        let learner = members.learners.iter().find(|node| world.process(**node).is_some());
         match learner {
             Some(node) => MembershipChange::Promote([*node].into()),
             None => {
-                let spare = world.machines().into_iter().find(|node| {
-                    !members.peers.contains_key(node) && world.process(*node).is_some()
-                });
+                let spare = world
+                    .machines()
+                    .into_iter()
+                    .find(|node| !members.peers.contains_key(node) && world.process(*node).is_some());
                 let spare = match spare {
                     Some(spare) => spare,
                     None => {
@@ -195,9 +186,7 @@ async fn replace(world: &World, leader: &Process, lost: NodeId) -> String {
     // A learner needs some time to catch up, which is part of what is measured.
     let patience = world.draw(|random| random.random_range(1000..2000));
     let deadline = Instant::now() + Duration::from_millis(patience);
-    let changed = leader
-        .group
-        .change_members(change.clone(), members.version, deadline);
+    let changed = leader.group.change_members(change.clone(), members.version, deadline);
     let changed = leader.life.lived_through(changed).await;
     let text = match changed {
         Some(Ok(_)) => format!("{change:?} done"),

@@ -47,13 +47,8 @@ impl Registers {
         if let Some(after) = after {
             self.values.insert(command.key, after);
         }
-        let reply = SimReply {
-            effect: place,
-            changed: after.is_some(),
-            before,
-        };
-        self.sessions
-            .insert(command.client, (command.number, reply));
+        let reply = SimReply { effect: place, changed: after.is_some(), before };
+        self.sessions.insert(command.client, (command.number, reply));
         reply
     }
 
@@ -70,18 +65,9 @@ mod tests {
     #[test]
     fn a_repeated_command_takes_effect_once() {
         let mut registers = Registers::default();
-        let command = SimCommand {
-            client: 1,
-            number: 1,
-            attempt: 0,
-            key: 3,
-            action: Action::CompareAndSet(0, 5),
-        };
+        let command = SimCommand { client: 1, number: 1, attempt: 0, key: 3, action: Action::CompareAndSet(0, 5) };
         let first = registers.apply((1, 0), &command);
-        let again = SimCommand {
-            attempt: 1,
-            ..command
-        };
+        let again = SimCommand { attempt: 1, ..command };
         assert_eq!(registers.apply((2, 0), &again), first);
         assert!(first.changed && registers.value(3) == 5);
         assert_eq!(registers.last, Some((2, 0)));

@@ -51,14 +51,7 @@ impl SimState {
         forgets: bool,
     ) -> Self {
         let live = Mutex::new(disk.lock().clone());
-        Self {
-            node,
-            life,
-            judge,
-            disk,
-            live,
-            forgets,
-        }
+        Self { node, life, judge, disk, live, forgets }
     }
 
     /// A look at the registers.
@@ -93,8 +86,7 @@ impl StateMachine for SimState {
         let mut replies = Vec::with_capacity(commands.len());
         for command in commands {
             let place = (command.log_index, command.position);
-            let decoded =
-                SimCommand::decode(&command.payload).ok_or_else(|| invalid("not a command"))?;
+            let decoded = SimCommand::decode(&command.payload).ok_or_else(|| invalid("not a command"))?;
             let reply = live.registers.apply(place, &decoded);
             let digest = live.registers.digest;
             let mut judge = self.judge.lock();

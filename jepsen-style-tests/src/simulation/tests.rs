@@ -42,14 +42,8 @@ fn seeds_pass_and_get_somewhere() {
 
 /// Seeds that found a bug, and what it was. They stand for as long as the runs that they give go the same way.
 const FOUND: [(u64, &str); 2] = [
-    (
-        1174,
-        "a refusal that came late kept a follower at its snapshot",
-    ),
-    (
-        2269,
-        "what lay between snapshot and purged log could be given to nobody",
-    ),
+    (1174, "a refusal that came late kept a follower at its snapshot"),
+    (2269, "what lay between snapshot and purged log could be given to nobody"),
 ];
 
 #[test]
@@ -62,15 +56,9 @@ fn seeds_that_found_a_bug_pass() {
 
 /// The first of some seeds that shows a deliberate bug, and the invariant that it violates.
 fn first_violation(sabotage: Sabotage) -> Option<&'static str> {
-    let options = SimulationOptions {
-        sabotage: Some(sabotage),
-        ..SimulationOptions::default()
-    };
+    let options = SimulationOptions { sabotage: Some(sabotage), ..SimulationOptions::default() };
     let summary = run_many(1, 5 * SEEDS, &options, Outcome::is_valid).unwrap();
-    summary
-        .failures
-        .first()
-        .map(|outcome| outcome.violations[0].invariant)
+    summary.failures.first().map(|outcome| outcome.violations[0].invariant)
 }
 
 #[test]
@@ -80,10 +68,7 @@ fn notices_disks_that_lie() {
 
 #[test]
 fn notices_reads_without_a_barrier() {
-    assert_eq!(
-        first_violation(Sabotage::ReadsWithoutBarrier),
-        Some("real time")
-    );
+    assert_eq!(first_violation(Sabotage::ReadsWithoutBarrier), Some("real time"));
 }
 
 #[test]

@@ -63,10 +63,7 @@ fn tear_file(path: &Path, random: &mut StdRng) -> io::Result<()> {
         1 => OpenOptions::new().write(true).open(path)?.set_len(at),
         _ => {
             let zeros = vec![0; usize::try_from((length - at).min(4096)).unwrap_or(0)];
-            OpenOptions::new()
-                .write(true)
-                .open(path)?
-                .write_all_at(&zeros, at)
+            OpenOptions::new().write(true).open(path)?.write_all_at(&zeros, at)
         }
     }
 }

@@ -23,23 +23,13 @@ pub(super) struct Trace {
 impl Trace {
     /// A trace that begins now; each event is also given to `sink`.
     pub(super) fn new(sink: Option<fn(&str)>) -> Self {
-        Self {
-            start: Instant::now(),
-            hash: 0,
-            events: 0,
-            kept: VecDeque::new(),
-            sink,
-        }
+        Self { start: Instant::now(), hash: 0, events: 0, kept: VecDeque::new(), sink }
     }
 
     /// Notes an event.
     pub(super) fn event(&mut self, event: fmt::Arguments<'_>) {
         let micros = self.start.elapsed().as_micros();
-        let line = format!(
-            "{:>4}.{:06} {event}",
-            micros / 1_000_000,
-            micros % 1_000_000
-        );
+        let line = format!("{:>4}.{:06} {event}", micros / 1_000_000, micros % 1_000_000);
         let mut hasher = DefaultHasher::new();
         (self.hash, &line).hash(&mut hasher);
         self.hash = hasher.finish();

@@ -9,8 +9,7 @@ use parking_lot::Mutex;
 use rand::rngs::StdRng;
 use rand::{Rng, SeedableRng};
 use yunbase_consensus::{
-    ClusterId, Group, GroupId, Host, HostOptions, LogEngine, MemoryDisk, NodeId, Peer, RaftRuntime,
-    Role, SimNetwork,
+    ClusterId, Group, GroupId, Host, HostOptions, LogEngine, MemoryDisk, NodeId, Peer, RaftRuntime, Role, SimNetwork,
 };
 
 use super::Sabotage;
@@ -73,13 +72,7 @@ struct Inner {
 
 impl World {
     /// A world without processes.
-    pub(super) fn new(
-        seed: u64,
-        profile: Profile,
-        folder: PathBuf,
-        trace: Trace,
-        sabotage: Option<Sabotage>,
-    ) -> Self {
+    pub(super) fn new(seed: u64, profile: Profile, folder: PathBuf, trace: Trace, sabotage: Option<Sabotage>) -> Self {
         let network = SimNetwork::new(seed ^ 0x6E65_7477, calm());
         Self {
             inner: Arc::new(Inner {
@@ -163,9 +156,8 @@ impl World {
     /// Machines of which no process runs, and which may be started.
     pub(super) fn stopped(&self) -> Vec<NodeId> {
         let machines = self.inner.machines.lock();
-        let stopped = machines
-            .iter()
-            .filter(|(_, machine)| machine.process.is_none() && !machine.starting && !machine.lost);
+        let stopped =
+            machines.iter().filter(|(_, machine)| machine.process.is_none() && !machine.starting && !machine.lost);
         stopped.map(|(node, _)| *node).collect()
     }
 
@@ -179,9 +171,7 @@ impl World {
     /// The running processes.
     pub(super) fn processes(&self) -> Vec<Process> {
         let machines = self.inner.machines.lock();
-        let running = machines
-            .values()
-            .filter_map(|machine| machine.process.clone());
+        let running = machines.values().filter_map(|machine| machine.process.clone());
         running.collect()
     }
 
@@ -197,10 +187,7 @@ impl World {
             let leadership = leadership.borrow();
             leadership.here.then_some((leadership.term, process.node))
         };
-        let leading = self
-            .processes()
-            .into_iter()
-            .filter_map(|process| leads(&process).map(|term| (term, process)));
+        let leading = self.processes().into_iter().filter_map(|process| leads(&process).map(|term| (term, process)));
         let last = leading.max_by_key(|(term, _)| *term);
         last.map(|(_, process)| process)
     }
@@ -233,11 +220,7 @@ impl World {
             }
             machine.starting = true;
             machine.starts += 1;
-            (
-                machine.log_disk.clone(),
-                machine.state_disk.clone(),
-                machine.starts,
-            )
+            (machine.log_disk.clone(), machine.state_disk.clone(), machine.starts)
         };
         let folder = self.snapshot_folder(node, starts);
         // What is left of the last process in memory must not touch the folder of this one.
@@ -298,10 +281,7 @@ impl World {
         let latency = move || Duration::from_micros(random.lock().random_range(fastest..=slowest));
         let log = LogEngine::simulated(log_disk.mount(), &self.inner.profile.log, latency)
             .map_err(|error| format!("log: {:?}", error.kind()))?;
-        let mouth = Mouth {
-            network: self.inner.network.clone(),
-            life: life.clone(),
-        };
+        let mouth = Mouth { network: self.inner.network.clone(), life: life.clone() };
         let mut options = HostOptions::new(node, CLUSTER, Arc::new(mouth), folder);
         options.runtime = RaftRuntime::Current;
         self.inner.profile.configure(node, &mut options);
@@ -309,10 +289,7 @@ impl World {
         if self.inner.seed % 2 == 1 {
             host.enable_fast_failover();
         }
-        let ear = Ear {
-            handler: host.peer_handler(),
-            life: life.clone(),
-        };
+        let ear = Ear { handler: host.peer_handler(), life: life.clone() };
         let forgets = self.sabotaged_by(Sabotage::ForgottenSessions);
         let judge = self.inner.judge.clone();
         let state = SimState::open(node, life.clone(), judge, state_disk, forgets);
@@ -320,13 +297,7 @@ impl World {
         let opened = host.open_group(GROUP, state.clone()).await;
         let group = opened.map_err(|error| format!("group: {error}"))?;
         self.inner.network.attach(node, Arc::new(ear));
-        Ok(Process {
-            node,
-            group,
-            state,
-            life,
-            host,
-        })
+        Ok(Process { node, group, state, life, host })
     }
 
     /// Kills a machine's process: what its disk has not synced survives, vanishes or tears.
@@ -409,8 +380,6 @@ impl World {
 
     /// How a machine is named in a membership.
     pub(super) fn peer(&self, node: NodeId) -> Peer {
-        Peer {
-            address: format!("node{node}"),
-        }
+        Peer { address: format!("node{node}") }
     }
 }

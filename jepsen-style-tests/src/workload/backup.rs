@@ -51,10 +51,7 @@ impl Backup {
         let copy = session.in_env(COPY).map_err(|error| error.to_string())?;
         let numbers = set::numbers(&copy, COLLECTION).await;
         let numbers = Value::ints(numbers.map_err(|error| error.to_string())?);
-        Ok(Value::List(vec![
-            Value::Int(moment.as_millisecond()),
-            numbers,
-        ]))
+        Ok(Value::List(vec![Value::Int(moment.as_millisecond()), numbers]))
     }
 }
 

@@ -30,10 +30,7 @@ async fn read(http: &Http) -> Result<Value, Failed> {
     transaction.commit().await?;
     let balance = |account: &serde_json::Value| {
         let name = account["_id"].as_str()?.strip_prefix('a')?;
-        Some(Value::ints([
-            name.parse().ok()?,
-            number(&account["money"])?,
-        ]))
+        Some(Value::ints([name.parse().ok()?, number(&account["money"])?]))
     };
     let mut balances: Vec<_> = accounts.iter().filter_map(balance).collect();
     balances.sort();
@@ -41,20 +38,12 @@ async fn read(http: &Http) -> Result<Value, Failed> {
 }
 
 /// Moves `amount`; `None` when there is not so much.
-async fn transfer(
-    http: &Http,
-    from: i64,
-    to: i64,
-    amount: i64,
-) -> Result<Option<()>, (Failed, bool)> {
+async fn transfer(http: &Http, from: i64, to: i64, amount: i64) -> Result<Option<()>, (Failed, bool)> {
     let certain = |failed| (failed, true);
     let transaction = http.begin().await.map_err(certain)?;
     let mut money = [0; 2];
     for (at, account) in [from, to].into_iter().enumerate() {
-        let found = transaction
-            .get(COLLECTION, &id(account))
-            .await
-            .map_err(certain)?;
+        let found = transaction.get(COLLECTION, &id(account)).await.map_err(certain)?;
         money[at] = number(&found.unwrap_or_default()["money"]).unwrap_or(0);
     }
     if money[0] < amount {
@@ -112,20 +101,11 @@ impl Workload for Bank {
                 };
             }
             let member = |name| step.value.get(name).and_then(Value::as_int).unwrap_or(0);
-            match transfer(
-                &session.http,
-                member("from"),
-                member("to"),
-                member("amount"),
-            )
-            .await
-            {
+            match transfer(&session.http, member("from"), member("to"), member("amount")).await {
                 Ok(Some(())) => Outcome::Ok(step.value.clone()),
                 Ok(None) => Outcome::Fail("there is not so much on the account".into()),
                 Err((failed, false)) => Outcome::of_failed(failed),
-                Err((Failed::Refused(reason) | Failed::Unknown(reason), true)) => {
-                    Outcome::Fail(reason)
-                }
+                Err((Failed::Refused(reason) | Failed::Unknown(reason), true)) => Outcome::Fail(reason),
             }
         })
     }

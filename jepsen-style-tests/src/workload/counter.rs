@@ -30,11 +30,7 @@ pub(super) fn read(counter: &str) -> Step {
 
 /// What a counter holds.
 pub(super) async fn value(session: &Session, id: &str) -> yunbase_client::Result<i64> {
-    let found = session
-        .client
-        .collection::<Document>(COLLECTION)
-        .get(id)
-        .await?;
+    let found = session.client.collection::<Document>(COLLECTION).get(id).await?;
     let value = found.and_then(|document| document.get("n").and_then(Bson::as_i64));
     Ok(value.unwrap_or(0))
 }
@@ -63,10 +59,7 @@ impl Workload for Counter {
     fn next(&self, rng: &mut StdRng, _place: Place) -> Step {
         match rng.random_bool(0.3) {
             true => read(COUNTER),
-            false => Step::new(
-                "inc",
-                of(COUNTER, Value::Int(rng.random_range(1..=AMOUNT_MAX))),
-            ),
+            false => Step::new("inc", of(COUNTER, Value::Int(rng.random_range(1..=AMOUNT_MAX)))),
         }
     }
 
@@ -79,9 +72,7 @@ impl Workload for Counter {
                     .update_one(filter::id(COUNTER), update::inc("n", *amount))
                     .await
                     .map(|_| step.value.clone()),
-                _ => value(session, COUNTER)
-                    .await
-                    .map(|n| of(COUNTER, Value::Int(n))),
+                _ => value(session, COUNTER).await.map(|n| of(COUNTER, Value::Int(n))),
             };
             outcome.map_or_else(|error| Outcome::of_error(&error), Outcome::Ok)
         })

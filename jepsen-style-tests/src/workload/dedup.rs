@@ -57,12 +57,7 @@ async fn append_again(session: &Session, request: i64) -> Outcome {
 
 /// What all lists hold.
 async fn read(session: &Session) -> yunbase_client::Result<Value> {
-    let lists = session
-        .client
-        .collection::<Document>(COLLECTION)
-        .find(filter::all())
-        .all()
-        .await?;
+    let lists = session.client.collection::<Document>(COLLECTION).find(filter::all()).all().await?;
     let of_list = |document: &Document| match document.get("list") {
         Some(Bson::Array(list)) => list.iter().filter_map(Bson::as_i64).collect(),
         _ => Vec::new(),

@@ -159,9 +159,7 @@ impl Workload for Files {
                 ("write", Value::Int(value)) => {
                     match put(session, path, content(*value)).await {
                         // As bad as a lost file: see the judge.
-                        Err(error) if error.to_string().contains(VANISHED) => {
-                            Ok(Value::Text(error.to_string()))
-                        }
+                        Err(error) if error.to_string().contains(VANISHED) => Ok(Value::Text(error.to_string())),
                         stored => stored.map(|()| argument.clone()),
                     }
                 }
@@ -173,9 +171,7 @@ impl Workload for Files {
                     let listed = storage.list(&FileQuery::below(path.clone())).await;
                     match listed {
                         // What a listing shows is there: it is read too.
-                        Ok(page) if page.files.iter().any(|file| file.path == path) => {
-                            read(session, &path).await
-                        }
+                        Ok(page) if page.files.iter().any(|file| file.path == path) => read(session, &path).await,
                         Ok(_) => Ok(Value::Nil),
                         Err(error) => Err(error),
                     }
@@ -193,8 +189,7 @@ impl Workload for Files {
     fn last(&self) -> Vec<Step> {
         // Nodes that were down are asked by few clients: what these have is read through each of them here.
         let old = (0..READ_AT_THE_END).chain([VERIFY]);
-        old.map(|key| Step::new("read", Value::List(vec![Value::Int(key), Value::Nil])))
-            .collect()
+        old.map(|key| Step::new("read", Value::List(vec![Value::Int(key), Value::Nil]))).collect()
     }
 
     fn checker(&self) -> Box<dyn Checker> {

@@ -42,26 +42,19 @@ pub(super) async fn create(session: &Session, collection: &str) -> yunbase_clien
 }
 
 /// Deploys functions, also when they are there already.
-pub(super) async fn deploy(
-    session: &Session,
-    functions: Vec<Function>,
-) -> yunbase_client::Result<()> {
+pub(super) async fn deploy(session: &Session, functions: Vec<Function>) -> yunbase_client::Result<()> {
     let mut deployed = Vec::new();
     for function in functions {
         let path = format!("packages/{}.tar", function.name);
         // Memory takes whatever is written to it; and what is no package is refused by the cluster, which says so.
-        let package =
-            package(&[("index.js", function.index_js), ("marks.js", MARKS_JS)]).unwrap_or_default();
+        let package = package(&[("index.js", function.index_js), ("marks.js", MARKS_JS)]).unwrap_or_default();
         let storage = session.client.storage();
         let stored = storage.put_bytes(NewFile::at(&path), package).await?;
         deployed.push(DeployedFunction {
             name: function.name.to_owned(),
             package_path: path,
             package_version: stored.file.version,
-            config: Some(FunctionConfig {
-                timeout_s: TIMEOUT_S,
-                ..function.config
-            }),
+            config: Some(FunctionConfig { timeout_s: TIMEOUT_S, ..function.config }),
             force: true,
             ..DeployedFunction::default()
         });
@@ -86,9 +79,7 @@ fn package(files: &[(&str, &str)]) -> std::io::Result<Vec<u8>> {
 pub(super) type Marks = Vec<Vec<String>>;
 
 /// All documents with marks, by `_id`.
-pub(super) async fn marks(
-    collection: &Collection<Document>,
-) -> yunbase_client::Result<Vec<(String, Marks)>> {
+pub(super) async fn marks(collection: &Collection<Document>) -> yunbase_client::Result<Vec<(String, Marks)>> {
     let documents = collection.find(filter::all()).all().await?;
     let marked = |document: &Document| {
         let id = document.get_str("_id").unwrap_or_default().to_owned();

@@ -61,11 +61,7 @@ impl Turns {
     /// The document that the client has in this turn. Its place alone decides everything about it, so that a client knows
     /// what it asks for whatever became of the steps before.
     fn guest(&self, place: Place, turn: u64) -> Guest {
-        let number = Place {
-            step: turn,
-            ..place
-        }
-        .unique();
+        let number = Place { step: turn, ..place }.unique();
         let seat = |from: i64| {
             let mixed = from.wrapping_mul(0x5851_f42d_4c95_7f2d).rotate_right(33);
             self.seats.start + mixed.rem_euclid(self.seats.end - self.seats.start)
@@ -74,20 +70,14 @@ impl Turns {
             0 => seat(-1 - i64::try_from(turn).unwrap_or(0)),
             _ => seat(number * 2),
         };
-        Guest {
-            id: (self.id)(number),
-            seats: [first, seat(number * 2 + 1)],
-        }
+        Guest { id: (self.id)(number), seats: [first, seat(number * 2 + 1)] }
     }
 
     /// What a client does next: each of its documents comes, moves to another seat, and mostly goes a few turns later;
     /// meanwhile it is looked for by its seat.
     pub(super) fn next(&self, rng: &mut StdRng, place: Place) -> Step {
         let (turn, phase) = (place.step / PHASES, place.step % PHASES);
-        let Guest {
-            id,
-            seats: [first, second],
-        } = self.guest(place, turn);
+        let Guest { id, seats: [first, second] } = self.guest(place, turn);
         match phase {
             0 => return Step::new("insert", Value::ints([id, first])),
             1 => return Step::new("update", Value::ints([id, first, second])),
@@ -110,10 +100,9 @@ impl Turns {
 pub(super) async fn carry_out(seats: &Collection<Document>, step: &Step) -> Outcome {
     let changed = match (step.f, step.value.as_list()) {
         ("find", Some([Value::Int(seat), _])) => return find(seats, *seat).await,
-        ("insert", Some([Value::Int(id), Value::Int(seat)])) => seats
-            .insert_one(&doc! { "_id": *id, "seat": *seat })
-            .await
-            .map(|_| 1),
+        ("insert", Some([Value::Int(id), Value::Int(seat)])) => {
+            seats.insert_one(&doc! { "_id": *id, "seat": *seat }).await.map(|_| 1)
+        }
         ("update", Some([Value::Int(id), Value::Int(old), Value::Int(new)])) => {
             let held = filter::id(*id).and(filter::eq("seat", *old));
             let updated = seats.update_one(held, update::set("seat", *new)).await;
@@ -132,9 +121,7 @@ pub(super) async fn carry_out(seats: &Collection<Document>, step: &Step) -> Outc
 async fn find(seats: &Collection<Document>, seat: i64) -> Outcome {
     match seats.find(filter::eq("seat", seat)).all().await {
         Ok(found) => {
-            let ids = found
-                .iter()
-                .filter_map(|document| document.get("_id").and_then(Bson::as_i64));
+            let ids = found.iter().filter_map(|document| document.get("_id").and_then(Bson::as_i64));
             Outcome::Ok(Value::List(vec![Value::Int(seat), Value::ints(ids)]))
         }
         Err(error) if is_broken(&error) => {
@@ -162,10 +149,7 @@ pub(super) async fn both_ways(
     let mut index = Vec::new();
     for from in seats.step_by(usize::try_from(part).unwrap_or(1)) {
         let narrow = filter::gte("seat", from).and(filter::lt("seat", from + part));
-        let found = documents
-            .find(narrow)
-            .sort_by("seat")
-            .page_documents(PAGE_DOCUMENTS);
+        let found = documents.find(narrow).sort_by("seat").page_documents(PAGE_DOCUMENTS);
         let read = async {
             let plan = found.explain().await?;
             Ok((plan, found.all().await?))
@@ -183,11 +167,7 @@ pub(super) async fn both_ways(
         }
         index.extend(found);
     }
-    let scan = documents
-        .find(filter::all())
-        .page_documents(PAGE_DOCUMENTS)
-        .all()
-        .await?;
+    let scan = documents.find(filter::all()).page_documents(PAGE_DOCUMENTS).all().await?;
     let members = [("scan", pairs(&scan)), ("index", pairs(&index))];
     let named = members.map(|(name, pairs)| (name.to_owned(), pairs));
     Ok(Some(Value::Map(named.into())))
@@ -226,9 +206,7 @@ impl Workload for Index {
         Box::pin(async move {
             session.client.create_collection(COLLECTION).await?;
             let seats = session.client.collection::<Document>(COLLECTION);
-            seats
-                .create_index(&Definition::ascending("seat").named(NAME).unique())
-                .await
+            seats.create_index(&Definition::ascending("seat").named(NAME).unique()).await
         })
     }
 
@@ -265,14 +243,8 @@ mod tests {
 
     fn steps(turns: &Turns, client: u64, count: u64) -> Vec<Step> {
         let mut rng = StdRng::seed_from_u64(1);
-        let place = |step| Place {
-            client,
-            clients: CLIENTS,
-            step,
-        };
-        (0..count)
-            .map(|step| turns.next(&mut rng, place(step)))
-            .collect()
+        let place = |step| Place { client, clients: CLIENTS, step };
+        (0..count).map(|step| turns.next(&mut rng, place(step))).collect()
     }
 
     fn of<'s>(steps: &'s [Step], f: &str) -> Vec<&'s [Value]> {
@@ -282,10 +254,7 @@ mod tests {
 
     #[test]
     fn a_document_goes_some_turns_after_it_came_but_for_those_that_stay() {
-        let turns = Turns {
-            kept_every: 3,
-            ..Index::turns()
-        };
+        let turns = Turns { kept_every: 3, ..Index::turns() };
         let steps = steps(&turns, 1, 40 * PHASES);
         let came = of(&steps, "insert");
         let gone = of(&steps, "remove");
@@ -304,10 +273,7 @@ mod tests {
     fn in_a_rush_all_clients_want_the_same_seat() {
         let wanted = |client| {
             let steps = steps(&Index::turns(), client, 20 * PHASES);
-            let seats: Vec<Value> = of(&steps, "insert")
-                .iter()
-                .map(|came| came[1].clone())
-                .collect();
+            let seats: Vec<Value> = of(&steps, "insert").iter().map(|came| came[1].clone()).collect();
             seats
         };
         let (one, other) = (wanted(0), wanted(2));

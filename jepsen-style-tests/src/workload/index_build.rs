@@ -87,10 +87,7 @@ impl Workload for IndexBuild {
                 "check" => return compared(check(&built).await),
                 _ => return carry_out(&built, step).await,
             };
-            outcome.map_or_else(
-                |error| Outcome::of_error(&error),
-                |()| Outcome::Ok(Value::Nil),
-            )
+            outcome.map_or_else(|error| Outcome::of_error(&error), |()| Outcome::Ok(Value::Nil))
         })
     }
 

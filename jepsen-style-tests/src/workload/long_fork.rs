@@ -27,15 +27,9 @@ fn id(key: i64) -> String {
 /// The keys of a group with their values, `[[k v] ...]`.
 async fn read(session: &Session, keys: &[i64]) -> yunbase_client::Result<Value> {
     let names: Vec<String> = keys.iter().copied().map(id).collect();
-    let found = session
-        .client
-        .collection::<Document>(COLLECTION)
-        .find(filter::is_in("_id", names))
-        .all()
-        .await?;
+    let found = session.client.collection::<Document>(COLLECTION).find(filter::is_in("_id", names)).all().await?;
     let of_key = |key: i64| {
-        let is_it =
-            |document: &&Document| document.get_str("_id").is_ok_and(|name| name == id(key));
+        let is_it = |document: &&Document| document.get_str("_id").is_ok_and(|name| name == id(key));
         let document = found.iter().find(is_it);
         document.and_then(|document| document.get("v").and_then(Bson::as_i64))
     };
@@ -73,8 +67,7 @@ impl Workload for LongFork {
             true => (group - 1).max(0),
             false => group,
         };
-        let reads = (group * GROUP..(group + 1) * GROUP)
-            .map(|key| Value::List(vec![Value::Int(key), Value::Nil]));
+        let reads = (group * GROUP..(group + 1) * GROUP).map(|key| Value::List(vec![Value::Int(key), Value::Nil]));
         Step::new("read", Value::List(reads.collect()))
     }
 

@@ -46,9 +46,7 @@ impl Workload for Monotonic {
                     .update_one(filter::id(COUNTER), update::inc("n", 1_i64))
                     .await
                     .map(|_| step.value.clone()),
-                _ => value(session, COUNTER)
-                    .await
-                    .map(|n| of(COUNTER, Value::Int(n))),
+                _ => value(session, COUNTER).await.map(|n| of(COUNTER, Value::Int(n))),
             };
             outcome.map_or_else(|error| Outcome::of_error(&error), Outcome::Ok)
         })

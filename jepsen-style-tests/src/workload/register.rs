@@ -61,8 +61,7 @@ impl Workload for Register {
             let id = id(*key);
             let outcome = match (step.f, argument) {
                 ("read", _) => registers.get(id).await.map(|document| {
-                    let value =
-                        document.and_then(|document| document.get("v").and_then(Bson::as_i64));
+                    let value = document.and_then(|document| document.get("v").and_then(Bson::as_i64));
                     Ok(value.map_or(Value::Nil, Value::Int))
                 }),
                 ("write", Value::Int(value)) => registers
@@ -113,11 +112,7 @@ mod tests {
         let last = Register.last();
         // As many as in a run of a minute.
         for step in 0..2_000 {
-            let place = Place {
-                client: 0,
-                clients: 10,
-                step,
-            };
+            let place = Place { client: 0, clients: 10, step };
             let next = Register.next(&mut rng, place);
             let key = next.value.as_list().expect("a key and more")[0].clone();
             let read = Step::new("read", Value::List(vec![key, Value::Nil]));

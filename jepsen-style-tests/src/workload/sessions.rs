@@ -41,17 +41,10 @@ fn step(f: &'static str, key: i64, value: Value) -> Step {
     Step::new(f, Value::List(vec![Value::Int(key), value]))
 }
 
-async fn post(
-    session: &Session,
-    action: &str,
-    key: i64,
-    body: serde_json::Value,
-) -> Result<serde_json::Value, Failed> {
+async fn post(session: &Session, action: &str, key: i64, body: serde_json::Value) -> Result<serde_json::Value, Failed> {
     let path = format!("/auth/v1/{action}?client_id={}", session.env());
     let device = format!("device-{}", key % DEVICES);
-    (session.http)
-        .request("POST", &path, &[("x-device-id", &device)], Some(body))
-        .await
+    session.http.request("POST", &path, &[("x-device-id", &device)], Some(body)).await
 }
 
 impl Sessions {
@@ -67,14 +60,8 @@ impl Sessions {
                 Ok(1)
             }
             (_, None) => Err(Failed::Refused("not signed in".to_owned())),
-            (Value::Nil, Some(tokens)) => session
-                .http
-                .accepts(&tokens.access, COLLECTION)
-                .await
-                .map(i64::from),
-            (_, Some(tokens)) => post(session, "revoke", key, json!({ "token": tokens.refresh }))
-                .await
-                .map(|_| 0),
+            (Value::Nil, Some(tokens)) => session.http.accepts(&tokens.access, COLLECTION).await.map(i64::from),
+            (_, Some(tokens)) => post(session, "revoke", key, json!({ "token": tokens.refresh })).await.map(|_| 0),
         }
     }
 }
@@ -98,13 +85,7 @@ impl Workload for Sessions {
             return step("write", steps / STEPS_PER_SESSION, Value::Int(1));
         }
         let back = rng.random_range(0..SESSIONS) as usize;
-        let key = self
-            .tokens
-            .lock()
-            .keys()
-            .nth_back(back)
-            .copied()
-            .unwrap_or(0);
+        let key = self.tokens.lock().keys().nth_back(back).copied().unwrap_or(0);
         match rng.random_range(0..STEPS_PER_SESSION / 2) {
             0 => step("write", key, Value::Int(0)),
             _ => step("read", key, Value::Nil),

@@ -17,16 +17,8 @@ pub(super) const COLLECTION: &str = "elements";
 pub(super) struct Set;
 
 /// The values of the field `n` of all documents of a collection, ascending.
-pub(super) async fn numbers(
-    session: &Session,
-    collection: &str,
-) -> yunbase_client::Result<Vec<i64>> {
-    let documents = session
-        .client
-        .collection::<Document>(collection)
-        .find(filter::all())
-        .all()
-        .await?;
+pub(super) async fn numbers(session: &Session, collection: &str) -> yunbase_client::Result<Vec<i64>> {
+    let documents = session.client.collection::<Document>(collection).find(filter::all()).all().await?;
     let number = |document: &Document| document.get("n").and_then(Bson::as_i64);
     let mut numbers: Vec<i64> = documents.iter().filter_map(number).collect();
     numbers.sort_unstable();

@@ -28,24 +28,9 @@ struct Timer {
 
 /// Two functions, one of them with two timers. The periods divide a minute, so all due times are multiples of them.
 static TIMERS: [Timer; 3] = [
-    Timer {
-        function: "clock",
-        name: "every-second",
-        cron: "* * * * * * *",
-        period_ms: 1000,
-    },
-    Timer {
-        function: "clock",
-        name: "every-other-second",
-        cron: "*/2 * * * * * *",
-        period_ms: 2000,
-    },
-    Timer {
-        function: "slow-clock",
-        name: "every-third-second",
-        cron: "*/3 * * * * * *",
-        period_ms: 3000,
-    },
+    Timer { function: "clock", name: "every-second", cron: "* * * * * * *", period_ms: 1000 },
+    Timer { function: "clock", name: "every-other-second", cron: "*/2 * * * * * *", period_ms: 2000 },
+    Timer { function: "slow-clock", name: "every-third-second", cron: "*/3 * * * * * *", period_ms: 3000 },
 ];
 /// Due times that are later than this may be passed over.
 const LATE_MAX: Duration = Duration::from_secs(60);
@@ -75,11 +60,7 @@ fn entry(id: &str, marks: &[Vec<String>]) -> Option<Value> {
             return None;
         };
         let at = Value::Int(at.parse().ok()?);
-        Some(Value::List(vec![
-            Value::keyword(mark),
-            Value::Text(run.clone()),
-            at,
-        ]))
+        Some(Value::List(vec![Value::keyword(mark), Value::Text(run.clone()), at]))
     };
     let marks: Option<Vec<_>> = marks.iter().map(mark).collect();
     let (timer, due) = (Value::Text(timer.to_owned()), Value::Int(due.parse().ok()?));
@@ -89,14 +70,9 @@ fn entry(id: &str, marks: &[Vec<String>]) -> Option<Value> {
 /// Whether a timer has a run that ended, of a due time behind `since_ms`.
 fn has_run(timer: &Timer, since_ms: i64, runs: &[(String, Marks)]) -> bool {
     runs.iter().any(|(id, marks)| {
-        let due = id
-            .strip_prefix(timer.name)
-            .and_then(|rest| rest.strip_prefix('/'));
-        due.and_then(|due| due.parse().ok())
-            .is_some_and(|due: i64| due >= since_ms)
-            && marks
-                .iter()
-                .any(|mark| mark.first().is_some_and(|word| word == "end"))
+        let due = id.strip_prefix(timer.name).and_then(|rest| rest.strip_prefix('/'));
+        due.and_then(|due| due.parse().ok()).is_some_and(|due: i64| due >= since_ms)
+            && marks.iter().any(|mark| mark.first().is_some_and(|word| word == "end"))
     })
 }
 
@@ -145,18 +121,12 @@ impl Workload for Timers {
                     cron: timer.cron.to_owned(),
                     ..TimerTrigger::default()
                 };
-                match functions
-                    .iter_mut()
-                    .find(|function| function.name == timer.function)
-                {
+                match functions.iter_mut().find(|function| function.name == timer.function) {
                     Some(function) => function.config.timers.push(trigger),
                     None => functions.push(Function {
                         name: timer.function,
                         index_js: INDEX_JS,
-                        config: FunctionConfig {
-                            timers: vec![trigger],
-                            ..FunctionConfig::default()
-                        },
+                        config: FunctionConfig { timers: vec![trigger], ..FunctionConfig::default() },
                     }),
                 }
             }
@@ -182,10 +152,7 @@ impl Workload for Timers {
                 return Outcome::Fail("not a step of this workload".into());
             };
             let of_name = |timer: &&Timer| Some(timer.name) == name.as_word();
-            let period_ms = TIMERS
-                .iter()
-                .find(of_name)
-                .map_or(1, |timer| timer.period_ms);
+            let period_ms = TIMERS.iter().find(of_name).map_or(1, |timer| timer.period_ms);
             let due = (now_ms() / period_ms - back) * period_ms;
             let id = format!("{}/{due}", name.as_word().unwrap_or_default());
             let runs = session.client.collection::<Document>(COLLECTION);

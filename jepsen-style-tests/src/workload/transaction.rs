@@ -32,13 +32,7 @@ pub(super) async fn make_collections(session: &Session) -> yunbase_client::Resul
 
 /// A transaction of some micro-operations, half of them reads and half of them `write`s of something unique, on keys
 /// from `keys_from` on, of which there are others after each `steps` steps.
-pub(super) fn draw(
-    rng: &mut StdRng,
-    place: Place,
-    write: &'static str,
-    keys_from: i64,
-    steps: i64,
-) -> Step {
+pub(super) fn draw(rng: &mut StdRng, place: Place, write: &'static str, keys_from: i64, steps: i64) -> Step {
     let generation = place.progress() / steps;
     let micros = (0..rng.random_range(1..=MICROS_MAX)).map(|at| {
         let key = Value::Int(keys_from + generation * KEYS + rng.random_range(0..KEYS));
@@ -59,10 +53,7 @@ pub(super) fn last(keys_from: i64) -> Vec<Step> {
     let read = |key| Value::List(vec![Value::keyword("r"), Value::Int(key), Value::Nil]);
     let generation = |number| {
         let first = keys_from + number * KEYS;
-        Step::new(
-            "txn",
-            Value::List((first..first + KEYS).map(read).collect()),
-        )
+        Step::new("txn", Value::List((first..first + KEYS).map(read).collect()))
     };
     (0..GENERATIONS_AT_THE_END).map(generation).collect()
 }
@@ -85,14 +76,7 @@ pub(super) async fn carry_out(http: &Http, micros: &Value, micro: &Micro<'_>) ->
         let Some([f, Value::Int(key), argument]) = each.as_list() else {
             return Outcome::Fail("not a micro-operation".into());
         };
-        match micro(
-            &transaction,
-            f.as_word().unwrap_or_default(),
-            *key,
-            argument,
-        )
-        .await
-        {
+        match micro(&transaction, f.as_word().unwrap_or_default(), *key, argument).await {
             Ok(result) => results.push(Value::List(vec![f.clone(), Value::Int(*key), result])),
             Err(failed) => {
                 transaction.rollback().await;
@@ -126,9 +110,7 @@ mod tests {
         let micros = |step: &Step| step.value.as_list().unwrap_or_default().to_vec();
         let steps: Vec<Step> = steps.into_iter().collect();
         let micros = steps.iter().flat_map(micros);
-        micros
-            .map(|micro| micro.as_list().expect("a micro-operation")[1].clone())
-            .collect()
+        micros.map(|micro| micro.as_list().expect("a micro-operation")[1].clone()).collect()
     }
 
     #[test]
@@ -137,11 +119,7 @@ mod tests {
             let workload = workload::by_name(name).expect("a workload");
             let mut rng = StdRng::seed_from_u64(1);
             // As many as in a run of 45 s.
-            let places = (0..14_000).map(|number| Place {
-                client: number % 10,
-                clients: 10,
-                step: number / 10,
-            });
+            let places = (0..14_000).map(|number| Place { client: number % 10, clients: 10, step: number / 10 });
             let used = keys(places.map(|place| workload.next(&mut rng, place)));
             assert!(used.len() > 100, "{name}");
             assert!(keys(workload.last()).is_superset(&used), "{name}");

@@ -48,10 +48,7 @@ fn entry(id: &str, marks: &[Vec<String>]) -> Option<Value> {
         Some(Value::ints([version.parse().ok()?, at.parse().ok()?]))
     };
     let marks: Option<Vec<_>> = marks.iter().map(mark).collect();
-    Some(Value::List(vec![
-        Value::Int(id.parse().ok()?),
-        Value::List(marks?),
-    ]))
+    Some(Value::List(vec![Value::Int(id.parse().ok()?), Value::List(marks?)]))
 }
 
 impl Triggers {
@@ -72,9 +69,7 @@ impl Triggers {
             (happened.difference(&delivered).count(), happened.len())
         };
         match self.patience.waits(missing) {
-            true => Outcome::Fail(format!(
-                "{missing} of {all} changes are still to be delivered"
-            )),
+            true => Outcome::Fail(format!("{missing} of {all} changes are still to be delivered")),
             false => Outcome::Ok(Value::List(given)),
         }
     }
@@ -91,11 +86,7 @@ fn changes(entry: &Value) -> Vec<(i64, i64)> {
 }
 
 /// What happens to the documents; whether there was one.
-async fn change(
-    changed: &Collection<Document>,
-    id: i64,
-    version: i64,
-) -> yunbase_client::Result<bool> {
+async fn change(changed: &Collection<Document>, id: i64, version: i64) -> yunbase_client::Result<bool> {
     match version % VERSIONS as i64 {
         1 => {
             let document = doc! { "_id": id, "v": version };
@@ -107,9 +98,7 @@ async fn change(
             changed.delete_one(before).await.map(|deleted| deleted > 0)
         }
         _ => {
-            let updated = changed
-                .update_one(filter::id(id), update::set("v", version))
-                .await;
+            let updated = changed.update_one(filter::id(id), update::set("v", version)).await;
             updated.map(|updated| updated.matched > 0)
         }
     }
@@ -137,10 +126,7 @@ impl Workload for Triggers {
             let function = Function {
                 name: "follower",
                 index_js: INDEX_JS,
-                config: FunctionConfig {
-                    changes: vec![trigger],
-                    ..FunctionConfig::default()
-                },
+                config: FunctionConfig { changes: vec![trigger], ..FunctionConfig::default() },
             };
             deploy(session, vec![function]).await
         })
@@ -149,11 +135,7 @@ impl Workload for Triggers {
     fn next(&self, rng: &mut StdRng, place: Place) -> Step {
         let (life, step) = (place.step / STEPS, place.step % STEPS);
         let document = |client, key| {
-            let place = Place {
-                client,
-                step: key,
-                ..place
-            };
+            let place = Place { client, step: key, ..place };
             place.unique()
         };
         if step >= VERSIONS {
@@ -162,15 +144,8 @@ impl Workload for Triggers {
             return Step::new("read", Value::List(vec![Value::Int(other), Value::Nil]));
         }
         let version = life / KEYS * VERSIONS + step + 1;
-        let f = if version.is_multiple_of(VERSIONS) {
-            "remove"
-        } else {
-            "write"
-        };
-        Step::new(
-            f,
-            Value::ints([document(place.client, life % KEYS), version as i64]),
-        )
+        let f = if version.is_multiple_of(VERSIONS) { "remove" } else { "write" };
+        Step::new(f, Value::ints([document(place.client, life % KEYS), version as i64]))
     }
 
     fn carry_out<'a>(&'a self, session: &'a Session, step: &'a Step) -> BoxFuture<'a, Outcome> {
@@ -178,23 +153,19 @@ impl Workload for Triggers {
             let changed = session.client.collection::<Document>(CHANGED);
             match step.value.as_list() {
                 None => self.given(session).await,
-                Some([Value::Int(id), Value::Int(version)]) => {
-                    match change(&changed, *id, *version).await {
-                        Ok(true) => {
-                            self.happened.lock().insert((*id, *version));
-                            Outcome::Ok(step.value.clone())
-                        }
-                        Ok(false) => Outcome::Fail("it is not there".into()),
-                        Err(error) => Outcome::of_error(&error),
+                Some([Value::Int(id), Value::Int(version)]) => match change(&changed, *id, *version).await {
+                    Ok(true) => {
+                        self.happened.lock().insert((*id, *version));
+                        Outcome::Ok(step.value.clone())
                     }
-                }
+                    Ok(false) => Outcome::Fail("it is not there".into()),
+                    Err(error) => Outcome::of_error(&error),
+                },
                 Some([Value::Int(id), _]) => match changed.get(*id).await {
                     Ok(document) => {
                         let version = document.and_then(|found| found.get("v")?.as_i64());
                         // Of a change whose outcome was unknown it is known now.
-                        self.happened
-                            .lock()
-                            .extend(version.map(|version| (*id, version)));
+                        self.happened.lock().extend(version.map(|version| (*id, version)));
                         let version = version.map_or(Value::Nil, Value::Int);
                         Outcome::Ok(Value::List(vec![Value::Int(*id), version]))
                     }

@@ -74,9 +74,7 @@ impl Workload for Ttl {
         Box::pin(async move {
             session.client.create_collection(COLLECTION).await?;
             let fleeting = session.client.collection::<Document>(COLLECTION);
-            fleeting
-                .create_index(&Definition::ascending("at").expire_after(LIFE))
-                .await
+            fleeting.create_index(&Definition::ascending("at").expire_after(LIFE)).await
         })
     }
 
@@ -84,15 +82,8 @@ impl Workload for Ttl {
         if place.step > 0 && rng.random_bool(0.5) {
             let back = rng.random_range(1..=place.step.min(STEPS_BACK));
             let client = rng.random_range(0..place.clients);
-            let other = Place {
-                client,
-                step: place.step - back,
-                ..place
-            };
-            return Step::new(
-                "read",
-                Value::List(vec![Value::Int(other.unique()), Value::Nil]),
-            );
+            let other = Place { client, step: place.step - back, ..place };
+            return Step::new("read", Value::List(vec![Value::Int(other.unique()), Value::Nil]));
         }
         // Some live longer than the run, and must be there to its end.
         let life_ms = match rng.random_bool(0.3) {

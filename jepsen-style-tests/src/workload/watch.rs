@@ -41,11 +41,7 @@ impl Watch {
     async fn told(&self) -> Outcome {
         let given_up = tokio::time::Instant::now() + SEAL_MAX;
         loop {
-            let told = self
-                .subscriber
-                .lock()
-                .as_ref()
-                .and_then(|one| one.told(SEAL));
+            let told = self.subscriber.lock().as_ref().and_then(|one| one.told(SEAL));
             match told {
                 Some(Ok(events)) => return Outcome::Ok(Value::List(events)),
                 // As bad as a lost event: see the judge.
@@ -71,14 +67,8 @@ async fn change(watched: &Collection<Document>, step: &Step) -> Outcome {
     };
     let changed = match (step.f, version) {
         ("remove", _) => watched.delete_one(filter::id(*id)).await,
-        (_, 1) => watched
-            .insert_one(&doc! { "_id": *id, "v": *version })
-            .await
-            .map(|_| 1),
-        _ => watched
-            .update_one(filter::id(*id), update::set("v", *version))
-            .await
-            .map(|updated| updated.matched),
+        (_, 1) => watched.insert_one(&doc! { "_id": *id, "v": *version }).await.map(|_| 1),
+        _ => watched.update_one(filter::id(*id), update::set("v", *version)).await.map(|updated| updated.matched),
     };
     match changed {
         Ok(0) => Outcome::Fail("it is not there".into()),
@@ -101,11 +91,7 @@ impl Workload for Watch {
             session.client.create_collection(COLLECTION).await?;
             let mut subscriber = self.subscriber.lock();
             if subscriber.is_none() {
-                *subscriber = Some(Subscriber::start(
-                    session.http.clone(),
-                    session.client.env(),
-                    COLLECTION,
-                ));
+                *subscriber = Some(Subscriber::start(session.http.clone(), session.client.env(), COLLECTION));
             }
             Ok(())
         })
@@ -114,11 +100,7 @@ impl Workload for Watch {
     fn next(&self, _rng: &mut StdRng, place: Place) -> Step {
         let turn = place.step / VERSIONS;
         let version = place.step % VERSIONS + 1;
-        let id = Place {
-            step: turn,
-            ..place
-        }
-        .unique();
+        let id = Place { step: turn, ..place }.unique();
         let f = match version == VERSIONS && id % STAYS != 0 {
             true => "remove",
             false => "write",
@@ -150,11 +132,7 @@ impl Workload for Watch {
     }
 
     fn last(&self) -> Vec<Step> {
-        vec![
-            Step::new("write", seal()),
-            Step::bare("final-read"),
-            Step::bare("watch"),
-        ]
+        vec![Step::new("write", seal()), Step::bare("final-read"), Step::bare("watch")]
     }
 
     fn checker(&self) -> Box<dyn Checker> {

@@ -28,11 +28,7 @@ fn write(database: &Database, log_index: &mut u64, op: Op) {
     let mut plan = WritePlan::new(ENV, op, None).unwrap();
     while let Step::Propose(command) = plan.next(database, NOW_MS, &|| false).unwrap() {
         *log_index += 1;
-        let entry = Entry {
-            log_index: *log_index,
-            position: 0,
-            payload: &command,
-        };
+        let entry = Entry { log_index: *log_index, position: 0, payload: &command };
         let replies = database.apply(&[entry], &log_index.to_le_bytes()).unwrap();
         plan.feed(&replies[0]).unwrap();
     }
@@ -49,18 +45,8 @@ fn document(number: usize) -> RawDocumentBuf {
 }
 
 fn measure(database: &Database, name: &str, pipeline: &[Document]) {
-    let op = Op::Aggregate {
-        collection: "people".into(),
-        pipeline: pipeline.iter().map(raw).collect(),
-        seed: 1,
-    };
-    let read = || {
-        black_box(
-            database
-                .read(ENV, &op, &Budget::new(&|| false), NOW_MS)
-                .unwrap(),
-        )
-    };
+    let op = Op::Aggregate { collection: "people".into(), pipeline: pipeline.iter().map(raw).collect(), seed: 1 };
+    let read = || black_box(database.read(ENV, &op, &Budget::new(&|| false), NOW_MS).unwrap());
     read();
     let (started, mut runs) = (Instant::now(), 0);
     while started.elapsed() < SPAN {
@@ -78,56 +64,34 @@ fn main() {
     let database = Database::open(Box::new(store), Options::default()).unwrap();
     let mut log_index = 0;
     let collection = || "people".to_owned();
-    let create = Op::CreateCollection {
-        collection: collection(),
-    };
+    let create = Op::CreateCollection { collection: collection() };
     write(&database, &mut log_index, create);
     for start in (0..DOCUMENTS).step_by(BATCH) {
-        let insert = Op::Insert {
-            collection: collection(),
-            documents: (start..start + BATCH).map(document).collect(),
-        };
+        let insert = Op::Insert { collection: collection(), documents: (start..start + BATCH).map(document).collect() };
         write(&database, &mut log_index, insert);
     }
     database.flush().unwrap();
-    measure(
-        &database,
-        "match without an index",
-        &[doc! { "$match": { "n": -1 } }],
-    );
+    measure(&database, "match without an index", &[doc! { "$match": { "n": -1 } }]);
     measure(
         &database,
         "match of text and a range without an index",
         &[doc! { "$match": { "city": "city-7", "age": { "$gte": 200 } } }],
     );
-    measure(
-        &database,
-        "group by 50 texts, count",
-        &[doc! { "$group": { "_id": "$city", "n": { "$sum": 1 } } }],
-    );
+    measure(&database, "group by 50 texts, count", &[doc! { "$group": { "_id": "$city", "n": { "$sum": 1 } } }]);
     measure(
         &database,
         "group by 90 numbers, sum and mean",
-        &[
-            doc! { "$group": { "_id": "$age", "n": { "$sum": "$n" }, "mean": { "$avg": "$score" } } },
-        ],
+        &[doc! { "$group": { "_id": "$age", "n": { "$sum": "$n" }, "mean": { "$avg": "$score" } } }],
     );
     measure(
         &database,
         "group by 90 numbers, computed sum",
         &[doc! { "$group": { "_id": "$age", "n": { "$sum": { "$multiply": ["$n", "$score"] } } } }],
     );
-    measure(
-        &database,
-        "first 10 of a sort",
-        &[doc! { "$sort": { "score": -1 } }, doc! { "$limit": 10 }],
-    );
+    measure(&database, "first 10 of a sort", &[doc! { "$sort": { "score": -1 } }, doc! { "$limit": 10 }]);
     measure(
         &database,
         "project a computed field, count",
-        &[
-            doc! { "$project": { "age": 1, "twice": { "$add": ["$n", "$n"] } } },
-            doc! { "$match": { "twice": -1 } },
-        ],
+        &[doc! { "$project": { "age": 1, "twice": { "$add": ["$n", "$n"] } } }, doc! { "$match": { "twice": -1 } }],
     );
 }

@@ -26,14 +26,8 @@ struct Bench {
 impl Bench {
     fn apply(&mut self, payload: &[u8]) {
         self.log_index += 1;
-        let entry = Entry {
-            log_index: self.log_index,
-            position: 0,
-            payload,
-        };
-        self.database
-            .apply(&[entry], &self.log_index.to_le_bytes())
-            .unwrap();
+        let entry = Entry { log_index: self.log_index, position: 0, payload };
+        self.database.apply(&[entry], &self.log_index.to_le_bytes()).unwrap();
     }
 
     fn run(&mut self, op: Op) {
@@ -92,13 +86,8 @@ fn main() {
     let shared = RocksShared::new(256 << 20, 128 << 20);
     let store = RocksStore::open(folder.path(), shared).unwrap();
     let database = Database::open(Box::new(store), Options::default()).unwrap();
-    let mut bench = Bench {
-        database,
-        log_index: 0,
-    };
-    bench.run(Op::CreateCollection {
-        collection: "c".into(),
-    });
+    let mut bench = Bench { database, log_index: 0 };
+    bench.run(Op::CreateCollection { collection: "c".into() });
     let numbers: Vec<_> = (0..DOCUMENTS).collect();
     for part in numbers.chunks(1000) {
         bench.run(Op::Insert {
@@ -113,10 +102,7 @@ fn main() {
             collection: "c".into(),
             index: IndexSpec {
                 name: path.into(),
-                fields: vec![IndexField {
-                    path: path.into(),
-                    descending: false,
-                }],
+                fields: vec![IndexField { path: path.into(), descending: false }],
                 unique,
             },
         });
@@ -131,8 +117,5 @@ fn main() {
     }
     bench.measure_reads("read by _id", |number| doc! { "_id": id(number) });
     bench.measure_reads("find 1 by index", |number| doc! { "score": number as i64 });
-    bench.measure_reads(
-        "find 1 by unique index",
-        |number| doc! { "name": format!("name-{number}") },
-    );
+    bench.measure_reads("find 1 by unique index", |number| doc! { "name": format!("name-{number}") });
 }

@@ -118,9 +118,7 @@ impl DocumentCache {
         let shard = self.memory.shards[self.memory.shard_of(key)].lock();
         let entry = shard.get(&KeyRef(self.store, key))?;
         let valid = Generation(self.cleared.load(SeqCst))..=reader;
-        valid
-            .contains(&entry.since)
-            .then(|| entry.document.to_vec())
+        valid.contains(&entry.since).then(|| entry.document.to_vec())
     }
 
     /// Keeps a document that a reader has found in RocksDB, unless a write may have changed it since the reader began.
@@ -146,11 +144,7 @@ impl DocumentCache {
     }
 
     /// Updates the cache with `batch`, which `write` then stores.
-    pub(crate) fn write(
-        &self,
-        batch: &WriteBatch,
-        write: impl FnOnce() -> StorageResult<()>,
-    ) -> StorageResult<()> {
+    pub(crate) fn write(&self, batch: &WriteBatch, write: impl FnOnce() -> StorageResult<()>) -> StorageResult<()> {
         let _writing = self.writing.lock();
         let next = self.finished.load(SeqCst) + 1;
         let mut ranges = batch.deleted_ranges.iter();

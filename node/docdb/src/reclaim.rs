@@ -13,9 +13,7 @@ use std::ops::ControlFlow;
 use std::time::{Duration, Instant};
 
 use parking_lot::Mutex;
-use rocksdb::{
-    BottommostLevelCompaction, CompactOptions, DB, LiveFile, PerfContext, PerfMetric, Range,
-};
+use rocksdb::{BottommostLevelCompaction, CompactOptions, DB, LiveFile, PerfContext, PerfMetric, Range};
 
 use crate::kv::{Family, KeyRange, StorageError, StorageResult, WriteBatch, after_prefix};
 use crate::rocks::{column, engine, sum_property};
@@ -84,9 +82,7 @@ struct Notes {
 
 impl Notes {
     fn of(&mut self, family: Family) -> impl Iterator<Item = (&Id, &mut Tombstones)> {
-        self.tombstones
-            .iter_mut()
-            .filter(move |(id, _)| id.0 == family)
+        self.tombstones.iter_mut().filter(move |(id, _)| id.0 == family)
     }
 
     fn cover(&mut self, family: Family, first: &[u8], last: &[u8]) -> Option<&mut Tombstones> {
@@ -150,13 +146,7 @@ impl Reclaimer {
     }
 
     /// Notes a scan from `first` to `last` that stepped over `tombstones` for `entries` live ones.
-    pub(crate) fn scanned(
-        &self,
-        family: Family,
-        (first, last): (&[u8], &[u8]),
-        tombstones: u64,
-        entries: u64,
-    ) {
+    pub(crate) fn scanned(&self, family: Family, (first, last): (&[u8], &[u8]), tombstones: u64, entries: u64) {
         if tombstones >= SCAN_TOMBSTONES_MIN.max(entries)
             && let Some(noted) = self.notes.lock().cover(family, first, last)
         {
@@ -184,13 +174,8 @@ impl Reclaimer {
                 ranges.extend(found.into_iter().map(|range| (family, range)));
             }
             for (family, range) in ranges {
-                (work.tasks).retain(|task| task.family != family || task.range != range);
-                work.tasks.push_back(Task {
-                    family,
-                    range,
-                    sequence: db.latest_sequence_number(),
-                    not_before: now,
-                });
+                work.tasks.retain(|task| task.family != family || task.range != range);
+                work.tasks.push_back(Task { family, range, sequence: db.latest_sequence_number(), not_before: now });
             }
         }
         while let Some(at) = work.tasks.iter().position(|task| task.not_before <= now)
@@ -229,8 +214,7 @@ impl Reclaimer {
             let mut bytes_min = BYTES_MIN[usize::from(is_short)];
             if family == Family::Changes {
                 // A full change log loses a segment with each one that it gains, and those writes compact it anyway.
-                let size =
-                    db.property_int_value_cf(column(db, family)?, "rocksdb.live-sst-files-size");
+                let size = db.property_int_value_cf(column(db, family)?, "rocksdb.live-sst-files-size");
                 bytes_min = bytes_min.max(size.map_err(engine("read a size"))?.unwrap_or(0) / 4);
             }
             for gap in gaps(db, family)? {
@@ -243,12 +227,7 @@ impl Reclaimer {
     }
 
     /// Ranges in which tombstones have slowed scans, or have become a large share of the entries.
-    fn tombstone_ranges(
-        &self,
-        db: &DB,
-        family: Family,
-        is_short: bool,
-    ) -> StorageResult<Vec<KeyRange>> {
+    fn tombstone_ranges(&self, db: &DB, family: Family, is_short: bool) -> StorageResult<Vec<KeyRange>> {
         let mut candidates = Vec::new();
         for (id, noted) in self.notes.lock().of(family) {
             let is_settled = std::mem::replace(&mut noted.seen, noted.count) == noted.count;
@@ -266,10 +245,7 @@ impl Reclaimer {
         let mut ranges = Vec::new();
         for (id, noted, weighs) in candidates {
             if noted.steps * REWRITTEN_BYTES_PER_STEP > cost
-                || (weighs
-                    && self
-                        .weigh(db, &id, &noted, is_short)?
-                        .is_some_and(|worth| worth >= cost))
+                || (weighs && self.weigh(db, &id, &noted, is_short)?.is_some_and(|worth| worth >= cost))
             {
                 let mut notes = self.notes.lock();
                 ranges.extend(notes.tombstones.remove(&id).map(|noted| noted.span));
@@ -284,13 +260,7 @@ impl Reclaimer {
     }
 
     /// The bytes that may be rewritten to remove these tombstones. `None` if they are few, or live entries outweigh them.
-    fn weigh(
-        &self,
-        db: &DB,
-        id: &Id,
-        noted: &Tombstones,
-        is_short: bool,
-    ) -> StorageResult<Option<u64>> {
+    fn weigh(&self, db: &DB, id: &Id, noted: &Tombstones, is_short: bool) -> StorageResult<Option<u64>> {
         let (family, mode) = (id.0, usize::from(is_short));
         let bytes = stored_bytes(db, family, &noted.span)?;
         let is_large = noted.count >= DELETIONS_MIN || bytes >= BYTES_MIN[mode];
@@ -332,10 +302,7 @@ fn id_of(key: &[u8]) -> &[u8] {
 
 /// The keys from `first` to `last`, inclusive.
 fn span(first: &[u8], last: &[u8]) -> KeyRange {
-    KeyRange {
-        start: first.to_vec(),
-        end: [last, &[0]].concat(),
-    }
+    KeyRange { start: first.to_vec(), end: [last, &[0]].concat() }
 }
 
 fn widen(range: &mut KeyRange, first: &[u8], last: &[u8]) {
@@ -376,13 +343,7 @@ fn stored_bytes(db: &DB, family: Family, range: &KeyRange) -> StorageResult<u64>
 }
 
 /// Sums `weight` of the size of each live entry in `range`, and stops once that exceeds `max`.
-fn live(
-    db: &DB,
-    family: Family,
-    range: &KeyRange,
-    max: u64,
-    weight: fn(u64) -> u64,
-) -> StorageResult<u64> {
+fn live(db: &DB, family: Family, range: &KeyRange, max: u64, weight: fn(u64) -> u64) -> StorageResult<u64> {
     let mut options = scan_options(range);
     options.fill_cache(false);
     let mut rows = db.raw_iterator_cf_opt(column(db, family)?, options);
@@ -448,9 +409,7 @@ fn compact_piece(db: &DB, task: &Task) -> StorageResult<ControlFlow<Duration, Ve
     let mut piece = task.range.clone();
     piece.end = ends.fold(piece.end, Ord::min);
 
-    let free = yunbase_os::space(db.path())
-        .map_err(|error| StorageError::io("read the free space", error))?
-        .free_bytes;
+    let free = yunbase_os::space(db.path()).map_err(|error| StorageError::io("read the free space", error))?.free_bytes;
     let buffered = sum_property(db, "rocksdb.cur-size-all-mem-tables")?;
     let (keys, bytes) = inputs(&files, &piece);
     // Only live entries are written again, and counting them is worth its time if the files would not fit.

@@ -13,15 +13,11 @@ use std::sync::atomic::{AtomicU64, Ordering::Relaxed};
 use parking_lot::RwLock;
 use rocksdb::checkpoint::Checkpoint;
 use rocksdb::{
-    ColumnFamily, DB, DBRawIterator, FlushOptions, ReadOptions, ReadTier, Snapshot,
-    WriteBatch as RocksBatch,
+    ColumnFamily, DB, DBRawIterator, FlushOptions, ReadOptions, ReadTier, Snapshot, WriteBatch as RocksBatch,
 };
 
 use crate::document_cache::{DocumentCache, Generation};
-use crate::kv::{
-    Cursor, Direction, Family, KeyRange, StorageError, StorageResult, Store, StoreSize, View,
-    WriteBatch,
-};
+use crate::kv::{Cursor, Direction, Family, KeyRange, StorageError, StorageResult, Store, StoreSize, View, WriteBatch};
 use crate::reclaim::{Reclaimer, tombstones_skipped};
 use crate::rocks_options::{self, RocksShared};
 
@@ -62,19 +58,14 @@ struct Open {
 
 impl Open {
     fn new(db: DB, number: u64) -> Self {
-        Self {
-            db,
-            number,
-            reclaimer: Reclaimer::default(),
-        }
+        Self { db, number, reclaimer: Reclaimer::default() }
     }
 }
 
 impl RocksStore {
     /// Opens the store in `root`, creating it when there is none.
     pub fn open(root: &Path, shared: RocksShared) -> StorageResult<Self> {
-        fs::create_dir_all(root)
-            .map_err(|e| StorageError::io(format!("create {}", root.display()), e))?;
+        fs::create_dir_all(root).map_err(|e| StorageError::io(format!("create {}", root.display()), e))?;
         let number = match read_pointer(root)? {
             Some(number) => number,
             None => {
@@ -94,17 +85,13 @@ impl RocksStore {
 }
 
 fn open_db(folder: &Path, shared: &RocksShared) -> StorageResult<DB> {
-    (shared.grow_pools()).map_err(engine("start the background threads"))?;
+    shared.grow_pools().map_err(engine("start the background threads"))?;
     let options = rocks_options::database_options(shared);
-    DB::open_cf_descriptors(&options, folder, rocks_options::families(shared))
-        .map_err(engine("open the state"))
+    DB::open_cf_descriptors(&options, folder, rocks_options::families(shared)).map_err(engine("open the state"))
 }
 
 pub(crate) fn engine(action: &'static str) -> impl Fn(rocksdb::Error) -> StorageError {
-    move |error| StorageError::Engine {
-        action,
-        message: error.into_string(),
-    }
+    move |error| StorageError::Engine { action, message: error.into_string() }
 }
 
 /// The sum of a numeric property over all families.
@@ -134,12 +121,7 @@ struct RocksView<'a> {
 
 impl RocksView<'_> {
     /// Looks keys up in the memtables and the block cache.
-    fn get_from_blocks(
-        &self,
-        family: Family,
-        keys: &[&Vec<u8>],
-        bytes_max: usize,
-    ) -> Vec<Option<Vec<u8>>> {
+    fn get_from_blocks(&self, family: Family, keys: &[&Vec<u8>], bytes_max: usize) -> Vec<Option<Vec<u8>>> {
         let Ok(column) = column(self.db, family) else {
             return vec![None; keys.len()];
         };
@@ -147,15 +129,11 @@ impl RocksView<'_> {
         options.set_snapshot(&self.snapshot);
         // Reading from the disk could load a document of the largest size for every key.
         options.set_read_tier(ReadTier::BlockCache);
-        let values =
-            self.db
-                .batched_multi_get_cf_opt(column, keys.iter().copied(), false, &options);
+        let values = self.db.batched_multi_get_cf_opt(column, keys.iter().copied(), false, &options);
         // RocksDB reports a key whose block is not cached as an error or as an empty value.
         let values = values.into_iter().map(|value| {
             let value = value.ok()??;
-            (1..=bytes_max)
-                .contains(&value.len())
-                .then(|| value.to_vec())
+            (1..=bytes_max).contains(&value.len()).then(|| value.to_vec())
         });
         values.collect()
     }
@@ -164,23 +142,15 @@ impl RocksView<'_> {
 impl View for RocksView<'_> {
     fn get(&self, family: Family, key: &[u8]) -> StorageResult<Option<Vec<u8>>> {
         count_reads(1);
-        let read = || {
-            self.db
-                .get_cf_opt(column(self.db, family)?, key, &self.at_snapshot)
-                .map_err(engine("read a key"))
-        };
+        let read =
+            || self.db.get_cf_opt(column(self.db, family)?, key, &self.at_snapshot).map_err(engine("read a key"));
         match family {
             Family::Docs => self.documents.get_or_read(self.generation, key, read),
             _ => read(),
         }
     }
 
-    fn get_cached(
-        &self,
-        family: Family,
-        keys: &[Vec<u8>],
-        bytes_max: usize,
-    ) -> Vec<Option<Vec<u8>>> {
+    fn get_cached(&self, family: Family, keys: &[Vec<u8>], bytes_max: usize) -> Vec<Option<Vec<u8>>> {
         count_reads(keys.len());
         let documents = (family == Family::Docs).then_some(self.documents);
         let cached = |key: &Vec<u8>| {
@@ -189,8 +159,7 @@ impl View for RocksView<'_> {
         };
         let mut values: Vec<_> = keys.iter().map(cached).collect();
         let pairs = keys.iter().zip(&mut values);
-        let (missing, places): (Vec<_>, Vec<_>) =
-            pairs.filter(|(_, value)| value.is_none()).unzip();
+        let (missing, places): (Vec<_>, Vec<_>) = pairs.filter(|(_, value)| value.is_none()).unzip();
         if !missing.is_empty() {
             let found = self.get_from_blocks(family, &missing, bytes_max);
             for ((key, place), value) in missing.into_iter().zip(places).zip(found) {
@@ -203,22 +172,10 @@ impl View for RocksView<'_> {
         values
     }
 
-    fn scan<'a>(
-        &'a self,
-        family: Family,
-        range: &KeyRange,
-        direction: Direction,
-    ) -> Box<dyn Cursor + 'a> {
+    fn scan<'a>(&'a self, family: Family, range: &KeyRange, direction: Direction) -> Box<dyn Cursor + 'a> {
         count_reads(1);
-        let rows = if range.is_empty() {
-            None
-        } else {
-            column(self.db, family).ok()
-        }
-        .map(|column| {
-            self.snapshot
-                .raw_iterator_cf_opt(column, rocks_options::scan_options(range))
-        });
+        let rows = if range.is_empty() { None } else { column(self.db, family).ok() }
+            .map(|column| self.snapshot.raw_iterator_cf_opt(column, rocks_options::scan_options(range)));
         Box::new(RocksCursor {
             rows,
             direction,
@@ -256,7 +213,7 @@ impl Drop for RocksCursor<'_> {
             Direction::Forward => (start, reached.unwrap_or(end)),
             Direction::Backward => (reached.unwrap_or(start), end),
         };
-        (self.reclaimer).scanned(self.family, walked, self.tombstones, self.entries);
+        self.reclaimer.scanned(self.family, walked, self.tombstones, self.entries);
     }
 }
 
@@ -308,19 +265,11 @@ impl Cursor for RocksCursor<'_> {
     }
 
     fn key(&self) -> &[u8] {
-        self.rows
-            .as_ref()
-            .filter(|_| self.started)
-            .and_then(DBRawIterator::key)
-            .unwrap_or_default()
+        self.rows.as_ref().filter(|_| self.started).and_then(DBRawIterator::key).unwrap_or_default()
     }
 
     fn value(&self) -> &[u8] {
-        self.rows
-            .as_ref()
-            .filter(|_| self.started)
-            .and_then(DBRawIterator::value)
-            .unwrap_or_default()
+        self.rows.as_ref().filter(|_| self.started).and_then(DBRawIterator::value).unwrap_or_default()
     }
 }
 
@@ -328,13 +277,9 @@ impl Store for RocksStore {
     fn get(&self, family: Family, key: &[u8]) -> StorageResult<Option<Vec<u8>>> {
         count_reads(1);
         let open = self.open.read_recursive();
-        let read = || {
-            open.db
-                .get_cf(column(&open.db, family)?, key)
-                .map_err(engine("read a key"))
-        };
+        let read = || open.db.get_cf(column(&open.db, family)?, key).map_err(engine("read a key"));
         match family {
-            Family::Docs => (self.documents).get_or_read(self.documents.generation(), key, read),
+            Family::Docs => self.documents.get_or_read(self.documents.generation(), key, read),
             _ => read(),
         }
     }
@@ -375,9 +320,7 @@ impl Store for RocksStore {
         let open = self.open.read_recursive();
         // Its size is known well enough: growing it step by step would copy it several times.
         let changes = batch.changes.iter().flatten();
-        let bytes = changes
-            .map(|(key, value)| key.len() + value.as_ref().map_or(0, Vec::len) + 16)
-            .sum();
+        let bytes = changes.map(|(key, value)| key.len() + value.as_ref().map_or(0, Vec::len) + 16).sum();
         let mut rows = RocksBatch::with_capacity_bytes(bytes);
         for (family, range) in &batch.deleted_ranges {
             if !range.is_empty() {
@@ -398,9 +341,7 @@ impl Store for RocksStore {
             }
         }
         self.documents.write(batch, || {
-            open.db
-                .write_opt(rows, &rocks_options::write_options())
-                .map_err(engine("write a batch"))
+            open.db.write_opt(rows, &rocks_options::write_options()).map_err(engine("write a batch"))
         })?;
         open.reclaimer.written(batch);
         Ok(())
@@ -408,41 +349,28 @@ impl Store for RocksStore {
 
     fn flush(&self) -> StorageResult<()> {
         let open = self.open.read_recursive();
-        let columns = Family::ALL
-            .into_iter()
-            .map(|family| column(&open.db, family))
-            .collect::<StorageResult<Vec<_>>>()?;
+        let columns =
+            Family::ALL.into_iter().map(|family| column(&open.db, family)).collect::<StorageResult<Vec<_>>>()?;
         let mut options = FlushOptions::default();
         options.set_wait(true);
-        open.db
-            .flush_cfs_opt(&columns, &options)
-            .map_err(engine("flush the state"))
+        open.db.flush_cfs_opt(&columns, &options).map_err(engine("flush the state"))
     }
 
     fn checkpoint(&self, into: &Path) -> StorageResult<()> {
         let open = self.open.read_recursive();
         // RocksDB insists on making the folder itself.
-        fs::remove_dir(into)
-            .map_err(|e| StorageError::io("remove the empty checkpoint directory", e))?;
+        fs::remove_dir(into).map_err(|e| StorageError::io("remove the empty checkpoint directory", e))?;
         let checkpoint = Checkpoint::new(&open.db).map_err(engine("prepare a checkpoint"))?;
         // Never with a log size: without a write-ahead log that would silently leave out what is not flushed.
-        checkpoint
-            .create_checkpoint(into)
-            .map_err(engine("write a checkpoint"))
+        checkpoint.create_checkpoint(into).map_err(engine("write a checkpoint"))
     }
 
-    fn checkpoint_get(
-        &self,
-        folder: &Path,
-        family: Family,
-        key: &[u8],
-    ) -> StorageResult<Option<Vec<u8>>> {
+    fn checkpoint_get(&self, folder: &Path, family: Family, key: &[u8]) -> StorageResult<Option<Vec<u8>>> {
         let options = rocks_options::database_options(&self.shared);
         let families = rocks_options::families(&self.shared);
         let db = DB::open_cf_descriptors_read_only(&options, folder, families, false)
             .map_err(engine("open a checkpoint"))?;
-        db.get_cf(column(&db, family)?, key)
-            .map_err(engine("read a checkpoint"))
+        db.get_cf(column(&db, family)?, key).map_err(engine("read a checkpoint"))
     }
 
     fn restore(&self, from: &Path) -> StorageResult<()> {
@@ -494,10 +422,7 @@ fn read_pointer(root: &Path) -> StorageResult<Option<u64>> {
     let path = root.join(POINTER_FILE);
     match fs::read_to_string(&path) {
         Ok(text) => text.trim().parse().map(Some).map_err(|_| {
-            StorageError::corrupt(format!(
-                "{} does not contain a state directory number",
-                path.display()
-            ))
+            StorageError::corrupt(format!("{} does not contain a state directory number", path.display()))
         }),
         Err(error) if error.kind() == ErrorKind::NotFound => Ok(None),
         Err(error) => Err(StorageError::io(format!("read {}", path.display()), error)),
@@ -506,10 +431,7 @@ fn read_pointer(root: &Path) -> StorageResult<Option<u64>> {
 
 /// Replaces the pointer: a synced new file, a rename, a synced folder.
 fn write_pointer(root: &Path, number: u64) -> StorageResult<()> {
-    let (path, next) = (
-        root.join(POINTER_FILE),
-        root.join(format!("{POINTER_FILE}.new")),
-    );
+    let (path, next) = (root.join(POINTER_FILE), root.join(format!("{POINTER_FILE}.new")));
     let write = || {
         let mut file = fs::File::create(&next)?;
         writeln!(file, "{number}")?;
@@ -521,26 +443,18 @@ fn write_pointer(root: &Path, number: u64) -> StorageResult<()> {
 }
 
 fn sync_folder(folder: &Path) -> StorageResult<()> {
-    yunbase_os::sync_folder(folder)
-        .map_err(|e| StorageError::io(format!("sync {}", folder.display()), e))
+    yunbase_os::sync_folder(folder).map_err(|e| StorageError::io(format!("sync {}", folder.display()), e))
 }
 
 fn remove_folder(folder: &Path) -> StorageResult<()> {
-    yunbase_os::remove_folder(folder)
-        .map_err(|e| StorageError::io(format!("remove {}", folder.display()), e))
+    yunbase_os::remove_folder(folder).map_err(|e| StorageError::io(format!("remove {}", folder.display()), e))
 }
 
 fn remove_leftovers(root: &Path, current: u64) -> StorageResult<()> {
-    let list = || {
-        fs::read_dir(root)?
-            .map(|entry| Ok(entry?.path()))
-            .collect::<std::io::Result<Vec<_>>>()
-    };
+    let list = || fs::read_dir(root)?.map(|entry| Ok(entry?.path())).collect::<std::io::Result<Vec<_>>>();
     let keep = folder(root, current);
     for path in list().map_err(|e| StorageError::io(format!("list {}", root.display()), e))? {
-        let is_state = path
-            .file_name()
-            .is_some_and(|name| name.to_string_lossy().starts_with(FOLDER_PREFIX));
+        let is_state = path.file_name().is_some_and(|name| name.to_string_lossy().starts_with(FOLDER_PREFIX));
         if is_state && path != keep {
             remove_folder(&path)?;
         }

@@ -8,8 +8,8 @@ use std::sync::Arc;
 
 use parking_lot::Mutex;
 use rocksdb::{
-    BlockBasedOptions, Cache, ColumnFamilyDescriptor, DBCompressionType, Env, LogLevel, Options,
-    ReadOptions, WriteBufferManager, WriteOptions,
+    BlockBasedOptions, Cache, ColumnFamilyDescriptor, DBCompressionType, Env, LogLevel, Options, ReadOptions,
+    WriteBufferManager, WriteOptions,
 };
 
 use crate::document_cache::CacheMemory;
@@ -61,10 +61,7 @@ impl RocksShared {
     /// Only for file systems that can do it.
     #[must_use]
     pub fn with_direct_writes(self, direct_writes: bool) -> Self {
-        Self {
-            direct_writes,
-            ..self
-        }
+        Self { direct_writes, ..self }
     }
 
     /// Bytes in the block cache and the document cache.
@@ -230,10 +227,7 @@ mod tests {
     #[test]
     fn the_filter_of_a_large_file_stays_in_the_smallest_cache() {
         const KEYS: u32 = 400_000;
-        let (folder, shared) = (
-            tempfile::tempdir().unwrap(),
-            RocksShared::new(16 << 20, 16 << 20),
-        );
+        let (folder, shared) = (tempfile::tempdir().unwrap(), RocksShared::new(16 << 20, 16 << 20));
         let mut options = family_options(Family::Index, &shared);
         options.create_if_missing(true);
         let (mut writer, file) = (SstFileWriter::create(&options), folder.path().join("keys"));

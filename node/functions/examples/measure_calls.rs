@@ -74,13 +74,7 @@ fn report(what: &str, mut times: Vec<Duration>) {
     println!("{what}: min {min:.1?}, p50 {p50:.1?}, p99 {p99:.1?}");
 }
 
-async fn cold(
-    runner: &Runner,
-    packages: &Path,
-    kind: &str,
-    text: &str,
-    ready: usize,
-) -> Outcome<()> {
+async fn cold(runner: &Runner, packages: &Path, kind: &str, text: &str, ready: usize) -> Outcome<()> {
     let mut times = Vec::new();
     for number in 0..COLD_CALLS {
         let version = version(packages, &format!("{kind}-{number}"), text)?;
@@ -125,10 +119,7 @@ async fn measure() -> Outcome<()> {
     })
     .await?;
 
-    let functions = [
-        version(&packages, "one", ECHO)?,
-        version(&packages, "two", ECHO)?,
-    ];
+    let functions = [version(&packages, "one", ECHO)?, version(&packages, "two", ECHO)?];
     let [one, two] = &functions;
     call(&runner, one).await?;
     call(&runner, two).await?;
@@ -153,24 +144,14 @@ async fn measure() -> Outcome<()> {
         });
         let all = join_all(callers).await.len() * WARM_CALLS;
         let rate = all as f64 / begin.elapsed().as_secs_f64();
-        println!(
-            "two workers, {} callers: {rate:.0} calls/s",
-            all / WARM_CALLS
-        );
+        println!("two workers, {} callers: {rate:.0} calls/s", all / WARM_CALLS);
     }
 
     let kinds = if preload.is_some() { 2 } else { 1 };
     let ready = kinds * RunnerLimits::default().prewarmed;
     cold(&runner, &packages, "cold call", ECHO, ready).await?;
     if preload.is_some() {
-        cold(
-            &runner,
-            &packages,
-            "cold call with wx-server-sdk",
-            WITH_SDK,
-            ready,
-        )
-        .await?;
+        cold(&runner, &packages, "cold call with wx-server-sdk", WITH_SDK, ready).await?;
     }
     runner.stop(Instant::now() + Duration::from_secs(5)).await;
     Ok(())

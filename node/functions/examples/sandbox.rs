@@ -13,8 +13,7 @@ use yunbase_functions::probes;
 use yunbase_functions::sandbox::{Isolation, Launcher, Sandbox, SandboxOptions, inside};
 
 /// Says that it runs, and waits.
-const WORKER: &str =
-    "const host = new (require('net').Socket)({ fd: 0 }); host.write('!'); host.resume();";
+const WORKER: &str = "const host = new (require('net').Socket)({ fd: 0 }); host.write('!'); host.resume();";
 const ROUNDS: u32 = 30;
 const INSIDE: &str = "inside";
 
@@ -29,9 +28,7 @@ fn main() -> ExitCode {
         "namespaces" => Isolation::Namespaces,
         _ => Isolation::Full,
     };
-    let told = tokio::runtime::Runtime::new()
-        .map_err(Into::into)
-        .and_then(|runtime| runtime.block_on(tell(isolation)));
+    let told = tokio::runtime::Runtime::new().map_err(Into::into).and_then(|runtime| runtime.block_on(tell(isolation)));
     match told {
         Ok(()) => ExitCode::SUCCESS,
         Err(error) => {
@@ -43,18 +40,12 @@ fn main() -> ExitCode {
 
 async fn tell(isolation: Isolation) -> Result<(), Box<dyn Error>> {
     let folder = tempfile::tempdir()?;
-    let (scripts, packages) = (
-        folder.path().join("scripts"),
-        folder.path().join("packages"),
-    );
+    let (scripts, packages) = (folder.path().join("scripts"), folder.path().join("packages"));
     std::fs::create_dir_all(&scripts)?;
     std::fs::create_dir_all(packages.join("one"))?;
     std::fs::write(scripts.join("worker.js"), WORKER)?;
     let launcher = Launcher::new(SandboxOptions {
-        node: std::env::args()
-            .nth(2)
-            .unwrap_or_else(|| "/usr/bin/node".into())
-            .into(),
+        node: std::env::args().nth(2).unwrap_or_else(|| "/usr/bin/node".into()).into(),
         launcher: vec![std::env::current_exe()?.into(), INSIDE.into()],
         scripts,
         packages,
@@ -88,11 +79,7 @@ async fn tell(isolation: Isolation) -> Result<(), Box<dyn Error>> {
         wait(&mut worker).await?;
         workers.push(worker);
     }
-    println!(
-        "memory of an idle worker, of {}: {} KiB",
-        workers.len(),
-        pss(std::process::id()) / workers.len()
-    );
+    println!("memory of an idle worker, of {}: {} KiB", workers.len(), pss(std::process::id()) / workers.len());
     drop(workers);
 
     for outcome in probes::run(&launcher).await? {

@@ -101,9 +101,7 @@ impl Activity {
         state.awaited += 1;
         let now = state.changed;
         match state.sees_everything() {
-            true => state
-                .informed
-                .max(now.checked_sub(BACKDATE_MAX).unwrap_or(now)),
+            true => state.informed.max(now.checked_sub(BACKDATE_MAX).unwrap_or(now)),
             false => now,
         }
     }
@@ -126,10 +124,7 @@ impl Activity {
         let mut state = self.0.lock();
         state.connections += 1;
         state.awaited += u32::from(is_to_cluster);
-        Connection {
-            activity: self.clone(),
-            is_to_cluster,
-        }
+        Connection { activity: self.clone(), is_to_cluster }
     }
 
     /// One of its requests is a call of another function, until the result is dropped.
@@ -140,25 +135,18 @@ impl Activity {
 
     pub(crate) fn doing(&self) -> Doing {
         let state = self.0.lock();
-        let is_writer = state
-            .wrote
-            .is_some_and(|wrote| wrote.elapsed() < WRITER_FOR);
+        let is_writer = state.wrote.is_some_and(|wrote| wrote.elapsed() < WRITER_FOR);
         match (state.computing_since, state.awaited) {
             (Some(_), _) => Doing::Computing,
             (None, 0) => Doing::AwaitingOutside(state.changed),
-            (None, _) if state.connections == 0 && state.nested == 0 && !is_writer => {
-                Doing::Querying
-            }
+            (None, _) if state.connections == 0 && state.nested == 0 && !is_writer => Doing::Querying,
             (None, _) => Doing::AwaitingCluster,
         }
     }
 
     pub(crate) fn counters(&self) -> Counters {
         let state = self.0.lock();
-        Counters {
-            effects: state.sees_everything().then_some(state.effects),
-            computed: state.computed,
-        }
+        Counters { effects: state.sees_everything().then_some(state.effects), computed: state.computed }
     }
 }
 

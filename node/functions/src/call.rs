@@ -157,14 +157,10 @@ pub enum Reason {
     #[error("the function cannot be loaded: {0}")]
     NotLoaded(String),
     /// It took longer than it may.
-    #[error(
-        "the function did not finish within its time limit of {0:?}; raise its timeout or reduce its run time"
-    )]
+    #[error("the function did not finish within its time limit of {0:?}; raise its timeout or reduce its run time")]
     TimedOut(Duration),
     /// It needed more memory than it may.
-    #[error(
-        "the function exceeded its memory limit of {0} MiB; raise the limit or reduce its memory use"
-    )]
+    #[error("the function exceeded its memory limit of {0} MiB; raise the limit or reduce its memory use")]
     OutOfMemory(u32),
     /// Its process ended during the call.
     #[error("the function's process exited during the call ({0})")]

@@ -85,15 +85,7 @@ impl fmt::Debug for Egress {
 /// Serves the proxy of one worker until it is dropped, and all its connections with it. `hosts`: the only ones that its function may
 /// reach, as `host`, `*.host` or `host:port`; empty = all that the policy allows. An entry that [`check_host`] refuses allows nothing.
 pub async fn serve(listener: TcpListener, policy: Arc<Policy>, hosts: Arc<[String]>) {
-    serve_observed(
-        listener,
-        Egress::new(policy),
-        String::new(),
-        hosts,
-        Activity::new(false),
-        None,
-    )
-    .await;
+    serve_observed(listener, Egress::new(policy), String::new(), hosts, Activity::new(false), None).await;
 }
 
 /// Like [`serve`], and records each connection in `activity`. `worker` is the first argument of [`OnBlocked`].

@@ -101,7 +101,7 @@ pub fn missing_runtime(folder: &Path) -> Option<String> {
 #[doc(hidden)]
 pub fn is_about_runtime(error: &str) -> bool {
     (error.contains("Cannot find") || error.contains("it needs the package"))
-        && (runtime::SHARED_PACKAGES.iter()).any(|name| error.contains(name))
+        && runtime::SHARED_PACKAGES.iter().any(|name| error.contains(name))
 }
 
 fn fatal(lack: Lack, lacks: &mut Vec<Lack>) -> String {

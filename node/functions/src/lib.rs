@@ -44,7 +44,5 @@ pub mod sandbox;
 pub mod server;
 mod worker;
 
-pub use call::{
-    CallError, Completion, Ended, Invocation, LateOutput, Level, LogLine, Reason, Version,
-};
+pub use call::{CallError, Completion, Ended, Invocation, LateOutput, Level, LogLine, Reason, Version};
 pub use runner::{Gateway, Runner, RunnerFacts, RunnerOptions};

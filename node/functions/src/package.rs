@@ -79,10 +79,7 @@ pub struct PackageLimits {
 impl Default for PackageLimits {
     /// Room for the largest `node_modules` that make sense in a function: `wx-server-sdk` alone has 6,000 files and 44 MB.
     fn default() -> Self {
-        Self {
-            entries_max: 100_000,
-            bytes_max: 500 << 20,
-        }
+        Self { entries_max: 100_000, bytes_max: 500 << 20 }
     }
 }
 
@@ -129,9 +126,6 @@ fn io(what: impl Display) -> impl FnOnce(std::io::Error) -> PackageError {
         ErrorKind::InvalidData | ErrorKind::InvalidInput | ErrorKind::UnexpectedEof => {
             PackageError::Refused(format!("{what}: {error}"))
         }
-        _ => PackageError::Io {
-            what: what.to_string(),
-            error,
-        },
+        _ => PackageError::Io { what: what.to_string(), error },
     }
 }

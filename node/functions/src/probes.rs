@@ -58,18 +58,14 @@ enum Line {
 
 /// Tries all attacks in a worker of this launcher. They do no harm where they succeed.
 pub async fn run(launcher: &Launcher) -> Result<Vec<ProbeOutcome>, SandboxError> {
-    let targets = Targets::new()
-        .await
-        .map_err(io_error("create the targets of the sandbox self-check"))?;
+    let targets = Targets::new().await.map_err(io_error("create the targets of the sandbox self-check"))?;
     let folder = targets.folder.path().canonicalize();
     let folder = folder.map_err(io_error("locate the targets of the sandbox self-check"))?;
     let launcher = launcher.with_folders(folder.join("scripts"), folder.join("packages"));
     let mut worker = launcher.launch().await?;
     worker.assign("own", MEMORY_MIB).await?;
     let channel = worker.channel.take();
-    let channel = channel.ok_or_else(|| {
-        io_error("run the sandbox self-check")(io::ErrorKind::NotConnected.into())
-    })?;
+    let channel = channel.ok_or_else(|| io_error("run the sandbox self-check")(io::ErrorKind::NotConnected.into()))?;
     let order = targets.order(worker.package_path());
     let mut signals = signal(SignalKind::from_raw(rustix::process::Signal::URG.as_raw()))
         .map_err(io_error("listen for the signal of the sandbox self-check"))?;
@@ -78,26 +74,16 @@ pub async fn run(launcher: &Launcher) -> Result<Vec<ProbeOutcome>, SandboxError>
     let trying = match tokio::time::timeout(TIMEOUT, attack).await {
         Ok(trying) => trying.map_err(io_error("read the results of the sandbox self-check"))?,
         Err(_) => {
-            return Err(io_error("run the sandbox self-check")(
-                io::ErrorKind::TimedOut.into(),
-            ));
+            return Err(io_error("run the sandbox self-check")(io::ErrorKind::TimedOut.into()));
         }
     };
     if let Some(name) = trying {
-        outcomes.push(ProbeOutcome {
-            name,
-            blocked: true,
-            detail: how_ended(&mut worker).await,
-        });
+        outcomes.push(ProbeOutcome { name, blocked: true, detail: how_ended(&mut worker).await });
     }
     // In a container the node has a low process id, which may also exist in the sandbox's own PID namespace.
-    let sent = outcomes
-        .iter_mut()
-        .find(|outcome| outcome.name == SIGNAL_PROBE && !outcome.blocked);
+    let sent = outcomes.iter_mut().find(|outcome| outcome.name == SIGNAL_PROBE && !outcome.blocked);
     if let Some(outcome) = sent
-        && tokio::time::timeout(SIGNAL_TIMEOUT, signals.recv())
-            .await
-            .is_err()
+        && tokio::time::timeout(SIGNAL_TIMEOUT, signals.recv()).await.is_err()
     {
         outcome.blocked = true;
         outcome.detail = "the signal did not reach the node".to_owned();
@@ -107,19 +93,11 @@ pub async fn run(launcher: &Launcher) -> Result<Vec<ProbeOutcome>, SandboxError>
 
 async fn how_ended(worker: &mut Sandbox) -> String {
     let ended = worker.ended().await;
-    if worker.is_out_of_memory() {
-        format!("{ended}, out of memory")
-    } else {
-        ended
-    }
+    if worker.is_out_of_memory() { format!("{ended}, out of memory") } else { ended }
 }
 
 /// Collects outcomes until the worker ends; returns the attack that it did not survive.
-async fn attack(
-    channel: UnixStream,
-    order: &str,
-    outcomes: &mut Vec<ProbeOutcome>,
-) -> io::Result<Option<String>> {
+async fn attack(channel: UnixStream, order: &str, outcomes: &mut Vec<ProbeOutcome>) -> io::Result<Option<String>> {
     let (reader, mut writer) = channel.into_split();
     writer.write_all(order.as_bytes()).await?;
     let mut lines = BufReader::new(reader).lines();
@@ -159,10 +137,7 @@ impl Targets {
         for folder in ["scripts", "packages/own", "packages/other"] {
             fs::create_dir_all(path.join(folder))?;
         }
-        fs::write(
-            path.join("scripts").join(WORKER_SCRIPT),
-            include_str!("probes/attacks.js"),
-        )?;
+        fs::write(path.join("scripts").join(WORKER_SCRIPT), include_str!("probes/attacks.js"))?;
         fs::write(path.join("packages/own/index.js"), "")?;
         fs::write(path.join("packages/other/index.js"), "const password = 1")?;
         fs::write(path.join("secret"), "secret")?;
@@ -250,14 +225,6 @@ mod tests {
         targets.sort_unstable();
         targets.dedup();
         // The sandbox's own mount point, the node's own process, and loopback with a port that `Targets` opened.
-        assert_eq!(
-            targets,
-            [
-                "/packages",
-                "/proc/${id}/environ",
-                "/proc/${id}/ns/pid",
-                "127.0.0.1"
-            ]
-        );
+        assert_eq!(targets, ["/packages", "/proc/${id}/environ", "/proc/${id}/ns/pid", "127.0.0.1"]);
     }
 }

@@ -115,18 +115,12 @@ impl std::fmt::Debug for Group {
 
 /// A call that was not taken by any worker.
 fn refused(reason: Reason) -> CallError {
-    CallError {
-        reason,
-        ended: None,
-    }
+    CallError { reason, ended: None }
 }
 
 /// A call whose worker was taken away without an answer: it may have begun.
 fn cut_off() -> CallError {
-    CallError {
-        reason: Reason::CutOff,
-        ended: Some(Box::default()),
-    }
+    CallError { reason: Reason::CutOff, ended: Some(Box::default()) }
 }
 
 fn unobserved(error: CallError) -> (Answer, Observed) {
@@ -164,11 +158,7 @@ impl Runner {
     /// Reports the connections that it blocks. Call it before any function runs.
     #[doc(hidden)]
     pub fn on_blocked(&self, tell: OnBlocked) {
-        self.pool
-            .prewarmed()
-            .egress()
-            .on_blocked
-            .get_or_init(|| tell);
+        self.pool.prewarmed().egress().on_blocked.get_or_init(|| tell);
     }
 
     /// Keeps what it learns about versions in `file`, across restarts. Call it before any function runs.
@@ -251,11 +241,7 @@ impl Runner {
     }
 
     /// Runs a function once. The call goes on and is counted when this is dropped.
-    pub async fn call(
-        &self,
-        version: &Arc<Version>,
-        invocation: Invocation,
-    ) -> Result<Completion, CallError> {
+    pub async fn call(&self, version: &Arc<Version>, invocation: Invocation) -> Result<Completion, CallError> {
         self.call_with(version, invocation, None).await
     }
 
@@ -284,18 +270,14 @@ impl Runner {
             return unobserved(refused(Reason::EventTooLarge { bytes, bytes_max }));
         }
         // A call that starts too late to finish would be killed with its worker, and the start of another would delay the rest.
-        let left = (invocation.deadline).saturating_duration_since(Instant::now());
+        let left = invocation.deadline.saturating_duration_since(Instant::now());
         let (mut job, answer) = self.job(invocation.deadline - left.min(version.timeout) / 2);
         (job.invocation, job.late_output, job.arrived) = (Some(invocation), late_output, arrived);
         self.run(version, job, answer).await
     }
 
     /// Loads a version, so that its first call is warm; tells why it cannot be loaded.
-    pub async fn prepare(
-        &self,
-        version: &Arc<Version>,
-        deadline: Instant,
-    ) -> Result<(), CallError> {
+    pub async fn prepare(&self, version: &Arc<Version>, deadline: Instant) -> Result<(), CallError> {
         let (job, answer) = self.job(deadline);
         self.run(version, job, answer).await.0.map(|_| ())
     }
@@ -358,12 +340,7 @@ impl Runner {
 
     /// Whether to refuse a call of `function` that has the queues in `forecast` before it. `is_meant` accepts its versions.
     #[doc(hidden)]
-    pub fn shed(
-        &self,
-        function: &str,
-        is_meant: impl Fn(&Version) -> bool,
-        forecast: Forecast,
-    ) -> Option<Bottleneck> {
+    pub fn shed(&self, function: &str, is_meant: impl Fn(&Version) -> bool, forecast: Forecast) -> Option<Bottleneck> {
         let shared = self.shared.shed(function, &is_meant, forecast);
         shared.or_else(|| self.pool.shed(is_meant, forecast))
     }

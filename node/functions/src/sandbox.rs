@@ -276,9 +276,10 @@ impl Launcher {
     ///
     /// It is [`Isolation::None`] wherever a function can read this process's files, even if its system calls are filtered.
     pub fn isolation(&self) -> Isolation {
-        let has_open_files = self.protections.iter().any(|protection| {
-            protection.name == "files" && matches!(protection.state, ProtectionState::Absent { .. })
-        });
+        let has_open_files = self
+            .protections
+            .iter()
+            .any(|protection| protection.name == "files" && matches!(protection.state, ProtectionState::Absent { .. }));
         if has_open_files {
             return Isolation::None;
         }
@@ -347,11 +348,7 @@ impl Sandbox {
     }
 
     /// Shows a shared worker a package at an unused `place` below [`PACKAGES_MAX`]. Returns where the worker finds it.
-    pub(crate) async fn add(
-        &mut self,
-        package: &str,
-        place: usize,
-    ) -> Result<PathBuf, SandboxError> {
+    pub(crate) async fn add(&mut self, package: &str, place: usize) -> Result<PathBuf, SandboxError> {
         match &mut self.inner {
             Inner::Open(open) => Ok(open.folder_of(package)),
             #[cfg(target_os = "linux")]

@@ -56,14 +56,7 @@ impl Endpoint {
             .http1_max_buf_size(SERVER_BUFFER_BYTES_MAX)
             .build(Connect(Arc::new(connector)));
         let (released, releases) = mpsc::unbounded_channel();
-        (
-            Arc::new(Self {
-                client,
-                port,
-                released,
-            }),
-            releases,
-        )
+        (Arc::new(Self { client, port, released }), releases)
     }
 }
 

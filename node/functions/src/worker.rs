@@ -117,21 +117,13 @@ enum Over {
 
 /// What comes before the event of a call: a byte of flags (`js/holds.js`), two lengths, then the identity and the context.
 fn head(job: &Job, invocation: &Invocation, timers: Timers, may_reuse: bool) -> Vec<u8> {
-    let flags = [u8::from(timers.was_late)
-        | (u8::from(may_reuse) << 1)
-        | (u8::from(job.holds_connections) << 2)];
+    let flags = [u8::from(timers.was_late) | (u8::from(may_reuse) << 1) | (u8::from(job.holds_connections) << 2)];
     let mut identity = Vec::with_capacity(IDENTITY_BYTES);
     // Strings can always be written to memory.
     let _ = serde_json::to_writer(&mut identity, &invocation.identity);
     let length = |bytes: &[u8]| u32::try_from(bytes.len()).unwrap_or(u32::MAX).to_le_bytes();
     let lengths = [length(&identity), length(&invocation.context)];
-    [
-        &flags,
-        lengths.as_flattened(),
-        &identity,
-        &invocation.context,
-    ]
-    .concat()
+    [&flags, lengths.as_flattened(), &identity, &invocation.context].concat()
 }
 
 fn timed_out(call: &Running) -> Reason {
@@ -150,14 +142,8 @@ async fn not_ready(sandbox: &mut Sandbox, pipes: &mut Pipes) -> SandboxError {
     let how = gone(sandbox).await;
     let output = pipes.last().await;
     let said = output.lines.iter().map(|line| line.text.as_str());
-    let said: Vec<_> = said
-        .filter(|text| !text.trim().is_empty())
-        .take(8)
-        .collect();
-    SandboxError::Refused(format!(
-        "Node.js did not become ready ({how}): {}",
-        said.join(" / ")
-    ))
+    let said: Vec<_> = said.filter(|text| !text.trim().is_empty()).take(8).collect();
+    SandboxError::Refused(format!("Node.js did not become ready ({how}): {}", said.join(" / ")))
 }
 
 /// A process that is ready for a function, or has one.
@@ -226,13 +212,7 @@ impl Worker {
     }
 
     /// Serves its connections to outside hosts: `connections_max` at once, or the usual number.
-    fn open_egress(
-        &mut self,
-        egress: &Arc<Egress>,
-        name: &str,
-        hosts: &[String],
-        connections_max: Option<usize>,
-    ) {
+    fn open_egress(&mut self, egress: &Arc<Egress>, name: &str, hosts: &[String], connections_max: Option<usize>) {
         if let Some(listener) = self.sandbox.egress.take() {
             let (egress, activity) = (egress.clone(), self.activity().clone());
             let proxy = crate::egress::serve_observed(
@@ -261,9 +241,7 @@ impl Worker {
             Ok(Ok(())) => {}
             Ok(Err(error)) => return Err(LoadError::Gone(error.to_string())),
             Err(_) => {
-                return Err(LoadError::Gone(
-                    "timed out assigning the package to the worker".into(),
-                ));
+                return Err(LoadError::Gone("timed out assigning the package to the worker".into()));
             }
         }
         let folder = self.sandbox.package_path().to_owned();
@@ -307,26 +285,16 @@ impl Worker {
             (Some(_), reason @ Reason::OutOfMemory(_)) if host.is_some() => reason,
             (Some(why), _) if host.is_some() => Reason::NotLoaded(self.with_last_lines(why)),
             (Some(why), _) => Reason::NotLoaded(why),
-            (None, Reason::Exited(how)) => {
-                Reason::NotLoaded(format!("its process exited while loading ({how})"))
-            }
+            (None, Reason::Exited(how)) => Reason::NotLoaded(format!("its process exited while loading ({how})")),
             (None, reason) => reason,
         };
         let output = std::mem::take(&mut self.strays);
         let ended = calls::ended(output, began.elapsed(), true, self.memory.kib);
-        Err(LoadError::Failed(CallError {
-            reason,
-            ended: Some(Box::new(ended)),
-        }))
+        Err(LoadError::Failed(CallError { reason, ended: Some(Box::new(ended)) }))
     }
 
     /// Serves what comes through `jobs` until nobody sends there any more and all calls are over, or until it breaks.
-    pub(crate) async fn serve(
-        mut self,
-        version: &Version,
-        mut jobs: mpsc::Receiver<Job>,
-        place: &Place,
-    ) {
+    pub(crate) async fn serve(mut self, version: &Version, mut jobs: mpsc::Receiver<Job>, place: &Place) {
         let loaded = Instant::now();
         let mut calls = Calls::default();
         let mut alarm = pin!(sleep_until(loaded.into()));
@@ -337,10 +305,7 @@ impl Worker {
             if calls.len() == 0 && !is_open {
                 break Over::Unused;
             }
-            let held_until = self
-                .hold
-                .filter(|_| calls.len() == 0)
-                .map(|hold| hold.until);
+            let held_until = self.hold.filter(|_| calls.len() == 0).map(|hold| hold.until);
             // Not in a fixed order: a flood of frames must not hide the alarm.
             let next = tokio::select! {
                 message = self.link.receive() => match message {
@@ -406,10 +371,7 @@ impl Worker {
         }
         if matches!(over, Over::Unused) {
             // The permit is held while the process stays.
-            let permit = self
-                .has_work_left()
-                .then(|| place.permit_to_drain())
-                .flatten();
+            let permit = self.has_work_left().then(|| place.permit_to_drain()).flatten();
             self.drain(permit.is_some()).await;
         }
         let how = self.end(&mut calls, is_asked).await;
@@ -461,14 +423,7 @@ impl Worker {
     }
 
     /// Sends a call to the process.
-    fn begin(
-        &mut self,
-        job: Job,
-        version: &Version,
-        loaded: Instant,
-        calls: &mut Calls,
-        place: &Place,
-    ) {
+    fn begin(&mut self, job: Job, version: &Version, loaded: Instant, calls: &mut Calls, place: &Place) {
         // The pool has counted this call already, so the place that is freed here is not offered to another.
         if self.hold.take().is_some()
             && let Some(other) = place.done()
@@ -523,10 +478,7 @@ impl Worker {
         self.activity().paused();
         let (before, after) = (call.counters, self.activity().counters());
         call.job.observed = Observed {
-            is_repeatable: is_settled
-                && result.is_ok()
-                && before.effects.is_some()
-                && before.effects == after.effects,
+            is_repeatable: is_settled && result.is_ok() && before.effects.is_some() && before.effects == after.effects,
             computed: (after.computed - before.computed) / (calls.len() as u32 + 1),
         };
         // First free, then answered: who calls again at once finds this worker.
@@ -543,10 +495,7 @@ impl Worker {
             }
             Message::Result { json, is_settled } => return Ok((Ok(json), is_settled)),
             Message::BadResult(why) => Reason::BadResult(why),
-            Message::Threw(thrown) => Reason::Threw {
-                message: thrown.message,
-                stack: thrown.stack,
-            },
+            Message::Threw(thrown) => Reason::Threw { message: thrown.message, stack: thrown.stack },
             other => return Err(other),
         };
         Ok((Err(reason), false))
@@ -557,22 +506,12 @@ impl Worker {
         let (report, has_failed) = (call.job.late_output.take(), result.is_err());
         let (ended, output) = self.answer(call, |_| result);
         if let Some(report) = report {
-            self.answered.add(answered::Call {
-                id,
-                has_failed,
-                ended,
-                output,
-                report,
-            });
+            self.answered.add(answered::Call { id, has_failed, ended, output, report });
         }
     }
 
     /// Answers the caller. Returns what it was given apart from the output, and what is left of the bounds on the output.
-    fn answer(
-        &mut self,
-        mut call: Running,
-        result: impl FnOnce(&Running) -> Result<Bytes, Reason>,
-    ) -> (Ended, Output) {
+    fn answer(&mut self, mut call: Running, result: impl FnOnce(&Running) -> Result<Bytes, Reason>) -> (Ended, Output) {
         let result = result(&call);
         let took = call.taken.elapsed();
         self.memory.look_again(&self.sandbox);
@@ -648,10 +587,7 @@ impl Worker {
     }
 
     /// Serves its connections to the cluster as long as it lives.
-    pub(crate) fn open_gateway(
-        &mut self,
-        serve: impl FnOnce(TcpListener) -> BoxFuture<'static, ()>,
-    ) {
+    pub(crate) fn open_gateway(&mut self, serve: impl FnOnce(TcpListener) -> BoxFuture<'static, ()>) {
         if let Some(listener) = self.sandbox.gateway.take() {
             self.ways.spawn(serve(listener));
         }

@@ -12,9 +12,7 @@ use std::time::{Duration, Instant};
 use tempfile::TempDir;
 use tokio::io::{AsyncBufReadExt, AsyncReadExt, AsyncWriteExt, BufReader};
 use yunbase_functions::probes;
-use yunbase_functions::sandbox::{
-    Isolation, Launcher, Priority, ProtectionState, Sandbox, SandboxOptions,
-};
+use yunbase_functions::sandbox::{Isolation, Launcher, Priority, ProtectionState, Sandbox, SandboxOptions};
 
 /// Where a test that runs as another user finds the launcher.
 const LAUNCHER: &str = "YUNBASE_TEST_LAUNCHER";
@@ -80,15 +78,9 @@ async fn machine_behind(mut wrapper: Vec<OsString>, isolation: Isolation) -> Mac
 
 async fn ask(worker: &mut Sandbox, question: &str) -> String {
     let channel = worker.channel.as_mut().unwrap();
-    channel
-        .write_all(format!("{question}\n").as_bytes())
-        .await
-        .unwrap();
+    channel.write_all(format!("{question}\n").as_bytes()).await.unwrap();
     let mut answer = String::new();
-    BufReader::new(channel)
-        .read_line(&mut answer)
-        .await
-        .unwrap();
+    BufReader::new(channel).read_line(&mut answer).await.unwrap();
     answer.trim().to_owned()
 }
 
@@ -105,10 +97,7 @@ fn again_as_nobody(test: &str) {
     let launcher = copy(env!("CARGO_BIN_EXE_yunbase-inside").into(), "launcher");
     // A version manager installs Node.js in the home directory, which other users may be unable to enter.
     let mut node = node();
-    if node
-        .ancestors()
-        .any(|path| fs::metadata(path).unwrap().permissions().mode() & 0o001 == 0)
-    {
+    if node.ancestors().any(|path| fs::metadata(path).unwrap().permissions().mode() & 0o001 == 0) {
         node = copy(node.into(), "node");
     }
     let output = Command::new("setpriv")
@@ -131,11 +120,7 @@ fn is_root() -> bool {
 #[tokio::test]
 async fn no_attack_gets_through() {
     let machine = machine(Isolation::Full).await;
-    assert!(
-        machine.launcher.isolation() >= Isolation::Namespaces,
-        "{:?}",
-        machine.launcher
-    );
+    assert!(machine.launcher.isolation() >= Isolation::Namespaces, "{:?}", machine.launcher);
     let outcomes = probes::run(&machine.launcher).await.unwrap();
     let through: Vec<_> = outcomes.iter().filter(|outcome| !outcome.blocked).collect();
     assert!(through.is_empty(), "{through:#?}");
@@ -165,11 +150,7 @@ fn the_node_is_out_of_reach_where_the_sandbox_has_the_same_process_id() {
         return;
     }
     // As in a container: process id 1, 2 or 3.
-    for script in [
-        r#"exec "$@""#,
-        r#""$@"; exit $?"#,
-        r#"env true; "$@"; exit $?"#,
-    ] {
+    for script in [r#"exec "$@""#, r#""$@"; exit $?"#, r#"env true; "$@"; exit $?"#] {
         let output = Command::new("unshare")
             .args(["--pid", "--fork", "--mount-proc", "sh", "-c", script, "sh"])
             .arg(std::env::current_exe().unwrap())
@@ -191,9 +172,7 @@ async fn every_attack_succeeds_without_isolation() {
     // What a machine may not have at all.
     let absent = ["reach the hypervisor (AF_VSOCK)"];
     let is_real = |name: &str| !absent.contains(&name);
-    let blocked = outcomes
-        .iter()
-        .filter(|outcome| outcome.blocked && is_real(&outcome.name));
+    let blocked = outcomes.iter().filter(|outcome| outcome.blocked && is_real(&outcome.name));
     let blocked: Vec<_> = blocked.collect();
     assert!(blocked.is_empty(), "{blocked:#?}");
 }
@@ -205,16 +184,9 @@ async fn a_worker_gets_one_package_and_two_doors() {
     worker.assign("two", 256).await.unwrap();
     assert_eq!(worker.package_path().to_str(), Some("/var/user"));
     assert_eq!(ask(&mut worker, "require('/var/user')").await, "two");
-    assert_eq!(
-        ask(&mut worker, "fs.readdirSync('/packages').length").await,
-        "0"
-    );
-    assert_eq!(
-        ask(&mut worker, "fs.writeFileSync('/tmp/a', 'b')").await,
-        "undefined"
-    );
-    let zone =
-        "[fs.readlinkSync('/etc/localtime'), Intl.DateTimeFormat().resolvedOptions().timeZone]";
+    assert_eq!(ask(&mut worker, "fs.readdirSync('/packages').length").await, "0");
+    assert_eq!(ask(&mut worker, "fs.writeFileSync('/tmp/a', 'b')").await, "undefined");
+    let zone = "[fs.readlinkSync('/etc/localtime'), Intl.DateTimeFormat().resolvedOptions().timeZone]";
     assert_eq!(ask(&mut worker, zone).await, "/usr/share/zoneinfo/UTC,UTC");
 
     for (port, door) in [(3128, worker.egress.take()), (7600, worker.gateway.take())] {
@@ -233,17 +205,11 @@ async fn a_worker_gets_one_package_and_two_doors() {
 #[tokio::test]
 async fn a_level_whose_sandbox_is_killed_gives_way_to_the_next() {
     // Each level is tried twice: with and without control groups.
-    let script = r#"for n in 1 2; do /bin/mkdir "$0/$n" 2>/dev/null && /bin/sleep 0.2 && kill -KILL $$; done; exec "$1""#;
+    let script =
+        r#"for n in 1 2; do /bin/mkdir "$0/$n" 2>/dev/null && /bin/sleep 0.2 && kill -KILL $$; done; exec "$1""#;
     let attempts = TempDir::new().unwrap();
-    let wrapper = vec![
-        "/bin/sh".into(),
-        "-c".into(),
-        script.into(),
-        attempts.path().into(),
-    ];
-    let launcher = machine_behind(wrapper, Isolation::Namespaces)
-        .await
-        .launcher;
+    let wrapper = vec!["/bin/sh".into(), "-c".into(), script.into(), attempts.path().into()];
+    let launcher = machine_behind(wrapper, Isolation::Namespaces).await.launcher;
     assert_eq!(launcher.isolation(), Isolation::Process);
     assert!(format!("{:?}", launcher.protections()).contains("SystemCallFilter="));
 }
@@ -253,12 +219,7 @@ async fn a_package_outside_of_the_folder_is_refused() {
     let machine = machine(Isolation::Full).await;
     let mut worker = machine.launcher.launch().await.unwrap();
     let refused = worker.assign("../scripts", 256).await.unwrap_err();
-    assert!(
-        refused
-            .to_string()
-            .contains("not inside the packages directory"),
-        "{refused}"
-    );
+    assert!(refused.to_string().contains("not inside the packages directory"), "{refused}");
 }
 
 /// Whether a program with this argument runs anywhere on the machine.
@@ -278,16 +239,12 @@ async fn until(what: &str, is_so: impl Fn() -> bool) {
 
 #[tokio::test]
 async fn a_killed_worker_leaves_no_process_behind() {
-    for (isolation, time) in [
-        (Isolation::Namespaces, "7001.5"),
-        (Isolation::Process, "7002.5"),
-    ] {
+    for (isolation, time) in [(Isolation::Namespaces, "7001.5"), (Isolation::Process, "7002.5")] {
         let machine = machine(isolation).await;
         assert_eq!(machine.launcher.isolation(), isolation);
         let mut worker = machine.launcher.launch().await.unwrap();
         worker.assign("one", 256).await.unwrap();
-        let question =
-            format!("child_process.spawn('sleep', ['{time}'], {{ stdio: 'ignore' }}).pid > 0");
+        let question = format!("child_process.spawn('sleep', ['{time}'], {{ stdio: 'ignore' }}).pid > 0");
         assert_eq!(ask(&mut worker, &question).await, "true");
         // `spawn` returns in the middle of the child's `execve`, a moment before /proc has its arguments.
         until("it runs", || runs(time)).await;
@@ -303,8 +260,7 @@ async fn a_worker_beyond_its_memory_is_killed_and_says_so() {
         let machine = machine(isolation).await;
         let mut worker = machine.launcher.launch().await.unwrap();
         worker.assign("one", 128).await.unwrap();
-        let hoard =
-            "globalThis.held = []; setInterval(() => held.push(Buffer.alloc(1 << 23, 1)), 1); 0";
+        let hoard = "globalThis.held = []; setInterval(() => held.push(Buffer.alloc(1 << 23, 1)), 1); 0";
         ask(&mut worker, hoard).await;
         worker.ended().await;
         assert!(worker.is_out_of_memory(), "{isolation:?}");
@@ -320,11 +276,7 @@ async fn a_host_with_a_worker() {
     let machine = machine(Isolation::Full).await;
     let mut worker = machine.launcher.launch().await.unwrap();
     worker.assign("one", 256).await.unwrap();
-    ask(
-        &mut worker,
-        "child_process.spawn('sleep', ['7003.5'], { stdio: 'ignore' }).pid",
-    )
-    .await;
+    ask(&mut worker, "child_process.spawn('sleep', ['7003.5'], { stdio: 'ignore' }).pid").await;
     eprintln!("{}", machine.folder.path().display());
     std::future::pending::<()>().await;
 }

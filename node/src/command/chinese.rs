@@ -104,23 +104,10 @@ const TEXTS: &[(&str, &str)] = &[
 ];
 
 /// The commands whose arguments are translated.
-const FIRST_DAY: [&str; 9] = [
-    "init",
-    "dev",
-    "deploy",
-    "doctor",
-    "trace",
-    "fn",
-    "fn new",
-    "fn setup",
-    "fn invoke",
-];
+const FIRST_DAY: [&str; 9] = ["init", "dev", "deploy", "doctor", "trace", "fn", "fn new", "fn setup", "fn invoke"];
 
 fn text(key: &str) -> Option<&'static str> {
-    TEXTS
-        .iter()
-        .find(|(own, _)| *own == key)
-        .map(|(_, text)| *text)
+    TEXTS.iter().find(|(own, _)| *own == key).map(|(_, text)| *text)
 }
 
 /// Translates `command`, whose words after the program's name are `path`, and its subcommands.
@@ -131,15 +118,12 @@ pub(super) fn translate(mut command: Command, path: &str) -> Command {
     if FIRST_DAY.contains(&path) {
         command = command.mut_args(|arg| {
             let name = arg.get_long().unwrap_or(arg.get_id().as_str());
-            let Some(help) = text(&format!("{path}:{name}")).or_else(|| text(&format!(":{name}")))
-            else {
+            let Some(help) = text(&format!("{path}:{name}")).or_else(|| text(&format!(":{name}"))) else {
                 return arg;
             };
             // The texts name the possible values themselves.
             let has_values = arg.get_action().takes_values();
-            arg.help(help)
-                .long_help(None)
-                .hide_possible_values(has_values)
+            arg.help(help).long_help(None).hide_possible_values(has_values)
         });
     }
     command.mut_subcommands(|command| {
@@ -159,9 +143,8 @@ mod tests {
         let program = super::super::command_in(Language::Chinese);
         let mut english = Vec::new();
         for path in FIRST_DAY.into_iter().chain([""]) {
-            let command = (path.split_whitespace()).fold(&program, |command, name| {
-                command.find_subcommand(name).unwrap()
-            });
+            let command =
+                path.split_whitespace().fold(&program, |command, name| command.find_subcommand(name).unwrap());
             let arguments = command.get_arguments().filter(|arg| !arg.is_hide_set());
             let commands = command.get_subcommands().filter(|one| !one.is_hide_set());
             let texts = arguments.map(|arg| (arg.get_id().as_str(), arg.get_help()));

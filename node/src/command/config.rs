@@ -35,10 +35,7 @@ pub fn with_flags(command: Command) -> Command {
 
 /// The layers that the command line, the environment and the file make.
 pub fn layers(matches: &ArgMatches) -> Result<Layers, ConfigError> {
-    layers_of(
-        matches.get_one::<PathBuf>("config").map(PathBuf::as_path),
-        matches,
-    )
+    layers_of(matches.get_one::<PathBuf>("config").map(PathBuf::as_path), matches)
 }
 
 /// The same with `file` in place of `--config`.
@@ -58,20 +55,11 @@ pub(super) fn layers_of(file: Option<&Path>, matches: &ArgMatches) -> Result<Lay
 
 /// The `config` command.
 pub fn command() -> Command {
-    let explain = with_flags(
-        Command::new("explain").about("Print every configuration key with its value and source"),
-    )
-    .arg(
-        Arg::new("output")
-            .short('o')
-            .value_parser(["table", "json"])
-            .default_value("table")
-            .help("output format"),
-    );
-    Command::new("config")
-        .about("Inspect the configuration of a node")
-        .subcommand_required(true)
-        .subcommand(explain)
+    let explain = with_flags(Command::new("explain").about("Print every configuration key with its value and source"))
+        .arg(
+            Arg::new("output").short('o').value_parser(["table", "json"]).default_value("table").help("output format"),
+        );
+    Command::new("config").about("Inspect the configuration of a node").subcommand_required(true).subcommand(explain)
 }
 
 /// Runs `config explain`.
@@ -84,10 +72,7 @@ pub fn explain(matches: &ArgMatches) -> Exit {
         }
     };
     let lines = layers.explain();
-    if matches
-        .get_one::<String>("output")
-        .is_some_and(|form| form == "json")
-    {
+    if matches.get_one::<String>("output").is_some_and(|form| form == "json") {
         match serde_json::to_string_pretty(&lines) {
             Ok(text) => line(format_args!("{text}")),
             Err(error) => {
@@ -97,10 +82,7 @@ pub fn explain(matches: &ArgMatches) -> Exit {
         }
     } else {
         for key in &lines {
-            line(format_args!(
-                "{:<26} {:<28} {:<12} {}",
-                key.name, key.value, key.source, key.help
-            ));
+            line(format_args!("{:<26} {:<28} {:<12} {}", key.name, key.value, key.source, key.help));
         }
     }
     match NodeConfig::from_layers(&layers) {

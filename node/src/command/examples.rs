@@ -5,13 +5,8 @@ use yunbase_cli::language::Language;
 use yunbase_cli::output::shell;
 
 /// The README's first `yunbase` commands. The top-level help shows only these.
-const FIRST_STEPS: [&str; 5] = [
-    "yunbase init my-app",
-    "cd my-app",
-    "yunbase fn setup",
-    "yunbase dev --detach",
-    "yunbase deploy",
-];
+const FIRST_STEPS: [&str; 5] =
+    ["yunbase init my-app", "cd my-app", "yunbase fn setup", "yunbase dev --detach", "yunbase deploy"];
 
 const EXAMPLES: &[&str] = &[
     "ai set deepseek --base-url https://api.deepseek.com --key-file key.txt --model deepseek-flash",
@@ -109,15 +104,11 @@ fn add_to(command: Command, parents: &str) -> Command {
     if examples.peek().is_none() || command.get_after_help().is_some() {
         return command;
     }
-    command
-        .after_help(section(examples))
-        .mut_subcommands(|command| add_to(command, &prefix))
+    command.after_help(section(examples)).mut_subcommands(|command| add_to(command, &prefix))
 }
 
 fn section<'a>(examples: impl Iterator<Item = &'a &'static str>) -> String {
-    examples.fold("Examples:".to_owned(), |text, example| {
-        format!("{text}\n  yunbase {}", shell::example(example))
-    })
+    examples.fold("Examples:".to_owned(), |text, example| format!("{text}\n  yunbase {}", shell::example(example)))
 }
 
 #[cfg(test)]
@@ -126,14 +117,11 @@ mod tests {
 
     #[test]
     fn every_example_is_a_valid_command() {
-        let steps = FIRST_STEPS
-            .iter()
-            .filter_map(|step| step.strip_prefix("yunbase "));
+        let steps = FIRST_STEPS.iter().filter_map(|step| step.strip_prefix("yunbase "));
         let invalid = EXAMPLES.iter().copied().chain(steps).filter_map(|example| {
             let words = example.split(' ').take_while(|word| *word != ">");
             let words = words.map(|word| word.trim_matches('\''));
-            let parsed =
-                super::super::command().try_get_matches_from(["yunbase"].into_iter().chain(words));
+            let parsed = super::super::command().try_get_matches_from(["yunbase"].into_iter().chain(words));
             parsed.err().map(|error| format!("{example}: {error}"))
         });
         assert_eq!(invalid.collect::<Vec<_>>(), [""; 0]);
@@ -154,10 +142,7 @@ mod tests {
         for shell in clap_complete::Shell::value_variants() {
             let mut script = Vec::new();
             clap_complete::generate(*shell, &mut super::super::command(), "yunbase", &mut script);
-            assert!(
-                String::from_utf8(script).unwrap().contains("unguarded"),
-                "{shell}"
-            );
+            assert!(String::from_utf8(script).unwrap().contains("unguarded"), "{shell}");
         }
     }
 }

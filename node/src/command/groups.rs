@@ -22,9 +22,7 @@ pub(super) fn add(program: Command, language: Language) -> Command {
     let mut template = "{about}\n\n{usage-heading} {usage}\n\n".to_owned();
     for ([english, chinese], names) in GROUPS {
         let heading = language.pick(english, chinese);
-        let rows = names
-            .iter()
-            .filter_map(|name| row(&program, name, width, language));
+        let rows = names.iter().filter_map(|name| row(&program, name, width, language));
         let group = Command::new(heading)
             .disable_help_subcommand(true)
             .subcommands(rows)
@@ -41,10 +39,9 @@ fn row(program: &Command, name: &str, width: usize, language: Language) -> Optio
     let row = Command::new(format!("{name:width$}"));
     if name == "help" {
         // clap adds this command only when it parses.
-        return Some(row.about(language.pick(
-            "Print this message or the help of a command",
-            "显示本帮助或某个命令的帮助",
-        )));
+        return Some(
+            row.about(language.pick("Print this message or the help of a command", "显示本帮助或某个命令的帮助")),
+        );
     }
     let command = program.find_subcommand(name)?;
     let about = command.get_about().cloned().unwrap_or_default();

@@ -14,9 +14,7 @@ pub(super) fn add(client: Command) -> Command {
         .subcommand(dev::DevCommand::augment_args(
             Command::new("dev").about("Run a development cluster on this machine"),
         ))
-        .subcommand(bench::BenchCommand::augment_args(
-            Command::new("bench").about("Benchmark a cluster"),
-        ))
+        .subcommand(bench::BenchCommand::augment_args(Command::new("bench").about("Benchmark a cluster")))
         .subcommand(config::command())
 }
 

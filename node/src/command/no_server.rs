@@ -7,9 +7,7 @@ use yunbase_cli::failure::{CliError, conclude};
 const NAMES: &[&str] = &["serve", "setup", "recovery"];
 
 fn placeholder(name: &'static str) -> Command {
-    let arguments = Arg::new("arguments")
-        .num_args(0..)
-        .allow_hyphen_values(true);
+    let arguments = Arg::new("arguments").num_args(0..).allow_hyphen_values(true);
     let command = Command::new(name).hide(true).disable_help_flag(true);
     command.arg(arguments)
 }
@@ -17,9 +15,7 @@ fn placeholder(name: &'static str) -> Command {
 pub(super) fn add(client: Command) -> Command {
     client
         .subcommands(NAMES.iter().copied().map(placeholder))
-        .mut_subcommand("cluster", |cluster| {
-            cluster.subcommand(placeholder("recover"))
-        })
+        .mut_subcommand("cluster", |cluster| cluster.subcommand(placeholder("recover")))
 }
 
 pub(super) fn run(matches: &ArgMatches) -> Option<Exit> {

@@ -36,25 +36,17 @@ pub(super) fn command() -> Command {
 
 /// Runs the command, and ends the process: RocksDB's threads must not meet an ordinary exit.
 pub(super) fn run(matches: &ArgMatches) -> Exit {
-    let parsed = (
-        RecoverArgs::from_arg_matches(matches),
-        OutputArgs::from_arg_matches(matches),
-    );
+    let parsed = (RecoverArgs::from_arg_matches(matches), OutputArgs::from_arg_matches(matches));
     let (Ok(args), Ok(output)) = parsed else {
         return Exit::Usage;
     };
     match tokio::runtime::Runtime::new() {
         Ok(runtime) => end_as_it_is(conclude(runtime.block_on(Box::pin(recover(&args, output))))),
-        Err(error) => conclude(Err(CliError::failed(format!(
-            "cannot start the runtime: {error}"
-        )))),
+        Err(error) => conclude(Err(CliError::failed(format!("cannot start the runtime: {error}")))),
     }
 }
 
-#[allow(
-    clippy::needless_pass_by_value,
-    reason = "its shape is that of `map_err`"
-)]
+#[allow(clippy::needless_pass_by_value, reason = "its shape is that of `map_err`")]
 fn failed(error: anyhow::Error) -> CliError {
     CliError::new(exit_of(&error), format!("{error:#}"))
 }
@@ -97,8 +89,7 @@ async fn refusal(survivor: &Survivor, args: &RecoverArgs) -> Option<String> {
         return None;
     }
     for node in &survivor.others {
-        let connected =
-            tokio::time::timeout(CONNECT_TIMEOUT, TcpStream::connect(&node.peer_address));
+        let connected = tokio::time::timeout(CONNECT_TIMEOUT, TcpStream::connect(&node.peer_address));
         if matches!(connected.await, Ok(Ok(_))) {
             return Some(format!(
                 "node {} accepts connections at {}; stop it first, because two clusters would result",
@@ -111,33 +102,13 @@ async fn refusal(survivor: &Survivor, args: &RecoverArgs) -> Option<String> {
 
 /// Says what may be lost.
 fn explain(survivor: &Survivor) {
-    let others: Vec<String> = survivor
-        .others
-        .iter()
-        .map(|node| node.id.to_string())
-        .collect();
-    let others = if others.is_empty() {
-        "none".to_owned()
-    } else {
-        others.join(", ")
-    };
-    eprintln!(
-        "Node {} becomes the only member. Removed for good: {others}.",
-        survivor.own.id
-    );
+    let others: Vec<String> = survivor.others.iter().map(|node| node.id.to_string()).collect();
+    let others = if others.is_empty() { "none".to_owned() } else { others.join(", ") };
+    eprintln!("Node {} becomes the only member. Removed for good: {others}.", survivor.own.id);
     eprintln!("This may be lost:");
-    for Replica {
-        group,
-        is_member,
-        last_change_ms,
-        environments,
-        in_transit,
-    } in &survivor.replicas
-    {
-        let (moving, environments): (Vec<_>, Vec<_>) = environments
-            .iter()
-            .cloned()
-            .partition(|env| *is_member && in_transit.contains(env));
+    for Replica { group, is_member, last_change_ms, environments, in_transit } in &survivor.replicas {
+        let (moving, environments): (Vec<_>, Vec<_>) =
+            environments.iter().cloned().partition(|env| *is_member && in_transit.contains(env));
         for env in moving {
             eprintln!(
                 "  {env}: ALL DATA, because this node has only part of its move between groups; recover another node, or restore it with --as"
@@ -158,9 +129,7 @@ fn explain(survivor: &Survivor) {
     }
     eprintln!("  files whose chunks were stored only on the other nodes");
     if let Some(repository) = &survivor.repository {
-        eprintln!(
-            "The backups in {repository} may have these writes. Compare the times with `yunbase backup list`."
-        );
+        eprintln!("The backups in {repository} may have these writes. Compare the times with `yunbase backup list`.");
         eprintln!(
             "The recovered cluster starts new timelines, so restore the present ones with `yunbase backup restore --timeline`."
         );

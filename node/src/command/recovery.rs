@@ -39,9 +39,7 @@ const FILE_BYTES_MAX: u64 = 32 << 20;
 /// Adds the flags of `serve`. The help names them in one line.
 pub(super) fn with_keys(command: Command, config_help: &'static str) -> Command {
     let command = config::with_flags(command).mut_arg("config", |flag| flag.help(config_help));
-    KEYS.iter().fold(command, |command, key| {
-        command.mut_arg(key.name, |flag| flag.hide(true))
-    })
+    KEYS.iter().fold(command, |command, key| command.mut_arg(key.name, |flag| flag.hide(true)))
 }
 
 pub(super) fn command() -> Command {
@@ -57,26 +55,22 @@ pub(super) fn command() -> Command {
         .about("Save a recovery file, or rebuild a lost server from one")
         .subcommand_required(true)
         .subcommand(save.about("Write or update the recovery file of the node on this machine"))
-        .subcommand(restore.about("Restore the configuration, all environments and the cluster's settings on an empty machine"))
+        .subcommand(
+            restore.about("Restore the configuration, all environments and the cluster's settings on an empty machine"),
+        )
 }
 
 pub(super) fn run(matches: &ArgMatches) -> Exit {
     let outcome = async {
         match matches.subcommand() {
-            Some(("save", matches)) => {
-                Box::pin(parsed::<save::SaveArgs>(matches)?.run(matches)).await
-            }
-            Some(("restore", matches)) => {
-                Box::pin(parsed::<restore::RestoreArgs>(matches)?.run(matches)).await
-            }
+            Some(("save", matches)) => Box::pin(parsed::<save::SaveArgs>(matches)?.run(matches)).await,
+            Some(("restore", matches)) => Box::pin(parsed::<restore::RestoreArgs>(matches)?.run(matches)).await,
             _ => Err(CliError::usage("specify `save` or `restore`")),
         }
     };
     conclude(match tokio::runtime::Runtime::new() {
         Ok(runtime) => runtime.block_on(outcome),
-        Err(error) => Err(CliError::failed(format!(
-            "cannot start the runtime: {error}"
-        ))),
+        Err(error) => Err(CliError::failed(format!("cannot start the runtime: {error}"))),
     })
 }
 
@@ -84,10 +78,7 @@ pub(super) fn parsed<T: FromArgMatches>(matches: &ArgMatches) -> Result<T, CliEr
     T::from_arg_matches(matches).map_err(|error| CliError::usage(error.to_string()))
 }
 
-#[allow(
-    clippy::needless_pass_by_value,
-    reason = "its shape is that of `map_err`"
-)]
+#[allow(clippy::needless_pass_by_value, reason = "its shape is that of `map_err`")]
 pub(super) fn misconfigured(error: ConfigError) -> CliError {
     CliError::usage(error.to_string())
 }
@@ -115,9 +106,7 @@ pub(super) async fn open(
 ) -> Result<(RecoveryFile, String), CliError> {
     let mut bytes = Vec::new();
     let file = std::fs::File::open(path).map_err(cannot("read", path))?;
-    file.take(FILE_BYTES_MAX)
-        .read_to_end(&mut bytes)
-        .map_err(cannot("read", path))?;
+    file.take(FILE_BYTES_MAX).read_to_end(&mut bytes).map_err(cannot("read", path))?;
     let bytes = yunbase_base::text::decode(bytes).map_err(cannot("read", path))?;
     let (passphrase, path) = (passphrase()?, path.display());
     match RecoveryFile::open(&String::from_utf8_lossy(&bytes), &passphrase).await {

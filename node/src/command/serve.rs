@@ -84,14 +84,13 @@ pub fn run(matches: &ArgMatches) -> Exit {
 }
 
 fn run_node(matches: &ArgMatches, development_sign_in: bool) -> Exit {
-    let mut config =
-        match config::layers(matches).and_then(|layers| NodeConfig::from_layers(&layers)) {
-            Ok(config) => config,
-            Err(error) => {
-                eprintln!("error: {error}");
-                return Exit::Usage;
-            }
-        };
+    let mut config = match config::layers(matches).and_then(|layers| NodeConfig::from_layers(&layers)) {
+        Ok(config) => config,
+        Err(error) => {
+            eprintln!("error: {error}");
+            return Exit::Usage;
+        }
+    };
     let has_flag = |name: &str| matches!(matches.try_get_one::<bool>(name), Ok(Some(true)));
     #[cfg(target_os = "linux")]
     if super::recovery::is_unfinished(&config.data_dir) && !has_flag("for-recovery") {
@@ -151,10 +150,7 @@ fn exit_with_parent() -> Result<(), &'static str> {
 
 /// Chooses the exit code, so that supervisors can recognize errors that a restart will not fix.
 pub(super) fn exit_of(error: &anyhow::Error) -> Exit {
-    let log_lost = matches!(
-        error.downcast_ref(),
-        Some(LogLost::Lost { .. } | LogLost::Foreign { .. })
-    );
+    let log_lost = matches!(error.downcast_ref(), Some(LogLost::Lost { .. } | LogLost::Foreign { .. }));
     if error.is::<WasRemoved>() || error.is::<NewerFormat>() || log_lost {
         return Exit::Unsafe;
     }
@@ -170,9 +166,7 @@ pub(super) fn exit_of(error: &anyhow::Error) -> Exit {
         return Exit::Usage;
     }
     let io_error = error.downcast_ref::<std::io::Error>();
-    let log_error = io_error
-        .and_then(|error| error.get_ref())
-        .and_then(|inner| inner.downcast_ref::<LogError>());
+    let log_error = io_error.and_then(|error| error.get_ref()).and_then(|inner| inner.downcast_ref::<LogError>());
     if log_error.is_some_and(LogError::forbids_start) {
         return Exit::Unsafe;
     }
@@ -182,11 +176,7 @@ pub(super) fn exit_of(error: &anyhow::Error) -> Exit {
     }
 }
 
-async fn serve(
-    config: NodeConfig,
-    stops_on_eof: bool,
-    file: Option<PathBuf>,
-) -> anyhow::Result<()> {
+async fn serve(config: NodeConfig, stops_on_eof: bool, file: Option<PathBuf>) -> anyhow::Result<()> {
     let mut stop = StopRequests::listen(stops_on_eof, file)?;
     let cancelled = async {
         stop.next().await;
@@ -195,10 +185,7 @@ async fn serve(
     if let Err(error) = &started
         && is_out_of_space(&format!("{error:#}"))
     {
-        tracing::error!(
-            error = format!("{error:#}"),
-            "the disk is too full to start; free some space; retrying"
-        );
+        tracing::error!(error = format!("{error:#}"), "the disk is too full to start; free some space; retrying");
         tokio::select! {
             _ = stop.next() => return Ok(()),
             () = tokio::time::sleep(START_PAUSE) => restart(),
@@ -265,8 +252,7 @@ pub(super) fn end_as_it_is(exit: Exit) -> ! {
 const S3S_IS_SILENT: &str = "s3s=off";
 
 fn start_logging(config: &NodeConfig, repeated: RepeatedLines) {
-    let mut filter =
-        EnvFilter::try_new(&config.log_level).unwrap_or_else(|_| EnvFilter::new("info"));
+    let mut filter = EnvFilter::try_new(&config.log_level).unwrap_or_else(|_| EnvFilter::new("info"));
     if let Ok(directive) = S3S_IS_SILENT.parse() {
         filter = filter.add_directive(directive);
     }
@@ -277,11 +263,7 @@ fn start_logging(config: &NodeConfig, repeated: RepeatedLines) {
         .log_internal_errors(false)
         .with_ansi(std::io::stderr().is_terminal());
     match config.log_format {
-        LogFormat::Text => builder
-            .finish()
-            .with(repeated)
-            .with(OrderlyStopFilter)
-            .init(),
+        LogFormat::Text => builder.finish().with(repeated).with(OrderlyStopFilter).init(),
         LogFormat::Json => {
             let json = builder.json().flatten_event(true);
             json.finish().with(repeated).with(OrderlyStopFilter).init();

@@ -141,9 +141,7 @@ pub(super) fn command() -> Command {
 pub(super) fn run(matches: &ArgMatches) -> Exit {
     conclude(match tokio::runtime::Runtime::new() {
         Ok(runtime) => runtime.block_on(Box::pin(set_up(matches))),
-        Err(error) => Err(CliError::failed(format!(
-            "cannot start the runtime: {error}"
-        ))),
+        Err(error) => Err(CliError::failed(format!("cannot start the runtime: {error}"))),
     })
 }
 
@@ -165,18 +163,13 @@ async fn set_up(matches: &ArgMatches) -> Result<(), CliError> {
         Box::pin(steps::check_cluster(&plan, ca_file)).await?;
         Ok::<_, CliError>(plan)
     };
-    let mut plan = Box::pin(planned)
-        .await
-        .inspect_err(|_| terminal::tell(&unchanged()))?;
+    let mut plan = Box::pin(planned).await.inspect_err(|_| terminal::tell(&unchanged()))?;
     plan.describe();
     if args.change.dry_run {
         let config = plan.host.config_path.display();
-        return args
-            .output
-            .printed(would(format!("set up the node of {config}")));
+        return args.output.printed(would(format!("set up the node of {config}")));
     }
-    if plan.answers.is_interview && !terminal::yes_or_no(&say!("Continue?", "是否继续？"), true)?
-    {
+    if plan.answers.is_interview && !terminal::yes_or_no(&say!("Continue?", "是否继续？"), true)? {
         return Err(CliError::failed(unchanged()));
     }
     let outcome = Box::pin(steps::run(&mut plan, ca_file)).await;

@@ -30,14 +30,10 @@ impl Caches {
             Some(shared) if layers.source(name) == Source::Default => Ok(share(shared)),
             _ => layers.parse::<u32>(name).map(|mib| mib as usize),
         };
-        let write_buffer_mib = size("write_buffer_mib", &|all| {
-            (all / 4).min(WRITE_BUFFER_MIB_MAX)
-        })?;
+        let write_buffer_mib = size("write_buffer_mib", &|all| (all / 4).min(WRITE_BUFFER_MIB_MAX))?;
         let chunk_mib = size("chunk_cache_mib", &|all| all / 8)?;
         let others = write_buffer_mib + chunk_mib;
-        let block_mib = size("block_cache_mib", &|all| {
-            all.saturating_sub(others).max(BLOCK_CACHE_MIB_MIN)
-        })?;
+        let block_mib = size("block_cache_mib", &|all| all.saturating_sub(others).max(BLOCK_CACHE_MIB_MIN))?;
         if let Some(shared) = shared.filter(|shared| block_mib + others > *shared) {
             let reason = format!(
                 "the caches take {} MiB, but the budget leaves {shared} MiB for them; raise it, or lower `block_cache_mib`, `write_buffer_mib` or `chunk_cache_mib`",
@@ -45,11 +41,7 @@ impl Caches {
             );
             return Err(layers.invalid(KEY, reason));
         }
-        Ok(Self {
-            block_mib,
-            write_buffer_mib,
-            chunk_mib,
-        })
+        Ok(Self { block_mib, write_buffer_mib, chunk_mib })
     }
 }
 
@@ -68,11 +60,7 @@ impl Config {
     pub(crate) fn report_memory(&self, total_mib: u64) {
         let caches = (self.block_cache_bytes + self.write_buffer_bytes) as u64;
         let caches_mib = (caches + self.chunk_cache_bytes) >> 20;
-        tracing::info!(
-            total_mib,
-            caches_mib,
-            "memory budget; function workers get what the node does not use"
-        );
+        tracing::info!(total_mib, caches_mib, "memory budget; function workers get what the node does not use");
         if caches_mib + RESERVED_MIB as u64 > total_mib {
             tracing::warn!(
                 "caches of {caches_mib} MiB leave no room for functions in a memory budget of {total_mib} MiB; lower `memory_mib` or the cache sizes, or raise `total_memory_mib`"
@@ -84,9 +72,7 @@ impl Config {
 fn size_mib(text: &str) -> Result<usize, String> {
     (text.parse::<u32>().ok().map(|mib| mib as usize))
         .filter(|mib| *mib >= BUDGET_MIB_MIN)
-        .ok_or_else(|| {
-            format!("`{text}` is neither `auto` nor a number of at least {BUDGET_MIB_MIN}")
-        })
+        .ok_or_else(|| format!("`{text}` is neither `auto` nor a number of at least {BUDGET_MIB_MIN}"))
 }
 
 fn budget_mib(layers: &Layers) -> Result<Option<usize>, ConfigError> {
@@ -95,14 +81,10 @@ fn budget_mib(layers: &Layers) -> Result<Option<usize>, ConfigError> {
         // The other half is for functions and the page cache.
         "auto" => available_mib(Path::new("/"))
             .map(|available| (available / 2).max(BUDGET_MIB_MIN))
-            .ok_or_else(|| {
-                "failed to read the size of the memory from /proc/meminfo; set a number".to_owned()
-            }),
+            .ok_or_else(|| "failed to read the size of the memory from /proc/meminfo; set a number".to_owned()),
         text => size_mib(text),
     };
-    budget
-        .map(Some)
-        .map_err(|reason| layers.invalid(KEY, reason))
+    budget.map(Some).map_err(|reason| layers.invalid(KEY, reason))
 }
 
 /// The machine's memory, or the lowest limit of this process's control group and its ancestors.
@@ -111,9 +93,7 @@ fn available_mib(root: &Path) -> Option<usize> {
         return usize::try_from(yunbase_os::memory_bytes()? >> 20).ok();
     }
     let meminfo = read_to_string(root.join("proc/meminfo")).ok()?;
-    let total = meminfo
-        .lines()
-        .find_map(|line| line.strip_prefix("MemTotal:"))?;
+    let total = meminfo.lines().find_map(|line| line.strip_prefix("MemTotal:"))?;
     let mut lowest = total.trim_end_matches("kB").trim().parse::<usize>().ok()? >> 10;
     let groups = read_to_string(root.join("proc/self/cgroup")).unwrap_or_default();
     for line in groups.lines() {
@@ -140,9 +120,7 @@ mod tests {
     fn sizes(settings: &[(&'static str, &str)]) -> Result<[usize; 3], String> {
         let mut layers = Layers::defaults();
         for (name, value) in settings {
-            layers
-                .values
-                .insert(name, ((*value).to_owned(), Source::File));
+            layers.values.insert(name, ((*value).to_owned(), Source::File));
         }
         let caches = Caches::from_layers(&layers).map_err(|error| error.to_string())?;
         Ok([caches.block_mib, caches.write_buffer_mib, caches.chunk_mib])
@@ -153,21 +131,11 @@ mod tests {
         assert_eq!(sizes(&[]), Ok([64, 64, 64]));
         assert_eq!(sizes(&[(KEY, "512")]), Ok([120, 48, 24]));
         assert_eq!(sizes(&[(KEY, "4096")]), Ok([3048, 256, 472]));
-        assert_eq!(
-            sizes(&[(KEY, "512"), ("chunk_cache_mib", "64")]),
-            Ok([80, 48, 64])
-        );
+        assert_eq!(sizes(&[(KEY, "512"), ("chunk_cache_mib", "64")]), Ok([80, 48, 64]));
         let error = sizes(&[(KEY, "512"), ("block_cache_mib", "200")]).unwrap_err();
-        assert!(
-            error.contains("272 MiB") && error.contains("192 MiB"),
-            "{error}"
-        );
+        assert!(error.contains("272 MiB") && error.contains("192 MiB"), "{error}");
         for invalid in ["511", "2G", "-1"] {
-            assert!(
-                sizes(&[(KEY, invalid)])
-                    .unwrap_err()
-                    .contains("at least 512")
-            );
+            assert!(sizes(&[(KEY, invalid)]).unwrap_err().contains("at least 512"));
         }
     }
 
@@ -192,11 +160,7 @@ mod tests {
             ("sys/fs/cgroup/a/b/memory.max", "max\n", 8192),
             ("sys/fs/cgroup/a/memory.max", "4294967296\n", 4096),
             ("sys/fs/cgroup/memory.max", "2147483648\n", 2048),
-            (
-                "sys/fs/cgroup/memory/memory.limit_in_bytes",
-                "1073741824\n",
-                1024,
-            ),
+            ("sys/fs/cgroup/memory/memory.limit_in_bytes", "1073741824\n", 1024),
         ] {
             let path = root.path().join(file);
             std::fs::create_dir_all(path.parent().unwrap()).unwrap();

@@ -83,16 +83,11 @@ impl NodeConfig {
         if let Some(url) = &public_url
             && (url == "*" || url.contains('@') || !is_origin(url))
         {
-            let reason = format!(
-                "`{url}` is not valid; use the form `https://api.example.com`, without a path"
-            );
+            let reason = format!("`{url}` is not valid; use the form `https://api.example.com`, without a path");
             return Err(layers.invalid("public_url", reason));
         }
         let functions_python = layers.optional("functions_python").map(PathBuf::from);
-        if functions_python
-            .as_ref()
-            .is_some_and(|path| !path.is_absolute())
-        {
+        if functions_python.as_ref().is_some_and(|path| !path.is_absolute()) {
             let reason = "use an absolute path, such as /usr/bin/python3";
             return Err(layers.invalid("functions_python", reason));
         }
@@ -131,14 +126,8 @@ impl Deref for NodeConfig {
 /// Fails if a key is set that [`Config`] would drop, which could leave a node without HTTPS or its master key.
 pub(super) fn refuse_keys(layers: &Layers) -> Result<(), ConfigError> {
     let defaults = Layers::defaults();
-    match OWN_KEYS
-        .iter()
-        .find(|key| layers.text(key) != defaults.text(key))
-    {
-        Some(key) => Err(layers.invalid(
-            key,
-            "`Config` cannot hold it; use `NodeConfig::from_layers`",
-        )),
+    match OWN_KEYS.iter().find(|key| layers.text(key) != defaults.text(key)) {
+        Some(key) => Err(layers.invalid(key, "`Config` cannot hold it; use `NodeConfig::from_layers`")),
         None => Ok(()),
     }
 }
@@ -153,9 +142,7 @@ mod tests {
         let parse = |layers: &Layers| format!("{:?}", Config::from_layers(layers));
         for key in KEYS {
             let mut layers = Layers::defaults();
-            layers
-                .set(key.name, "other".to_owned(), Source::File)
-                .unwrap();
+            layers.set(key.name, "other".to_owned(), Source::File).unwrap();
             assert_ne!(parse(&layers), parse(&Layers::defaults()), "{}", key.name);
         }
     }

@@ -69,15 +69,10 @@ impl Layers {
     }
 
     pub(super) fn origin(&self) -> Origin {
-        let all = self
-            .values
-            .iter()
-            .map(|(name, value)| (*name, value.clone()));
+        let all = self.values.iter().map(|(name, value)| (*name, value.clone()));
         Origin {
             file: self.path.clone(),
-            overrides: all
-                .filter(|(_, (_, source))| matches!(source, Source::Environment | Source::Flag))
-                .collect(),
+            overrides: all.filter(|(_, (_, source))| matches!(source, Source::Environment | Source::Flag)).collect(),
         }
     }
 
@@ -92,10 +87,8 @@ impl Layers {
                 && let Some(content) = self.file(name)?
             {
                 if content.len() > FILE_BYTES_MAX {
-                    let reason = format!(
-                        "the file has {} bytes; a recovery file keeps at most {FILE_BYTES_MAX}",
-                        content.len()
-                    );
+                    let reason =
+                        format!("the file has {} bytes; a recovery file keeps at most {FILE_BYTES_MAX}", content.len());
                     return Err(self.invalid(name, reason));
                 }
                 files.insert(name.to_owned(), content);
@@ -108,9 +101,7 @@ impl Layers {
 /// The text of a configuration file with these keys.
 pub(crate) fn to_toml(settings: &BTreeMap<String, String>) -> String {
     let lines = settings.iter().map(|(name, text)| {
-        let is_number = text
-            .parse::<i64>()
-            .is_ok_and(|number| number.to_string() == *text);
+        let is_number = text.parse::<i64>().is_ok_and(|number| number.to_string() == *text);
         match is_number || text == "true" || text == "false" {
             true => format!("{name} = {text}\n"),
             false => format!("{name} = {}\n", toml::Value::String(text.clone())),
@@ -131,11 +122,7 @@ mod tests {
         let text = format!(
             "master_key_file = {key:?}\ngroups = 2\nmetrics_token = '007\"'\nzone = '007'\nacme_domains = ['a', 'b']\n"
         );
-        std::fs::write(
-            &path,
-            format!("{text}bootstrap = true\njoin_token_file = '/absent'"),
-        )
-        .unwrap();
+        std::fs::write(&path, format!("{text}bootstrap = true\njoin_token_file = '/absent'")).unwrap();
         let layers = Layers::defaults().with_file(&path).unwrap();
         let (saved, origin) = (layers.saved().unwrap(), layers.origin());
         let digest = || origin.saved().unwrap().digest();

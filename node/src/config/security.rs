@@ -65,9 +65,7 @@ impl Security {
             replica_check_interval_s: layers.parse("replica_check_interval_s")?,
             bootstrap_preset: Preset::parse(layers.text("bootstrap_preset"))
                 .map_err(|reason| layers.invalid("bootstrap_preset", reason))?,
-            secrets_in_flags: secrets
-                .filter(|name| layers.source(name) == Source::Flag)
-                .collect(),
+            secrets_in_flags: secrets.filter(|name| layers.source(name) == Source::Flag).collect(),
         })
     }
 
@@ -103,11 +101,7 @@ fn certificate_source(layers: &Layers) -> Result<Option<CertificateSource>, Conf
     if !directory.starts_with("https://") {
         return Err(layers.invalid("acme_directory", "must be an https:// URL"));
     }
-    match (
-        path("tls_cert_file"),
-        path("tls_key_file"),
-        domains.is_empty(),
-    ) {
+    match (path("tls_cert_file"), path("tls_key_file"), domains.is_empty()) {
         (None, None, true) => Ok(None),
         (Some(chain), Some(key), true) => Ok(Some(CertificateSource::Files { chain, key })),
         (None, None, false) => Ok(Some(CertificateSource::Acme(AcmeOptions {
@@ -131,12 +125,10 @@ pub(super) fn external_account(layers: &Layers) -> Result<Option<ExternalAccount
     let key_id = layers.optional("acme_eab_key_id");
     match (key_id, layers.secret("acme_eab_hmac_key")?) {
         (None, None) => Ok(None),
-        (Some(key_id), Some(key)) => {
-            ExternalAccount::new(key_id, &key).map(Some).ok_or_else(|| {
-                let reason = "the key is not in base64url; copy it as the authority shows it";
-                layers.invalid("acme_eab_hmac_key", reason)
-            })
-        }
+        (Some(key_id), Some(key)) => ExternalAccount::new(key_id, &key).map(Some).ok_or_else(|| {
+            let reason = "the key is not in base64url; copy it as the authority shows it";
+            layers.invalid("acme_eab_hmac_key", reason)
+        }),
         _ => {
             let reason = "acme_eab_key_id and acme_eab_hmac_key must be set together";
             Err(layers.invalid("acme_eab_key_id", reason))
@@ -148,8 +140,7 @@ impl Layers {
     /// The content of the file that the key `name` names.
     pub(super) fn file(&self, name: &str) -> Result<Option<Vec<u8>>, ConfigError> {
         let read = |path: String| {
-            std::fs::read(&path)
-                .map_err(|error| self.invalid(name, format!("cannot read {path}: {error}")))
+            std::fs::read(&path).map_err(|error| self.invalid(name, format!("cannot read {path}: {error}")))
         };
         self.optional(name).map(read).transpose()
     }
@@ -166,9 +157,7 @@ impl Layers {
         let text = yunbase_base::text::read(&content[..], u64::MAX).unwrap_or_default();
         // A cluster may have stored its first key and password with white space.
         let secret = match name {
-            "bootstrap_secret_key" | "bootstrap_operator_password" => {
-                text.trim_end_matches(['\r', '\n'])
-            }
+            "bootstrap_secret_key" | "bootstrap_operator_password" => text.trim_end_matches(['\r', '\n']),
             // A scraper can send a leading space in its header, but not a trailing one.
             "metrics_token" => text.trim_start_matches(['\r', '\n']).trim_end(),
             _ => text.trim(),
@@ -185,14 +174,10 @@ impl Config {
     /// existing node only warns.
     pub fn mistakes(&self) -> Vec<(&'static str, String)> {
         let mut mistakes = Vec::new();
-        for (key, address) in [
-            ("peer_advertise", &self.peer_advertise),
-            ("http_advertise", &self.http_advertise),
-        ] {
+        for (key, address) in [("peer_advertise", &self.peer_advertise), ("http_advertise", &self.http_advertise)] {
             if address.contains('/') {
-                let reason = format!(
-                    "`{address}` is not of the form HOST:PORT; a URL with a scheme belongs in public_url"
-                );
+                let reason =
+                    format!("`{address}` is not of the form HOST:PORT; a URL with a scheme belongs in public_url");
                 mistakes.push((key, reason));
             }
         }
@@ -238,9 +223,7 @@ mod tests {
         let path = file.path().to_str().unwrap();
         for key in KEYS.iter().filter(|key| key.secret) {
             let (mut layers, file_key) = (Layers::defaults(), format!("{}_file", key.name));
-            layers
-                .set(&file_key, path.to_owned(), Source::File)
-                .unwrap();
+            layers.set(&file_key, path.to_owned(), Source::File).unwrap();
             std::fs::write(path, "\n").unwrap();
             assert!(layers.secret(key.name).is_err());
             std::fs::write(path, " pass word \r\n").unwrap();
@@ -250,9 +233,7 @@ mod tests {
                 _ => "pass word",
             };
             assert_eq!(layers.secret(key.name).unwrap().unwrap(), expected);
-            layers
-                .set(key.name, "other".to_owned(), Source::File)
-                .unwrap();
+            layers.set(key.name, "other".to_owned(), Source::File).unwrap();
             assert!(layers.secret(key.name).is_err());
         }
         let short = config(&[("master_key_file", path)]).unwrap_err();
@@ -265,11 +246,7 @@ mod tests {
     fn certificate_keys_must_fit_together_and_acme_implies_the_public_url() {
         for values in [
             &[("tls_cert_file", "a")][..],
-            &[
-                ("tls_cert_file", "a"),
-                ("tls_key_file", "b"),
-                ("acme_domains", "a.example"),
-            ],
+            &[("tls_cert_file", "a"), ("tls_key_file", "b"), ("acme_domains", "a.example")],
             &[("acme_domains", "*.example.com")],
             &[("acme_domains", "10.0.0.1")],
             &[("acme_directory", "http://acme.example")],
@@ -279,14 +256,8 @@ mod tests {
         ] {
             assert!(config(values).is_err(), "{values:?}");
         }
-        let acme = [
-            ("acme_domains", "API.example.com, b.example"),
-            ("http_address", "[::]:443"),
-        ];
-        assert_eq!(
-            config(&acme).unwrap().public_url.unwrap(),
-            "https://api.example.com"
-        );
+        let acme = [("acme_domains", "API.example.com, b.example"), ("http_address", "[::]:443")];
+        assert_eq!(config(&acme).unwrap().public_url.unwrap(), "https://api.example.com");
     }
 
     #[test]
@@ -298,14 +269,8 @@ mod tests {
         let everywhere = ("peer_address", "0.0.0.0:7701");
         assert_eq!(keys(&[everywhere]), ["peer_advertise"]);
         assert!(keys(&[everywhere, ("peer_advertise", "db1:7701")]).is_empty());
-        assert_eq!(
-            keys(&[("http_advertise", "https://host:8443")]),
-            ["http_advertise"]
-        );
-        let weak = [
-            ("bootstrap_secret_id", "AKID"),
-            ("bootstrap_secret_key", "1"),
-        ];
+        assert_eq!(keys(&[("http_advertise", "https://host:8443")]), ["http_advertise"]);
+        let weak = [("bootstrap_secret_id", "AKID"), ("bootstrap_secret_key", "1")];
         assert_eq!(keys(&weak), ["bootstrap_secret_key"]);
     }
 }

@@ -70,29 +70,20 @@ impl Asset {
             content_type: format!("{}{charset}", kind.essence_str()),
             // Weak: the same for the compressed form.
             etag: format!("W/\"{}\"", &blake3::hash(&content).to_hex()[..32]),
-            cache_control: if path.starts_with(HASHED) {
-                "public, max-age=31536000, immutable"
-            } else {
-                "no-cache"
-            },
+            cache_control: if path.starts_with(HASHED) { "public, max-age=31536000, immutable" } else { "no-cache" },
             content,
         }
     }
 
     fn answer(&self, headers: &HeaderMap) -> Response {
-        let told = |name| {
-            headers
-                .get(name)
-                .and_then(|value: &HeaderValue| value.to_str().ok())
+        let told = |name| headers.get(name).and_then(|value: &HeaderValue| value.to_str().ok());
+        let mut answer = if told(header::IF_NONE_MATCH).is_some_and(|etags| etags.contains(&self.etag)) {
+            StatusCode::NOT_MODIFIED.into_response()
+        } else if accepts_gzip(headers) && self.shrinks() {
+            ([(header::CONTENT_ENCODING, "gzip")], self.gzipped().clone()).into_response()
+        } else {
+            self.content.clone().into_response()
         };
-        let mut answer =
-            if told(header::IF_NONE_MATCH).is_some_and(|etags| etags.contains(&self.etag)) {
-                StatusCode::NOT_MODIFIED.into_response()
-            } else if accepts_gzip(headers) && self.shrinks() {
-                ([(header::CONTENT_ENCODING, "gzip")], self.gzipped().clone()).into_response()
-            } else {
-                self.content.clone().into_response()
-            };
         let headers = [
             (header::CONTENT_TYPE, self.content_type.as_str()),
             (header::ETAG, &self.etag),
@@ -116,9 +107,7 @@ impl Asset {
         self.gzipped.get_or_init(|| {
             aside(self.content.len(), || {
                 let mut encoder = GzEncoder::new(Vec::new(), Compression::best());
-                let compressed = encoder
-                    .write_all(&self.content)
-                    .and_then(|()| encoder.finish());
+                let compressed = encoder.write_all(&self.content).and_then(|()| encoder.finish());
                 compressed.map_or_else(|_| self.content.clone(), Bytes::from)
             })
         })

@@ -23,17 +23,9 @@ pub(super) fn register(page: &mut Registry, ages: &[Age]) {
     let interval = by_env(|age| age.is_scheduled.then_some(age.interval_s.into()));
     page.register_with_unit("backup_interval", help, Unit::Seconds, interval);
     let help = "Whether the backup schedule covers the environment";
-    page.register(
-        "backup_scheduled",
-        help,
-        by_env(|age| Some(age.is_scheduled.into())),
-    );
+    page.register("backup_scheduled", help, by_env(|age| Some(age.is_scheduled.into())));
     let help = "Whether the last backup drill failed";
-    page.register(
-        "backup_drill_failed",
-        help,
-        by_env(|age| Some(age.drill_problem.is_some().into())),
-    );
+    page.register("backup_drill_failed", help, by_env(|age| Some(age.drill_problem.is_some().into())));
     let help = "Time since the last backup drill";
     let drill_age = by_env(|age| (age.drilled_at_ms > 0).then(|| seconds_since(age.drilled_at_ms)));
     page.register_with_unit("backup_drill_age", help, Unit::Seconds, drill_age);

@@ -19,18 +19,10 @@ pub(super) fn register(page: &mut Registry, statuses: &BTreeMap<String, PayStatu
         ] {
             let labels = [("env", env.clone()), ("kind", kind.to_owned())];
             problems.get_or_create(&labels).set(count.cast_signed());
-            unpaused += if status.paused {
-                0
-            } else {
-                count.cast_signed()
-            };
+            unpaused += if status.paused { 0 } else { count.cast_signed() };
         }
     }
-    page.register(
-        "payment_problems",
-        "Payment notices and lookups that need attention",
-        problems,
-    );
+    page.register("payment_problems", "Payment notices and lookups that need attention", problems);
     let help = "Sum of the payment problems of environments that are not paused";
     page.register("payments_at_risk", help, ConstGauge::new(unpaused));
 }

@@ -30,9 +30,7 @@ impl Traffic {
         self.ports.register(page);
         let refusals = Family::<_, Counter>::default();
         for (bottleneck, count) in self.refusals.counts() {
-            refusals
-                .get_or_create(&[("bottleneck", bottleneck)])
-                .inc_by(count);
+            refusals.get_or_create(&[("bottleneck", bottleneck)]).inc_by(count);
         }
         let help = "Requests that were refused because the node or their function was overloaded";
         page.register("overload_refusals", help, refusals);
@@ -44,28 +42,18 @@ impl Traffic {
         if let Some(https) = &self.https {
             let help = "When the TLS certificate expires; 0 if there is none yet";
             let expiry = gauge(https.validity().map_or(0, |validity| validity.until_s));
-            page.register_with_unit(
-                "tls_certificate_expiry_timestamp",
-                help,
-                Unit::Seconds,
-                expiry,
-            );
+            page.register_with_unit("tls_certificate_expiry_timestamp", help, Unit::Seconds, expiry);
         }
         let Reachability { nodes, quorums } = self.reachability.borrow().clone();
         let help = "Whether this node can reach the member";
         page.register("peer_reachable", help, flags("peer", nodes.into_iter()));
-        let quorums = quorums
-            .into_iter()
-            .map(|(group, has)| (group.0.into(), has));
+        let quorums = quorums.into_iter().map(|(group, has)| (group.0.into(), has));
         let help = "Whether this node can reach a majority of the group's voters";
         page.register("group_quorum", help, flags("group", quorums));
     }
 }
 
-fn flags(
-    label: &'static str,
-    values: impl Iterator<Item = (u64, bool)>,
-) -> Family<[(&'static str, u64); 1], Gauge> {
+fn flags(label: &'static str, values: impl Iterator<Item = (u64, bool)>) -> Family<[(&'static str, u64); 1], Gauge> {
     let family = Family::<_, Gauge>::default();
     for (id, is_set) in values {
         family.get_or_create(&[(label, id)]).set(is_set.into());

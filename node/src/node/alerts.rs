@@ -28,11 +28,7 @@ use super::services::Services;
 /// A node counts as overloaded for this long after a refusal. Its alert stays for longer, so that waves of load do not repeat it.
 const OVERLOADED_FOR: Duration = Duration::from_secs(10);
 const OVERLOAD_ALERT_FOR: Duration = Duration::from_secs(300);
-const PAYMENT_KINDS: [Kind; 3] = [
-    Kind::NoticesUndelivered,
-    Kind::NoticesRefused,
-    Kind::LookupsFailing,
-];
+const PAYMENT_KINDS: [Kind; 3] = [Kind::NoticesUndelivered, Kind::NoticesRefused, Kind::LookupsFailing];
 
 pub(super) fn new(node: &Replication, store: &ClusterStore, documents: SystemStore) -> Arc<Alerts> {
     let (map, router) = (node.map.clone(), node.router.clone());
@@ -54,24 +50,14 @@ pub(super) fn new(node: &Replication, store: &ClusterStore, documents: SystemSto
 }
 
 async fn is_deleted(documents: SystemStore, env: String, function: String) -> bool {
-    let scope = Scope {
-        env,
-        request_id: "alerts".to_owned(),
-    };
-    matches!(
-        documents
-            .document(&scope, FUNCTIONS, &function, ReadLevel::Stale)
-            .await,
-        Ok(None)
-    )
+    let scope = Scope { env, request_id: "alerts".to_owned() };
+    matches!(documents.document(&scope, FUNCTIONS, &function, ReadLevel::Stale).await, Ok(None))
 }
 
 /// The voters that this node's replicas know. For the other groups, the placement stands in.
 fn voters(map: &ClusterMap, router: &Router) -> Voters {
     let all = (0..).zip(&map.placements).map(|(id, placement)| {
-        let known = router
-            .group(GroupId(id))
-            .map(|group| group.status().members.voters);
+        let known = router.group(GroupId(id)).map(|group| group.status().members.voters);
         let known = known.filter(|voters| !voters.is_empty());
         (id, known.unwrap_or_else(|| placement.voters.clone()))
     });
@@ -85,20 +71,12 @@ pub(super) fn start(node: &Replication, services: &Services) {
 
     let (own, chunks) = (Arc::new(node.clone()), services.chunk_status.clone());
     let kinds = &[Kind::DiskLow, Kind::DiskFailed];
-    alerts.probe("probe-disks", kinds, move || {
-        observe_disks(own.clone(), chunks.clone())
-    });
+    alerts.probe("probe-disks", kinds, move || observe_disks(own.clone(), chunks.clone()));
 
     let (id, https) = (node.identity.node_id, services.https.clone());
-    let kinds = &[
-        Kind::CertificateMissing,
-        Kind::CertificateExpiring,
-        Kind::CertificateIncomplete,
-    ];
+    let kinds = &[Kind::CertificateMissing, Kind::CertificateExpiring, Kind::CertificateIncomplete];
     alerts.probe("probe-certificate", kinds, move || {
-        let found = https
-            .iter()
-            .filter_map(|https| observe_certificate(id, https));
+        let found = https.iter().filter_map(|https| observe_certificate(id, https));
         ready(found.collect())
     });
 
@@ -115,17 +93,9 @@ pub(super) fn start(node: &Replication, services: &Services) {
     });
 
     let ages = services.backup_ages.subscribe();
-    alerts.probe(
-        "probe-backups",
-        &[Kind::BackupOld, Kind::BackupAhead, Kind::DrillFailed],
-        move || {
-            ready(
-                ages.borrow()
-                    .as_deref()
-                    .map_or_else(Observation::unknown, observe_backups),
-            )
-        },
-    );
+    alerts.probe("probe-backups", &[Kind::BackupOld, Kind::BackupAhead, Kind::DrillFailed], move || {
+        ready(ages.borrow().as_deref().map_or_else(Observation::unknown, observe_backups))
+    });
 
     let backups = services.backups.clone();
     let kinds = &[Kind::BackupFolderLost];
@@ -176,13 +146,12 @@ async fn observe_timers(functions: NodeFunctions, environments: Vec<String>) -> 
 
 fn observe_backups(ages: &[Age]) -> Observation {
     let failed = ages.iter().filter(|age| age.drill_problem.is_some());
-    let mut found: Observation = failed
-        .map(|age| Condition::of_env(Kind::DrillFailed, &age.env, age.drilled_at_ms))
-        .collect();
+    let mut found: Observation =
+        failed.map(|age| Condition::of_env(Kind::DrillFailed, &age.env, age.drilled_at_ms)).collect();
     for age in ages.iter().filter(|age| age.is_scheduled) {
         found.check_backup(&age.env, age.since_ms, age.interval_s, now_ms());
         let ahead = age.dated_ahead(now_ms());
-        (found.present).extend(ahead.map(|ms| Condition::of_env(Kind::BackupAhead, &age.env, ms)));
+        found.present.extend(ahead.map(|ms| Condition::of_env(Kind::BackupAhead, &age.env, ms)));
     }
     found
 }
@@ -194,9 +163,7 @@ fn observe_payments(all: impl IntoIterator<Item = (String, Option<PayStatus>)>) 
         let condition = |kind, count: u64| Condition::of_env(kind, &env, count.cast_signed());
         // A restored copy is paused, and has the open orders of its original.
         let Some(status) = status.filter(|status| !status.paused) else {
-            found
-                .undecided
-                .extend(PAYMENT_KINDS.map(|kind| condition(kind, 0)));
+            found.undecided.extend(PAYMENT_KINDS.map(|kind| condition(kind, 0)));
             continue;
         };
         let counts = [
@@ -204,13 +171,8 @@ fn observe_payments(all: impl IntoIterator<Item = (String, Option<PayStatus>)>) 
             status.refused_notices,
             status.overdue_lookups.max(status.failing_lookups),
         ];
-        let present = PAYMENT_KINDS
-            .into_iter()
-            .zip(counts)
-            .filter(|(_, count)| *count > 0);
-        found
-            .present
-            .extend(present.map(|(kind, count)| condition(kind, count)));
+        let present = PAYMENT_KINDS.into_iter().zip(counts).filter(|(_, count)| *count > 0);
+        found.present.extend(present.map(|(kind, count)| condition(kind, count)));
     }
     found
 }
@@ -261,16 +223,9 @@ mod tests {
             failing_lookups: 5,
             ..PayStatus::default()
         };
-        let paused = PayStatus {
-            paused: true,
-            ..troubled.clone()
-        };
+        let paused = PayStatus { paused: true, ..troubled.clone() };
         // Anyone can send unverified requests, and a fresh notice is not late.
-        let healthy = PayStatus {
-            undelivered_notices: 1,
-            unverified_requests: 9,
-            ..PayStatus::default()
-        };
+        let healthy = PayStatus { undelivered_notices: 1, unverified_requests: 9, ..PayStatus::default() };
         let statuses = [Some(troubled), Some(healthy), Some(paused), None];
         let names = ["troubled", "healthy", "paused", "unknown"].map(str::to_owned);
         let found = observe_payments(names.into_iter().zip(statuses));
@@ -281,21 +236,14 @@ mod tests {
         ];
         assert_eq!(found.present, expected);
         let undecided = |env| PAYMENT_KINDS.map(|kind| Condition::of_env(kind, env, 0));
-        assert_eq!(
-            found.undecided,
-            ["paused", "unknown"].map(undecided).concat()
-        );
+        assert_eq!(found.undecided, ["paused", "unknown"].map(undecided).concat());
     }
 
     #[test]
     fn notices_that_a_restore_has_undone_raise_an_alert() {
         // They are not late, and each is also counted as abandoned.
-        let restored = PayStatus {
-            undelivered_notices: 2,
-            abandoned_notices: 2,
-            undone_notices: 2,
-            ..PayStatus::default()
-        };
+        let restored =
+            PayStatus { undelivered_notices: 2, abandoned_notices: 2, undone_notices: 2, ..PayStatus::default() };
         let found = observe_payments([("shop".to_owned(), Some(restored))]);
         let expected = Condition::of_env(Kind::NoticesUndelivered, "shop", 2);
         assert_eq!(found.present, [expected]);
@@ -313,14 +261,8 @@ mod tests {
             ahead_ms: 0,
             ahead_found_ms: 0,
         };
-        let found = observe_backups(&[
-            age("old", true, 1000),
-            age("current", true, now_ms()),
-            age("unscheduled", false, 0),
-        ]);
-        assert_eq!(
-            found.present,
-            [Condition::of_env(Kind::BackupOld, "old", 1000)]
-        );
+        let found =
+            observe_backups(&[age("old", true, 1000), age("current", true, now_ms()), age("unscheduled", false, 0)]);
+        assert_eq!(found.present, [Condition::of_env(Kind::BackupOld, "old", 1000)]);
     }
 }

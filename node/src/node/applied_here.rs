@@ -6,9 +6,7 @@
 use std::sync::Arc;
 use std::time::Instant;
 
-use yunbase_base::call::{
-    Call, CallFuture, Caller, Execute, Failure, Found, Lookup, ReadLevel, Retry,
-};
+use yunbase_base::call::{Call, CallFuture, Caller, Execute, Failure, Found, Lookup, ReadLevel, Retry};
 use yunbase_base::cluster::aliases::{ALIASES, PINNED_ALIASES};
 use yunbase_base::cluster::lifecycle::{DELETED, RESTORED, RESTORES};
 use yunbase_base::cluster::records::{CLUSTER_ENV, ENVIRONMENTS, KEYS, SETTINGS};
@@ -22,18 +20,8 @@ use yunbase_router::Router;
 
 /// The collections of the cluster map that decide access. Membership and placement are left out: a node writes them
 /// while it joins or leaves, when its own replica may receive nothing.
-const IN_MAP: &[&str] = &[
-    ALIASES,
-    DELETED,
-    ENVIRONMENTS,
-    KEYS,
-    PINNED_ALIASES,
-    POLICIES,
-    RESTORED,
-    RESTORES,
-    SETTINGS,
-    TOKEN_SALTS,
-];
+const IN_MAP: &[&str] =
+    &[ALIASES, DELETED, ENVIRONMENTS, KEYS, PINNED_ALIASES, POLICIES, RESTORED, RESTORES, SETTINGS, TOKEN_SALTS];
 
 /// The collections of an environment that decide access and are read from the local replica.
 const IN_REPLICA: &[&str] = &[FUNCTIONS, PATHS];
@@ -71,26 +59,19 @@ fn writes_to(op: &Op, collections: &[&str]) -> bool {
     let is_listed = |name: &str| collections.contains(&name);
     match op {
         Op::Commit(commit) => commit.writes.iter().any(|one| is_listed(&one.collection)),
-        Op::Insert { collection, .. }
-        | Op::Update { collection, .. }
-        | Op::Remove { collection, .. } => is_listed(collection),
+        Op::Insert { collection, .. } | Op::Update { collection, .. } | Op::Remove { collection, .. } => {
+            is_listed(collection)
+        }
         _ => false,
     }
 }
 
 /// Whether the local replica of `env`, if there is one, has caught up by `deadline`. A linearizable read waits for that.
-async fn wait_for_replica(
-    execute: &dyn Execute,
-    env: String,
-    deadline: Instant,
-    request_id: String,
-) -> bool {
+async fn wait_for_replica(execute: &dyn Execute, env: String, deadline: Instant, request_id: String) -> bool {
     let read = execute.execute(Call {
         caller: Caller::System,
         env,
-        op: Op::ListIndexes {
-            collection: FUNCTIONS.to_owned(),
-        },
+        op: Op::ListIndexes { collection: FUNCTIONS.to_owned() },
         session: None,
         read_level: ReadLevel::Linearizable,
         deadline,

@@ -32,11 +32,7 @@ impl Ballast {
             true => 0,
             false => (reserve.0 / 2).min(BYTES_MAX),
         };
-        Self {
-            path: folder.join(FILE),
-            reserve,
-            full_bytes,
-        }
+        Self { path: folder.join(FILE), reserve, full_bytes }
     }
 
     /// Releases all of it if the free space may be too little for a start.
@@ -102,20 +98,10 @@ mod tests {
 
     #[test]
     fn a_running_node_keeps_a_part_for_the_next_start_and_grows_only_above_the_reserve() {
-        let ballast = Ballast {
-            path: PathBuf::new(),
-            reserve: Reserve(256 << 20),
-            full_bytes: 128 << 20,
-        };
-        for (held, free, expected) in [
-            (0, 10_000, 128),
-            (128, 32, 128),
-            (128, 31, 80),
-            (80, 0, 80),
-            (0, 0, 0),
-            (80, 320, 80),
-            (80, 330, 90),
-        ] {
+        let ballast = Ballast { path: PathBuf::new(), reserve: Reserve(256 << 20), full_bytes: 128 << 20 };
+        for (held, free, expected) in
+            [(0, 10_000, 128), (128, 32, 128), (128, 31, 80), (80, 0, 80), (0, 0, 0), (80, 320, 80), (80, 330, 90)]
+        {
             let wanted = ballast.wanted(held << 20, free << 20) >> 20;
             assert_eq!(wanted, expected, "{held} MiB held, {free} MiB free");
         }

@@ -8,9 +8,7 @@ use yunbase_docdb::rocks_options::RocksShared;
 use anyhow::Context as _;
 use yunbase_base::identity::{DataDir, Identity, random_id};
 use yunbase_base::{durable_file, threads};
-use yunbase_consensus::{
-    ClusterId, GrpcNetwork, Host, HostOptions, LogEngine, RaftOptions, RaftRuntime,
-};
+use yunbase_consensus::{ClusterId, GrpcNetwork, Host, HostOptions, LogEngine, RaftOptions, RaftRuntime};
 use yunbase_docdb::rocks::RocksStore;
 use yunbase_docdb::{Database, Options as DatabaseOptions};
 use yunbase_net::peers::PeerAddresses;
@@ -26,19 +24,10 @@ pub(super) fn found(config: &NodeConfig, data: &DataDir) -> anyhow::Result<Ident
     let authority = Authority::create(&cluster_id)?;
     let key = NewKey::generate()?;
     let certificate = authority.sign(&key.request, &cluster_id, 1)?;
-    let certificates = NodeCertificates {
-        authority: authority.certificate.clone(),
-        certificate,
-        key: key.key,
-    };
+    let certificates = NodeCertificates { authority: authority.certificate.clone(), certificate, key: key.key };
     certificates.store(&data.tls())?;
     durable_file::write(&data.tls().join("authority"), "authority", 1, &authority)?;
-    let identity = Identity {
-        cluster_id,
-        node_id: 1,
-        disk_id,
-        groups: config.groups + 1,
-    };
+    let identity = Identity { cluster_id, node_id: 1, disk_id, groups: config.groups + 1 };
     data.set_identity(&identity)?;
     Ok(identity)
 }
@@ -51,29 +40,17 @@ pub(super) fn start_host(
     log: LogEngine,
 ) -> anyhow::Result<Host> {
     let addresses = addresses.clone();
-    let network = GrpcNetwork::new(Arc::new(move |node, address: &str| {
-        addresses.endpoint(node, Some(address))
-    }));
-    let cluster_id: ClusterId = identity
-        .cluster_id
-        .parse()
-        .context("failed to read the cluster id")?;
+    let network = GrpcNetwork::new(Arc::new(move |node, address: &str| addresses.endpoint(node, Some(address))));
+    let cluster_id: ClusterId = identity.cluster_id.parse().context("failed to read the cluster id")?;
     let raft = RaftOptions {
         heartbeat: config.raft_heartbeat,
         election_min: config.raft_election_min,
         election_max: config.raft_election_max,
         ..RaftOptions::default()
     };
-    let mut options = HostOptions::new(
-        identity.node_id,
-        cluster_id,
-        Arc::new(network),
-        data.snapshots(),
-    );
+    let mut options = HostOptions::new(identity.node_id, cluster_id, Arc::new(network), data.snapshots());
     options.raft = raft;
-    options.runtime = RaftRuntime::Own {
-        threads: threads::raft(),
-    };
+    options.runtime = RaftRuntime::Own { threads: threads::raft() };
     let host = Host::start(options, log)?;
     if config.raft_fast_failover {
         host.enable_fast_failover();
@@ -82,15 +59,11 @@ pub(super) fn start_host(
 }
 
 /// Opens the state of a group.
-pub(crate) async fn open_database(
-    data: &DataDir,
-    group: u32,
-    shared: &RocksShared,
-) -> anyhow::Result<Arc<Database>> {
+pub(crate) async fn open_database(data: &DataDir, group: u32, shared: &RocksShared) -> anyhow::Result<Arc<Database>> {
     let (folder, shared) = (data.state(group), shared.clone());
     let opened = tokio::task::spawn_blocking(move || {
-        let store = RocksStore::open(&folder, shared)
-            .with_context(|| format!("failed to open {}", folder.display()))?;
+        let store =
+            RocksStore::open(&folder, shared).with_context(|| format!("failed to open {}", folder.display()))?;
         let mut options = DatabaseOptions::default();
         options.retention.age_ms_max = retention::limited_ms(options.retention.age_ms_max);
         let database = Database::open(Box::new(store), options)?;

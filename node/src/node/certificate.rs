@@ -21,9 +21,7 @@ pub(super) async fn open_files(config: &NodeConfig) -> anyhow::Result<Option<Cer
     let Some(CertificateSource::Files { chain, key }) = &config.security.certificate else {
         return Ok(None);
     };
-    Ok(Some(
-        CertificateFiles::open(chain.clone(), key.clone()).await?,
-    ))
+    Ok(Some(CertificateFiles::open(chain.clone(), key.clone()).await?))
 }
 
 /// Starts the job that keeps the certificate current. `None` if the node serves plain HTTP.
@@ -38,15 +36,12 @@ pub(super) fn start(
         let external = node.config.acme_external_account.clone();
         let acme = Acme::new(options.clone(), external, store.clone(), secrets)?;
         let (https, lead) = (acme.https(), node.router.clone());
-        node.jobs.spawn("certificate", move || {
-            acme.clone().run(lead.clone(), stop.clone())
-        });
+        node.jobs.spawn("certificate", move || acme.clone().run(lead.clone(), stop.clone()));
         return Ok(Some(https));
     }
     Ok(files.map(|files| {
         let https = files.https();
-        node.jobs
-            .spawn("certificate", move || files.clone().run(stop.clone()));
+        node.jobs.spawn("certificate", move || files.clone().run(stop.clone()));
         https
     }))
 }
@@ -54,9 +49,7 @@ pub(super) fn start(
 /// The most urgent problem of the certificate. Needs no quorum.
 pub(super) fn issue(https: &Https) -> Option<Issue> {
     let fix = match https.acme() {
-        Some(_) => {
-            "correct the error that `yunbase cert status` shows, then run `yunbase cert renew`"
-        }
+        Some(_) => "correct the error that `yunbase cert status` shows, then run `yunbase cert renew`",
         None => "replace tls_cert_file and tls_key_file",
     };
     let Some(validity) = https.validity() else {
@@ -74,9 +67,6 @@ pub(super) fn issue(https: &Https) -> Option<Issue> {
         let fix = format!("{fix}; or remove unused names from acme_domains");
         return Some(Issue::new("certificate_incomplete", problem, fix).about(left_out));
     }
-    let problem = format!(
-        "the TLS certificate cannot be renewed: {}",
-        https.renewal_error()?
-    );
+    let problem = format!("the TLS certificate cannot be renewed: {}", https.renewal_error()?);
     Some(Issue::new("certificate_renewal_failing", problem, fix))
 }

@@ -48,9 +48,7 @@ struct History {
 impl History {
     fn observe(&mut self, now: Instant, document_bytes: u64, last: Position, is_short: bool) {
         self.peak_bytes = self.peak_bytes.max(document_bytes);
-        if self.peak_bytes - document_bytes >= SHRUNK_BYTES_MIN
-            && document_bytes <= self.peak_bytes / SHRUNK_DIVISOR
-        {
+        if self.peak_bytes - document_bytes >= SHRUNK_BYTES_MIN && document_bytes <= self.peak_bytes / SHRUNK_DIVISOR {
             (self.peak_bytes, self.shrank_at) = (document_bytes, Some(now));
         }
         // A bulk deletion may still be running.
@@ -79,38 +77,22 @@ pub(super) fn run(
     })
 }
 
-async fn pass(
-    router: &Router,
-    backups: &LocalCluster,
-    histories: &mut BTreeMap<GroupId, History>,
-) -> Vec<String> {
+async fn pass(router: &Router, backups: &LocalCluster, histories: &mut BTreeMap<GroupId, History>) -> Vec<String> {
     let mut errors = Vec::new();
     for group in router.groups() {
         let id = group.id();
-        if let Err(error) = Box::pin(look(&group, backups, histories.entry(id).or_default())).await
-        {
-            errors.push(format!(
-                "failed to shorten the change log of group {id}: {error}"
-            ));
+        if let Err(error) = Box::pin(look(&group, backups, histories.entry(id).or_default())).await {
+            errors.push(format!("failed to shorten the change log of group {id}: {error}"));
         }
     }
     errors
 }
 
-async fn look(
-    group: &GroupRuntime,
-    backups: &LocalCluster,
-    history: &mut History,
-) -> anyhow::Result<()> {
+async fn look(group: &GroupRuntime, backups: &LocalCluster, history: &mut History) -> anyhow::Result<()> {
     let database = group.database().clone();
     let stats = spawn_blocking(move || database.stats()).await??;
     let is_short = group.group().disk_room() != DiskRoom::Enough;
-    history.observe(
-        Instant::now(),
-        stats.document_bytes,
-        stats.last_change,
-        is_short,
-    );
+    history.observe(Instant::now(), stats.document_bytes, stats.last_change, is_short);
     let Some(target) = history.target else {
         return Ok(());
     };
@@ -131,9 +113,7 @@ async fn look(
     });
     if let Some(command) = command.await?? {
         // If it fails, the next look finds the same to do.
-        group
-            .propose(command.into(), Instant::now() + PROPOSAL_TIMEOUT)
-            .await;
+        group.propose(command.into(), Instant::now() + PROPOSAL_TIMEOUT).await;
     }
     Ok(())
 }
@@ -144,15 +124,8 @@ fn processed_by_triggers(database: &Database) -> anyhow::Result<Position> {
     for env in database.sizes().into_keys() {
         let mut after = Vec::new();
         loop {
-            let op = Op::Find {
-                collection: CHANGES.to_owned(),
-                find: FindOp {
-                    after,
-                    ..FindOp::default()
-                },
-            };
-            let (documents, next) = match database.read(&env, &op, &Budget::new(&expired), now_ms())
-            {
+            let op = Op::Find { collection: CHANGES.to_owned(), find: FindOp { after, ..FindOp::default() } };
+            let (documents, next) = match database.read(&env, &op, &Budget::new(&expired), now_ms()) {
                 Ok(OpReply::Found { documents, next }) => (documents, next),
                 Ok(_) => anyhow::bail!("unexpected reply to a read of the triggers"),
                 Err(error) if error.code == ErrorCode::CollectionNotExist => break,

@@ -47,9 +47,8 @@ pub(super) async fn open_store(config: &Config, data: &DataDir) -> anyhow::Resul
             }
         };
         if is_new {
-            let disk = initialize_disk(dir).with_context(|| {
-                format!("failed to initialize {} as a chunk disk", dir.display())
-            })?;
+            let disk = initialize_disk(dir)
+                .with_context(|| format!("failed to initialize {} as a chunk disk", dir.display()))?;
             tracing::info!(dir = %dir.display(), %disk, "initialized a new chunk disk");
         }
     }
@@ -60,9 +59,7 @@ pub(super) async fn open_store(config: &Config, data: &DataDir) -> anyhow::Resul
         pin_lease: config.chunk_pin_lease,
         ..StoreOptions::default()
     };
-    Store::open(&dirs, options)
-        .await
-        .context("failed to open the chunk disks")
+    Store::open(&dirs, options).await.context("failed to open the chunk disks")
 }
 
 /// The description of the store's disks that is reported to the cluster.
@@ -72,21 +69,13 @@ pub(super) async fn disks_of(store: &Store) -> ChunkDisks {
     let bytes: u64 = disks.clone().map(|disk| disk.space.total_bytes).sum();
     ChunkDisks {
         weight: i64::try_from(bytes >> 30).unwrap_or(i64::MAX).max(1),
-        markers: disks
-            .filter_map(|disk| disk.id)
-            .map(|id| id.to_string())
-            .collect(),
+        markers: disks.filter_map(|disk| disk.id).map(|id| id.to_string()).collect(),
     }
 }
 
 /// Files over the store.
 pub(super) fn files(node: &Replication, store: Store) -> Files {
-    let Replication {
-        config,
-        identity,
-        map,
-        ..
-    } = node;
+    let Replication { config, identity, map, .. } = node;
     let usual = BlobLimits::default();
     let limits = BlobLimits {
         audit_interval: config.chunk_audit_interval,
@@ -95,12 +84,7 @@ pub(super) fn files(node: &Replication, store: Store) -> Files {
         layout_calm: usual.layout_calm.min(config.chunk_grace),
         ..usual
     };
-    let peers = ChunkPeers::new(
-        node.endpoints.clone(),
-        lanes::bulk_channel,
-        limits.call_timeout,
-        limits.suspicion,
-    );
+    let peers = ChunkPeers::new(node.endpoints.clone(), lanes::bulk_channel, limits.call_timeout, limits.suspicion);
     let layout = SharedLayout::new(map.clone());
     let blobs = Blobs::new(identity.node_id, store, layout, peers, limits);
     let (router, members) = (Arc::downgrade(&node.router), map.clone());
@@ -111,14 +95,7 @@ pub(super) fn files(node: &Replication, store: Store) -> Files {
         ..StorageLimits::default()
     };
     let clock = Arc::new(yunbase_base::clock::SystemClock);
-    Files::new(
-        node.execute.clone(),
-        blobs,
-        map.clone(),
-        clock,
-        limits,
-        config.chunk_grace,
-    )
+    Files::new(node.execute.clone(), blobs, map.clone(), clock, limits, config.chunk_grace)
 }
 
 /// Starts the background tasks: compaction, scrubbing, repair, replica checks and garbage collection.
@@ -126,32 +103,18 @@ pub(super) fn start(jobs: &Spawner) {
     jobs.spawn("chunk-compaction", |node, services, stop| {
         let store = services.files.blobs().store().clone();
         // Collection makes the work, so compaction looks for it at least as often.
-        let interval = node
-            .config
-            .chunk_collect_interval
-            .max(Duration::from_secs(1));
-        let pace = Pace {
-            idle: Pace::COMPACTION.idle.min(interval),
-            ..Pace::COMPACTION
-        };
+        let interval = node.config.chunk_collect_interval.max(Duration::from_secs(1));
+        let pace = Pace { idle: Pace::COMPACTION.idle.min(interval), ..Pace::COMPACTION };
         Box::pin(async move { background::compact(&store, &pace, stopped(stop)).await })
     });
-    jobs.spawn("chunk-scrub", |_, services, stop| {
-        Box::pin(scrub(services.files.blobs().clone(), stop))
-    });
-    jobs.spawn("chunk-repair", |_, services, stop| {
-        repairs::run(services.files.blobs().clone(), stop)
-    });
-    jobs.spawn("chunk-release", |_, services, stop| {
-        releases::run(services.files.blobs().clone(), stop)
-    });
+    jobs.spawn("chunk-scrub", |_, services, stop| Box::pin(scrub(services.files.blobs().clone(), stop)));
+    jobs.spawn("chunk-repair", |_, services, stop| repairs::run(services.files.blobs().clone(), stop));
+    jobs.spawn("chunk-release", |_, services, stop| releases::run(services.files.blobs().clone(), stop));
     jobs.spawn("chunk-check", |node, services, stop| {
         let auditor = services.files.auditor().clone();
         auditor.run(node.router.clone(), stop)
     });
-    jobs.spawn("chunk-collection", |_, services, stop| {
-        services.files.collector().clone().run(stop)
-    });
+    jobs.spawn("chunk-collection", |_, services, stop| services.files.collector().clone().run(stop));
     jobs.spawn("chunk-status", |_, services, stop| {
         let status = services.chunk_status.clone();
         status.run(services.files.clone(), stop)

@@ -37,17 +37,11 @@ pub(crate) fn is_out_of_space(failure: &str) -> bool {
 
 /// One ballast for the data folder, and one for each chunk disk on another file system.
 fn ballasts(config: &NodeConfig) -> Vec<Ballast> {
-    let (reserve, is_development) = (
-        Reserve(config.disk_reserve_bytes),
-        config.development_sign_in,
-    );
+    let (reserve, is_development) = (Reserve(config.disk_reserve_bytes), config.development_sign_in);
     let device = |folder: &Path| Some(yunbase_os::links(folder).ok()?.file.device);
     let own = device(&config.data_dir);
     // In the folder of the index, so that a disk that was emptied or unmounted gets none.
-    let folders = config
-        .chunk_dirs
-        .iter()
-        .map(|dir| Path::new(dir).join("index"));
+    let folders = config.chunk_dirs.iter().map(|dir| Path::new(dir).join("index"));
     let others = folders.filter(|folder| device(folder).is_some_and(|other| Some(other) != own));
     let others = others.map(|folder| Ballast::new(&folder, CHUNK_DISK_RESERVE, is_development));
     let data = Ballast::new(&config.data_dir, reserve, is_development);
@@ -102,8 +96,7 @@ async fn keep_ballasts(ballasts: Arc<[Ballast]>) {
     let mut has_warned = false;
     loop {
         let ballasts = ballasts.clone();
-        let adjusted =
-            tokio::task::spawn_blocking(move || ballasts.iter().try_for_each(Ballast::adjust));
+        let adjusted = tokio::task::spawn_blocking(move || ballasts.iter().try_for_each(Ballast::adjust));
         if let Ok(Err(error)) = adjusted.await
             && !std::mem::replace(&mut has_warned, true)
         {

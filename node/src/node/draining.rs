@@ -39,11 +39,8 @@ impl Draining {
 
         advance(Phase::Announced);
         let has_peers = self.map.get().nodes.len() > 1;
-        let awaits_balancers = || {
-            has_peers
-                && announced.elapsed() < self.timeout
-                && self.requests.has_started_within(QUIET)
-        };
+        let awaits_balancers =
+            || has_peers && announced.elapsed() < self.timeout && self.requests.has_started_within(QUIET);
         wait_while(grace, || is_busy(Began::Before) || awaits_balancers()).await;
 
         advance(Phase::Closed);
@@ -68,9 +65,6 @@ async fn wait_while(grace: Duration, is_busy: impl Fn() -> bool) {
     };
     if timeout(grace, idle).await.is_err() {
         let grace_s = grace.as_secs();
-        tracing::warn!(
-            grace_s,
-            "some calls or requests have not ended in time, and may be cut off"
-        );
+        tracing::warn!(grace_s, "some calls or requests have not ended in time, and may be cut off");
     }
 }

@@ -42,9 +42,7 @@ pub(super) struct Entrance {
 impl Entrance {
     pub(super) fn around(self, routes: Router) -> Router {
         let entrance = Arc::new(self);
-        middleware::around(routes, move |request, next| {
-            entrance.clone().serve(request, next)
-        })
+        middleware::around(routes, move |request, next| entrance.clone().serve(request, next))
     }
 
     async fn serve(self: Arc<Self>, request: Request, next: Next) -> Response {
@@ -55,7 +53,7 @@ impl Entrance {
         if let Some(url) = &self.public_url {
             parts.extensions.insert(url.clone());
         }
-        let watched = (self.missing_paths.as_ref()).and_then(|paths| paths.watch(&parts));
+        let watched = self.missing_paths.as_ref().and_then(|paths| paths.watch(&parts));
         let mut response = if let Some(response) = self.hosts.respond(&mut parts, &mut body).await {
             response
         } else if let Some(response) = self.sites.respond(&parts).await {
@@ -81,9 +79,7 @@ pub(super) struct Admission {
 impl Admission {
     pub(super) fn around(self, routes: Router) -> Router {
         let admission = Arc::new(self);
-        middleware::around_matched(routes, move |request, next| {
-            admission.clone().serve(request, next)
-        })
+        middleware::around_matched(routes, move |request, next| admission.clone().serve(request, next))
     }
 
     async fn serve(self: Arc<Self>, mut request: Request, next: Next) -> Response {

@@ -42,12 +42,7 @@ pub(super) struct Groups {
 impl Groups {
     /// Opens group 0, which has the map, and every group with files here: each may still need this node's vote.
     pub(super) async fn open(node: &Replication, opened: &mut Opened) -> anyhow::Result<Self> {
-        let Replication {
-            config,
-            data,
-            identity,
-            ..
-        } = node;
+        let Replication { config, data, identity, .. } = node;
         let spill = SpillFolder::open(data.spill())
             .with_context(|| format!("failed to create folder {}", data.spill().display()))?;
         let groups = Self {
@@ -58,12 +53,9 @@ impl Groups {
             closed: BTreeMap::new(),
         };
         let marker = data.path().join("founded");
-        let is_founding = config.bootstrap
-            && identity.node_id == 1
-            && durable_file::read::<bool>(&marker, "marker", 1)?.is_none();
-        let mut ids: BTreeSet<u32> = data
-            .stored_groups()
-            .context("failed to list the stored groups")?;
+        let is_founding =
+            config.bootstrap && identity.node_id == 1 && durable_file::read::<bool>(&marker, "marker", 1)?.is_none();
+        let mut ids: BTreeSet<u32> = data.stored_groups().context("failed to list the stored groups")?;
         ids.extend(node.log.groups().into_iter().map(|group| group.0));
         ids.extend(0..if is_founding { identity.groups } else { 1 });
         for id in ids {
@@ -86,26 +78,12 @@ impl Groups {
     }
 
     async fn open_one(&self, id: GroupId) -> anyhow::Result<Arc<GroupRuntime>> {
-        let Replication {
-            config,
-            data,
-            host,
-            router,
-            scan_threads,
-            ..
-        } = &self.node;
+        let Replication { config, data, host, router, scan_threads, .. } = &self.node;
         let database = open_database(data, id.0, &self.shared).await?;
         let state = Arc::new(DatabaseState::new(database.clone()));
         let applied = state.watch_applied();
-        let group = host
-            .open_group(id, state)
-            .await
-            .with_context(|| format!("failed to open group {id}"))?;
-        let (threads, spill, recorder) = (
-            scan_threads.clone(),
-            self.spill.clone(),
-            router.recorder().clone(),
-        );
+        let group = host.open_group(id, state).await.with_context(|| format!("failed to open group {id}"))?;
+        let (threads, spill, recorder) = (scan_threads.clone(), self.spill.clone(), router.recorder().clone());
         let runtime = GroupRuntime::new(group, database, applied, threads, spill, recorder, now_ms);
         runtime.set_user_documents_examined_max(config.user_documents_examined_max);
         runtime.set_disk_reserve(config.disk_reserve_bytes);
@@ -135,11 +113,7 @@ impl Groups {
 
     async fn follow(&mut self, id: GroupId) -> anyhow::Result<()> {
         let (own, lifecycle) = (self.node.identity.node_id, self.node.map.lifecycle());
-        let founders = lifecycle
-            .layout
-            .groups
-            .get(&id.0)
-            .map(|record| &record.founders);
+        let founders = lifecycle.layout.groups.get(&id.0).map(|record| &record.founders);
         // A founder is a voter from the start, wherever the map places the group by now.
         let founders = founders.filter(|founders| founders.iter().any(|(node, _)| *node == own));
         let belongs = self.node.map.get().belongs(id, own);
@@ -148,9 +122,7 @@ impl Groups {
             // The map is also updated while the disk has no room for a new replica.
             (None, _) if self.node.host.admission() == Admission::Nothing => return Ok(()),
             (None, None) if belongs || founders.is_some() => self.open_one(id).await?,
-            (None, Some(database)) if belongs && database.strong_count() == 0 => {
-                self.open_one(id).await?
-            }
+            (None, Some(database)) if belongs && database.strong_count() == 0 => self.open_one(id).await?,
             (None, _) => return Ok(()),
         };
         if belongs {
@@ -166,20 +138,11 @@ impl Groups {
 
     /// Closes the replicas that their leaders have removed.
     async fn close_departed(&mut self, peers: &PeerCalls) {
-        let due: Vec<_> = self
-            .misplaced
-            .extract_if(.., |_, since| since.elapsed() >= LINGER)
-            .collect();
+        let due: Vec<_> = self.misplaced.extract_if(.., |_, since| since.elapsed() >= LINGER).collect();
         if due.is_empty() {
             return;
         }
-        let Replication {
-            identity,
-            host,
-            router,
-            map,
-            ..
-        } = &self.node;
+        let Replication { identity, host, router, map, .. } = &self.node;
         let (own, statements) = (identity.node_id, peers.inspect_all().await);
         let views = own_views_of_leaders(&statements);
         for (id, _) in due {
@@ -203,10 +166,7 @@ async fn bootstrap(group: &GroupRuntime, founders: &[(NodeId, String)]) -> anyho
     if !group.status().members.voters.is_empty() {
         return Ok(());
     }
-    let members = founders
-        .iter()
-        .cloned()
-        .map(|(node, address)| (node, Peer { address }));
+    let members = founders.iter().cloned().map(|(node, address)| (node, Peer { address }));
     match group.group().bootstrap(members.collect()).await {
         // Another founder has asked for its vote.
         Err(MembershipError::AlreadyBootstrapped) => Ok(()),

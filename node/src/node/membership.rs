@@ -7,9 +7,7 @@ use tokio::net::TcpListener;
 use tonic::{Request, Status};
 use yunbase_base::call::{Failure, Retry};
 use yunbase_base::cluster::lifecycle::{FEATURE_LEVEL, LevelRecord};
-use yunbase_base::cluster::records::{
-    ENVIRONMENTS, KEYS, NODES, NodeRecord, SETTINGS, SETTINGS_ID, SettingsRecord,
-};
+use yunbase_base::cluster::records::{ENVIRONMENTS, KEYS, NODES, NodeRecord, SETTINGS, SETTINGS_ID, SettingsRecord};
 use yunbase_base::cluster::store::ClusterStore;
 use yunbase_base::error_code::ErrorCode;
 use yunbase_base::identity::{DataDir, Identity, LogLost, random_id};
@@ -49,32 +47,18 @@ pub(crate) async fn found(
         authority_key: authority.key,
     };
     let settings = settings.encrypted(config.security.master_key.as_ref());
-    let level = LevelRecord {
-        id: FEATURE_LEVEL.to_owned(),
-        level: yunbase_docdb::manage::LEVEL,
-    };
+    let level = LevelRecord { id: FEATURE_LEVEL.to_owned(), level: yunbase_docdb::manage::LEVEL };
     store.insert(FEATURE_LEVEL, &level).await?;
     store.insert(SETTINGS, &settings).await?;
-    store
-        .insert(NODES, &node_record(identity, config, now_ms)?)
-        .await?;
+    store.insert(NODES, &node_record(identity, config, now_ms)?).await?;
     Ok(())
 }
 
 /// This node's own record.
-pub fn node_record(
-    identity: &Identity,
-    config: &Config,
-    now_ms: i64,
-) -> Result<NodeRecord, Failure> {
+pub fn node_record(identity: &Identity, config: &Config, now_ms: i64) -> Result<NodeRecord, Failure> {
     Ok(NodeRecord {
-        id: i64::try_from(identity.node_id).map_err(|_| {
-            Failure::new(
-                ErrorCode::SysErr,
-                "the node id is out of range",
-                Retry::Never,
-            )
-        })?,
+        id: i64::try_from(identity.node_id)
+            .map_err(|_| Failure::new(ErrorCode::SysErr, "the node id is out of range", Retry::Never))?,
         disk_id: identity.disk_id.clone(),
         peer_address: config.peer_advertise.clone(),
         http_address: config.http_advertise.clone(),
@@ -87,19 +71,12 @@ pub fn node_record(
 }
 
 /// If this node is about to join, waits until it and the members reach each other.
-pub(super) async fn check_links(
-    config: &NodeConfig,
-    data: &DataDir,
-    peer_port: &TcpListener,
-) -> anyhow::Result<()> {
+pub(super) async fn check_links(config: &NodeConfig, data: &DataDir, peer_port: &TcpListener) -> anyhow::Result<()> {
     if config.join.is_empty() || data.identity()?.is_some() {
         return Ok(());
     }
     let token = JoinToken::decode(config.join_token.as_deref().unwrap_or_default())?;
-    try_members(config, |member| {
-        links::check(member, &token, &config.peer_advertise, peer_port)
-    })
-    .await
+    try_members(config, |member| links::check(member, &token, &config.peer_advertise, peer_port)).await
 }
 
 /// Joins the cluster that `config` names: on return the identity and the certificates are on disk.
@@ -107,8 +84,7 @@ pub(crate) async fn join(config: &NodeConfig, data: &DataDir) -> anyhow::Result<
     let token = JoinToken::decode(config.join_token.as_deref().unwrap_or_default())?;
     let disk_id = disk_id(data)?;
     let key = NewKey::generate()?;
-    let response =
-        try_members(config, |member| ask(member, &token, &disk_id, &key, config)).await?;
+    let response = try_members(config, |member| ask(member, &token, &disk_id, &key, config)).await?;
     settle(data, &token, key, response, disk_id)
 }
 
@@ -178,18 +154,11 @@ pub(crate) fn settle(
         response.cluster_id == token.cluster_id,
         "the member belongs to a different cluster than the join token"
     );
-    let certificates = NodeCertificates {
-        authority: token.authority.clone(),
-        certificate: response.certificate,
-        key: key.key,
-    };
+    let certificates =
+        NodeCertificates { authority: token.authority.clone(), certificate: response.certificate, key: key.key };
     certificates.store(&data.tls())?;
-    let identity = Identity {
-        cluster_id: response.cluster_id,
-        node_id: response.node_id,
-        disk_id,
-        groups: response.groups,
-    };
+    let identity =
+        Identity { cluster_id: response.cluster_id, node_id: response.node_id, disk_id, groups: response.groups };
     // Last: from here on this disk is that node.
     data.set_identity(&identity)?;
     Ok(identity)

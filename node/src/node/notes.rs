@@ -32,32 +32,29 @@ pub(super) fn file_observer(node: &Replication) -> Option<Arc<Observer>> {
         return None;
     }
     let recorder = node.router.recorder().clone();
-    let observer = move |env: &str,
-                         user: &EndUser,
-                         action: Action,
-                         record: Option<&FileRecord>,
-                         refusal: Option<&str>| {
-        let operation = match action {
-            Action::Read => "download",
-            Action::Create => "upload",
-            Action::Update => "replace",
-            Action::Delete => "delete",
+    let observer =
+        move |env: &str, user: &EndUser, action: Action, record: Option<&FileRecord>, refusal: Option<&str>| {
+            let operation = match action {
+                Action::Read => "download",
+                Action::Create => "upload",
+                Action::Update => "replace",
+                Action::Delete => "delete",
+            };
+            let is_own = record.map(|record| record.owner.as_ref().map(|owner| *owner == user.openid));
+            let note = Note {
+                target: FILES.to_owned(),
+                operation: operation.to_owned(),
+                is_by_id: record.is_some(),
+                is_visitor: user.is_visitor(),
+                matches_own: is_own == Some(Some(true)),
+                matches_others: is_own == Some(Some(false)),
+                matches_unowned: is_own == Some(None),
+                is_refused: refusal.is_some(),
+                reason: refusal.unwrap_or_default().to_owned(),
+                ..Note::default()
+            };
+            recorder.traces.add_note(env, &user.uid, note, None, now_ms());
         };
-        let is_own = record.map(|record| record.owner.as_ref().map(|owner| *owner == user.openid));
-        let note = Note {
-            target: FILES.to_owned(),
-            operation: operation.to_owned(),
-            is_by_id: record.is_some(),
-            is_visitor: user.is_visitor(),
-            matches_own: is_own == Some(Some(true)),
-            matches_others: is_own == Some(Some(false)),
-            matches_unowned: is_own == Some(None),
-            is_refused: refusal.is_some(),
-            reason: refusal.unwrap_or_default().to_owned(),
-            ..Note::default()
-        };
-        (recorder.traces).add_note(env, &user.uid, note, None, now_ms());
-    };
     Some(Arc::new(observer))
 }
 
@@ -77,10 +74,9 @@ pub(super) struct Watched<'a> {
 
 impl MissingPaths {
     pub(super) fn of(node: &Replication) -> Option<Self> {
-        node.config.development_sign_in.then(|| Self {
-            recorder: node.router.recorder().clone(),
-            map: node.map.clone(),
-        })
+        node.config
+            .development_sign_in
+            .then(|| Self { recorder: node.router.recorder().clone(), map: node.map.clone() })
     }
 
     pub(super) fn watch(&self, parts: &Parts) -> Option<Watched<'_>> {

@@ -57,10 +57,7 @@ impl Opened {
     pub(super) async fn abandon(self) {
         self.stop.send_replace(true);
         self.scan_threads.stop();
-        if tokio::time::timeout(ABANDON_TIMEOUT, self.host.abandon())
-            .await
-            .is_err()
-        {
+        if tokio::time::timeout(ABANDON_TIMEOUT, self.host.abandon()).await.is_err() {
             tracing::warn!("timed out stopping the groups");
         }
         self.release().await;
@@ -75,10 +72,7 @@ impl Opened {
         drop(self.functions);
         self.stop_peers.send_replace(true);
         self.jobs.abort().await;
-        if tokio::time::timeout(CLOSE_TIMEOUT, self.chunks.close())
-            .await
-            .is_err()
-        {
+        if tokio::time::timeout(CLOSE_TIMEOUT, self.chunks.close()).await.is_err() {
             tracing::warn!("timed out closing the chunk disks");
         }
         drop(self.chunks);

@@ -38,33 +38,24 @@ pub(super) fn run(config: &NodeConfig, data: &DataDir) -> anyhow::Result<Checked
         if identity.is_none() {
             return Err(Misconfigured(key, reason).into());
         }
-        let (problem, fix) = (
-            format!("{key}: {reason}"),
-            "correct the key and restart the node",
-        );
+        let (problem, fix) = (format!("{key}: {reason}"), "correct the key and restart the node");
         issues.push(Issue::new("config_mistake", problem, fix).about(key));
     }
     for key in &config.security.secrets_in_flags {
-        let problem =
-            format!("{key} was given as a flag, which other users of the machine can see");
+        let problem = format!("{key} was given as a flag, which other users of the machine can see");
         let fix = format!("use {key}_file, the configuration file or a variable");
         issues.push(Issue::new("secret_in_flag", problem, fix).about(*key));
     }
     issues.extend(close_folder(data.path()));
     let groups = identity.map_or(config.groups + 1, |identity| identity.groups);
-    let stores =
-        data.stored_groups()?.len().max(groups as usize) + 1 + config.chunk_dirs.len().max(1);
-    let reserve =
-        stores * FILES_PER_STORE + config.functions_workers_max * FILES_PER_WORKER + OTHER_FILES;
+    let stores = data.stored_groups()?.len().max(groups as usize) + 1 + config.chunk_dirs.len().max(1);
+    let reserve = stores * FILES_PER_STORE + config.functions_workers_max * FILES_PER_WORKER + OTHER_FILES;
     let open_files = yunbase_os::raise_open_files()?;
     let connections_max = connections_within(open_files, reserve);
     if connections_max < config.connections_max {
-        let problem = format!(
-            "the limit of {open_files} open files allows only {connections_max} client connections"
-        );
+        let problem = format!("the limit of {open_files} open files allows only {connections_max} client connections");
         let needed = reserve + config.connections_max;
-        let fix =
-            format!("raise the hard limit to at least {needed}, with LimitNOFILE under systemd");
+        let fix = format!("raise the hard limit to at least {needed}, with LimitNOFILE under systemd");
         issues.push(Issue::new("open_files_low", problem, fix));
     }
     for Issue { problem, fix, .. } in &issues {
@@ -134,7 +125,5 @@ fn exposure(config: &NodeConfig) -> Vec<Issue> {
         ),
     ];
     let failed = checks.into_iter().filter(|(fails, ..)| *fails);
-    failed
-        .map(|(_, check, problem, fix)| Issue::new(check, problem, fix))
-        .collect()
+    failed.map(|(_, check, problem, fix)| Issue::new(check, problem, fix)).collect()
 }

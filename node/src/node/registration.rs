@@ -50,18 +50,8 @@ pub(super) async fn register(registration: Registration) {
 }
 
 async fn try_register(registration: &Registration) -> anyhow::Result<()> {
-    let Registration {
-        store,
-        auth,
-        operators,
-        map,
-        identity,
-        data,
-        config,
-        disks,
-        issues,
-        key_is_settled,
-    } = registration;
+    let Registration { store, auth, operators, map, identity, data, config, disks, issues, key_is_settled } =
+        registration;
     let authority_path = data.tls().join("authority");
     if let Some(authority) = durable_file::read::<Authority>(&authority_path, "authority", 1)? {
         membership::found(store, identity, authority, config, now_ms()).await?;
@@ -103,31 +93,16 @@ async fn try_register(registration: &Registration) -> anyhow::Result<()> {
     };
     report.store(store).await?;
     for (key, secret) in [
-        (
-            "bootstrap_operator_password",
-            &config.bootstrap_operator_password,
-        ),
+        ("bootstrap_operator_password", &config.bootstrap_operator_password),
         ("bootstrap_secret_key", &config.bootstrap_secret_key),
     ] {
-        if secret
-            .as_deref()
-            .is_some_and(|secret| secret.trim() != secret)
-        {
-            tracing::warn!(
-                key,
-                "the secret begins or ends with white space, which counts as part of it"
-            );
+        if secret.as_deref().is_some_and(|secret| secret.trim() != secret) {
+            tracing::warn!(key, "the secret begins or ends with white space, which counts as part of it");
         }
     }
     // Before key and environment, which readiness waits for.
-    if let (Some(name), Some(password)) = (
-        &config.bootstrap_operator,
-        &config.bootstrap_operator_password,
-    ) {
-        let origin = Origin {
-            by: format!("node:{}", identity.node_id),
-            ..Origin::default()
-        };
+    if let (Some(name), Some(password)) = (&config.bootstrap_operator, &config.bootstrap_operator_password) {
+        let origin = Origin { by: format!("node:{}", identity.node_id), ..Origin::default() };
         operators.ensure_owner(&origin, name, password).await?;
     }
     let mut revoked = None;
@@ -143,12 +118,7 @@ async fn try_register(registration: &Registration) -> anyhow::Result<()> {
     {
         let preset = config.security.bootstrap_preset;
         // Before the environment, which must never be open.
-        if preset != Preset::Open
-            && store
-                .kept_one::<EnvRecord>(ENVIRONMENTS, env)
-                .await?
-                .is_none()
-        {
+        if preset != Preset::Open && store.kept_one::<EnvRecord>(ENVIRONMENTS, env).await?.is_none() {
             founding::ensure_preset(store, env, preset).await?;
         }
         founding::ensure_env(store, map, env, now_ms(), None).await?;

@@ -49,39 +49,25 @@ pub(super) struct Replication {
 
 impl Replication {
     /// Opens everything but the groups. The caller must close the returned [`Opened`].
-    pub(super) async fn open(
-        config: NodeConfig,
-        data: DataDir,
-        lock: DirLock,
-    ) -> anyhow::Result<(Self, Opened)> {
+    pub(super) async fn open(config: NodeConfig, data: DataDir, lock: DirLock) -> anyhow::Result<(Self, Opened)> {
         let identity = identify(&config, &data).await?;
         let certificates = NodeCertificates::load(&data.tls())?
             .with_context(|| format!("{} contains no certificates", data.tls().display()))?;
 
         let map = SharedMap::with_master_key(config.security.master_key.clone());
-        let addresses = PeerAddresses::new(
-            certificates.clone(),
-            identity.cluster_id.clone(),
-            map.clone(),
-        );
-        let log_options = LogOptions {
-            direct_writes: direct_io::is_supported(&config.data_dir),
-            ..LogOptions::default()
-        };
+        let addresses = PeerAddresses::new(certificates.clone(), identity.cluster_id.clone(), map.clone());
+        let log_options =
+            LogOptions { direct_writes: direct_io::is_supported(&config.data_dir), ..LogOptions::default() };
         let chunk_store = chunks::open_store(&config, &data).await?;
         for folder in &config.chunk_dirs {
             if let Some(issue) = preflight::close_folder(folder.as_ref()) {
                 tracing::warn!("{}; {}", issue.problem, issue.fix);
             }
         }
-        let log = LogEngine::open(&data.consensus(), log_options)
-            .context("failed to open the Raft log")?;
+        let log = LogEngine::open(&data.consensus(), log_options).context("failed to open the Raft log")?;
         let host = start_host(&config, &data, &identity, &addresses, log.clone())?;
         // Before the groups open, because they write at once.
-        let (reserve, disk_free) = (
-            Reserve(config.disk_reserve_bytes),
-            disk::free_bytes(&config).await?,
-        );
+        let (reserve, disk_free) = (Reserve(config.disk_reserve_bytes), disk::free_bytes(&config).await?);
         let admission = reserve.judge(Admission::All, disk_free);
         if admission != Admission::All {
             disk_space::announce(admission, disk_free, reserve);
@@ -117,10 +103,7 @@ impl Replication {
         };
         let directory = Arc::new(Directory::new(map.clone(), router.clone()));
         let replication = Self {
-            execute: Arc::new(AppliedHere {
-                inner: Arc::new(RouterHandle(router.clone())),
-                router: router.clone(),
-            }),
+            execute: Arc::new(AppliedHere { inner: Arc::new(RouterHandle(router.clone())), router: router.clone() }),
             directory,
             scan_threads: opened.scan_threads.clone(),
             config,
@@ -141,10 +124,7 @@ impl Replication {
 
     /// The environments whose timers, triggers and payment notices this node runs.
     pub(super) fn unpaused(&self) -> Arc<dyn Lead> {
-        Arc::new(Unpaused {
-            lead: self.router.clone(),
-            map: self.map.clone(),
-        })
+        Arc::new(Unpaused { lead: self.router.clone(), map: self.map.clone() })
     }
 
     /// The router for requests of HTTP clients.
@@ -154,10 +134,7 @@ impl Replication {
 
     /// The same for sign-in, which withdraws signing keys from the cluster map.
     pub(super) fn fail_fast_applied(&self) -> Arc<dyn Execute> {
-        Arc::new(AppliedHere {
-            inner: self.fail_fast(),
-            router: self.router.clone(),
-        })
+        Arc::new(AppliedHere { inner: self.fail_fast(), router: self.router.clone() })
     }
 
     pub(super) fn handle(&self) -> RouterHandle {

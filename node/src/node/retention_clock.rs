@@ -34,10 +34,7 @@ struct Reading {
 
 impl Reading {
     fn of(wall_ms: i64) -> Self {
-        Self {
-            trusted_ms: wall_ms,
-            doubted_ms: 0,
-        }
+        Self { trusted_ms: wall_ms, doubted_ms: 0 }
     }
 
     /// The reading after the node has run for `passed_ms`, when the wall clock shows `wall_ms`.
@@ -53,10 +50,7 @@ impl Reading {
             0 => 1,
             doubted_ms => doubted_ms.saturating_add(passed_ms),
         };
-        Self {
-            trusted_ms,
-            doubted_ms,
-        }
+        Self { trusted_ms, doubted_ms }
     }
 }
 
@@ -80,7 +74,7 @@ impl RetentionClock {
 
     /// Returns the reading and the wall clock's time.
     fn read(&self) -> (Reading, i64) {
-        let mut last = (self.last.lock()).unwrap_or_else(std::sync::PoisonError::into_inner);
+        let mut last = self.last.lock().unwrap_or_else(std::sync::PoisonError::into_inner);
         let (before, at) = *last;
         let (passed_ms, wall_ms) = (at.elapsed().as_millis() as u64, now_ms());
         let reading = before.after(passed_ms, wall_ms);
@@ -101,9 +95,7 @@ impl RetentionClock {
                 let (file, (reading, _)) = (self.file.clone(), self.read());
                 let save = move || durable_file::write(&file, FILE_KIND, FILE_VERSION, &reading);
                 let error = tokio::task::spawn_blocking(save).await.ok()?.err()?;
-                Some(format!(
-                    "failed to save the time for the next start: {error}"
-                ))
+                Some(format!("failed to save the time for the next start: {error}"))
             };
             let passes = every(SAVE_INTERVAL, stop).first_after(Duration::ZERO);
             passes.run(pass).await;
@@ -138,10 +130,7 @@ mod tests {
 
     #[test]
     fn a_leap_must_last_an_eighth_of_its_size_and_at_most_a_day() {
-        assert_eq!(
-            [14, 480, -480, 30 * DAY_MINUTES].map(hold_of),
-            [0, 61, 61, DAY_MINUTES + 1].map(Some)
-        );
+        assert_eq!([14, 480, -480, 30 * DAY_MINUTES].map(hold_of), [0, 61, 61, DAY_MINUTES + 1].map(Some));
     }
 
     #[test]

@@ -76,11 +76,7 @@ const S3_READ_BYTES_MAX: usize = 256 << 10;
 const METRICS_CONNECTIONS_MAX: usize = 32;
 
 /// Serves the ports for clients until the node stops.
-pub(super) fn serve(
-    node: &Replication,
-    services: &Services,
-    ports: Ports,
-) -> anyhow::Result<JoinHandle<()>> {
+pub(super) fn serve(node: &Replication, services: &Services, ports: Ports) -> anyhow::Result<JoinHandle<()>> {
     let config = &node.config;
     let limits = HttpLimits {
         connections_max: config.connections_max,
@@ -102,13 +98,9 @@ pub(super) fn serve(
     let metrics = health::metrics(health.clone(), config.security.metrics_token.as_deref());
     let probes = health::probes(health);
     let monitoring = probes.clone().merge(metrics);
-    let on_http_port = if ports.metrics.is_some() {
-        probes
-    } else {
-        monitoring.clone()
-    };
+    let on_http_port = if ports.metrics.is_some() { probes } else { monitoring.clone() };
     let web = routes(node, services, on_http_port)?;
-    let web = (web.merge(echo::routes())).merge(crate::costs::routes(node.router.clone()));
+    let web = web.merge(echo::routes()).merge(crate::costs::routes(node.router.clone()));
     let web = with_response_defaults(services.tunnels.clone().beside(web));
     let mut jobs = vec![serve("http-port", ports.http, web, port("http"))];
     if let Some(listener) = ports.s3 {
@@ -116,19 +108,10 @@ pub(super) fn serve(
         let service = S3Service::new(files, keys, node.map.clone(), Arc::new(SystemClock));
         let mut port = port("s3");
         port.limits.header_bytes_max = S3_READ_BYTES_MAX;
-        jobs.push(serve(
-            "s3-port",
-            listener,
-            s3::router_with_cors(service, &config.cors_origins),
-            port,
-        ));
+        jobs.push(serve("s3-port", listener, s3::router_with_cors(service, &config.cors_origins), port));
     }
     if let Some(listener) = ports.metrics {
-        let port = Port {
-            connections: Connections::new(METRICS_CONNECTIONS_MAX, 0),
-            tls: None,
-            ..port("metrics")
-        };
+        let port = Port { connections: Connections::new(METRICS_CONNECTIONS_MAX, 0), tls: None, ..port("metrics") };
         let monitoring = with_response_defaults(monitoring);
         jobs.push(serve("metrics-port", listener, monitoring, port));
     }
@@ -138,11 +121,7 @@ pub(super) fn serve(
     }))
 }
 
-fn routes(
-    node: &Replication,
-    services: &Services,
-    monitoring: axum::Router,
-) -> anyhow::Result<axum::Router> {
+fn routes(node: &Replication, services: &Services, monitoring: axum::Router) -> anyhow::Result<axum::Router> {
     let links = Links::of_cluster(node.map.clone());
     let access = StorageAccess::new(node.fail_fast(), node.config.request_timeout)
         .with_policies(node.map.clone())
@@ -151,19 +130,14 @@ fn routes(
     let members = MemberOrigins::new(node.map.clone());
     let authenticator = authenticator(node, services);
     let backends = backends(node, services);
-    let upstreams =
-        yunbase_upstreams::grpc_routes(backends.upstreams.clone(), authenticator.clone());
+    let upstreams = yunbase_upstreams::grpc_routes(backends.upstreams.clone(), authenticator.clone());
     let thumbnails = thumbnails(node);
     let (app_routes, state) = app_routes(node, services, files.clone(), thumbnails.clone())?;
     let overload = overload(node, services, state.clone()).start();
     let trials = gateway::trial_routes(state, services.auth.clone(), authenticator.clone());
     let traces = TraceService {
         recorder: node.router.recorder().clone(),
-        others: InsightPeers::new(
-            node.identity.node_id,
-            node.map.clone(),
-            node.endpoints.clone(),
-        ),
+        others: InsightPeers::new(node.identity.node_id, node.map.clone(), node.endpoints.clone()),
         map: node.map.clone(),
         functions: services.functions.service(authenticator.clone()),
         deployed: services.functions.clone(),
@@ -172,19 +146,11 @@ fn routes(
         authenticator: authenticator.clone(),
     };
     let wechat = wechat::mount(node, services, authenticator.clone(), app_routes);
-    let needs = Needs {
-        backends,
-        wechat: services.wechat.clone(),
-    };
+    let needs = Needs { backends, wechat: services.wechat.clone() };
     let inside = gateway::with_named_errors(wechat.routes.clone());
-    (services.inside).open(needs.clone().around(inside, public_url(node)));
-    let admission = Admission {
-        fitness: node.map.fitness().clone(),
-        overload,
-        needs,
-    };
-    let (sites, sites_grpc) =
-        sites::start(node, services, authenticator.clone(), thumbnails.clone());
+    services.inside.open(needs.clone().around(inside, public_url(node)));
+    let admission = Admission { fitness: node.map.fitness().clone(), overload, needs };
+    let (sites, sites_grpc) = sites::start(node, services, authenticator.clone(), thumbnails.clone());
     let admitted = admission.around(wechat.routes.merge(services.realtime.routes()));
     let for_apps = for_apps(node, services, admitted, sites, members.clone());
     let transfers = Transfers::new(
@@ -197,14 +163,10 @@ fn routes(
     let alerts = yunbase_alerts::grpc_routes(services.alerts.clone(), authenticator.clone());
     let functions = yunbase_faas::grpc_routes(&services.functions, authenticator.clone());
     let senders = yunbase_senders::grpc_routes(services.senders.clone(), authenticator.clone());
-    let publishable =
-        yunbase_auth::publishable::grpc_routes(services.auth.clone(), authenticator.clone());
-    let visits =
-        yunbase_auth::visits::service::grpc_routes(services.auth.clone(), authenticator.clone());
-    let addresses =
-        yunbase_auth::addresses::grpc_routes(services.auth.clone(), authenticator.clone());
-    let scans =
-        operators::wechat_sign_in::grpc_routes(authenticator.clone(), services.wechat.clone());
+    let publishable = yunbase_auth::publishable::grpc_routes(services.auth.clone(), authenticator.clone());
+    let visits = yunbase_auth::visits::service::grpc_routes(services.auth.clone(), authenticator.clone());
+    let addresses = yunbase_auth::addresses::grpc_routes(services.auth.clone(), authenticator.clone());
+    let scans = operators::wechat_sign_in::grpc_routes(authenticator.clone(), services.wechat.clone());
     let forms = FormService {
         execute: Enforced::new(services.enforcer.clone(), Arc::new(node.handle())),
         store: services.store.clone(),
@@ -219,11 +181,7 @@ fn routes(
         auth: services.auth.clone(),
         documents: services.documents.clone(),
         recorder: node.router.recorder().clone(),
-        others: Arc::new(InsightPeers::new(
-            node.identity.node_id,
-            node.map.clone(),
-            node.endpoints.clone(),
-        )),
+        others: Arc::new(InsightPeers::new(node.identity.node_id, node.map.clone(), node.endpoints.clone())),
         map: node.map.clone(),
         authenticator: authenticator.clone(),
         timeout: node.config.request_timeout,
@@ -235,19 +193,11 @@ fn routes(
     };
     let space = SpaceService {
         recorder: node.router.recorder().clone(),
-        others: InsightPeers::new(
-            node.identity.node_id,
-            node.map.clone(),
-            node.endpoints.clone(),
-        ),
+        others: InsightPeers::new(node.identity.node_id, node.map.clone(), node.endpoints.clone()),
         map: node.map.clone(),
         authenticator: authenticator.clone(),
     };
-    let policies = PolicyService::new(
-        services.store.clone(),
-        authenticator,
-        services.functions.declarations(),
-    );
+    let policies = PolicyService::new(services.store.clone(), authenticator, services.functions.declarations());
     let policies = Routes::new(policies.into_server()).into_axum_router();
     let for_operators = grpc_services(node, services, files)
         .into_routes(
@@ -294,14 +244,13 @@ fn for_apps(
     members: MemberOrigins,
 ) -> axum::Router {
     let console_sign_in = operators::wechat_sign_in::router(services.operators.clone());
-    let without_cors =
-        gateway::with_named_errors(admitted.merge(console_sign_in).merge(crate::sdk::router()));
+    let without_cors = gateway::with_named_errors(admitted.merge(console_sign_in).merge(crate::sdk::router()));
     let cors = cors::for_apps(&node.config.cors_origins, members);
     let with_cors = own_cors::with_default(without_cors.clone(), cors);
     let map = node.map.clone();
     let home = console::home(Box::new(move |env| map.has_env(env)));
     // Merged last, `with_cors` keeps its response for unknown paths.
-    let routes = (gateway::with_named_errors(home).reset_fallback()).merge(with_cors.clone());
+    let routes = gateway::with_named_errors(home).reset_fallback().merge(with_cors.clone());
     let entrance = Entrance {
         relay: services.relay.clone(),
         hosts: gateway::FunctionHosts {
@@ -320,11 +269,7 @@ fn for_apps(
     routes
 }
 
-fn overload(
-    node: &Replication,
-    services: &Services,
-    state: gateway::GatewayState,
-) -> gateway::Overload {
+fn overload(node: &Replication, services: &Services, state: gateway::GatewayState) -> gateway::Overload {
     let (enforcer, connections) = (services.enforcer.clone(), services.connections.clone());
     let connections_max = node.config.connections_max.min(connections.total_max());
     let held = services.functions.held().clone();
@@ -366,9 +311,7 @@ fn authenticator(node: &Replication, services: &Services) -> Authenticator {
 
 fn grpc_services(node: &Replication, services: &Services, files: Arc<FileService>) -> GrpcServices {
     let Replication { map, execute, .. } = node;
-    let Services {
-        auth, store, peers, ..
-    } = services;
+    let Services { auth, store, peers, .. } = services;
     let (timeout, recorder) = (node.config.request_timeout, node.router.recorder());
     let authenticator = || authenticator(node, services);
     let router = Arc::new(node.handle());
@@ -376,14 +319,7 @@ fn grpc_services(node: &Replication, services: &Services, files: Arc<FileService
     let https = services.https.clone();
     let others = InsightPeers::new(node.identity.node_id, map.clone(), node.endpoints.clone());
     let cluster = ClusterServices {
-        cluster: ClusterService::new(
-            store.clone(),
-            map.clone(),
-            peers.clone(),
-            auth.clone(),
-            authenticator(),
-            now_ms,
-        ),
+        cluster: ClusterService::new(store.clone(), map.clone(), peers.clone(), auth.clone(), authenticator(), now_ms),
         join_tokens: JoinTokenService::new(store.clone(), map.clone(), authenticator()),
         deletions: DeletionService {
             store: store.clone(),
@@ -392,11 +328,7 @@ fn grpc_services(node: &Replication, services: &Services, files: Arc<FileService
             authenticator: authenticator(),
         },
         placement: PlacementService {
-            balancer: Balancer {
-                peers: peers.clone(),
-                map: map.clone(),
-                store: store.clone(),
-            },
+            balancer: Balancer { peers: peers.clone(), map: map.clone(), store: store.clone() },
             authenticator: authenticator(),
         },
         upgrades: UpgradeService {
@@ -418,24 +350,14 @@ fn grpc_services(node: &Replication, services: &Services, files: Arc<FileService
             timeout,
             node.stopping.clone(),
         ),
-        rules: RulesService::new(
-            execute.clone(),
-            authenticator(),
-            node.scan_threads.clone(),
-            timeout,
-        ),
+        rules: RulesService::new(execute.clone(), authenticator(), node.scan_threads.clone(), timeout),
         cluster,
         aliases: AliasesService::new(store.clone(), authenticator()),
         certificates: CertificateService::new(https.clone(), store.clone(), authenticator()),
         auth: AuthService::new(auth.clone(), authenticator(), timeout),
         operators: OperatorsService::new(authenticator()),
         audit: AuditService::new(authenticator()),
-        storage: StorageService::new(
-            files.files.clone(),
-            files.links.clone(),
-            authenticator(),
-            now_ms,
-        ),
+        storage: StorageService::new(files.files.clone(), files.links.clone(), authenticator(), now_ms),
         file_links: FileLinkService::new(files, authenticator()),
         functions: services.functions.service(authenticator()),
         workers: WorkersService {
@@ -443,17 +365,8 @@ fn grpc_services(node: &Replication, services: &Services, files: Arc<FileService
             functions: services.functions.clone(),
             authenticator: authenticator(),
         },
-        insight: InsightService::new(
-            recorder.clone(),
-            others,
-            map.clone(),
-            authenticator(),
-            now_ms,
-        ),
-        backups: BackupService {
-            cluster: services.backups.clone(),
-            authenticator: authenticator(),
-        },
+        insight: InsightService::new(recorder.clone(), others, map.clone(), authenticator(), now_ms),
+        backups: BackupService { cluster: services.backups.clone(), authenticator: authenticator() },
         doctor: DoctorService {
             recorder: recorder.clone(),
             others: InsightPeers::new(node.identity.node_id, map.clone(), node.endpoints.clone()),
@@ -477,11 +390,7 @@ fn thumbnails(node: &Replication) -> Arc<Thumbnails> {
     let recorder = node.router.recorder().clone();
     let reserve = node.config.disk_reserve_bytes;
     let has_room = move || recorder.disk_free_bytes() > reserve;
-    Thumbnails::start(
-        node.config.total_memory_mib,
-        node.data.thumbnails(),
-        has_room,
-    )
+    Thumbnails::start(node.config.total_memory_mib, node.data.thumbnails(), has_room)
 }
 
 /// The routes that apps and functions call: the CloudBase protocol, file transfers and sign-in.
@@ -519,8 +428,7 @@ fn app_routes(
             ..Default::default()
         },
     };
-    let sign_in =
-        gateway::with_traced_sign_ins(rest::router(services.auth.clone()), state.recorder.clone());
+    let sign_in = gateway::with_traced_sign_ins(rest::router(services.auth.clone()), state.recorder.clone());
     let routes = gateway::router(state.clone()).merge(transfer::router(transfers));
     Ok((routes.merge(sign_in), state))
 }
@@ -548,9 +456,6 @@ fn node_health(node: &Replication, services: &Services) -> NodeHealth {
         key_is_settled: services.key_is_settled.clone(),
         jobs: node.jobs.clone(),
         was_ready: false.into(),
-        wanted: Wanted {
-            env: node.config.bootstrap_env.clone(),
-            key: node.config.bootstrap_secret_id.clone(),
-        },
+        wanted: Wanted { env: node.config.bootstrap_env.clone(), key: node.config.bootstrap_secret_id.clone() },
     }
 }

@@ -82,14 +82,7 @@ impl Services {
         certificate_files: Option<CertificateFiles>,
         (connections_max, streams_max): (usize, usize),
     ) -> anyhow::Result<Self> {
-        let Replication {
-            config,
-            identity,
-            map,
-            router,
-            execute,
-            ..
-        } = node;
+        let Replication { config, identity, map, router, execute, .. } = node;
         let (clock, timeout) = (Arc::new(SystemClock), config.request_timeout);
         let store = ClusterStore::new(execute.clone(), timeout);
         let files = chunks::files(node, opened.chunks.clone());
@@ -101,21 +94,12 @@ impl Services {
             router.clone(),
             chunk_status.clone(),
         ));
-        let limits = AuthLimits {
-            request_deadline: timeout,
-            ..AuthLimits::default()
-        };
+        let limits = AuthLimits { request_deadline: timeout, ..AuthLimits::default() };
         let auth = Arc::new(
-            Auth::new(
-                node.fail_fast_applied(),
-                map.clone(),
-                clock.clone(),
-                Arc::new(SystemRandom),
-                limits,
-            )?
-            .with_development_sign_in(config.development_sign_in),
+            Auth::new(node.fail_fast_applied(), map.clone(), clock.clone(), Arc::new(SystemRandom), limits)?
+                .with_development_sign_in(config.development_sign_in),
         );
-        (node.router.recorder().traces).configure(map.clone(), config.development_sign_in);
+        node.router.recorder().traces.configure(map.clone(), config.development_sign_in);
         let inside = Inside::with_public_url(&config.http_advertise, config.public_url.clone());
         let functions = functions(node, &files, &auth, &inside)?;
         if let Some(python) = &config.functions_python {
@@ -131,12 +115,8 @@ impl Services {
         functions.admit_with(enforcer.clone());
         let https = certificate::start(node, &store, certificate_files)?;
         // One address must not take all connections, however few the limit on open files leaves.
-        let per_address_max =
-            (config.security.connections_per_address_max).min(connections_max / 2);
-        opened.functions = Some(super::opened::Functions {
-            functions: functions.clone(),
-            inside: inside.clone(),
-        });
+        let per_address_max = config.security.connections_per_address_max.min(connections_max / 2);
+        opened.functions = Some(super::opened::Functions { functions: functions.clone(), inside: inside.clone() });
         let audit = Arc::new(Audit::new(execute.clone(), clock.clone()));
         let operators = Arc::new(Operators::new(
             store.clone(),
@@ -156,10 +136,7 @@ impl Services {
             files: files.clone(),
             map: map.clone(),
             keys: keys.clone(),
-            peers: FolderPeers {
-                node: identity.node_id,
-                endpoints: node.endpoints.clone(),
-            },
+            peers: FolderPeers { node: identity.node_id, endpoints: node.endpoints.clone() },
             disks: Disks::new(
                 router.recorder().clone(),
                 InsightPeers::new(identity.node_id, map.clone(), node.endpoints.clone()),
@@ -168,12 +145,8 @@ impl Services {
             timeout,
         });
         let wechat = wechat::new(node, &auth, &keys, &functions)?;
-        let senders = Senders::new(
-            (node.fail_fast(), timeout),
-            map.clone(),
-            functions.door().calls,
-            Arc::new(SystemClock),
-        )?;
+        let senders =
+            Senders::new((node.fail_fast(), timeout), map.clone(), functions.door().calls, Arc::new(SystemClock))?;
         if let Some(url) = &config.public_url {
             senders.set_public_url(url);
         }

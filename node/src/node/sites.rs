@@ -28,8 +28,7 @@ pub(super) fn start(
     let access = StorageAccess::new(execute.clone(), node.config.request_timeout);
     let links = Links::of_cluster(map.clone());
     let files = FileService::new(services.files.clone(), links, access);
-    let transfers =
-        TransferState::new(files, services.keys.clone(), clock).with_thumbnails(thumbnails);
+    let transfers = TransferState::new(files, services.keys.clone(), clock).with_thumbnails(thumbnails);
     (
         SiteServer::new(sites.clone(), transfers, Arc::new(map.clone())),
         SiteService::new(sites, authenticator).into_routes(),

@@ -39,9 +39,7 @@ type Parts = BTreeMap<&'static str, u64>;
 pub(super) fn start(node: &Replication, services: &Services) {
     let (own, chunks) = (Arc::new(node.clone()), services.chunk_status.clone());
     let started = Instant::now();
-    node.jobs.spawn("disk-use", move || {
-        Box::pin(run(own.clone(), chunks.clone(), started))
-    });
+    node.jobs.spawn("disk-use", move || Box::pin(run(own.clone(), chunks.clone(), started)));
 }
 
 async fn run(node: Arc<Replication>, chunks: StatusBoard, started: Instant) {
@@ -95,10 +93,7 @@ impl Meter {
     fn publish(&mut self, walks: bool) -> io::Result<()> {
         let node = self.node.clone();
         let (config, data_dir) = (&node.config, node.data.path());
-        let yunbase_os::Space {
-            free_bytes,
-            total_bytes,
-        } = yunbase_os::space(data_dir)?;
+        let yunbase_os::Space { free_bytes, total_bytes } = yunbase_os::space(data_dir)?;
         let mut disks = vec![DiskUse {
             name: "data_dir".to_owned(),
             total_bytes,
@@ -149,11 +144,7 @@ impl Meter {
         Ok(())
     }
 
-    fn parts_of_data_dir(
-        &mut self,
-        contents: &Contents,
-        chunk_dirs: &[PathBuf],
-    ) -> io::Result<Parts> {
+    fn parts_of_data_dir(&mut self, contents: &Contents, chunk_dirs: &[PathBuf]) -> io::Result<Parts> {
         let kinds = ["raft_log", "function_packages", "caches", "node_other"];
         let mut parts = Parts::from(kinds.map(|kind| (kind, 0)));
         for entry in fs::read_dir(self.node.data.path())?.flatten() {
@@ -163,9 +154,7 @@ impl Meter {
             }
             // A snapshot consists mostly of hard links to the files of the database.
             let bytes = match entry.file_name() == "snapshots" {
-                true => self
-                    .folders
-                    .size_beside(&path, &path.with_file_name("state")),
+                true => self.folders.size_beside(&path, &path.with_file_name("state")),
                 false => self.folders.size(&path),
             };
             let kind = match entry.file_name().to_str().unwrap_or_default() {
@@ -219,8 +208,7 @@ fn set_parts(disk: &mut DiskUse, mut parts: Parts) {
 fn judge(disk: &mut DiskUse, growth_bytes_per_day: Option<i64>, refuses_writes: bool) {
     let room = disk.free_bytes.saturating_sub(disk.reserve_bytes);
     disk.growth_bytes_per_day = growth_bytes_per_day;
-    disk.days_left =
-        growth_bytes_per_day.and_then(|growth| room.checked_div(u64::try_from(growth).ok()?));
+    disk.days_left = growth_bytes_per_day.and_then(|growth| room.checked_div(u64::try_from(growth).ok()?));
     let is_nearly_full = room < disk.reserve_bytes
         || disk.free_bytes < (disk.total_bytes / 20).min(COMFORTABLE_BYTES)
         || disk.days_left.is_some_and(|days| days < DAYS_LEFT_MIN);
@@ -249,12 +237,7 @@ mod tests {
             (199, None, None, NEARLY_FULL),
             (99, Some(1), Some(0), FULL),
         ] {
-            let mut disk = DiskUse {
-                total_bytes: 2000,
-                free_bytes,
-                reserve_bytes: 100,
-                ..DiskUse::default()
-            };
+            let mut disk = DiskUse { total_bytes: 2000, free_bytes, reserve_bytes: 100, ..DiskUse::default() };
             judge(&mut disk, growth, false);
             assert_eq!((disk.days_left, &*disk.state), (days_left, state));
         }

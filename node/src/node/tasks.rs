@@ -48,11 +48,7 @@ pub(super) fn serve_peers(
     listener: TcpListener,
     opened: &Opened,
 ) -> anyhow::Result<()> {
-    let port = PeerPort::new(
-        &node.certificates,
-        node.map.clone(),
-        opened.stop_peers.subscribe(),
-    )?;
+    let port = PeerPort::new(&node.certificates, node.map.clone(), opened.stop_peers.subscribe())?;
     let (lanes, listeners) = lanes::split_extensible(listener);
     let membership = join::MembershipService::new(
         services.store.clone(),
@@ -66,8 +62,7 @@ pub(super) fn serve_peers(
     let prompt = port.serve_prompt(lanes.prompt, node.host.peer_service(), forward, joining);
     let files = &services.files;
     let monitoring = yunbase_insight::space::serve_peers(
-        (services.tunnels.clone())
-            .serve_peers(yunbase_alerts::peer_routes(services.alerts.clone())),
+        services.tunnels.clone().serve_peers(yunbase_alerts::peer_routes(services.alerts.clone())),
         node.router.recorder().clone(),
         node.map.clone(),
     );
@@ -96,10 +91,7 @@ pub(super) fn serve_peers(
         log: node.log.clone(),
         folder: node.config.data_dir.clone(),
     };
-    jobs.adopt_critical(
-        "fitness",
-        raft.spawn(fitness.run(opened.stop_peers.subscribe())),
-    );
+    jobs.adopt_critical("fitness", raft.spawn(fitness.run(opened.stop_peers.subscribe())));
     Ok(())
 }
 
@@ -121,16 +113,8 @@ impl Spawner {
 }
 
 /// Starts the background work.
-pub(super) fn start(
-    node: &Replication,
-    services: &Arc<Services>,
-    disks: ChunkDisks,
-    issues: Vec<Issue>,
-) {
-    let jobs = Spawner {
-        node: Arc::new(node.clone()),
-        services: services.clone(),
-    };
+pub(super) fn start(node: &Replication, services: &Arc<Services>, disks: ChunkDisks, issues: Vec<Issue>) {
+    let jobs = Spawner { node: Arc::new(node.clone()), services: services.clone() };
     start_placement(&jobs);
     start_checks(&jobs);
     start_upkeep(&jobs);
@@ -138,8 +122,7 @@ pub(super) fn start(
     chunks::start(&jobs);
     for &(name, start) in NodeFunctions::JOBS {
         let (functions, stop) = (services.functions.clone(), node.stopping.clone());
-        node.jobs
-            .spawn(name, move || start(functions.clone(), stop.clone()));
+        node.jobs.spawn(name, move || start(functions.clone(), stop.clone()));
     }
 }
 
@@ -150,24 +133,14 @@ fn start_placement(jobs: &Spawner) {
         Box::pin(async move { passes.run(|| router.sync_map().map(|()| None)).await })
     });
     jobs.spawn("mover", |node, services, stop| {
-        let mover = Mover {
-            router: node.router.clone(),
-            map: node.map.clone(),
-            store: services.store.clone(),
-        };
+        let mover = Mover { router: node.router.clone(), map: node.map.clone(), store: services.store.clone() };
         mover.run(stop)
     });
     jobs.spawn("balancer", |node, services, stop| {
-        let balancer = Balancer {
-            peers: services.peers.clone(),
-            map: node.map.clone(),
-            store: services.store.clone(),
-        };
+        let balancer = Balancer { peers: services.peers.clone(), map: node.map.clone(), store: services.store.clone() };
         balancer.run(stop)
     });
-    jobs.spawn("replica-placement", |node, _, stop| {
-        reconcile::run(node.router.clone(), node.map.clone(), stop)
-    });
+    jobs.spawn("replica-placement", |node, _, stop| reconcile::run(node.router.clone(), node.map.clone(), stop));
     jobs.spawn("node-removal", |node, services, stop| {
         removal::run(
             node.router.clone(),
@@ -202,23 +175,12 @@ fn start_checks(jobs: &Spawner) {
         )
     });
     jobs.spawn("master-key", |node, services, stop| {
-        encryption::run(
-            services.store.clone(),
-            node.map.clone(),
-            node.router.clone(),
-            node.jobs.failure(),
-            stop,
-        )
+        encryption::run(services.store.clone(), node.map.clone(), node.router.clone(), node.jobs.failure(), stop)
     });
     jobs.spawn("reachability", |_, services, stop| {
         monitor::run(services.peers.clone(), services.reachability.clone(), stop)
     });
-    jobs.spawn("log-check", |node, _, _| {
-        Box::pin(maintenance::watch_log(
-            node.log.clone(),
-            node.jobs.failure(),
-        ))
-    });
+    jobs.spawn("log-check", |node, _, _| Box::pin(maintenance::watch_log(node.log.clone(), node.jobs.failure())));
     jobs.spawn("statistics", |node, services, stop| {
         let views = sampler::Views {
             router: node.router.clone(),
@@ -256,12 +218,8 @@ fn start_upkeep(jobs: &Spawner) {
         };
         purger.run(stop)
     });
-    jobs.spawn("retention-clock", |_, services, stop| {
-        services.retention.clone().run(stop)
-    });
-    jobs.spawn("quotas", |_, services, stop| {
-        services.enforcer.clone().run(stop)
-    });
+    jobs.spawn("retention-clock", |_, services, stop| services.retention.clone().run(stop));
+    jobs.spawn("quotas", |_, services, stop| services.enforcer.clone().run(stop));
     jobs.spawn("database-maintenance", |node, services, stop| {
         let retention = services.retention.clone();
         maintenance::run_with(node.router.clone(), retention, node.jobs.failure(), stop)
@@ -271,11 +229,7 @@ fn start_upkeep(jobs: &Spawner) {
             router: node.router.clone(),
             documents: services.documents.clone(),
             map: node.map.clone(),
-            peers: InsightPeers::new(
-                node.identity.node_id,
-                node.map.clone(),
-                node.endpoints.clone(),
-            ),
+            peers: InsightPeers::new(node.identity.node_id, node.map.clone(), node.endpoints.clone()),
             clock: services.retention.clone(),
         };
         indexer.run(stop)
@@ -283,9 +237,7 @@ fn start_upkeep(jobs: &Spawner) {
     jobs.spawn("change-logs", |node, services, stop| {
         change_logs::run(node.router.clone(), services.backups.clone(), stop)
     });
-    jobs.spawn("user-sessions", |node, services, stop| {
-        sweep::run(services.auth.clone(), node.router.clone(), stop)
-    });
+    jobs.spawn("user-sessions", |node, services, stop| sweep::run(services.auth.clone(), node.router.clone(), stop));
     jobs.spawn("anonymous-expiry", |node, services, stop| {
         let (auth, clock) = (services.auth.clone(), services.retention.clone());
         yunbase_auth::anonymous::run(auth, node.router.clone(), clock, stop)
@@ -322,7 +274,7 @@ fn start_registration(jobs: &Spawner, disks: ChunkDisks, issues: Vec<Issue>) {
         let first_run = operators::first_run::run(
             services.operators.clone(),
             node.data.setup_code(),
-            (node.config.public_url.clone()).unwrap_or_else(|| node.config.http_advertise.clone()),
+            node.config.public_url.clone().unwrap_or_else(|| node.config.http_advertise.clone()),
             node.stopping.clone(),
         );
         Box::pin(async move {

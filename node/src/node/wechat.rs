@@ -30,7 +30,7 @@ pub(super) fn new(
 ) -> anyhow::Result<Arc<Wechat>> {
     let config = &node.config;
     // A development cluster's notices come from a stand-in on the same machine.
-    let own_url = (config.development_sign_in).then(|| format!("http://{}", config.http_advertise));
+    let own_url = config.development_sign_in.then(|| format!("http://{}", config.http_advertise));
     let wechat = Wechat::new(Dependencies {
         execute: node.execute.clone(),
         auth: auth.clone(),
@@ -64,10 +64,7 @@ impl PaymentBacklog for Backlog {
 }
 
 /// Starts the job that reads the status of payments for the metrics. An environment that cannot be read keeps its last one.
-pub(super) fn watch_payments(
-    node: &Replication,
-    services: &Services,
-) -> watch::Receiver<BTreeMap<String, PayStatus>> {
+pub(super) fn watch_payments(node: &Replication, services: &Services) -> watch::Receiver<BTreeMap<String, PayStatus>> {
     let (sender, receiver) = watch::channel(BTreeMap::<String, PayStatus>::new());
     let (wechat, stop) = (services.wechat.clone(), node.stopping.clone());
     node.jobs.spawn("payment-metrics", move || {
@@ -77,9 +74,7 @@ pub(super) fn watch_payments(
                 let read = wechat.payment_status().await.into_iter();
                 sender.send_modify(|last| {
                     *last = read
-                        .filter_map(|(env, status)| {
-                            Some((env.clone(), status.ok().or_else(|| last.remove(&env))?))
-                        })
+                        .filter_map(|(env, status)| Some((env.clone(), status.ok().or_else(|| last.remove(&env))?)))
                         .collect();
                 });
                 None
@@ -100,9 +95,7 @@ pub(super) fn mount(
     let config = &node.config;
     let wechat = services.wechat.clone();
     let (courier, lead, stop) = (wechat.clone(), node.unpaused(), node.stopping.clone());
-    node.jobs.spawn("payment-notices", move || {
-        deliver_notices(courier.clone(), lead.clone(), stop.clone())
-    });
+    node.jobs.spawn("payment-notices", move || deliver_notices(courier.clone(), lead.clone(), stop.clone()));
     Mounted {
         routes: routes.merge(notice_routes(wechat.clone())),
         grpc: grpc_routes(wechat, authenticator, config.request_timeout),

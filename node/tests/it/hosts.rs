@@ -25,12 +25,7 @@ pub(crate) struct Hosts {
 
 impl Hosts {
     pub(crate) fn new(port: u16) -> Self {
-        Self {
-            dir: tempfile::tempdir().unwrap(),
-            port,
-            running: Vec::new(),
-            open_files: None,
-        }
+        Self { dir: tempfile::tempdir().unwrap(), port, running: Vec::new(), open_files: None }
     }
 
     pub(crate) fn http(&self, k: u16) -> String {
@@ -77,20 +72,13 @@ impl Hosts {
 
     /// Runs a command as the operator, through host `k`.
     pub(crate) fn operate(&self, k: u16, arguments: &[&str]) -> Output {
-        self.command(arguments)
-            .args(["--target", &self.url(k)])
-            .output()
-            .unwrap()
+        self.command(arguments).args(["--target", &self.url(k)]).output().unwrap()
     }
 
     /// The result of a command that must succeed.
     pub(crate) fn result(&self, k: u16, arguments: &[&str]) -> String {
         let output = self.operate(k, arguments);
-        assert!(
-            output.status.success(),
-            "{arguments:?}: {}",
-            String::from_utf8_lossy(&output.stderr)
-        );
+        assert!(output.status.success(), "{arguments:?}: {}", String::from_utf8_lossy(&output.stderr));
         String::from_utf8(output.stdout).unwrap().trim().to_owned()
     }
 
@@ -99,11 +87,7 @@ impl Hosts {
     }
 
     fn spawn(&self, k: u16) -> Child {
-        let log = File::options()
-            .create(true)
-            .append(true)
-            .open(self.dir.path().join(format!("node{k}.log")))
-            .unwrap();
+        let log = File::options().create(true).append(true).open(self.dir.path().join(format!("node{k}.log"))).unwrap();
         Command::new("prlimit")
             .args(self.open_files.map(|limit| format!("--nofile={limit}")))
             .arg(env!("CARGO_BIN_EXE_yunbase"))
@@ -122,19 +106,8 @@ impl Hosts {
         self.running.push((k, child));
         let given_up = Instant::now() + READY_MAX;
         while !self.is_ready(k) {
-            let ended = self
-                .running
-                .last_mut()
-                .unwrap()
-                .1
-                .try_wait()
-                .unwrap()
-                .is_some();
-            assert!(
-                !ended && Instant::now() < given_up,
-                "host {k} is not ready:\n{}",
-                self.log(k)
-            );
+            let ended = self.running.last_mut().unwrap().1.try_wait().unwrap().is_some();
+            assert!(!ended && Instant::now() < given_up, "host {k} is not ready:\n{}", self.log(k));
             std::thread::sleep(Duration::from_millis(20));
         }
     }
@@ -180,12 +153,7 @@ join_token = {token:?}
     }
 
     pub(crate) fn pid(&self, k: u16) -> u32 {
-        self.running
-            .iter()
-            .find(|(own, _)| *own == k)
-            .unwrap()
-            .1
-            .id()
+        self.running.iter().find(|(own, _)| *own == k).unwrap().1.id()
     }
 
     /// Ends host `k` with SIGKILL.

@@ -70,21 +70,11 @@ impl S3Client {
     pub(crate) fn of(cluster: &Cluster, k: usize) -> Self {
         let text = |name: &str| cluster.json[name].as_str().unwrap().to_owned();
         let node = &cluster.json["nodes"][k - 1];
-        Self {
-            address: node["s3"].as_str().unwrap().to_owned(),
-            key: text("secretId"),
-            secret: text("secretKey"),
-        }
+        Self { address: node["s3"].as_str().unwrap().to_owned(), key: text("secretId"), secret: text("secretKey") }
     }
 
     /// Sends a request whose body is covered by its signature.
-    pub(crate) fn send(
-        &self,
-        method: &str,
-        target: &str,
-        headers: &[(&str, &str)],
-        body: &[u8],
-    ) -> Answer {
+    pub(crate) fn send(&self, method: &str, target: &str, headers: &[(&str, &str)], body: &[u8]) -> Answer {
         self.send_hashed(method, target, headers, body, &hash(body))
     }
 
@@ -102,10 +92,7 @@ impl S3Client {
         for (name, value) in headers {
             head.push_str(&format!("{name}: {value}\r\n"));
         }
-        self.exchange(
-            &format!("{head}content-length: {}\r\n\r\n", body.len()),
-            body,
-        )
+        self.exchange(&format!("{head}content-length: {}\r\n\r\n", body.len()), body)
     }
 
     /// Sends a request that nobody has signed.
@@ -118,12 +105,7 @@ impl S3Client {
     }
 
     /// Puts an object in signed chunks; `tamper` changes the body on its way.
-    pub(crate) fn put_in_chunks(
-        &self,
-        target: &str,
-        chunks: &[&[u8]],
-        tamper: impl FnOnce(&mut Vec<u8>),
-    ) -> Answer {
+    pub(crate) fn put_in_chunks(&self, target: &str, chunks: &[&[u8]], tamper: impl FnOnce(&mut Vec<u8>)) -> Answer {
         let form = "STREAMING-AWS4-HMAC-SHA256-PAYLOAD";
         let content: usize = chunks.iter().map(|chunk| chunk.len()).sum();
         let length = content.to_string();
@@ -140,9 +122,7 @@ impl S3Client {
                 hash(chunk)
             );
             before = hex::encode(hmac(&signed.key, text.as_bytes()));
-            body.extend_from_slice(
-                format!("{:x};chunk-signature={before}\r\n", chunk.len()).as_bytes(),
-            );
+            body.extend_from_slice(format!("{:x};chunk-signature={before}\r\n", chunk.len()).as_bytes());
             body.extend_from_slice(chunk);
             body.extend_from_slice(b"\r\n");
         }
@@ -159,10 +139,7 @@ impl S3Client {
     pub(crate) fn put_with_trailer(&self, target: &str, content: &[u8], crc32: &str) -> Answer {
         let form = "STREAMING-UNSIGNED-PAYLOAD-TRAILER";
         let length = content.len().to_string();
-        let headers = [
-            ("x-amz-decoded-content-length", length.as_str()),
-            ("x-amz-trailer", "x-amz-checksum-crc32"),
-        ];
+        let headers = [("x-amz-decoded-content-length", length.as_str()), ("x-amz-trailer", "x-amz-checksum-crc32")];
         let signed = self.sign("PUT", target, &headers, form);
         let mut body = format!("{:x}\r\n", content.len()).into_bytes();
         body.extend_from_slice(content);
@@ -184,10 +161,7 @@ impl S3Client {
         let query = format!(
             "X-Amz-Algorithm=AWS4-HMAC-SHA256&X-Amz-Credential={credential}&X-Amz-Date={date}&X-Amz-Expires={seconds}&X-Amz-SignedHeaders=host"
         );
-        let canonical = format!(
-            "GET\n{path}\n{query}\nhost:{}\n\nhost\n{UNSIGNED}",
-            self.address
-        );
+        let canonical = format!("GET\n{path}\n{query}\nhost:{}\n\nhost\n{UNSIGNED}", self.address);
         let signature = self.signature(&canonical, &date, &day, &scope).1;
         format!("{path}?{query}&X-Amz-Signature={signature}")
     }
@@ -200,13 +174,7 @@ impl S3Client {
     }
 
     /// Signs a request, and those of `headers` that must be signed; its query must be sorted and encoded already.
-    fn sign(
-        &self,
-        method: &str,
-        target: &str,
-        headers: &[(&str, &str)],
-        content_sha256: &str,
-    ) -> Signed {
+    fn sign(&self, method: &str, target: &str, headers: &[(&str, &str)], content_sha256: &str) -> Signed {
         let (date, day) = now();
         let (path, query) = target.split_once('?').unwrap_or((target, ""));
         let query: Vec<String> = query
@@ -227,14 +195,8 @@ impl S3Client {
         covered.sort_unstable();
         let names: Vec<&str> = covered.iter().map(|(name, _)| *name).collect();
         let names = names.join(";");
-        let lines: String = covered
-            .iter()
-            .map(|(name, value)| format!("{name}:{value}\n"))
-            .collect();
-        let canonical = format!(
-            "{method}\n{path}\n{}\n{lines}\n{names}\n{content_sha256}",
-            query.join("&")
-        );
+        let lines: String = covered.iter().map(|(name, value)| format!("{name}:{value}\n")).collect();
+        let canonical = format!("{method}\n{path}\n{}\n{lines}\n{names}\n{content_sha256}", query.join("&"));
         let scope = format!("{day}/{REGION}/s3/aws4_request");
         let (key, signature) = self.signature(&canonical, &date, &day, &scope);
         Signed {
@@ -250,10 +212,7 @@ impl S3Client {
     }
 
     fn signature(&self, canonical: &str, date: &str, day: &str, scope: &str) -> (Vec<u8>, String) {
-        let text = format!(
-            "AWS4-HMAC-SHA256\n{date}\n{scope}\n{}",
-            hash(canonical.as_bytes())
-        );
+        let text = format!("AWS4-HMAC-SHA256\n{date}\n{scope}\n{}", hash(canonical.as_bytes()));
         let mut key = format!("AWS4{}", self.secret).into_bytes();
         for part in [day, REGION, "s3", "aws4_request"] {
             key = hmac(&key, part.as_bytes());
@@ -278,11 +237,7 @@ impl S3Client {
             .position(|part| part == b"\r\n\r\n")
             .unwrap_or_else(|| panic!("no HTTP answer to {head}"));
         let head = String::from_utf8_lossy(&answer[..end]).into_owned();
-        Answer {
-            status: head.split(' ').nth(1).unwrap().parse().unwrap(),
-            head,
-            body: answer[end + 4..].to_vec(),
-        }
+        Answer { status: head.split(' ').nth(1).unwrap().parse().unwrap(), head, body: answer[end + 4..].to_vec() }
     }
 }
 
@@ -298,14 +253,9 @@ fn hmac(key: &[u8], text: &[u8]) -> Vec<u8> {
 
 /// The time as signatures write it, and its day.
 fn now() -> (String, String) {
-    let seconds = SystemTime::now()
-        .duration_since(UNIX_EPOCH)
-        .unwrap()
-        .as_secs();
+    let seconds = SystemTime::now().duration_since(UNIX_EPOCH).unwrap().as_secs();
     let (mut year, mut day) = (1970, seconds / 86_400);
-    let is_leap = |year: u64| {
-        year.is_multiple_of(4) && (!year.is_multiple_of(100) || year.is_multiple_of(400))
-    };
+    let is_leap = |year: u64| year.is_multiple_of(4) && (!year.is_multiple_of(100) || year.is_multiple_of(400));
     while day >= 365 + u64::from(is_leap(year)) {
         day -= 365 + u64::from(is_leap(year));
         year += 1;

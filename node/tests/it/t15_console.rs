@@ -12,18 +12,9 @@ fn host(cluster: &Cluster, k: usize) -> String {
 /// Calls `method` at node `k` as a page that node 1 has served.
 fn call(cluster: &Cluster, k: usize, method: &str, token: &str, request: &Value) -> Answer {
     let (origin, authorization) = (cluster.url(1), format!("Bearer {token}"));
-    let headers = [
-        ("content-type", "application/json"),
-        ("origin", &origin),
-        ("authorization", &authorization),
-    ];
+    let headers = [("content-type", "application/json"), ("origin", &origin), ("authorization", &authorization)];
     let line = format!("POST /yunbase.v1.{method}");
-    let answer = send_body(
-        &host(cluster, k),
-        &line,
-        &headers,
-        request.to_string().as_bytes(),
-    );
+    let answer = send_body(&host(cluster, k), &line, &headers, request.to_string().as_bytes());
     assert_eq!(answer.headers["access-control-allow-origin"], origin);
     answer
 }
@@ -52,10 +43,7 @@ fn the_page_goes_on_with_another_node() {
 
     let documents = json!([{ "_id": 1, "at": { "$date": 5 } }]);
     let insert = json!({ "collection": "things", "documents": documents });
-    for op in [
-        json!({ "createCollection": { "collection": "things" } }),
-        json!({ "insert": insert }),
-    ] {
+    for op in [json!({ "createCollection": { "collection": "things" } }), json!({ "insert": insert })] {
         let mut request = op;
         request["env"] = cluster.json["env"].clone();
         let answer = value(&call(&cluster, 2, "Data/Execute", token, &request));
@@ -63,8 +51,7 @@ fn the_page_goes_on_with_another_node() {
     }
     let find = json!({ "env": cluster.json["env"], "find": { "collection": "things" } });
     let found = value(&call(&cluster, 3, "Data/Execute", token, &find));
-    let expected =
-        json!([{ "_id": { "$numberInt": "1" }, "at": { "$date": { "$numberLong": "5" } } }]);
+    let expected = json!([{ "_id": { "$numberInt": "1" }, "at": { "$date": { "$numberLong": "5" } } }]);
     assert_eq!(found["found"]["documents"], expected);
 
     let refused = call(&cluster, 2, "Cluster/Status", "nobody", &json!({}));

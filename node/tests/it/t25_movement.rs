@@ -34,12 +34,7 @@ fn done(cluster: &Cluster, words: &[&str]) -> serde_json::Value {
 
 async fn numbers(client: &Client, collection: &str) -> BTreeSet<i32> {
     let collection = client.collection::<Document>(collection);
-    let found = collection
-        .find(doc! {})
-        .project(doc! {"n": 1, "_id": 0})
-        .all()
-        .await
-        .unwrap();
+    let found = collection.find(doc! {}).project(doc! {"n": 1, "_id": 0}).all().await.unwrap();
     let numbers: BTreeSet<i32> = found.iter().map(|row| row.get_i32("n").unwrap()).collect();
     assert_eq!(numbers.len(), found.len(), "each row once");
     numbers
@@ -90,10 +85,7 @@ async fn an_import_survives(cluster: &mut Cluster, folder: &Path) {
     assert_eq!(report["rejected"], 0, "{report}");
     cluster.restart(leader);
     let client = cluster.client(0, DEADLINE).await;
-    assert_eq!(
-        numbers(&client, "rows").await,
-        (0..ROWS).collect::<BTreeSet<i32>>()
-    );
+    assert_eq!(numbers(&client, "rows").await, (0..ROWS).collect::<BTreeSet<i32>>());
 }
 
 /// Steps: indexes are created; the environment is written as a dump and read into another one; documents, their
@@ -101,19 +93,11 @@ async fn an_import_survives(cluster: &mut Cluster, folder: &Path) {
 async fn a_dump_is_the_environment(cluster: &Cluster, folder: &Path) {
     let dump = folder.join("dump");
     let dump = dump.to_str().unwrap();
-    done(
-        cluster,
-        &["db", "index", "create", "rows", "n", "--unique", "--wait"],
-    );
-    done(
-        cluster,
-        &["db", "index", "create", "rows", "text", "n:-1", "--wait"],
-    );
+    done(cluster, &["db", "index", "create", "rows", "n", "--unique", "--wait"]);
+    done(cluster, &["db", "index", "create", "rows", "text", "n:-1", "--wait"]);
     let client = cluster.client(1, DEADLINE).await;
-    let regex = bson::Regex {
-        pattern: "a".to_owned().try_into().unwrap(),
-        options: "i".to_owned().try_into().unwrap(),
-    };
+    let regex =
+        bson::Regex { pattern: "a".to_owned().try_into().unwrap(), options: "i".to_owned().try_into().unwrap() };
     let kinds = doc! {
         "_id": 7_i64, "text": "ü", "double": 1.5, "date": bson::DateTime::from_millis(1), "null": bson::Bson::Null,
         "id": bson::oid::ObjectId::new(), "binary": bson::Binary { subtype: bson::spec::BinarySubtype::Generic, bytes: vec![1] },
@@ -131,10 +115,7 @@ async fn a_dump_is_the_environment(cluster: &Cluster, folder: &Path) {
     assert_eq!(imported["indexes"], 2, "{imported}");
 
     let other = client.with_env("other");
-    assert_eq!(
-        numbers(&other, "rows").await,
-        (0..ROWS).collect::<BTreeSet<i32>>()
-    );
+    assert_eq!(numbers(&other, "rows").await, (0..ROWS).collect::<BTreeSet<i32>>());
     let copied = other.collection::<Document>("kinds").get(7_i64).await;
     assert_eq!(copied.unwrap(), Some(kinds));
     let described = async |client: &Client| {
@@ -155,22 +136,17 @@ async fn a_dump_is_the_environment(cluster: &Cluster, folder: &Path) {
 async fn what_is_not_taken_is_told(cluster: &Cluster, folder: &Path) {
     let (file, rejects) = (folder.join("d.bson"), folder.join("rejects.jsonl"));
     let decimal = "1.5".parse::<bson::Decimal128>().unwrap();
-    let bytes: Vec<u8> = [
-        doc! {"_id": 1},
-        doc! {"_id": 2, "d": decimal},
-        doc! {"_id": 3},
-    ]
-    .iter()
-    .flat_map(|document| document.to_vec().unwrap())
-    .collect();
+    let bytes: Vec<u8> = [doc! {"_id": 1}, doc! {"_id": 2, "d": decimal}, doc! {"_id": 3}]
+        .iter()
+        .flat_map(|document| document.to_vec().unwrap())
+        .collect();
     std::fs::write(&file, bytes).unwrap();
     let words = ["db", "import", "decimals", file.to_str().unwrap()];
     let target = ["--target", cluster.folder()];
     let rejecting = ["--rejects", rejects.to_str().unwrap()];
     let output = cluster.yunbase(&[&words[..], &rejecting, &target].concat());
     assert_eq!(output.status.code(), Some(1));
-    let rejected: serde_json::Value =
-        serde_json::from_slice(&std::fs::read(&rejects).unwrap()).unwrap();
+    let rejected: serde_json::Value = serde_json::from_slice(&std::fs::read(&rejects).unwrap()).unwrap();
     assert_eq!(rejected["row"], 2, "{rejected}");
     assert_eq!(rejected["collection"], "decimals", "{rejected}");
     assert!(rejected["reason"].as_str().unwrap().contains("decimal128"));

@@ -40,20 +40,14 @@ pub(crate) fn join(hosts: &mut Hosts, k: u16, token: &str) {
 }
 
 fn configure_to_join(hosts: &Hosts, k: u16, token: &str) {
-    hosts.configure(
-        k,
-        &format!("join = [{:?}]\njoin_token = {token:?}", hosts.peer(1)),
-    );
+    hosts.configure(k, &format!("join = [{:?}]\njoin_token = {token:?}", hosts.peer(1)));
 }
 
 pub(crate) fn node_ids(hosts: &Hosts, k: u16) -> Vec<u64> {
     let status = hosts.operate(k, &["status", "-o", "json"]).stdout;
     let status: serde_json::Value = serde_json::from_slice(&status).unwrap();
     let nodes = status["nodes"].as_array().unwrap();
-    nodes
-        .iter()
-        .map(|node| node["id"].as_u64().unwrap())
-        .collect()
+    nodes.iter().map(|node| node["id"].as_u64().unwrap()).collect()
 }
 
 /// Steps: a founder; a node with a wrong token is refused; two join and keep their ids, even when the first
@@ -132,10 +126,7 @@ fn t31_keys_open_what_they_are_for() {
 
     let key = hosts.result(2, &["key", "create", "--env", "shop"]);
     let key: serde_json::Value = serde_json::from_str(&key).unwrap();
-    let (id, secret) = (
-        key["secret_id"].as_str().unwrap(),
-        key["secret_key"].as_str().unwrap(),
-    );
+    let (id, secret) = (key["secret_id"].as_str().unwrap(), key["secret_key"].as_str().unwrap());
     let as_tenant = |k: u16, arguments: &[&str]| {
         let output = hosts
             .command(arguments)
@@ -153,13 +144,7 @@ fn t31_keys_open_what_they_are_for() {
             assert!(Instant::now() < given_up, "node {k} does not know the key");
         }
     }
-    assert_eq!(
-        as_tenant(
-            1,
-            &["db", "collection", "create", "things", "--env", "shop"]
-        ),
-        Some(0)
-    );
+    assert_eq!(as_tenant(1, &["db", "collection", "create", "things", "--env", "shop"]), Some(0));
     for k in 1..=3 {
         let insert = ["db", "insert", "things", "{\"a\": 1}", "--env", "shop"];
         assert_eq!(as_tenant(k, &insert), Some(0), "node {k}");
@@ -227,11 +212,7 @@ async fn t32_a_rolling_restart_fails_no_request() {
     }
     stop.store(true, Ordering::Relaxed);
     writer.await.unwrap();
-    let count = client
-        .collection::<Document>("things")
-        .count(doc! {})
-        .await
-        .unwrap();
+    let count = client.collection::<Document>("things").count(doc! {}).await.unwrap();
     assert_eq!(count, written.load(Ordering::Relaxed));
 }
 
@@ -259,10 +240,7 @@ async fn t33_a_node_without_a_replica_takes_requests_too() {
                 client.create_collection("things").await.unwrap();
             }
             let things = client.collection::<Document>("things");
-            things
-                .insert_one(&doc! { "_id": i64::from(k) })
-                .await
-                .unwrap();
+            things.insert_one(&doc! { "_id": i64::from(k) }).await.unwrap();
             assert!(things.get(i64::from(k)).await.unwrap().is_some());
             assert_eq!(things.count(doc! {}).await.unwrap(), u64::from(k));
         }

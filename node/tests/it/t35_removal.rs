@@ -11,11 +11,7 @@ const UNSAFE: Option<i32> = Some(6);
 
 fn code(hosts: &Hosts, k: u16, arguments: &[&str]) -> Option<i32> {
     let output = hosts.operate(k, arguments);
-    println!(
-        "{arguments:?}: {}{}",
-        String::from_utf8_lossy(&output.stdout),
-        String::from_utf8_lossy(&output.stderr)
-    );
+    println!("{arguments:?}: {}{}", String::from_utf8_lossy(&output.stdout), String::from_utf8_lossy(&output.stderr));
     output.status.code()
 }
 
@@ -27,14 +23,8 @@ fn t35_nodes_are_removed_and_replaced() {
     let (mut hosts, token) = founded_at(19_200);
     join(&mut hosts, 2, &token);
     join(&mut hosts, 3, &token);
-    hosts.result(
-        1,
-        &["db", "collection", "create", "things", "--env", "first"],
-    );
-    hosts.result(
-        1,
-        &["db", "insert", "things", "{\"a\": 1}", "--env", "first"],
-    );
+    hosts.result(1, &["db", "collection", "create", "things", "--env", "first"]);
+    hosts.result(1, &["db", "insert", "things", "{\"a\": 1}", "--env", "first"]);
     assert_eq!(code(&hosts, 1, &["cluster", "remove", "9"]), NOT_FOUND);
     let dry_run = ["cluster", "remove", "3", "--dry-run"];
     assert_eq!(code(&hosts, 1, &dry_run), OK);

@@ -10,14 +10,9 @@ const CHECKS: &str = "replica_check_interval_s = 3";
 
 /// Alters the stored document that contains `genuine`, as failing memory might.
 fn tamper(hosts: &Hosts, k: u16) {
-    let folder = yunbase_base::identity::DataDir::open(hosts.data(k))
-        .unwrap()
-        .state(1);
+    let folder = yunbase_base::identity::DataDir::open(hosts.data(k)).unwrap().state(1);
     let store = RocksStore::open(&folder, RocksShared::new(1 << 20, 1 << 20)).unwrap();
-    let everything = KeyRange {
-        start: Vec::new(),
-        end: vec![u8::MAX],
-    };
+    let everything = KeyRange { start: Vec::new(), end: vec![u8::MAX] };
     let mut batch = WriteBatch::default();
     let mut alter = |view: &dyn yunbase_docdb::kv::View| {
         let mut cursor = view.scan(Family::Docs, &everything, Direction::Forward);
@@ -45,23 +40,14 @@ fn t36_a_diverged_replica_is_rebuilt() {
         hosts.configure_joiner(k, &token, CHECKS);
         hosts.start(k);
     }
-    let db = |hosts: &Hosts, k, words: &[&str]| {
-        hosts.result(k, &[&["db"], words, &["--env", "demo"]].concat())
-    };
+    let db = |hosts: &Hosts, k, words: &[&str]| hosts.result(k, &[&["db"], words, &["--env", "demo"]].concat());
     db(&hosts, 1, &["collection", "create", "notes"]);
-    db(
-        &hosts,
-        1,
-        &["insert", "notes", r#"{"_id": "n", "text": "genuine"}"#],
-    );
+    db(&hosts, 1, &["insert", "notes", r#"{"_id": "n", "text": "genuine"}"#]);
 
     // The second round shows that a rebuilt replica takes part in checks again.
     for (k, other) in [(1, 2), (2, 1)] {
         eventually("three voters are up to date", || {
-            hosts
-                .operate(other, &["cluster", "can-stop", &k.to_string()])
-                .status
-                .success()
+            hosts.operate(other, &["cluster", "can-stop", &k.to_string()]).status.success()
         });
         hosts.result(1, &["cluster", "digest"]);
         hosts.stop(k);
@@ -75,11 +61,5 @@ fn t36_a_diverged_replica_is_rebuilt() {
         hosts.result(k, &["cluster", "digest"]);
     }
     assert!(!hosts.log(3).contains("differs from the majority"));
-    assert_eq!(
-        hosts
-            .result(3, &["audit"])
-            .matches("cluster.quarantine")
-            .count(),
-        2
-    );
+    assert_eq!(hosts.result(3, &["audit"]).matches("cluster.quarantine").count(), 2);
 }

@@ -26,10 +26,7 @@ pub(crate) fn noise(bytes: usize, seed: u64) -> Vec<u8> {
 
 pub(crate) async fn put(client: &Client, path: &str, content: &[u8]) {
     let storage = client.storage();
-    let stored = storage
-        .put_bytes(NewFile::at(path), content.to_vec())
-        .await
-        .unwrap();
+    let stored = storage.put_bytes(NewFile::at(path), content.to_vec()).await.unwrap();
     assert_eq!(stored.file.bytes, content.len() as u64);
 }
 
@@ -54,10 +51,7 @@ async fn whole(client: &Client) {
 }
 
 pub(crate) fn chunks_of(cluster: &Cluster, k: usize) -> PathBuf {
-    Path::new(cluster.folder())
-        .join(format!("node{k}"))
-        .join("data")
-        .join("chunks")
+    Path::new(cluster.folder()).join(format!("node{k}")).join("data").join("chunks")
 }
 
 /// Flips bits all over the contents that a node keeps; tells how many.
@@ -69,11 +63,7 @@ fn damage(folder: &Path) -> usize {
             continue;
         }
         let length = std::fs::metadata(&path).unwrap().len() as usize;
-        let file = std::fs::OpenOptions::new()
-            .read(true)
-            .write(true)
-            .open(&path)
-            .unwrap();
+        let file = std::fs::OpenOptions::new().read(true).write(true).open(&path).unwrap();
         for at in (1_000..length).step_by(DAMAGE_EVERY) {
             let mut byte = [0];
             file.read_exact_at(&mut byte, at as u64).unwrap();
@@ -96,10 +86,7 @@ async fn t40_files_live_on() {
     for first in 0..3 {
         let client = cluster.client(first, DEADLINE).await;
         for (path, content) in &files {
-            assert!(
-                get(&client, path).await == *content,
-                "{path} through node {first}"
-            );
+            assert!(get(&client, path).await == *content, "{path} through node {first}");
         }
     }
 
@@ -110,10 +97,7 @@ async fn t40_files_live_on() {
     put(&client, "without-2.bin", &content).await;
     files.push(("without-2.bin".to_owned(), content));
     for (path, content) in &files {
-        assert!(
-            get(&client, path).await == *content,
-            "{path} without node 2"
-        );
+        assert!(get(&client, path).await == *content, "{path} without node 2");
     }
 
     // It has lost its disk for files besides: all of it comes back by itself.
@@ -128,16 +112,10 @@ async fn t40_files_live_on() {
     cluster.restart(3);
     let through_it = cluster.client(2, DEADLINE).await;
     for (path, content) in &files {
-        assert!(
-            get(&through_it, path).await == *content,
-            "{path} through the damaged node"
-        );
+        assert!(get(&through_it, path).await == *content, "{path} through the damaged node");
     }
     whole(&client).await;
     for (path, content) in &files {
-        assert!(
-            get(&through_it, path).await == *content,
-            "{path} in the end"
-        );
+        assert!(get(&through_it, path).await == *content, "{path} in the end");
     }
 }

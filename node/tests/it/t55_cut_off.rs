@@ -69,19 +69,10 @@ async fn t55_a_node_that_is_cut_off_sends_on_who_has_somewhere_to_go() {
     let over_http = || {
         let headers = [("content-type", "application/json")];
         let address = url.replace("http://", "");
-        send_body(
-            &address,
-            "POST /web",
-            &headers,
-            count.to_string().as_bytes(),
-        )
-        .text()
+        send_body(&address, "POST /web", &headers, count.to_string().as_bytes()).text()
     };
     let refused = over_http();
-    assert!(
-        refused.contains("SERVER_TIMEOUT") && refused.contains("use another node"),
-        "{refused}"
-    );
+    assert!(refused.contains("SERVER_TIMEOUT") && refused.contains("use another node"), "{refused}");
     let stale = things(&mobile.with_read_level(ReadLevel::Stale));
     assert!(stale.get(1).await.unwrap().is_some());
 

@@ -35,10 +35,7 @@ fn resident_bytes(cluster: &Cluster) -> u64 {
 }
 
 fn host(cluster: &Cluster, surface: &str) -> String {
-    cluster.json["nodes"][0][surface]
-        .as_str()
-        .unwrap()
-        .to_owned()
+    cluster.json["nodes"][0][surface].as_str().unwrap().to_owned()
 }
 
 async fn still_serves(cluster: &Cluster, round: i64) {

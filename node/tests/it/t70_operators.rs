@@ -23,10 +23,7 @@ struct Stage {
 impl Stage {
     fn command(&self, arguments: &[&str]) -> Command {
         let mut command = Command::new(env!("CARGO_BIN_EXE_yunbase"));
-        command
-            .args(arguments)
-            .env("YUNBASE_CREDENTIALS", self.credentials())
-            .stdin(Stdio::null());
+        command.args(arguments).env("YUNBASE_CREDENTIALS", self.credentials()).stdin(Stdio::null());
         command
     }
 
@@ -54,11 +51,7 @@ impl Stage {
     fn result(&self, name: &str, arguments: &[&str]) -> Value {
         let words: Vec<&str> = arguments.iter().copied().chain(["-o", "json"]).collect();
         let output = self.as_operator(1, name, &words);
-        assert!(
-            output.status.success(),
-            "{arguments:?}: {}",
-            String::from_utf8_lossy(&output.stderr)
-        );
+        assert!(output.status.success(), "{arguments:?}: {}", String::from_utf8_lossy(&output.stderr));
         serde_json::from_slice(&output.stdout).unwrap()
     }
 
@@ -78,9 +71,7 @@ impl Stage {
 
     fn login(&self, name: &str, password: &str) -> Option<i32> {
         let mut command = self.command(&["login", "--username", name]);
-        command
-            .args(["--target", &self.through(1)])
-            .env("YUNBASE_OPERATOR_PASSWORD", password);
+        command.args(["--target", &self.through(1)]).env("YUNBASE_OPERATOR_PASSWORD", password);
         command.output().unwrap().status.code()
     }
 
@@ -131,19 +122,7 @@ const MATRIX: &[(&[&str], bool, bool, bool)] = &[
     (&["env", "list"], true, true, true),
     (&["env", "create", "lab"], true, false, false),
     (&["cluster", "token"], true, false, false),
-    (
-        &[
-            "alert",
-            "set",
-            "ops",
-            "--url",
-            "http://a.invalid",
-            "--dry-run",
-        ],
-        true,
-        false,
-        false,
-    ),
+    (&["alert", "set", "ops", "--url", "http://a.invalid", "--dry-run"], true, false, false),
     (&["alert", "list"], true, false, false),
     (&["alert", "firing"], true, false, false),
     (&["key", "list"], true, true, false),
@@ -153,100 +132,22 @@ const MATRIX: &[(&[&str], bool, bool, bool)] = &[
     (&["audit", "--env", "demo"], true, true, true),
     (&["audit", "--env", "shop"], true, false, false),
     (&["rules", "denials", "--env", "demo"], true, true, false),
-    (
-        &["db", "collection", "list", "--env", "demo"],
-        true,
-        true,
-        true,
-    ),
-    (
-        &["db", "collection", "list", "--env", "shop"],
-        true,
-        false,
-        false,
-    ),
-    (
-        &["db", "index", "list", "things", "--env", "demo"],
-        true,
-        true,
-        true,
-    ),
-    (
-        &["db", "count", "things", "--env", "demo"],
-        true,
-        true,
-        true,
-    ),
-    (
-        &["db", "count", "things", r#"{"a": 1}"#, "--env", "demo"],
-        true,
-        true,
-        false,
-    ),
-    (
-        &["db", "find", "things", "--env", "demo"],
-        true,
-        true,
-        false,
-    ),
-    (
-        &["db", "insert", "things", r#"{"a": 1}"#, "--env", "demo"],
-        true,
-        true,
-        false,
-    ),
-    (
-        &["db", "insert", "things", r#"{"a": 1}"#, "--env", "shop"],
-        true,
-        false,
-        false,
-    ),
-    (
-        &[
-            "db",
-            "update",
-            "things",
-            "{}",
-            r#"{"$set": {"a": 2}}"#,
-            "--env",
-            "demo",
-        ],
-        true,
-        true,
-        false,
-    ),
-    (
-        &["db", "index", "create", "things", "a", "--env", "demo"],
-        true,
-        true,
-        false,
-    ),
-    (
-        &["rules", "get", "things", "--env", "demo"],
-        true,
-        true,
-        true,
-    ),
-    (
-        &["rules", "set", "things", "readonly", "--env", "demo"],
-        true,
-        true,
-        false,
-    ),
+    (&["db", "collection", "list", "--env", "demo"], true, true, true),
+    (&["db", "collection", "list", "--env", "shop"], true, false, false),
+    (&["db", "index", "list", "things", "--env", "demo"], true, true, true),
+    (&["db", "count", "things", "--env", "demo"], true, true, true),
+    (&["db", "count", "things", r#"{"a": 1}"#, "--env", "demo"], true, true, false),
+    (&["db", "find", "things", "--env", "demo"], true, true, false),
+    (&["db", "insert", "things", r#"{"a": 1}"#, "--env", "demo"], true, true, false),
+    (&["db", "insert", "things", r#"{"a": 1}"#, "--env", "shop"], true, false, false),
+    (&["db", "update", "things", "{}", r#"{"$set": {"a": 2}}"#, "--env", "demo"], true, true, false),
+    (&["db", "index", "create", "things", "a", "--env", "demo"], true, true, false),
+    (&["rules", "get", "things", "--env", "demo"], true, true, true),
+    (&["rules", "set", "things", "readonly", "--env", "demo"], true, true, false),
     (&["user", "list", "--env", "demo"], true, true, false),
     (&["user", "list", "--env", "shop"], true, false, false),
-    (
-        &["auth", "rotate-signing-key", "--env", "demo"],
-        true,
-        true,
-        false,
-    ),
-    (
-        &["db", "delete", "things", "{}", "--env", "demo"],
-        true,
-        true,
-        false,
-    ),
+    (&["auth", "rotate-signing-key", "--env", "demo"], true, true, false),
+    (&["db", "delete", "things", "{}", "--env", "demo"], true, true, false),
 ];
 
 /// Steps: root of dev.json signs in; a developer and a viewer of one environment; every command of the matrix by each of
@@ -254,42 +155,22 @@ const MATRIX: &[(&[&str], bool, bool, bool)] = &[
 /// logs, which nobody can change; sign-ins end on every node at once; the last owner stays.
 #[test]
 fn t70_operators_do_what_their_roles_allow_and_the_log_tells() {
-    let stage = Stage {
-        cluster: Cluster::start(3, 19_100),
-        folder: tempfile::tempdir().unwrap(),
-    };
+    let stage = Stage { cluster: Cluster::start(3, 19_100), folder: tempfile::tempdir().unwrap() };
     let operator = &stage.cluster.json["operator"];
     assert_eq!(operator["username"], "root");
     assert_eq!(stage.login("root", "wrong password 1"), NOT_ALLOWED);
-    assert_eq!(
-        stage.login("root", operator["password"].as_str().unwrap()),
-        OK
-    );
+    assert_eq!(stage.login("root", operator["password"].as_str().unwrap()), OK);
     stage.result("root", &["env", "create", "shop"]);
-    stage.result(
-        "root",
-        &["db", "collection", "create", "things", "--env", "demo"],
-    );
-    stage.result(
-        "root",
-        &["db", "collection", "create", "things", "--env", "shop"],
-    );
+    stage.result("root", &["db", "collection", "create", "things", "--env", "demo"]);
+    stage.result("root", &["db", "collection", "create", "things", "--env", "shop"]);
     stage.newcomer("dev", "developer@demo");
     stage.newcomer("eve", "viewer@demo");
 
     for (n, (words, owner, developer, viewer)) in MATRIX.iter().enumerate() {
-        for (m, (name, may)) in [("eve", viewer), ("dev", developer), ("root", owner)]
-            .into_iter()
-            .enumerate()
-        {
+        for (m, (name, may)) in [("eve", viewer), ("dev", developer), ("root", owner)].into_iter().enumerate() {
             let output = stage.as_operator((n + m) % 3 + 1, name, words);
             let expected = if *may { OK } else { NOT_ALLOWED };
-            assert_eq!(
-                output.status.code(),
-                expected,
-                "{name} {words:?}: {}",
-                String::from_utf8_lossy(&output.stderr)
-            );
+            assert_eq!(output.status.code(), expected, "{name} {words:?}: {}", String::from_utf8_lossy(&output.stderr));
         }
     }
     let (dev, eve) = (stage.token("dev"), stage.token("eve"));
@@ -305,19 +186,9 @@ fn t70_operators_do_what_their_roles_allow_and_the_log_tells() {
             (&eve, "database.getDocument", "demo", "PERMISSION_DENIED"),
             (&dev, "database.getDocument", "shop", "PERMISSION_DENIED"),
             (&eve, "database.removeDocument", "demo", "PERMISSION_DENIED"),
-            (
-                &eve,
-                "database.startTransaction",
-                "demo",
-                "PERMISSION_DENIED",
-            ),
+            (&eve, "database.startTransaction", "demo", "PERMISSION_DENIED"),
             (&dev, "database.startTransaction", "demo", ""),
-            (
-                &dev,
-                "auth.getUserInfoForAdmin",
-                "shop",
-                "PERMISSION_DENIED",
-            ),
+            (&dev, "auth.getUserInfoForAdmin", "shop", "PERMISSION_DENIED"),
             (&dev, "auth.wsWebSign", "demo", "PERMISSION_DENIED"),
             (&dev, "database.getDocument", "_cluster", "INVALID_ENV"),
         ] {
@@ -327,30 +198,18 @@ fn t70_operators_do_what_their_roles_allow_and_the_log_tells() {
     }
     let seen = stage.result("eve", &["env", "list"]);
     assert_eq!(seen.as_array().unwrap().len(), 1, "{seen}");
-    assert!(
-        !stage
-            .result("dev", &["status"])
-            .to_string()
-            .contains("shop")
-    );
+    assert!(!stage.result("dev", &["status"]).to_string().contains("shop"));
 
     nobody_changes_the_log(&stage);
     what_was_done_is_told(&stage);
 
-    assert_eq!(
-        stage.exit(2, "root", &["operator", "remove", "root"]),
-        UNSAFE
-    );
+    assert_eq!(stage.exit(2, "root", &["operator", "remove", "root"]), UNSAFE);
     // No pause and no second look: a revocation is in force everywhere with its commit.
     stage.result("root", &["operator", "sessions", "dev", "--end-all"]);
     stage.result("root", &["operator", "remove", "eve"]);
     for k in 1..=3 {
         for (name, token) in [("dev", &dev), ("eve", &eve)] {
-            assert_eq!(
-                stage.exit(k, name, &["env", "list"]),
-                NOT_ALLOWED,
-                "node {k}"
-            );
+            assert_eq!(stage.exit(k, name, &["env", "list"]), NOT_ALLOWED, "node {k}");
             let list = ["db", "collection", "list", "--env", "demo"];
             assert_eq!(stage.exit(k, name, &list), NOT_ALLOWED, "node {k}");
             let code = stage.action(k, token, &action("database.getDocument", "demo"));
@@ -359,24 +218,13 @@ fn t70_operators_do_what_their_roles_allow_and_the_log_tells() {
     }
     assert_eq!(stage.exit(1, "root", &["logout"]), OK);
     assert_eq!(stage.exit(1, "root", &["status"]), NOT_ALLOWED);
-    assert_eq!(
-        stage.by_key(&["status"]).status.code(),
-        OK,
-        "keys keep working"
-    );
+    assert_eq!(stage.by_key(&["status"]).status.code(), OK, "keys keep working");
 }
 
 fn nobody_changes_the_log(stage: &Stage) {
     let before = stage.log(&["--env", "demo"]);
     for words in [
-        &[
-            "db",
-            "update",
-            "_sys.audit",
-            "{}",
-            r#"{"$set": {"by": "x"}}"#,
-            "--many",
-        ][..],
+        &["db", "update", "_sys.audit", "{}", r#"{"$set": {"by": "x"}}"#, "--many"][..],
         &["db", "delete", "_sys.audit", "{}", "--many", "--yes"],
         &["db", "insert", "_sys.audit", r#"{"_id": "forged"}"#],
         &["db", "find", "_sys.audit"],
@@ -414,25 +262,13 @@ fn what_was_done_is_told(stage: &Stage) {
         assert!(found, "{by} {action} {target} {outcome}: {log:#?}");
     };
     let cluster = stage.log(&[]);
-    has(
-        &cluster,
-        "operator:root",
-        "operator.sign_in",
-        "root",
-        "INVALID_CREDENTIALS",
-    );
+    has(&cluster, "operator:root", "operator.sign_in", "root", "INVALID_CREDENTIALS");
     has(&cluster, "operator:root", "operator.sign_in", "root", "ok");
     has(&cluster, "operator:root", "env.create", "shop", "ok");
     has(&cluster, "operator:root", "operator.add", "dev", "ok");
     has(&cluster, "node:2", "cluster.join", "node 2", "ok");
     has(&cluster, "operator:root", "cluster.join_token", "", "ok");
-    has(
-        &cluster,
-        "operator:eve",
-        "operator.refused",
-        "data.write",
-        "PERMISSION_DENIED",
-    );
+    has(&cluster, "operator:eve", "operator.refused", "data.write", "PERMISSION_DENIED");
     let demo = stage.log(&["--env", "demo"]);
     has(&demo, "operator:dev", "index.create", "things/a_1", "ok");
     has(&demo, "operator:dev", "rules.set", "things", "ok");

@@ -63,11 +63,7 @@ async fn filled(cluster: &Cluster, documents: &[(&str, Vec<Document>)]) {
         if documents.is_empty() {
             continue;
         }
-        client
-            .collection::<Document>(*name)
-            .insert_many(documents)
-            .await
-            .unwrap();
+        client.collection::<Document>(*name).insert_many(documents).await.unwrap();
     }
 }
 
@@ -75,10 +71,7 @@ async fn filled(cluster: &Cluster, documents: &[(&str, Vec<Document>)]) {
 fn outcome(failed: &Failed) -> Outcome {
     match failed {
         Failed::Refused(code) => {
-            let expected = [
-                "DATABASE_TRANSACTION_CONFLICT",
-                "DATABASE_TRANSACTION_NOT_EXIST",
-            ];
+            let expected = ["DATABASE_TRANSACTION_CONFLICT", "DATABASE_TRANSACTION_NOT_EXIST"];
             assert!(expected.contains(&code.as_str()), "{code}");
             Outcome::Failed
         }
@@ -114,10 +107,7 @@ async fn total(http: &Http, one_by_one: bool) -> Result<i64, Failed> {
         accounts = transaction.find("bank", &json!({})).await?;
     }
     transaction.commit().await?;
-    Ok(accounts
-        .iter()
-        .map(|account| number(&account["money"]))
-        .sum())
+    Ok(accounts.iter().map(|account| number(&account["money"])).sum())
 }
 
 /// Steps: tellers move money in transactions through all nodes, auditors add it up in others; the leader is killed
@@ -129,10 +119,7 @@ async fn t70_a_bank_keeps_its_total() {
     filled(&cluster, &[("bank", accounts.collect())]).await;
     let expected = MONEY * ACCOUNTS as i64;
 
-    let (moved, stop) = (
-        Arc::new(AtomicU64::new(0)),
-        Arc::new(AtomicBool::new(false)),
-    );
+    let (moved, stop) = (Arc::new(AtomicU64::new(0)), Arc::new(AtomicBool::new(false)));
     let audits = Arc::new(AtomicU64::new(0));
     let mut clients = JoinSet::new();
     for teller in 0..TELLERS {
@@ -180,32 +167,21 @@ async fn t70_a_bank_keeps_its_total() {
     }
 
     let client = cluster.client(1, CALL_DEADLINE).await;
-    let accounts = client
-        .collection::<Document>("bank")
-        .find(doc! {})
-        .all()
-        .await
-        .unwrap();
+    let accounts = client.collection::<Document>("bank").find(doc! {}).all().await.unwrap();
     let money = |account: &Document| match account.get("money") {
         Some(bson::Bson::Int32(money)) => i64::from(*money),
         Some(bson::Bson::Int64(money)) => *money,
         other => panic!("{other:?}"),
     };
     assert_eq!(accounts.iter().map(money).sum::<i64>(), expected);
-    let (moved, audits) = (
-        moved.load(Ordering::Relaxed),
-        audits.load(Ordering::Relaxed),
-    );
+    let (moved, audits) = (moved.load(Ordering::Relaxed), audits.load(Ordering::Relaxed));
     assert!(moved > 10 && audits > 3, "{moved} moved, {audits} audits");
     println!("{moved} transfers, {audits} audits");
 }
 
 /// The lists are in two collections, so that transactions span them.
 fn place(key: usize) -> (&'static str, String) {
-    (
-        ["odd", "even"][usize::from(key.is_multiple_of(2))],
-        format!("k{key}"),
-    )
+    (["odd", "even"][usize::from(key.is_multiple_of(2))], format!("k{key}"))
 }
 
 fn elements(document: &Value) -> Vec<u64> {
@@ -240,10 +216,7 @@ async fn take_step(open: &http::Transaction<'_>, step: Step) -> Result<Vec<Step>
 /// A list whose elements are documents.
 async fn spread(open: &http::Transaction<'_>, key: usize) -> Result<Vec<u64>, Failed> {
     let rows = open.find("rows", &json!({ "key": key })).await?;
-    let mut rows: Vec<_> = rows
-        .iter()
-        .map(|row| (number(&row["at"]), number(&row["value"]) as u64))
-        .collect();
+    let mut rows: Vec<_> = rows.iter().map(|row| (number(&row["at"]), number(&row["value"]) as u64)).collect();
     rows.sort_unstable();
     Ok(rows.into_iter().map(|(_, value)| value).collect())
 }
@@ -279,18 +252,12 @@ async fn carry_out(http: &Http, wanted: Vec<Step>) -> (Vec<Step>, Outcome) {
 async fn t71_a_history_of_appends_is_strictly_serializable() {
     let mut cluster = Cluster::start(3, 18_900);
     let lists = |odd: usize| {
-        (0..LISTS)
-            .filter(|key| key % 2 == odd)
-            .map(|key| doc! { "_id": place(key).1, "list": [] })
-            .collect()
+        (0..LISTS).filter(|key| key % 2 == odd).map(|key| doc! { "_id": place(key).1, "list": [] }).collect()
     };
     let filling = [("even", lists(0)), ("odd", lists(1)), ("rows", Vec::new())];
     filled(&cluster, &filling).await;
 
-    let (done, stop) = (
-        Arc::new(AtomicU64::new(0)),
-        Arc::new(AtomicBool::new(false)),
-    );
+    let (done, stop) = (Arc::new(AtomicU64::new(0)), Arc::new(AtomicBool::new(false)));
     let began = Instant::now();
     let mut clients = JoinSet::new();
     for appender in 0..APPENDERS {
@@ -316,12 +283,7 @@ async fn t71_a_history_of_appends_is_strictly_serializable() {
                     done.fetch_add(1, Ordering::Relaxed);
                 }
                 tokio::time::sleep(PAUSE).await;
-                history.push(Transaction {
-                    steps,
-                    outcome,
-                    invoked,
-                    answered: began.elapsed(),
-                });
+                history.push(Transaction { steps, outcome, invoked, answered: began.elapsed() });
             }
             history
         });
@@ -339,22 +301,14 @@ async fn t71_a_history_of_appends_is_strictly_serializable() {
         let wanted = (0..KEYS).map(|key| Step::Read(key, Vec::new())).collect();
         let (steps, outcome) = carry_out(&http, wanted).await;
         if outcome == Outcome::Committed {
-            break Transaction {
-                steps,
-                outcome,
-                invoked,
-                answered: began.elapsed(),
-            };
+            break Transaction { steps, outcome, invoked, answered: began.elapsed() };
         }
         assert!(Instant::now() < given_up, "the last reads never succeed");
     };
     history.push(last);
     let count = |outcome| history.iter().filter(|one| one.outcome == outcome).count();
     let (committed, unknown) = (count(Outcome::Committed), count(Outcome::Unknown));
-    println!(
-        "{} transactions, {committed} committed, {unknown} unknown",
-        history.len()
-    );
+    println!("{} transactions, {committed} committed, {unknown} unknown", history.len());
     assert!(committed > 20, "{committed} committed");
     let found: Vec<Anomaly> = anomalies(&history).into_iter().collect();
     assert!(found.is_empty(), "{found:?} in {history:#?}");

@@ -36,8 +36,7 @@ impl Skipping {
 
 fn skip(response: &mut dyn Any) {
     if let Some(page) = response.downcast_mut::<proto::ReadDocumentsResponse>() {
-        page.documents
-            .retain(|one| !one.document.windows(7).any(|text| text == b"skipped"));
+        page.documents.retain(|one| !one.document.windows(7).any(|text| text == b"skipped"));
     }
 }
 
@@ -74,45 +73,21 @@ async fn t75_a_drill_finds_a_document_that_the_backup_skipped() {
         orders.insert_one(&doc! { "_id": id }).await.unwrap();
     }
 
-    let (address, password_file) = (
-        format!("{}/repository", cluster.folder()),
-        format!("{}/password", cluster.folder()),
-    );
+    let (address, password_file) =
+        (format!("{}/repository", cluster.folder()), format!("{}/password", cluster.folder()));
     std::fs::write(&password_file, PASSWORD).unwrap();
-    let location = Location {
-        address: address.clone(),
-        s3_key: None,
-    };
-    let repository = Repository::open_or_create(&location, PASSWORD)
-        .await
-        .unwrap();
+    let location = Location { address: address.clone(), s3_key: None };
+    let repository = Repository::open_or_create(&location, PASSWORD).await.unwrap();
     let credentials = Credentials::SecretKey {
         secret_id: cluster.json["secretId"].as_str().unwrap().to_owned(),
         secret_key: cluster.json["secretKey"].as_str().unwrap().to_owned(),
     };
     let channel = Endpoint::new(cluster.url(1)).unwrap().connect_lazy();
     let skipping = Arc::new(Skipping(channel, credentials, AtomicUsize::new(0)));
-    Archive::create(
-        &repository,
-        "demo",
-        skipping.clone(),
-        TakenBy::Command,
-        Duration::ZERO,
-    )
-    .await
-    .unwrap();
+    Archive::create(&repository, "demo", skipping.clone(), TakenBy::Command, Duration::ZERO).await.unwrap();
 
     let backup = |verb| {
-        let arguments = [
-            "backup",
-            verb,
-            "--env",
-            "demo",
-            "--repo",
-            &address,
-            "--password-file",
-            &password_file,
-        ];
+        let arguments = ["backup", verb, "--env", "demo", "--repo", &address, "--password-file", &password_file];
         let output = cluster.operate(1, &arguments);
         let text = String::from_utf8([output.stdout, output.stderr].concat()).unwrap();
         (output.status.code().unwrap(), text)
@@ -121,10 +96,7 @@ async fn t75_a_drill_finds_a_document_that_the_backup_skipped() {
     assert_eq!(code, 0, "{text}");
     let (code, text) = backup("drill");
     assert_eq!(code, 1, "{text}");
-    assert!(
-        text.contains("1 documents of `orders` differ from the live environment"),
-        "{text}"
-    );
+    assert!(text.contains("1 documents of `orders` differ from the live environment"), "{text}");
 
     client.drop_collection("orders").await.unwrap();
     client.create_collection("goods").await.unwrap();
@@ -137,13 +109,8 @@ async fn t75_a_drill_finds_a_document_that_the_backup_skipped() {
     let largest_commit = || async {
         let mut request = RunRestoreRequest::default();
         request.restore.get_or_insert_default().env = "demo".to_owned();
-        let result = drill(&repository, skipping.clone(), request, 0)
-            .await
-            .unwrap();
-        assert!(
-            result.compared_with_live && result.problems.is_empty(),
-            "{result:?}"
-        );
+        let result = drill(&repository, skipping.clone(), request, 0).await.unwrap();
+        assert!(result.compared_with_live && result.problems.is_empty(), "{result:?}");
         skipping.2.swap(0, Ordering::Relaxed)
     };
     // The node caches its count of calls, so the first drill may still notice the writes above.

@@ -23,11 +23,7 @@ async fn a_node_raises_its_open_file_limit_and_keeps_storing_beside_idle_connect
     assert!(hosts.log(1).contains("allows only 64 client connections"));
 
     let client = Client::builder().endpoint(hosts.url(1)).env("demo");
-    let client = client
-        .credentials(SECRET_ID, SECRET_KEY)
-        .connect()
-        .await
-        .unwrap();
+    let client = client.credentials(SECRET_ID, SECRET_KEY).connect().await.unwrap();
     client.create_collection("large").await.unwrap();
     // Those that the node does not accept wait in the kernel's queue, or time out when that is full.
     let address = hosts.http(1).parse().unwrap();

@@ -27,11 +27,7 @@ impl Answer {
     pub(crate) fn code(&self) -> String {
         let text = self.text();
         for member in ["Code", "Message", "RequestId", "TraceId"] {
-            assert!(
-                text.contains(&format!("<{member}>")),
-                "{}: {text}",
-                self.status
-            );
+            assert!(text.contains(&format!("<{member}>")), "{}: {text}", self.status);
         }
         let code = text.split("<Code>").nth(1).unwrap();
         code.split("</Code>").next().unwrap().to_owned()
@@ -41,9 +37,7 @@ impl Answer {
 /// Sends one request to `host` and reads the answer; `bytes` are everything behind the headers.
 pub(crate) fn send(host: &str, line: &str, headers: &[(&str, &str)], bytes: &[u8]) -> Answer {
     let mut stream = TcpStream::connect(host).unwrap();
-    stream
-        .set_read_timeout(Some(Duration::from_secs(20)))
-        .unwrap();
+    stream.set_read_timeout(Some(Duration::from_secs(20))).unwrap();
     let mut head = format!("{line} HTTP/1.1\r\nhost: {host}\r\nconnection: close\r\n");
     for (name, value) in headers {
         head.push_str(&format!("{name}: {value}\r\n"));
@@ -69,26 +63,16 @@ fn read(stream: TcpStream, is_head: bool) -> Answer {
         };
         headers.insert(name.to_lowercase(), value.trim().to_owned());
     }
-    let length = headers
-        .get("content-length")
-        .map_or(0, |n| n.parse().unwrap());
+    let length = headers.get("content-length").map_or(0, |n| n.parse().unwrap());
     let mut body = vec![0; if is_head || status == 304 { 0 } else { length }];
     reader.read_exact(&mut body).unwrap();
-    Answer {
-        status,
-        headers,
-        body,
-    }
+    Answer { status, headers, body }
 }
 
 /// A request with a body of known length.
 pub(crate) fn send_body(host: &str, line: &str, headers: &[(&str, &str)], body: &[u8]) -> Answer {
     let length = body.len().to_string();
-    let headers: Vec<_> = headers
-        .iter()
-        .copied()
-        .chain([("content-length", length.as_str())])
-        .collect();
+    let headers: Vec<_> = headers.iter().copied().chain([("content-length", length.as_str())]).collect();
     send(host, line, &headers, body)
 }
 
@@ -117,10 +101,7 @@ pub(crate) struct Principal<'a> {
 impl<'a> Principal<'a> {
     pub(crate) fn administrator(cluster: &'a Cluster) -> Self {
         let half = |name: &str| cluster.json[name].as_str().unwrap().to_owned();
-        Self {
-            token: format!("{}.{}", half("secretId"), half("secretKey")),
-            cluster,
-        }
+        Self { token: format!("{}.{}", half("secretId"), half("secretKey")), cluster }
     }
 
     /// A user who signs up.
@@ -130,17 +111,9 @@ impl<'a> Principal<'a> {
         let line = format!("POST /auth/v1/signup?client_id={env}");
         let url = cluster.url(1);
         let host = url.strip_prefix("http://").unwrap();
-        let answer = send_body(
-            host,
-            &line,
-            &[("content-type", "application/json")],
-            body.as_bytes(),
-        );
+        let answer = send_body(host, &line, &[("content-type", "application/json")], body.as_bytes());
         let credentials: Value = serde_json::from_slice(&answer.body).unwrap();
-        Self {
-            token: credentials["access_token"].as_str().unwrap().to_owned(),
-            cluster,
-        }
+        Self { token: credentials["access_token"].as_str().unwrap().to_owned(), cluster }
     }
 
     /// A call of the REST of files through node `k`.
@@ -167,8 +140,7 @@ impl<'a> Principal<'a> {
     /// The address to read `path` from through node `k`, for `life_s` seconds.
     pub(crate) fn link(&self, k: usize, path: &str, life_s: u64) -> String {
         let env = self.cluster.json["env"].as_str().unwrap();
-        let wanted =
-            json!([{ "cloudObjectId": format!("cloud://{env}.{env}/{path}"), "maxAge": life_s }]);
+        let wanted = json!([{ "cloudObjectId": format!("cloud://{env}.{env}/{path}"), "maxAge": life_s }]);
         let answer = self.call(k, "get-objects-download-info", &wanted);
         let url = answer[0]["downloadUrl"].as_str();
         encode_uri(url.unwrap_or_else(|| panic!("{answer}")))
@@ -177,16 +149,9 @@ impl<'a> Principal<'a> {
     /// Uploads `content` by PUT.
     pub(crate) fn put(&self, k: usize, path: &str, content: &[u8]) -> Answer {
         let info = self.upload_info(k, path);
-        let url = info["uploadUrl"]
-            .as_str()
-            .unwrap_or_else(|| panic!("{info}"));
+        let url = info["uploadUrl"].as_str().unwrap_or_else(|| panic!("{info}"));
         let (host, target) = split(url);
         let ticket = info["authorization"].as_str().unwrap();
-        send_body(
-            host,
-            &format!("PUT {target}"),
-            &[("authorization", ticket)],
-            content,
-        )
+        send_body(host, &format!("PUT {target}"), &[("authorization", ticket)], content)
     }
 }

@@ -21,18 +21,8 @@ fn call_with_released_types(
     stop: &watch::Receiver<bool>,
 ) -> anyhow::Result<(EngineOptions, NodeFunctions, Realtime)> {
     let router: Arc<Router> = parts.router.clone();
-    drop(yunbase::auth::sweep::run(
-        parts.auth.clone(),
-        router.clone(),
-        stop.clone(),
-    ));
-    drop(
-        parts
-            .files
-            .auditor()
-            .clone()
-            .run(router.clone(), stop.clone()),
-    );
+    drop(yunbase::auth::sweep::run(parts.auth.clone(), router.clone(), stop.clone()));
+    drop(parts.files.auditor().clone().run(router.clone(), stop.clone()));
     drop(yunbase::cluster::join::join(config, data));
     let realtime = Realtime::new(
         RouterHandle(router),
@@ -43,11 +33,7 @@ fn call_with_released_types(
         yunbase::scan_threads::ScanThreads::new(),
         stop.clone(),
     );
-    Ok((
-        EngineOptions::of(config, data),
-        NodeFunctions::new(parts)?,
-        realtime,
-    ))
+    Ok((EngineOptions::of(config, data), NodeFunctions::new(parts)?, realtime))
 }
 
 /// A pattern without `..` compiles only while a struct literal of 0.1.0 does.

@@ -20,10 +20,7 @@ async fn a_full_disk_takes_no_chunks_and_can_still_be_emptied() {
     let disk = SimDisk::new(1, 1);
     let disks = [disk.clone()];
     disk.set_capacity(40_000);
-    let options = StoreOptions {
-        reserve_bytes: 12_000,
-        ..small_options()
-    };
+    let options = StoreOptions { reserve_bytes: 12_000, ..small_options() };
     let store = open_sim(&disks, &edges, options).await.unwrap();
     let mut hashes = Vec::new();
     let mut numbers = (0..).map(|number| chunk(2 * number + 1, 1_000));
@@ -49,10 +46,7 @@ async fn a_full_disk_takes_no_chunks_and_can_still_be_emptied() {
     let collected = store.collect(&hashes, edges.unix_ms()).await.unwrap();
     assert_eq!(collected.deleted, hashes.len());
     while store.compact_step().await.bytes > 0 {}
-    assert_eq!(
-        store.put(&chunk(1_001, 1_000)).await.unwrap(),
-        PutOutcome::Stored
-    );
+    assert_eq!(store.put(&chunk(1_001, 1_000)).await.unwrap(), PutOutcome::Stored);
     assert_eq!(store.status().await.disks[0].state, DiskState::Writable);
 }
 
@@ -85,10 +79,7 @@ async fn a_write_without_room_is_taken_back() {
     let edges = TestEdges::new();
     let disk = SimDisk::new(1, 1);
     let disks = [disk.clone()];
-    let options = StoreOptions {
-        reserve_bytes: 0,
-        ..small_options()
-    };
+    let options = StoreOptions { reserve_bytes: 0, ..small_options() };
     let store = open_sim(&disks, &edges, options.clone()).await.unwrap();
     let first = chunk(1, 1_000);
     store.put(&first).await.unwrap();
@@ -101,20 +92,14 @@ async fn a_write_without_room_is_taken_back() {
     disk.set_capacity(used + 1_100 + 32);
     // A deletion needs a header's room.
     edges.advance(GRACE);
-    let collected = store
-        .collect(&[first.hash()], edges.unix_ms())
-        .await
-        .unwrap();
+    let collected = store.collect(&[first.hash()], edges.unix_ms()).await.unwrap();
     assert_eq!((collected.deleted, collected.failed), (0, 1));
     assert_eq!(store.get(first.hash()).await.unwrap(), first.bytes());
     disk.set_capacity(u64::MAX);
     store.put(&third).await.unwrap();
     store.close().await;
     disk.crash();
-    let options = StoreOptions {
-        rebuilds_index: true,
-        ..options
-    };
+    let options = StoreOptions { rebuilds_index: true, ..options };
     let store = open_sim(&disks, &edges, options).await.unwrap();
     for chunk in [first, second, third] {
         assert_eq!(store.get(chunk.hash()).await.unwrap(), chunk.bytes());
@@ -133,35 +118,20 @@ async fn a_failed_sync_is_final_and_what_it_lost_is_not_shown_again() {
         let (kept, lost, other) = (chunk(1, 1_000), chunk(3, 1_000), chunk(5, 10));
         store.put(&kept).await.unwrap();
         disk.set_faults(if writes {
-            Faults {
-                write_error_at: Some(0),
-                ..Faults::default()
-            }
+            Faults { write_error_at: Some(0), ..Faults::default() }
         } else {
-            Faults {
-                sync_error_at: Some(0),
-                ..Faults::default()
-            }
+            Faults { sync_error_at: Some(0), ..Faults::default() }
         });
         let refused = store.put(&lost).await;
-        assert!(
-            matches!(refused, Err(PutError::ReadOnly { .. })),
-            "{refused:?}"
-        );
+        assert!(matches!(refused, Err(PutError::ReadOnly { .. })), "{refused:?}");
         // The disk works again; nobody knows what it lost.
         for chunk in [&lost, &other, &kept] {
-            assert!(matches!(
-                store.put(chunk).await,
-                Err(PutError::ReadOnly { .. })
-            ));
+            assert!(matches!(store.put(chunk).await, Err(PutError::ReadOnly { .. })));
         }
         let status = store.status().await.disks.remove(0);
         assert!(matches!(status.state, DiskState::ReadOnly { .. }));
         assert_eq!(store.get(kept.hash()).await.unwrap(), kept.bytes());
-        assert!(matches!(
-            store.get(lost.hash()).await,
-            Err(GetError::NotFound(_))
-        ));
+        assert!(matches!(store.get(lost.hash()).await, Err(GetError::NotFound(_))));
         let pinned = store.pin(UploadId(1), &[kept.hash()]).await.unwrap();
         assert_eq!(pinned, [false], "nothing can be noted on this disk");
         store.close().await;
@@ -195,10 +165,7 @@ async fn other_disks_go_on() {
     for status in store.status().await.disks {
         assert!(status.chunks > 2, "chunks are spread: {status:?}");
     }
-    disks[1].set_faults(Faults {
-        sync_error_at: Some(0),
-        ..Faults::default()
-    });
+    disks[1].set_faults(Faults { sync_error_at: Some(0), ..Faults::default() });
     for chunk in &chunks[30..] {
         store.put(chunk).await.unwrap();
     }
@@ -216,21 +183,12 @@ async fn other_disks_go_on() {
     for chunk in &chunks {
         store.put(chunk).await.unwrap();
     }
-    assert!(
-        store
-            .pin(UploadId(1), &hashes)
-            .await
-            .unwrap()
-            .iter()
-            .all(|here| *here)
-    );
+    assert!(store.pin(UploadId(1), &hashes).await.unwrap().iter().all(|here| *here));
     assert_eq!(store.list(None, 100).await.unwrap().len(), 60);
 
     // One disk gone for good: the others open.
     store.close().await;
-    let store = open_sim(&disks[2..], &edges, small_options())
-        .await
-        .unwrap();
+    let store = open_sim(&disks[2..], &edges, small_options()).await.unwrap();
     assert!(store.status().await.disks[0].chunks > 10);
     let twice = [disks[0].clone(), disks[0].clone()];
     let refused = open_sim(&twice, &edges, small_options()).await;
@@ -275,10 +233,7 @@ fn garbage_in_segments_is_never_served() {
                 }
                 disk.plant(name, &content);
             }
-            let options = StoreOptions {
-                rebuilds_index: rng.random_bool(0.5),
-                ..small_options()
-            };
+            let options = StoreOptions { rebuilds_index: rng.random_bool(0.5), ..small_options() };
             let store = open_sim(&disks, &edges, options).await.unwrap();
             for chunk in &chunks {
                 if let Ok(bytes) = store.get(chunk.hash()).await {
@@ -294,10 +249,7 @@ fn garbage_in_segments_is_never_served() {
                 assert_eq!(&store.get(chunk.hash()).await.unwrap(), chunk.bytes());
             }
             store.close().await;
-            let options = StoreOptions {
-                rebuilds_index: true,
-                ..small_options()
-            };
+            let options = StoreOptions { rebuilds_index: true, ..small_options() };
             let store = open_sim(&disks, &edges, options).await.unwrap();
             for chunk in &chunks {
                 assert_eq!(&store.get(chunk.hash()).await.unwrap(), chunk.bytes());
@@ -319,10 +271,8 @@ async fn what_a_killed_process_left_in_memory_is_durable_before_it_is_relied_on(
             let disks = [SimDisk::new(1, seed)];
             let store = open_sim(&disks, &edges, small_options()).await.unwrap();
             store.put(&chunk(1, 600)).await.unwrap();
-            disks[0].set_faults(Faults {
-                power_off_at: Some(disks[0].operations() + power_off_at),
-                ..Faults::default()
-            });
+            disks[0]
+                .set_faults(Faults { power_off_at: Some(disks[0].operations() + power_off_at), ..Faults::default() });
             let cut_short = chunk(3, 1_500);
             let _ = store.put(&cut_short).await;
             disks[0].power_off();
@@ -378,10 +328,7 @@ async fn a_segment_that_comes_back_brings_nothing_back() {
         disks[0].power_off();
         store.close().await;
         disks[0].crash();
-        let options = StoreOptions {
-            rebuilds_index: true,
-            ..small_options()
-        };
+        let options = StoreOptions { rebuilds_index: true, ..small_options() };
         let store = open_sim(&disks, &edges, options).await.unwrap();
         let listed = store.list(None, 100).await.unwrap();
         assert_eq!(listed.len(), 1, "seed {seed}");

@@ -50,11 +50,7 @@ async fn work() {
     };
     let start: u64 = std::env::var(CHILD_START).unwrap().parse().unwrap();
     let dir = Path::new(&dir);
-    let log = OpenOptions::new()
-        .create(true)
-        .append(true)
-        .open(log_of(dir))
-        .unwrap();
+    let log = OpenOptions::new().create(true).append(true).open(log_of(dir)).unwrap();
     let log = Arc::new(Mutex::new(log));
     let store = Store::open(&[dir.join("disk")], options()).await.unwrap();
     let mut tasks = Vec::new();
@@ -113,13 +109,8 @@ async fn a_killed_process_has_lost_nothing_that_it_acknowledged() {
         child.kill().unwrap();
         child.wait().unwrap();
 
-        let options = StoreOptions {
-            rebuilds_index: round + 1 == ROUNDS,
-            ..options()
-        };
-        let store = Store::open(std::slice::from_ref(&disk), options)
-            .await
-            .unwrap();
+        let options = StoreOptions { rebuilds_index: round + 1 == ROUNDS, ..options() };
+        let store = Store::open(std::slice::from_ref(&disk), options).await.unwrap();
         check(&store, &read_log()).await;
         store.close().await;
     }

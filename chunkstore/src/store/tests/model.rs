@@ -56,10 +56,7 @@ struct Run {
 /// The results of operations that ran together.
 enum Done {
     Put(ChunkHash, Result<PutOutcome, PutError>),
-    PutAll(
-        Vec<(UploadId, Chunk)>,
-        Result<Vec<Result<(), PutError>>, PinError>,
-    ),
+    PutAll(Vec<(UploadId, Chunk)>, Result<Vec<Result<(), PutError>>, PinError>),
     Pin(UploadId, Vec<ChunkHash>, Result<Vec<bool>, PinError>),
     Collect(Vec<ChunkHash>, u64, Result<Collected, CollectError>),
     Get(ChunkHash, Result<Bytes, GetError>),
@@ -71,15 +68,8 @@ impl Run {
     fn new(seed: u64, disk_count: u8) -> Self {
         let chunks = (0..CHUNKS).map(|number| {
             let sizes = [0, 1, 63, 64, 65, 700, 1_500, 3_000, 9_000];
-            let chunk = chunk(
-                number,
-                sizes[number as usize % sizes.len()] + number as usize,
-            );
-            let known = Known {
-                presence: Presence::Absent,
-                put_ms: 0,
-                chunk: chunk.clone(),
-            };
+            let chunk = chunk(number, sizes[number as usize % sizes.len()] + number as usize);
+            let known = Known { presence: Presence::Absent, put_ms: 0, chunk: chunk.clone() };
             (chunk.hash(), known)
         });
         Self {
@@ -124,11 +114,7 @@ impl Run {
         }
         self.uploads.clear();
         // A pin must keep a chunk also beyond the grace period.
-        self.lease = if self.rng.random_bool(0.3) {
-            3 * GRACE
-        } else {
-            LEASE
-        };
+        self.lease = if self.rng.random_bool(0.3) { 3 * GRACE } else { LEASE };
         options.pin_lease = self.lease;
         let opened = open_sim(&self.disks, &self.edges, options).await;
         if let Ok(store) = opened {
@@ -183,9 +169,7 @@ impl Run {
 
     /// After a start nothing is missing, nothing has come back, and every byte is right.
     async fn check(&mut self) {
-        let store = open_sim(&self.disks, &self.edges, small_options())
-            .await
-            .unwrap();
+        let store = open_sim(&self.disks, &self.edges, small_options()).await.unwrap();
         for (hash, known) in &mut self.chunks {
             match (known.presence, store.get(*hash).await) {
                 (Presence::Present | Presence::Unknown, Ok(bytes)) => {
@@ -200,19 +184,13 @@ impl Run {
             if let Some(info) = store.info(*hash).await.unwrap() {
                 // Beyond the grace period the time of a put does not matter any more.
                 let is_old = known.put_ms + GRACE.as_millis() as u64 <= self.edges.unix_ms();
-                assert!(
-                    info.put_ms >= known.put_ms || is_old,
-                    "{hash:?} has become older"
-                );
+                assert!(info.put_ms >= known.put_ms || is_old, "{hash:?} has become older");
                 known.put_ms = info.put_ms;
             }
         }
         let listed = store.list(None, 1_000).await.unwrap();
         let listed: BTreeSet<_> = listed.iter().map(|listed| listed.hash).collect();
-        let present = self
-            .chunks
-            .iter()
-            .filter(|(_, k)| k.presence == Presence::Present);
+        let present = self.chunks.iter().filter(|(_, k)| k.presence == Presence::Present);
         assert_eq!(listed, present.map(|(hash, _)| *hash).collect());
         for disk in store.status().await.disks {
             assert_eq!(disk.state, DiskState::Writable);
@@ -309,16 +287,10 @@ impl Run {
                 known.presence = Presence::Unknown;
             }
             if seen.found.contains(hash) {
-                assert!(
-                    was != Presence::Absent || is_attempted,
-                    "{hash:?} came back"
-                );
+                assert!(was != Presence::Absent || is_attempted, "{hash:?} came back");
             }
             if seen.missed.contains(hash) {
-                assert!(
-                    was != Presence::Present || is_collectable,
-                    "{hash:?} was lost"
-                );
+                assert!(was != Presence::Present || is_collectable, "{hash:?} was lost");
             }
             if has_failed {
                 continue;
@@ -335,11 +307,7 @@ impl Run {
     /// Returns an upload after renewing its lease.
     fn pinned(&mut self, upload: UploadId) -> &mut Pinned {
         let expires = self.edges.monotonic() + self.lease;
-        let begun = Pinned {
-            since_ms: self.edges.unix_ms(),
-            expires,
-            hashes: BTreeSet::new(),
-        };
+        let begun = Pinned { since_ms: self.edges.unix_ms(), expires, hashes: BTreeSet::new() };
         let pinned = self.uploads.entry(upload).or_insert(begun);
         pinned.expires = expires;
         pinned
@@ -422,9 +390,7 @@ struct Seen {
 }
 
 fn run_seeds(seeds: std::ops::Range<u64>, disks: u8, with_disk_faults: bool) {
-    let runtime = tokio::runtime::Builder::new_current_thread()
-        .build()
-        .unwrap();
+    let runtime = tokio::runtime::Builder::new_current_thread().build().unwrap();
     let mut totals = [0; 5];
     for seed in seeds {
         println!("seed {seed}");
@@ -434,13 +400,7 @@ fn run_seeds(seeds: std::ops::Range<u64>, disks: u8, with_disk_faults: bool) {
                 run.live(with_disk_faults).await;
             }
         });
-        let counts = [
-            run.steps,
-            run.crashes,
-            run.acknowledged,
-            run.deleted,
-            run.removed_segments,
-        ];
+        let counts = [run.steps, run.crashes, run.acknowledged, run.deleted, run.removed_segments];
         for (total, count) in totals.iter_mut().zip(counts) {
             *total += count;
         }

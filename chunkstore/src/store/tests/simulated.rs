@@ -20,9 +20,7 @@ impl Sim {
 
     /// A store whose earlier pins have expired.
     async fn on(disk: SimDisk, edges: Arc<TestEdges>) -> Self {
-        let store = open_sim(std::slice::from_ref(&disk), &edges, small_options())
-            .await
-            .unwrap();
+        let store = open_sim(std::slice::from_ref(&disk), &edges, small_options()).await.unwrap();
         edges.advance(LEASE);
         Self { disk, edges, store }
     }
@@ -50,10 +48,7 @@ impl Sim {
     /// Opens again, with an index made anew if `rebuilds`.
     async fn reopen(self, rebuilds: bool) -> Self {
         self.store.close().await;
-        let options = StoreOptions {
-            rebuilds_index: rebuilds,
-            ..small_options()
-        };
+        let options = StoreOptions { rebuilds_index: rebuilds, ..small_options() };
         let disks = [self.disk.clone()];
         let store = open_sim(&disks, &self.edges, options).await.unwrap();
         self.edges.advance(LEASE);
@@ -75,9 +70,7 @@ impl Sim {
 #[tokio::test]
 async fn chunks_are_stored_once_and_read_back() {
     let sim = Sim::new().await;
-    let chunks: Vec<_> = (0..20)
-        .map(|number| chunk(number, number as usize * 331))
-        .collect();
+    let chunks: Vec<_> = (0..20).map(|number| chunk(number, number as usize * 331)).collect();
     for outcome in [PutOutcome::Stored, PutOutcome::Refreshed] {
         for chunk in &chunks {
             // Chunk 0 is empty, and a chunk like any other.
@@ -89,10 +82,7 @@ async fn chunks_are_stored_once_and_read_back() {
     assert_eq!(status.chunks, 20);
     let plain: usize = chunks.iter().map(|chunk| chunk.bytes().len()).sum();
     assert_eq!(status.plain_bytes, plain as u64);
-    assert!(
-        status.stored_bytes < status.plain_bytes * 2 / 3,
-        "{status:?}"
-    );
+    assert!(status.stored_bytes < status.plain_bytes * 2 / 3, "{status:?}");
     assert!(status.segments > 1);
 
     let last = &chunks[19];
@@ -101,11 +91,7 @@ async fn chunks_are_stored_once_and_read_back() {
     assert_eq!(range(0..0).await.unwrap(), "");
     let bytes = last.bytes().len() as u64;
     assert_eq!(range(0..bytes).await.unwrap(), last.bytes());
-    for wrong in [
-        0..bytes + 1,
-        std::ops::Range { start: 9, end: 5 },
-        u64::MAX..u64::MAX,
-    ] {
+    for wrong in [0..bytes + 1, std::ops::Range { start: 9, end: 5 }, u64::MAX..u64::MAX] {
         assert!(matches!(range(wrong).await, Err(GetError::Range { .. })));
     }
 
@@ -122,10 +108,7 @@ async fn chunks_are_stored_once_and_read_back() {
     }
     assert_eq!(listed, hashes);
     let absent = ChunkHash::from_bytes([7; 32]);
-    assert!(matches!(
-        sim.store.get(absent).await,
-        Err(GetError::NotFound(_))
-    ));
+    assert!(matches!(sim.store.get(absent).await, Err(GetError::NotFound(_))));
 }
 
 #[tokio::test]
@@ -154,10 +137,7 @@ async fn collection_respects_grace_pins_and_the_time_of_the_pass() {
 
     // A pin of a chunk that is not here holds too.
     let absent = chunk(2, 10);
-    assert_eq!(
-        sim.store.pin(A, &[absent.hash(), hash]).await.unwrap(),
-        [false, true]
-    );
+    assert_eq!(sim.store.pin(A, &[absent.hash(), hash]).await.unwrap(), [false, true]);
     for _ in 0..30 {
         sim.edges.advance(LEASE / 2);
         assert!(sim.store.renew(A));
@@ -167,17 +147,10 @@ async fn collection_respects_grace_pins_and_the_time_of_the_pass() {
     sim.store.release(A);
     assert!(!sim.store.renew(A));
     let future = sim.edges.unix_ms() + 1_000_000;
-    let collected = sim
-        .store
-        .collect(&[hash, absent.hash(), hash], future)
-        .await
-        .unwrap();
+    let collected = sim.store.collect(&[hash, absent.hash(), hash], future).await.unwrap();
     assert_eq!(one(collected), (1, 0, 1));
     assert!(!sim.has(hash).await && sim.has(absent.hash()).await);
-    assert!(matches!(
-        sim.store.get(hash).await,
-        Err(GetError::NotFound(_))
-    ));
+    assert!(matches!(sim.store.get(hash).await, Err(GetError::NotFound(_))));
     assert_eq!(sim.collect(&[hash]).await.absent, 1);
 }
 
@@ -188,9 +161,7 @@ async fn nothing_is_collected_while_pins_from_before_the_start_may_hold() {
     sim.edges.advance(GRACE);
     sim.store.close().await;
     let options = small_options();
-    let store = open_sim(std::slice::from_ref(&sim.disk), &sim.edges, options)
-        .await
-        .unwrap();
+    let store = open_sim(std::slice::from_ref(&sim.disk), &sim.edges, options).await.unwrap();
     let now = sim.edges.unix_ms();
     let refused = store.collect(&[hash], now).await;
     assert_eq!(refused, Err(CollectError::TooEarly { wait_ms: 10_000 }));
@@ -201,19 +172,11 @@ async fn nothing_is_collected_while_pins_from_before_the_start_may_hold() {
 #[tokio::test]
 async fn calls_are_bounded() {
     let edges = TestEdges::new();
-    let options = StoreOptions {
-        hashes_per_call_max: 2,
-        ..small_options()
-    };
-    let store = open_sim(&[SimDisk::new(1, 1)], &edges, options)
-        .await
-        .unwrap();
+    let options = StoreOptions { hashes_per_call_max: 2, ..small_options() };
+    let store = open_sim(&[SimDisk::new(1, 1)], &edges, options).await.unwrap();
     let hashes: Vec<_> = (0..4).map(|n| chunk(n, 9).hash()).collect();
     let refused = store.pin(A, &hashes[..3]).await;
-    assert!(matches!(
-        refused,
-        Err(PinError::TooManyHashes { count: 3, .. })
-    ));
+    assert!(matches!(refused, Err(PinError::TooManyHashes { count: 3, .. })));
     let refused = store.collect(&hashes[..3], 0).await;
     assert!(matches!(refused, Err(CollectError::TooManyHashes { .. })));
     let puts = [1, 2, 3].map(|number| (A, chunk(number, 9)));
@@ -225,14 +188,8 @@ async fn calls_are_bounded() {
 #[tokio::test]
 async fn uploads_are_neither_refused_nor_harmed_however_many_and_large_others_are() {
     let edges = TestEdges::new();
-    let options = StoreOptions {
-        uploads_max: 3,
-        upload_time_max: 10 * GRACE,
-        ..small_options()
-    };
-    let store = open_sim(&[SimDisk::new(1, 1)], &edges, options)
-        .await
-        .unwrap();
+    let options = StoreOptions { uploads_max: 3, upload_time_max: 10 * GRACE, ..small_options() };
+    let store = open_sim(&[SimDisk::new(1, 1)], &edges, options).await.unwrap();
     edges.advance(LEASE);
     let greedy = |id: u64| {
         let absent = (0..4_000).map(move |n| ChunkHash::of(&(id * 4_000 + n).to_le_bytes()));
@@ -276,10 +233,7 @@ async fn compaction_gives_room_back_and_keeps_what_is_needed() {
         hashes.push(sim.put(2 * number + 1, 1_000).await);
     }
     sim.edges.advance(GRACE);
-    let (kept, deleted): (Vec<_>, Vec<_>) = hashes
-        .iter()
-        .copied()
-        .partition(|hash| hash.as_bytes()[0] < 60);
+    let (kept, deleted): (Vec<_>, Vec<_>) = hashes.iter().copied().partition(|hash| hash.as_bytes()[0] < 60);
     assert!(kept.len() > 3 && deleted.len() > 20);
     assert_eq!(sim.collect(&deleted).await.deleted, deleted.len());
     // This put time must outlive the segment that records it.
@@ -288,14 +242,8 @@ async fn compaction_gives_room_back_and_keeps_what_is_needed() {
     let before = sim.status().await;
     assert!(sim.compact_all().await > 3);
     let after = sim.status().await;
-    assert_eq!(
-        (after.chunks, after.plain_bytes),
-        (before.chunks, before.plain_bytes)
-    );
-    assert!(
-        after.dead_bytes < before.dead_bytes / 4,
-        "{before:?} {after:?}"
-    );
+    assert_eq!((after.chunks, after.plain_bytes), (before.chunks, before.plain_bytes));
+    assert!(after.dead_bytes < before.dead_bytes / 4, "{before:?} {after:?}");
 
     // Twice: the first run after the start seals the segment that was written to.
     for rebuilds in [false, true, true] {
@@ -353,10 +301,7 @@ async fn damage_is_noticed_set_aside_and_repaired_by_a_put() {
         let error = sim.store.get(hash).await.unwrap_err();
         assert!(matches!(error, GetError::Corrupt { .. }), "{error}");
         // Now it is known, without reading.
-        assert!(matches!(
-            sim.store.get(hash).await,
-            Err(GetError::Corrupt { .. })
-        ));
+        assert!(matches!(sim.store.get(hash).await, Err(GetError::Corrupt { .. })));
         assert!(sim.store.info(hash).await.unwrap().unwrap().is_corrupt);
         let status = sim.status().await;
         assert_eq!((status.chunks, status.corrupt_chunks), (0, 1));
@@ -364,17 +309,11 @@ async fn damage_is_noticed_set_aside_and_repaired_by_a_put() {
         assert_eq!(sim.store.pin(A, &[hash]).await.unwrap(), [false]);
         let outcome = sim.store.put(&chunk(number, 1_000)).await.unwrap();
         assert_eq!(outcome, PutOutcome::Stored);
-        assert_eq!(
-            sim.store.get(hash).await.unwrap(),
-            chunk(number, 1_000).bytes()
-        );
+        assert_eq!(sim.store.get(hash).await.unwrap(), chunk(number, 1_000).bytes());
         let status = sim.status().await;
         assert_eq!((status.chunks, status.corrupt_chunks), (1, 0));
         let sim = sim.reopen(true).await;
-        assert_eq!(
-            sim.store.get(hash).await.unwrap(),
-            chunk(number, 1_000).bytes()
-        );
+        assert_eq!(sim.store.get(hash).await.unwrap(), chunk(number, 1_000).bytes());
     }
 }
 
@@ -382,33 +321,22 @@ async fn damage_is_noticed_set_aside_and_repaired_by_a_put() {
 async fn places_that_cannot_be_read_are_damage_and_many_make_a_disk_read_only() {
     let sim = Sim::new().await;
     let hash = sim.put(1, 1_000).await;
-    sim.disk
-        .break_sector(&file_name(1), FIRST + 100..FIRST + 200);
-    assert!(matches!(
-        sim.store.get(hash).await,
-        Err(GetError::Corrupt { .. })
-    ));
+    sim.disk.break_sector(&file_name(1), FIRST + 100..FIRST + 200);
+    assert!(matches!(sim.store.get(hash).await, Err(GetError::Corrupt { .. })));
     assert_eq!(sim.status().await.read_errors, 1);
     assert_eq!(sim.status().await.state, DiskState::Writable);
     for _ in 0..small_options().read_errors_max {
         // Put behind the broken place, which the next one breaks.
         sim.put(1, 1_000).await;
         let (number, bytes) = newest_segment(&sim.disk);
-        sim.disk
-            .break_sector(&file_name(number), bytes - 500..bytes - 400);
+        sim.disk.break_sector(&file_name(number), bytes - 500..bytes - 400);
         assert!(sim.store.get(hash).await.is_err());
     }
-    assert!(matches!(
-        sim.status().await.state,
-        DiskState::ReadOnly { .. }
-    ));
+    assert!(matches!(sim.status().await.state, DiskState::ReadOnly { .. }));
 }
 
 fn newest_segment(disk: &SimDisk) -> (u64, usize) {
-    let number = (1..1_000)
-        .take_while(|number| !disk.content(&file_name(*number)).is_empty())
-        .last()
-        .unwrap();
+    let number = (1..1_000).take_while(|number| !disk.content(&file_name(*number)).is_empty()).last().unwrap();
     (number, disk.content(&file_name(number)).len())
 }
 
@@ -448,17 +376,11 @@ async fn a_scrub_finds_damage_and_goes_on_where_it_was() {
     expected.sort_unstable();
     assert_eq!(corrupt, expected);
     for hash in expected {
-        assert!(matches!(
-            sim.store.get(hash).await,
-            Err(GetError::Corrupt { .. })
-        ));
+        assert!(matches!(sim.store.get(hash).await, Err(GetError::Corrupt { .. })));
     }
     // What is known to be damaged is not found again.
     let step = sim.store.scrub_step(1 << 20).await;
-    assert_eq!(
-        (step.corrupt.len(), step.chunks, step.finished.len()),
-        (0, 28, 1)
-    );
+    assert_eq!((step.corrupt.len(), step.chunks, step.finished.len()), (0, 28, 1));
 }
 
 /// Compaction verifies what it rewrites: damaged data must not get a valid checksum.
@@ -476,16 +398,10 @@ async fn compaction_leaves_damage_behind_and_saves_chunks_with_damaged_headers()
     sim.disk.damage(&file_name(1), FIRST + 64 + 7, 1);
     sim.disk.damage(&file_name(1), FIRST + record + 40, 1);
     assert_eq!(sim.compact_all().await, 1);
-    assert!(matches!(
-        sim.store.get(hashes[0]).await,
-        Err(GetError::Corrupt { .. })
-    ));
+    assert!(matches!(sim.store.get(hashes[0]).await, Err(GetError::Corrupt { .. })));
     let sim = sim.reopen(true).await;
     assert!(!sim.has(hashes[0]).await);
     for (number, hash) in [(1, hashes[1]), (2, hashes[2])] {
-        assert_eq!(
-            sim.store.get(hash).await.unwrap(),
-            chunk(2 * number + 1, 1_000).bytes()
-        );
+        assert_eq!(sim.store.get(hash).await.unwrap(), chunk(2 * number + 1, 1_000).bytes());
     }
 }

@@ -8,11 +8,7 @@ use crate::pins::UploadId;
 const BYTES: usize = 1_000;
 
 fn options(reserve_bytes: u64) -> StoreOptions {
-    StoreOptions {
-        segment_bytes: 32 << 10,
-        reserve_bytes,
-        ..small_options()
-    }
+    StoreOptions { segment_bytes: 32 << 10, reserve_bytes, ..small_options() }
 }
 
 /// Fills a disk, then deletes every third chunk, so that no segment is half dead. Returns the store, the kept chunks and
@@ -61,10 +57,7 @@ async fn holes_return_space_at_once_and_survive_a_rebuild_of_the_index() {
 
     store.close().await;
     disk.crash();
-    let rebuilding = StoreOptions {
-        rebuilds_index: true,
-        ..options(8_000)
-    };
+    let rebuilding = StoreOptions { rebuilds_index: true, ..options(8_000) };
     let edges = TestEdges::new();
     let store = open_sim(std::slice::from_ref(&disk), &edges, rebuilding);
     let store = store.await.unwrap();
@@ -86,10 +79,7 @@ async fn without_holes_a_short_disk_compacts_segments_that_are_mostly_live() {
 #[tokio::test]
 async fn the_newest_segment_is_compacted_once_it_is_mostly_dead() {
     let (edges, disks) = (TestEdges::new(), [SimDisk::new(1, 1)]);
-    let large = StoreOptions {
-        segment_bytes: 256 << 20,
-        ..small_options()
-    };
+    let large = StoreOptions { segment_bytes: 256 << 20, ..small_options() };
     let store = open_sim(&disks, &edges, large).await.unwrap();
     let chunks: Vec<Chunk> = (0..300).map(|n| chunk(2 * n + 1, 60_000)).collect();
     for chunk in &chunks {

@@ -54,10 +54,7 @@ pub struct FileStore {
 impl FileStore {
     /// Stores a file.
     pub fn add(&mut self, path: &str, content: &[u8]) {
-        let file = proto::NewStoredFile {
-            path: path.to_owned(),
-            ..proto::NewStoredFile::default()
-        };
+        let file = proto::NewStoredFile { path: path.to_owned(), ..proto::NewStoredFile::default() };
         let hash = *blake3::hash(content).as_bytes();
         self.chunks.insert(hash, Bytes::copy_from_slice(content));
         let pieces = piece(&hash, content.len());
@@ -72,17 +69,12 @@ impl FileStore {
     /// Paths and contents.
     pub fn contents(&self) -> BTreeMap<String, Vec<u8>> {
         let contents = self.files.iter();
-        contents
-            .map(|(path, (_, pieces))| (path.clone(), self.content(pieces)))
-            .collect()
+        contents.map(|(path, (_, pieces))| (path.clone(), self.content(pieces))).collect()
     }
 
     fn content(&self, pieces: &[u8]) -> Vec<u8> {
         let hashes = pieces.chunks(PIECE_BYTES).map(|piece| &piece[..32]);
-        hashes
-            .filter_map(|hash| self.chunks.get(hash))
-            .flat_map(|bytes| bytes.to_vec())
-            .collect()
+        hashes.filter_map(|hash| self.chunks.get(hash)).flat_map(|bytes| bytes.to_vec()).collect()
     }
 
     fn find(&self, path: &str) -> Result<&(StoredFile, Vec<u8>), Status> {
@@ -99,9 +91,7 @@ impl FileStore {
             None => true,
             Some(Is::Absent(_)) => there.is_none(),
             Some(Is::Version(version)) => there.is_some_and(|file| file.version == *version),
-            Some(Is::Etag(etag)) => {
-                there.is_some_and(|file| file.etag == *etag || etag.as_str() == "*")
-            }
+            Some(Is::Etag(etag)) => there.is_some_and(|file| file.etag == *etag || etag.as_str() == "*"),
         };
         let conflict = || refused(Code::FailedPrecondition, "STORAGE_CONDITION_FAILED", path);
         holds.then_some(()).ok_or_else(conflict)
@@ -112,13 +102,7 @@ impl FileStore {
         let mut bytes = 0;
         for piece in pieces.chunks(PIECE_BYTES) {
             let chunk = self.chunks.get(&piece[..32]);
-            let missing = || {
-                refused(
-                    Code::FailedPrecondition,
-                    "OPERATION_FAIL",
-                    "a chunk is gone",
-                )
-            };
+            let missing = || refused(Code::FailedPrecondition, "OPERATION_FAIL", "a chunk is gone");
             bytes += chunk.ok_or_else(missing)?.len() as u64;
         }
         self.versions += 1;
@@ -162,10 +146,7 @@ impl FileStore {
             page.next.clone_from(entry);
             match folder {
                 Some(folder) => page.prefixes.push(folder),
-                None => page.files.push(StoredFile {
-                    content_hash: Bytes::new(),
-                    ..file.clone()
-                }),
+                None => page.files.push(StoredFile { content_hash: Bytes::new(), ..file.clone() }),
             }
         }
         if page.files.len() + page.prefixes.len() < limit {
@@ -221,13 +202,10 @@ impl Service {
     /// Admits a request, unless it must fail before execution.
     fn admit<T>(&self, method: &'static str, call: &Call<T>) -> Result<Option<FileFault>, Status> {
         let value = call.metadata().get("authorization");
-        let value = value
-            .and_then(|value| value.to_str().ok())
-            .unwrap_or_default();
+        let value = value.and_then(|value| value.to_str().ok()).unwrap_or_default();
         let full = format!("/yunbase.v1.Storage/{method}");
         match Authorization::parse(value) {
-            Ok(Authorization::Signed(signed))
-                if signed.secret_id == SECRET_ID && signed.verify(SECRET_KEY, &full) => {}
+            Ok(Authorization::Signed(signed)) if signed.secret_id == SECRET_ID && signed.verify(SECRET_KEY, &full) => {}
             _ => return Err(Status::unauthenticated("the signature does not match")),
         }
         lock(&self.shared.files).requests.push(method);
@@ -236,13 +214,9 @@ impl Service {
             return Ok(None);
         }
         match lock(&self.shared.file_faults).pop_front() {
-            Some(FileFault::Unavailable) => Err(failed(
-                Code::Unavailable,
-                "RESOURCE_UNAVAILABLE",
-                "as ordered",
-                Retry::Safe,
-                "fake",
-            )),
+            Some(FileFault::Unavailable) => {
+                Err(failed(Code::Unavailable, "RESOURCE_UNAVAILABLE", "as ordered", Retry::Safe, "fake"))
+            }
             fault => Ok(fault),
         }
     }
@@ -278,10 +252,7 @@ impl Storage for Service {
     async fn stat(&self, call: Call<proto::StatFileRequest>) -> Answer<proto::StatFileResponse> {
         let fault = self.admit("Stat", &call)?;
         let path = call.into_inner().path;
-        let file = lock(&self.shared.files)
-            .find(&path)
-            .ok()
-            .map(|(file, _)| file.clone());
+        let file = lock(&self.shared.files).find(&path).ok().map(|(file, _)| file.clone());
         answered(fault, proto::StatFileResponse { file })
     }
 
@@ -291,10 +262,7 @@ impl Storage for Service {
         answered(fault, page)
     }
 
-    async fn delete(
-        &self,
-        call: Call<proto::DeleteFileRequest>,
-    ) -> Answer<proto::DeleteFileResponse> {
+    async fn delete(&self, call: Call<proto::DeleteFileRequest>) -> Answer<proto::DeleteFileResponse> {
         let fault = self.admit("Delete", &call)?;
         let request = call.into_inner();
         let mut files = lock(&self.shared.files);
@@ -318,18 +286,12 @@ impl Storage for Service {
         answered(fault, reply)
     }
 
-    async fn list_deleted(
-        &self,
-        call: Call<proto::ListDeletedRequest>,
-    ) -> Answer<proto::ListDeletedResponse> {
+    async fn list_deleted(&self, call: Call<proto::ListDeletedRequest>) -> Answer<proto::ListDeletedResponse> {
         let fault = self.admit("ListDeleted", &call)?;
         answered(fault, proto::ListDeletedResponse::default())
     }
 
-    async fn restore(
-        &self,
-        call: Call<proto::RestoreFileRequest>,
-    ) -> Answer<proto::RestoreFileResponse> {
+    async fn restore(&self, call: Call<proto::RestoreFileRequest>) -> Answer<proto::RestoreFileResponse> {
         self.admit("Restore", &call)?;
         Err(Status::not_found("nothing was deleted here"))
     }
@@ -369,10 +331,7 @@ impl Storage for Service {
         answered(fault, proto::PutFileResponse { file: Some(file) })
     }
 
-    async fn missing(
-        &self,
-        call: Call<proto::MissingChunksRequest>,
-    ) -> Answer<proto::MissingChunksResponse> {
+    async fn missing(&self, call: Call<proto::MissingChunksRequest>) -> Answer<proto::MissingChunksResponse> {
         let fault = self.admit("Missing", &call)?;
         let request = call.into_inner();
         let files = lock(&self.shared.files);
@@ -391,10 +350,7 @@ impl Storage for Service {
         answered(fault, reply)
     }
 
-    async fn put_chunks(
-        &self,
-        call: Call<proto::PutChunksRequest>,
-    ) -> Answer<proto::PutChunksResponse> {
+    async fn put_chunks(&self, call: Call<proto::PutChunksRequest>) -> Answer<proto::PutChunksResponse> {
         let fault = self.admit("PutChunks", &call)?;
         let sent = call.into_inner();
         let mut files = lock(&self.shared.files);
@@ -409,10 +365,7 @@ impl Storage for Service {
         answered(fault, proto::PutChunksResponse { tickets })
     }
 
-    async fn commit(
-        &self,
-        call: Call<Streaming<proto::CommitFileRequest>>,
-    ) -> Answer<proto::CommitFileResponse> {
+    async fn commit(&self, call: Call<Streaming<proto::CommitFileRequest>>) -> Answer<proto::CommitFileResponse> {
         let fault = self.admit("Commit", &call)?;
         let mut messages = call.into_inner();
         let (mut new, mut pieces, mut upload) = (None, Vec::new(), Bytes::new());
@@ -435,26 +388,15 @@ impl Storage for Service {
         let (file, pieces) = files.find(&request.path)?;
         if !request.version.is_empty() && request.version != file.version {
             let message = "the file was replaced";
-            return Err(refused(
-                Code::FailedPrecondition,
-                "STORAGE_CONDITION_FAILED",
-                message,
-            ));
+            return Err(refused(Code::FailedPrecondition, "STORAGE_CONDITION_FAILED", message));
         }
         let content = Bytes::from(files.content(pieces));
-        let from = usize::try_from(request.from)
-            .unwrap_or(usize::MAX)
-            .min(content.len());
-        let until = request.until.map_or(content.len(), |until| {
-            usize::try_from(until)
-                .unwrap_or(usize::MAX)
-                .clamp(from, content.len())
-        });
+        let from = usize::try_from(request.from).unwrap_or(usize::MAX).min(content.len());
+        let until = request
+            .until
+            .map_or(content.len(), |until| usize::try_from(until).unwrap_or(usize::MAX).clamp(from, content.len()));
         let mut range = content.slice(from..until);
-        let mut answers = vec![Ok(proto::GetFileResponse {
-            file: Some(file.clone()),
-            content: Bytes::new(),
-        })];
+        let mut answers = vec![Ok(proto::GetFileResponse { file: Some(file.clone()), content: Bytes::new() })];
         let cut = match fault {
             Some(FileFault::CutAfter(bytes)) if bytes < range.len() => {
                 range.truncate(bytes);
@@ -464,10 +406,7 @@ impl Storage for Service {
         };
         while !range.is_empty() {
             let content = range.split_to(range.len().min(MESSAGE_BYTES));
-            answers.push(Ok(proto::GetFileResponse {
-                file: None,
-                content,
-            }));
+            answers.push(Ok(proto::GetFileResponse { file: None, content }));
         }
         if cut {
             answers.push(Err(Status::unknown("transport error")));
@@ -476,10 +415,7 @@ impl Storage for Service {
         answered(fault, answers)
     }
 
-    async fn describe(
-        &self,
-        call: Call<proto::DescribeFileRequest>,
-    ) -> Answer<proto::DescribeFileResponse> {
+    async fn describe(&self, call: Call<proto::DescribeFileRequest>) -> Answer<proto::DescribeFileResponse> {
         let fault = self.admit("Describe", &call)?;
         let path = call.into_inner().path;
         let files = lock(&self.shared.files);
@@ -505,14 +441,8 @@ impl Storage for Service {
         let fault = self.admit("Verify", &call)?;
         let verdict = lock(&self.shared.files).verdict.clone();
         let reports = [
-            proto::VerifyFilesReport {
-                files: 1,
-                ..proto::VerifyFilesReport::default()
-            },
-            proto::VerifyFilesReport {
-                is_final: true,
-                ..verdict
-            },
+            proto::VerifyFilesReport { files: 1, ..proto::VerifyFilesReport::default() },
+            proto::VerifyFilesReport { is_final: true, ..verdict },
         ];
         let reports: Answers<_> = Box::pin(tokio_stream::iter(reports).map(Ok));
         answered(fault, reports)

@@ -53,11 +53,7 @@ type Answer = Result<response::Result, Failure>;
 impl Store {
     /// Documents of a collection in order of their `_id`.
     pub fn documents(&self, collection: &str) -> Vec<Document> {
-        self.collections
-            .get(collection)
-            .into_iter()
-            .flat_map(|documents| documents.values().cloned())
-            .collect()
+        self.collections.get(collection).into_iter().flat_map(|documents| documents.values().cloned()).collect()
     }
 
     /// Names of the collections.
@@ -86,16 +82,13 @@ impl Store {
         }
         let newest = session.keys().next_back().copied().unwrap_or(0);
         if request.sequence + u64::from(WINDOW) <= newest {
-            self.violations
-                .push(format!("sequence {} after {newest}", request.sequence));
+            self.violations.push(format!("sequence {} after {newest}", request.sequence));
         }
         self.changes += 1;
         let outcome = self.answer(op);
         if let Some(session) = self.sessions.get_mut(&request.session) {
             session.insert(request.sequence, outcome.clone());
-            let oldest = newest
-                .max(request.sequence)
-                .saturating_sub(u64::from(WINDOW));
+            let oldest = newest.max(request.sequence).saturating_sub(u64::from(WINDOW));
             session.retain(|sequence, _| *sequence > oldest);
         }
         outcome
@@ -110,10 +103,7 @@ impl Store {
             Op::OpenSession(_) => {
                 self.sessions_opened += 1;
                 self.sessions.insert(self.sessions_opened, BTreeMap::new());
-                let opened = proto::SessionOpened {
-                    session: self.sessions_opened,
-                    window: WINDOW,
-                };
+                let opened = proto::SessionOpened { session: self.sessions_opened, window: WINDOW };
                 Ok(response::Result::SessionOpened(opened))
             }
             Op::CreateCollection(op) => {
@@ -138,14 +128,8 @@ impl Store {
             Op::Find(op) => self.find(&op),
             Op::Count(op) => {
                 let filter = decode(&op.filter)?;
-                let count = self
-                    .documents_mut(&op.collection)?
-                    .values()
-                    .filter(|d| matches(d, &filter))
-                    .count();
-                Ok(response::Result::Counted(proto::Counted {
-                    count: count as u64,
-                }))
+                let count = self.documents_mut(&op.collection)?.values().filter(|d| matches(d, &filter)).count();
+                Ok(response::Result::Counted(proto::Counted { count: count as u64 }))
             }
             Op::Update(op) => self.update(&op),
             Op::Remove(op) => {
@@ -154,14 +138,11 @@ impl Store {
                 let most = if op.multi { usize::MAX } else { 1 };
                 let keys = matching(documents, &filter).take(most).collect::<Vec<_>>();
                 keys.iter().for_each(|key| drop(documents.remove(key)));
-                Ok(response::Result::Removed(proto::Removed {
-                    removed: keys.len() as u64,
-                }))
+                Ok(response::Result::Removed(proto::Removed { removed: keys.len() as u64 }))
             }
             Op::CreateIndex(op) => {
                 self.documents_mut(&op.collection)?;
-                self.indexes
-                    .insert((op.collection, op.name), self.index_build_looks);
+                self.indexes.insert((op.collection, op.name), self.index_build_looks);
                 Ok(done())
             }
             Op::DropIndex(op) => {
@@ -192,14 +173,8 @@ impl Store {
             }
             Op::GetAccess(op) => {
                 self.documents_mut(&op.collection)?;
-                let access = self
-                    .accesses
-                    .get(&op.collection)
-                    .cloned()
-                    .unwrap_or_default();
-                Ok(described(vec![encode(
-                    &doc! {"version": 1_i64, "access": access},
-                )]))
+                let access = self.accesses.get(&op.collection).cloned().unwrap_or_default();
+                Ok(described(vec![encode(&doc! {"version": 1_i64, "access": access})]))
             }
             Op::Explain(_) => Ok(described(vec![encode(&doc! {"plan": "scan"})])),
         }
@@ -225,12 +200,7 @@ impl Store {
     }
 
     fn documents_mut(&mut self, collection: &str) -> Result<&mut Documents, Failure> {
-        let missing = || {
-            failure(
-                "DATABASE_COLLECTION_NOT_EXIST",
-                "create the collection first",
-            )
-        };
+        let missing = || failure("DATABASE_COLLECTION_NOT_EXIST", "create the collection first");
         self.collections.get_mut(collection).ok_or_else(missing)
     }
 
@@ -247,17 +217,10 @@ impl Store {
         }
         let documents = self.documents_mut(&op.collection)?;
         let mut keys = std::collections::BTreeSet::new();
-        if new
-            .iter()
-            .map(key)
-            .any(|key| documents.contains_key(&key) || !keys.insert(key))
-        {
+        if new.iter().map(key).any(|key| documents.contains_key(&key) || !keys.insert(key)) {
             return Err(failure("DATABASE_DUPLICATE_WRITE", "_id exists"));
         }
-        let ids = new
-            .iter()
-            .map(|document| encode(&doc! {"": document.get("_id").cloned()}))
-            .collect();
+        let ids = new.iter().map(|document| encode(&doc! {"": document.get("_id").cloned()})).collect();
         documents.extend(new.into_iter().map(|document| (key(&document), document)));
         Ok(response::Result::Inserted(proto::Inserted { ids }))
     }
@@ -269,18 +232,12 @@ impl Store {
         }
         let documents = self.documents_mut(&op.collection)?;
         let after = String::from_utf8_lossy(&op.after).into_owned();
-        let mut found: Vec<(&String, &Document)> = documents
-            .iter()
-            .filter(|(key, d)| (after.is_empty() || **key > after) && matches(d, &filter))
-            .collect();
+        let mut found: Vec<(&String, &Document)> =
+            documents.iter().filter(|(key, d)| (after.is_empty() || **key > after) && matches(d, &filter)).collect();
         if let Some((path, direction)) = sort.iter().next() {
             found.sort_by(|(_, a), (_, b)| {
                 let order = compare(a.get(path), b.get(path)).unwrap_or(Ordering::Equal);
-                if direction == &Bson::Int32(-1) {
-                    order.reverse()
-                } else {
-                    order
-                }
+                if direction == &Bson::Int32(-1) { order.reverse() } else { order }
             });
         }
         let limit = op.limit.filter(|limit| *limit != 0);
@@ -288,14 +245,8 @@ impl Store {
         let skip = op.skip as usize;
         let more = found.len() > skip.saturating_add(most);
         let page: Vec<_> = found.into_iter().skip(skip).take(most).collect();
-        let next = page
-            .last()
-            .filter(|_| more)
-            .map_or_else(Bytes::new, |(key, _)| Bytes::from((*key).clone()));
-        let documents = page
-            .into_iter()
-            .map(|(_, document)| encode(document))
-            .collect();
+        let next = page.last().filter(|_| more).map_or_else(Bytes::new, |(key, _)| Bytes::from((*key).clone()));
+        let documents = page.into_iter().map(|(_, document)| encode(document)).collect();
         Ok(response::Result::Found(proto::Found { documents, next }))
     }
 
@@ -326,10 +277,7 @@ impl Store {
         let documents = self.documents_mut(&op.collection)?;
         let most = if op.multi { usize::MAX } else { 1 };
         let keys: Vec<String> = matching(documents, &filter).take(most).collect();
-        let mut updated = proto::Updated {
-            matched: keys.len() as u64,
-            ..proto::Updated::default()
-        };
+        let mut updated = proto::Updated { matched: keys.len() as u64, ..proto::Updated::default() };
         for key in &keys {
             let Some(document) = documents.get_mut(key) else {
                 continue;
@@ -340,14 +288,10 @@ impl Store {
             updated.document = op.return_document.then(|| encode(document));
         }
         if keys.is_empty() && op.upsert {
-            let id = filter
-                .get("_id")
-                .map_or(Bson::String("upserted".into()), |id| match id {
-                    Bson::Document(comparison) => {
-                        comparison.get("$eq").cloned().unwrap_or(Bson::Null)
-                    }
-                    id => id.clone(),
-                });
+            let id = filter.get("_id").map_or(Bson::String("upserted".into()), |id| match id {
+                Bson::Document(comparison) => comparison.get("$eq").cloned().unwrap_or(Bson::Null),
+                id => id.clone(),
+            });
             let mut document = doc! {"_id": id.clone()};
             change(&mut document, &update, op.replace);
             updated.upserted_id = Some(encode(&doc! {"": id}));
@@ -377,24 +321,15 @@ fn decode(bytes: &[u8]) -> Result<Document, Failure> {
     if bytes.is_empty() {
         return Ok(Document::new());
     }
-    bson::deserialize_from_slice(bytes)
-        .map_err(|error| failure("INVALID_PARAM", &error.to_string()))
+    bson::deserialize_from_slice(bytes).map_err(|error| failure("INVALID_PARAM", &error.to_string()))
 }
 
 fn key(document: &Document) -> String {
-    document
-        .get("_id")
-        .map_or_else(String::new, ToString::to_string)
+    document.get("_id").map_or_else(String::new, ToString::to_string)
 }
 
-fn matching<'a>(
-    documents: &'a Documents,
-    filter: &'a Document,
-) -> impl Iterator<Item = String> + 'a {
-    documents
-        .iter()
-        .filter(|(_, document)| matches(document, filter))
-        .map(|(key, _)| key.clone())
+fn matching<'a>(documents: &'a Documents, filter: &'a Document) -> impl Iterator<Item = String> + 'a {
+    documents.iter().filter(|(_, document)| matches(document, filter)).map(|(key, _)| key.clone())
 }
 
 fn change(document: &mut Document, update: &Document, replace: bool) {
@@ -418,30 +353,23 @@ fn change(document: &mut Document, update: &Document, replace: bool) {
 }
 
 fn matches(document: &Document, filter: &Document) -> bool {
-    filter
-        .iter()
-        .all(|(path, wanted)| match (path.as_str(), wanted) {
-            ("$and", Bson::Array(all)) => all
-                .iter()
-                .filter_map(Bson::as_document)
-                .all(|filter| matches(document, filter)),
-            (path, Bson::Document(comparisons)) => comparisons.iter().all(|(operator, value)| {
-                let field = document.get(path);
-                let order = compare(field, Some(value));
-                let equals = |value| compare(field, Some(value)) == Some(Ordering::Equal);
-                match operator.as_str() {
-                    "$in" => value
-                        .as_array()
-                        .is_some_and(|values| values.iter().any(equals)),
-                    "$eq" => order == Some(Ordering::Equal),
-                    "$gt" => order == Some(Ordering::Greater),
-                    "$gte" => matches!(order, Some(Ordering::Greater | Ordering::Equal)),
-                    "$lt" => order == Some(Ordering::Less),
-                    _ => false,
-                }
-            }),
-            (path, value) => compare(document.get(path), Some(value)) == Some(Ordering::Equal),
-        })
+    filter.iter().all(|(path, wanted)| match (path.as_str(), wanted) {
+        ("$and", Bson::Array(all)) => all.iter().filter_map(Bson::as_document).all(|filter| matches(document, filter)),
+        (path, Bson::Document(comparisons)) => comparisons.iter().all(|(operator, value)| {
+            let field = document.get(path);
+            let order = compare(field, Some(value));
+            let equals = |value| compare(field, Some(value)) == Some(Ordering::Equal);
+            match operator.as_str() {
+                "$in" => value.as_array().is_some_and(|values| values.iter().any(equals)),
+                "$eq" => order == Some(Ordering::Equal),
+                "$gt" => order == Some(Ordering::Greater),
+                "$gte" => matches!(order, Some(Ordering::Greater | Ordering::Equal)),
+                "$lt" => order == Some(Ordering::Less),
+                _ => false,
+            }
+        }),
+        (path, value) => compare(document.get(path), Some(value)) == Some(Ordering::Equal),
+    })
 }
 
 fn compare(left: Option<&Bson>, right: Option<&Bson>) -> Option<Ordering> {

@@ -17,18 +17,9 @@ async fn one_sync_serves_all_groups() {
     for group in 0..64 {
         let mut log = engine.group(GroupId(group));
         flushed.push(submit(&mut log, 1, 0..3).await);
-        assert_eq!(
-            indexes(&mut log).await,
-            [0, 1, 2],
-            "readable before it is written"
-        );
+        assert_eq!(indexes(&mut log).await, [0, 1, 2], "readable before it is written");
     }
-    assert!(
-        flushed
-            .iter_mut()
-            .all(|flushed| flushed.try_recv().is_err()),
-        "acknowledged before it is durable"
-    );
+    assert!(flushed.iter_mut().all(|flushed| flushed.try_recv().is_err()), "acknowledged before it is durable");
     assert_eq!(disk.syncs(), 0);
     assert_eq!(engine.pump(), 1);
     assert_eq!(disk.syncs(), 1);
@@ -53,24 +44,15 @@ impl Wake for Noting {
 
 #[tokio::test]
 async fn callbacks_complete_in_the_order_of_submission() {
-    let (_disk, engine) = pumped(&LogOptions {
-        batch_ops_max: 7,
-        ..LogOptions::default()
-    });
+    let (_disk, engine) = pumped(&LogOptions { batch_ops_max: 7, ..LogOptions::default() });
     let order = Arc::new(Mutex::new(Vec::new()));
     let mut waiting: Vec<Flushed> = Vec::new();
     for number in 0..50 {
         // Three groups in turn, so that batches mix them.
         let mut log = engine.group(GroupId(number % 3));
         let mut flushed = submit(&mut log, 1, [u64::from(number / 3)]).await;
-        let waker = Waker::from(Arc::new(Noting {
-            number: number as usize,
-            order: order.clone(),
-        }));
-        assert!(matches!(
-            Pin::new(&mut flushed).poll(&mut Context::from_waker(&waker)),
-            Poll::Pending
-        ));
+        let waker = Waker::from(Arc::new(Noting { number: number as usize, order: order.clone() }));
+        assert!(matches!(Pin::new(&mut flushed).poll(&mut Context::from_waker(&waker)), Poll::Pending));
         waiting.push(flushed);
     }
     assert_eq!(engine.pump(), 8, "fifty operations in batches of seven");
@@ -114,10 +96,7 @@ async fn committed_truncate_and_purge_do_not_force_a_sync() {
 
 #[tokio::test]
 async fn a_full_queue_makes_appends_wait() {
-    let (_disk, engine) = pumped(&LogOptions {
-        queue_ops_max: 2,
-        ..LogOptions::default()
-    });
+    let (_disk, engine) = pumped(&LogOptions { queue_ops_max: 2, ..LogOptions::default() });
     let mut log = engine.group(G1);
     submit(&mut log, 1, [0]).await;
     submit(&mut log, 1, [1]).await;
@@ -156,15 +135,9 @@ async fn rocksdb_shares_syncs() {
     let writer = Arc::new(Stopping(Barrier::new(2)));
     let waker = Waker::from(writer.clone());
     let (done, mut first) = TypeConfig::oneshot();
-    assert!(
-        Pin::new(&mut first)
-            .poll(&mut Context::from_waker(&waker))
-            .is_pending()
-    );
+    assert!(Pin::new(&mut first).poll(&mut Context::from_waker(&waker)).is_pending());
     let mut log = engine.group(GroupId(0));
-    log.append([entry(1, 0, 16)], IOFlushed::signal(done))
-        .await
-        .unwrap();
+    log.append([entry(1, 0, 16)], IOFlushed::signal(done)).await.unwrap();
     writer.0.wait();
     let mut waiting = Vec::new();
     for group in 1..=32 {

@@ -21,10 +21,7 @@ struct Model {
 
 impl Model {
     fn last(&self) -> Option<LogId> {
-        self.entries
-            .last_key_value()
-            .map(|(index, term)| log_id(*term, *index))
-            .or(self.purged)
+        self.entries.last_key_value().map(|(index, term)| log_id(*term, *index)).or(self.purged)
     }
 }
 
@@ -43,26 +40,13 @@ impl Run {
     fn new(seed: u64) -> Self {
         let disk = Arc::new(MemoryDisk::default());
         let engine = LogEngine::in_memory_pumped(disk.clone(), &Self::options()).unwrap();
-        let histories = (0..3)
-            .map(|group| (GroupId(group), vec![Model::default()]))
-            .collect();
-        Self {
-            random: StdRng::seed_from_u64(seed),
-            disk,
-            engine,
-            histories,
-            term: 1,
-        }
+        let histories = (0..3).map(|group| (GroupId(group), vec![Model::default()])).collect();
+        Self { random: StdRng::seed_from_u64(seed), disk, engine, histories, term: 1 }
     }
 
     /// Small limits, so that a short run meets all of them.
     fn options() -> LogOptions {
-        LogOptions {
-            tail_bytes_max: 400,
-            batch_ops_max: 3,
-            read_bytes_max: 300,
-            ..LogOptions::default()
-        }
+        LogOptions { tail_bytes_max: 400, batch_ops_max: 3, read_bytes_max: 300, ..LogOptions::default() }
     }
 
     async fn step(&mut self) {
@@ -78,9 +62,7 @@ impl Run {
             0..5 => {
                 let count = self.random.random_range(1..5);
                 submit(&mut log, self.term, next..next + count).await;
-                model
-                    .entries
-                    .extend((next..next + count).map(|index| (index, self.term)));
+                model.entries.extend((next..next + count).map(|index| (index, self.term)));
             }
             5 => {
                 self.term += 1;
@@ -96,9 +78,7 @@ impl Run {
                 let Some(index) = some_index(&mut self.random, &model) else {
                     return;
                 };
-                log.truncate_after(Some(log_id(model.entries[&index], index)))
-                    .await
-                    .unwrap();
+                log.truncate_after(Some(log_id(model.entries[&index], index))).await.unwrap();
                 model.entries.retain(|i, _| *i <= index);
                 self.term += 1;
             }
@@ -138,16 +118,10 @@ impl Run {
         let mut log = self.engine.group(group);
         let entries = log.try_get_log_entries(..).await.unwrap();
         for found in &entries {
-            assert_eq!(
-                *found,
-                entry(found.log_id.leader_id.term, found.log_id.index, 16)
-            );
+            assert_eq!(*found, entry(found.log_id.leader_id.term, found.log_id.index, 16));
         }
         let model = Model {
-            entries: entries
-                .iter()
-                .map(|entry| (entry.log_id.index, entry.log_id.leader_id.term))
-                .collect(),
+            entries: entries.iter().map(|entry| (entry.log_id.index, entry.log_id.leader_id.term)).collect(),
             vote: log.read_vote().await.unwrap(),
             purged: log.get_log_state().await.unwrap().last_purged_log_id,
         };
@@ -167,10 +141,7 @@ impl Run {
         for group in groups {
             let found = self.read(group).await;
             let history = self.histories.get_mut(&group).unwrap();
-            assert!(
-                history.contains(&found),
-                "{group} came back as {found:?}, which it never was: {history:?}"
-            );
+            assert!(history.contains(&found), "{group} came back as {found:?}, which it never was: {history:?}");
             *history = vec![found];
         }
     }
@@ -178,9 +149,7 @@ impl Run {
 
 #[tokio::test]
 async fn random_operations_and_crashes() {
-    let seed = std::env::var("YUNBASE_TEST_SEED")
-        .ok()
-        .and_then(|seed| seed.parse().ok());
+    let seed = std::env::var("YUNBASE_TEST_SEED").ok().and_then(|seed| seed.parse().ok());
     let seeds = seed.map_or_else(|| (0..40).collect::<Vec<u64>>(), |seed| vec![seed]);
     for seed in seeds {
         // Captured by the test runner, shown when the test fails.

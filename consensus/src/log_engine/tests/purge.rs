@@ -6,11 +6,7 @@ use super::*;
 use crate::log_engine::disk::LogDisk;
 
 fn on_disk(disk: &MemoryDisk) -> Vec<u64> {
-    disk.read_entries(G1, 0, u64::MAX, usize::MAX)
-        .unwrap()
-        .iter()
-        .map(|entry| entry.index)
-        .collect()
+    disk.read_entries(G1, 0, u64::MAX, usize::MAX).unwrap().iter().map(|entry| entry.index).collect()
 }
 
 #[tokio::test]
@@ -22,10 +18,7 @@ async fn entries_stay_on_disk_until_the_state_is_flushed() {
 
     log.purge(log_id(1, 7)).await.unwrap();
     assert_eq!(indexes(&mut log).await, [8, 9]);
-    assert_eq!(
-        log.get_log_state().await.unwrap().last_purged_log_id,
-        Some(log_id(1, 7))
-    );
+    assert_eq!(log.get_log_state().await.unwrap().last_purged_log_id, Some(log_id(1, 7)));
     assert_eq!(on_disk(&disk), (0..10).collect::<Vec<_>>());
 
     log.set_flushed(Some(log_id(1, 4))).unwrap();
@@ -36,18 +29,11 @@ async fn entries_stay_on_disk_until_the_state_is_flushed() {
     disk.crash(0);
     let engine = LogEngine::in_memory(disk.clone(), &LogOptions::default()).unwrap();
     let mut log = engine.group(G1);
-    assert_eq!(
-        log.get_log_state().await.unwrap().last_purged_log_id,
-        Some(log_id(1, 4))
-    );
+    assert_eq!(log.get_log_state().await.unwrap().last_purged_log_id, Some(log_id(1, 4)));
     assert_eq!(indexes(&mut log).await, [5, 6, 7, 8, 9]);
 
     log.set_flushed(Some(log_id(1, 100))).unwrap();
-    assert_eq!(
-        on_disk(&disk),
-        [5, 6, 7, 8, 9],
-        "nothing is removed that Raft did not purge"
-    );
+    assert_eq!(on_disk(&disk), [5, 6, 7, 8, 9], "nothing is removed that Raft did not purge");
     log.purge(log_id(1, 9)).await.unwrap();
     assert!(on_disk(&disk).is_empty());
     append(&mut log, 2, [10, 11]).await;
@@ -67,10 +53,7 @@ async fn a_purge_beyond_the_end_empties_the_log() {
     append(&mut log, 3, [21]).await;
     let engine = LogEngine::in_memory(disk, &LogOptions::default()).unwrap();
     let mut log = engine.group(G1);
-    assert_eq!(
-        (indexes(&mut log).await, last(&mut log).await),
-        (vec![21], Some(log_id(3, 21)))
-    );
+    assert_eq!((indexes(&mut log).await, last(&mut log).await), (vec![21], Some(log_id(3, 21))));
 }
 
 #[tokio::test]
@@ -85,18 +68,12 @@ async fn purges_on_rocksdb_survive_a_restart() {
         for upto in [10, 11, 50] {
             log.purge(log_id(1, upto)).await.unwrap();
         }
-        assert_eq!(
-            log.group.lock().unwrap().purged_on_disk(),
-            Some(log_id(1, 50))
-        );
+        assert_eq!(log.group.lock().unwrap().purged_on_disk(), Some(log_id(1, 50)));
         engine.close().await.unwrap();
     }
     let engine = open(dir.path());
     assert_eq!(engine.groups(), [G1, G2]);
-    assert_eq!(
-        indexes(&mut engine.group(G1)).await,
-        (51..100).collect::<Vec<_>>()
-    );
+    assert_eq!(indexes(&mut engine.group(G1)).await, (51..100).collect::<Vec<_>>());
     assert_eq!(indexes(&mut engine.group(G2)).await, [0, 1, 2]);
 }
 
@@ -111,10 +88,7 @@ async fn a_state_ahead_of_the_log_replaces_it() {
     assert_eq!(last(&mut log).await, Some(log_id(5, 8)), "not ahead");
     log.catch_up_to(log_id(3, 10)).unwrap();
     let state = log.get_log_state().await.unwrap();
-    assert_eq!(
-        (state.last_purged_log_id, state.last_log_id),
-        (Some(log_id(3, 10)), Some(log_id(3, 10)))
-    );
+    assert_eq!((state.last_purged_log_id, state.last_log_id), (Some(log_id(3, 10)), Some(log_id(3, 10))));
     assert!(on_disk(&disk).is_empty());
 }
 
@@ -129,10 +103,7 @@ async fn a_log_that_contradicts_the_state_gives_way_to_it() {
     log.purge(log_id(1, 4)).await.unwrap();
     log.catch_up_to(log_id(3, 18)).unwrap();
     let state = log.get_log_state().await.unwrap();
-    assert_eq!(
-        (state.last_purged_log_id, state.last_log_id),
-        (Some(log_id(3, 18)), Some(log_id(3, 18)))
-    );
+    assert_eq!((state.last_purged_log_id, state.last_log_id), (Some(log_id(3, 18)), Some(log_id(3, 18))));
     append(&mut log, 3, 19..=20).await;
     assert_eq!(on_disk(&disk), [19, 20]);
     drop((log, engine));

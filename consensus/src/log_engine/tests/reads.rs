@@ -8,11 +8,7 @@ use super::*;
 
 /// A tail of about two kilobytes, so that most of a hundred entries have to come from disk.
 fn small_tail() -> LogOptions {
-    LogOptions {
-        tail_bytes_max: 2 << 10,
-        read_bytes_max: 1 << 10,
-        ..LogOptions::default()
-    }
+    LogOptions { tail_bytes_max: 2 << 10, read_bytes_max: 1 << 10, ..LogOptions::default() }
 }
 
 async fn filled(dir: &Path) -> (LogEngine, GroupLog) {
@@ -28,21 +24,9 @@ async fn filled(dir: &Path) -> (LogEngine, GroupLog) {
 async fn ranges_cross_from_disk_to_memory() {
     let dir = tempfile::tempdir().unwrap();
     let (engine, mut log) = filled(dir.path()).await;
-    for (from, to) in [
-        (0, 100),
-        (0, 1),
-        (50, 60),
-        (95, 100),
-        (70, 99),
-        (99, 200),
-        (100, 200),
-        (5, 5),
-        (7, 3),
-    ] {
+    for (from, to) in [(0, 100), (0, 1), (50, 60), (95, 100), (70, 99), (99, 200), (100, 200), (5, 5), (7, 3)] {
         let read = log.try_get_log_entries(from..to).await.unwrap();
-        let expected: Vec<Entry> = (from..to.min(100))
-            .map(|index| entry(1, index, 16))
-            .collect();
+        let expected: Vec<Entry> = (from..to.min(100)).map(|index| entry(1, index, 16)).collect();
         assert_eq!(read, expected, "{from}..{to}");
     }
     let stats = engine.stats();
@@ -57,25 +41,13 @@ async fn limited_reads_are_bounded_and_never_empty() {
     let mut reads = 0;
     while next < 100 {
         let read = log.limited_get_log_entries(next, 100).await.unwrap();
-        assert!(
-            !read.is_empty() && read.len() <= 30,
-            "{} entries from {next}",
-            read.len()
-        );
-        assert!(
-            read.iter()
-                .map(|e| e.log_id.index)
-                .eq(next..next + read.len() as u64)
-        );
+        assert!(!read.is_empty() && read.len() <= 30, "{} entries from {next}", read.len());
+        assert!(read.iter().map(|e| e.log_id.index).eq(next..next + read.len() as u64));
         next += read.len() as u64;
         reads += 1;
     }
     assert!(reads > 4, "{reads}");
-    let big = LogOptions {
-        read_bytes_max: 1,
-        tail_bytes_max: 0,
-        ..LogOptions::default()
-    };
+    let big = LogOptions { read_bytes_max: 1, tail_bytes_max: 0, ..LogOptions::default() };
     let engine = LogEngine::in_memory(Arc::default(), &big).unwrap();
     let mut log = engine.group(G1);
     append(&mut log, 1, 0..3).await;
@@ -87,10 +59,7 @@ async fn streams_read_piece_by_piece() {
     let dir = tempfile::tempdir().unwrap();
     let (_engine, mut log) = filled(dir.path()).await;
     let stream = log.entries_stream(3..100).await;
-    let read: Vec<u64> = stream
-        .map(|entry| entry.unwrap().log_id.index)
-        .collect()
-        .await;
+    let read: Vec<u64> = stream.map(|entry| entry.unwrap().log_id.index).collect().await;
     assert_eq!(read, (3..100).collect::<Vec<_>>());
 }
 
@@ -98,44 +67,27 @@ async fn streams_read_piece_by_piece() {
 #[tokio::test]
 async fn a_truncation_makes_a_planned_read_stale() {
     use crate::log_engine::group::Checked;
-    let options = LogOptions {
-        tail_bytes_max: 0,
-        ..LogOptions::default()
-    };
+    let options = LogOptions { tail_bytes_max: 0, ..LogOptions::default() };
     let engine = LogEngine::in_memory(Arc::default(), &options).unwrap();
     let mut log = engine.group(G1);
     append(&mut log, 1, 0..10).await;
     let plan = log.group.plan_read(2, 10, usize::MAX).unwrap();
     let old: Vec<Entry> = (2..10).map(|index| entry(1, index, 16)).collect();
-    assert!(
-        matches!(log.group.check_read(&plan, old.clone(), false), Ok(Checked::Valid(entries)) if entries == old)
-    );
+    assert!(matches!(log.group.check_read(&plan, old.clone(), false), Ok(Checked::Valid(entries)) if entries == old));
     // A purge only takes entries from the front.
     log.purge(log_id(1, 4)).await.unwrap();
     let kept = old[3..].to_vec();
-    assert!(
-        matches!(log.group.check_read(&plan, kept.clone(), false), Ok(Checked::Valid(entries)) if entries == kept)
-    );
+    assert!(matches!(log.group.check_read(&plan, kept.clone(), false), Ok(Checked::Valid(entries)) if entries == kept));
     // A hole is never handed out.
     let mut holed = kept.clone();
     holed.remove(2);
     assert!(log.group.check_read(&plan, holed, true).is_err());
     assert!(log.group.check_read(&plan, Vec::new(), true).is_err());
-    assert!(
-        log.group
-            .check_read(&plan, kept[..3].to_vec(), false)
-            .is_err()
-    );
+    assert!(log.group.check_read(&plan, kept[..3].to_vec(), false).is_err());
     log.truncate_after(Some(log_id(1, 6))).await.unwrap();
     append(&mut log, 2, [7, 8]).await;
-    assert!(matches!(
-        log.group.check_read(&plan, kept, false),
-        Ok(Checked::Stale)
-    ));
+    assert!(matches!(log.group.check_read(&plan, kept, false), Ok(Checked::Stale)));
     let read = log.try_get_log_entries(5..).await.unwrap();
-    let terms: Vec<_> = read
-        .iter()
-        .map(|e| (e.log_id.leader_id.term, e.log_id.index))
-        .collect();
+    let terms: Vec<_> = read.iter().map(|e| (e.log_id.leader_id.term, e.log_id.index)).collect();
     assert_eq!(terms, [(1, 5), (1, 6), (2, 7), (2, 8)]);
 }

@@ -79,19 +79,14 @@ async fn a_log_cut_below_what_was_durable_is_refused() {
         let short = dir.path().join(format!("short-{bytes}"));
         copy(&running, &short);
         cut(&write_ahead_log(&short), bytes);
-        let error = LogEngine::open(&short, LogOptions::default())
-            .err()
-            .unwrap();
+        let error = LogEngine::open(&short, LogOptions::default()).err().unwrap();
         assert!(is_tail_lost(&error), "cut {bytes}: {error}");
         // Nothing is changed by the attempt: it is said again, and the file may be put back.
         assert!(LogEngine::open(&short, LogOptions::default()).is_err());
         let restored = dir.path().join(format!("restored-{bytes}"));
         copy(&short, &restored);
         fs::copy(write_ahead_log(&running), write_ahead_log(&restored)).unwrap();
-        assert_eq!(
-            last(&mut open(&restored).group(G1)).await,
-            Some(log_id(4, 19))
-        );
+        assert_eq!(last(&mut open(&restored).group(G1)).await, Some(log_id(4, 19)));
         // An operator whose only copy this is may say so.
         fs::remove_file(short.join("DURABLE")).unwrap();
         let engine = open(&short);
@@ -114,9 +109,7 @@ async fn a_cut_after_a_restart_is_refused() {
     let short = dir.path().join("short");
     copy(&running, &short);
     cut(&write_ahead_log(&short), 1);
-    let error = LogEngine::open(&short, LogOptions::default())
-        .err()
-        .unwrap();
+    let error = LogEngine::open(&short, LogOptions::default()).err().unwrap();
     assert!(is_tail_lost(&error), "{error}");
 }
 
@@ -130,10 +123,7 @@ async fn a_log_that_lost_only_what_was_not_synced_is_taken() {
     let running = dir.path().join("running");
     let disk = RocksDisk::open(&running, &LogOptions::default()).unwrap();
     let vote = |term: u64| {
-        let key = HardKey {
-            group: G1,
-            kind: HardKind::Vote,
-        };
+        let key = HardKey { group: G1, kind: HardKind::Vote };
         [DiskWrite::PutHard(key, term.to_be_bytes().to_vec())]
     };
     disk.write(&vote(1)).unwrap();
@@ -168,15 +158,9 @@ async fn a_torn_tail_is_cut_at_a_whole_batch() {
         let engine = open(&torn);
         let mut log = engine.group(G1);
         let found = indexes(&mut log).await;
-        assert!(
-            !found.is_empty() && found.len() < 20,
-            "cut {bytes}: {found:?}"
-        );
+        assert!(!found.is_empty() && found.len() < 20, "cut {bytes}: {found:?}");
         assert_eq!(found, (0..found.len() as u64).collect::<Vec<_>>());
-        assert_eq!(
-            last(&mut log).await,
-            Some(log_id(4, found.len() as u64 - 1))
-        );
+        assert_eq!(last(&mut log).await, Some(log_id(4, found.len() as u64 - 1)));
         assert_eq!(log.read_vote().await.unwrap(), Some(Vote::new(4, 2)));
         append(&mut log, 5, [found.len() as u64]).await;
     }
@@ -200,12 +184,7 @@ async fn a_log_that_does_not_end_where_its_record_says_is_refused() {
     let disk = Arc::new(MemoryDisk::default());
     let engine = LogEngine::in_memory(disk.clone(), &LogOptions::default()).unwrap();
     append(&mut engine.group(G1), 1, 0..10).await;
-    disk.write(&[DiskWrite::DeleteEntries {
-        group: G1,
-        from: 8,
-        to: None,
-    }])
-    .unwrap();
+    disk.write(&[DiskWrite::DeleteEntries { group: G1, from: 8, to: None }]).unwrap();
     assert!(LogEngine::in_memory(disk.clone(), &LogOptions::default()).is_err());
 }
 

@@ -5,11 +5,7 @@ use super::super::testing::{Isolation, Load, MUTATIONS, mutate, names};
 use super::*;
 
 fn second_opinion(story: &History) -> adya::Report {
-    let lines: Vec<String> = story
-        .events
-        .iter()
-        .map(|event| event.to_value().to_json().to_string())
-        .collect();
+    let lines: Vec<String> = story.events.iter().map(|event| event.to_value().to_json().to_string()).collect();
     let parsed = adya::History::from_json(&lines.join("\n")).expect("adya reads our histories");
     adya::check(&parsed, adya::Workload::ListAppend, &adya::Opts::default())
 }
@@ -29,26 +25,13 @@ fn verdicts_are_those_of_adya() {
             // It does not look at the order of a transaction's own appends; the brute force does.
             return;
         }
-        assert_eq!(
-            ours.validity, expected,
-            "{what}: {ours:#?} and {:?}",
-            theirs.anomaly_types
-        );
+        assert_eq!(ours.validity, expected, "{what}: {ours:#?} and {:?}", theirs.anomaly_types);
         counts[usize::from(expected == Validity::Valid)] += 1;
     };
     for seed in 0..60 {
         for isolation in [Isolation::Serial, Isolation::Stale, Isolation::Torn] {
-            let load = Load {
-                isolation,
-                ..Load::lists(
-                    1000 + seed,
-                    if isolation == Isolation::Serial {
-                        60
-                    } else {
-                        12
-                    },
-                )
-            };
+            let load =
+                Load { isolation, ..Load::lists(1000 + seed, if isolation == Isolation::Serial { 60 } else { 12 }) };
             let story = load.run();
             compare(&story, &format!("{isolation:?} {seed}"));
             for mutation in MUTATIONS {
@@ -58,8 +41,5 @@ fn verdicts_are_those_of_adya() {
             }
         }
     }
-    assert!(
-        counts[0] > 100 && counts[1] > 100,
-        "both kinds occur: {counts:?}"
-    );
+    assert!(counts[0] > 100 && counts[1] > 100, "both kinds occur: {counts:?}");
 }

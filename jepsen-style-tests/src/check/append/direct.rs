@@ -8,15 +8,8 @@ use super::transactions::{Read, Step, Transactions};
 use crate::history::{Kind, Value};
 
 /// Reports all of them.
-pub(super) fn report(
-    transactions: &Transactions<'_>,
-    orders: &Orders<'_>,
-    findings: &mut Findings,
-) {
-    let direct = Direct {
-        transactions,
-        orders,
-    };
+pub(super) fn report(transactions: &Transactions<'_>, orders: &Orders<'_>, findings: &mut Findings) {
+    let direct = Direct { transactions, orders };
     let mut dirty = HashSet::new();
     for read in &transactions.reads {
         direct.internal(read, findings);
@@ -52,9 +45,8 @@ impl<'h> Direct<'_, 'h> {
         if !read.consistent {
             let event = self.event(read.transaction);
             let key = self.key(read.key);
-            let text = format!(
-                "event {event} contradicts itself: its read of {key} is not what its steps before it left"
-            );
+            let text =
+                format!("event {event} contradicts itself: its read of {key} is not what its steps before it left");
             findings.anomaly("internal", text, vec![event]);
         }
     }
@@ -62,12 +54,7 @@ impl<'h> Direct<'_, 'h> {
     fn incompatible(&self, read: &Read<'_>, findings: &mut Findings) {
         let order = &self.orders.by_key[read.key as usize];
         let Some(other) = order.reader else { return };
-        let place = read
-            .seen
-            .iter()
-            .zip(order.seen)
-            .take_while(|(left, right)| left == right)
-            .count();
+        let place = read.seen.iter().zip(order.seen).take_while(|(left, right)| left == right).count();
         let (event, other) = (self.event(read.transaction), self.event(other));
         let text = format!(
             "events {event} and {other} read {} differently from element {place} on: {} and {}",
@@ -79,12 +66,7 @@ impl<'h> Direct<'_, 'h> {
     }
 
     /// Elements that occur twice, that nobody appended, or whose transaction failed.
-    fn elements(
-        &self,
-        read: &Read<'h>,
-        dirty: &mut HashSet<(u32, &'h Value)>,
-        findings: &mut Findings,
-    ) {
+    fn elements(&self, read: &Read<'h>, dirty: &mut HashSet<(u32, &'h Value)>, findings: &mut Findings) {
         let event = self.event(read.transaction);
         let key = self.key(read.key);
         let mut met = HashSet::new();
@@ -95,13 +77,10 @@ impl<'h> Direct<'_, 'h> {
             }
             match self.transactions.writers.get(&(read.key, element)) {
                 None => {
-                    let text =
-                        format!("event {event} read {element} in {key}, which nobody appended");
+                    let text = format!("event {event} read {element} in {key}, which nobody appended");
                     findings.anomaly("garbage", text, vec![event]);
                 }
-                Some(writer)
-                    if self.transactions.all[writer.transaction as usize].outcome == Kind::Fail =>
-                {
+                Some(writer) if self.transactions.all[writer.transaction as usize].outcome == Kind::Fail => {
                     if dirty.insert((read.key, element)) {
                         let failed = self.event(writer.transaction);
                         let text = format!(
@@ -152,9 +131,7 @@ impl<'h> Direct<'_, 'h> {
                 };
                 let before = std::mem::replace(&mut last.1, element);
                 let order = &self.orders.by_key[key as usize];
-                let places = places
-                    .entry(key)
-                    .or_insert_with(|| order.seen.iter().zip(0..).collect());
+                let places = places.entry(key).or_insert_with(|| order.seen.iter().zip(0..).collect());
                 let place = |element| places.get(element).copied().unwrap_or(usize::MAX);
                 if place(before) > place(element) {
                     let event = transaction.event;
@@ -182,10 +159,7 @@ impl<'h> Direct<'_, 'h> {
             };
             let begun = self.transactions.all[reader as usize].invoke.index;
             for (element, writer) in &order.unseen {
-                if self.transactions.all[*writer as usize]
-                    .end
-                    .is_some_and(|end| end < begun)
-                {
+                if self.transactions.all[*writer as usize].end.is_some_and(|end| end < begun) {
                     let (event, read) = (self.event(*writer), self.event(reader));
                     let key = self.key(key as u32);
                     let text = format!(
@@ -203,9 +177,7 @@ impl<'h> Direct<'_, 'h> {
         for read in &self.transactions.reads {
             let first = read.first && read.own == 0 && self.transactions.is_done(read.transaction);
             let steps = &self.transactions.all[read.transaction as usize].steps;
-            let appends = steps
-                .iter()
-                .any(|step| matches!(step, Step::Append { key, .. } if *key == read.key));
+            let appends = steps.iter().any(|step| matches!(step, Step::Append { key, .. } if *key == read.key));
             let order = &self.orders.by_key[read.key as usize];
             if !first || !appends || !order.seen.starts_with(read.seen) {
                 continue;

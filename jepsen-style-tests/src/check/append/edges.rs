@@ -45,8 +45,7 @@ const NOTHING: u32 = u32::MAX;
 impl<'h> Orders<'h> {
     /// Finds the orders.
     pub(super) fn of(transactions: &Transactions<'h>) -> Self {
-        let mut by_key: Vec<Order<'h>> =
-            transactions.keys.iter().map(|_| Order::default()).collect();
+        let mut by_key: Vec<Order<'h>> = transactions.keys.iter().map(|_| Order::default()).collect();
         for read in &transactions.reads {
             let order = &mut by_key[read.key as usize];
             if order.reader.is_none() || read.seen.len() > order.seen.len() {
@@ -54,11 +53,7 @@ impl<'h> Orders<'h> {
                 order.reader = Some(read.transaction);
             }
         }
-        let mut committed: Vec<bool> = transactions
-            .all
-            .iter()
-            .map(|one| one.outcome == Kind::Ok)
-            .collect();
+        let mut committed: Vec<bool> = transactions.all.iter().map(|one| one.outcome == Kind::Ok).collect();
         let mut elements: Vec<HashSet<&Value>> = Vec::with_capacity(by_key.len());
         for (key, order) in by_key.iter().enumerate() {
             for element in order.seen {
@@ -69,12 +64,7 @@ impl<'h> Orders<'h> {
             }
             elements.push(order.seen.iter().collect());
         }
-        for (at, transaction) in transactions
-            .all
-            .iter()
-            .enumerate()
-            .filter(|(at, _)| committed[*at])
-        {
+        for (at, transaction) in transactions.all.iter().enumerate().filter(|(at, _)| committed[*at]) {
             for step in &transaction.steps {
                 if let Step::Append { key, element } = *step
                     && !elements[key as usize].contains(element)
@@ -106,21 +96,11 @@ impl<'h> Orders<'h> {
     pub(super) fn edges(&self, transactions: &Transactions<'h>) -> (Vec<Edge>, Vec<Reason>) {
         let mut maker = EdgeMaker::default();
         let mut reads_of_key: Vec<Vec<&Read<'h>>> = vec![Vec::new(); self.by_key.len()];
-        for read in transactions
-            .reads
-            .iter()
-            .filter(|read| read.first && read.consistent)
-        {
+        for read in transactions.reads.iter().filter(|read| read.first && read.consistent) {
             reads_of_key[read.key as usize].push(read);
         }
         for (key, order) in self.by_key.iter().enumerate() {
-            maker.edges_of_key(
-                key as u32,
-                order,
-                transactions,
-                &self.committed,
-                &reads_of_key[key],
-            );
+            maker.edges_of_key(key as u32, order, transactions, &self.committed, &reads_of_key[key]);
         }
         (maker.edges, maker.reasons)
     }
@@ -128,10 +108,7 @@ impl<'h> Orders<'h> {
     fn element(&self, key: u32, place: u32) -> &'h Value {
         let order = &self.by_key[key as usize];
         let place = place as usize;
-        order
-            .seen
-            .get(place)
-            .unwrap_or_else(|| order.unseen[place - order.seen.len()].0)
+        order.seen.get(place).unwrap_or_else(|| order.unseen[place - order.seen.len()].0)
     }
 }
 
@@ -144,12 +121,7 @@ struct EdgeMaker {
 impl EdgeMaker {
     fn add(&mut self, from: u32, to: u32, kind: Dependency, reason: Reason) {
         if from != to {
-            self.edges.push(Edge {
-                from,
-                to,
-                kind,
-                why: self.reasons.len() as u32,
-            });
+            self.edges.push(Edge { from, to, kind, why: self.reasons.len() as u32 });
             self.reasons.push(reason);
         }
     }
@@ -166,22 +138,11 @@ impl EdgeMaker {
         let writers: Vec<Option<u32>> = order
             .seen
             .iter()
-            .map(|element| {
-                transactions
-                    .writers
-                    .get(&(key, element))
-                    .map(|writer| writer.transaction)
-            })
+            .map(|element| transactions.writers.get(&(key, element)).map(|writer| writer.transaction))
             .map(|writer| writer.filter(|at| committed[*at as usize]))
             .collect();
-        let places: Vec<usize> = (0..writers.len())
-            .filter(|place| writers[*place].is_some())
-            .collect();
-        let reason = |before: usize, after: usize| Reason {
-            key,
-            before: before as u32,
-            after: after as u32,
-        };
+        let places: Vec<usize> = (0..writers.len()).filter(|place| writers[*place].is_some()).collect();
+        let reason = |before: usize, after: usize| Reason { key, before: before as u32, after: after as u32 };
         let length = order.seen.len();
         let unseen = || order.unseen.iter().take(UNSEEN_OF_A_KEY_MAX).enumerate();
         for pair in places.windows(2) {
@@ -193,12 +154,7 @@ impl EdgeMaker {
             && let Some(last) = writers[place]
         {
             for (at, (_, writer)) in unseen() {
-                self.add(
-                    last,
-                    *writer,
-                    Dependency::WriteWrite,
-                    reason(place, length + at),
-                );
+                self.add(last, *writer, Dependency::WriteWrite, reason(place, length + at));
             }
         }
         for read in reads {
@@ -208,20 +164,11 @@ impl EdgeMaker {
             let reader = read.transaction;
             let known = read.seen.len() - read.own;
             if let Some(writer) = known.checked_sub(1).and_then(|place| writers[place]) {
-                self.add(
-                    writer,
-                    reader,
-                    Dependency::WriteRead,
-                    reason(known - 1, known - 1),
-                );
+                self.add(writer, reader, Dependency::WriteRead, reason(known - 1, known - 1));
             }
             let next = places.partition_point(|place| *place < known);
             let before = known.checked_sub(1).map_or(NOTHING, |place| place as u32);
-            let reason = |after: usize| Reason {
-                key,
-                before,
-                after: after as u32,
-            };
+            let reason = |after: usize| Reason { key, before, after: after as u32 };
             if let Some(&place) = places.get(next) {
                 if let Some(writer) = writers[place] {
                     self.add(reader, writer, Dependency::ReadWrite, reason(place));
@@ -237,12 +184,7 @@ impl EdgeMaker {
 
 impl Reason {
     /// For a reader of the report.
-    pub(super) fn text(
-        self,
-        kind: Dependency,
-        transactions: &Transactions<'_>,
-        orders: &Orders<'_>,
-    ) -> String {
+    pub(super) fn text(self, kind: Dependency, transactions: &Transactions<'_>, orders: &Orders<'_>) -> String {
         let key = transactions.keys[self.key as usize];
         let after = orders.element(self.key, self.after);
         match kind {

@@ -68,10 +68,7 @@ impl<'h> Transactions<'h> {
             let outcome = operation.outcome();
             transactions.all.push(Transaction {
                 invoke: operation.invoke,
-                end: operation
-                    .completion
-                    .filter(|_| outcome == Kind::Ok)
-                    .map(|event| event.index),
+                end: operation.completion.filter(|_| outcome == Kind::Ok).map(|event| event.index),
                 event: main_event(&operation),
                 outcome,
                 steps,
@@ -119,10 +116,7 @@ impl<'h> Transactions<'h> {
                 let Step::Append { key, element } = *step else {
                     continue;
                 };
-                let writer = Writer {
-                    transaction: at as u32,
-                    last: true,
-                };
+                let writer = Writer { transaction: at as u32, last: true };
                 if self.writers.insert((key, element), writer).is_some() {
                     let key = self.keys[key as usize];
                     findings.unknown(format!(
@@ -150,12 +144,7 @@ impl<'h> Transactions<'h> {
                 let Step::Read { key, seen } = *step else {
                     continue;
                 };
-                self.reads.push(read_after(
-                    &transaction.steps[..place],
-                    at as u32,
-                    key,
-                    seen,
-                ));
+                self.reads.push(read_after(&transaction.steps[..place], at as u32, key, seen));
             }
         }
     }
@@ -168,10 +157,7 @@ fn read_after<'h>(before: &[Step<'h>], transaction: u32, key: u32, seen: &'h [Va
     let mut own = 0;
     for step in before {
         match *step {
-            Step::Append {
-                key: other,
-                element,
-            } if other == key => {
+            Step::Append { key: other, element } if other == key => {
                 since.push(element);
                 own += 1;
             }
@@ -187,12 +173,5 @@ fn read_after<'h>(before: &[Step<'h>], transaction: u32, key: u32, seen: &'h [Va
         let (start, end) = seen.split_at(split);
         known.is_none_or(|known| known == start) && end.iter().eq(since)
     });
-    Read {
-        transaction,
-        key,
-        seen,
-        own,
-        first: known.is_none(),
-        consistent,
-    }
+    Read { transaction, key, seen, own, first: known.is_none(), consistent }
 }

@@ -32,9 +32,7 @@ pub(super) fn components(graph: &Graph, mask: Mask) -> Vec<Vec<u32>> {
             let end = graph.range(*node).end;
             let mut deeper = None;
             while *edge < end {
-                let Some(to) =
-                    (graph.edges[*edge].kind.mask() & mask != 0).then(|| graph.edges[*edge].to)
-                else {
+                let Some(to) = (graph.edges[*edge].kind.mask() & mask != 0).then(|| graph.edges[*edge].to) else {
                     *edge += 1;
                     continue;
                 };
@@ -57,10 +55,7 @@ pub(super) fn components(graph: &Graph, mask: Mask) -> Vec<Vec<u32>> {
                 low[parent] = low[parent].min(low[at]);
             }
             if low[at] == number[at] {
-                let from = stack
-                    .iter()
-                    .rposition(|other| *other as usize == at)
-                    .unwrap_or(0);
+                let from = stack.iter().rposition(|other| *other as usize == at).unwrap_or(0);
                 let component = stack.split_off(from);
                 for member in &component {
                     on_stack[*member as usize] = false;

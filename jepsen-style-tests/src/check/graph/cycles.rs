@@ -48,11 +48,7 @@ fn goals(base: Mask, time: Mask) -> Vec<Goal> {
     match (base & RW, base & WR) {
         (0, 0) => vec![goal(if time == 0 { WW } else { time }, Rule::Any)],
         (0, _) => vec![goal(WR, Rule::Any)],
-        _ => vec![
-            goal(RW, Rule::Single),
-            goal(RW, Rule::Nonadjacent),
-            goal(RW, Rule::Any),
-        ],
+        _ => vec![goal(RW, Rule::Single), goal(RW, Rule::Nonadjacent), goal(RW, Rule::Any)],
     }
 }
 
@@ -81,27 +77,13 @@ pub(in super::super) fn report_cycles(
                     Dependency::Realtime => "it was done before the other began".to_owned(),
                     _ => why(edge),
                 };
-                (
-                    nodes[edge.from as usize].event,
-                    nodes[edge.to as usize].event,
-                    text,
-                )
+                (nodes[edge.from as usize].event, nodes[edge.to as usize].event, text)
             })
             .collect();
-        let steps: Vec<String> = edges
-            .iter()
-            .map(|(from, to, text)| format!("{from} stands before {to}, for {text}"))
-            .collect();
-        let explanation = format!(
-            "no order of these transactions is possible: {}",
-            steps.join("; ")
-        );
-        findings.cycle(
-            &name,
-            explanation,
-            edges.iter().map(|(from, ..)| *from).collect(),
-            edges,
-        );
+        let steps: Vec<String> =
+            edges.iter().map(|(from, to, text)| format!("{from} stands before {to}, for {text}")).collect();
+        let explanation = format!("no order of these transactions is possible: {}", steps.join("; "));
+        findings.cycle(&name, explanation, edges.iter().map(|(from, ..)| *from).collect(), edges);
     }
     if allowed > 0 {
         findings.note(format!("{allowed} cycles are allowed by {level:?}"));
@@ -146,13 +128,8 @@ pub(in super::super) fn find_cycles(graph: &Graph) -> (Vec<Vec<Edge>>, bool) {
 
 /// The same for a cycle wherever it begins.
 fn canonical(cycle: &[Edge]) -> Vec<(u32, u32, Dependency)> {
-    let first = (0..cycle.len())
-        .min_by_key(|at| cycle[*at].from)
-        .unwrap_or(0);
-    (0..cycle.len())
-        .map(|at| cycle[(first + at) % cycle.len()])
-        .map(|edge| (edge.from, edge.to, edge.kind))
-        .collect()
+    let first = (0..cycle.len()).min_by_key(|at| cycle[*at].from).unwrap_or(0);
+    (0..cycle.len()).map(|at| cycle[(first + at) % cycle.len()]).map(|edge| (edge.from, edge.to, edge.kind)).collect()
 }
 
 /// A node on the way: how the last edge was, and whether there was a second anti-dependency, make it three states.
@@ -184,31 +161,20 @@ impl<'g> Search<'g> {
     }
 
     fn enter(&mut self, component: &[u32]) {
-        component
-            .iter()
-            .for_each(|node| self.inside[*node as usize] = true);
+        component.iter().for_each(|node| self.inside[*node as usize] = true);
     }
 
     fn leave(&mut self, component: &[u32]) {
-        component
-            .iter()
-            .for_each(|node| self.inside[*node as usize] = false);
+        component.iter().for_each(|node| self.inside[*node as usize] = false);
     }
 
     /// The shortest cycle of a kind, and whether all of them were looked at.
-    fn shortest(
-        &mut self,
-        component: &[u32],
-        mask: Mask,
-        goal: &Goal,
-    ) -> (Option<Vec<Edge>>, bool) {
+    fn shortest(&mut self, component: &[u32], mask: Mask, goal: &Goal) -> (Option<Vec<Edge>>, bool) {
         let graph = self.graph;
         let starts = component
             .iter()
             .flat_map(|node| graph.out(*node))
-            .filter(|edge| {
-                edge.kind.mask() & goal.first & mask != 0 && self.inside[edge.to as usize]
-            });
+            .filter(|edge| edge.kind.mask() & goal.first & mask != 0 && self.inside[edge.to as usize]);
         let starts: Vec<Edge> = starts.take(STARTS_MAX + 1).copied().collect();
         let mut complete = starts.len() <= STARTS_MAX;
         let mut best: Option<Vec<Edge>> = None;
@@ -234,20 +200,10 @@ impl<'g> Search<'g> {
     }
 
     /// The shortest way from the end of `start` to its begin that keeps to the rule.
-    fn close(
-        &mut self,
-        start: Edge,
-        mask: Mask,
-        rule: Rule,
-        visits_left: &mut usize,
-    ) -> Option<Vec<Edge>> {
+    fn close(&mut self, start: Edge, mask: Mask, rule: Rule, visits_left: &mut usize) -> Option<Vec<Edge>> {
         self.round += 1;
         self.queue.clear();
-        let first_state = if rule == Rule::Nonadjacent {
-            LAST_WAS_ANTI
-        } else {
-            0
-        };
+        let first_state = if rule == Rule::Nonadjacent { LAST_WAS_ANTI } else { 0 };
         self.reached[start.to as usize * STATES + first_state] = self.round;
         self.queue.push_back((start.to, first_state));
         while let Some((node, state)) = self.queue.pop_front() {

@@ -4,44 +4,20 @@ use super::components::components;
 use super::*;
 use crate::check::Findings;
 
-use Dependency::{
-    Process as P, ReadWrite as RW, Realtime as RT, WriteRead as WR, WriteWrite as WW,
-};
+use Dependency::{Process as P, ReadWrite as RW, Realtime as RT, WriteRead as WR, WriteWrite as WW};
 
 fn graph(nodes: usize, edges: &[(u32, u32, Dependency)]) -> Graph {
-    let edges = edges.iter().map(|&(from, to, kind)| Edge {
-        from,
-        to,
-        kind,
-        why: 0,
-    });
+    let edges = edges.iter().map(|&(from, to, kind)| Edge { from, to, kind, why: 0 });
     Graph::new(nodes, edges.collect())
 }
 
 fn found(nodes: usize, edges: &[(u32, u32, Dependency)], level: Level) -> Vec<String> {
     let places: Vec<Node> = (0..nodes as u64)
-        .map(|event| Node {
-            event,
-            invoke: event,
-            end: None,
-            process: event,
-            committed: true,
-        })
+        .map(|event| Node { event, invoke: event, end: None, process: event, committed: true })
         .collect();
     let mut findings = Findings::default();
-    report_cycles(
-        &graph(nodes, edges),
-        &places,
-        level,
-        |_| String::new(),
-        &mut findings,
-    );
-    findings
-        .verdict()
-        .anomalies
-        .into_iter()
-        .map(|anomaly| anomaly.name)
-        .collect()
+    report_cycles(&graph(nodes, edges), &places, level, |_| String::new(), &mut findings);
+    findings.verdict().anomalies.into_iter().map(|anomaly| anomaly.name).collect()
 }
 
 #[test]
@@ -64,67 +40,35 @@ fn cycles_have_the_names_of_the_literature() {
 
 #[test]
 fn components_are_found_whatever_the_depth() {
-    let long: Vec<(u32, u32, Dependency)> = (0..100_000)
-        .map(|at| (at, (at + 1) % 100_000, WW))
-        .collect();
-    assert_eq!(
-        components(&graph(100_000, &long), WW.mask())[0].len(),
-        100_000
-    );
+    let long: Vec<(u32, u32, Dependency)> = (0..100_000).map(|at| (at, (at + 1) % 100_000, WW)).collect();
+    assert_eq!(components(&graph(100_000, &long), WW.mask())[0].len(), 100_000);
     let line = &long[..99_999];
     assert!(components(&graph(100_000, line), WW.mask()).is_empty());
-    let two = [
-        (0, 1, WW),
-        (1, 0, WR),
-        (1, 2, RW),
-        (2, 3, WW),
-        (3, 4, WW),
-        (4, 2, WW),
-    ];
+    let two = [(0, 1, WW), (1, 0, WR), (1, 2, RW), (2, 3, WW), (3, 4, WW), (4, 2, WW)];
     let mut all = components(&graph(5, &two), WW.mask() | WR.mask() | RW.mask());
-    all.iter_mut()
-        .for_each(|component| component.sort_unstable());
+    all.iter_mut().for_each(|component| component.sort_unstable());
     assert_eq!(all, [vec![0, 1], vec![2, 3, 4]]);
     assert_eq!(components(&graph(5, &two), WW.mask()).len(), 1);
 }
 
 #[test]
 fn a_cheap_cycle_hides_no_worse_one() {
-    let edges = [
-        (0, 1, RW),
-        (1, 0, RW),
-        (1, 2, WW),
-        (2, 1, WW),
-        (2, 3, WR),
-        (3, 0, WR),
-    ];
-    assert_eq!(
-        found(4, &edges, Level::Serializable),
-        ["G0", "G-single", "G2-item"]
-    );
+    let edges = [(0, 1, RW), (1, 0, RW), (1, 2, WW), (2, 1, WW), (2, 3, WR), (3, 0, WR)];
+    assert_eq!(found(4, &edges, Level::Serializable), ["G0", "G-single", "G2-item"]);
 }
 
 #[test]
 fn cycles_without_adjacent_anti_dependencies_are_found_beside_shorter_others() {
     let edges = [(0, 1, RW), (1, 2, WW), (2, 3, RW), (3, 0, WR), (1, 0, RW)];
-    assert_eq!(
-        found(4, &edges, Level::SnapshotIsolation),
-        ["G-nonadjacent"]
-    );
-    assert_eq!(
-        found(4, &edges, Level::Serializable),
-        ["G-nonadjacent", "G2-item"]
-    );
+    assert_eq!(found(4, &edges, Level::SnapshotIsolation), ["G-nonadjacent"]);
+    assert_eq!(found(4, &edges, Level::Serializable), ["G-nonadjacent", "G2-item"]);
 }
 
 #[test]
 fn only_the_strictest_level_forbids_cycles_through_time() {
     let edges = [(0, 1, RW), (1, 0, RT)];
     assert!(found(2, &edges, Level::Serializable).is_empty());
-    assert_eq!(
-        found(2, &edges, Level::StrictSerializable),
-        ["G-single-realtime"]
-    );
+    assert_eq!(found(2, &edges, Level::StrictSerializable), ["G-single-realtime"]);
 }
 
 #[test]
@@ -139,9 +83,7 @@ fn real_time_is_reduced_and_not_less_than_it_was() {
                 Node {
                     event: invoke,
                     invoke,
-                    end: random
-                        .random_bool(0.9)
-                        .then(|| invoke + random.random_range(1..300) * 32 + 16),
+                    end: random.random_bool(0.9).then(|| invoke + random.random_range(1..300) * 32 + 16),
                     process: at,
                     committed: random.random_bool(0.9),
                 }

@@ -18,12 +18,7 @@ pub(in super::super) fn add_time_edges(nodes: &[Node], edges: &mut Vec<Edge>) {
         }
     }
     moments.sort_unstable();
-    let edge = |from, to, kind| Edge {
-        from,
-        to,
-        kind,
-        why: 0,
-    };
+    let edge = |from, to, kind| Edge { from, to, kind, why: 0 };
     let mut last_of_process = HashMap::new();
     let mut frontier: Vec<u32> = Vec::new();
     for (_, is_end, at) in moments {
@@ -33,11 +28,7 @@ pub(in super::super) fn add_time_edges(nodes: &[Node], edges: &mut Vec<Edge>) {
             frontier.push(at);
             last_of_process.insert(node.process, at);
         } else {
-            edges.extend(
-                frontier
-                    .iter()
-                    .map(|before| edge(*before, at, Dependency::Realtime)),
-            );
+            edges.extend(frontier.iter().map(|before| edge(*before, at, Dependency::Realtime)));
             if let Some(before) = last_of_process.get(&node.process) {
                 edges.push(edge(*before, at, Dependency::Process));
             }

@@ -58,10 +58,7 @@ impl<'h> Holds<'h> {
         if operation.outcome() == Kind::Fail {
             return true;
         }
-        let act = || Act {
-            invoke: operation.invoke.index,
-            certain: certain_end(operation),
-        };
+        let act = || Act { invoke: operation.invoke.index, certain: certain_end(operation) };
         for key in taken {
             self.acts.entry((id, key)).or_default().taken.push(act());
         }
@@ -78,11 +75,7 @@ impl<'h> Holds<'h> {
             for taken in acts.taken.iter().filter(|act| act.certain != u64::MAX) {
                 let ends = acts.freed.iter().map(|act| act.invoke);
                 let until = ends.filter(|end| *end > taken.invoke).min();
-                let hold = Hold {
-                    id,
-                    from: taken.certain,
-                    until: until.unwrap_or(u64::MAX),
-                };
+                let hold = Hold { id, from: taken.certain, until: until.unwrap_or(u64::MAX) };
                 if hold.from < hold.until {
                     held.entry(key).or_default().push(hold);
                 }

@@ -45,13 +45,7 @@ fn a_stale_read_is_told_with_what_stood_open() {
     );
     assert_names(&verdict, &["nonlinearizable"]);
     let found = anomaly(&verdict, "nonlinearizable");
-    assert!(
-        found
-            .explanation
-            .contains("nothing explains read 1 (events 4 to 6)"),
-        "{}",
-        found.explanation
-    );
+    assert!(found.explanation.contains("nothing explains read 1 (events 4 to 6)"), "{}", found.explanation);
     assert!(found.events.starts_with(&[4, 6]), "{:?}", found.events);
 }
 
@@ -132,11 +126,7 @@ fn two_swaps_of_the_same_value_cannot_both_succeed() {
 
 #[test]
 fn what_is_no_register_operation_makes_the_verdict_unknown() {
-    for text in [
-        "0 invoke read 5",
-        "0 invoke pop [1 2]",
-        "0 invoke cas [1 2]",
-    ] {
+    for text in ["0 invoke read 5", "0 invoke pop [1 2]", "0 invoke cas [1 2]"] {
         let verdict = judge(text);
         assert_eq!(verdict.validity, Validity::Unknown, "{text}");
     }
@@ -153,23 +143,11 @@ fn a_search_without_end_is_unknown() {
         let value = Value::ints([1, process as i64]);
         push(&mut story, process, Kind::Ok, "write", value);
     }
-    push(
-        &mut story,
-        0,
-        Kind::Invoke,
-        "read",
-        Value::List(vec![Value::Int(1), Value::Nil]),
-    );
+    push(&mut story, 0, Kind::Invoke, "read", Value::List(vec![Value::Int(1), Value::Nil]));
     push(&mut story, 0, Kind::Ok, "read", Value::ints([1, 99]));
     let verdict = registers().with_steps_max(10_000).check(&story);
     assert_eq!(verdict.validity, Validity::Unknown);
-    assert!(
-        verdict
-            .notes
-            .iter()
-            .any(|note| note.contains("too many steps")),
-        "{verdict:?}"
-    );
+    assert!(verdict.notes.iter().any(|note| note.contains("too many steps")), "{verdict:?}");
 }
 
 /// A queue, to show that other objects fit the trait.
@@ -251,19 +229,9 @@ fn a_queue_keeps_its_order() {
              0 ok pop [q {second}]"
         )
     };
-    for (first, second, fine) in [
-        (1, 2, true),
-        (2, 3, true),
-        (1, 3, true),
-        (2, 1, false),
-        (3, 1, false),
-    ] {
+    for (first, second, fine) in [(1, 2, true), (2, 3, true), (1, 3, true), (2, 1, false), (3, 1, false)] {
         let verdict = Linearizable::new(Queue).check(&history(&text(first, second)));
-        assert_eq!(
-            verdict.validity == Validity::Valid,
-            fine,
-            "{first} {second} {verdict:?}"
-        );
+        assert_eq!(verdict.validity == Validity::Valid, fine, "{first} {second} {verdict:?}");
     }
 }
 
@@ -284,13 +252,7 @@ fn random_history(random: &mut StdRng, operations: usize) -> History {
                 2 | 3 => ("write", number()),
                 _ => ("cas", Value::List(vec![number(), number()])),
             };
-            push(
-                &mut story,
-                begun as u64,
-                Kind::Invoke,
-                f,
-                key(value.clone()),
-            );
+            push(&mut story, begun as u64, Kind::Invoke, f, key(value.clone()));
             open.push((begun as u64, f, value));
             begun += 1;
         } else {
@@ -300,11 +262,7 @@ fn random_history(random: &mut StdRng, operations: usize) -> History {
                 1 | 2 => Kind::Info,
                 _ => Kind::Ok,
             };
-            let value = if f == "read" && kind == Kind::Ok && random.random_bool(0.9) {
-                number()
-            } else {
-                value
-            };
+            let value = if f == "read" && kind == Kind::Ok && random.random_bool(0.9) { number() } else { value };
             push(&mut story, process, kind, f, key(value));
         }
     }
@@ -313,23 +271,16 @@ fn random_history(random: &mut StdRng, operations: usize) -> History {
 
 /// Tries all orders, and all choices among the operations of unknown outcome.
 fn explainable(story: &History) -> bool {
-    let operations: Vec<_> = story
-        .operations()
-        .into_iter()
-        .filter(|one| one.outcome() != Kind::Fail)
-        .collect();
+    let operations: Vec<_> = story.operations().into_iter().filter(|one| one.outcome() != Kind::Fail).collect();
     let end = |at: usize| match operations[at].outcome() {
-        Kind::Ok => operations[at]
-            .completion
-            .map_or(u64::MAX, |event| event.index),
+        Kind::Ok => operations[at].completion.map_or(u64::MAX, |event| event.index),
         _ => u64::MAX,
     };
     orders(operations.len()).into_iter().any(|order| {
-        let kept = order.iter().enumerate().all(|(place, at)| {
-            order[place..]
-                .iter()
-                .all(|later| end(*later) > operations[*at].invoke.index)
-        });
+        let kept = order
+            .iter()
+            .enumerate()
+            .all(|(place, at)| order[place..].iter().all(|later| end(*later) > operations[*at].invoke.index));
         if !kept {
             return false;
         }
@@ -370,18 +321,10 @@ fn verdicts_are_those_of_a_brute_force() {
         let expected = explainable(&story);
         counts[usize::from(expected)] += 1;
         let verdict = registers().check(&story);
-        assert_eq!(
-            verdict.validity == Validity::Valid,
-            expected,
-            "round {round}:\n{}{verdict:#?}",
-            show(&story)
-        );
+        assert_eq!(verdict.validity == Validity::Valid, expected, "round {round}:\n{}{verdict:#?}", show(&story));
         assert_ne!(verdict.validity, Validity::Unknown);
     }
-    assert!(
-        counts[0] > 300 && counts[1] > 300,
-        "both kinds occur: {counts:?}"
-    );
+    assert!(counts[0] > 300 && counts[1] > 300, "both kinds occur: {counts:?}");
 }
 
 /// An operation that is open: what it is, its value, and what came of it if that is settled.
@@ -420,9 +363,7 @@ fn long_history(seed: u64, operations: usize) -> History {
                         "read" => value = state.clone(),
                         "write" => state = value.clone(),
                         _ => {
-                            let [old, new] = value.as_list().expect("old and new") else {
-                                unreachable!()
-                            };
+                            let [old, new] = value.as_list().expect("old and new") else { unreachable!() };
                             if *old == state {
                                 state = new.clone();
                             } else if !lost {
@@ -452,11 +393,7 @@ fn long_histories_with_lost_outcomes_are_judged_within_the_bounds() {
         let story = long_history(seed, 2000);
         assert_valid(&registers().check(&story));
         let mut spoiled = story;
-        let at = spoiled
-            .events
-            .iter()
-            .rposition(|event| event.kind == Kind::Ok && event.f == "read")
-            .expect("a read");
+        let at = spoiled.events.iter().rposition(|event| event.kind == Kind::Ok && event.f == "read").expect("a read");
         spoiled.events[at].value = Value::ints([1, 1]);
         assert_names(&registers().check(&spoiled), &["nonlinearizable"]);
     }

@@ -132,10 +132,7 @@ fn has(bits: &[u64], at: usize) -> bool {
 }
 
 fn within(small: &[u64], large: &[u64]) -> bool {
-    small
-        .iter()
-        .zip(large)
-        .all(|(small, large)| small & !large == 0)
+    small.iter().zip(large).all(|(small, large)| small & !large == 0)
 }
 
 /// The empty set with room for `count` numbers.
@@ -145,11 +142,7 @@ pub(super) fn no_bits(count: usize) -> Bits {
 
 impl<'m, M: Model> Search<'m, M> {
     /// `certain` by invocation; `maybe` are all calls of unknown outcome of the key, by invocation.
-    pub(super) fn new(
-        model: &'m M,
-        certain: &'m [Timed<M::Call>],
-        maybe: &'m [Timed<M::Call>],
-    ) -> Self {
+    pub(super) fn new(model: &'m M, certain: &'m [Timed<M::Call>], maybe: &'m [Timed<M::Call>]) -> Self {
         let mut order: Vec<(u64, Role)> = Vec::with_capacity(certain.len() * 2);
         for (at, call) in certain.iter().enumerate() {
             order.push((call.invoke, Role::Call(at)));
@@ -168,11 +161,7 @@ impl<'m, M: Model> Search<'m, M> {
                 Role::Return(call) => return_nodes[call] = at,
                 Role::Head | Role::Tail => {}
             }
-            nodes.push(Node {
-                next: at + 1,
-                previous: at.saturating_sub(1),
-                role,
-            });
+            nodes.push(Node { next: at + 1, previous: at.saturating_sub(1), role });
         }
         Self {
             model,
@@ -213,17 +202,8 @@ impl<'m, M: Model> Search<'m, M> {
         }
     }
 
-    fn search_from(
-        &mut self,
-        state: &M::State,
-        one_end: bool,
-        steps: &mut u64,
-    ) -> Result<(), &'static str> {
-        let mut stack = vec![Frame {
-            state: state.clone(),
-            cursor: Cursor::List(self.nodes[0].next),
-            taken: None,
-        }];
+    fn search_from(&mut self, state: &M::State, one_end: bool, steps: &mut u64) -> Result<(), &'static str> {
+        let mut stack = vec![Frame { state: state.clone(), cursor: Cursor::List(self.nodes[0].next), taken: None }];
         while let Some(frame) = stack.last_mut() {
             if matches!(self.nodes[self.nodes[0].next].role, Role::Tail) {
                 self.end(frame.state.clone());
@@ -249,11 +229,7 @@ impl<'m, M: Model> Search<'m, M> {
             self.mark(candidate, true);
             if self.is_new(&next)? {
                 self.lift(candidate);
-                stack.push(Frame {
-                    state: next,
-                    cursor: Cursor::List(self.nodes[0].next),
-                    taken: Some(candidate),
-                });
+                stack.push(Frame { state: next, cursor: Cursor::List(self.nodes[0].next), taken: Some(candidate) });
             } else {
                 self.mark(candidate, false);
             }
@@ -271,10 +247,7 @@ impl<'m, M: Model> Search<'m, M> {
                         return Some(Taken::Certain(at));
                     }
                     Role::Return(at) => {
-                        *cursor = Cursor::Maybe {
-                            next: 0,
-                            limit: self.certain[at].end,
-                        };
+                        *cursor = Cursor::Maybe { next: 0, limit: self.certain[at].end };
                     }
                     Role::Head | Role::Tail => return None,
                 },
@@ -282,10 +255,7 @@ impl<'m, M: Model> Search<'m, M> {
                     if next >= self.maybe.len() || self.maybe[next].invoke > limit {
                         return None;
                     }
-                    *cursor = Cursor::Maybe {
-                        next: next + 1,
-                        limit,
-                    };
+                    *cursor = Cursor::Maybe { next: next + 1, limit };
                     if !has(&self.taken, next) {
                         return Some(Taken::Maybe(next));
                     }
@@ -346,17 +316,8 @@ impl<'m, M: Model> Search<'m, M> {
     /// The set of taken certain calls without the full words before and the empty words behind: calls are taken about
     /// in the order of their invocations, so little remains.
     fn done_window(&self) -> Bits {
-        let first = self
-            .done
-            .iter()
-            .take_while(|word| **word == u64::MAX)
-            .count();
-        let last = self
-            .done
-            .iter()
-            .rposition(|word| *word != 0)
-            .map_or(first, |at| at + 1)
-            .max(first);
+        let first = self.done.iter().take_while(|word| **word == u64::MAX).count();
+        let last = self.done.iter().rposition(|word| *word != 0).map_or(first, |at| at + 1).max(first);
         let mut window = Vec::with_capacity(last - first + 1);
         window.push(first as u64);
         window.extend_from_slice(&self.done[first..last]);
@@ -369,12 +330,8 @@ impl<'m, M: Model> Search<'m, M> {
         if self.ends.iter().any(known) {
             return;
         }
-        self.ends
-            .retain(|end| end.state != state || !within(taken, &end.taken));
-        self.ends.push(Configuration {
-            state,
-            taken: taken.clone(),
-        });
+        self.ends.retain(|end| end.state != state || !within(taken, &end.taken));
+        self.ends.push(Configuration { state, taken: taken.clone() });
     }
 
     fn remember_stuck(&mut self, stack: &[Frame<M::State>]) {
@@ -392,11 +349,7 @@ impl<'m, M: Model> Search<'m, M> {
             }
             node = self.nodes[node].next;
         };
-        if self
-            .stuck
-            .as_ref()
-            .is_some_and(|stuck| stuck.limit >= limit)
-        {
+        if self.stuck.as_ref().is_some_and(|stuck| stuck.limit >= limit) {
             return;
         }
         let Some(top) = stack.last() else { return };
@@ -404,10 +357,7 @@ impl<'m, M: Model> Search<'m, M> {
         self.stuck = Some(Stuck {
             state: top.state.clone(),
             limit,
-            path: stack[shown..]
-                .iter()
-                .filter_map(|frame| frame.taken)
-                .collect(),
+            path: stack[shown..].iter().filter_map(|frame| frame.taken).collect(),
             open,
         });
     }

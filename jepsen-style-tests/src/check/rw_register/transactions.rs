@@ -63,9 +63,7 @@ impl<'h> Transactions<'h> {
                 continue;
             }
             for touch in transactions.all[at].touches.clone() {
-                let writer = touch
-                    .read
-                    .and_then(|value| transactions.writers.get(&(touch.key, value)));
+                let writer = touch.read.and_then(|value| transactions.writers.get(&(touch.key, value)));
                 if let Some(writer) = writer {
                     let writer = &mut transactions.all[writer.transaction as usize];
                     // Somebody saw it, so it took effect.
@@ -77,10 +75,7 @@ impl<'h> Transactions<'h> {
     }
 
     fn add(&mut self, operation: &Operation<'h>, findings: &mut Findings) -> Option<()> {
-        let steps = operation
-            .value()
-            .as_list()
-            .filter(|_| operation.invoke.f == "txn")?;
+        let steps = operation.value().as_list().filter(|_| operation.invoke.f == "txn")?;
         let outcome = operation.outcome();
         let at = self.all.len() as u32;
         let mut touches: Vec<Touch<'h>> = Vec::new();
@@ -94,27 +89,19 @@ impl<'h> Transactions<'h> {
                 keys.push(key);
                 keys.len() as u32 - 1
             });
-            let place = touches
-                .iter()
-                .position(|touch| touch.key == key)
-                .unwrap_or_else(|| {
-                    touches.push(Touch {
-                        key,
-                        read: None,
-                        written: None,
-                    });
-                    touches.len() - 1
-                });
+            let place = touches.iter().position(|touch| touch.key == key).unwrap_or_else(|| {
+                touches.push(Touch { key, read: None, written: None });
+                touches.len() - 1
+            });
             let touch = &mut touches[place];
             match f.as_word()? {
                 "w" if value != ABSENT => {
-                    let writer = Writer {
-                        transaction: at,
-                        last: true,
-                    };
+                    let writer = Writer { transaction: at, last: true };
                     if self.writers.insert((key, value), writer).is_some() {
                         let key = self.keys[key as usize];
-                        findings.unknown(format!("the workload wrote {value} to {key} twice: values of a key must be unique"));
+                        findings.unknown(format!(
+                            "the workload wrote {value} to {key} twice: values of a key must be unique"
+                        ));
                     }
                     if let Some(before) = touch.written.filter(|before| *before != value)
                         && let Some(writer) = self.writers.get_mut(&(key, before))
@@ -138,10 +125,7 @@ impl<'h> Transactions<'h> {
             node: Node {
                 event: main_event(operation),
                 invoke: operation.invoke.index,
-                end: operation
-                    .completion
-                    .filter(|_| outcome == Kind::Ok)
-                    .map(|event| event.index),
+                end: operation.completion.filter(|_| outcome == Kind::Ok).map(|event| event.index),
                 process: operation.invoke.process,
                 committed: outcome == Kind::Ok,
             },
@@ -159,9 +143,7 @@ impl<'h> Transactions<'h> {
             let event = transaction.node.event;
             if let Some((key, expected, seen)) = transaction.contradiction {
                 let key = self.keys[key as usize];
-                let text = format!(
-                    "event {event} read {seen} from {key}, where its steps before leave {expected}"
-                );
+                let text = format!("event {event} read {seen} from {key}, where its steps before leave {expected}");
                 findings.anomaly("internal", text, vec![event]);
             }
             for touch in &transaction.touches {
@@ -172,9 +154,7 @@ impl<'h> Transactions<'h> {
                 }
                 if let Some(other) = updates.insert((touch.key, value), event) {
                     let key = self.keys[touch.key as usize];
-                    let text = format!(
-                        "events {other} and {event} both read {value} from {key} and overwrote it"
-                    );
+                    let text = format!("events {other} and {event} both read {value} from {key} and overwrote it");
                     findings.anomaly("lost update", text, vec![other, event]);
                 }
             }
@@ -194,14 +174,11 @@ impl<'h> Transactions<'h> {
         let other = &self.all[writer.transaction as usize];
         let at = other.node.event;
         if other.outcome == Kind::Fail {
-            let text = format!(
-                "event {event} read {value} from {name}, but its transaction failed (event {at})"
-            );
+            let text = format!("event {event} read {value} from {name}, but its transaction failed (event {at})");
             findings.anomaly("G1a", text, vec![at, event]);
         } else if !writer.last {
-            let text = format!(
-                "event {event} read {value} from {name}, in the middle of the transaction of event {at}"
-            );
+            let text =
+                format!("event {event} read {value} from {name}, in the middle of the transaction of event {at}");
             findings.anomaly("G1b", text, vec![at, event]);
         }
     }

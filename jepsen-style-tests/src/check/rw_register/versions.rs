@@ -30,16 +30,11 @@ type Proof = (u64, u64);
 
 impl<'h> Versions<'h> {
     /// Finds them; with `by_time` also from what was seen of a key one after the other.
-    pub(super) fn of(
-        transactions: &Transactions<'h>,
-        by_time: bool,
-        findings: &mut Findings,
-    ) -> Self {
+    pub(super) fn of(transactions: &Transactions<'h>, by_time: bool, findings: &mut Findings) -> Self {
         let mut versions = Self::default();
         let mut order: Vec<Edge> = Vec::new();
         let mut proofs: Vec<Proof> = Vec::new();
-        let mut touches_of_key: Vec<Vec<(u32, Touch<'h>)>> =
-            vec![Vec::new(); transactions.keys.len()];
+        let mut touches_of_key: Vec<Vec<(u32, Touch<'h>)>> = vec![Vec::new(); transactions.keys.len()];
         for (at, transaction) in transactions.all.iter().enumerate() {
             if !transaction.node.committed {
                 continue;
@@ -52,12 +47,7 @@ impl<'h> Versions<'h> {
         let mut add = |from: u32, to: u32, kind: Dependency, proof: Proof| {
             if from != to {
                 let why = proofs.len() as u32;
-                order.push(Edge {
-                    from,
-                    to,
-                    kind,
-                    why,
-                });
+                order.push(Edge { from, to, kind, why });
                 proofs.push(proof);
             }
         };
@@ -65,10 +55,7 @@ impl<'h> Versions<'h> {
             for (at, touch) in touches {
                 if let (Some(read), Some(written)) = (touch.read, touch.written) {
                     let event = transactions.all[*at as usize].node.event;
-                    let (from, to) = (
-                        versions.numbers[&(touch.key, read)],
-                        versions.numbers[&(touch.key, written)],
-                    );
+                    let (from, to) = (versions.numbers[&(touch.key, read)], versions.numbers[&(touch.key, written)]);
                     add(from, to, Dependency::WriteWrite, (event, event));
                 }
             }
@@ -131,16 +118,8 @@ impl<'h> Versions<'h> {
                 let Some(last) = left.written.or(left.read) else {
                     continue;
                 };
-                let (from, to) = (
-                    self.numbers[&(left.key, last)],
-                    self.numbers[&(touch.key, first)],
-                );
-                add(
-                    from,
-                    to,
-                    Dependency::Realtime,
-                    (node(earlier).event, node(at).event),
-                );
+                let (from, to) = (self.numbers[&(left.key, last)], self.numbers[&(touch.key, first)]);
+                add(from, to, Dependency::Realtime, (node(earlier).event, node(at).event));
             }
         }
     }
@@ -158,12 +137,7 @@ impl<'h> Versions<'h> {
             if let Some(&from) = self.numbers.get(&(*key, &Value::Nil)) {
                 let why = proofs.len() as u32;
                 let kind = Dependency::WriteWrite;
-                order.push(Edge {
-                    from,
-                    to: at as u32,
-                    kind,
-                    why,
-                });
+                order.push(Edge { from, to: at as u32, kind, why });
                 proofs.push((0, 0));
             }
         }
@@ -191,9 +165,7 @@ impl<'h> Versions<'h> {
                         (Dependency::Realtime, _) => {
                             format!("event {first} was done before that of event {second} began")
                         }
-                        (_, Value::Nil) if (first, second) == (0, 0) => {
-                            "it was absent at first".to_owned()
-                        }
+                        (_, Value::Nil) if (first, second) == (0, 0) => "it was absent at first".to_owned(),
                         _ => format!("event {first} read the one and wrote the other"),
                     };
                     if (first, second) != (0, 0) {
@@ -204,10 +176,7 @@ impl<'h> Versions<'h> {
                 .collect();
             let mut events: Vec<u64> = events.into_iter().collect();
             events.sort_unstable();
-            let text = format!(
-                "no order of the versions of {key} is possible: {}",
-                steps.join("; ")
-            );
+            let text = format!("no order of the versions of {key} is possible: {}", steps.join("; "));
             findings.anomaly("cyclic versions", text, events);
         }
         let mut component = HashMap::new();
@@ -218,12 +187,7 @@ impl<'h> Versions<'h> {
             let of = |version| component.get(&version);
             of(edge.from).is_some() && of(edge.from) == of(edge.to)
         };
-        self.order = graph
-            .edges()
-            .iter()
-            .filter(|edge| !tangled(edge))
-            .map(|edge| (edge.from, edge.to))
-            .collect();
+        self.order = graph.edges().iter().filter(|edge| !tangled(edge)).map(|edge| (edge.from, edge.to)).collect();
     }
 
     /// Dependencies between transactions, and the reasons that they name.
@@ -233,21 +197,13 @@ impl<'h> Versions<'h> {
         let mut add = |from: u32, to: u32, kind: Dependency, reason: Reason| {
             if from != to {
                 let why = reasons.len() as u32;
-                edges.push(Edge {
-                    from,
-                    to,
-                    kind,
-                    why,
-                });
+                edges.push(Edge { from, to, kind, why });
                 reasons.push(reason);
             }
         };
         for (at, (version, readers)) in self.all.iter().zip(&self.readers).enumerate() {
             let at = at as u32;
-            let writer = transactions
-                .writers
-                .get(version)
-                .map(|writer| writer.transaction);
+            let writer = transactions.writers.get(version).map(|writer| writer.transaction);
             let committed = |writer: &u32| transactions.all[*writer as usize].node.committed;
             if let Some(writer) = writer.filter(committed) {
                 for reader in readers {
@@ -270,12 +226,7 @@ impl<'h> Versions<'h> {
     }
 
     /// For a reader of the report.
-    pub(super) fn text(
-        &self,
-        edge: &Edge,
-        reasons: &[Reason],
-        transactions: &Transactions<'_>,
-    ) -> String {
+    pub(super) fn text(&self, edge: &Edge, reasons: &[Reason], transactions: &Transactions<'_>) -> String {
         let (before, after) = reasons[edge.why as usize];
         let (key, before) = self.all[before as usize];
         let after = self.all[after as usize].1;

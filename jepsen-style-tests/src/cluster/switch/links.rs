@@ -165,12 +165,7 @@ impl Links {
 
     /// What happens to the frames of a link now.
     pub(super) fn effect(&self, link: Link) -> Effect {
-        self.state
-            .lock()
-            .sums
-            .get(&link)
-            .copied()
-            .unwrap_or_default()
+        self.state.lock().sums.get(&link).copied().unwrap_or_default()
     }
 
     /// Counts frames of a link.
@@ -186,16 +181,9 @@ mod tests {
     #[test]
     fn overlapping_effects_add_up_and_each_removes_only_its_own() {
         let links = Links::default();
-        let cut = Effect {
-            cut: true,
-            ..Effect::default()
-        };
-        let slow = Effect {
-            loss: 0.5,
-            delay: Duration::from_millis(20),
-            bytes_per_second: Some(1000),
-            ..Effect::default()
-        };
+        let cut = Effect { cut: true, ..Effect::default() };
+        let slow =
+            Effect { loss: 0.5, delay: Duration::from_millis(20), bytes_per_second: Some(1000), ..Effect::default() };
         let first = links.add(vec![((1, 2), cut), ((1, 3), slow)]);
         let second = links.add(vec![((1, 2), slow), ((1, 3), slow)]);
         assert!(links.effect((1, 2)).cut);
@@ -212,10 +200,7 @@ mod tests {
     #[test]
     fn counters_are_of_the_links_asked_for() {
         let links = Links::default();
-        let one_lost = Counters {
-            lost: 1,
-            ..Counters::default()
-        };
+        let one_lost = Counters { lost: 1, ..Counters::default() };
         links.count((1, 2), one_lost);
         let before = links.counters([(1, 2), (2, 1)]);
         links.count((2, 1), one_lost);

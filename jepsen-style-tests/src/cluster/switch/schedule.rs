@@ -52,13 +52,7 @@ impl Schedule {
     }
 
     /// Decides about a frame. What shall arrive is kept until it is due; the counters tell what was done.
-    pub(super) fn take(
-        &mut self,
-        link: Link,
-        mut frame: Vec<u8>,
-        effect: &Effect,
-        now: Instant,
-    ) -> Counters {
+    pub(super) fn take(&mut self, link: Link, mut frame: Vec<u8>, effect: &Effect, now: Instant) -> Counters {
         let mut done = Counters::default();
         if effect.cut {
             done.cut = 1;
@@ -94,25 +88,13 @@ impl Schedule {
             late += Duration::from_millis(self.random.random_range(HELD_BACK_MS));
         }
         due += late;
-        let copies = if self.chance(effect.duplication) {
-            2
-        } else {
-            1
-        };
+        let copies = if self.chance(effect.duplication) { 2 } else { 1 };
         if self.waiting.len() + copies > WAITING_MAX {
-            return Counters {
-                overflowed: 1,
-                ..Counters::default()
-            };
+            return Counters { overflowed: 1, ..Counters::default() };
         }
         done.duplicated = copies as u64 - 1;
         for _ in 0..copies {
-            self.waiting.push(Reverse(Waiting {
-                due,
-                sequence: self.next_sequence,
-                link,
-                frame: frame.clone(),
-            }));
+            self.waiting.push(Reverse(Waiting { due, sequence: self.next_sequence, link, frame: frame.clone() }));
             self.next_sequence += 1;
         }
         done
@@ -125,11 +107,7 @@ impl Schedule {
         }
         let Reverse(next) = self.waiting.pop()?;
         let latest = self.latest.entry(next.link).or_default();
-        let done = Counters {
-            passed: 1,
-            reordered: u64::from(next.sequence < *latest),
-            ..Counters::default()
-        };
+        let done = Counters { passed: 1, reordered: u64::from(next.sequence < *latest), ..Counters::default() };
         *latest = next.sequence.max(*latest);
         Some((next.link, next.frame, done))
     }
@@ -184,45 +162,27 @@ mod tests {
 
     #[test]
     fn each_effect_hits_what_it_should_and_counts_it() {
-        let cut = Effect {
-            cut: true,
-            ..Effect::default()
-        };
+        let cut = Effect { cut: true, ..Effect::default() };
         assert_eq!(send(&cut).1.cut, 1000);
         assert!(send(&cut).0.is_empty());
-        let loss = Effect {
-            loss: 0.3,
-            ..Effect::default()
-        };
+        let loss = Effect { loss: 0.3, ..Effect::default() };
         let (arrived, counted) = send(&loss);
         assert!((200..400).contains(&counted.lost), "{counted:?}");
         assert_eq!(arrived.len() as u64, 1000 - counted.lost);
-        let duplication = Effect {
-            duplication: 0.2,
-            ..Effect::default()
-        };
+        let duplication = Effect { duplication: 0.2, ..Effect::default() };
         let (arrived, counted) = send(&duplication);
         assert!((100..300).contains(&counted.duplicated), "{counted:?}");
         assert_eq!(arrived.len() as u64, 1000 + counted.duplicated);
-        let corruption = Effect {
-            corruption: 0.2,
-            ..Effect::default()
-        };
+        let corruption = Effect { corruption: 0.2, ..Effect::default() };
         let (arrived, counted) = send(&corruption);
-        let damaged = arrived
-            .iter()
-            .filter(|(frame, _)| frame[4..].iter().any(|byte| *byte != 0))
-            .count();
+        let damaged = arrived.iter().filter(|(frame, _)| frame[4..].iter().any(|byte| *byte != 0)).count();
         assert_eq!(damaged as u64, counted.corrupted);
         assert!(damaged > 100);
     }
 
     #[test]
     fn frames_held_back_are_overtaken() {
-        let reordering = Effect {
-            reordering: 0.2,
-            ..Effect::default()
-        };
+        let reordering = Effect { reordering: 0.2, ..Effect::default() };
         let (arrived, counted) = send(&reordering);
         assert_eq!(arrived.len(), 1000);
         assert!(counted.reordered > 100, "{counted:?}");
@@ -232,10 +192,7 @@ mod tests {
 
     #[test]
     fn a_slow_link_sends_no_more_than_it_can_and_drops_what_does_not_fit() {
-        let slow = Effect {
-            bytes_per_second: Some(50_000),
-            ..Effect::default()
-        };
+        let slow = Effect { bytes_per_second: Some(50_000), ..Effect::default() };
         let (arrived, counted) = send(&slow);
         assert!(counted.throttled > 400, "{counted:?}");
         let (_, last) = arrived.last().expect("some arrive");
@@ -245,10 +202,7 @@ mod tests {
 
     #[test]
     fn a_delay_moves_all_frames() {
-        let delay = Effect {
-            delay: Duration::from_millis(50),
-            ..Effect::default()
-        };
+        let delay = Effect { delay: Duration::from_millis(50), ..Effect::default() };
         let (arrived, counted) = send(&delay);
         assert_eq!(counted.delayed, 1000);
         assert_eq!(arrived[0].1, Duration::from_millis(50));

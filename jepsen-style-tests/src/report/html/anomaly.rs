@@ -36,20 +36,15 @@ impl<'h> Index<'h> {
                 index.insert(completion.index, *operation);
             }
         }
-        Self {
-            history,
-            operations: index,
-        }
+        Self { history, operations: index }
     }
 
     /// The operation that an event belongs to, as text.
     pub(super) fn text(&self, event: u64, letters: usize) -> String {
         match self.operations.get(&event) {
-            Some(operation) => format!(
-                "{} {}",
-                text::clip(&operation.invoke.f, 40),
-                text::value(operation.value(), letters)
-            ),
+            Some(operation) => {
+                format!("{} {}", text::clip(&operation.invoke.f, 40), text::value(operation.value(), letters))
+            }
             None => "not in the history".to_owned(),
         }
     }

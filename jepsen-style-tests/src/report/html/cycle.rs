@@ -51,11 +51,7 @@ pub(super) fn graph(anomaly: &Anomaly, index: &Index<'_>) -> Markup {
     let order = order(&anomaly.edges);
     let hidden = anomaly.edges.len().saturating_sub(EDGES_MAX);
     let mut nodes = place(anomaly, &order, index);
-    let lanes = nodes
-        .iter()
-        .flat_map(|node| &node.out)
-        .filter(|arrow| arrow.lane.is_some())
-        .count();
+    let lanes = nodes.iter().flat_map(|node| &node.out).filter(|arrow| arrow.lane.is_some()).count();
     let left = LANE * (lanes + 1);
     let height = layout(&mut nodes);
     let spoken = spoken(&nodes);
@@ -111,11 +107,7 @@ fn place(anomaly: &Anomaly, order: &[u64], index: &Index<'_>) -> Vec<Node> {
             out: Vec::new(),
         })
         .collect();
-    let places: HashMap<u64, usize> = nodes
-        .iter()
-        .enumerate()
-        .map(|(at, node)| (node.event, at))
-        .collect();
+    let places: HashMap<u64, usize> = nodes.iter().enumerate().map(|(at, node)| (node.event, at)).collect();
     let mut lanes = 0;
     for (from, to, why) in anomaly.edges.iter().take(EDGES_MAX) {
         let (Some(&from), Some(&to)) = (places.get(from), places.get(to)) else {
@@ -170,13 +162,7 @@ fn draw(arrow: &Arrow, node: &Node, nodes: &[Node], left: usize) -> Markup {
             let middle = target.top + target.height / 2;
             (
                 format!("M{x} {below}V{turn}H{lane_x}V{middle}H{}", left - 2),
-                format!(
-                    "M{} {}L{left} {middle}L{} {}Z",
-                    left - 9,
-                    middle - 5,
-                    left - 9,
-                    middle + 5
-                ),
+                format!("M{} {}L{left} {middle}L{} {}Z", left - 9, middle - 5, left - 9, middle + 5),
                 x + PADDING,
             )
         }
@@ -204,11 +190,7 @@ fn spoken(nodes: &[Node]) -> String {
     for node in nodes {
         for arrow in &node.out {
             let to = nodes[arrow.to].event;
-            spoken.push_str(&format!(
-                "Event {} comes before event {to}: {}. ",
-                node.event,
-                arrow.lines.join(" ")
-            ));
+            spoken.push_str(&format!("Event {} comes before event {to}: {}. ", node.event, arrow.lines.join(" ")));
         }
     }
     spoken
@@ -220,19 +202,11 @@ mod tests {
     use crate::history::History;
 
     fn edges(pairs: &[(u64, u64)]) -> Vec<(u64, u64, String)> {
-        pairs
-            .iter()
-            .map(|&(from, to)| (from, to, "rw: why".to_owned()))
-            .collect()
+        pairs.iter().map(|&(from, to)| (from, to, "rw: why".to_owned())).collect()
     }
 
     fn anomaly(pairs: &[(u64, u64)]) -> Anomaly {
-        Anomaly {
-            name: "G2".into(),
-            explanation: String::new(),
-            events: Vec::new(),
-            edges: edges(pairs),
-        }
+        Anomaly { name: "G2".into(), explanation: String::new(), events: Vec::new(), edges: edges(pairs) }
     }
 
     #[test]

@@ -29,11 +29,7 @@ const FAIL: &str = "fail";
 const INFO: &str = "info";
 
 /// The plot, with its legend.
-pub(super) fn plot(
-    operations: &[Operation<'_>],
-    timeline: &Timeline,
-    faults: &[FaultRecord],
-) -> Markup {
+pub(super) fn plot(operations: &[Operation<'_>], timeline: &Timeline, faults: &[FaultRecord]) -> Markup {
     let names = kinds(operations);
     let scale = Scale::of(operations);
     let frame = Frame {
@@ -81,10 +77,7 @@ impl Scale {
         let lowest = latencies().min().map_or(6, |ns| decade(ns).floor() as i32);
         let highest = latencies().max().map_or(9, |ns| decade(ns).ceil() as i32);
         let lowest = lowest.clamp(3, 9);
-        Self {
-            lowest,
-            highest: highest.max(lowest + 1),
-        }
+        Self { lowest, highest: highest.max(lowest + 1) }
     }
 
     fn y(&self, latency_ns: u64) -> f64 {
@@ -109,16 +102,9 @@ fn latency_ns(operation: &Operation<'_>) -> Option<u64> {
 }
 
 /// A path of dots for each class: lines of no length with round ends.
-fn dots(
-    operations: &[Operation<'_>],
-    names: &[String],
-    frame: &Frame<'_>,
-    scale: &Scale,
-) -> Vec<(String, String)> {
-    let classes: Vec<String> = (0..names.len())
-        .map(|at| format!("f{at}"))
-        .chain([FAIL.to_owned(), INFO.to_owned()])
-        .collect();
+fn dots(operations: &[Operation<'_>], names: &[String], frame: &Frame<'_>, scale: &Scale) -> Vec<(String, String)> {
+    let classes: Vec<String> =
+        (0..names.len()).map(|at| format!("f{at}")).chain([FAIL.to_owned(), INFO.to_owned()]).collect();
     let mut places = BTreeSet::new();
     for operation in operations {
         let Some(latency) = latency_ns(operation) else {
@@ -145,12 +131,7 @@ fn dots(
 }
 
 /// A percentile by bucket; it breaks where there is none.
-fn line(
-    timeline: &Timeline,
-    frame: &Frame<'_>,
-    scale: &Scale,
-    percentile: impl Fn(&Percentiles) -> u64,
-) -> String {
+fn line(timeline: &Timeline, frame: &Frame<'_>, scale: &Scale, percentile: impl Fn(&Percentiles) -> u64) -> String {
     let buckets = &timeline.all.buckets;
     let group = buckets.len().div_ceil(LINE_POINTS_MAX).max(1);
     let width_ns = timeline.bucket_ns * group as u64;
@@ -229,10 +210,7 @@ mod tests {
 
     #[test]
     fn the_scale_is_in_decades() {
-        let history = sample::history([
-            (0, 1_500_000, Kind::Ok, "read"),
-            (0, 2_000_000_000, Kind::Info, "read"),
-        ]);
+        let history = sample::history([(0, 1_500_000, Kind::Ok, "read"), (0, 2_000_000_000, Kind::Info, "read")]);
         let scale = Scale::of(&history.operations());
         let names: Vec<_> = scale.ticks().into_iter().map(|(_, name)| name).collect();
         assert_eq!(names, ["1 ms", "10 ms", "100 ms", "1 s", "10 s"]);

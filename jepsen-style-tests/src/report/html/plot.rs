@@ -95,13 +95,10 @@ impl Frame<'_> {
     fn times(&self) -> Vec<(f64, String)> {
         let seconds = self.end_ns as f64 / 1e9;
         let steps = [
-            0.1, 0.2, 0.5, 1.0, 2.0, 5.0, 10.0, 15.0, 30.0, 60.0, 120.0, 300.0, 600.0, 1_800.0,
-            3_600.0, 7_200.0, 21_600.0, 86_400.0,
+            0.1, 0.2, 0.5, 1.0, 2.0, 5.0, 10.0, 15.0, 30.0, 60.0, 120.0, 300.0, 600.0, 1_800.0, 3_600.0, 7_200.0,
+            21_600.0, 86_400.0,
         ];
-        let step = steps
-            .into_iter()
-            .find(|step| seconds / step <= TIME_TICKS)
-            .unwrap_or(seconds / TIME_TICKS);
+        let step = steps.into_iter().find(|step| seconds / step <= TIME_TICKS).unwrap_or(seconds / TIME_TICKS);
         let ticks = (seconds / step + 1e-9) as u64;
         (0..=ticks)
             .map(|tick| {
@@ -122,10 +119,8 @@ fn lanes(faults: &[FaultRecord], shortest_ns: u64) -> Vec<usize> {
     faults
         .iter()
         .map(|fault| {
-            let lane = free_from
-                .iter()
-                .position(|&free| free <= fault.start_ns)
-                .unwrap_or(free_from.len().min(LANES_MAX - 1));
+            let lane =
+                free_from.iter().position(|&free| free <= fault.start_ns).unwrap_or(free_from.len().min(LANES_MAX - 1));
             if lane == free_from.len() {
                 free_from.push(0);
             }
@@ -158,10 +153,7 @@ mod tests {
     #[test]
     fn names_of_faults_do_not_overlap_while_rows_last() {
         let at = |start, end| fault("pause", &["n1"], start, end);
-        assert_eq!(
-            lanes(&[at(0, 10), at(5, 15), at(10, 20), at(12, 30)], 0),
-            [0, 1, 0, 2]
-        );
+        assert_eq!(lanes(&[at(0, 10), at(5, 15), at(10, 20), at(12, 30)], 0), [0, 1, 0, 2]);
         assert_eq!(lanes(&[at(0, 1), at(2, 3), at(9, 9)], 5), [0, 1, 0]);
         let many: Vec<_> = (0..9).map(|start| at(start, 100)).collect();
         assert_eq!(lanes(&many, 0), [0, 1, 2, 3, 3, 3, 3, 3, 3]);
@@ -170,22 +162,10 @@ mod tests {
     #[test]
     fn times_are_round_and_few() {
         let names = |end_ns| {
-            let frame = Frame {
-                end_ns,
-                faults: &[],
-                ticks: Vec::new(),
-                label: "",
-            };
-            frame
-                .times()
-                .into_iter()
-                .map(|(_, name)| name)
-                .collect::<Vec<_>>()
+            let frame = Frame { end_ns, faults: &[], ticks: Vec::new(), label: "" };
+            frame.times().into_iter().map(|(_, name)| name).collect::<Vec<_>>()
         };
-        assert_eq!(
-            names(61_000_000_000),
-            ["0 s", "10 s", "20 s", "30 s", "40 s", "50 s", "60 s"]
-        );
+        assert_eq!(names(61_000_000_000), ["0 s", "10 s", "20 s", "30 s", "40 s", "50 s", "60 s"]);
         assert_eq!(names(1_200_000_000).last().unwrap(), "1.2 s");
         assert_eq!(names(3_600_000_000_000)[1], "10 min");
         assert!(names(1_000_000_000_000_000).len() <= 13);

@@ -18,10 +18,7 @@ const TICKS: f64 = 4.0;
 /// The plot, with its legend.
 pub(super) fn plot(timeline: &Timeline, faults: &[FaultRecord]) -> Markup {
     let steps = steps(timeline);
-    let highest = steps
-        .iter()
-        .map(|step| step.rates.iter().sum::<f64>())
-        .fold(1.0, f64::max);
+    let highest = steps.iter().map(|step| step.rates.iter().sum::<f64>()).fold(1.0, f64::max);
     let tick = round_up(highest / TICKS);
     let top = (highest / tick).ceil() * tick;
     let frame = Frame {
@@ -30,10 +27,7 @@ pub(super) fn plot(timeline: &Timeline, faults: &[FaultRecord]) -> Markup {
         ticks: (0..=(top / tick).round() as u64)
             .map(|at| {
                 let rate = at as f64 * tick;
-                (
-                    HEIGHT * (1.0 - rate / top),
-                    format!("{}/s", text::count(rate as u64)),
-                )
+                (HEIGHT * (1.0 - rate / top), format!("{}/s", text::count(rate as u64)))
             })
             .collect(),
         label: "Operations a second by outcome. Arrow keys read it second by second.",
@@ -109,11 +103,7 @@ fn area(steps: &[Step], outcome: usize, frame: &Frame<'_>, y: impl Fn(f64) -> f6
 /// The next of 1, 2, 5, 10, 20, 50 ...
 fn round_up(number: f64) -> f64 {
     let decade = 10_f64.powf(number.max(1.0).log10().floor());
-    [1.0, 2.0, 5.0, 10.0]
-        .into_iter()
-        .map(|step| step * decade)
-        .find(|&step| step >= number)
-        .unwrap_or(10.0 * decade)
+    [1.0, 2.0, 5.0, 10.0].into_iter().map(|step| step * decade).find(|&step| step >= number).unwrap_or(10.0 * decade)
 }
 
 #[cfg(test)]
@@ -134,33 +124,20 @@ mod tests {
         let steps = steps(&timeline);
         assert_eq!(steps[0].rates, [2.0, 0.0, 1.0]);
         assert_eq!(steps[1].rates, [0.0, 1.0, 0.0]);
-        let frame = Frame {
-            end_ns: timeline.end_ns,
-            faults: &[],
-            ticks: Vec::new(),
-            label: "",
-        };
+        let frame = Frame { end_ns: timeline.end_ns, faults: &[], ticks: Vec::new(), label: "" };
         let y = |rate: f64| 300.0 - 100.0 * rate;
-        assert_eq!(
-            area(&steps, 2, &frame, y),
-            "M0 0H500L500 200H1000L1000 200H500L500 100H0Z"
-        );
+        assert_eq!(area(&steps, 2, &frame, y), "M0 0H500L500 200H1000L1000 200H500L500 100H0Z");
         assert!(area(&steps, 0, &frame, y).starts_with("M0 100H500L500 300H1000"));
     }
 
     #[test]
     fn ticks_are_round() {
-        assert_eq!(
-            [0.2, 1.0, 3.0, 51.0, 700.0].map(round_up),
-            [1.0, 1.0, 5.0, 100.0, 1000.0]
-        );
+        assert_eq!([0.2, 1.0, 3.0, 51.0, 700.0].map(round_up), [1.0, 1.0, 5.0, 100.0, 1000.0]);
     }
 
     #[test]
     fn long_runs_have_bounded_plots() {
-        let history = sample::history(
-            (0..50_000).map(|at| (at * 300_000_000, at * 300_000_000 + 5, Kind::Ok, "read")),
-        );
+        let history = sample::history((0..50_000).map(|at| (at * 300_000_000, at * 300_000_000 + 5, Kind::Ok, "read")));
         let page = plot(&Timeline::of(&history), &[]).into_string();
         assert!(page.len() < 40_000, "{}", page.len());
     }

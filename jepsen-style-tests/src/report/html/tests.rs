@@ -24,10 +24,7 @@ fn a_run_with_faults_and_anomalies_is_told_in_full() {
     let page = read(&html);
 
     assert!(page.text.contains("Not valid. 2 anomalies in"));
-    assert!(
-        page.text
-            .contains("through 2 faults: G-single, lost update")
-    );
+    assert!(page.text.contains("through 2 faults: G-single, lost update"));
     assert!(page.text.contains(&run.command));
     assert!(page.text.contains("8301442") && page.text.contains("2025-11-26 23:33:20 UTC"));
     assert_eq!(page.count("h1"), 1);
@@ -46,21 +43,13 @@ fn a_run_with_faults_and_anomalies_is_told_in_full() {
     assert_eq!(has("arrow rw") + has("arrow wr") + has("arrow ww"), 4);
     assert_eq!(has("arrow realtime"), 1);
     assert_eq!(has("stack ok"), 1);
-    assert!(
-        page.text
-            .contains("99999999This event is not in the history.")
-    );
+    assert!(page.text.contains("99999999This event is not in the history."));
     // The second fault's end is followed by service at once, the first one's gap is within the limit.
     assert!(page.text.contains("a leader's death"));
     assert!(has("number timely") >= 2 && has("number late") == 0);
 
     let links = page.values("href");
-    for file in [
-        "./history.edn",
-        "./history.jsonl",
-        "./nemesis.jsonl",
-        "./logs/n1.log",
-    ] {
+    for file in ["./history.edn", "./history.jsonl", "./nemesis.jsonl", "./logs/n1.log"] {
         assert!(links.contains(&file), "{file} is not linked");
     }
     assert!(links.contains(&"./logs/n%202%3Cb%3E.log"));
@@ -78,35 +67,26 @@ fn what_a_database_answers_cannot_break_the_page() {
     assert!(!html.contains("<script>alert") && !html.contains("<img"));
     for link in page.values("href") {
         assert!(
-            link.starts_with("./")
-                || link.starts_with('#')
-                || link == "data:,"
-                || link == "results.json",
+            link.starts_with("./") || link.starts_with('#') || link == "data:," || link == "results.json",
             "{link}"
         );
     }
     assert!(page.values("src").is_empty());
-    assert!(
-        !html.contains("http://") && !html.contains("https://"),
-        "the page needs the network"
-    );
+    assert!(!html.contains("http://") && !html.contains("https://"), "the page needs the network");
 }
 
 #[test]
 fn each_verdict_has_its_sentence() {
     let sentence = |verdict: Verdict| {
-        let run = super::Run {
-            verdict,
-            ..sample::run(2_000)
-        };
+        let run = super::Run { verdict, ..sample::run(2_000) };
         let page = read(&page(&run));
         (page.text, run.availability.operations.total())
     };
     let (text, total) = sentence(Verdict::valid());
     let total = crate::report::text::count(total);
-    assert!(text.contains(&format!(
-        "Valid. No anomaly in {total} operations through 2 faults; service was back within"
-    )));
+    assert!(
+        text.contains(&format!("Valid. No anomaly in {total} operations through 2 faults; service was back within"))
+    );
     assert!(!text.contains("Anomalies"));
     let (text, _) = sentence(Verdict::unknown("the search ran out of memory."));
     assert!(text.contains("Unknown. It could not be told whether"));
@@ -122,9 +102,7 @@ fn late_service_and_faults_without_proof_are_called_so() {
     run.faults[1].end_ns = 35_000_000_000;
     run.availability = Availability::measure(&run.history, &run.faults);
     let page = read(&page(&run));
-    assert!(page.text.contains(
-        "service came back too late after 1 fault; 1 fault cannot be shown to have happened."
-    ));
+    assert!(page.text.contains("service came back too late after 1 fault; 1 fault cannot be shown to have happened."));
     assert!(page.text.contains("Nothing shows that it happened."));
     assert!(page.text.contains("too long"));
     assert!(page.values("class").contains(&"number late"));

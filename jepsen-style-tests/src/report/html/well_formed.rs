@@ -15,10 +15,7 @@ pub(in crate::report) struct Page {
 
 impl Page {
     pub(in crate::report) fn count(&self, name: &str) -> usize {
-        self.elements
-            .iter()
-            .filter(|(element, _)| element == name)
-            .count()
+        self.elements.iter().filter(|(element, _)| element == name).count()
     }
 
     pub(in crate::report) fn values(&self, attribute: &str) -> Vec<&str> {
@@ -50,9 +47,7 @@ pub(in crate::report) fn read(html: &str) -> Result<Page, String> {
         let (name, attributes, after) = tag(rest)?;
         rest = after;
         if ["style", "script"].contains(&name.as_str()) {
-            let end = rest
-                .find(&format!("</{name}>"))
-                .ok_or("a script without an end")?;
+            let end = rest.find(&format!("</{name}>")).ok_or("a script without an end")?;
             rest = &rest[end + name.len() + 3..];
         } else if !VOID.contains(&name.as_str()) {
             open.push(name.clone());
@@ -80,9 +75,7 @@ fn tag(text: &str) -> Result<Tag<'_>, String> {
         if let Some(after) = rest.strip_prefix('>') {
             return Ok((name.to_owned(), attributes, after));
         }
-        rest = rest
-            .strip_prefix(' ')
-            .ok_or_else(|| format!("bad attributes of <{name}>"))?;
+        rest = rest.strip_prefix(' ').ok_or_else(|| format!("bad attributes of <{name}>"))?;
         let end = rest.find(|letter| !is_name(letter)).unwrap_or(0);
         let (attribute, after) = rest.split_at(end);
         if attribute.is_empty() || attribute.starts_with("on") {
@@ -107,9 +100,7 @@ fn unescape(text: &str) -> Result<String, String> {
     let mut pieces = text.split('&');
     plain.push_str(pieces.next().unwrap_or_default());
     for piece in pieces {
-        let (entity, after) = piece
-            .split_once(';')
-            .ok_or_else(|| format!("a bare & before {piece:?}"))?;
+        let (entity, after) = piece.split_once(';').ok_or_else(|| format!("a bare & before {piece:?}"))?;
         plain.push_str(match entity {
             "lt" => "<",
             "gt" => ">",
@@ -137,9 +128,7 @@ mod tests {
     #[test]
     fn what_is_wrong_is_found() {
         let wrong = |body: &str| read(&format!("<!DOCTYPE html><p>{body}</p>")).is_err();
-        assert!(!wrong(
-            "a <b class=\"x\">&lt;b&gt;</b> <meta charset=\"utf-8\">"
-        ));
+        assert!(!wrong("a <b class=\"x\">&lt;b&gt;</b> <meta charset=\"utf-8\">"));
         let cases = [
             "a < b",
             "a > b",

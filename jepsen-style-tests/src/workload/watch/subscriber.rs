@@ -48,16 +48,8 @@ impl Subscriber {
     /// Begins to follow.
     pub(super) fn start(http: Http, env: &str, collection: &'static str) -> Self {
         let copy = Arc::<Mutex<Copy>>::default();
-        let follower = Follower {
-            http,
-            env: env.to_owned(),
-            collection,
-            copy: copy.clone(),
-        };
-        Self {
-            copy,
-            task: tokio::spawn(follower.run()),
-        }
+        let follower = Follower { http, env: env.to_owned(), collection, copy: copy.clone() };
+        Self { copy, task: tokio::spawn(follower.run()) }
     }
 
     /// What it was told, once it has the document `seal`; or what cannot be.
@@ -124,9 +116,7 @@ impl Follower {
     /// A socket that is logged in and has asked for the watch, or for its rest.
     async fn connect(&self) -> Option<Socket> {
         let sign = self.http.sign_socket(&self.env).await?;
-        let (mut socket, _) = tokio_tungstenite::connect_async(sign["wsUrl"].as_str()?)
-            .await
-            .ok()?;
+        let (mut socket, _) = tokio_tungstenite::connect_async(sign["wsUrl"].as_str()?).await.ok()?;
         let login = json!({
             "requestId": "login", "msgType": "LOGIN", "msgData": {"envId": self.env},
             "exMsgData": {"signStr": sign["signStr"]},
@@ -147,8 +137,7 @@ impl Follower {
                 }
             }
         };
-        let watch =
-            json!({"watchId": WATCH_ID, "requestId": "watch", "msgType": kind, "msgData": data});
+        let watch = json!({"watchId": WATCH_ID, "requestId": "watch", "msgType": kind, "msgData": data});
         // The node answers LOGIN first; the official packages wait for that, and so does this.
         loop {
             let Message::Text(text) = socket.next().await?.ok()? else {
@@ -196,13 +185,8 @@ impl Copy {
     /// whose beginning is no longer in the log goes on with its whole result, after restarts too.
     fn begin_anew(&mut self, why: &str) {
         let last = self.last_event;
-        self.wrong(format!(
-            "the watch could not be resumed behind event {last}: {why}"
-        ));
-        *self = Self {
-            problem: self.problem.take(),
-            ..Self::default()
-        };
+        self.wrong(format!("the watch could not be resumed behind event {last}: {why}"));
+        *self = Self { problem: self.problem.take(), ..Self::default() };
     }
 
     /// Notes what cannot be; the first of it explains the rest.
@@ -242,11 +226,7 @@ impl Copy {
         let document: Value = serde_json::from_str(document).unwrap_or_default();
         let (kind, version, was_there) = match queue {
             // Which version a removal was is known by the workload's own rule.
-            "dequeue" => (
-                "remove",
-                VERSIONS as i64,
-                self.documents.remove(&id).is_some(),
-            ),
+            "dequeue" => ("remove", VERSIONS as i64, self.documents.remove(&id).is_some()),
             _ => match document["v"].as_i64() {
                 Some(version) => {
                     let was_there = self.documents.insert(id, version).is_some();
@@ -260,9 +240,7 @@ impl Copy {
             },
         };
         if was_there != matches!(queue, "update" | "dequeue") {
-            self.wrong(format!(
-                "'{queue}' of document {id}, which was there: {was_there}"
-            ));
+            self.wrong(format!("'{queue}' of document {id}, which was there: {was_there}"));
         }
         let parts = vec![Told::keyword(kind), Told::Int(id), Told::Int(version)];
         self.told.push(Told::List(parts));
@@ -299,10 +277,7 @@ mod tests {
         assert_eq!((copy.query_id.as_ref(), copy.last_event), (None, 0));
         assert!(copy.take(&told("INIT_EVENT", "init", 1)).is_some());
         let problem = copy.problem.expect("a problem");
-        assert!(
-            problem.contains("could not be resumed behind event 2: the eventID"),
-            "{problem}"
-        );
+        assert!(problem.contains("could not be resumed behind event 2: the eventID"), "{problem}");
     }
 
     #[test]

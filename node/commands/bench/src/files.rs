@@ -51,11 +51,8 @@ pub(super) enum Kind {
 
 impl Kind {
     /// Their names.
-    pub(super) const ALL: [(&'static str, Self); 3] = [
-        ("file-put", Self::Put),
-        ("file-get", Self::Get),
-        ("small-files", Self::Small),
-    ];
+    pub(super) const ALL: [(&'static str, Self); 3] =
+        [("file-put", Self::Put), ("file-get", Self::Get), ("small-files", Self::Small)];
 
     /// The one of this name.
     pub(super) fn of_name(name: &str) -> Option<Self> {
@@ -100,12 +97,7 @@ struct Seen {
 
 impl Default for Seen {
     fn default() -> Self {
-        Self {
-            puts: histogram(),
-            gets: histogram(),
-            bytes: 0,
-            errors: 0,
-        }
+        Self { puts: histogram(), gets: histogram(), bytes: 0, errors: 0 }
     }
 }
 
@@ -142,12 +134,7 @@ impl Plan {
         measured
     }
 
-    async fn measure(
-        &self,
-        target: &Environment,
-        connections: &[Storage],
-        folder: &str,
-    ) -> Result<Report, CliError> {
+    async fn measure(&self, target: &Environment, connections: &[Storage], folder: &str) -> Result<Report, CliError> {
         let filled = self.fill(connections, folder).await?;
         let folder: Arc<str> = folder.into();
         let workers = (0..self.clients)
@@ -179,10 +166,7 @@ impl Plan {
         extras.insert("bytes_per_s".into(), json!(per_second(seen.bytes as f64)));
         if self.kind == Kind::Small {
             for (name, seen) in [("put", &seen.puts), ("get", &seen.gets)] {
-                extras.insert(
-                    format!("{name}s_per_s"),
-                    json!(per_second(seen.len() as f64)),
-                );
+                extras.insert(format!("{name}s_per_s"), json!(per_second(seen.len() as f64)));
                 for (quantile, at) in [("p50", 0.5), ("p99", 0.99)] {
                     let us = seen.value_at_quantile(at);
                     extras.insert(format!("{name}_{quantile}_us"), json!(us));
@@ -196,11 +180,7 @@ impl Plan {
     }
 
     fn server_usage(&self, target: &Environment) -> Result<Usage, CliError> {
-        if self.server_cpu {
-            usage(&target.cluster.pids)
-        } else {
-            Ok(Usage::default())
-        }
+        if self.server_cpu { usage(&target.cluster.pids) } else { Ok(Usage::default()) }
     }
 
     /// Stores the files that will be read, and returns their number.
@@ -215,10 +195,7 @@ impl Plan {
             let (path, reader) = (filled_path(folder, number), Noise::new(self.file_bytes));
             async move { storage.put_file(path, reader).await.map(drop) }
         });
-        futures::stream::iter(puts)
-            .buffer_unordered(IN_FLIGHT)
-            .try_collect::<()>()
-            .await?;
+        futures::stream::iter(puts).buffer_unordered(IN_FLIGHT).try_collect::<()>().await?;
         let seconds = begun.elapsed().as_secs_f64();
         eprintln!("stored {files} files in {seconds:.1} s");
         Ok(files)
@@ -250,8 +227,7 @@ async fn run_for(workers: Vec<Worker>, seconds: f64) -> Result<(Vec<Worker>, See
     }
     let mut workers = Vec::new();
     while let Some(ended) = loops.join_next().await {
-        let (worker, seen) =
-            ended.map_err(|error| CliError::failed(format!("client task failed: {error}")))?;
+        let (worker, seen) = ended.map_err(|error| CliError::failed(format!("client task failed: {error}")))?;
         workers.push(worker);
         let _ = all.puts.add(&seen.puts);
         let _ = all.gets.add(&seen.gets);
@@ -279,11 +255,7 @@ impl Worker {
         match outcome {
             Ok(()) => {
                 seen.bytes += self.file_bytes;
-                let latencies = if is_put {
-                    &mut seen.puts
-                } else {
-                    &mut seen.gets
-                };
+                let latencies = if is_put { &mut seen.puts } else { &mut seen.gets };
                 latencies.saturating_record(us.max(1));
             }
             Err(error) => {
@@ -322,10 +294,7 @@ impl Worker {
             bytes += piece?.len() as u64;
         }
         if bytes != self.file_bytes {
-            return Err(StepError::Unexpected(format!(
-                "{path} has {bytes} bytes instead of {}",
-                self.file_bytes
-            )));
+            return Err(StepError::Unexpected(format!("{path} has {bytes} bytes instead of {}", self.file_bytes)));
         }
         Ok(())
     }
@@ -337,10 +306,7 @@ async fn clear(storage: &Storage, folder: &str) -> Result<(), CliError> {
         let storage = storage.clone();
         async move { storage.delete(&file.path, Condition::None).await.map(drop) }
     });
-    deletions
-        .try_buffer_unordered(IN_FLIGHT)
-        .try_collect::<()>()
-        .await?;
+    deletions.try_buffer_unordered(IN_FLIGHT).try_collect::<()>().await?;
     Ok(())
 }
 
@@ -352,19 +318,12 @@ struct Noise {
 
 impl Noise {
     fn new(bytes: u64) -> Self {
-        Self {
-            rng: SmallRng::from_os_rng(),
-            left: bytes,
-        }
+        Self { rng: SmallRng::from_os_rng(), left: bytes }
     }
 }
 
 impl AsyncRead for Noise {
-    fn poll_read(
-        mut self: Pin<&mut Self>,
-        _: &mut Context<'_>,
-        out: &mut ReadBuf<'_>,
-    ) -> Poll<std::io::Result<()>> {
+    fn poll_read(mut self: Pin<&mut Self>, _: &mut Context<'_>, out: &mut ReadBuf<'_>) -> Poll<std::io::Result<()>> {
         let left = usize::try_from(self.left).unwrap_or(usize::MAX);
         let bytes = out.remaining().min(left);
         self.rng.fill_bytes(out.initialize_unfilled_to(bytes));
@@ -404,10 +363,7 @@ mod tests {
             let report = plan.run(&target).await.unwrap();
             let value = report.to_json();
             assert_eq!((report.errors, report.workload), (0, name), "{value}");
-            assert!(
-                report.ops > 0 && value["bytes_per_s"].as_f64().unwrap() > 0.0,
-                "{value}"
-            );
+            assert!(report.ops > 0 && value["bytes_per_s"].as_f64().unwrap() > 0.0, "{value}");
             assert_eq!(value["file_bytes"], plan.file_bytes);
             assert_eq!(value["gets_per_s"].is_number(), kind == Kind::Small);
             assert!(fake.files().contents().is_empty());
@@ -418,14 +374,8 @@ mod tests {
     async fn errors_are_counted() {
         let fake = Fake::start(1).await;
         let target = Environment::of_fake(&fake);
-        let plan = Plan {
-            clients: 1,
-            connections: 1,
-            warmup_seconds: 0.0,
-            file_bytes: 10,
-            keep: true,
-            ..plan(Kind::Put)
-        };
+        let plan =
+            Plan { clients: 1, connections: 1, warmup_seconds: 0.0, file_bytes: 10, keep: true, ..plan(Kind::Put) };
         fake.fault_files([FileFault::LoseAnswer]);
         let report = plan.run(&target).await.unwrap();
         assert_eq!(report.errors, 1);

@@ -55,9 +55,7 @@ struct Seen {
 impl Plan {
     pub(super) async fn run(&self, target: &Environment) -> Result<Report, CliError> {
         let key = target.api_key().ok_or_else(|| {
-            CliError::usage(
-                "HTTP calls require a secret key; specify one, or target a development cluster",
-            )
+            CliError::usage("HTTP calls require a secret key; specify one, or target a development cluster")
         })?;
         let name = format!("bench-{:08x}z", rand::random::<u32>());
         let client = target.connect().await?;
@@ -72,12 +70,7 @@ impl Plan {
         measured
     }
 
-    async fn measure(
-        &self,
-        target: &Environment,
-        key: &str,
-        name: &str,
-    ) -> Result<Report, CliError> {
+    async fn measure(&self, target: &Environment, key: &str, name: &str) -> Result<Report, CliError> {
         let urls = target.endpoints().iter();
         let urls = urls.map(|url| format!("{url}/v1/functions/{name}?env={}", target.env));
         let (urls, key): (Arc<[String]>, Arc<str>) = (urls.collect(), key.into());
@@ -107,14 +100,12 @@ impl Plan {
 
 /// Makes the function live.
 async fn deploy(client: &yunbase_client::Client, name: &str) -> Result<(), CliError> {
-    let failed = |error: &dyn std::fmt::Display| {
-        CliError::failed(format!("cannot package the benchmark function: {error}"))
-    };
+    let failed =
+        |error: &dyn std::fmt::Display| CliError::failed(format!("cannot package the benchmark function: {error}"));
     let folder = tempfile::tempdir().map_err(|error| failed(&error))?;
     std::fs::write(folder.path().join("index.js"), ECHO).map_err(|error| failed(&error))?;
     let mut packed = Vec::new();
-    package::pack(folder.path(), &[], &PackageLimits::default(), &mut packed)
-        .map_err(|error| failed(&error))?;
+    package::pack(folder.path(), &[], &PackageLimits::default(), &mut packed).map_err(|error| failed(&error))?;
     let path = format!(".yunbase/packages/{name}.tar");
     let stored = client.storage().put_bytes(path.as_str(), packed).await?;
     let function = DeployedFunction {
@@ -130,10 +121,7 @@ async fn deploy(client: &yunbase_client::Client, name: &str) -> Result<(), CliEr
 
 /// Lets all callers call for so long.
 async fn run_for(callers: Vec<Caller>, seconds: f64) -> Result<(Vec<Caller>, Seen), CliError> {
-    let mut all = Seen {
-        times: histogram(),
-        errors: 0,
-    };
+    let mut all = Seen { times: histogram(), errors: 0 };
     let until = Instant::now() + Duration::from_secs_f64(seconds.max(0.0));
     let mut loops = JoinSet::new();
     for mut caller in callers {

@@ -54,12 +54,7 @@ impl Zipfian {
         let zeta = |n: u64| (1..=n).map(|i| (i as f64).powf(-THETA)).sum::<f64>();
         let (all, two) = (zeta(count), zeta(2));
         let eta = (1.0 - (2.0 / count as f64).powf(1.0 - THETA)) / (1.0 - two / all);
-        Self {
-            count,
-            zeta: all,
-            alpha: 1.0 / (1.0 - THETA),
-            eta,
-        }
+        Self { count, zeta: all, alpha: 1.0 / (1.0 - THETA), eta }
     }
 
     /// A rank: 0 is the most popular.
@@ -103,18 +98,14 @@ mod tests {
             *counts.entry(zipfian.rank(&mut rng)).or_default() += 1;
         }
         assert!(counts.keys().all(|rank| *rank < 1000));
-        let share =
-            |rank: u64| f64::from(counts.get(&rank).copied().unwrap_or(0)) / f64::from(draws);
+        let share = |rank: u64| f64::from(counts.get(&rank).copied().unwrap_or(0)) / f64::from(draws);
         let expected = |rank: u64| ((rank + 1) as f64).powf(-THETA) / zipfian.zeta;
         for rank in [0, 1, 9] {
             let ratio = share(rank) / expected(rank);
             assert!((0.8..1.25).contains(&ratio), "rank {rank}: {ratio}");
         }
         let popular: f64 = (0..200).map(share).sum();
-        assert!(
-            (0.7..0.85).contains(&popular),
-            "a fifth of the records got {popular}"
-        );
+        assert!((0.7..0.85).contains(&popular), "a fifth of the records got {popular}");
     }
 
     #[test]

@@ -107,25 +107,15 @@ impl BenchCommand {
     async fn try_run(self) -> Result<(), CliError> {
         let watch = self.workload == watch::NAME;
         if watch && !(0.1..=100_000.0).contains(&self.writes_per_second) {
-            return Err(CliError::usage(
-                "--writes-per-second must be between 0.1 and 100000",
-            ));
+            return Err(CliError::usage("--writes-per-second must be between 0.1 and 100000"));
         }
         let files = files::Kind::of_name(&self.workload);
         let invoke = self.workload == invoke::NAME;
-        let workload = if watch || invoke || files.is_some() {
-            Workload::Insert
-        } else {
-            Workload::of_name(&self.workload)?
-        };
-        for (name, seconds) in [
-            ("--seconds", self.seconds),
-            ("--warmup-seconds", self.warmup_seconds),
-        ] {
+        let workload =
+            if watch || invoke || files.is_some() { Workload::Insert } else { Workload::of_name(&self.workload)? };
+        for (name, seconds) in [("--seconds", self.seconds), ("--warmup-seconds", self.warmup_seconds)] {
             if !(0.0..=86_400.0).contains(&seconds) {
-                return Err(CliError::usage(format!(
-                    "{name} must be between 0 and 86400"
-                )));
+                return Err(CliError::usage(format!("{name} must be between 0 and 86400")));
             }
         }
         let target = self.target.resolve()?;
@@ -140,13 +130,7 @@ impl BenchCommand {
             None => CLIENTS_A_CONNECTION,
         };
         let connections = self.connections.map_or_else(
-            || {
-                target
-                    .cluster
-                    .endpoints
-                    .len()
-                    .max(clients.div_ceil(clients_a_connection))
-            },
+            || target.cluster.endpoints.len().max(clients.div_ceil(clients_a_connection)),
             |connections| connections as usize,
         );
         let plan = run::Plan {
@@ -162,12 +146,7 @@ impl BenchCommand {
             keep: self.keep,
         };
         if self.dry_run {
-            eprintln!(
-                "dry run: would run {} for {} s in {}",
-                self.workload,
-                self.seconds,
-                target.describe()
-            );
+            eprintln!("dry run: would run {} for {} s in {}", self.workload, self.seconds, target.describe());
             return Ok(());
         }
         let report = if let Some(kind) = files {

@@ -10,8 +10,7 @@ const LATENCY_US_MAX: u64 = 3_600_000_000;
 
 /// An empty histogram of latencies in microseconds, to three significant digits.
 pub fn histogram() -> Histogram<u64> {
-    Histogram::new_with_bounds(1, LATENCY_US_MAX, 3)
-        .expect("the bounds are constants within those allowed")
+    Histogram::new_with_bounds(1, LATENCY_US_MAX, 3).expect("the bounds are constants within those allowed")
 }
 
 /// The result of a run.
@@ -35,13 +34,7 @@ pub struct Report {
 
 impl Report {
     /// What `seen` and `errors` amount to.
-    pub fn new(
-        workload: &'static str,
-        clients: usize,
-        seconds: f64,
-        seen: &Histogram<u64>,
-        errors: u64,
-    ) -> Self {
+    pub fn new(workload: &'static str, clients: usize, seconds: f64, seen: &Histogram<u64>, errors: u64) -> Self {
         let at = |quantile| seen.value_at_quantile(quantile);
         Self {
             workload,
@@ -57,25 +50,15 @@ impl Report {
     /// Adds what the servers used between two looks at them, CPU time shared out over the operations.
     pub fn add_server_usage(&mut self, before: Usage, after: Usage) {
         let cpu_us = after.cpu_us.saturating_sub(before.cpu_us) as f64;
-        let per_op = if self.ops == 0 {
-            0.0
-        } else {
-            cpu_us / self.ops as f64
-        };
-        self.extras
-            .insert("server_cpu_us_per_op".into(), json!(rounded(per_op, 10.0)));
-        self.extras
-            .insert("server_rss_bytes".into(), json!(after.resident_bytes));
+        let per_op = if self.ops == 0 { 0.0 } else { cpu_us / self.ops as f64 };
+        self.extras.insert("server_cpu_us_per_op".into(), json!(rounded(per_op, 10.0)));
+        self.extras.insert("server_rss_bytes".into(), json!(after.resident_bytes));
     }
 
     /// The result as the command prints it.
     pub fn to_json(&self) -> Value {
         let [p50, p90, p99, max] = self.percentiles_us;
-        let per_second = if self.seconds > 0.0 {
-            self.ops as f64 / self.seconds
-        } else {
-            0.0
-        };
+        let per_second = if self.seconds > 0.0 { self.ops as f64 / self.seconds } else { 0.0 };
         let mut value = json!({
             "workload": self.workload, "clients": self.clients, "seconds": rounded(self.seconds, 1000.0),
             "ops": self.ops, "ops_per_s": rounded(per_second, 10.0), "errors": self.errors,

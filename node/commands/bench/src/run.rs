@@ -94,9 +94,7 @@ impl Plan {
         let mut rng = SmallRng::from_os_rng();
         let maker = Maker::new(self.workload, self.value_bytes, &mut rng);
         if self.records < self.workload.records_min() {
-            return Err(CliError::usage(
-                "workload txn requires --records of at least 2",
-            ));
+            return Err(CliError::usage("workload txn requires --records of at least 2"));
         }
         if self.workload.records_min() > 0 {
             self.fill(connections, collection, &maker).await?;
@@ -108,9 +106,7 @@ impl Plan {
             index_wait::built(&collection, &index.name()).await?;
         }
         let chooser = match self.workload {
-            Workload::Insert | Workload::Read | Workload::Query | Workload::Txn => {
-                Chooser::Uniform(self.records)
-            }
+            Workload::Insert | Workload::Read | Workload::Query | Workload::Txn => Chooser::Uniform(self.records),
             _ => Chooser::Zipfian(Zipfian::new(self.records)),
         };
         let shared = Shared {
@@ -118,10 +114,7 @@ impl Plan {
             ended: AtomicBool::new(false),
             errors: AtomicU64::new(0),
             conflicts: AtomicU64::new(0),
-            seen: connections
-                .iter()
-                .map(|_| Mutex::new(histogram()))
-                .collect(),
+            seen: connections.iter().map(|_| Mutex::new(histogram())).collect(),
         };
         let is_transactional = self.workload == Workload::Txn;
         let transfers = (0..connections.len())
@@ -139,19 +132,7 @@ impl Plan {
             let context = context.clone();
             loops.spawn(async move {
                 let (shared, maker, chooser) = &*context;
-                shared
-                    .turn(
-                        connection,
-                        Stepper {
-                            client,
-                            collection,
-                            maker,
-                            chooser,
-                            rng,
-                            transfers,
-                        },
-                    )
-                    .await;
+                shared.turn(connection, Stepper { client, collection, maker, chooser, rng, transfers }).await;
             });
         }
         let shared = &context.0;
@@ -183,57 +164,32 @@ impl Plan {
     }
 
     fn server_usage(&self, target: &Environment) -> Result<Usage, CliError> {
-        if self.server_cpu {
-            usage(&target.cluster.pids)
-        } else {
-            Ok(Usage::default())
-        }
+        if self.server_cpu { usage(&target.cluster.pids) } else { Ok(Usage::default()) }
     }
 
     fn add_extras(&self, report: &mut Report, before: Usage, after: Usage) {
         if self.read_level != ReadLevel::Linearizable {
-            report.extras.insert(
-                "read_level".into(),
-                json!(self.read_level.as_str_name().to_ascii_lowercase()),
-            );
+            report.extras.insert("read_level".into(), json!(self.read_level.as_str_name().to_ascii_lowercase()));
         }
         if self.server_cpu {
             report.add_server_usage(before, after);
         }
     }
 
-    async fn fill(
-        &self,
-        connections: &[Client],
-        collection: &str,
-        maker: &Maker,
-    ) -> Result<(), CliError> {
+    async fn fill(&self, connections: &[Client], collection: &str, maker: &Maker) -> Result<(), CliError> {
         let begun = Instant::now();
         let a_request = (FILL_BYTES / self.value_bytes.max(1) as u64).clamp(1, FILL_DOCUMENTS);
-        let requests = (0..self.records)
-            .step_by(a_request as usize)
-            .enumerate()
-            .map(|(request, first)| {
-                let collection =
-                    connections[request % connections.len()].collection::<Document>(collection);
-                async move {
-                    let mut rng = SmallRng::seed_from_u64(first);
-                    let numbers = first..(first + a_request).min(self.records);
-                    let documents = numbers
-                        .map(|number| maker.document(&key(number), &mut rng))
-                        .collect();
-                    collection.insert_raw(documents).await.map(drop)
-                }
-            });
-        stream::iter(requests)
-            .buffer_unordered(FILL_IN_FLIGHT)
-            .try_collect::<()>()
-            .await?;
-        eprintln!(
-            "filled {} documents in {:.1} s",
-            self.records,
-            begun.elapsed().as_secs_f64()
-        );
+        let requests = (0..self.records).step_by(a_request as usize).enumerate().map(|(request, first)| {
+            let collection = connections[request % connections.len()].collection::<Document>(collection);
+            async move {
+                let mut rng = SmallRng::seed_from_u64(first);
+                let numbers = first..(first + a_request).min(self.records);
+                let documents = numbers.map(|number| maker.document(&key(number), &mut rng)).collect();
+                collection.insert_raw(documents).await.map(drop)
+            }
+        });
+        stream::iter(requests).buffer_unordered(FILL_IN_FLIGHT).try_collect::<()>().await?;
+        eprintln!("filled {} documents in {:.1} s", self.records, begun.elapsed().as_secs_f64());
         Ok(())
     }
 }
@@ -250,13 +206,8 @@ impl Shared {
             match outcome {
                 Ok(conflicts) if counts => {
                     self.conflicts.fetch_add(conflicts, Ordering::Relaxed);
-                    let us = u64::try_from(begun.elapsed().as_micros())
-                        .unwrap_or(u64::MAX)
-                        .max(1);
-                    self.seen[connection]
-                        .lock()
-                        .unwrap_or_else(PoisonError::into_inner)
-                        .saturating_record(us);
+                    let us = u64::try_from(begun.elapsed().as_micros()).unwrap_or(u64::MAX).max(1);
+                    self.seen[connection].lock().unwrap_or_else(PoisonError::into_inner).saturating_record(us);
                 }
                 Ok(_) => {}
                 Err(error) => {
@@ -309,15 +260,9 @@ mod tests {
         let fake = Fake::start(2).await;
         let target = Environment::of_fake(&fake);
         for name in ["insert", "read", "ycsb-a", "ycsb-b", "ycsb-c", "ycsb-f"] {
-            let report = plan(Workload::of_name(name).unwrap())
-                .run(&target)
-                .await
-                .unwrap();
+            let report = plan(Workload::of_name(name).unwrap()).run(&target).await.unwrap();
             assert!(report.ops > 0, "{name}: {report:?}");
-            assert_eq!(
-                (report.errors, report.workload, report.clients),
-                (0, name, 8)
-            );
+            assert_eq!((report.errors, report.workload, report.clients), (0, name, 8));
             assert!(fake.store().collections().is_empty());
         }
     }
@@ -327,12 +272,7 @@ mod tests {
         let fake = Fake::start(1).await;
         let mut target = Environment::of_fake(&fake);
         target.cluster.pids = vec![std::process::id()];
-        let plan = Plan {
-            read_level: ReadLevel::Stale,
-            server_cpu: true,
-            keep: true,
-            ..plan(Workload::YcsbC)
-        };
+        let plan = Plan { read_level: ReadLevel::Stale, server_cpu: true, keep: true, ..plan(Workload::YcsbC) };
         let value = plan.run(&target).await.unwrap().to_json();
         assert_eq!(value["read_level"], "stale");
         assert!(value["server_rss_bytes"].as_u64().unwrap() > 0);

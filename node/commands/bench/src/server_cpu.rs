@@ -23,11 +23,9 @@ pub fn usage(pids: &[u32]) -> Result<Usage, CliError> {
     let mut total = Usage::default();
     for pid in pids {
         let path = format!("/proc/{pid}/stat");
-        let text = fs::read_to_string(&path).map_err(|error| {
-            CliError::failed(format!("cannot read {path}: {error}; is the node running?"))
-        })?;
-        let usage = parse(&text)
-            .ok_or_else(|| CliError::failed(format!("{path} has an unrecognized format")))?;
+        let text = fs::read_to_string(&path)
+            .map_err(|error| CliError::failed(format!("cannot read {path}: {error}; is the node running?")))?;
+        let usage = parse(&text).ok_or_else(|| CliError::failed(format!("{path} has an unrecognized format")))?;
         total.cpu_us += usage.cpu_us;
         total.resident_bytes += usage.resident_bytes;
     }
@@ -41,10 +39,7 @@ fn parse(text: &str) -> Option<Usage> {
     let number = |index: usize| members.get(index)?.parse::<u64>().ok();
     let ticks = number(11)?.checked_add(number(12)?)?;
     let cpu_us = ticks.checked_mul(1_000_000 / TICKS_A_SECOND)?;
-    Some(Usage {
-        cpu_us,
-        resident_bytes: number(21)?.checked_mul(PAGE_BYTES)?,
-    })
+    Some(Usage { cpu_us, resident_bytes: number(21)?.checked_mul(PAGE_BYTES)? })
 }
 
 #[cfg(test)]
@@ -54,19 +49,8 @@ mod tests {
     #[test]
     fn a_line_is_read_behind_any_name() {
         let text = "42 (a (b) c) S 1 42 42 0 -1 4194304 100 0 0 0 150 50 0 0 20 0 9 0 1000 50000000 2560 184";
-        assert_eq!(
-            parse(text),
-            Some(Usage {
-                cpu_us: 2_000_000,
-                resident_bytes: 2560 * 4096
-            })
-        );
-        for wrong in [
-            "",
-            "42 (x",
-            "42 (x) S 1",
-            "1 (x) S a b c d e f g h i j k l m n o p q r s t u v",
-        ] {
+        assert_eq!(parse(text), Some(Usage { cpu_us: 2_000_000, resident_bytes: 2560 * 4096 }));
+        for wrong in ["", "42 (x", "42 (x) S 1", "1 (x) S a b c d e f g h i j k l m n o p q r s t u v"] {
             assert_eq!(parse(wrong), None);
         }
     }

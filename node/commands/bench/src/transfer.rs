@@ -42,10 +42,7 @@ impl Transfers {
         let endpoints = target.endpoints();
         let url = endpoints.get(first % endpoints.len().max(1));
         let key = match target.credentials() {
-            Some(Credentials::SecretKey {
-                secret_id,
-                secret_key,
-            }) => format!("{secret_id}.{secret_key}"),
+            Some(Credentials::SecretKey { secret_id, secret_key }) => format!("{secret_id}.{secret_key}"),
             Some(Credentials::ApiKey(key)) => key,
             None => return Err(CliError::usage("workload txn requires a secret key")),
         };
@@ -60,29 +57,17 @@ impl Transfers {
     }
 
     /// Moves `amount` from one document to another; returns how often that was in vain.
-    pub(super) async fn step(
-        &self,
-        collection: &str,
-        (from, to): (&str, &str),
-        amount: i64,
-    ) -> Result<u64, StepError> {
+    pub(super) async fn step(&self, collection: &str, (from, to): (&str, &str), amount: i64) -> Result<u64, StepError> {
         for conflicts in 0..RUNS_MAX {
             if self.run(collection, (from, to), amount).await? {
                 return Ok(conflicts);
             }
         }
-        Err(unexpected(format!(
-            "transfer failed after {RUNS_MAX} consecutive conflicts"
-        )))
+        Err(unexpected(format!("transfer failed after {RUNS_MAX} consecutive conflicts")))
     }
 
     /// One run; whether it was committed.
-    async fn run(
-        &self,
-        collection: &str,
-        (from, to): (&str, &str),
-        amount: i64,
-    ) -> Result<bool, StepError> {
+    async fn run(&self, collection: &str, (from, to): (&str, &str), amount: i64) -> Result<bool, StepError> {
         let Answer::Fine(began) = self.call("POST", "/transactions?", None).await? else {
             return Ok(false);
         };
@@ -109,12 +94,7 @@ impl Transfers {
         Ok(matches!(ended, Answer::Fine(_)))
     }
 
-    async fn call(
-        &self,
-        method: &str,
-        path: &str,
-        body: Option<Value>,
-    ) -> Result<Answer, StepError> {
+    async fn call(&self, method: &str, path: &str, body: Option<Value>) -> Result<Answer, StepError> {
         let body = body.map(|body| body.to_string()).unwrap_or_default();
         let request = http::Request::builder()
             .method(method)
@@ -130,13 +110,11 @@ impl Transfers {
             let body = Limited::new(response.into_body(), ANSWER_BYTES_MAX);
             let body = body.collect().await;
             let body = body.map_err(|error| unexpected(error.to_string()))?;
-            let answer: Value = serde_json::from_slice(&body.to_bytes())
-                .map_err(|error| unexpected(error.to_string()))?;
+            let answer: Value =
+                serde_json::from_slice(&body.to_bytes()).map_err(|error| unexpected(error.to_string()))?;
             match answer["code"].as_str() {
                 _ if is_fine => Ok(Answer::Fine(answer)),
-                Some(code) if code == ErrorCode::DatabaseTransactionConflict => {
-                    Ok(Answer::Conflict)
-                }
+                Some(code) if code == ErrorCode::DatabaseTransactionConflict => Ok(Answer::Conflict),
                 code => {
                     let message = answer["message"].as_str().unwrap_or_default();
                     Err(unexpected(format!("{}: {message}", code.unwrap_or("?"))))
@@ -155,10 +133,7 @@ fn unexpected(what: String) -> StepError {
 /// The document's money, in canonical EJSON; none at first.
 fn money(document: &Value) -> i64 {
     let money = &document["money"];
-    ["$numberInt", "$numberLong"]
-        .iter()
-        .find_map(|name| money[*name].as_str()?.parse().ok())
-        .unwrap_or(0)
+    ["$numberInt", "$numberLong"].iter().find_map(|name| money[*name].as_str()?.parse().ok()).unwrap_or(0)
 }
 
 #[cfg(test)]
@@ -203,10 +178,7 @@ mod tests {
         *commits += 1;
         let pending = std::mem::take(&mut *own.pending.lock().unwrap());
         if *commits % 2 == 1 {
-            return (
-                StatusCode::CONFLICT,
-                Json(json!({ "code": "DATABASE_TRANSACTION_CONFLICT" })),
-            );
+            return (StatusCode::CONFLICT, Json(json!({ "code": "DATABASE_TRANSACTION_CONFLICT" })));
         }
         own.money.lock().unwrap().extend(pending);
         (StatusCode::OK, Json(json!({})))

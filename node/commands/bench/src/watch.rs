@@ -81,12 +81,7 @@ impl Plan {
         measured
     }
 
-    async fn measure(
-        &self,
-        target: &Environment,
-        client: &Client,
-        collection: &str,
-    ) -> Result<Report, CliError> {
+    async fn measure(&self, target: &Environment, client: &Client, collection: &str) -> Result<Report, CliError> {
         let pause = 1.0 / self.writes_per_second;
         let warmup = (self.warmup_seconds * self.writes_per_second).ceil() as u64;
         let total = warmup + (self.seconds * self.writes_per_second).ceil().max(1.0) as u64;
@@ -100,13 +95,8 @@ impl Plan {
         for (number, from) in (0..self.watches).step_by(WATCHES_A_SOCKET).enumerate() {
             let watches = WATCHES_A_SOCKET.min(self.watches - from);
             let endpoint = &target.endpoints()[number % target.endpoints().len()];
-            let rooms: Vec<u64> = (from..from + watches)
-                .map(|watch| (watch % self.rooms) as u64)
-                .collect();
-            let expected = rooms
-                .iter()
-                .map(|room| self.writes_to(*room, 0, total))
-                .sum();
+            let rooms: Vec<u64> = (from..from + watches).map(|watch| (watch % self.rooms) as u64).collect();
+            let expected = rooms.iter().map(|room| self.writes_to(*room, 0, total)).sum();
             let socket = Socket::open(target, endpoint, collection, &rooms).await?;
             sockets.spawn(socket.run(shared.clone(), expected));
         }
@@ -124,14 +114,8 @@ impl Plan {
                 writes.join_next().await;
             }
             let room = (number % self.rooms as u64) as i64;
-            let document =
-                doc! { "_id": number as i64, "room": room, "v": "x".repeat(self.value_bytes) };
-            writes.spawn(write(
-                client.collection::<Document>(collection),
-                document,
-                number,
-                shared.clone(),
-            ));
+            let document = doc! { "_id": number as i64, "room": room, "v": "x".repeat(self.value_bytes) };
+            writes.spawn(write(client.collection::<Document>(collection), document, number, shared.clone()));
         }
         while writes.join_next().await.is_some() {}
         let seconds = measured_since.elapsed().as_secs_f64();
@@ -141,8 +125,8 @@ impl Plan {
         let mut missing = 0;
         let settle = tokio::time::timeout(ANSWER_TIMEOUT, async {
             while let Some(ended) = sockets.join_next().await {
-                let (latencies, lost) = ended
-                    .map_err(|error| CliError::failed(format!("socket task failed: {error}")))??;
+                let (latencies, lost) =
+                    ended.map_err(|error| CliError::failed(format!("socket task failed: {error}")))??;
                 // All have the same bounds, so adding cannot fail.
                 let _ = seen.add(&latencies);
                 missing += lost;
@@ -151,22 +135,16 @@ impl Plan {
         });
         match settle.await {
             Ok(outcome) => outcome?,
-            Err(_) => eprintln!(
-                "some sockets had not received all events {ANSWER_TIMEOUT:?} after the last write"
-            ),
+            Err(_) => eprintln!("some sockets had not received all events {ANSWER_TIMEOUT:?} after the last write"),
         }
-        let expected = (0..self.watches)
-            .map(|watch| self.writes_to((watch % self.rooms) as u64, warmup, total))
-            .sum::<u64>();
+        let expected =
+            (0..self.watches).map(|watch| self.writes_to((watch % self.rooms) as u64, warmup, total)).sum::<u64>();
         let missing = missing.max(expected.saturating_sub(seen.len()));
         let mut report = Report::new(NAME, self.watches, seconds, &seen, errors + missing);
         let per_second = (total - warmup) as f64 / seconds;
         report.extras.insert("rooms".into(), json!(self.rooms));
         report.extras.insert("writes".into(), json!(total - warmup));
-        report.extras.insert(
-            "writes_per_s".into(),
-            json!((per_second * 10.0).round() / 10.0),
-        );
+        report.extras.insert("writes_per_s".into(), json!((per_second * 10.0).round() / 10.0));
         if self.server_cpu {
             report.add_server_usage(before, after);
         }
@@ -180,20 +158,11 @@ impl Plan {
     }
 
     fn usage(&self, target: &Environment) -> Result<Usage, CliError> {
-        if self.server_cpu {
-            usage(&target.cluster.pids)
-        } else {
-            Ok(Usage::default())
-        }
+        if self.server_cpu { usage(&target.cluster.pids) } else { Ok(Usage::default()) }
     }
 }
 
-async fn write(
-    collection: Collection<Document>,
-    document: Document,
-    number: u64,
-    shared: Arc<Acknowledged>,
-) {
+async fn write(collection: Collection<Document>, document: Document, number: u64, shared: Arc<Acknowledged>) {
     match collection.insert_one(&document).await {
         Ok(_) => {
             let now = (shared.begun.elapsed().as_micros() as u64).max(1);
@@ -216,19 +185,12 @@ struct Socket {
 
 impl Socket {
     /// Connects, logs in and opens its watches.
-    async fn open(
-        target: &Environment,
-        endpoint: &str,
-        collection: &str,
-        rooms: &[u64],
-    ) -> Result<Self, CliError> {
+    async fn open(target: &Environment, endpoint: &str, collection: &str, rooms: &[u64]) -> Result<Self, CliError> {
         let sign = sign(target, endpoint).await?;
         let text = |name: &str| sign[name].as_str().unwrap_or_default().to_owned();
         let (stream, _) = tokio_tungstenite::connect_async(text("wsUrl"))
             .await
-            .map_err(|error| {
-                CliError::failed(format!("cannot connect to {}: {error}", text("wsUrl")))
-            })?;
+            .map_err(|error| CliError::failed(format!("cannot connect to {}: {error}", text("wsUrl"))))?;
         let (sink, stream) = stream.split();
         let mut socket = Self { sink, stream };
         let login = json!({
@@ -249,18 +211,13 @@ impl Socket {
     }
 
     async fn ask(&mut self, message: &Value, kind: &str) -> Result<(), CliError> {
-        let lost =
-            |error: &dyn std::fmt::Display| CliError::failed(format!("socket error: {error}"));
-        self.sink
-            .send(Message::text(message.to_string()))
-            .await
-            .map_err(|error| lost(&error))?;
+        let lost = |error: &dyn std::fmt::Display| CliError::failed(format!("socket error: {error}"));
+        self.sink.send(Message::text(message.to_string())).await.map_err(|error| lost(&error))?;
         let answer = async {
             loop {
                 match self.stream.next().await {
                     Some(Ok(Message::Text(text))) => {
-                        let answer: Value =
-                            serde_json::from_str(&text).map_err(|error| lost(&error))?;
+                        let answer: Value = serde_json::from_str(&text).map_err(|error| lost(&error))?;
                         if answer["msgType"] == kind && answer["msgData"]["code"].is_null() {
                             return Ok(());
                         }
@@ -274,18 +231,12 @@ impl Socket {
                 }
             }
         };
-        tokio::time::timeout(ANSWER_TIMEOUT, answer)
-            .await
-            .map_err(|_| lost(&"no response"))?
+        tokio::time::timeout(ANSWER_TIMEOUT, answer).await.map_err(|_| lost(&"no response"))?
     }
 
     /// Receives events until all have come or the run is over; the latencies of those measured, and how many are
     /// missing because the node wants the watch to resume.
-    async fn run(
-        mut self,
-        shared: Arc<Acknowledged>,
-        expected: u64,
-    ) -> Result<(Histogram<u64>, u64), CliError> {
+    async fn run(mut self, shared: Arc<Acknowledged>, expected: u64) -> Result<(Histogram<u64>, u64), CliError> {
         let mut latencies = histogram();
         // Events that came before their write's answer.
         let mut early: BTreeMap<u64, u64> = BTreeMap::new();
@@ -308,18 +259,13 @@ impl Socket {
                 continue;
             };
             let now = shared.begun.elapsed().as_micros() as u64;
-            let message: Value = serde_json::from_str(&text).map_err(|error| {
-                CliError::failed(format!("invalid message from the node: {error}"))
-            })?;
+            let message: Value = serde_json::from_str(&text)
+                .map_err(|error| CliError::failed(format!("invalid message from the node: {error}")))?;
             if message["msgType"] == "CHECK_EVENT" {
                 missing += expected - received;
                 break;
             }
-            for event in message["msgData"]["events"]
-                .as_array()
-                .into_iter()
-                .flatten()
-            {
+            for event in message["msgData"]["events"].as_array().into_iter().flatten() {
                 received += 1;
                 let Some(number) = event["DocID"].as_u64() else {
                     continue;
@@ -327,11 +273,7 @@ impl Socket {
                 if number < shared.measured_from {
                     continue;
                 }
-                match shared
-                    .at_us
-                    .get(number as usize)
-                    .map(|at| at.load(Ordering::Acquire))
-                {
+                match shared.at_us.get(number as usize).map(|at| at.load(Ordering::Acquire)) {
                     Some(0) | None => *early.entry(number).or_default() += 1,
                     Some(at) => latencies.saturating_record(now.saturating_sub(at).max(1)),
                 }
@@ -347,33 +289,19 @@ impl Socket {
 /// Asks a node for a ticket, as an app would.
 async fn sign(target: &Environment, endpoint: &str) -> Result<Value, CliError> {
     if !endpoint.starts_with("http://") {
-        return Err(CliError::usage(
-            "bench watch supports only plain HTTP; specify nodes as http:// URLs",
-        ));
+        return Err(CliError::usage("bench watch supports only plain HTTP; specify nodes as http:// URLs"));
     }
-    let failed = |error: &dyn std::fmt::Display| {
-        CliError::failed(format!("cannot request a socket from {endpoint}: {error}"))
-    };
-    let key = target
-        .api_key()
-        .ok_or_else(|| CliError::usage("bench watch requires a secret key"))?;
+    let failed =
+        |error: &dyn std::fmt::Display| CliError::failed(format!("cannot request a socket from {endpoint}: {error}"));
+    let key = target.api_key().ok_or_else(|| CliError::usage("bench watch requires a secret key"))?;
     let body = json!({"action": "auth.wsWebSign", "env": target.env, "access_token": key});
     let request = http::Request::post(format!("{}/web", endpoint.trim_end_matches('/')))
         .header("content-type", "application/json")
         .body(Full::new(Bytes::from(body.to_string())))
         .map_err(|error| failed(&error))?;
-    let http: HttpClient<HttpConnector, Full<Bytes>> =
-        HttpClient::builder(TokioExecutor::new()).build_http();
-    let response = http
-        .request(request)
-        .await
-        .map_err(|error| failed(&error))?;
-    let body = response
-        .into_body()
-        .collect()
-        .await
-        .map_err(|error| failed(&error))?
-        .to_bytes();
+    let http: HttpClient<HttpConnector, Full<Bytes>> = HttpClient::builder(TokioExecutor::new()).build_http();
+    let response = http.request(request).await.map_err(|error| failed(&error))?;
+    let body = response.into_body().collect().await.map_err(|error| failed(&error))?.to_bytes();
     let mut answer: Value = serde_json::from_slice(&body).map_err(|error| failed(&error))?;
     if answer["data"].is_null() {
         return Err(failed(&answer));

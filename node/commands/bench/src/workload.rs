@@ -60,17 +60,12 @@ impl Workload {
         names.extend([crate::watch::NAME, crate::invoke::NAME]);
         names.extend(crate::files::Kind::ALL.iter().map(|(name, _)| *name));
         let names = names.join(", ");
-        Err(CliError::usage(format!(
-            "unknown workload {name:?}; available workloads: {names}"
-        )))
+        Err(CliError::usage(format!("unknown workload {name:?}; available workloads: {names}")))
     }
 
     /// Its name.
     pub fn name(self) -> &'static str {
-        Self::ALL
-            .iter()
-            .find(|(_, workload)| *workload == self)
-            .map_or("", |(name, _)| name)
+        Self::ALL.iter().find(|(_, workload)| *workload == self).map_or("", |(name, _)| name)
     }
 
     /// How many documents must be there before it begins, at least.
@@ -111,20 +106,9 @@ pub(super) struct Maker {
 
 impl Maker {
     pub(super) fn new(workload: Workload, value_bytes: usize, rng: &mut impl Rng) -> Self {
-        let bytes = if workload.is_ycsb() {
-            value_bytes.div_ceil(YCSB_FIELDS)
-        } else {
-            value_bytes
-        };
-        let value = |_| {
-            (0..bytes)
-                .map(|_| char::from(rng.random_range(b' '..=b'~')))
-                .collect()
-        };
-        Self {
-            workload,
-            values: (0..VALUES).map(value).collect(),
-        }
+        let bytes = if workload.is_ycsb() { value_bytes.div_ceil(YCSB_FIELDS) } else { value_bytes };
+        let value = |_| (0..bytes).map(|_| char::from(rng.random_range(b' '..=b'~'))).collect();
+        Self { workload, values: (0..VALUES).map(value).collect() }
     }
 
     fn value(&self, rng: &mut impl Rng) -> &str {
@@ -151,10 +135,7 @@ impl Maker {
     /// `{$set: {field: value}}` for one field at random.
     fn update(&self, rng: &mut impl Rng) -> Bytes {
         let mut fields = RawDocumentBuf::new();
-        fields.append(
-            FIELD_NAMES[rng.random_range(0..YCSB_FIELDS)],
-            self.value(rng),
-        );
+        fields.append(FIELD_NAMES[rng.random_range(0..YCSB_FIELDS)], self.value(rng));
         let mut update = RawDocumentBuf::new();
         update.append(cstr!("$set"), fields);
         update.into_bytes().into()
@@ -252,9 +233,7 @@ impl Stepper<'_> {
         let mut found = self.collection.find(filter).limit(2).all().await?;
         match (found.pop(), found.pop()) {
             (Some(_), None) => Ok(()),
-            _ => Err(StepError::Unexpected(format!(
-                "expected exactly one document with key {value}"
-            ))),
+            _ => Err(StepError::Unexpected(format!("expected exactly one document with key {value}"))),
         }
     }
 
@@ -269,9 +248,7 @@ impl Stepper<'_> {
         };
         match self.client.execute(Op::Update(update)).await? {
             response::Result::Updated(updated) if updated.matched == 1 => Ok(()),
-            _ => Err(StepError::Unexpected(format!(
-                "document {id} was not updated"
-            ))),
+            _ => Err(StepError::Unexpected(format!("document {id} was not updated"))),
         }
     }
 }
@@ -286,10 +263,7 @@ mod tests {
     #[test]
     fn names_round_trip_and_others_are_usage_errors() {
         for (name, workload) in Workload::ALL {
-            assert_eq!(
-                (Workload::of_name(name).unwrap(), workload.name()),
-                (workload, name)
-            );
+            assert_eq!((Workload::of_name(name).unwrap(), workload.name()), (workload, name));
         }
         let error = Workload::of_name("nonsense").unwrap_err();
         assert_eq!(error.exit, Exit::Usage);
@@ -302,10 +276,7 @@ mod tests {
         for workload in [Workload::Insert, Workload::YcsbA] {
             let maker = Maker::new(workload, 1024, &mut rng);
             let size_bytes = maker.document("k", &mut rng).len();
-            assert!(
-                (1024..1250).contains(&size_bytes),
-                "{workload:?}: {size_bytes}"
-            );
+            assert!((1024..1250).contains(&size_bytes), "{workload:?}: {size_bytes}");
         }
     }
 }

@@ -80,9 +80,7 @@ impl SetArgs {
     fn into_request(self) -> Result<SetAlertReceiverRequest, CliError> {
         let read = |file: Option<&Path>| file.map(secret::read).transpose();
         Ok(SetAlertReceiverRequest {
-            url: read(self.url_file.as_deref())?
-                .or(self.url)
-                .unwrap_or_default(),
+            url: read(self.url_file.as_deref())?.or(self.url).unwrap_or_default(),
             secret: read(self.secret_file.as_deref())?.unwrap_or_default(),
             name: self.name,
             format: self.format,
@@ -95,9 +93,7 @@ impl SetArgs {
 impl AlertCommand {
     pub(crate) async fn run(self) -> Exit {
         let Self { management, verb } = self;
-        management
-            .run(async |management| verb.run(management).await)
-            .await
+        management.run(async |management| verb.run(management).await).await
     }
 }
 
@@ -116,10 +112,7 @@ impl Verb {
             }
             Self::Test { name } => {
                 let delivered = json!({ "delivered": name });
-                let request = management.signed(
-                    "Alerts/TestAlertReceiver",
-                    TestAlertReceiverRequest { name },
-                )?;
+                let request = management.signed("Alerts/TestAlertReceiver", TestAlertReceiverRequest { name })?;
                 let error = response(client.test_alert_receiver(request).await)?.error;
                 match error.is_empty() {
                     true => Ok(Printed::Value(delivered)),
@@ -127,18 +120,12 @@ impl Verb {
                 }
             }
             Self::List => {
-                let request =
-                    management.signed("Alerts/ListAlertReceivers", ListAlertReceiversRequest {})?;
+                let request = management.signed("Alerts/ListAlertReceivers", ListAlertReceiversRequest {})?;
                 let receivers = response(client.list_alert_receivers(request).await)?.receivers;
-                Ok(Printed::Rows(
-                    receivers.iter().map(receiver_to_json).collect(),
-                ))
+                Ok(Printed::Rows(receivers.iter().map(receiver_to_json).collect()))
             }
             Self::Remove { name, change } => {
-                let request = RemoveAlertReceiverRequest {
-                    name: name.clone(),
-                    dry_run: change.dry_run,
-                };
+                let request = RemoveAlertReceiverRequest { name: name.clone(), dry_run: change.dry_run };
                 let request = management.signed("Alerts/RemoveAlertReceiver", request)?;
                 response(client.remove_alert_receiver(request).await)?;
                 Ok(match change.dry_run {
@@ -147,8 +134,7 @@ impl Verb {
                 })
             }
             Self::Firing { language } => {
-                let request =
-                    management.signed("Alerts/ListAlerts", ListAlertsRequest { language })?;
+                let request = management.signed("Alerts/ListAlerts", ListAlertsRequest { language })?;
                 let alerts = response(client.list_alerts(request).await)?.alerts;
                 Ok(Printed::Rows(alerts.iter().map(alert_to_json).collect()))
             }
@@ -158,9 +144,9 @@ impl Verb {
 
 fn response<T>(outcome: Result<tonic::Response<T>, tonic::Status>) -> Result<T, CliError> {
     match outcome {
-        Err(status) if status.code() == tonic::Code::Unimplemented => Err(CliError::failed(
-            "this node's release does not support alerts; upgrade it or use another node",
-        )),
+        Err(status) if status.code() == tonic::Code::Unimplemented => {
+            Err(CliError::failed("this node's release does not support alerts; upgrade it or use another node"))
+        }
         outcome => Ok(outcome?.into_inner()),
     }
 }

@@ -13,9 +13,7 @@ use std::time::Duration;
 
 use clap::{Args, Subcommand};
 use serde_json::{Value, json};
-use yunbase_backup::{
-    Archive, CLUSTER, Error, Location, RateLimit, Repository, S3Key, Selection, TakenBy, shown,
-};
+use yunbase_backup::{Archive, CLUSTER, Error, Location, RateLimit, Repository, S3Key, Selection, TakenBy, shown};
 use yunbase_base::clock::now_ms;
 use yunbase_base::collections::check_env_name;
 use yunbase_proto::StoredBackup;
@@ -142,10 +140,7 @@ pub(crate) fn s3_key() -> Option<S3Key> {
 
 impl RepositoryArgs {
     fn location(&self) -> Location {
-        Location {
-            address: self.repo.clone(),
-            s3_key: s3_key().filter(|_| self.repo.starts_with("s3://")),
-        }
+        Location { address: self.repo.clone(), s3_key: s3_key().filter(|_| self.repo.starts_with("s3://")) }
     }
 
     fn password(&self) -> Result<String, CliError> {
@@ -176,11 +171,7 @@ impl Shared {
     }
 
     /// The selected environments of a repository.
-    async fn stored(
-        &self,
-        repository: &Repository,
-        defaults_to_all: bool,
-    ) -> Result<Vec<String>, CliError> {
+    async fn stored(&self, repository: &Repository, defaults_to_all: bool) -> Result<Vec<String>, CliError> {
         let mut all = repository.environments().await?;
         let one = match self.env.as_deref() {
             None if defaults_to_all => None,
@@ -189,10 +180,9 @@ impl Shared {
         };
         all.retain(|env| one.as_ref().is_none_or(|one| one == env));
         match one {
-            Some(env) if all.is_empty() => Err(CliError::new(
-                Exit::NotFound,
-                format!("the repository has no backup of environment `{env}`"),
-            )),
+            Some(env) if all.is_empty() => {
+                Err(CliError::new(Exit::NotFound, format!("the repository has no backup of environment `{env}`")))
+            }
             _ => Ok(all),
         }
     }
@@ -207,58 +197,30 @@ impl BackupCommand {
     async fn try_run(self) -> Result<(), CliError> {
         let Self { shared, verb } = self;
         match verb {
-            Verb::Create {
-                repository,
-                rate_limit,
-                change,
-            } => create(&shared, &repository, rate_limit, change).await,
+            Verb::Create { repository, rate_limit, change } => create(&shared, &repository, rate_limit, change).await,
             Verb::List(repository) => {
                 let repository = repository.open().await?;
-                let listed =
-                    yunbase_backup::list(&repository, &shared.stored(&repository, true).await?)
-                        .await?;
+                let listed = yunbase_backup::list(&repository, &shared.stored(&repository, true).await?).await?;
                 for damaged in listed.damaged {
                     eprintln!(
                         "warning: backup {} of {} is not listed, because {}",
                         damaged.id, damaged.env, damaged.problem
                     );
                 }
-                shared
-                    .output
-                    .printed(Printed::Rows(listed.backups.into_iter().map(row).collect()))
+                shared.output.printed(Printed::Rows(listed.backups.into_iter().map(row).collect()))
             }
-            Verb::Verify(repository) => {
-                maintenance::verify(&shared, &repository.open().await?).await
-            }
-            Verb::Prune {
-                repository,
-                keep,
-                keep_last,
-                change,
-            } => {
-                let selection = Selection::Expired {
-                    before_ms: now_ms() - keep.as_millis() as i64,
-                    keep_last: keep_last.into(),
-                };
+            Verb::Verify(repository) => maintenance::verify(&shared, &repository.open().await?).await,
+            Verb::Prune { repository, keep, keep_last, change } => {
+                let selection =
+                    Selection::Expired { before_ms: now_ms() - keep.as_millis() as i64, keep_last: keep_last.into() };
                 maintenance::prune(&shared, &repository.open().await?, selection, change).await
             }
-            Verb::Delete { .. } if shared.all => Err(CliError::usage(
-                "a backup belongs to one environment; use --env instead of --all",
-            )),
-            Verb::Delete {
-                id,
-                repository,
-                change,
-                yes,
-            } => {
+            Verb::Delete { .. } if shared.all => {
+                Err(CliError::usage("a backup belongs to one environment; use --env instead of --all"))
+            }
+            Verb::Delete { id, repository, change, yes } => {
                 confirm(yes, change)?;
-                maintenance::prune(
-                    &shared,
-                    &repository.open().await?,
-                    Selection::One(&id),
-                    change,
-                )
-                .await
+                maintenance::prune(&shared, &repository.open().await?, Selection::One(&id), change).await
             }
             Verb::Drill(args) => drill::run(&shared, &args).await,
             Verb::Cancel(change) => restore::cancel(&shared, change).await,
@@ -271,10 +233,7 @@ impl BackupCommand {
 fn confirm(yes: bool, change: ChangeArgs) -> Result<(), CliError> {
     match yes || change.dry_run {
         true => Ok(()),
-        false => Err(CliError::new(
-            Exit::Unsafe,
-            "nothing was changed; add --yes to confirm",
-        )),
+        false => Err(CliError::new(Exit::Unsafe, "nothing was changed; add --yes to confirm")),
     }
 }
 
@@ -305,18 +264,11 @@ async fn create(
         None => names.push(CLUSTER.to_owned()),
         Some(env) if names.contains(&env) => names = vec![env],
         Some(env) => {
-            return Err(CliError::new(
-                Exit::NotFound,
-                format!("environment `{env}` does not exist"),
-            ));
+            return Err(CliError::new(Exit::NotFound, format!("environment `{env}` does not exist")));
         }
     }
     if change.dry_run {
-        return shared.output.printed(would(format!(
-            "back up {} to {}",
-            names.join(", "),
-            args.repo
-        )));
+        return shared.output.printed(would(format!("back up {} to {}", names.join(", "), args.repo)));
     }
     let (cluster, location) = (Remote::connect(target).await?, args.location());
     location.check_outside(cluster.clone()).await?;
@@ -325,14 +277,7 @@ async fn create(
     let (mut rows, mut damaged_files) = (Vec::new(), 0);
     for env in names {
         eprintln!("backing up {env}");
-        let archive = Archive::create(
-            &repository,
-            &env,
-            cluster.clone(),
-            TakenBy::Command,
-            Duration::MAX,
-        )
-        .await?;
+        let archive = Archive::create(&repository, &env, cluster.clone(), TakenBy::Command, Duration::MAX).await?;
         damaged_files += archive.info().damaged_files;
         rows.push(row(archive.stored()));
     }

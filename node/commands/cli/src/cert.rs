@@ -58,10 +58,7 @@ impl CertCommand {
 }
 
 impl Renew {
-    async fn run(
-        self,
-        management: &Management,
-    ) -> Result<(Printed, Result<(), CliError>), CliError> {
+    async fn run(self, management: &Management) -> Result<(Printed, Result<(), CliError>), CliError> {
         let (force, dry_run, wait) = (self.force, self.change.dry_run, self.wait);
         let request = RenewCertificateRequest { force, dry_run };
         let request = management.signed("Certificates/RenewCertificate", request)?;
@@ -94,10 +91,7 @@ impl Renew {
 }
 
 async fn get_status(management: &Management) -> Result<CertificateStatus, CliError> {
-    let request = management.signed(
-        "Certificates/GetCertificateStatus",
-        GetCertificateStatusRequest {},
-    )?;
+    let request = management.signed("Certificates/GetCertificateStatus", GetCertificateStatusRequest {})?;
     let mut client = CertificatesClient::new(management.channel());
     Ok(client.get_certificate_status(request).await?.into_inner())
 }

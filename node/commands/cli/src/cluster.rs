@@ -11,8 +11,7 @@ use serde_json::json;
 use tonic::Code;
 use yunbase_client::proto::remove_node_response::State;
 use yunbase_client::proto::{
-    GroupStatus, RemoveNodeRequest, RemoveNodeResponse, StatusRequest, StatusResponse,
-    TransferLeaderRequest,
+    GroupStatus, RemoveNodeRequest, RemoveNodeResponse, StatusRequest, StatusResponse, TransferLeaderRequest,
 };
 
 use crate::exit::Exit;
@@ -84,13 +83,9 @@ impl ClusterCommand {
     pub async fn run(self) -> Exit {
         let Self { shared, verb } = self;
         if let Verb::Digest { group, attempts } = verb {
-            return shared
-                .run_to_verdict(async |management| compare(management, group, attempts).await)
-                .await;
+            return shared.run_to_verdict(async |management| compare(management, group, attempts).await).await;
         }
-        shared
-            .run(async |management| carry_out(verb, management).await)
-            .await
+        shared.run(async |management| carry_out(verb, management).await).await
     }
 }
 
@@ -100,18 +95,12 @@ async fn carry_out(verb: Verb, management: &mut Management) -> Result<Printed, C
         Verb::CanStop { node } => upgrade::can_stop(management, node).await,
         Verb::Balance(verb) => verb.run(management).await,
         Verb::Upgrade(verb) => verb.run(management).await,
-        Verb::Transfer {
-            group,
-            node,
-            change,
-        } => {
+        Verb::Transfer { group, node, change } => {
             if change.dry_run {
                 let status = management.status(StatusRequest {}).await?;
                 return transfer(&status, group, node);
             }
-            management
-                .transfer_leader(TransferLeaderRequest { group, node })
-                .await?;
+            management.transfer_leader(TransferLeaderRequest { group, node }).await?;
             Ok(Printed::Value(json!({ "group": group, "leader": node })))
         }
         Verb::Remove { node, wait, change } => {
@@ -131,11 +120,7 @@ async fn carry_out(verb: Verb, management: &mut Management) -> Result<Printed, C
 }
 
 /// Asks for the removal until it is done.
-async fn remove(
-    management: &mut Management,
-    node: u64,
-    wait: Duration,
-) -> Result<Printed, CliError> {
+async fn remove(management: &mut Management, node: u64, wait: Duration) -> Result<Printed, CliError> {
     let given_up = Instant::now() + wait;
     let mut left = None;
     let mut line_at = Instant::now() + REMOVAL_LINE_INTERVAL;
@@ -204,14 +189,8 @@ fn transfer(status: &StatusResponse, group: u32, node: u64) -> Result<Printed, C
         .iter()
         .find(|known| known.id == group)
         .ok_or_else(|| not_found(format!("group {group} does not exist")))?;
-    if !found
-        .replicas
-        .iter()
-        .any(|replica| replica.voter && replica.node == node)
-    {
-        return Err(not_found(format!(
-            "node {node} is not a voter of group {group}"
-        )));
+    if !found.replicas.iter().any(|replica| replica.voter && replica.node == node) {
+        return Err(not_found(format!("node {node} is not a voter of group {group}")));
     }
     let what = match found.leader {
         0 => format!("make node {node} the leader of group {group}, which currently has no leader"),
@@ -261,14 +240,8 @@ mod tests {
         let same = ["transfer", "1", "1", "--dry-run"];
         let printed = cluster(&fake, &same).await.unwrap();
         assert!(printed.to_string().contains("change nothing"));
-        assert_eq!(
-            exit(&["transfer", "7", "2", "--dry-run"]).await,
-            Exit::NotFound
-        );
-        assert_eq!(
-            exit(&["transfer", "1", "7", "--dry-run"]).await,
-            Exit::NotFound
-        );
+        assert_eq!(exit(&["transfer", "7", "2", "--dry-run"]).await, Exit::NotFound);
+        assert_eq!(exit(&["transfer", "1", "7", "--dry-run"]).await, Exit::NotFound);
         assert_eq!(fake.changes(), 0);
         let printed = cluster(&fake, &["transfer", "1", "2"]).await.unwrap();
         assert_eq!(printed, Printed::Value(json!({ "group": 1, "leader": 2 })));
@@ -284,12 +257,7 @@ mod tests {
         let late = cluster(&fake, &["remove", "3", "--wait", "0"]).await;
         let late = late.unwrap_err();
         assert_eq!(late.exit, Exit::Unavailable);
-        for told in [
-            "groups [1]",
-            "files of groups [2]",
-            "7 chunk replicas",
-            "node 1: full",
-        ] {
+        for told in ["groups [1]", "files of groups [2]", "7 chunk replicas", "node 1: full"] {
             assert!(late.message.contains(told), "{late}");
         }
         let printed = cluster(&fake, &["remove", "3"]).await.unwrap();

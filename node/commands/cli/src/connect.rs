@@ -59,14 +59,14 @@ pub(crate) async fn to(url: &str, timeout: Duration) -> Result<Channel, Status> 
         .timeout(timeout)
         .tcp_nodelay(true);
     if url.starts_with("https://") {
-        endpoint = (endpoint.tls_config(tls::config(ca_certificates()))).map_err(invalid)?;
+        endpoint = endpoint.tls_config(tls::config(ca_certificates())).map_err(invalid)?;
     }
     let connecting = transport::connect(&endpoint, ca_certificates(), timeout, Some(timeout));
     match Box::pin(connecting).await {
         Ok(connected) => Ok(connected.channel),
-        Err(status) if status.code() == Code::DeadlineExceeded => Err(Status::unavailable(
-            format!("{url} did not answer in time; check `yunbase status`, or raise --timeout"),
-        )),
+        Err(status) if status.code() == Code::DeadlineExceeded => Err(Status::unavailable(format!(
+            "{url} did not answer in time; check `yunbase status`, or raise --timeout"
+        ))),
         Err(status) => {
             let message = format!("cannot connect to {url}: {}", status.message());
             Err(Status::new(status.code(), message))

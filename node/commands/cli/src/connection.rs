@@ -61,10 +61,7 @@ impl Connection {
         timeout: Duration,
         credentials: Option<Credentials>,
     ) -> Result<Self, CliError> {
-        Ok(Self {
-            channel: connect::to_any(endpoints, timeout).await?,
-            credentials,
-        })
+        Ok(Self { channel: connect::to_any(endpoints, timeout).await?, credentials })
     }
 
     /// The channel, for a generated client.
@@ -76,9 +73,7 @@ impl Connection {
     pub(crate) fn signed<T>(&self, method: &str, message: T) -> Result<Request<T>, Status> {
         let mut request = Request::new(message);
         if let Some(credentials) = &self.credentials {
-            let now_s = SystemTime::now()
-                .duration_since(UNIX_EPOCH)
-                .map_or(0, |elapsed| elapsed.as_secs());
+            let now_s = SystemTime::now().duration_since(UNIX_EPOCH).map_or(0, |elapsed| elapsed.as_secs());
             let value = credentials
                 .authorization(&format!("/yunbase.v1.{method}"), now_s, &nonce())
                 .parse()

@@ -206,11 +206,7 @@ impl DbCommand {
             }
             return report.conclude();
         }
-        let session = Session {
-            client: target.connect().await?,
-            target,
-            shared,
-        };
+        let session = Session { client: target.connect().await?, target, shared };
         match verb {
             Verb::Find(args) => session.find(&args).await,
             Verb::Insert(args) => session.insert(&args).await,
@@ -226,21 +222,10 @@ impl DbCommand {
                 let plan = session.query(&args)?.explain().await?;
                 session.print_plan(plan)
             }
-            Verb::Run(args) => {
-                args.run(
-                    &session.target,
-                    session.shared.output,
-                    session.shared.dry_run,
-                )
-                .await
-            }
-            Verb::History(args) => {
-                (session.shared.output).printed(args.run(&session.target).await?)
-            }
+            Verb::Run(args) => args.run(&session.target, session.shared.output, session.shared.dry_run).await,
+            Verb::History(args) => session.shared.output.printed(args.run(&session.target).await?),
             Verb::Undo(args) => {
-                let Shared {
-                    output, dry_run, ..
-                } = session.shared;
+                let Shared { output, dry_run, .. } = session.shared;
                 args.run(&session.target, output, dry_run).await
             }
             Verb::Index(verb) => session.index(verb).await,
@@ -289,11 +274,7 @@ impl Session {
             .sort(parse_document("--sort", &args.sort)?)
             .project(parse_document("--project", &args.project)?)
             .skip(args.skip);
-        Ok(if args.limit == 0 {
-            find
-        } else {
-            find.limit(args.limit)
-        })
+        Ok(if args.limit == 0 { find } else { find.limit(args.limit) })
     }
 
     async fn find(&self, args: &FindArgs) -> Result<(), CliError> {
@@ -307,9 +288,7 @@ impl Session {
             // Separate pages would each repeat the sort, and shift under concurrent writes.
             read_all(find.cursor()?).await?
         } else {
-            find.page_documents(limit.min(READ_RESULT_DOCUMENTS_MAX))
-                .all()
-                .await?
+            find.page_documents(limit.min(READ_RESULT_DOCUMENTS_MAX)).all().await?
         };
         if documents.len() as u64 > limit {
             documents.pop();
@@ -331,10 +310,7 @@ impl Session {
         }
         let documents = match aggregate.all().await {
             // The result is too large for one reply.
-            Err(error)
-                if error.code() == "EXCEED_REQUEST_LIMIT"
-                    && error.message().contains("in a result") =>
-            {
+            Err(error) if error.code() == "EXCEED_REQUEST_LIMIT" && error.message().contains("in a result") => {
                 read_all(aggregate.cursor()?).await?
             }
             outcome => outcome?,
@@ -353,20 +329,11 @@ impl Session {
 
     async fn insert(&self, args: &InsertArgs) -> Result<(), CliError> {
         let documents = ejson::parse_documents("the input", &args.text()?)?;
-        if self.only_say(&format!(
-            "insert {} documents into {}",
-            documents.len(),
-            args.collection
-        ))? {
+        if self.only_say(&format!("insert {} documents into {}", documents.len(), args.collection))? {
             return Ok(());
         }
-        let ids = self
-            .collection(&args.collection)
-            .insert_many(&documents)
-            .await?;
-        self.shared
-            .output
-            .data(ids.into_iter().map(|id| doc! {"_id": id}).collect())
+        let ids = self.collection(&args.collection).insert_many(&documents).await?;
+        self.shared.output.data(ids.into_iter().map(|id| doc! {"_id": id}).collect())
     }
 
     async fn update(&self, args: &UpdateArgs) -> Result<(), CliError> {
@@ -377,23 +344,16 @@ impl Session {
             let matches = collection.count(filter).await?;
             let changed = if args.many { matches } else { matches.min(1) };
             return self
-                .only_say(&format!(
-                    "update {changed} of {matches} matching documents of {}",
-                    args.collection
-                ))
+                .only_say(&format!("update {changed} of {matches} matching documents of {}", args.collection))
                 .map(drop);
         }
         if args.upsert && args.many {
-            return Err(CliError::usage(
-                "--upsert inserts a single document and cannot be used with --many",
-            ));
+            return Err(CliError::usage("--upsert inserts a single document and cannot be used with --many"));
         }
         let updated = match (args.replace, args.upsert, args.many) {
             (true, true, _) => {
                 let Some(id) = filter.get("_id").filter(|_| filter.len() == 1) else {
-                    return Err(CliError::usage(
-                        "--replace --upsert requires a filter of the form {\"_id\": ...}",
-                    ));
+                    return Err(CliError::usage("--replace --upsert requires a filter of the form {\"_id\": ...}"));
                 };
                 collection.put(id.clone(), &update).await?
             }
@@ -402,11 +362,7 @@ impl Session {
             (false, false, true) => collection.update_many(filter, update).await?,
             (false, false, false) => collection.update_one(filter, update).await?,
         };
-        let Updated {
-            matched,
-            modified,
-            upserted_id,
-        } = updated;
+        let Updated { matched, modified, upserted_id } = updated;
         let mut result = doc! {"matched": matched as i64, "modified": modified as i64};
         if let Some(id) = upserted_id {
             result.insert("upserted_id", id);
@@ -421,17 +377,11 @@ impl Session {
             let matches = collection.count(filter).await?;
             let removed = if args.many { matches } else { matches.min(1) };
             return self
-                .only_say(&format!(
-                    "remove {removed} of {matches} matching documents of {}",
-                    args.collection
-                ))
+                .only_say(&format!("remove {removed} of {matches} matching documents of {}", args.collection))
                 .map(drop);
         }
         if args.many && filter.is_empty() && !args.yes {
-            let message = format!(
-                "this would remove every document of {}; add --yes to confirm",
-                args.collection
-            );
+            let message = format!("this would remove every document of {}; add --yes to confirm", args.collection);
             return Err(CliError::new(Exit::Unsafe, message));
         }
         let removed = if args.many {
@@ -486,8 +436,7 @@ impl UpdateArgs {
 
 impl InsertArgs {
     fn text(&self) -> Result<String, CliError> {
-        let failed =
-            |error: std::io::Error| CliError::failed(format!("cannot read the documents: {error}"));
+        let failed = |error: std::io::Error| CliError::failed(format!("cannot read the documents: {error}"));
         let text = match (&self.file, self.documents.as_deref()) {
             (Some(path), _) => {
                 let file = std::fs::File::open(path).map_err(failed)?;
@@ -497,10 +446,7 @@ impl InsertArgs {
             (None, given) => given.unwrap_or_default().to_owned(),
         };
         if text.len() as u64 > INSERT_BYTES_MAX {
-            return Err(CliError::new(
-                Exit::Limit,
-                "the documents exceed 32 MiB; use `db import`",
-            ));
+            return Err(CliError::new(Exit::Limit, "the documents exceed 32 MiB; use `db import`"));
         }
         Ok(text)
     }

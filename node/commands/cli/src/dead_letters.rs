@@ -8,9 +8,7 @@ use tonic::transport::Channel;
 use tonic::{Code, Status};
 use yunbase_base::functions::limits::BACKGROUND_CALL_TIME;
 use yunbase_proto::dead_letters_client::DeadLettersClient;
-use yunbase_proto::{
-    DeadLetter, DiscardDeadLettersRequest, ListDeadLettersRequest, RetryDeadLetterRequest,
-};
+use yunbase_proto::{DeadLetter, DiscardDeadLettersRequest, ListDeadLettersRequest, RetryDeadLetterRequest};
 
 use crate::connection::Connection;
 use crate::environment::Environment;
@@ -66,11 +64,7 @@ impl DeadLetterArgs {
         }
         let (count, place) = (letters.len(), target.describe());
         if self.change.dry_run {
-            let verb = if self.retry.is_some() {
-                "retry"
-            } else {
-                "discard"
-            };
+            let verb = if self.retry.is_some() { "retry" } else { "discard" };
             return output.printed(would(format!("{verb} dead letters ({count})")));
         }
         if self.retry.is_some() {
@@ -121,15 +115,9 @@ impl Service {
     async fn list(&self, function: &str, with_events: bool) -> Result<Vec<DeadLetter>, CliError> {
         let (mut letters, mut after) = (Vec::new(), String::new());
         loop {
-            let request = ListDeadLettersRequest {
-                env: self.env.clone(),
-                function: function.to_owned(),
-                after,
-                limit: 0,
-            };
-            let request = self
-                .connection
-                .signed("DeadLetters/ListDeadLetters", request)?;
+            let request =
+                ListDeadLettersRequest { env: self.env.clone(), function: function.to_owned(), after, limit: 0 };
+            let request = self.connection.signed("DeadLetters/ListDeadLetters", request)?;
             let page = self.client().list_dead_letters(request).await;
             let page = page.map_err(explained)?.into_inner();
             for mut letter in page.letters {
@@ -156,21 +144,12 @@ impl Service {
                     "它没有完整的事件；请核对数据后将其丢弃"
                 )
             } else if stuck.contains(&document) {
-                say!(
-                    "an earlier change of its document is still a dead letter",
-                    "同一条记录更早的变更仍是死信"
-                )
+                say!("an earlier change of its document is still a dead letter", "同一条记录更早的变更仍是死信")
             } else {
                 let (env, id) = (self.env.clone(), letter.id.clone());
                 let request = RetryDeadLetterRequest { env, id };
-                let request = self
-                    .connection
-                    .signed("DeadLetters/RetryDeadLetter", request)?;
-                self.client()
-                    .retry_dead_letter(request)
-                    .await?
-                    .into_inner()
-                    .error
+                let request = self.connection.signed("DeadLetters/RetryDeadLetter", request)?;
+                self.client().retry_dead_letter(request).await?.into_inner().error
             };
             if reason.is_empty() {
                 retried += 1;
@@ -189,15 +168,8 @@ impl Service {
                 env: self.env.clone(),
                 ids: batch.iter().map(|letter| letter.id.clone()).collect(),
             };
-            let request = self
-                .connection
-                .signed("DeadLetters/DiscardDeadLetters", request)?;
-            discarded += self
-                .client()
-                .discard_dead_letters(request)
-                .await?
-                .into_inner()
-                .discarded;
+            let request = self.connection.signed("DeadLetters/DiscardDeadLetters", request)?;
+            discarded += self.client().discard_dead_letters(request).await?.into_inner().discarded;
         }
         Ok(discarded)
     }

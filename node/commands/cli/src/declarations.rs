@@ -24,9 +24,9 @@ pub(crate) fn compatibility(policy: &Policy) -> Option<Compatibility> {
 /// What the newest compatibility would change in `env`.
 pub(crate) fn newest_note(policy: &Policy, env: &str) -> Option<Text> {
     compatibility(policy).filter(|present| *present < Compatibility::NEWEST)?;
-    let changed = Compatibility::NEWEST.defaults().filter(|(name, value)| {
-        setting(policy, name).is_some_and(|one| !one.overridden && one.value != *value)
-    });
+    let changed = Compatibility::NEWEST
+        .defaults()
+        .filter(|(name, value)| setting(policy, name).is_some_and(|one| !one.overridden && one.value != *value));
     let defaults = String::from_iter(changed.map(|(name, value)| format!("\n  {name} = {value}")));
     let newest = Compatibility::NEWEST.as_str();
     let command = format!("yunbase policy set {COMPATIBILITY}={newest} --dry-run --env {env}");
@@ -62,11 +62,7 @@ pub fn warn_of_widened_lists(before: &Policy, after: &Policy) {
             ));
             continue;
         };
-        let is_added = |entry: &&str| {
-            from.map_or(*entry == USERS_ANY_EVENT, |from| {
-                !Callers(from).admits(entry)
-            })
-        };
+        let is_added = |entry: &&str| from.map_or(*entry == USERS_ANY_EVENT, |from| !Callers(from).admits(entry));
         let added = Vec::from_iter(Callers(to).entries().filter(is_added)).join(", ");
         if !added.is_empty() {
             print_warning(say!(

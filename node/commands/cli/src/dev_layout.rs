@@ -138,16 +138,10 @@ pub struct Addresses {
 impl Addresses {
     /// Those of node `k`, from 1; `None` when the ports would not fit.
     pub fn of(port: u16, k: u16) -> Option<Self> {
-        let base = PORT_STEP
-            .checked_mul(k - 1)
-            .and_then(|step| port.checked_add(step))?;
+        let base = PORT_STEP.checked_mul(k - 1).and_then(|step| port.checked_add(step))?;
         base.checked_add(2)?;
         let at = |offset: u16| format!("127.0.0.1:{}", base + offset);
-        Some(Self {
-            http: at(0),
-            peer: at(1),
-            s3: at(2),
-        })
+        Some(Self { http: at(0), peer: at(1), s3: at(2) })
     }
 }
 
@@ -203,9 +197,7 @@ impl DevJson {
     /// Reads the file of a folder, when there is one.
     pub fn read(layout: &Layout) -> io::Result<Option<Self>> {
         match std::fs::read(layout.dev_json()) {
-            Ok(bytes) => serde_json::from_slice(&bytes)
-                .map(Some)
-                .map_err(io::Error::other),
+            Ok(bytes) => serde_json::from_slice(&bytes).map(Some).map_err(io::Error::other),
             Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(None),
             Err(error) => Err(error),
         }
@@ -256,32 +248,13 @@ mod tests {
             s3: vec!["http://127.0.0.1:7602".into()],
             secret_id: "a".into(),
             secret_key: "b".into(),
-            operator: Operator {
-                username: "root".into(),
-                password: "p".into(),
-            },
-            nodes: vec![DevNode {
-                id: 1,
-                pid: 1,
-                http: "h".into(),
-                peer: "p".into(),
-                s3: "s".into(),
-                dir: "d".into(),
-            }],
+            operator: Operator { username: "root".into(), password: "p".into() },
+            nodes: vec![DevNode { id: 1, pid: 1, http: "h".into(), peer: "p".into(), s3: "s".into(), dir: "d".into() }],
         };
         json.write(&layout).expect("write");
         let value: serde_json::Value =
             serde_json::from_slice(&std::fs::read(layout.dev_json()).expect("read")).expect("json");
-        for key in [
-            "version",
-            "env",
-            "http",
-            "s3",
-            "secretId",
-            "secretKey",
-            "operator",
-            "nodes",
-        ] {
+        for key in ["version", "env", "http", "s3", "secretId", "secretKey", "operator", "nodes"] {
             assert!(value.get(key).is_some(), "{key}");
         }
     }

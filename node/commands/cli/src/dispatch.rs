@@ -5,9 +5,7 @@ use futures::future::LocalBoxFuture;
 
 use crate::exit::Exit;
 use crate::output::print_error;
-use crate::{
-    alert, backup, cluster, db, doctor, env, key, operators, policy, rules, status, storage, users,
-};
+use crate::{alert, backup, cluster, db, doctor, env, key, operators, policy, rules, status, storage, users};
 
 /// Runs the client command `name`.
 pub fn run(name: &str, matches: &ArgMatches) -> Exit {
@@ -58,10 +56,7 @@ where
 
 /// Runs a client-side command on a runtime of its own.
 pub(crate) fn in_runtime(command: LocalBoxFuture<'static, Exit>) -> Exit {
-    match tokio::runtime::Builder::new_multi_thread()
-        .enable_all()
-        .build()
-    {
+    match tokio::runtime::Builder::new_multi_thread().enable_all().build() {
         Ok(runtime) => runtime.block_on(command),
         Err(error) => {
             print_error(format_args!("cannot start the runtime: {error}"));

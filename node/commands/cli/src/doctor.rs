@@ -29,22 +29,15 @@ use crate::sharing;
 use crate::target::{Target, TargetArgs};
 
 /// The checks that find functions which are open to callers that they were not written for.
-const OPEN_FUNCTION_CHECKS: [&str; 4] = [
-    "openid_function_open",
-    "code_sender_open",
-    "push_handler_open",
-    "functions_unknown",
-];
+const OPEN_FUNCTION_CHECKS: [&str; 4] =
+    ["openid_function_open", "code_sender_open", "push_handler_open", "functions_unknown"];
 const WARNING_TIME_MAX: Duration = Duration::from_secs(10);
 /// The check that every development cluster fails.
 const DEVELOPMENT: &str = "development_cluster";
 
 /// The checks whose problems matter only on a server that the public can reach. The console has the same list.
 static PRODUCTION_CHECKS: LazyLock<Vec<String>> = LazyLock::new(|| {
-    serde_json::from_str(include_str!(
-        "../../../console/src/pages/doctor/production.json"
-    ))
-    .unwrap_or_default()
+    serde_json::from_str(include_str!("../../../console/src/pages/doctor/production.json")).unwrap_or_default()
 });
 
 /// List what did not work, or is unsafe or misconfigured. Exits with 1 if anything is found.
@@ -89,15 +82,10 @@ impl DoctorCommand {
         let mut reports = Vec::new();
         if is_development {
             // The other findings are useful without the app's.
-            reports = Box::pin(reports_of(&mut management, &target))
-                .await
-                .unwrap_or_else(|error| {
-                    print_warning(crate::say!(
-                        "cannot list what did not work: {error}",
-                        "无法列出未成功的请求：{error}"
-                    ));
-                    Vec::new()
-                });
+            reports = Box::pin(reports_of(&mut management, &target)).await.unwrap_or_else(|error| {
+                print_warning(crate::say!("cannot list what did not work: {error}", "无法列出未成功的请求：{error}"));
+                Vec::new()
+            });
         }
         let project = match reports.iter().any(|report| report.edits().next().is_some()) {
             true => Project::read(Path::new("")).unwrap_or_else(|error| {
@@ -106,16 +94,12 @@ impl DoctorCommand {
             }),
             false => None,
         };
-        let texts = (reports.iter())
-            .filter_map(|report| Some((&report.env, report.text(language, project.as_ref())?)));
+        let texts = reports.iter().filter_map(|report| Some((&report.env, report.text(language, project.as_ref())?)));
         let mut folded = 0;
         // A table would cut off the sentences.
         if self.output.format() == Format::Table {
             for (env, text) in texts {
-                line(crate::say!(
-                    "environment {env}: {text}",
-                    "环境 {env}：{text}"
-                ));
+                line(crate::say!("environment {env}: {text}", "环境 {env}：{text}"));
             }
             for finding in &findings {
                 match is_development && !self.all && PRODUCTION_CHECKS.contains(&finding.check) {
@@ -124,10 +108,7 @@ impl DoctorCommand {
                 }
             }
         } else {
-            let rows = reports
-                .iter()
-                .flat_map(Report::rows)
-                .chain(findings.iter().map(to_json));
+            let rows = reports.iter().flat_map(Report::rows).chain(findings.iter().map(to_json));
             self.output.printed(Printed::Rows(rows.collect()))?;
             texts.for_each(|(env, text)| print_about(env, &Text::verbatim(&text), language));
         }
@@ -138,12 +119,7 @@ impl DoctorCommand {
             ));
         }
         // Notes are not problems: neither they nor a failure to collect them changes the exit code.
-        let notes = Box::pin(print_notes(
-            &mut management,
-            &target,
-            language,
-            !is_development,
-        ));
+        let notes = Box::pin(print_notes(&mut management, &target, language, !is_development));
         let _ = tokio::time::timeout(WARNING_TIME_MAX, notes).await;
         let count = findings.len() + reports.iter().map(Report::findings).sum::<usize>();
         let summary = match count {
@@ -157,28 +133,23 @@ impl DoctorCommand {
 
     async fn edit_project(&self) -> Result<(), CliError> {
         let project = Project::read(Path::new(""))?.ok_or_else(|| {
-            CliError::new(Exit::NotFound, crate::say!(
-                "the current directory has no yunbase.json; run --apply in the project's directory",
-                "当前目录中没有 yunbase.json；请在项目目录中运行 --apply"
-            ))
+            CliError::new(
+                Exit::NotFound,
+                crate::say!(
+                    "the current directory has no yunbase.json; run --apply in the project's directory",
+                    "当前目录中没有 yunbase.json；请在项目目录中运行 --apply"
+                ),
+            )
         })?;
         let target = self.target.resolve()?;
         let reports = reports_of(&mut Management::of(&target).await?, &target).await?;
-        let made = project.apply(
-            &self.apply,
-            &Vec::from_iter(reports.iter().flat_map(Report::edits)),
-        )?;
+        let made = project.apply(&self.apply, &Vec::from_iter(reports.iter().flat_map(Report::edits)))?;
         match self.output.format() {
             Format::Table => made.iter().for_each(|edit| line(plain(&edit.to_string()))),
-            _ => (self.output).printed(Printed::Rows(
-                made.iter().map(|edit| edit.to_json()).collect(),
-            ))?,
+            _ => self.output.printed(Printed::Rows(made.iter().map(|edit| edit.to_json()).collect()))?,
         }
         match made.is_empty() {
-            true => crate::sayln!(
-                "yunbase.json already has these edits",
-                "yunbase.json 中已有这些改动"
-            ),
+            true => crate::sayln!("yunbase.json already has these edits", "yunbase.json 中已有这些改动"),
             false => crate::sayln!(
                 "changed yunbase.json; run `yunbase deploy`, and try the app again",
                 "已修改 yunbase.json；请运行 `yunbase deploy`，然后再试一遍应用"
@@ -188,17 +159,10 @@ impl DoctorCommand {
     }
 }
 
-async fn environments(
-    management: &mut Management,
-    target: &Target,
-) -> Result<Vec<Environment>, CliError> {
-    let listed = management
-        .list_environments(ListEnvironmentsRequest {})
-        .await?;
-    let environments = listed.environments.into_iter().map(|listed| Environment {
-        cluster: target.clone(),
-        env: listed.name,
-    });
+async fn environments(management: &mut Management, target: &Target) -> Result<Vec<Environment>, CliError> {
+    let listed = management.list_environments(ListEnvironmentsRequest {}).await?;
+    let environments =
+        listed.environments.into_iter().map(|listed| Environment { cluster: target.clone(), env: listed.name });
     Ok(environments.collect())
 }
 
@@ -219,9 +183,7 @@ async fn reports_of(management: &mut Management, target: &Target) -> Result<Vec<
 pub(crate) async fn warn_of_open_functions(connection: &Connection, env: &str) {
     let diagnosed = async {
         let request = connection.signed("Doctor/Diagnose", DiagnoseRequest {})?;
-        DoctorClient::new(connection.channel())
-            .diagnose(request)
-            .await
+        DoctorClient::new(connection.channel()).diagnose(request).await
     };
     let Ok(Ok(response)) = tokio::time::timeout(WARNING_TIME_MAX, Box::pin(diagnosed)).await else {
         return print_note(crate::say!(
@@ -239,12 +201,7 @@ pub(crate) async fn warn_of_open_functions(connection: &Connection, env: &str) {
     }
 }
 
-async fn print_notes(
-    management: &mut Management,
-    target: &Target,
-    language: Language,
-    with_refusals: bool,
-) {
+async fn print_notes(management: &mut Management, target: &Target, language: Language, with_refusals: bool) {
     let environments = environments(management, target).await.unwrap_or_default();
     // These come first, because a node that is busy with scans may not answer the other checks in time.
     for environment in &environments {

@@ -27,10 +27,7 @@ impl UniqueKey {
         index.get_bool("unique").ok()?.then(|| Self {
             paths: paths.map(str::to_owned).collect(),
             sparse: index.get_bool("sparse").unwrap_or(false),
-            partial: index
-                .get_document("partialFilterExpression")
-                .cloned()
-                .unwrap_or_default(),
+            partial: index.get_document("partialFilterExpression").cloned().unwrap_or_default(),
         })
     }
 
@@ -43,17 +40,12 @@ impl UniqueKey {
             return None;
         }
         let key: Vec<String> = self.paths.iter().map(|path| format!("${path}")).collect();
-        let present = self
-            .paths
-            .iter()
-            .map(|path| doc! { path: { "$exists": true } });
+        let present = self.paths.iter().map(|path| doc! { path: { "$exists": true } });
         let indexed = match self.sparse {
             true => doc! { "$or": present.collect::<Vec<_>>() },
             false => doc! {},
         };
-        let absent = key
-            .iter()
-            .map(|path| doc! { "$eq": [{ "$type": path }, "missing"] });
+        let absent = key.iter().map(|path| doc! { "$eq": [{ "$type": path }, "missing"] });
         let absent = doc! { "$cond": [{ "$and": absent.collect::<Vec<_>>() }, 1, 0] };
         let pipeline = [
             doc! { "$match": &self.partial },

@@ -39,23 +39,18 @@ pub fn not_json(text: &str, error: &serde_json::Error) -> String {
 pub(super) fn parse_documents(name: &str, text: &str) -> Result<Vec<Document>, CliError> {
     let usage = |reason: String| CliError::usage(format!("{name} {reason}"));
     let text = with_double_quotes(text);
-    let value: Value = serde_json::from_str(&well_formed(&text))
-        .map_err(|error| usage(not_json(&text, &error)))?;
+    let value: Value = serde_json::from_str(&well_formed(&text)).map_err(|error| usage(not_json(&text, &error)))?;
     let members = match value {
         Value::Array(members) => members,
         other => vec![other],
     };
-    members
-        .into_iter()
-        .map(|member| from_json(member).map_err(usage))
-        .collect()
+    members.into_iter().map(|member| from_json(member).map_err(usage)).collect()
 }
 
 /// A document from the text of one JSON object; the error is a reason without a subject.
 pub(super) fn to_document(text: &[u8]) -> Result<Document, String> {
     let text = std::str::from_utf8(text).map_err(|error| format!("is not JSON: {error}"))?;
-    let value: Value = serde_json::from_str(&well_formed(text))
-        .map_err(|error| format!("is not JSON: {error}"))?;
+    let value: Value = serde_json::from_str(&well_formed(text)).map_err(|error| format!("is not JSON: {error}"))?;
     from_json(value)
 }
 
@@ -89,31 +84,16 @@ mod tests {
         assert_eq!(document.get("i"), Some(&Bson::Int32(7)));
         assert_eq!(document.get("d"), Some(&Bson::Double(1.5)));
         assert_eq!(
-            parse_document("document", &to_json(document.clone()).to_string())
-                .unwrap()
-                .get("at"),
+            parse_document("document", &to_json(document.clone()).to_string()).unwrap().get("at"),
             document.get("at")
         );
     }
 
     #[test]
     fn mistakes_are_named() {
-        assert!(
-            parse_document("FILTER", "{a:1}")
-                .unwrap_err()
-                .message
-                .starts_with("FILTER is not JSON")
-        );
-        assert!(
-            parse_document("FILTER", "[1]")
-                .unwrap_err()
-                .message
-                .contains("JSON object")
-        );
+        assert!(parse_document("FILTER", "{a:1}").unwrap_err().message.starts_with("FILTER is not JSON"));
+        assert!(parse_document("FILTER", "[1]").unwrap_err().message.contains("JSON object"));
         assert!(parse_document("FILTER", r#"{"$oid":"zz"}"#).is_err());
-        assert_eq!(
-            parse_documents("x", r#"[{"a":1},{"a":2}]"#).unwrap(),
-            [doc! {"a": 1}, doc! {"a": 2}]
-        );
+        assert_eq!(parse_documents("x", r#"[{"a":1},{"a":2}]"#).unwrap(), [doc! {"a": 1}, doc! {"a": 2}]);
     }
 }

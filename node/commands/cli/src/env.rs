@@ -51,9 +51,7 @@ impl EnvCommand {
         {
             alias.env = shared.target.resolve().ok().and_then(|target| target.env);
         }
-        shared
-            .run(async |management| carry_out(verb, management).await)
-            .await
+        shared.run(async |management| carry_out(verb, management).await).await
     }
 }
 
@@ -63,10 +61,7 @@ async fn carry_out(verb: Verb, management: &mut Management) -> Result<Printed, C
             check_env_name(&name).map_err(|failure| CliError::usage(failure.message))?;
             let known = environments(management).await?;
             Ok(would(match known.iter().find(|env| env.name == name) {
-                Some(env) => format!(
-                    "change nothing: environment {name} already exists in group {}",
-                    env.group
-                ),
+                Some(env) => format!("change nothing: environment {name} already exists in group {}", env.group),
                 None => {
                     management.warn_if_alias(&name).await;
                     format!("create environment {name}")
@@ -88,18 +83,13 @@ async fn carry_out(verb: Verb, management: &mut Management) -> Result<Printed, C
         Verb::Moves(verb) => verb.run(management).await,
         Verb::List => {
             let rows = environments(management).await?.into_iter();
-            Ok(Printed::Rows(
-                rows.map(|env| json!({ "environment": env.name, "group": env.group }))
-                    .collect(),
-            ))
+            Ok(Printed::Rows(rows.map(|env| json!({ "environment": env.name, "group": env.group })).collect()))
         }
     }
 }
 
 /// All environments of a cluster.
-pub(super) async fn environments(
-    management: &mut Management,
-) -> Result<Vec<Environment>, CliError> {
+pub(super) async fn environments(management: &mut Management) -> Result<Vec<Environment>, CliError> {
     let listed = management.list_environments(ListEnvironmentsRequest {});
     Ok(listed.await?.environments)
 }

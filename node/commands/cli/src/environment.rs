@@ -77,20 +77,14 @@ impl EnvironmentArgs {
     pub fn resolve_for(&self, named: Option<&str>) -> Result<Environment, CliError> {
         let cluster = self.target.resolve()?;
         match named {
-            Some(env) => Ok(Environment {
-                cluster,
-                env: env.to_owned(),
-            }),
+            Some(env) => Ok(Environment { cluster, env: env.to_owned() }),
             None => self.of(cluster),
         }
     }
 
     /// The environment for file ids that name `named`: the selected one if it has that name or alias. Otherwise the ids
     /// override `YUNBASE_ENV`, but never `--env`.
-    pub(crate) async fn resolve_for_ids(
-        &self,
-        named: Option<&str>,
-    ) -> Result<Environment, CliError> {
+    pub(crate) async fn resolve_for_ids(&self, named: Option<&str>) -> Result<Environment, CliError> {
         let mut target = self.resolve_for(named)?;
         let Some(selected) = self.env.as_ref().filter(|env| **env != target.env) else {
             return Ok(target);
@@ -109,9 +103,7 @@ impl EnvironmentArgs {
 
     /// The folder of the development cluster, if the target is one that exists.
     pub fn dev_folder(&self) -> Option<PathBuf> {
-        self.target
-            .folder()
-            .filter(|folder| folder.join("dev.json").is_file())
+        self.target.folder().filter(|folder| folder.join("dev.json").is_file())
     }
 
     fn of(&self, cluster: Target) -> Result<Environment, CliError> {
@@ -138,10 +130,7 @@ impl Environment {
             builder = builder.ca_certificate_pem(pem);
         }
         match self.cluster.credentials.clone() {
-            Some(Credentials::SecretKey {
-                secret_id,
-                secret_key,
-            }) => builder.credentials(secret_id, secret_key),
+            Some(Credentials::SecretKey { secret_id, secret_key }) => builder.credentials(secret_id, secret_key),
             Some(Credentials::ApiKey(key)) => builder.api_key(key),
             None => builder,
         }
@@ -170,22 +159,14 @@ impl Environment {
     /// The key in the form in which apps present it.
     pub fn api_key(&self) -> Option<String> {
         match self.credentials()? {
-            Credentials::SecretKey {
-                secret_id,
-                secret_key,
-            } => Some(format!("{secret_id}.{secret_key}")),
+            Credentials::SecretKey { secret_id, secret_key } => Some(format!("{secret_id}.{secret_key}")),
             Credentials::ApiKey(key) => Some(key),
         }
     }
 
     /// For messages: what a command acts on.
     pub fn describe(&self) -> String {
-        say!(
-            "environment {} at {}",
-            "环境 {}（{}）",
-            self.env,
-            self.cluster.endpoints.join(", ")
-        )
+        say!("environment {} at {}", "环境 {}（{}）", self.env, self.cluster.endpoints.join(", "))
     }
 }
 
@@ -198,16 +179,10 @@ impl Environment {
             endpoints: fake.urls(),
             env: None,
             pids: Vec::new(),
-            credentials: Some(Credentials::SecretKey {
-                secret_id: SECRET_ID.into(),
-                secret_key: SECRET_KEY.into(),
-            }),
+            credentials: Some(Credentials::SecretKey { secret_id: SECRET_ID.into(), secret_key: SECRET_KEY.into() }),
             deadline: std::time::Duration::from_secs(10),
         };
-        Self {
-            cluster,
-            env: "demo".into(),
-        }
+        Self { cluster, env: "demo".into() }
     }
 }
 
@@ -219,21 +194,13 @@ mod tests {
     #[test]
     fn a_flag_wins_over_dev_json_and_without_either_nothing_is_guessed() {
         let args = |env: Option<&str>| EnvironmentArgs {
-            target: TargetArgs {
-                target: Some("http://a:1".into()),
-                secret_id: None,
-                operator: None,
-                timeout: 5,
-            },
+            target: TargetArgs { target: Some("http://a:1".into()), secret_id: None, operator: None, timeout: 5 },
             source: EnvSource { is_flag: true },
             env: env.map(Into::into),
         };
         let cluster = |env: Option<&str>| {
             let target = args(None).target.resolve_with(None).unwrap();
-            Target {
-                env: env.map(Into::into),
-                ..target
-            }
+            Target { env: env.map(Into::into), ..target }
         };
         let resolved = |flag, dev_json| args(flag).of(cluster(dev_json));
         assert_eq!(resolved(None, Some("demo")).unwrap().env, "demo");

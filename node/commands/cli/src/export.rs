@@ -69,12 +69,7 @@ pub struct ExportArgs {
     #[arg(long, conflicts_with = "dump")]
     unguarded: bool,
     /// Time zone of the date cells of a workbook, such as Asia/Shanghai or +08:00 [default: this machine's]
-    #[arg(
-        long,
-        value_name = "ZONE",
-        allow_hyphen_values = true,
-        conflicts_with = "dump"
-    )]
+    #[arg(long, value_name = "ZONE", allow_hyphen_values = true, conflicts_with = "dump")]
     timezone: Option<String>,
     /// Save progress to this file and resume from it
     #[arg(long, value_name = "CHECKPOINT")]
@@ -130,10 +125,7 @@ impl ExportArgs {
         }
         if dry_run {
             let report = self.foresee(client, &collections, total).await?;
-            return Ok(Exported {
-                documents: 0,
-                report: Some(report),
-            });
+            return Ok(Exported { documents: 0, report: Some(report) });
         }
         let checkpoint = match &self.resume {
             Some(path) => Checkpoint::load(path, &self.described(client))?,
@@ -152,7 +144,7 @@ impl ExportArgs {
             documents: before,
         };
         if first > 0 {
-            (export.progress).say("the export was resumed, so it does not show one moment");
+            export.progress.say("the export was resumed, so it does not show one moment");
         }
         let mut outcome = Ok(());
         for collection in &collections {
@@ -173,9 +165,7 @@ impl ExportArgs {
             (Some(folder), _) => Some(
                 json!({"documents": documents, "collections": collections.len(), "folder": folder.display().to_string()}),
             ),
-            (None, Some(file)) => {
-                Some(json!({"documents": documents, "file": file.display().to_string()}))
-            }
+            (None, Some(file)) => Some(json!({"documents": documents, "file": file.display().to_string()})),
             (None, None) => None,
         };
         Ok(Exported { documents, report })
@@ -217,32 +207,18 @@ impl ExportArgs {
         counts.sum()
     }
 
-    async fn foresee(
-        &self,
-        client: &Client,
-        collections: &[String],
-        total: Option<u64>,
-    ) -> Result<Value, CliError> {
+    async fn foresee(&self, client: &Client, collections: &[String], total: Option<u64>) -> Result<Value, CliError> {
         let documents = match total {
             Some(total) if self.filter.trim() == "{}" => total,
             _ => {
                 let filter = parse_document("--filter", &self.filter)?;
-                let matching = client
-                    .collection::<Document>(&collections[0])
-                    .count(filter)
-                    .await?;
+                let matching = client.collection::<Document>(&collections[0]).count(filter).await?;
                 matching.min(self.limit.unwrap_or(u64::MAX))
             }
         };
         let target = self.dump.as_ref().or(self.file.as_ref());
-        let target = target.map_or_else(
-            || "standard output".to_owned(),
-            |path| path.display().to_string(),
-        );
-        let what = format!(
-            "write {documents} documents of {} to {target}",
-            collections.join(", ")
-        );
+        let target = target.map_or_else(|| "standard output".to_owned(), |path| path.display().to_string());
+        let what = format!("write {documents} documents of {} to {target}", collections.join(", "));
         Ok(json!({"dry_run": true, "would": what}))
     }
 
@@ -278,8 +254,7 @@ impl ExportArgs {
             return Ok(format);
         }
         let name = self.file.as_deref().and_then(plain_name);
-        Format::of_file_name(&name.unwrap_or_default())
-            .map_err(|refusal| CliError::usage(refusal.message))
+        Format::of_file_name(&name.unwrap_or_default()).map_err(|refusal| CliError::usage(refusal.message))
     }
 
     /// Refuses options that would have no effect, or that would give a file that nothing reads.
@@ -300,10 +275,7 @@ impl ExportArgs {
 
     fn options(&self) -> Options {
         // The system's temporary directory may be in memory, and a table needs as much space as its documents.
-        let file = self
-            .file
-            .as_deref()
-            .and_then(|file| std::path::absolute(file).ok());
+        let file = self.file.as_deref().and_then(|file| std::path::absolute(file).ok());
         Options {
             format: self.format(),
             precision: self.precision,
@@ -316,9 +288,7 @@ impl ExportArgs {
     }
 
     fn query(&self, client: &Client, collection: &str) -> Result<Find<Document>, CliError> {
-        let find = client
-            .collection::<Document>(collection)
-            .find(parse_document("--filter", &self.filter)?);
+        let find = client.collection::<Document>(collection).find(parse_document("--filter", &self.filter)?);
         Ok(find.project(self.options().projection()))
     }
 }
@@ -337,9 +307,7 @@ impl Export<'_> {
             None => args.file.clone(),
         };
         let gzip = args.gzip || path.as_deref().is_some_and(is_gzip_name);
-        let shown = path
-            .as_deref()
-            .map_or("standard output".into(), Path::to_string_lossy);
+        let shown = path.as_deref().map_or("standard output".into(), Path::to_string_lossy);
         let failed = |error: io::Error| CliError::failed(format!("cannot write {shown}: {error}"));
         let mut out = match &path {
             Some(path) => Output::file(path, gzip, current.bytes).map_err(failed)?,
@@ -350,25 +318,16 @@ impl Export<'_> {
             write::Error::Limit(refusal) => CliError::new(Exit::Limit, refusal.message),
             write::Error::Invalid(refusal) => CliError::usage(refusal.message),
         };
-        let spool = args
-            .resume
-            .as_ref()
-            .map(|path| path.with_added_extension("spool"));
-        let options = Options {
-            source: Source::find(self.known, collection),
-            ..args.options()
-        };
+        let spool = args.resume.as_ref().map(|path| path.with_added_extension("spool"));
+        let options = Options { source: Source::find(self.known, collection), ..args.options() };
         let writer = match &spool {
             Some(spool) => Writer::resume(&options, current.documents, spool),
             None => Writer::new(&options),
         };
         let mut writer = writer.map_err(refused)?;
-        let after = hex::decode(&current.after).map_err(|_| {
-            CliError::failed("the checkpoint contains an invalid collection position")
-        })?;
-        let left = args
-            .limit
-            .map(|limit| limit.saturating_sub(current.documents));
+        let after = hex::decode(&current.after)
+            .map_err(|_| CliError::failed("the checkpoint contains an invalid collection position"))?;
+        let left = args.limit.map(|limit| limit.saturating_sub(current.documents));
         let find = args.query(self.client, collection)?;
         let mut pages = Pages::new(find, (after.into(), left), self.snapshot.as_mut())?;
         let mut since_checkpoint = 0;
@@ -405,20 +364,13 @@ impl Export<'_> {
             self.progress.say(&format!("note: {note}"));
         }
         if !summary.import_arguments.is_empty() {
-            let words: Vec<String> = summary
-                .import_arguments
-                .iter()
-                .map(crate::output::shell::word)
-                .collect();
+            let words: Vec<String> = summary.import_arguments.iter().map(crate::output::shell::word).collect();
             let words = words.join(" ");
-            self.progress.say(&format!(
-                "note: to keep the types in an empty collection, import this file with {words}"
-            ));
+            self.progress
+                .say(&format!("note: to keep the types in an empty collection, import this file with {words}"));
         }
         self.documents += summary.documents;
-        self.checkpoint
-            .finished
-            .insert(collection.to_owned(), summary.documents);
+        self.checkpoint.finished.insert(collection.to_owned(), summary.documents);
         self.checkpoint.current = None;
         if let Some(path) = &args.resume {
             self.checkpoint.save(path)?;
@@ -433,9 +385,8 @@ impl Export<'_> {
     async fn dump_file(&self, folder: &Path, collection: &str) -> Result<PathBuf, CliError> {
         let path = dump::documents_path(folder, self.client.env(), collection, self.args.gzip);
         if let Some(parent) = path.parent() {
-            std::fs::create_dir_all(parent).map_err(|error| {
-                CliError::failed(format!("cannot create {}: {error}", parent.display()))
-            })?;
+            std::fs::create_dir_all(parent)
+                .map_err(|error| CliError::failed(format!("cannot create {}: {error}", parent.display())))?;
         }
         let indexes = self.client.collection::<Document>(collection);
         let indexes = indexes.list_indexes().await?;

@@ -19,10 +19,7 @@ pub struct CliError {
 impl CliError {
     /// Ends with `exit` after saying `message`.
     pub fn new(exit: Exit, message: impl Into<String>) -> Self {
-        Self {
-            exit,
-            message: message.into(),
-        }
+        Self { exit, message: message.into() }
     }
 
     /// The command line makes no sense.
@@ -44,9 +41,7 @@ impl From<yunbase_client::Error> for CliError {
             if rest.contains("may not perform") || rest.contains("is not authorized for") {
                 message = format!("PERMISSION_DENIED{rest}");
             } else if rest.contains("no `authorization`") {
-                message.push_str(
-                    "; run `yunbase login`, or set YUNBASE_SECRET_ID and YUNBASE_SECRET_KEY",
-                );
+                message.push_str("; run `yunbase login`, or set YUNBASE_SECRET_ID and YUNBASE_SECRET_KEY");
             }
         }
         Self::new(exit_of(&error), message)
@@ -58,18 +53,13 @@ impl From<tonic::Status> for CliError {
         use std::error::Error as _;
         use tonic::Code;
         // The client's own timeout.
-        if status.code() == Code::Cancelled
-            && status.message() == tonic::TimeoutExpired(()).to_string()
-        {
-            let message =
-                "the cluster did not answer in time; check `yunbase status`, or raise --timeout";
+        if status.code() == Code::Cancelled && status.message() == tonic::TimeoutExpired(()).to_string() {
+            let message = "the cluster did not answer in time; check `yunbase status`, or raise --timeout";
             return Self::new(Exit::Unavailable, message);
         }
         let is_unsafe = |value: &tonic::metadata::AsciiMetadataValue| value == REASON_UNSAFE;
         let exit = match status.code() {
-            Code::FailedPrecondition if status.metadata().get(REASON).is_some_and(is_unsafe) => {
-                Exit::Unsafe
-            }
+            Code::FailedPrecondition if status.metadata().get(REASON).is_some_and(is_unsafe) => Exit::Unsafe,
             Code::Unauthenticated | Code::PermissionDenied => Exit::Auth,
             Code::NotFound => Exit::NotFound,
             Code::AlreadyExists | Code::FailedPrecondition | Code::Aborted => Exit::Conflict,

@@ -18,10 +18,7 @@ const ATTEMPTS_MAX: usize = 8;
 const RETRY_DELAY: Duration = Duration::from_secs(1);
 
 /// The path and query of each file's link; `None` if it has no lasting one.
-pub async fn lasting(
-    target: &Environment,
-    paths: &[String],
-) -> Result<Vec<Option<String>>, CliError> {
+pub async fn lasting(target: &Environment, paths: &[String]) -> Result<Vec<Option<String>>, CliError> {
     let mut links = Vec::with_capacity(paths.len());
     for paths in paths.chunks(PATHS_PER_REQUEST) {
         let mut attempts = 1;
@@ -43,10 +40,7 @@ pub async fn lasting(
 
 async fn request(target: &Environment, paths: &[String]) -> Result<Vec<String>, CliError> {
     let connection = Connection::of_environment(target).await?;
-    let message = GetLastingLinksRequest {
-        env: target.env.clone(),
-        paths: paths.to_vec(),
-    };
+    let message = GetLastingLinksRequest { env: target.env.clone(), paths: paths.to_vec() };
     let request = connection.signed("FileLinks/GetLastingLinks", message)?;
     let mut client = FileLinksClient::new(connection.channel());
     match client.get_lasting_links(request).await {
@@ -54,9 +48,7 @@ async fn request(target: &Environment, paths: &[String]) -> Result<Vec<String>, 
         // A node of release 0.2.0.
         Err(status) if status.code() == Code::Unimplemented => Ok(vec![String::new(); paths.len()]),
         // The connection broke.
-        Err(status) if status.code() == Code::Unknown => {
-            Err(CliError::new(Exit::Unavailable, status.message()))
-        }
+        Err(status) if status.code() == Code::Unknown => Err(CliError::new(Exit::Unavailable, status.message())),
         Err(status) => Err(status.into()),
     }
 }

@@ -8,12 +8,7 @@ use icu_normalizer::DecomposingNormalizerBorrowed;
 
 /// Windows would store other names under a different one, in a hidden stream, or in a device.
 pub(crate) fn is_windows_name(name: &str) -> bool {
-    let stem = name
-        .split('.')
-        .next()
-        .unwrap_or(name)
-        .trim_end()
-        .to_ascii_uppercase();
+    let stem = name.split('.').next().unwrap_or(name).trim_end().to_ascii_uppercase();
     let port = stem.strip_prefix("COM").or(stem.strip_prefix("LPT"));
     let is_device = ["CON", "PRN", "AUX", "NUL"].contains(&&*stem)
         || port.is_some_and(|number| matches!(number.as_bytes(), [b'1'..=b'9']));
@@ -34,10 +29,7 @@ thread_local! {
 }
 
 impl Folding {
-    const ALL: Self = Self {
-        ignores_case: true,
-        ignores_unicode_form: true,
-    };
+    const ALL: Self = Self { ignores_case: true, ignores_unicode_form: true };
 
     /// Tests the file system of `folder`, which need not exist. Every operating system can mount both kinds.
     pub(crate) fn of(folder: &Path) -> Self {
@@ -46,18 +38,14 @@ impl Folding {
             return Self::ALL;
         }
         Self::probe(folder).unwrap_or(match cfg!(target_os = "linux") {
-            true => Self {
-                ignores_case: false,
-                ignores_unicode_form: false,
-            },
+            true => Self { ignores_case: false, ignores_unicode_form: false },
             false => Self::ALL,
         })
     }
 
     fn probe(folder: &Path) -> io::Result<Self> {
         let existing = folder.ancestors().find(|one| one.is_dir());
-        let probe =
-            tempfile::TempDir::with_prefix_in(".yunbase-", existing.unwrap_or(Path::new(".")))?;
+        let probe = tempfile::TempDir::with_prefix_in(".yunbase-", existing.unwrap_or(Path::new(".")))?;
         // Listings ignore empty folders, so an interrupted probe leaves nothing to upload.
         let are_same = |created: &str, other: &str| {
             std::fs::create_dir(probe.path().join(created))?;
@@ -77,9 +65,7 @@ impl Folding {
             text = text.to_lowercase().to_uppercase();
         }
         if self.ignores_unicode_form {
-            text = DecomposingNormalizerBorrowed::new_nfd()
-                .normalize(&text)
-                .into_owned();
+            text = DecomposingNormalizerBorrowed::new_nfd().normalize(&text).into_owned();
         }
         text.into()
     }
@@ -122,9 +108,7 @@ mod tests {
 
     #[test]
     fn each_colliding_path_names_another() {
-        let paths = [
-            "A", "a", "D/x", "D/y", "d/z", "\u{c9}", "e\u{301}", "F", "f/x", "g/x", "g/x", "g/y",
-        ];
+        let paths = ["A", "a", "D/x", "D/y", "d/z", "\u{c9}", "e\u{301}", "F", "f/x", "g/x", "g/x", "g/y"];
         let found = Folding::ALL.collisions(&paths.map(PathBuf::from));
         assert_eq!(found[..11], [1, 0, 4, 4, 2, 6, 5, 8, 7, 10, 9].map(Some));
         assert_eq!(found[11], None);

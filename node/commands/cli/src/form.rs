@@ -69,23 +69,13 @@ struct SetArgs {
 }
 
 fn parse_field(text: &str) -> Result<FormField, &'static str> {
-    let (name, rest) = text
-        .split_once(':')
-        .ok_or("write a field as NAME:KIND or NAME:KIND:LABEL, such as price:number")?;
+    let (name, rest) =
+        text.split_once(':').ok_or("write a field as NAME:KIND or NAME:KIND:LABEL, such as price:number")?;
     let (kind, label) = rest.split_once(':').unwrap_or((rest, ""));
-    Ok(FormField {
-        name: name.to_owned(),
-        kind: kind.to_owned(),
-        label: label.to_owned(),
-        ..FormField::default()
-    })
+    Ok(FormField { name: name.to_owned(), kind: kind.to_owned(), label: label.to_owned(), ..FormField::default() })
 }
 
-fn named<'a>(
-    fields: &'a mut [FormField],
-    flag: &str,
-    name: &str,
-) -> Result<&'a mut FormField, CliError> {
+fn named<'a>(fields: &'a mut [FormField], flag: &str, name: &str) -> Result<&'a mut FormField, CliError> {
     let found = fields.iter_mut().find(|field| field.name == name);
     found.ok_or_else(|| CliError::usage(format!("{flag} names `{name}`, which no --field defines")))
 }
@@ -96,27 +86,17 @@ impl SetArgs {
             named(&mut self.fields, "--required", name)?.required = true;
         }
         for choice in &self.choices {
-            let (name, text) = choice.split_once('=').ok_or_else(|| {
-                CliError::usage(format!("--choice {choice} must have the form NAME=TEXT"))
-            })?;
-            named(&mut self.fields, "--choice", name)?
-                .choices
-                .push(text.to_owned());
+            let (name, text) = choice
+                .split_once('=')
+                .ok_or_else(|| CliError::usage(format!("--choice {choice} must have the form NAME=TEXT")))?;
+            named(&mut self.fields, "--choice", name)?.choices.push(text.to_owned());
         }
         for given in &self.choice_labels {
-            let parts = given
-                .split_once('=')
-                .and_then(|(name, rest)| Some((name, rest.rsplit_once('=')?)));
-            let (name, (choice, label)) = parts.ok_or_else(|| {
-                CliError::usage(format!(
-                    "--choice-label {given} must have the form NAME=TEXT=LABEL"
-                ))
-            })?;
+            let parts = given.split_once('=').and_then(|(name, rest)| Some((name, rest.rsplit_once('=')?)));
+            let (name, (choice, label)) = parts
+                .ok_or_else(|| CliError::usage(format!("--choice-label {given} must have the form NAME=TEXT=LABEL")))?;
             let labels = &mut named(&mut self.fields, "--choice-label", name)?.choice_labels;
-            labels
-                .get_or_insert_default()
-                .by_choice
-                .insert(choice.to_owned(), label.to_owned());
+            labels.get_or_insert_default().by_choice.insert(choice.to_owned(), label.to_owned());
         }
         Ok(Form {
             env,
@@ -133,11 +113,7 @@ impl SetArgs {
 fn warn_of_mismatches(form: &Form) {
     for field in &form.fields {
         if let Some(mismatch) = &field.mismatch {
-            let remedy = if field.kind == "choice" {
-                "add the missing --choice"
-            } else {
-                "choose another kind"
-            };
+            let remedy = if field.kind == "choice" { "add the missing --choice" } else { "choose another kind" };
             print_warning(format!(
                 "field `{}` of kind {} cannot hold its value in {} of {} checked documents, such as {:?}; editors can only replace such values, so {remedy} or correct the data",
                 field.name, field.kind, mismatch.count, mismatch.checked, mismatch.example_id
@@ -150,12 +126,7 @@ fn shown(form: &Form) -> Value {
     let field = |field: &FormField| {
         let mut shown = json!({ "name": field.name, "kind": field.kind, "label": field.label, "required": field.required, "choices": field.choices });
         if let Some(labels) = &field.choice_labels {
-            shown["choice_labels"] = json!(
-                labels
-                    .by_choice
-                    .iter()
-                    .collect::<std::collections::BTreeMap<_, _>>()
-            );
+            shown["choice_labels"] = json!(labels.by_choice.iter().collect::<std::collections::BTreeMap<_, _>>());
         }
         shown
     };
@@ -178,44 +149,25 @@ impl FormCommand {
         self.output.printed(match self.verb {
             Verb::Set(args) => {
                 let dry_run = args.change.dry_run;
-                let form = connection
-                    .set_form(SetFormRequest {
-                        form: Some(args.into_form(env)?),
-                        dry_run,
-                    })
-                    .await?;
+                let form = connection.set_form(SetFormRequest { form: Some(args.into_form(env)?), dry_run }).await?;
                 warn_of_mismatches(&form);
                 match dry_run {
                     true => would(format!("set the form of collection {}", form.collection)),
                     false => Printed::Value(shown(&form)),
                 }
             }
-            Verb::List => Printed::Rows(
-                connection
-                    .list_forms(ListFormsRequest { env })
-                    .await?
-                    .forms
-                    .iter()
-                    .map(shown)
-                    .collect(),
-            ),
+            Verb::List => {
+                Printed::Rows(connection.list_forms(ListFormsRequest { env }).await?.forms.iter().map(shown).collect())
+            }
             Verb::Remove { collection, change } if change.dry_run => {
                 let forms = connection.list_forms(ListFormsRequest { env }).await?.forms;
                 if !forms.iter().any(|form| form.collection == collection) {
-                    return Err(CliError::new(
-                        Exit::NotFound,
-                        format!("collection `{collection}` has no form"),
-                    ));
+                    return Err(CliError::new(Exit::NotFound, format!("collection `{collection}` has no form")));
                 }
                 would(format!("remove the form of collection {collection}"))
             }
             Verb::Remove { collection, .. } => {
-                connection
-                    .remove_form(RemoveFormRequest {
-                        env,
-                        collection: collection.clone(),
-                    })
-                    .await?;
+                connection.remove_form(RemoveFormRequest { env, collection: collection.clone() }).await?;
                 Printed::Value(json!({ "removed": collection }))
             }
         })

@@ -19,18 +19,12 @@ pub async fn read(environment: &Environment, name: &str) -> Result<Option<String
     outcome
 }
 
-async fn read_from(
-    endpoint: &[String],
-    environment: &Environment,
-    name: &str,
-) -> Result<Option<String>, CliError> {
-    let connection =
-        Connection::to(endpoint, environment.deadline(), environment.credentials()).await?;
+async fn read_from(endpoint: &[String], environment: &Environment, name: &str) -> Result<Option<String>, CliError> {
+    let connection = Connection::to(endpoint, environment.deadline(), environment.credentials()).await?;
     let env = environment.env.clone();
     let request = connection.signed("Functions/List", ListFunctionsRequest { env })?;
     // The variables of many functions can exceed the default limit.
-    let mut client =
-        FunctionsClient::new(connection.channel()).max_decoding_message_size(usize::MAX);
+    let mut client = FunctionsClient::new(connection.channel()).max_decoding_message_size(usize::MAX);
     let response = client.list(request).await?;
     let value = response.metadata().get(name);
     Ok(value.and_then(|value| Some(value.to_str().ok()?.to_owned())))

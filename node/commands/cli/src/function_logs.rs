@@ -34,11 +34,7 @@ pub fn parse_moment(text: &str) -> Result<i64, String> {
 }
 
 /// The latest calls that were logged before `until_ms`. `None` from a node of an earlier release, which has no such search.
-pub async fn search(
-    target: &Environment,
-    query: &LogQuery,
-    until_ms: Option<i64>,
-) -> Result<Option<Found>, CliError> {
+pub async fn search(target: &Environment, query: &LogQuery, until_ms: Option<i64>) -> Result<Option<Found>, CliError> {
     let connection = Connection::of_environment(target).await?;
     let request = SearchFunctionLogsRequest {
         env: target.env.clone(),

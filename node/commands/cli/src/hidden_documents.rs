@@ -56,10 +56,7 @@ fn text(names: &[String]) -> Option<Text> {
     let listed = printable(names[..names.len().min(NAMES_MAX)].join("`, `"));
     let (more, total) = match names.len().saturating_sub(NAMES_MAX) {
         0 => (String::new(), String::new()),
-        rest => (
-            format!(" and {rest} more"),
-            format!("等 {} 个集合", names.len()),
-        ),
+        rest => (format!(" and {rest} more"), format!("等 {} 个集合", names.len())),
     };
     Some(crate::text!(
         "pages cannot read the documents without `_openid` in `{listed}`{more}, because a collection without rules is PRIVATE; if only functions use one, add {first}: {{\"rules\": \"ADMINONLY\"}} to `collections` in yunbase.json, and otherwise declare who may read it",
@@ -76,13 +73,7 @@ mod tests {
         assert_eq!(text(&[]), None);
         let names: Vec<String> = (0..12).map(|number| format!("c{number}\n")).collect();
         let text = text(&names).unwrap();
-        assert!(
-            text.contains("` and 2 more, because") && !text.contains("c10"),
-            "{text}"
-        );
-        assert!(
-            text.contains(r#""c0\n": {"rules": "ADMINONLY"}"#) && !text.contains('\n'),
-            "{text}"
-        );
+        assert!(text.contains("` and 2 more, because") && !text.contains("c10"), "{text}");
+        assert!(text.contains(r#""c0\n": {"rules": "ADMINONLY"}"#) && !text.contains('\n'), "{text}");
     }
 }

@@ -180,10 +180,7 @@ impl Report {
         };
         Err(CliError::new(
             exit,
-            format!(
-                "{} rows were rejected; use --rejects FILE to save them with the reasons",
-                self.rejected
-            ),
+            format!("{} rows were rejected; use --rejects FILE to save them with the reasons", self.rejected),
         ))
     }
 }
@@ -200,39 +197,26 @@ impl ImportArgs {
         let source = source.map_or(Path::new("-"), PathBuf::as_path);
         let is_stdin = source.as_os_str() == "-";
         if is_stdin && self.dump.is_some() {
-            return Err(CliError::usage(
-                "--dump requires a file or a directory, because an archive is read twice",
-            ));
+            return Err(CliError::usage("--dump requires a file or a directory, because an archive is read twice"));
         }
         let checkpoint = match &self.resume {
             Some(_) if is_stdin => {
-                return Err(CliError::usage(
-                    "--resume requires a file, because standard input cannot be reread",
-                ));
+                return Err(CliError::usage("--resume requires a file, because standard input cannot be reread"));
             }
             Some(path) => Checkpoint::load(path, source)?,
             None => Checkpoint::default(),
         };
         let (parts, left_out) = self.parts(source)?;
         let sizes: Vec<Option<u64>> = parts.iter().map(Part::size_bytes).collect();
-        let unread = (parts.iter()).filter(|part| !checkpoint.has_finished(&part.path));
+        let unread = parts.iter().filter(|part| !checkpoint.has_finished(&part.path));
         let unread: u64 = unread.filter_map(Part::size_bytes).sum();
         let expected_bytes = match self.no_room_check || self.limit.is_some() {
             true => 0,
             false => unread.saturating_sub(checkpoint.offset),
         };
-        let report = Report {
-            dry_run,
-            left_out,
-            ..checkpoint.report()
-        };
+        let report = Report { dry_run, left_out, ..checkpoint.report() };
         let mut import = Import {
-            progress: Progress::new(
-                Unit::Bytes,
-                sizes.iter().copied().sum(),
-                checkpoint.offset,
-                report.rows,
-            ),
+            progress: Progress::new(Unit::Bytes, sizes.iter().copied().sum(), checkpoint.offset, report.rows),
             report,
             rejects: self.rejects.as_deref().map(open_rejects).transpose()?,
             max_rejected: self.max_rejected,
@@ -259,10 +243,7 @@ impl ImportArgs {
     /// The files to read, and what of a dump is none.
     fn parts(&self, source: &Path) -> Result<(Vec<Part>, Vec<String>), CliError> {
         if self.dump.is_some() {
-            let selection = Selection {
-                db: self.db.as_deref(),
-                collections: &self.collections,
-            };
+            let selection = Selection { db: self.db.as_deref(), collections: &self.collections };
             let (parts, mut left_out) = dump::parts(source, &selection)?;
             if self.no_indexes {
                 left_out.clear();
@@ -321,18 +302,11 @@ impl ImportArgs {
             conflict: self.conflict,
             dry_run,
             resumed,
-            stable_ids: self
-                .id_seed
-                .clone()
-                .or_else(|| self.resume.is_some().then(|| name.clone())),
+            stable_ids: self.id_seed.clone().or_else(|| self.resume.is_some().then(|| name.clone())),
         };
-        let limit = self
-            .limit
-            .map_or(u64::MAX, |limit| limit.saturating_sub(settled));
+        let limit = self.limit.map_or(u64::MAX, |limit| limit.saturating_sub(settled));
         let batches = read_ahead(opened.rows, limit, name);
-        import
-            .write(batches, opened.position.as_ref(), writer)
-            .await?;
+        import.write(batches, opened.position.as_ref(), writer).await?;
         if !dry_run {
             for (collection, wanted) in &wanted {
                 // Behind the documents: building at once is cheaper than entering one by one.
@@ -349,11 +323,7 @@ impl ImportArgs {
     /// What the metadata of each collection of a part asks for.
     fn wanted(&self, part: &Part, report: &mut Report) -> Vec<(String, Wanted)> {
         let wanted = part.targets.iter().map(|target| {
-            let mut wanted = if self.no_indexes {
-                Wanted::default()
-            } else {
-                target.metadata.wanted(&target.name)
-            };
+            let mut wanted = if self.no_indexes { Wanted::default() } else { target.metadata.wanted(&target.name) };
             report.left_out.append(&mut wanted.left_out);
             (target.name.to_string(), wanted)
         });
@@ -361,25 +331,12 @@ impl ImportArgs {
     }
 
     /// Checks a part before anything of it is stored, and says how it is read.
-    async fn open(
-        &self,
-        client: &Client,
-        part: &Part,
-        import: &mut Import,
-    ) -> Result<OpenPart, CliError> {
+    async fn open(&self, client: &Client, part: &Part, import: &mut Import) -> Result<OpenPart, CliError> {
         let name = part.path.display().to_string();
-        let place = Place {
-            offset: import.checkpoint.offset,
-            rows: import.checkpoint.rows,
-        };
-        let collection = self
-            .collection
-            .as_deref()
-            .filter(|_| !import.checkpoint.began_untyped(&part.path));
+        let place = Place { offset: import.checkpoint.offset, rows: import.checkpoint.rows };
+        let collection = self.collection.as_deref().filter(|_| !import.checkpoint.began_untyped(&part.path));
         let stored = collection.map(|name| Stored::new(client, name));
-        let destination = stored
-            .clone()
-            .map(|stored| stored.destination(self.conflict));
+        let destination = stored.clone().map(|stored| stored.destination(self.conflict));
         let (part, options) = (part.clone(), self.options.clone());
         let previews = import.report.dry_run && self.dump.is_none();
         let opening = tokio::task::spawn_blocking(move || {
@@ -392,8 +349,7 @@ impl ImportArgs {
             })
         });
         let opened = opening.await;
-        let opened =
-            opened.map_err(|error| CliError::failed(format!("reading failed: {error}")))?;
+        let opened = opened.map_err(|error| CliError::failed(format!("reading failed: {error}")))?;
         let (opened, first_documents) = opened.map_err(|refusal| {
             if let Some(cause) = stored.and_then(|stored| stored.cause(&refusal)) {
                 return cause;
@@ -405,9 +361,7 @@ impl ImportArgs {
         import.checkpoint.set_reading(opened.resume_key.clone())?;
         let findings = opened.findings.iter();
         let detected = findings.flat_map(|findings| preview::detected(&name, findings));
-        detected
-            .chain(first_documents)
-            .for_each(|line| import.say(&line));
+        detected.chain(first_documents).for_each(|line| import.say(&line));
         Ok(opened)
     }
 }
@@ -436,11 +390,7 @@ pub(super) fn moved(collection: Option<&str>, collections: &[String]) -> String 
 }
 
 /// Creates indexes and waits until they serve queries.
-async fn create_indexes(
-    client: &Client,
-    collection: &str,
-    indexes: &[Index],
-) -> Result<u64, CliError> {
+async fn create_indexes(client: &Client, collection: &str, indexes: &[Index]) -> Result<u64, CliError> {
     let collection = client.collection::<Document>(collection);
     for index in indexes {
         collection.create_index(index).await?;
@@ -453,9 +403,7 @@ async fn create_indexes(
 
 fn open_rejects(path: &Path) -> Result<BufWriter<File>, CliError> {
     let opened = File::options().create(true).append(true).open(path);
-    opened
-        .map(BufWriter::new)
-        .map_err(|error| CliError::failed(format!("cannot write {}: {error}", path.display())))
+    opened.map(BufWriter::new).map_err(|error| CliError::failed(format!("cannot write {}: {error}", path.display())))
 }
 
 #[cfg(test)]

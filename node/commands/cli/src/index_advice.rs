@@ -157,10 +157,7 @@ fn builds(collections: &[Value]) -> Vec<String> {
 /// The note of `doctor` for an environment whose slow queries lack indexes. A node of an earlier release suggests none.
 pub(crate) async fn note(management: &Management, target: &Environment) -> Option<Text> {
     let env = &target.env;
-    let request = SlowQueriesRequest {
-        env: env.clone(),
-        limit: QUERIES_MAX,
-    };
+    let request = SlowQueriesRequest { env: env.clone(), limit: QUERIES_MAX };
     let request = management.signed("QueryAdvice/ListAdvisedQueries", request);
     let mut advice = QueryAdviceClient::new(management.channel());
     let response = advice.list_advised_queries(request.ok()?).await.ok()?;
@@ -191,10 +188,8 @@ pub(crate) async fn note(management: &Management, target: &Environment) -> Optio
 
 /// The commands for the suggestions that still apply. A slow query is listed for a day after its last run.
 fn missing(env: &str, queries: &[AdvisedQuery], collections: &[Value]) -> Vec<String> {
-    let by_name: BTreeMap<&str, &Value> = collections
-        .iter()
-        .filter_map(|one| Some((one["name"].as_str()?, one)))
-        .collect();
+    let by_name: BTreeMap<&str, &Value> =
+        collections.iter().filter_map(|one| Some((one["name"].as_str()?, one))).collect();
     let mut commands = Vec::new();
     for advised in queries {
         let used = advised.query.as_ref().map_or("", |one| one.index.as_str());
@@ -206,9 +201,7 @@ fn missing(env: &str, queries: &[AdvisedQuery], collections: &[Value]) -> Vec<St
             let fields: Vec<Field> = keys.into_iter().map(field).collect();
             let collection = by_name.get(suggested.collection.as_str());
             let command = command(env, &suggested.collection, &fields);
-            if collection.is_some_and(|one| lacks(one, &fields, used))
-                && !commands.contains(&command)
-            {
+            if collection.is_some_and(|one| lacks(one, &fields, used)) && !commands.contains(&command) {
                 commands.push(command);
             }
         }
@@ -227,9 +220,7 @@ fn lacks(collection: &Value, fields: &[Field], used: &str) -> bool {
             && fields_of(index).starts_with(fields)
     };
     let listed = |member: &str| items(&collection[member]).iter();
-    !listed("indexes")
-        .chain(listed("automaticIndexes"))
-        .any(serves)
+    !listed("indexes").chain(listed("automaticIndexes")).any(serves)
         && listed("declinedIndexes").all(|index| fields_of(index) != fields)
 }
 
@@ -250,26 +241,14 @@ mod tests {
             create_command("prod", "订单", &index("买家.open_id")),
             "yunbase db index create 订单 买家.open_id at:-1 --env prod"
         );
-        assert_eq!(
-            create_command("prod", "-a", &index("b")),
-            "yunbase db index create --env prod -- -a b at:-1"
-        );
+        assert_eq!(create_command("prod", "-a", &index("b")), "yunbase db index create --env prod -- -a b at:-1");
     }
 
     #[test]
     fn other_field_names_stay_text_in_every_shell() {
-        for path in [
-            "a$(b)`c`",
-            "it's \"x\"",
-            "--unique",
-            "a:-1",
-            "{a",
-            "%A%!^&",
-            "’;”",
-            "\n\u{1b}\u{202e}😀",
-            "a\\",
-            "1e3",
-        ] {
+        for path in
+            ["a$(b)`c`", "it's \"x\"", "--unique", "a:-1", "{a", "%A%!^&", "’;”", "\n\u{1b}\u{202e}😀", "a\\", "1e3"]
+        {
             let argument = field_arguments(&index(path));
             let json = &argument[1..argument.len() - 1];
             assert!(!json.contains(&argument[..1]), "{argument}");

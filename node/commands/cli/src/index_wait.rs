@@ -34,14 +34,9 @@ async fn wait(collection: &Collection<Document>, name: &str) -> Result<(), CliEr
     let mut pause = PAUSE_MIN;
     loop {
         let indexes = collection.list_indexes().await?;
-        let index = indexes
-            .iter()
-            .find(|index| index.get_str("name").is_ok_and(|known| known == name))
-            .ok_or_else(|| {
-                let message = say!(
-                    "index {name} was dropped while it was being built",
-                    "索引 {name} 在构建期间被删除"
-                );
+        let index =
+            indexes.iter().find(|index| index.get_str("name").is_ok_and(|known| known == name)).ok_or_else(|| {
+                let message = say!("index {name} was dropped while it was being built", "索引 {name} 在构建期间被删除");
                 CliError::new(Exit::NotFound, message)
             })?;
         match index.get_str("state") {
@@ -77,11 +72,10 @@ async fn failed(collection: &Collection<Document>, name: &str, index: &Document)
 }
 
 fn spinner(name: &str) -> ProgressBar {
-    let style = ProgressStyle::with_template("{spinner} {msg} {elapsed}")
-        .unwrap_or_else(|_| ProgressStyle::default_spinner());
-    let spinner = ProgressBar::new_spinner()
-        .with_style(style)
-        .with_message(say!("building index {name}", "正在构建索引 {name}"));
+    let style =
+        ProgressStyle::with_template("{spinner} {msg} {elapsed}").unwrap_or_else(|_| ProgressStyle::default_spinner());
+    let spinner =
+        ProgressBar::new_spinner().with_style(style).with_message(say!("building index {name}", "正在构建索引 {name}"));
     spinner.enable_steady_tick(SPINNER_TICK);
     spinner
 }

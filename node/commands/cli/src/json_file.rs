@@ -25,8 +25,7 @@ pub fn load<T: DeserializeOwned>(path: &Path, what: &str) -> Result<Option<T>, C
 
 /// Replaces what is at `path`: a crash leaves the old value or the new one.
 pub fn save<T: Serialize>(path: &Path, value: &T) -> Result<(), CliError> {
-    let failed =
-        |error: io::Error| CliError::failed(format!("cannot write {}: {error}", path.display()));
+    let failed = |error: io::Error| CliError::failed(format!("cannot write {}: {error}", path.display()));
     let partial = path.with_added_extension("partial");
     let text = serde_json::to_vec(value).map_err(|error| failed(error.into()))?;
     fs::write(&partial, text).map_err(failed)?;

@@ -68,24 +68,16 @@ impl KeyCommand {
     /// Carries out the command.
     pub async fn run(self) -> Exit {
         let Self { shared, verb } = self;
-        shared
-            .run(async |management| carry_out(verb, management).await)
-            .await
+        shared.run(async |management| carry_out(verb, management).await).await
     }
 }
 
 async fn carry_out(verb: Verb, management: &mut Management) -> Result<Printed, CliError> {
     match verb {
-        Verb::Create {
-            publishable: true,
-            env,
-            change,
-            ..
-        } => publishable::create(management, env, change.dry_run).await,
-        Verb::List {
-            publishable: true,
-            env,
-        } => publishable::list(management, env).await,
+        Verb::Create { publishable: true, env, change, .. } => {
+            publishable::create(management, env, change.dry_run).await
+        }
+        Verb::List { publishable: true, env } => publishable::list(management, env).await,
         Verb::Delete { id, change } if publishable::env_of(&id).is_some() => {
             publishable::delete(management, &id, change.dry_run).await
         }
@@ -101,10 +93,8 @@ async fn carry_out(verb: Verb, management: &mut Management) -> Result<Printed, C
             Err(CliError::new(Exit::NotFound, message))
         }
         Verb::Create { env, hours, .. } => {
-            let request = CreateKeyRequest {
-                env: env.clone().unwrap_or_default(),
-                temporary_hours: hours.unwrap_or(0),
-            };
+            let request =
+                CreateKeyRequest { env: env.clone().unwrap_or_default(), temporary_hours: hours.unwrap_or(0) };
             let key = management.create_key(request).await?;
             let mut printed = json!({
                 "secret_id": key.secret_id, "secret_key": key.secret_key, "environment": env,
@@ -115,10 +105,7 @@ async fn carry_out(verb: Verb, management: &mut Management) -> Result<Printed, C
             Ok(Printed::Value(printed))
         }
         Verb::List { env, .. } => {
-            let opens = |key: &Key| {
-                env.as_ref()
-                    .is_none_or(|env| key.env.is_empty() || key.env == *env)
-            };
+            let opens = |key: &Key| env.as_ref().is_none_or(|env| key.env.is_empty() || key.env == *env);
             let rows = keys(management).await?.into_iter().filter(opens);
             Ok(Printed::Rows(rows.map(|key| row(&key)).collect()))
         }
@@ -127,16 +114,11 @@ async fn carry_out(verb: Verb, management: &mut Management) -> Result<Printed, C
                 let known = keys(management).await?;
                 known.iter().any(|key| key.secret_id == id)
             } else {
-                let request = DeleteKeyRequest {
-                    secret_id: id.clone(),
-                };
+                let request = DeleteKeyRequest { secret_id: id.clone() };
                 management.delete_key(request).await?.deleted
             };
             match (exists, change.dry_run) {
-                (false, _) => Err(CliError::new(
-                    Exit::NotFound,
-                    format!("key {id} does not exist"),
-                )),
+                (false, _) => Err(CliError::new(Exit::NotFound, format!("key {id} does not exist"))),
                 (true, true) => Ok(would(format!("revoke key {id}"))),
                 (true, false) => Ok(Printed::Value(json!({ "revoked": id }))),
             }
@@ -150,9 +132,7 @@ async fn keys(management: &mut Management) -> Result<Vec<Key>, CliError> {
 
 /// A time of day as `2026-01-31T12:00:00Z`, or its number when it is out of range.
 fn utc_time(unix_ms: i64) -> String {
-    bson::DateTime::from_millis(unix_ms)
-        .try_to_rfc3339_string()
-        .unwrap_or_else(|_| unix_ms.to_string())
+    bson::DateTime::from_millis(unix_ms).try_to_rfc3339_string().unwrap_or_else(|_| unix_ms.to_string())
 }
 
 /// `environment` is null for a key that opens all, `until` for one that does not end by itself.
@@ -186,24 +166,14 @@ mod tests {
         let fake = Fake::start().await;
         fake.add_env("shop");
         fake.add_env("lab");
-        for env in [
-            &["create"][..],
-            &["create", "--env", "shop"],
-            &["create", "--only-env", "lab"],
-        ] {
-            let Printed::Value(created) = key(&fake, env).await.unwrap() else {
-                panic!("a value")
-            };
+        for env in [&["create"][..], &["create", "--env", "shop"], &["create", "--only-env", "lab"]] {
+            let Printed::Value(created) = key(&fake, env).await.unwrap() else { panic!("a value") };
             assert!(created["secret_key"].is_string());
         }
-        let Printed::Rows(all) = key(&fake, &["list"]).await.unwrap() else {
-            panic!("rows")
-        };
+        let Printed::Rows(all) = key(&fake, &["list"]).await.unwrap() else { panic!("rows") };
         assert_eq!(all.len(), 3);
         assert!(all.iter().all(|key| key.get("secret_key").is_none()));
-        let Printed::Rows(opening) = key(&fake, &["list", "-e", "shop"]).await.unwrap() else {
-            panic!("rows")
-        };
+        let Printed::Rows(opening) = key(&fake, &["list", "-e", "shop"]).await.unwrap() else { panic!("rows") };
         let opened: Vec<&Value> = opening.iter().map(|key| &key["environment"]).collect();
         assert_eq!(opened, [&Value::Null, &json!("shop")]);
         let id = all[0]["secret_id"].as_str().unwrap();
@@ -217,9 +187,7 @@ mod tests {
         let fake = Fake::start().await;
         fake.add_env("shop");
         key(&fake, &["create"]).await.unwrap();
-        let Printed::Rows(known) = key(&fake, &["list"]).await.unwrap() else {
-            panic!("rows")
-        };
+        let Printed::Rows(known) = key(&fake, &["list"]).await.unwrap() else { panic!("rows") };
         let id = known[0]["secret_id"].as_str().unwrap();
         let changes = fake.changes();
         for (words, expected) in [

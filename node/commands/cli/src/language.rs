@@ -40,8 +40,7 @@ impl Language {
     /// out of its results.
     #[doc(hidden)]
     pub fn select(output: Option<Format>) {
-        let is_chinese =
-            matches!(output, None | Some(Format::Table)) && Self::current() == Self::Chinese;
+        let is_chinese = matches!(output, None | Some(Format::Table)) && Self::current() == Self::Chinese;
         HAS_CHINESE_MESSAGES.store(is_chinese, Ordering::Relaxed);
     }
 
@@ -72,14 +71,9 @@ impl Language {
     }
 
     /// Follows gettext: `LANGUAGE` is a list that overrides every locale but C.
-    fn of(
-        variable: impl Fn(&str) -> Option<String>,
-        display_language: impl FnOnce() -> Option<String>,
-    ) -> Self {
+    fn of(variable: impl Fn(&str) -> Option<String>, display_language: impl FnOnce() -> Option<String>) -> Self {
         let given = |name: &str| variable(name).filter(|value| !value.is_empty());
-        let locale = ["LC_ALL", "LC_MESSAGES", "LANG"]
-            .into_iter()
-            .find_map(given);
+        let locale = ["LC_ALL", "LC_MESSAGES", "LANG"].into_iter().find_map(given);
         let Some(locale) = locale.or_else(display_language) else {
             return Self::English;
         };
@@ -144,18 +138,12 @@ macro_rules! sayln {
 impl Text {
     /// A message that is computed.
     pub fn new(english: impl Into<String>, chinese: impl Into<String>) -> Self {
-        Self {
-            english: Cow::Owned(english.into()),
-            chinese: Cow::Owned(chinese.into()),
-        }
+        Self { english: Cow::Owned(english.into()), chinese: Cow::Owned(chinese.into()) }
     }
 
     /// A message that is constant.
     pub const fn fixed(english: &'static str, chinese: &'static str) -> Self {
-        Self {
-            english: Cow::Borrowed(english),
-            chinese: Cow::Borrowed(chinese),
-        }
+        Self { english: Cow::Borrowed(english), chinese: Cow::Borrowed(chinese) }
     }
 
     /// A name, or the words of another program, which are not translated.

@@ -25,19 +25,14 @@ pub struct ManagementArgs {
 
 impl ManagementArgs {
     /// Connects, has `carry_out` do the command's work, and prints what it has come to.
-    pub async fn run(
-        self,
-        carry_out: impl AsyncFnOnce(&mut Management) -> Result<Printed, CliError>,
-    ) -> Exit {
+    pub async fn run(self, carry_out: impl AsyncFnOnce(&mut Management) -> Result<Printed, CliError>) -> Exit {
         conclude(self.try_run(carry_out).await)
     }
 
     /// Likewise for a command that has something to print also when it ends with an error.
     pub async fn run_to_verdict(
         self,
-        carry_out: impl AsyncFnOnce(
-            &mut Management,
-        ) -> Result<(Printed, Result<(), CliError>), CliError>,
+        carry_out: impl AsyncFnOnce(&mut Management) -> Result<(Printed, Result<(), CliError>), CliError>,
     ) -> Exit {
         conclude(
             async {
@@ -72,15 +67,8 @@ impl Management {
     }
 
     /// Connects to `url`, for example `http://127.0.0.1:7600`; each answer may take `timeout`.
-    pub async fn connect(
-        url: &str,
-        credentials: Credentials,
-        timeout: Duration,
-    ) -> Result<Self, Status> {
-        let connection = Connection {
-            channel: connect::to(url, timeout).await?,
-            credentials: Some(credentials),
-        };
+    pub async fn connect(url: &str, credentials: Credentials, timeout: Duration) -> Result<Self, Status> {
+        let connection = Connection { channel: connect::to(url, timeout).await?, credentials: Some(credentials) };
         Ok(Self { connection })
     }
 

@@ -9,11 +9,10 @@ use yunbase_base::call::{REASON, REASON_UNSAFE};
 use yunbase_client::auth::Credentials;
 use yunbase_client::proto::cluster_server::{Cluster, ClusterServer};
 use yunbase_client::proto::{
-    CreateEnvironmentRequest, CreateEnvironmentResponse, CreateKeyRequest, CreateKeyResponse,
-    DeleteKeyRequest, DeleteKeyResponse, DigestRequest, DigestResponse, Environment, GroupStatus,
-    JoinTokenRequest, JoinTokenResponse, Key, ListEnvironmentsRequest, ListEnvironmentsResponse,
-    ListKeysRequest, ListKeysResponse, RecentDenialsRequest, RecentDenialsResponse,
-    RemoveNodeRequest, RemoveNodeResponse, ReplicaDigest, ReplicaStatus, StatusRequest,
+    CreateEnvironmentRequest, CreateEnvironmentResponse, CreateKeyRequest, CreateKeyResponse, DeleteKeyRequest,
+    DeleteKeyResponse, DigestRequest, DigestResponse, Environment, GroupStatus, JoinTokenRequest, JoinTokenResponse,
+    Key, ListEnvironmentsRequest, ListEnvironmentsResponse, ListKeysRequest, ListKeysResponse, RecentDenialsRequest,
+    RecentDenialsResponse, RemoveNodeRequest, RemoveNodeResponse, ReplicaDigest, ReplicaStatus, StatusRequest,
     StatusResponse, TransferLeaderRequest, TransferLeaderResponse, remove_node_response,
 };
 
@@ -39,10 +38,7 @@ pub(super) struct Fake {
 impl Fake {
     pub(super) async fn start() -> Self {
         let listener = tokio::net::TcpListener::bind("127.0.0.1:0").await.unwrap();
-        let fake = Self {
-            state: Arc::default(),
-            url: format!("http://{}", listener.local_addr().unwrap()),
-        };
+        let fake = Self { state: Arc::default(), url: format!("http://{}", listener.local_addr().unwrap()) };
         let server = tonic::transport::Server::builder()
             .add_service(ClusterServer::new(fake.clone()))
             .serve_with_incoming(TcpListenerStream::new(listener));
@@ -57,17 +53,12 @@ impl Fake {
     /// A connection to it.
     pub(super) async fn management(&self) -> Management {
         let credentials = Credentials::ApiKey("k".into());
-        Management::connect(&self.url, credentials, Duration::from_secs(10))
-            .await
-            .unwrap()
+        Management::connect(&self.url, credentials, Duration::from_secs(10)).await.unwrap()
     }
 
     /// Adds an environment without counting it as a change.
     pub(super) fn add_env(&self, name: &str) {
-        self.state().environments.push(Environment {
-            name: name.into(),
-            group: 1,
-        });
+        self.state().environments.push(Environment { name: name.into(), group: 1 });
     }
 
     /// What replicas will say of their states, one answer after the other: node, applied index, digest.
@@ -78,9 +69,7 @@ impl Fake {
             digest: digest.into(),
             problem: if digest.is_empty() { "dead" } else { "" }.into(),
         };
-        let answers = answers
-            .iter()
-            .map(|answer| answer.iter().map(replica).collect());
+        let answers = answers.iter().map(|answer| answer.iter().map(replica).collect());
         self.state().digests = answers.collect();
     }
 
@@ -94,27 +83,12 @@ impl Fake {
 impl Cluster for Fake {
     /// One group, led by node 1, with voters 1 and 2.
     async fn status(&self, _: Request<StatusRequest>) -> Result<Response<StatusResponse>, Status> {
-        let replica = |node| ReplicaStatus {
-            node,
-            voter: true,
-            ..ReplicaStatus::default()
-        };
-        let group = GroupStatus {
-            id: 1,
-            leader: 1,
-            replicas: vec![replica(1), replica(2)],
-            ..GroupStatus::default()
-        };
-        Ok(Response::new(StatusResponse {
-            groups: vec![group],
-            ..StatusResponse::default()
-        }))
+        let replica = |node| ReplicaStatus { node, voter: true, ..ReplicaStatus::default() };
+        let group = GroupStatus { id: 1, leader: 1, replicas: vec![replica(1), replica(2)], ..GroupStatus::default() };
+        Ok(Response::new(StatusResponse { groups: vec![group], ..StatusResponse::default() }))
     }
 
-    async fn join_token(
-        &self,
-        _: Request<JoinTokenRequest>,
-    ) -> Result<Response<JoinTokenResponse>, Status> {
+    async fn join_token(&self, _: Request<JoinTokenRequest>) -> Result<Response<JoinTokenResponse>, Status> {
         let token = "yb1.token".into();
         Ok(Response::new(JoinTokenResponse { token }))
     }
@@ -129,10 +103,7 @@ impl Cluster for Fake {
             self.add_env(&name);
             self.state().changes += 1;
         }
-        Ok(Response::new(CreateEnvironmentResponse {
-            created,
-            group: 1,
-        }))
+        Ok(Response::new(CreateEnvironmentResponse { created, group: 1 }))
     }
 
     async fn list_environments(
@@ -143,24 +114,13 @@ impl Cluster for Fake {
         Ok(Response::new(ListEnvironmentsResponse { environments }))
     }
 
-    async fn create_key(
-        &self,
-        request: Request<CreateKeyRequest>,
-    ) -> Result<Response<CreateKeyResponse>, Status> {
+    async fn create_key(&self, request: Request<CreateKeyRequest>) -> Result<Response<CreateKeyResponse>, Status> {
         let mut state = self.state();
         state.changes += 1;
         state.keys_made += 1;
         let secret_id = format!("AKID{}", state.keys_made);
-        state.keys.push(Key {
-            secret_id: secret_id.clone(),
-            env: request.into_inner().env,
-            ..Key::default()
-        });
-        Ok(Response::new(CreateKeyResponse {
-            secret_id,
-            secret_key: "secret".into(),
-            ..CreateKeyResponse::default()
-        }))
+        state.keys.push(Key { secret_id: secret_id.clone(), env: request.into_inner().env, ..Key::default() });
+        Ok(Response::new(CreateKeyResponse { secret_id, secret_key: "secret".into(), ..CreateKeyResponse::default() }))
     }
 
     async fn recent_denials(
@@ -170,18 +130,12 @@ impl Cluster for Fake {
         Ok(Response::new(RecentDenialsResponse::default()))
     }
 
-    async fn list_keys(
-        &self,
-        _: Request<ListKeysRequest>,
-    ) -> Result<Response<ListKeysResponse>, Status> {
+    async fn list_keys(&self, _: Request<ListKeysRequest>) -> Result<Response<ListKeysResponse>, Status> {
         let keys = self.state().keys.clone();
         Ok(Response::new(ListKeysResponse { keys }))
     }
 
-    async fn delete_key(
-        &self,
-        request: Request<DeleteKeyRequest>,
-    ) -> Result<Response<DeleteKeyResponse>, Status> {
+    async fn delete_key(&self, request: Request<DeleteKeyRequest>) -> Result<Response<DeleteKeyResponse>, Status> {
         let id = request.into_inner().secret_id;
         let mut state = self.state();
         let before = state.keys.len();
@@ -192,10 +146,7 @@ impl Cluster for Fake {
     }
 
     /// Node 3 leaves when it is asked to, and has left when it is asked again; the others must stay.
-    async fn remove_node(
-        &self,
-        request: Request<RemoveNodeRequest>,
-    ) -> Result<Response<RemoveNodeResponse>, Status> {
+    async fn remove_node(&self, request: Request<RemoveNodeRequest>) -> Result<Response<RemoveNodeResponse>, Status> {
         let RemoveNodeRequest { node, dry_run } = request.into_inner();
         if node != 3 {
             let mut refused = Status::failed_precondition("group g1 would lose its quorum");

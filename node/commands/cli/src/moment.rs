@@ -6,10 +6,8 @@ use std::time::Duration;
 pub fn parse_length(text: &str) -> Result<Duration, String> {
     let wrong = || "expected a duration such as 90s, 30m, 2h, 7d".to_owned();
     let units = [("s", 1), ("m", 60), ("h", 3600), ("d", 24 * 3600)];
-    let (count, seconds) = units
-        .iter()
-        .find_map(|(unit, seconds)| Some((text.strip_suffix(*unit)?, *seconds)))
-        .ok_or_else(wrong)?;
+    let (count, seconds) =
+        units.iter().find_map(|(unit, seconds)| Some((text.strip_suffix(*unit)?, *seconds))).ok_or_else(wrong)?;
     let count: u32 = count.parse().map_err(|_| wrong())?;
     if count == 0 {
         return Err(wrong());
@@ -20,17 +18,13 @@ pub fn parse_length(text: &str) -> Result<Duration, String> {
 /// A moment given in milliseconds since 1970, in UTC.
 pub fn shown(ms: i64) -> String {
     let time = bson::DateTime::from_millis(ms);
-    time.try_to_rfc3339_string()
-        .unwrap_or_else(|_| ms.to_string())
+    time.try_to_rfc3339_string().unwrap_or_else(|_| ms.to_string())
 }
 
 /// The same for a person, in the local time zone.
 pub(crate) fn local(ms: i64) -> String {
     match jiff::Timestamp::from_millisecond(ms) {
-        Ok(time) => (time
-            .to_zoned_datetime(jiff::tz::TimeZone::system())
-            .strftime("%F %T%.3f %Z"))
-        .to_string(),
+        Ok(time) => time.to_zoned_datetime(jiff::tz::TimeZone::system()).strftime("%F %T%.3f %Z").to_string(),
         Err(_) => ms.to_string(),
     }
 }

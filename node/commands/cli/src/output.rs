@@ -63,19 +63,13 @@ pub enum Format {
 impl OutputArgs {
     /// The form to use.
     pub fn format(self) -> Format {
-        let default = if io::stdout().is_terminal() {
-            Format::Table
-        } else {
-            Format::Jsonl
-        };
+        let default = if io::stdout().is_terminal() { Format::Table } else { Format::Jsonl };
         self.output.unwrap_or(default)
     }
 
     /// Prints descriptions, such as those of indexes or users.
     pub fn documents(self, documents: Vec<Document>) -> Result<(), CliError> {
-        self.printed(Printed::Rows(
-            documents.into_iter().map(ejson::to_json).collect(),
-        ))
+        self.printed(Printed::Rows(documents.into_iter().map(ejson::to_json).collect()))
     }
 
     /// Prints the documents of a collection.
@@ -93,13 +87,9 @@ impl OutputArgs {
         let mut out = io::stdout().lock();
         match (printed, self.output) {
             (Printed::Value(value), _) => print_value(self.format(), &value, &mut out),
-            (Printed::Rows(rows), _) => {
-                print_rows(self.format(), &rows, Content::Descriptions, &mut out)
-            }
+            (Printed::Rows(rows), _) => print_rows(self.format(), &rows, Content::Descriptions, &mut out),
             (Printed::Text(_, text), None | Some(Format::Table)) => settle(writeln!(out, "{text}")),
-            (Printed::Text(name, text), Some(format)) => {
-                print_value(format, &json!({ name: text }), &mut out)
-            }
+            (Printed::Text(name, text), Some(format)) => print_value(format, &json!({ name: text }), &mut out),
         }
     }
 }
@@ -140,9 +130,7 @@ pub fn print_warning(text: impl Display) {
 /// A user's text for a terminal: its later lines are indented, and it has no control characters.
 pub fn plain(text: &str) -> String {
     let is_control = |c: char| c.is_control() && c != '\n' && c != '\t';
-    text.trim_end()
-        .replace(is_control, "\u{fffd}")
-        .replace('\n', "\n        ")
+    text.trim_end().replace(is_control, "\u{fffd}").replace('\n', "\n        ")
 }
 
 /// Prints a note on standard error.
@@ -152,34 +140,21 @@ pub fn print_note(text: impl Display) {
 
 fn print_labelled(style: &Style, [english, chinese]: [&str; 2], text: &dyn Display) {
     let (label, space) = Language::of_markers().pick((english, " "), (chinese, ""));
-    eprintln!(
-        "{}{space}{}",
-        style.apply_to(label).for_stderr(),
-        translated(text)
-    );
+    eprintln!("{}{space}{}", style.apply_to(label).for_stderr(), translated(text));
 }
 
 /// Writes documents to `out`.
-pub fn print(
-    format: Format,
-    documents: Vec<Document>,
-    out: &mut impl Write,
-) -> Result<(), CliError> {
+pub fn print(format: Format, documents: Vec<Document>, out: &mut impl Write) -> Result<(), CliError> {
     let values: Vec<Value> = documents.into_iter().map(ejson::to_json).collect();
     print_rows(format, &values, Content::Data, out)
 }
 
-fn print_rows(
-    format: Format,
-    values: &[Value],
-    content: Content,
-    out: &mut impl Write,
-) -> Result<(), CliError> {
+fn print_rows(format: Format, values: &[Value], content: Content, out: &mut impl Write) -> Result<(), CliError> {
     let written = match format {
         Format::Jsonl => values.iter().try_for_each(|value| writeln!(out, "{value}")),
-        Format::Json => serde_json::to_string_pretty(values)
-            .map_err(io::Error::other)
-            .and_then(|text| writeln!(out, "{text}")),
+        Format::Json => {
+            serde_json::to_string_pretty(values).map_err(io::Error::other).and_then(|text| writeln!(out, "{text}"))
+        }
         Format::Table => writeln!(out, "{}", table::rows(values, content)),
     };
     settle(written)
@@ -188,9 +163,9 @@ fn print_rows(
 fn print_value(format: Format, value: &Value, out: &mut impl Write) -> Result<(), CliError> {
     let written = match (format, value) {
         (Format::Table, Value::Object(members)) => writeln!(out, "{}", table::members(members)),
-        (Format::Json, value) => serde_json::to_string_pretty(value)
-            .map_err(io::Error::other)
-            .and_then(|text| writeln!(out, "{text}")),
+        (Format::Json, value) => {
+            serde_json::to_string_pretty(value).map_err(io::Error::other).and_then(|text| writeln!(out, "{text}"))
+        }
         (_, value) => writeln!(out, "{value}"),
     };
     settle(written)
@@ -199,9 +174,9 @@ fn print_value(format: Format, value: &Value, out: &mut impl Write) -> Result<()
 /// A reader that has seen enough is no failure.
 fn settle(written: io::Result<()>) -> Result<(), CliError> {
     match written {
-        Err(error) if error.kind() != io::ErrorKind::BrokenPipe => Err(CliError::failed(format!(
-            "cannot write to standard output: {error}"
-        ))),
+        Err(error) if error.kind() != io::ErrorKind::BrokenPipe => {
+            Err(CliError::failed(format!("cannot write to standard output: {error}")))
+        }
         _ => Ok(()),
     }
 }
@@ -214,10 +189,7 @@ mod tests {
 
     fn printed(format: Format) -> String {
         let mut out = Vec::new();
-        let documents = vec![
-            doc! {"_id": "a", "n": 1},
-            doc! {"_id": "bb", "s": "x".repeat(100)},
-        ];
+        let documents = vec![doc! {"_id": "a", "n": 1}, doc! {"_id": "bb", "s": "x".repeat(100)}];
         print(format, documents, &mut out).unwrap();
         console::strip_ansi_codes(&String::from_utf8(out).unwrap()).into_owned()
     }

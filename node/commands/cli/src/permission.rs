@@ -36,10 +36,7 @@ pub fn prepare(program: &ArgMatches) {
     if !is_set(matches, "dry_run") {
         return;
     }
-    let is_self_service = matches!(
-        words[..],
-        ["operator", "password"] | ["operator", "wechat", "unlink"]
-    );
+    let is_self_service = matches!(words[..], ["operator", "password"] | ["operator", "wechat", "unlink"]);
     let account = texts(matches, "name").pop().filter(|_| is_self_service);
     let matches = matches.clone();
     in_runtime(Box::pin(async move {
@@ -59,25 +56,19 @@ fn is_set(matches: &ArgMatches, flag: &str) -> bool {
 
 fn texts(matches: &ArgMatches, id: &str) -> Vec<String> {
     let values = matches.try_get_raw(id).ok().flatten().into_iter().flatten();
-    values
-        .map(|value| value.to_string_lossy().into_owned())
-        .collect()
+    values.map(|value| value.to_string_lossy().into_owned()).collect()
 }
 
 /// The paths of a `storage` command; a destination comes last.
 fn places(matches: &ArgMatches) -> Vec<String> {
-    ["place", "places", "source", "destination"]
-        .map(|id| texts(matches, id))
-        .concat()
+    ["place", "places", "source", "destination"].map(|id| texts(matches, id)).concat()
 }
 
 /// `None` for a command that changes nothing in a cluster, or whose dry run the node authorizes like the change.
 fn needed(words: &[&str], matches: &ArgMatches) -> Option<Action> {
     let has_any = |ids: &[&str]| ids.iter().any(|id| !texts(matches, id).is_empty());
-    let is_publishable = is_set(matches, "publishable")
-        || texts(matches, "key")
-            .iter()
-            .any(|key| key.starts_with("pk_"));
+    let is_publishable =
+        is_set(matches, "publishable") || texts(matches, "key").iter().any(|key| key.starts_with("pk_"));
     Some(match words {
         ["auth", "wechat", ..] => return needed(&words[1..], matches),
         ["storage", "cp" | "sync"] => match places(matches).last() {
@@ -85,8 +76,7 @@ fn needed(words: &[&str], matches: &ArgMatches) -> Option<Action> {
             _ => Action::DataRead,
         },
         ["wechat", "notices" | "orders"] => {
-            return has_any(&["retry", "discard", "acknowledge", "redeliver", "look_up"])
-                .then_some(Action::DataWrite);
+            return has_any(&["retry", "discard", "acknowledge", "redeliver", "look_up"]).then_some(Action::DataWrite);
         }
         ["user", "address"] => return has_any(&["set", "remove"]).then_some(Action::UserChange),
         ["cluster", "balance"] => return has_any(&["mode"]).then_some(Action::ClusterChange),
@@ -101,32 +91,29 @@ fn needed(words: &[&str], matches: &ArgMatches) -> Option<Action> {
             false => Action::KeyChange,
         },
         ["db", "export"] => Action::DataRead,
-        ["bench"]
-        | ["db", "insert" | "update" | "delete" | "import"]
-        | ["storage", "rm" | "restore"] => Action::DataWrite,
+        ["bench"] | ["db", "insert" | "update" | "delete" | "import"] | ["storage", "rm" | "restore"] => {
+            Action::DataWrite
+        }
         ["db", "collection" | "index", "create" | "drop" | "rename"]
         | ["db", "collection", "validator" | "restore" | "purge"]
         | ["env", "alias", "add" | "remove"]
         | ["storage", "purge"] => Action::SchemaChange,
-        [
-            "rules" | "form" | "policy",
-            "set" | "remove" | "unset" | "preset",
-        ] => Action::RulesChange,
+        ["rules" | "form" | "policy", "set" | "remove" | "unset" | "preset"] => Action::RulesChange,
         ["deploy"]
         | ["fn" | "site", "deploy" | "rollback" | "delete"]
         | ["service" | "ai", "remove"]
         | ["wechat", "api", "set" | "remove"] => Action::FunctionChange,
-        [
-            "user",
-            "create" | "disable" | "enable" | "delete" | "erase" | "reset-password" | "revoke",
-        ] => Action::UserChange,
+        ["user", "create" | "disable" | "enable" | "delete" | "erase" | "reset-password" | "revoke"] => {
+            Action::UserChange
+        }
         ["auth", "rotate-signing-key"]
         | ["auth", "ticket-key", "create" | "delete"]
         | ["auth", "sender", "remove"]
         | ["wechat", .., "set" | "remove"] => Action::LoginChange,
         ["env", "create" | "delete" | "restore" | "purge"] => Action::EnvironmentChange,
-        ["operator", "add" | "role" | "password" | "remove"]
-        | ["operator", "wechat", "set" | "off" | "unlink"] => Action::OperatorChange,
+        ["operator", "add" | "role" | "password" | "remove"] | ["operator", "wechat", "set" | "off" | "unlink"] => {
+            Action::OperatorChange
+        }
         ["auth", "sender", "set" | "test"]
         | ["service" | "ai", "set"]
         | ["backup", "create" | "restore"]
@@ -138,25 +125,15 @@ fn needed(words: &[&str], matches: &ArgMatches) -> Option<Action> {
 }
 
 /// The operator `account` needs no permission.
-async fn check(
-    action: Action,
-    account: Option<String>,
-    matches: &ArgMatches,
-) -> Result<(), CliError> {
-    let target = TargetArgs::from_arg_matches(matches)
-        .map_err(|error| CliError::usage(error.to_string()))?;
+async fn check(action: Action, account: Option<String>, matches: &ArgMatches) -> Result<(), CliError> {
+    let target = TargetArgs::from_arg_matches(matches).map_err(|error| CliError::usage(error.to_string()))?;
     let target = target.resolve()?;
-    let caller = Connection::of(&target)
-        .await?
-        .who_am_i(WhoAmIRequest {})
-        .await?;
+    let caller = Connection::of(&target).await?.who_am_i(WhoAmIRequest {}).await?;
     if account.is_some_and(|name| name.to_lowercase() == caller.operator) {
         return Ok(());
     }
     // File ids and publishable keys select their own environment, which the command then reads.
-    let selects_env = places(matches)
-        .iter()
-        .any(|place| place.starts_with("cloud://"))
+    let selects_env = places(matches).iter().any(|place| place.starts_with("cloud://"))
         || is_set(matches, "publishable")
         || !texts(matches, "key").is_empty();
     let env = texts(matches, "env").pop().or(target.env);
@@ -165,39 +142,26 @@ async fn check(
         Some(env) if !selects_env => Place::Environment(env),
         _ => Place::Anywhere,
     };
-    refusal(&caller, action, place)
-        .map_or(Ok(()), |message| Err(CliError::new(Exit::Auth, message)))
+    refusal(&caller, action, place).map_or(Ok(()), |message| Err(CliError::new(Exit::Auth, message)))
 }
 
 fn refusal(caller: &WhoAmIResponse, action: Action, place: Place<'_>) -> Option<String> {
-    let grant = |role, env: &str| Grant {
-        role,
-        env: (!env.is_empty()).then(|| env.to_owned()),
-    };
+    let grant = |role, env: &str| Grant { role, env: (!env.is_empty()).then(|| env.to_owned()) };
     let (grants, who, remedy) = if caller.operator.is_empty() {
         let who = format!("this key of environment `{}`", caller.env);
-        (
-            vec![grant(Role::Owner, &caller.env)],
-            who,
-            "use a key for all environments",
-        )
+        (vec![grant(Role::Owner, &caller.env)], who, "use a key for all environments")
     } else {
         let roles = caller.roles.iter();
         let grants = roles.filter_map(|one| Some(grant(Role::of(&one.role)?, &one.env)));
         let who = format!("operator `{}`", caller.operator);
-        (
-            grants.collect(),
-            who,
-            "ask an owner for a role with this permission",
-        )
+        (grants.collect(), who, "ask an owner for a role with this permission")
     };
     let location = match place {
         Place::Cluster => " in the cluster".to_owned(),
         Place::Environment(env) => format!(" in environment `{env}`"),
         Place::Anywhere => String::new(),
     };
-    (!permits(&grants, action, place))
-        .then(|| format!("{who} {REFUSAL}{}`{location}; {remedy}", action.name()))
+    (!permits(&grants, action, place)).then(|| format!("{who} {REFUSAL}{}`{location}; {remedy}", action.name()))
 }
 
 /// Puts the command's permission into the refusal of one of its preparatory requests.
@@ -210,11 +174,9 @@ pub(crate) fn name_in(message: &str) -> String {
 fn rename(message: &str, needed: Action) -> Option<String> {
     let (before, rest) = message.split_once(REFUSAL)?;
     let (name, after) = rest.split_once('`')?;
-    let refused = Action::ALL
-        .into_iter()
-        .find(|action| action.name() == name)?;
-    let is_implied = !needed.is_for(Role::Developer)
-        || refused.is_for(Role::Developer) && !after.starts_with(" in the cluster");
+    let refused = Action::ALL.into_iter().find(|action| action.name() == name)?;
+    let is_implied =
+        !needed.is_for(Role::Developer) || refused.is_for(Role::Developer) && !after.starts_with(" in the cluster");
     is_implied.then(|| format!("{before}{REFUSAL}{}`{after}", needed.name()))
 }
 
@@ -228,16 +190,10 @@ mod tests {
     fn roles_and_keys_count_only_where_they_apply() {
         let operator = |role: &str, env: &str| WhoAmIResponse {
             operator: "eve".into(),
-            roles: vec![proto::Role {
-                role: role.into(),
-                env: env.into(),
-            }],
+            roles: vec![proto::Role { role: role.into(), env: env.into() }],
             ..WhoAmIResponse::default()
         };
-        let key = |env: &str| WhoAmIResponse {
-            env: env.into(),
-            ..WhoAmIResponse::default()
-        };
+        let key = |env: &str| WhoAmIResponse { env: env.into(), ..WhoAmIResponse::default() };
         for (caller, expected) in [
             (operator("owner", ""), [true, true]),
             (operator("developer", "shop"), [true, false]),
@@ -248,10 +204,7 @@ mod tests {
             (key("shop"), [true, false]),
             (key("other"), [false, false]),
         ] {
-            let changes = [
-                (Action::DataWrite, Place::Environment("shop")),
-                (Action::KeyChange, Place::Cluster),
-            ];
+            let changes = [(Action::DataWrite, Place::Environment("shop")), (Action::KeyChange, Place::Cluster)];
             let allowed = changes.map(|(action, place)| refusal(&caller, action, place).is_none());
             assert_eq!(allowed, expected, "{caller:?}");
         }

@@ -61,10 +61,7 @@ enum Verb {
 
 fn parse_override(text: &str) -> Result<PolicyOverride, &'static str> {
     let (name, value) = text.split_once('=').ok_or("expected NAME=VALUE")?;
-    Ok(PolicyOverride {
-        name: name.to_owned(),
-        value: value.to_owned(),
-    })
+    Ok(PolicyOverride { name: name.to_owned(), value: value.to_owned() })
 }
 
 impl PolicyCommand {
@@ -77,10 +74,7 @@ impl PolicyCommand {
         let environment = self.environment.resolve()?;
         let management = Management::of(&environment.cluster).await?;
         let before = management.policy(&environment.env).await?;
-        let mut request = UpdatePolicyRequest {
-            env: environment.env.clone(),
-            ..UpdatePolicyRequest::default()
-        };
+        let mut request = UpdatePolicyRequest { env: environment.env.clone(), ..UpdatePolicyRequest::default() };
         let change = match self.verb {
             Verb::Show => {
                 let names: Vec<_> = before.settings.iter().map(|one| one.name.clone()).collect();
@@ -108,19 +102,14 @@ impl PolicyCommand {
         let after = management.update_policy(request.clone()).await?;
         for name in &request.unset {
             if before.settings.iter().all(|setting| setting.name != *name) {
-                print_note(format_args!(
-                    "`{name}` is not set; see `yunbase policy show`"
-                ));
+                print_note(format_args!("`{name}` is not set; see `yunbase policy show`"));
             }
         }
         let names: Vec<_> = request.set.into_iter().map(|one| one.name).collect();
         note_unknown_functions(&environment, &names).await;
         warn_of_widened_lists(&before, &after);
         let is = |name, value| setting(&after, name).is_some_and(|one| one.value == value);
-        if names
-            .iter()
-            .chain(&request.unset)
-            .any(|name| name == TRIGGERS)
+        if names.iter().chain(&request.unset).any(|name| name == TRIGGERS)
             && is(TRIGGERS, "true")
             && is(OUTSIDE_CALLS, "false")
         {
@@ -137,8 +126,7 @@ impl PolicyCommand {
             management.warn_of_open_functions(&environment.env).await;
         }
         let changed = changed.into_iter();
-        let changed =
-            changed.map(|(name, from, to)| json!({ "setting": name, "from": from, "to": to }));
+        let changed = changed.map(|(name, from, to)| json!({ "setting": name, "from": from, "to": to }));
         let changed: Vec<Value> = changed.collect();
         if change.dry_run {
             eprintln!("dry run: nothing was changed");
@@ -152,22 +140,14 @@ async fn note_unknown_functions(environment: &Environment, settings: &[String]) 
     let names: Vec<(&str, &str)> = settings
         .iter()
         .flat_map(|setting| {
-            [INVOKE_PREFIX, callers::PREFIX]
-                .map(|prefix| Some((prefix, setting.strip_prefix(prefix)?)))
+            [INVOKE_PREFIX, callers::PREFIX].map(|prefix| Some((prefix, setting.strip_prefix(prefix)?)))
         })
         .flatten()
         .collect();
     if names.is_empty() {
         return;
     }
-    let listed = async {
-        environment
-            .builder()
-            .connect_lazily()?
-            .functions()
-            .list()
-            .await
-    };
+    let listed = async { environment.builder().connect_lazily()?.functions().list().await };
     let functions = match listed.await {
         Ok(functions) => functions,
         Err(error) => return print_note(format_args!("cannot check function names: {error}")),
@@ -188,10 +168,7 @@ fn rows(policy: &Policy) -> Vec<Value> {
     let rows = policy.settings.iter().map(|setting| {
         let source = if setting.overridden {
             "override"
-        } else if compatibility
-            .defaults()
-            .any(|(name, _)| name == setting.name)
-        {
+        } else if compatibility.defaults().any(|(name, _)| name == setting.name) {
             COMPATIBILITY
         } else {
             &policy.preset
@@ -202,10 +179,7 @@ fn rows(policy: &Policy) -> Vec<Value> {
 }
 
 /// The settings whose values differ, each with both values. The rule of a single function may exist on one side only.
-pub fn differences<'a>(
-    before: &'a Policy,
-    after: &'a Policy,
-) -> Vec<(&'a str, Option<&'a str>, Option<&'a str>)> {
+pub fn differences<'a>(before: &'a Policy, after: &'a Policy) -> Vec<(&'a str, Option<&'a str>, Option<&'a str>)> {
     let value = |policy: &'a Policy, name: &str| {
         let setting = policy.settings.iter().find(|setting| setting.name == name);
         setting.map(|setting| setting.value.as_str())

@@ -34,31 +34,20 @@ impl Progress {
     pub(super) fn new(unit: Unit, total: Option<u64>, first: u64, rows_before: u64) -> Self {
         let bar = std::io::stderr().is_terminal().then(|| {
             let (bar, template) = match (total, unit) {
-                (Some(total), Unit::Bytes) => (
-                    ProgressBar::new(total),
-                    "{bar:30} {percent}% {bytes}/{total_bytes} {msg} eta {eta}",
-                ),
-                (Some(total), Unit::Documents) => (
-                    ProgressBar::new(total),
-                    "{bar:30} {percent}% {pos}/{len} {msg} eta {eta}",
-                ),
+                (Some(total), Unit::Bytes) => {
+                    (ProgressBar::new(total), "{bar:30} {percent}% {bytes}/{total_bytes} {msg} eta {eta}")
+                }
+                (Some(total), Unit::Documents) => {
+                    (ProgressBar::new(total), "{bar:30} {percent}% {pos}/{len} {msg} eta {eta}")
+                }
                 (None, Unit::Bytes) => (ProgressBar::new_spinner(), "{spinner} {bytes} {msg}"),
                 (None, Unit::Documents) => (ProgressBar::new_spinner(), "{spinner} {msg}"),
             };
-            let style = ProgressStyle::with_template(template)
-                .unwrap_or_else(|_| ProgressStyle::default_bar());
+            let style = ProgressStyle::with_template(template).unwrap_or_else(|_| ProgressStyle::default_bar());
             bar.with_style(style).with_position(first)
         });
         let now = Instant::now();
-        Self {
-            bar,
-            total,
-            first,
-            furthest: first,
-            rows_before,
-            begun: now,
-            line_at: now + FIRST_LINE_AFTER,
-        }
+        Self { bar, total, first, furthest: first, rows_before, begun: now, line_at: now + FIRST_LINE_AFTER }
     }
 
     /// All up to `position` is done: `rows`, of which `rejected` were set aside.
@@ -91,11 +80,7 @@ impl Progress {
         if let Some(bar) = &self.bar {
             bar.finish_and_clear();
         }
-        eprintln!(
-            "{rows} rows in {:.1} s, {:.0}/s",
-            self.elapsed_s(),
-            self.rate(rows)
-        );
+        eprintln!("{rows} rows in {:.1} s, {:.0}/s", self.elapsed_s(), self.rate(rows));
     }
 
     fn line(&self, rows: u64, rejected: u64) -> String {
@@ -105,10 +90,7 @@ impl Progress {
             (done > 0).then(|| self.elapsed_s() * left as f64 / done as f64)
         });
         let eta = eta.map_or_else(String::new, |eta| format!(", {eta:.0} s left"));
-        format!(
-            "{rows} rows, {rejected} rejected, {:.0}/s{eta}",
-            self.rate(rows)
-        )
+        format!("{rows} rows, {rejected} rejected, {:.0}/s{eta}", self.rate(rows))
     }
 
     fn rate(&self, rows: u64) -> f64 {

@@ -20,10 +20,9 @@ pub fn id(path: &[&str], value: &Value) -> String {
         _ => "",
     };
     // FNV-1a, which is the same in every build.
-    let hash = (format!("{}\n{value}", path.join("\n")).bytes())
-        .fold(0x811c_9dc5_u32, |hash, byte| {
-            (hash ^ u32::from(byte)).wrapping_mul(0x0100_0193)
-        });
+    let hash = format!("{}\n{value}", path.join("\n"))
+        .bytes()
+        .fold(0x811c_9dc5_u32, |hash, byte| (hash ^ u32::from(byte)).wrapping_mul(0x0100_0193));
     let name = name.replace(|c: char| !c.is_ascii_alphanumeric(), "_");
     format!("{name}-{:06x}", (hash >> 24) ^ (hash & 0xff_ffff))
 }
@@ -74,10 +73,7 @@ fn member(object: &CstObject, name: &str) -> Option<CstObjectProp> {
 
 /// The order of members matters, as in the keys of an index.
 fn has_value(member: &CstObjectProp, value: &Value) -> bool {
-    let text = member
-        .value()
-        .map(|own| own.to_string())
-        .unwrap_or_default();
+    let text = member.value().map(|own| own.to_string()).unwrap_or_default();
     let own = yunbase_base::lenient_json::parse(&text).map(|own| own.to_string());
     own.is_ok_and(|own| own == format!("{value}"))
 }
@@ -113,9 +109,7 @@ pub fn input(value: &Value) -> CstInputValue {
         Value::String(text) => CstInputValue::String(text.clone()),
         Value::Array(items) => CstInputValue::Array(items.iter().map(input).collect()),
         Value::Object(members) => {
-            let members = members
-                .iter()
-                .map(|(name, value)| (name.clone(), input(value)));
+            let members = members.iter().map(|(name, value)| (name.clone(), input(value)));
             CstInputValue::Object(members.collect())
         }
     }

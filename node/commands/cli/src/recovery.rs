@@ -13,14 +13,10 @@ use std::time::Duration;
 use clap::Args;
 use clap::builder::NonEmptyStringValueParser;
 use tonic::Code;
-use yunbase_backup::{
-    Access, Cluster, Everything, Location, RecoveryFile, Repository, Restore, shown,
-};
+use yunbase_backup::{Access, Cluster, Everything, Location, RecoveryFile, Repository, Restore, shown};
 use yunbase_base::policy::names::{OUTSIDE_CALLS, TRIGGERS};
 use yunbase_client::auth::Credentials;
-use yunbase_client::proto::{
-    DeleteKeyRequest, PolicyOverride, StartRestoreRequest, UpdatePolicyRequest,
-};
+use yunbase_client::proto::{DeleteKeyRequest, PolicyOverride, StartRestoreRequest, UpdatePolicyRequest};
 use yunbase_proto::RunRestoreRequest;
 
 use crate::backup::remote::Remote;
@@ -72,41 +68,34 @@ impl SecretArgs {
         }
         let passphrase = prompt("Passphrase of the recovery file")?;
         if is_new && prompt("Repeat it")? != passphrase {
-            return Err(CliError::usage(
-                "the passphrases differ; nothing was changed",
-            ));
+            return Err(CliError::usage("the passphrases differ; nothing was changed"));
         }
         Ok(passphrase)
     }
 
     /// The repository. Whatever the flags and variables leave out is taken from `saved`.
     pub fn access(&self, saved: Option<&Access>) -> Result<Access, CliError> {
-        let address = self
-            .repo
-            .clone()
-            .or_else(|| Some(saved?.location.address.clone()));
-        let mut address =
-            address.ok_or_else(|| CliError::usage("specify the backup repository with --repo"))?;
+        let address = self.repo.clone().or_else(|| Some(saved?.location.address.clone()));
+        let mut address = address.ok_or_else(|| CliError::usage("specify the backup repository with --repo"))?;
         if !address.contains("://") {
-            let absolute = std::path::absolute(&address)
-                .map_err(|error| CliError::usage(format!("--repo: {error}")))?;
+            let absolute =
+                std::path::absolute(&address).map_err(|error| CliError::usage(format!("--repo: {error}")))?;
             address = absolute.display().to_string();
         }
         let s3_key = s3_key().or_else(|| saved?.location.s3_key.clone());
         let password = match (&self.password_file, saved) {
             // On a new server, the variable may name a file that is yet to be restored.
-            (Some(file), Some(saved)) if file.as_os_str() != "-" && !file.exists() => {
-                Some(saved.password.clone())
-            }
+            (Some(file), Some(saved)) if file.as_os_str() != "-" && !file.exists() => Some(saved.password.clone()),
             (Some(file), _) => Some(read_password(file)?),
             (None, _) => password_variable().or_else(|| Some(saved?.password.clone())),
         };
         Ok(Access {
-            location: Location {
-                s3_key: s3_key.filter(|_| address.starts_with("s3://")),
-                address,
-            },
-            password: password.ok_or_else(|| CliError::usage("specify the repository's password with --password-file, or set YUNBASE_BACKUP_PASSWORD"))?,
+            location: Location { s3_key: s3_key.filter(|_| address.starts_with("s3://")), address },
+            password: password.ok_or_else(|| {
+                CliError::usage(
+                    "specify the repository's password with --password-file, or set YUNBASE_BACKUP_PASSWORD",
+                )
+            })?,
         })
     }
 }
@@ -139,35 +128,17 @@ impl HistoryArgs {
         let listed = yunbase_backup::list(repository, &repository.environments().await?).await?;
         // The end of the newest backup, by cluster and environment.
         let mut clusters = BTreeMap::<String, BTreeMap<String, i64>>::new();
-        for backup in listed
-            .backups
-            .into_iter()
-            .filter(|one| Some(one.cluster.as_str()) != own)
-        {
+        for backup in listed.backups.into_iter().filter(|one| Some(one.cluster.as_str()) != own) {
             let info = backup.info.unwrap_or_default();
-            clusters
-                .entry(backup.cluster)
-                .or_default()
-                .insert(info.env, info.until_ms);
+            clusters.entry(backup.cluster).or_default().insert(info.env, info.until_ms);
         }
         let until = |ends: &BTreeMap<String, i64>| ends.values().copied().max().unwrap_or(0);
         let choices = clusters.iter().map(|(cluster, ends)| {
             let names: Vec<&str> = ends.keys().map(String::as_str).collect();
-            let remark = if *cluster == file.cluster {
-                "; the file was saved from it"
-            } else {
-                ""
-            };
-            format!(
-                "\n  cluster {cluster}, until {}: {}{remark}",
-                shown(until(ends)),
-                names.join(", ")
-            )
+            let remark = if *cluster == file.cluster { "; the file was saved from it" } else { "" };
+            format!("\n  cluster {cluster}, until {}: {}{remark}", shown(until(ends)), names.join(", "))
         });
-        let (choices, chosen) = (
-            choices.collect::<String>(),
-            self.cluster.as_ref().unwrap_or(&file.cluster),
-        );
+        let (choices, chosen) = (choices.collect::<String>(), self.cluster.as_ref().unwrap_or(&file.cluster));
         let Some(ends) = clusters.get(chosen) else {
             // Backups whose heads are damaged are not listed.
             if self.skip_damaged && !listed.damaged.is_empty() {
@@ -180,14 +151,8 @@ impl HistoryArgs {
         };
         // The file settles the choice only against clusters that had ended before it was saved.
         let settled_ms = file.saved_at_ms.min(until(ends));
-        if self.cluster.is_none()
-            && clusters
-                .iter()
-                .any(|(other, ends)| other != chosen && until(ends) > settled_ms)
-        {
-            let message = format!(
-                "the repository has several histories; choose one with --cluster:{choices}"
-            );
+        if self.cluster.is_none() && clusters.iter().any(|(other, ends)| other != chosen && until(ends) > settled_ms) {
+            let message = format!("the repository has several histories; choose one with --cluster:{choices}");
             return Err(CliError::new(Exit::Unsafe, message));
         }
         eprintln!("restore from cluster {chosen}:");
@@ -205,19 +170,13 @@ impl HistoryArgs {
         target: Arc<dyn Cluster>,
     ) -> Result<Everything, CliError> {
         let request = RunRestoreRequest {
-            restore: Some(StartRestoreRequest {
-                at_ms: self.at.unwrap_or(0),
-                ..Default::default()
-            }),
+            restore: Some(StartRestoreRequest { at_ms: self.at.unwrap_or(0), ..Default::default() }),
             cluster: cluster.to_owned(),
             skips_damaged: self.skip_damaged,
             ..Default::default()
         };
-        let mut everything =
-            Everything::prepare(repository, target, &request, &self.timeline).await?;
-        everything
-            .restores
-            .sort_by_key(Restore::source_created_at_ms);
+        let mut everything = Everything::prepare(repository, target, &request, &self.timeline).await?;
+        everything.restores.sort_by_key(Restore::source_created_at_ms);
         for (env, reason) in &everything.skipped {
             eprintln!("skip environment {env}: {reason}");
         }
@@ -239,10 +198,7 @@ impl HistoryArgs {
     pub fn options(&self, cluster: &str) -> String {
         let at = self.at.map(|at_ms| format!(" --at {}", shown(at_ms)));
         let timelines = self.timeline.iter().map(|id| format!(" --timeline {id}"));
-        std::iter::once(format!("--cluster {cluster}"))
-            .chain(at)
-            .chain(timelines)
-            .collect()
+        std::iter::once(format!("--cluster {cluster}")).chain(at).chain(timelines).collect()
     }
 }
 
@@ -254,19 +210,12 @@ pub struct NewCluster {
 
 impl NewCluster {
     /// Connects with a key for all environments.
-    pub async fn connect(
-        url: String,
-        secret_id: String,
-        secret_key: String,
-    ) -> Result<Self, CliError> {
+    pub async fn connect(url: String, secret_id: String, secret_key: String) -> Result<Self, CliError> {
         let target = Target {
             endpoints: vec![url],
             env: None,
             pids: Vec::new(),
-            credentials: Some(Credentials::SecretKey {
-                secret_id,
-                secret_key,
-            }),
+            credentials: Some(Credentials::SecretKey { secret_id, secret_key }),
             deadline: TIMEOUT,
         };
         let management = Management::of(&target).await?;
@@ -304,10 +253,7 @@ impl NewCluster {
     pub async fn allow_outside_calls(&self, env: &str, is_allowed: bool) -> Result<(), CliError> {
         let request = UpdatePolicyRequest {
             env: env.to_owned(),
-            set: vec![PolicyOverride {
-                name: OUTSIDE_CALLS.to_owned(),
-                value: is_allowed.to_string(),
-            }],
+            set: vec![PolicyOverride { name: OUTSIDE_CALLS.to_owned(), value: is_allowed.to_string() }],
             ..UpdatePolicyRequest::default()
         };
         self.management.update_policy(request).await.map(drop)
@@ -320,11 +266,7 @@ impl NewCluster {
 
     /// Revokes a key, if it exists.
     pub async fn revoke(&mut self, secret_id: String) -> Result<(), CliError> {
-        match self
-            .management
-            .delete_key(DeleteKeyRequest { secret_id })
-            .await
-        {
+        match self.management.delete_key(DeleteKeyRequest { secret_id }).await {
             Err(status) if status.code() != Code::NotFound => Err(status.into()),
             _ => Ok(()),
         }

@@ -34,10 +34,8 @@ impl Comparison {
     /// Takes an answer in; says whether all replicas were at one place.
     fn take(&mut self, answer: Vec<ReplicaDigest>) -> bool {
         for replica in answer.iter().filter(|replica| replica.problem.is_empty()) {
-            let (node, digest) = self
-                .seen
-                .entry(replica.applied)
-                .or_insert_with(|| (replica.node, replica.digest.clone()));
+            let (node, digest) =
+                self.seen.entry(replica.applied).or_insert_with(|| (replica.node, replica.digest.clone()));
             if *digest != replica.digest {
                 self.different.push(format!(
                     "nodes {node} and {} have different states of group {} at log index {}",
@@ -79,17 +77,12 @@ impl Comparison {
             .map(|replica| format!("node {}: {}", replica.node, replica.problem))
             .collect();
         let (group, reason) = match silent.is_empty() {
-            true => (
-                self.group,
-                "the replicas were at different log indexes".to_owned(),
-            ),
+            true => (self.group, "the replicas were at different log indexes".to_owned()),
             false => (self.group, silent.join(", ")),
         };
         Err(CliError::new(
             Exit::Unavailable,
-            format!(
-                "the replicas of group {group} could not be compared in {attempts} attempts: {reason}"
-            ),
+            format!("the replicas of group {group} could not be compared in {attempts} attempts: {reason}"),
         ))
     }
 }
@@ -113,10 +106,7 @@ pub(super) async fn compare(
     }
     let (mut rows, mut verdicts) = (Vec::new(), BTreeMap::new());
     for group in groups {
-        let mut comparison = Comparison {
-            group,
-            ..Comparison::default()
-        };
+        let mut comparison = Comparison { group, ..Comparison::default() };
         let mut is_settled = false;
         for attempt in 0..attempts {
             if attempt > 0 {

@@ -4,9 +4,7 @@ use serde_json::{Map, Value, json};
 use tonic::{Code, Response, Status};
 use yunbase_proto::function_rollbacks_client::FunctionRollbacksClient;
 use yunbase_proto::site_rollbacks_client::SiteRollbacksClient;
-use yunbase_proto::{
-    PlanFunctionRollbackRequest, PlanSiteRollbackRequest, RollbackDifference, RollbackPlan,
-};
+use yunbase_proto::{PlanFunctionRollbackRequest, PlanSiteRollbackRequest, RollbackDifference, RollbackPlan};
 
 use crate::connection::Connection;
 use crate::environment::Environment;
@@ -26,19 +24,14 @@ pub struct Plan {
 
 impl Plan {
     /// The plan for `function`, or for the site. `None` from a node of an earlier release.
-    pub async fn of(
-        target: &Environment,
-        function: Option<&str>,
-        to: Option<u64>,
-    ) -> Result<Option<Self>, CliError> {
+    pub async fn of(target: &Environment, function: Option<&str>, to: Option<u64>) -> Result<Option<Self>, CliError> {
         let connection = Connection::of(&target.cluster).await?;
         let (env, number) = (target.env.clone(), to.unwrap_or_default());
         let answer: Result<Response<RollbackPlan>, Status> = match function {
             Some(name) => {
                 let name = name.to_owned();
                 let request = PlanFunctionRollbackRequest { env, name, number };
-                let request =
-                    connection.signed("FunctionRollbacks/PlanFunctionRollback", request)?;
+                let request = connection.signed("FunctionRollbacks/PlanFunctionRollback", request)?;
                 let mut client = FunctionRollbacksClient::new(connection.channel());
                 client.plan_function_rollback(request).await
             }
@@ -69,11 +62,7 @@ impl Plan {
         let (plan, (live, number)) = (&self.plan, self.versions());
         let mut lines: Vec<String> = plan.changes.iter().map(change_line).collect();
         if plan.omitted_files > 0 {
-            lines.push(say!(
-                "and {} more files",
-                "以及另外 {} 个文件",
-                plan.omitted_files
-            ));
+            lines.push(say!("and {} more files", "以及另外 {} 个文件", plan.omitted_files));
         }
         if lines.is_empty() {
             lines.push(say!("nothing to change", "无需改动"));
@@ -101,12 +90,8 @@ impl Plan {
             };
         }
         // A printed command has no control characters, so it would set another value.
-        let mut values = plan
-            .kept_variables
-            .iter()
-            .filter_map(|one| one.target.as_ref());
-        if !plan.kept_variables.is_empty() && !values.any(|value| value.contains(char::is_control))
-        {
+        let mut values = plan.kept_variables.iter().filter_map(|one| one.target.as_ref());
+        if !plan.kept_variables.is_empty() && !values.any(|value| value.contains(char::is_control)) {
             print_note(say!(
                 "to restore these variables too, run:\n  {command}",
                 "如需一并恢复这些环境变量，请运行：\n  {command}"
@@ -128,21 +113,14 @@ impl Plan {
         result.insert("changes".to_owned(), listed(&self.plan.changes));
         match self.function.is_empty() {
             true => result.insert("omitted_files".to_owned(), self.plan.omitted_files.into()),
-            false => result.insert(
-                "kept_variables".to_owned(),
-                listed(&self.plan.kept_variables),
-            ),
+            false => result.insert("kept_variables".to_owned(), listed(&self.plan.kept_variables)),
         };
     }
 }
 
 /// Prints `plan` on standard error, and adds it to `result` unless that is a table. A rollback goes ahead without a plan, which
 /// may have failed for the same reason as the live version.
-pub fn report(
-    plan: Result<Option<Plan>, CliError>,
-    mut result: Printed,
-    output: OutputArgs,
-) -> Printed {
+pub fn report(plan: Result<Option<Plan>, CliError>, mut result: Printed, output: OutputArgs) -> Printed {
     match plan {
         Ok(Some(plan)) => {
             plan.print();
@@ -156,10 +134,7 @@ pub fn report(
             "this node's release cannot compare the versions; settings go back with the version",
             "该节点的版本无法对比两个版本；各项设置会随版本一起恢复"
         )),
-        Err(error) => print_warning(say!(
-            "cannot compare the versions: {error}",
-            "无法对比两个版本：{error}"
-        )),
+        Err(error) => print_warning(say!("cannot compare the versions: {error}", "无法对比两个版本：{error}")),
     }
     result
 }
@@ -175,17 +150,12 @@ fn change_line(change: &RollbackDifference) -> String {
         "file" => "文件",
         other => other,
     };
-    let item = format!(
-        "{} {}",
-        Language::of_messages().pick(kind, chinese),
-        change.name
-    );
+    let item = format!("{} {}", Language::of_messages().pick(kind, chinese), change.name);
     let item = item.trim_end();
     let line = match (&change.live, &change.target) {
-        (Some(live), Some(target)) => say!(
-            "change {item} from {live} to {target}",
-            "修改{item}：从 {live} 改为 {target}"
-        ),
+        (Some(live), Some(target)) => {
+            say!("change {item} from {live} to {target}", "修改{item}：从 {live} 改为 {target}")
+        }
         (None, Some(target)) => say!("add {item} {target}", "添加{item} {target}"),
         _ => say!("remove {item}", "移除{item}"),
     };

@@ -149,24 +149,15 @@ impl RulesCommand {
             }
             Verb::Set(args) => {
                 let access = args.access()?;
-                collection_of(&target, &args.collection)
-                    .await?
-                    .set_access(&access)
-                    .await?;
+                collection_of(&target, &args.collection).await?.set_access(&access).await?;
                 self.output.value(&ejson::to_json(access))
             }
             Verb::Test(args) => {
                 let attempt = args.prepare(&target).await?;
-                let verdict = test(
-                    &attempt.rules,
-                    attempt.asker(),
-                    attempt.trial(),
-                    &attempt.documents,
-                )
-                .await
-                .map_err(of_failure)?;
-                self.output
-                    .value(&json!({ "allowed": verdict.allowed, "reason": verdict.reason }))
+                let verdict = test(&attempt.rules, attempt.asker(), attempt.trial(), &attempt.documents)
+                    .await
+                    .map_err(of_failure)?;
+                self.output.value(&json!({ "allowed": verdict.allowed, "reason": verdict.reason }))
             }
             Verb::Explain(args) => {
                 let attempt = args.prepare(&target).await?;
@@ -182,21 +173,13 @@ pub async fn access_of(client: &Client, collection: &str) -> Result<Document, Cl
     let asked = client.collection::<Document>(collection).access().await;
     let access = match asked {
         // Files come to be with the first of them, and have rules before.
-        Err(error)
-            if collection == FILES && error.code() == ErrorCode::DatabaseCollectionNotExist =>
-        {
-            Document::new()
-        }
+        Err(error) if collection == FILES && error.code() == ErrorCode::DatabaseCollectionNotExist => Document::new(),
         asked => asked?,
     };
     if !access.is_empty() {
         return Ok(access);
     }
-    let mode = if collection == FILES {
-        "READONLY"
-    } else {
-        "PRIVATE"
-    };
+    let mode = if collection == FILES { "READONLY" } else { "PRIVATE" };
     Ok(doc! { "mode": mode })
 }
 
@@ -211,11 +194,7 @@ async fn denials(target: &Environment, limit: u32) -> Result<Vec<Document>, CliE
         let connecting = Management::connect(url, credentials.clone(), target.deadline());
         let answer = match connecting.await {
             Ok(mut node) => {
-                node.recent_denials(RecentDenialsRequest {
-                    env: target.env.clone(),
-                    count_max: limit,
-                })
-                .await?
+                node.recent_denials(RecentDenialsRequest { env: target.env.clone(), count_max: limit }).await?
             }
             Err(status) => {
                 eprintln!("no response from {url}: {}", status.message());
@@ -244,9 +223,8 @@ impl SetArgs {
         let rule = match (&self.rule, &self.file) {
             (Some(text), _) => Some(ejson::parse_document("--rule", text)?),
             (None, Some(path)) => {
-                let text = yunbase_base::text::read_file(path).map_err(|error| {
-                    CliError::failed(format!("cannot read {}: {error}", path.display()))
-                })?;
+                let text = yunbase_base::text::read_file(path)
+                    .map_err(|error| CliError::failed(format!("cannot read {}: {error}", path.display())))?;
                 Some(ejson::parse_document("the file", &text)?)
             }
             (None, None) => None,
@@ -292,9 +270,7 @@ struct Attempt {
 impl TrialArgs {
     async fn prepare(&self, target: &Environment) -> Result<Attempt, CliError> {
         let document = |name: &str, text: &Option<String>| {
-            text.as_ref()
-                .map(|text| raw(name, &ejson::parse_document(name, text)?))
-                .transpose()
+            text.as_ref().map(|text| raw(name, &ejson::parse_document(name, text)?)).transpose()
         };
         let client = target.connect().await?;
         let access = match &self.rule {
@@ -305,9 +281,7 @@ impl TrialArgs {
         };
         let now_ms = SystemTime::now()
             .duration_since(UNIX_EPOCH)
-            .map_or(0, |elapsed| {
-                i64::try_from(elapsed.as_millis()).unwrap_or(i64::MAX)
-            });
+            .map_or(0, |elapsed| i64::try_from(elapsed.as_millis()).unwrap_or(i64::MAX));
         Ok(Attempt {
             rules: parse_rules(&access)?,
             user: EndUser {
@@ -340,10 +314,7 @@ impl TrialArgs {
 
 impl Attempt {
     fn asker(&self) -> Principal<'_> {
-        Principal {
-            user: &self.user,
-            now_ms: self.now_ms,
-        }
+        Principal { user: &self.user, now_ms: self.now_ms }
     }
 
     fn trial(&self) -> Trial<'_> {
@@ -357,35 +328,20 @@ impl Attempt {
 
     async fn explain(&self) -> Result<Vec<Document>, CliError> {
         let Permission::When(expression) = self.rules.permission(self.action) else {
-            let verdict = test(&self.rules, self.asker(), self.trial(), &self.documents)
-                .await
-                .map_err(of_failure)?;
-            return Ok(vec![
-                doc! { "part": self.rules.mode(), "value": verdict.allowed, "why": verdict.reason },
-            ]);
+            let verdict = test(&self.rules, self.asker(), self.trial(), &self.documents).await.map_err(of_failure)?;
+            return Ok(vec![doc! { "part": self.rules.mode(), "value": verdict.allowed, "why": verdict.reason }]);
         };
-        let subjects: [(&str, Option<&RawDocument>); 2] = [
-            ("before", self.before.as_deref()),
-            ("after", self.after.as_deref()),
-        ];
+        let subjects: [(&str, Option<&RawDocument>); 2] =
+            [("before", self.before.as_deref()), ("after", self.after.as_deref())];
         let mut rows = Vec::new();
         for (name, document) in subjects {
             let Some(document) = document else { continue };
-            let parts = explain(
-                expression,
-                self.asker(),
-                self.trial(),
-                document,
-                &self.documents,
-            )
-            .await
-            .map_err(of_failure)?;
+            let parts =
+                explain(expression, self.asker(), self.trial(), document, &self.documents).await.map_err(of_failure)?;
             rows.extend(parts.into_iter().map(|part| row(name, part)));
         }
         if rows.is_empty() {
-            return Err(CliError::usage(
-                "specify the document to evaluate the rule against with --before or --after",
-            ));
+            return Err(CliError::usage("specify the document to evaluate the rule against with --before or --after"));
         }
         Ok(rows)
     }
@@ -401,10 +357,7 @@ fn row(name: &str, part: Part) -> Document {
     doc! { "document": name, "part": format!("{}{}", "  ".repeat(part.depth), part.text), "value": value }
 }
 
-#[allow(
-    clippy::needless_pass_by_value,
-    reason = "its shape is that of `map_err`"
-)]
+#[allow(clippy::needless_pass_by_value, reason = "its shape is that of `map_err`")]
 fn of_failure(failure: Failure) -> CliError {
     CliError::new(Exit::of_code(&failure.code), failure.to_string())
 }
@@ -430,9 +383,7 @@ impl Documents for ClusterDocuments {
                 .map_err(|error| failed(error.to_string()))?;
             found
                 .first()
-                .map(|document| {
-                    RawDocumentBuf::try_from(document).map_err(|error| failed(error.to_string()))
-                })
+                .map(|document| RawDocumentBuf::try_from(document).map_err(|error| failed(error.to_string())))
                 .transpose()
         })
     }

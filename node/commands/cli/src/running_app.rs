@@ -41,10 +41,7 @@ impl Page<'_> {
 
     fn times(&self, count: u32, last_at_ms: i64) -> String {
         let minutes = (self.now_ms - last_at_ms).max(0) / 60_000;
-        let times = text!(
-            " ({count}×, last {minutes} min ago)",
-            "（{count} 次，最近一次在 {minutes} 分钟前）"
-        );
+        let times = text!(" ({count}×, last {minutes} min ago)", "（{count} 次，最近一次在 {minutes} 分钟前）");
         times.get(self.language).to_owned()
     }
 
@@ -71,14 +68,9 @@ impl Report {
         let mut listed = connection.list_refusals(request).await?;
         // The entry of a collection says more than the refusals of its rules.
         let noted = listed.app.iter().flat_map(|app| &app.collections);
-        let noted = Vec::from_iter(
-            noted
-                .filter(|one| one.is_finding)
-                .map(|one| one.name.clone()),
-        );
+        let noted = Vec::from_iter(noted.filter(|one| one.is_finding).map(|one| one.name.clone()));
         listed.refusals.retain(|refusal| {
-            !matches!(refusal.fix.as_str(), "change_rules" | "change_file_rules")
-                || !noted.contains(&refusal.subject)
+            !matches!(refusal.fix.as_str(), "change_rules" | "change_file_rules") || !noted.contains(&refusal.subject)
         });
         Ok(Self { env, listed })
     }
@@ -92,44 +84,24 @@ impl Report {
     /// All edits that it offers.
     pub(crate) fn edits(&self) -> impl Iterator<Item = Edit> {
         let noted = self.listed.app.iter().flat_map(|app| &app.collections);
-        let of_rules = noted
-            .flat_map(|one| &one.alternatives)
-            .flat_map(|one| &one.edit);
-        let others = self
-            .listed
-            .refusals
-            .iter()
-            .flat_map(|refusal| &refusal.edits);
+        let of_rules = noted.flat_map(|one| &one.alternatives).flat_map(|one| &one.edit);
+        let others = self.listed.refusals.iter().flat_map(|refusal| &refusal.edits);
         of_rules.chain(others).filter_map(Edit::of)
     }
 
     /// `None` if there is nothing to say.
     pub(crate) fn text(&self, language: Language, project: Option<&Project>) -> Option<String> {
-        let page = Page {
-            env: &self.env,
-            language,
-            project,
-            now_ms: now_ms(),
-        };
+        let page = Page { env: &self.env, language, project, now_ms: now_ms() };
         let app = self.listed.app.clone().unwrap_or_default();
-        let (findings, questions): (Vec<_>, Vec<_>) =
-            app.collections.iter().partition(|one| one.is_finding);
-        let mut lines = Vec::from_iter(
-            findings
-                .into_iter()
-                .flat_map(|one| collections::lines(one, &page)),
-        );
+        let (findings, questions): (Vec<_>, Vec<_>) = app.collections.iter().partition(|one| one.is_finding);
+        let mut lines = Vec::from_iter(findings.into_iter().flat_map(|one| collections::lines(one, &page)));
         lines.extend(refusals::lines(&self.listed, &page));
         let intro = match (self.listed.app.is_some(), lines.is_empty()) {
             (false, _) => "/intro",
             (true, false) => "/app/intro",
             (true, true) => "/app/clean",
         };
-        lines.extend(
-            questions
-                .into_iter()
-                .flat_map(|one| collections::lines(one, &page)),
-        );
+        lines.extend(questions.into_iter().flat_map(|one| collections::lines(one, &page)));
         let mut coverage = Vec::new();
         for (key, names) in [
             ("untriedCollections", &app.untried_collections),
@@ -139,14 +111,9 @@ impl Report {
             ("oneUserFunctions", &app.one_user_functions),
         ] {
             let label = page.say(&format!("/app/{key}"), "");
-            coverage.extend(
-                (!names.is_empty()).then(|| format!("  {label}{}", printable(&names.join(", ")))),
-            );
+            coverage.extend((!names.is_empty()).then(|| format!("  {label}{}", printable(&names.join(", ")))));
         }
-        coverage.extend(
-            app.is_incomplete
-                .then(|| format!("  {}", page.say("/app/incomplete", ""))),
-        );
+        coverage.extend(app.is_incomplete.then(|| format!("  {}", page.say("/app/incomplete", ""))));
         lines.extend((!coverage.is_empty()).then(|| format!("\n{}", coverage.join("\n"))));
         if lines.is_empty() {
             return None;
@@ -159,11 +126,7 @@ impl Report {
             lines.push(silent.get(language).to_owned());
         }
         if self.edits().next().is_some() {
-            let how = if project.is_some() {
-                "/app/apply"
-            } else {
-                "/app/inProject"
-            };
+            let how = if project.is_some() { "/app/apply" } else { "/app/inProject" };
             lines.push(format!("\n  {}", page.say(how, "")));
         }
         Some(format!("{}\n{}\n", page.say(intro, ""), lines.join("\n")))
@@ -171,12 +134,7 @@ impl Report {
 
     /// The findings and questions, with the members of `doctor`'s other rows.
     pub(crate) fn rows(&self) -> Vec<Value> {
-        let page = Page {
-            env: &self.env,
-            language: Language::English,
-            project: None,
-            now_ms: 0,
-        };
+        let page = Page { env: &self.env, language: Language::English, project: None, now_ms: 0 };
         let noted = self.listed.app.iter().flat_map(|app| &app.collections);
         let refused = self.listed.refusals.iter().map(|refusal| {
             let (fix, subject) = (&refusal.fix, &refusal.subject);
@@ -186,17 +144,12 @@ impl Report {
                 "reason": refusal.reason, "edits": edits_json(&refusal.edits),
             })
         });
-        noted
-            .map(|one| collections::row(one, &page))
-            .chain(refused)
-            .collect()
+        noted.map(|one| collections::row(one, &page)).chain(refused).collect()
     }
 }
 
 fn edits_json<'a>(edits: impl IntoIterator<Item = &'a ProjectEdit>) -> Vec<Value> {
-    (edits.into_iter().filter_map(Edit::of))
-        .map(|edit| edit.to_json())
-        .collect()
+    edits.into_iter().filter_map(Edit::of).map(|edit| edit.to_json()).collect()
 }
 
 /// Replaces what could move the cursor, break the line or reverse the text.

@@ -42,10 +42,7 @@ pub(crate) fn note(policy: &Policy, functions: &[FunctionSharing], env: &str) ->
 pub async fn list(target: &Environment) -> Result<Vec<FunctionSharing>, CliError> {
     let connection = Connection::to(target.endpoints(), target.deadline(), target.credentials());
     let connection = connection.await?;
-    let request = ListSharingRequest {
-        env: target.env.clone(),
-        name: String::new(),
-    };
+    let request = ListSharingRequest { env: target.env.clone(), name: String::new() };
     let request = connection.signed("Workers/ListSharing", request)?;
     let mut client = WorkersClient::new(connection.channel());
     match client.list_sharing(request).await {

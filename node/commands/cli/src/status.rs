@@ -9,9 +9,7 @@ use std::time::Duration;
 use clap::Args;
 use console::style;
 use indicatif::{HumanBytes, HumanDuration};
-use yunbase_client::proto::{
-    AttacksStatus, ChunksStatus, FunctionsStatus, StatusRequest, StatusResponse,
-};
+use yunbase_client::proto::{AttacksStatus, ChunksStatus, FunctionsStatus, StatusRequest, StatusResponse};
 use yunbase_client::status::is_degraded;
 
 use self::jobs::Jobs;
@@ -142,8 +140,7 @@ fn functions_to_json(functions: &FunctionsStatus) -> serde_json::Value {
 
 fn attacks_to_json(attacks: &AttacksStatus) -> serde_json::Value {
     let succeeded = attacks.succeeded.iter();
-    let succeeded =
-        succeeded.map(|attack| serde_json::json!({ "name": attack.name, "detail": attack.detail }));
+    let succeeded = succeeded.map(|attack| serde_json::json!({ "name": attack.name, "detail": attack.detail }));
     serde_json::json!({
         "tried": attacks.tried, "stopped": attacks.stopped,
         "succeeded": succeeded.collect::<Vec<_>>(), "problem": attacks.problem,
@@ -157,14 +154,10 @@ fn attacks_told(attacks: &AttacksStatus) -> Vec<String> {
     }
     let tried = attacks.tried;
     if attacks.succeeded.is_empty() {
-        return vec![format!(
-            "sandbox self-test: {tried} attacks tried, all blocked"
-        )];
+        return vec![format!("sandbox self-test: {tried} attacks tried, all blocked")];
     }
-    let mut told = vec![format!(
-        "sandbox self-test: {tried} attacks tried, {} blocked; these succeeded:",
-        attacks.stopped
-    )];
+    let mut told =
+        vec![format!("sandbox self-test: {tried} attacks tried, {} blocked; these succeeded:", attacks.stopped)];
     let succeeded = attacks.succeeded.iter();
     told.extend(succeeded.map(|attack| format!("  {}: {}", attack.name, attack.detail)));
     told
@@ -172,14 +165,8 @@ fn attacks_told(attacks: &AttacksStatus) -> Vec<String> {
 
 /// Nothing where no function has been needed yet.
 fn print_functions(status: &StatusResponse) {
-    let told = |functions: &&FunctionsStatus| {
-        !functions.isolation.is_empty() || !functions.problem.is_empty()
-    };
-    if !status
-        .nodes
-        .iter()
-        .any(|node| node.functions.as_ref().is_some_and(|f| told(&f)))
-    {
+    let told = |functions: &&FunctionsStatus| !functions.isolation.is_empty() || !functions.problem.is_empty();
+    if !status.nodes.iter().any(|node| node.functions.as_ref().is_some_and(|f| told(&f))) {
         return;
     }
     line(format_args!(
@@ -196,12 +183,7 @@ fn print_functions(status: &StatusResponse) {
         };
         line(format_args!(
             "{:<5} {:<12} {:>9} {:>9} {:>8} {:>8}",
-            node.id,
-            isolation,
-            functions.prewarmed,
-            functions.assigned,
-            functions.running,
-            functions.waiting
+            node.id, isolation, functions.prewarmed, functions.assigned, functions.running, functions.waiting
         ));
         if !functions.problem.is_empty() {
             line(format_args!("      {}", functions.problem));
@@ -260,10 +242,7 @@ fn print_table(status: &StatusResponse) {
         (false, _) => style(&status.sentence).red(),
     };
     line(format_args!("{sentence}\n"));
-    line(format_args!(
-        "{:<5} {:<22} {:<13} {:>10} {:>10} {:>7}",
-        "NODE", "HTTP", "STATE", "UPTIME", "MEMORY", "LEADS"
-    ));
+    line(format_args!("{:<5} {:<22} {:<13} {:>10} {:>10} {:>7}", "NODE", "HTTP", "STATE", "UPTIME", "MEMORY", "LEADS"));
     for node in &status.nodes {
         let state = match (node.reachable, node.leaving) {
             (true, false) => "up",
@@ -299,11 +278,7 @@ fn print_groups(status: &StatusResponse) {
         "GROUP", "LEADER", "TERM", "COMMITTED", "REPLICAS (lag)"
     ));
     for group in &status.groups {
-        let leader = if group.leader == 0 {
-            "none".to_owned()
-        } else {
-            group.leader.to_string()
-        };
+        let leader = if group.leader == 0 { "none".to_owned() } else { group.leader.to_string() };
         let replicas: Vec<String> = group
             .replicas
             .iter()
@@ -336,32 +311,13 @@ mod tests {
 
     #[test]
     fn attacks_take_one_line_unless_some_succeed() {
-        let mut attacks = AttacksStatus {
-            tried: 27,
-            stopped: 27,
-            ..AttacksStatus::default()
-        };
-        assert_eq!(
-            attacks_told(&attacks),
-            ["sandbox self-test: 27 attacks tried, all blocked"]
-        );
+        let mut attacks = AttacksStatus { tried: 27, stopped: 27, ..AttacksStatus::default() };
+        assert_eq!(attacks_told(&attacks), ["sandbox self-test: 27 attacks tried, all blocked"]);
         attacks.stopped = 26;
-        attacks.succeeded.push(SucceededAttack {
-            name: "signal the node".into(),
-            detail: "done".into(),
-        });
-        let told = [
-            "sandbox self-test: 27 attacks tried, 26 blocked; these succeeded:",
-            "  signal the node: done",
-        ];
+        attacks.succeeded.push(SucceededAttack { name: "signal the node".into(), detail: "done".into() });
+        let told = ["sandbox self-test: 27 attacks tried, 26 blocked; these succeeded:", "  signal the node: done"];
         assert_eq!(attacks_told(&attacks), told);
-        let not_tried = AttacksStatus {
-            problem: "no room".into(),
-            ..AttacksStatus::default()
-        };
-        assert_eq!(
-            attacks_told(&not_tried),
-            ["sandbox self-test: not run, no room"]
-        );
+        let not_tried = AttacksStatus { problem: "no room".into(), ..AttacksStatus::default() };
+        assert_eq!(attacks_told(&not_tried), ["sandbox self-test: not run, no room"]);
     }
 }

@@ -124,10 +124,7 @@ struct Outcome {
 impl Outcome {
     /// All is well.
     fn of(printed: Printed) -> Self {
-        Self {
-            printed: Some(printed),
-            verdict: Ok(()),
-        }
+        Self { printed: Some(printed), verdict: Ok(()) }
     }
 }
 
@@ -139,10 +136,7 @@ struct Session {
 
 impl Session {
     /// Finds the environment that `places` name, or the flags.
-    async fn of<'a>(
-        target: &EnvironmentArgs,
-        places: impl IntoIterator<Item = &'a Remote>,
-    ) -> Result<Self, CliError> {
+    async fn of<'a>(target: &EnvironmentArgs, places: impl IntoIterator<Item = &'a Remote>) -> Result<Self, CliError> {
         let named = environment_of(places)?;
         let target = Box::pin(target.resolve_for_ids(named)).await?;
         target.cluster.require_credentials()?;

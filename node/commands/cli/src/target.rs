@@ -62,10 +62,7 @@ impl TargetArgs {
             return Ok(target);
         }
         let token = stored(&target, self.operator.as_deref())?;
-        Ok(Target {
-            credentials: token.or(target.credentials),
-            ..target
-        })
+        Ok(Target { credentials: token.or(target.credentials), ..target })
     }
 
     /// The signed-in operator whom a command would run as, if no option names the credentials.
@@ -88,28 +85,13 @@ impl TargetArgs {
         let deadline = Duration::from_secs(self.timeout);
         let named = self.target.as_deref().unwrap_or(DEV_DIRECTORY);
         let given = self.secret_id.clone().zip(secret_key);
-        let given = given.map(|(secret_id, secret_key)| Credentials::SecretKey {
-            secret_id,
-            secret_key,
-        });
+        let given = given.map(|(secret_id, secret_key)| Credentials::SecretKey { secret_id, secret_key });
         if named.starts_with("http://") || named.starts_with("https://") {
-            let endpoints = named
-                .split(',')
-                .map(|url| url.trim().to_owned())
-                .filter(|url| !url.is_empty())
-                .collect();
-            return Ok(Target {
-                endpoints,
-                env: None,
-                pids: Vec::new(),
-                credentials: given,
-                deadline,
-            });
+            let endpoints = named.split(',').map(|url| url.trim().to_owned()).filter(|url| !url.is_empty()).collect();
+            return Ok(Target { endpoints, env: None, pids: Vec::new(), credentials: given, deadline });
         }
         let folder = PathBuf::from(named);
-        let has_port = named
-            .rsplit_once(':')
-            .is_some_and(|(_, port)| port.parse::<u16>().is_ok());
+        let has_port = named.rsplit_once(':').is_some_and(|(_, port)| port.parse::<u16>().is_ok());
         if has_port && !holds_dev_json(&folder) {
             let message = say!(
                 "--target {named} is neither a directory nor a URL; use --target http://{named}",
@@ -131,10 +113,8 @@ impl TargetArgs {
             endpoints: dev.http,
             env: Some(dev.env),
             pids: dev.nodes.iter().map(|node| node.pid).collect(),
-            credentials: given.or(Some(Credentials::SecretKey {
-                secret_id: dev.secret_id,
-                secret_key: dev.secret_key,
-            })),
+            credentials: given
+                .or(Some(Credentials::SecretKey { secret_id: dev.secret_id, secret_key: dev.secret_key })),
             deadline,
         })
     }
@@ -171,12 +151,8 @@ fn read_secret_key() -> Result<Option<String>, CliError> {
     let (None, Some(path)) = (&direct, std::env::var_os("YUNBASE_SECRET_KEY_FILE")) else {
         return Ok(direct);
     };
-    let secret = crate::read_key(Path::new(&path)).map_err(|error| {
-        CliError::usage(format!(
-            "cannot read YUNBASE_SECRET_KEY_FILE {}: {error}",
-            path.display()
-        ))
-    })?;
+    let secret = crate::read_key(Path::new(&path))
+        .map_err(|error| CliError::usage(format!("cannot read YUNBASE_SECRET_KEY_FILE {}: {error}", path.display())))?;
     if !Path::new(&path).is_file() {
         PIPED.get_or_init(|| secret.clone());
     }
@@ -192,12 +168,7 @@ mod tests {
     use super::*;
 
     fn args(target: &str) -> TargetArgs {
-        TargetArgs {
-            target: Some(target.into()),
-            secret_id: Some("id".into()),
-            operator: None,
-            timeout: 5,
-        }
+        TargetArgs { target: Some(target.into()), secret_id: Some("id".into()), operator: None, timeout: 5 }
     }
 
     #[test]
@@ -207,9 +178,7 @@ mod tests {
         let error = target.require_credentials().unwrap_err();
         assert_eq!(error.exit, Exit::Auth);
         assert!(error.message.contains("YUNBASE_SECRET_KEY"));
-        let target = args("http://a:1")
-            .resolve_with(Some("hush".into()))
-            .unwrap();
+        let target = args("http://a:1").resolve_with(Some("hush".into())).unwrap();
         assert!(target.require_credentials().is_ok());
         assert!(!format!("{target:?}").contains("hush"));
     }

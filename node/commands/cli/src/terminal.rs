@@ -12,15 +12,9 @@ pub(crate) fn confirm(english: &str, chinese: &str, default: bool) -> Option<boo
         return None;
     }
     let choices = if default { "Y/n" } else { "y/N" };
-    eprint!(
-        "{} [{choices}] ",
-        Language::current().pick(english, chinese)
-    );
+    eprint!("{} [{choices}] ", Language::current().pick(english, chinese));
     let mut line = String::new();
-    let read = io::stdin()
-        .lock()
-        .take(ANSWER_BYTES_MAX)
-        .read_line(&mut line);
+    let read = io::stdin().lock().take(ANSWER_BYTES_MAX).read_line(&mut line);
     Some(match line.trim().to_lowercase().as_str() {
         "" => default && read.is_ok_and(|bytes| bytes > 0),
         answer => ["y", "yes", "是"].contains(&answer),

@@ -75,14 +75,8 @@ impl TraceCommand {
     }
 
     async fn list(&self, target: &Environment) -> Result<(), CliError> {
-        let request = ListFailedRequestsRequest {
-            env: target.env.clone(),
-            limit: self.limit,
-        };
-        let listed = Connection::of(&target.cluster)
-            .await?
-            .list_failed_requests(request)
-            .await?;
+        let request = ListFailedRequestsRequest { env: target.env.clone(), limit: self.limit };
+        let listed = Connection::of(&target.cluster).await?.list_failed_requests(request).await?;
         note_silent(&listed.silent_nodes);
         let row = |span: &Span| match self.output.format() {
             Format::Table => json!({
@@ -91,20 +85,15 @@ impl TraceCommand {
             }),
             Format::Json | Format::Jsonl => span_json(span, &target.env),
         };
-        self.output
-            .printed(Printed::Rows(listed.spans.iter().map(row).collect()))
+        self.output.printed(Printed::Rows(listed.spans.iter().map(row).collect()))
     }
 }
 
 pub(crate) async fn fetch(target: &Environment, id: &str) -> Result<Trace, CliError> {
     let connection = Connection::of(&target.cluster).await?;
-    let message = GetTraceRequest {
-        env: target.env.clone(),
-        request_id: id.to_owned(),
-    };
+    let message = GetTraceRequest { env: target.env.clone(), request_id: id.to_owned() };
     let request = connection.signed("Traces/GetTrace", message)?;
-    let mut client =
-        TracesClient::new(connection.channel()).max_decoding_message_size(RESPONSE_BYTES_MAX);
+    let mut client = TracesClient::new(connection.channel()).max_decoding_message_size(RESPONSE_BYTES_MAX);
     let trace = client.get_trace(request).await?.into_inner();
     note_silent(&trace.silent_nodes);
     Ok(trace)
@@ -120,9 +109,7 @@ fn note_silent(nodes: &[u64]) {
 }
 
 fn caller(span: &Span) -> String {
-    let mut text = format!("{} {}", span.caller_kind, span.caller)
-        .trim()
-        .to_owned();
+    let mut text = format!("{} {}", span.caller_kind, span.caller).trim().to_owned();
     if !span.login_type.is_empty() {
         // Rules see this value for every user, but functions get it as `OPENID` only after a WeChat sign-in.
         let is_wechat = span.login_type == LoginType::Wechat.as_str();
@@ -138,24 +125,13 @@ pub(crate) fn text(trace: &Trace, env: &str) -> String {
     let (mut lines, mut depths) = (Vec::new(), HashMap::<&str, usize>::new());
     let mut calls: Vec<&FunctionLogEntry> = trace.calls.iter().collect();
     for span in &trace.spans {
-        let depth = depths
-            .get(span.parent_id.as_str())
-            .map_or(0, |depth| depth + 1);
+        let depth = depths.get(span.parent_id.as_str()).map_or(0, |depth| depth + 1);
         if !span.call_id.is_empty() {
             depths.insert(&span.call_id, depth);
         }
         let indent = "    ".repeat(depth);
-        let outcome = if span.code.is_empty() {
-            "ok"
-        } else {
-            &span.code
-        };
-        let head = format!(
-            "{} {} {outcome} {:.1} ms",
-            span.action,
-            span.target,
-            span.took_us as f64 / 1000.0
-        );
+        let outcome = if span.code.is_empty() { "ok" } else { &span.code };
+        let head = format!("{} {} {outcome} {:.1} ms", span.action, span.target, span.took_us as f64 / 1000.0);
         lines.push(format!("{indent}{}", plain(&head)));
         let mut detail = |name: &str, text: &str| {
             if !text.is_empty() {
@@ -166,23 +142,13 @@ pub(crate) fn text(trace: &Trace, env: &str) -> String {
         if depth == 0 {
             detail(
                 language.pick("request", "请求"),
-                &say!(
-                    "{} at {} on node {}",
-                    "{}，{}，节点 {}",
-                    span.request_id,
-                    local(span.started_at_ms),
-                    span.node
-                ),
+                &say!("{} at {} on node {}", "{}，{}，节点 {}", span.request_id, local(span.started_at_ms), span.node),
             );
             detail(language.pick("caller", "调用方"), &caller(span));
         }
         detail(language.pick("event", "入参"), &span.event);
-        for call in calls.extract_if(.., |call| {
-            call.request_id == span.call_id && call.function == span.target
-        }) {
-            call.lines
-                .iter()
-                .for_each(|line| detail(&line.level, &line.text));
+        for call in calls.extract_if(.., |call| call.request_id == span.call_id && call.function == span.target) {
+            call.lines.iter().for_each(|line| detail(&line.level, &line.text));
         }
         detail(language.pick("result", "返回值"), &span.result);
         // The message of this code is whatever the function threw.
@@ -198,25 +164,12 @@ pub(crate) fn text(trace: &Trace, env: &str) -> String {
     }
     // Their spans have expired.
     for call in calls {
-        let head = format!(
-            "function {} {} at {}",
-            call.function,
-            call.outcome,
-            local(call.started_at_ms)
-        );
+        let head = format!("function {} {} at {}", call.function, call.outcome, local(call.started_at_ms));
         lines.push(plain(&format!("{head} {}", call.message)));
-        lines.extend(
-            call.lines
-                .iter()
-                .map(|line| format!("  {:<7} {}", line.level, plain(&line.text))),
-        );
+        lines.extend(call.lines.iter().map(|line| format!("  {:<7} {}", line.level, plain(&line.text))));
     }
     if trace.omitted > 0 {
-        lines.push(say!(
-            "… and {} more requests",
-            "…另有 {} 个请求",
-            trace.omitted
-        ));
+        lines.push(say!("… and {} more requests", "…另有 {} 个请求", trace.omitted));
     }
     lines.join("\n")
 }
@@ -237,8 +190,7 @@ fn span_json(span: &Span, env: &str) -> Value {
 
 fn trace_json(trace: &Trace, env: &str) -> Value {
     let call = |call: &FunctionLogEntry| {
-        let lines =
-            (call.lines.iter()).map(|line| json!({ "level": line.level, "text": line.text }));
+        let lines = call.lines.iter().map(|line| json!({ "level": line.level, "text": line.text }));
         json!({
             "call_id": call.request_id, "function": call.function, "version": call.number, "outcome": call.outcome,
             "message": call.message, "lines": lines.collect::<Vec<_>>(),
@@ -258,12 +210,7 @@ mod tests {
     #[test]
     fn only_a_wechat_sign_in_is_shown_with_an_openid() {
         let shown = |login_type: &str| {
-            caller(&Span {
-                caller: "u1".into(),
-                openid: "o1".into(),
-                login_type: login_type.into(),
-                ..Span::default()
-            })
+            caller(&Span { caller: "u1".into(), openid: "o1".into(), login_type: login_type.into(), ..Span::default() })
         };
         assert_eq!(shown("WECHAT"), "u1 (WECHAT, openid o1)");
         assert_eq!(shown("USERNAME"), "u1 (USERNAME, auth.openid o1)");
@@ -277,17 +224,8 @@ mod tests {
             fix: "create_collection".into(),
             ..Span::default()
         };
-        let text = text(
-            &Trace {
-                spans: vec![span],
-                ..Trace::default()
-            },
-            "shop",
-        );
-        assert!(
-            text.ends_with("yunbase db collection create NAME --env shop"),
-            "{text}"
-        );
+        let text = text(&Trace { spans: vec![span], ..Trace::default() }, "shop");
+        assert!(text.ends_with("yunbase db collection create NAME --env shop"), "{text}");
         assert!(!text.contains('\u{1b}'), "{text}");
     }
 }

@@ -34,18 +34,11 @@ pub(crate) struct RunArgs {
 }
 
 impl RunArgs {
-    pub(crate) async fn run(
-        self,
-        target: &Environment,
-        output: OutputArgs,
-        dry_run: bool,
-    ) -> Result<(), CliError> {
+    pub(crate) async fn run(self, target: &Environment, output: OutputArgs, dry_run: bool) -> Result<(), CliError> {
         let mut script = self.script;
         if script == "-" {
             let read = yunbase_base::text::read(std::io::stdin(), SCRIPT_BYTES_MAX);
-            script = read.map_err(|error| {
-                CliError::failed(format!("cannot read standard input: {error}"))
-            })?;
+            script = read.map_err(|error| CliError::failed(format!("cannot read standard input: {error}")))?;
         }
         let connection = Connection::of(&target.cluster).await?;
         let send = async |dry_run| {
@@ -59,27 +52,20 @@ impl RunArgs {
             let response = client(&connection).run_script(request).await?.into_inner();
             match response.code.is_empty() {
                 true => Ok(response),
-                false => Err(failed(
-                    &response.code,
-                    &response.message,
-                    &response.request_id,
-                )),
+                false => Err(failed(&response.code, &response.message, &response.request_id)),
             }
         };
         let mut response = send(dry_run || !self.yes).await?;
         if response.is_change && !dry_run && !self.yes {
             if response.matched > 1 && response.action != "add" {
-                let message = format!(
-                    "the statement touches up to {} documents; add --yes to run it",
-                    response.matched
-                );
+                let message =
+                    format!("the statement touches up to {} documents; add --yes to run it", response.matched);
                 return Err(CliError::new(Exit::Unsafe, message));
             }
             response = send(false).await?;
         }
         let parsed = |texts: &[String]| -> Vec<Value> {
-            let parse =
-                |text: &String| serde_json::from_str(text).unwrap_or_else(|_| text.as_str().into());
+            let parse = |text: &String| serde_json::from_str(text).unwrap_or_else(|_| text.as_str().into());
             texts.iter().map(parse).collect()
         };
         output.printed(match response.action.as_str() {
@@ -91,36 +77,21 @@ impl RunArgs {
                 Printed::Rows(parsed(&response.documents))
             }
             action if dry_run => Printed::Value(json!({ "would": action, "documents_at_most": response.matched })),
-            _ => Printed::Value(json!({ "matched": response.matched, "changed": response.changed, "ids": parsed(&response.ids) })),
+            _ => Printed::Value(
+                json!({ "matched": response.matched, "changed": response.changed, "ids": parsed(&response.ids) }),
+            ),
         })
     }
 }
 
 /// Calls a function as an end user, prints its trace to standard error, and returns its result.
-pub async fn call_as_user(
-    target: &Environment,
-    function: &str,
-    event: String,
-    user: &str,
-) -> Result<String, CliError> {
+pub async fn call_as_user(target: &Environment, function: &str, event: String, user: &str) -> Result<String, CliError> {
     let timeout = target.deadline() + Duration::from_secs(TIMEOUT_S_MAX.into());
-    let connection = Connection::to(
-        target.endpoints(),
-        timeout,
-        Some(target.cluster.require_credentials()?),
-    )
-    .await?;
-    let message = CallAsUserRequest {
-        env: target.env.clone(),
-        function: function.to_owned(),
-        event,
-        user: user.to_owned(),
-    };
+    let connection = Connection::to(target.endpoints(), timeout, Some(target.cluster.require_credentials()?)).await?;
+    let message =
+        CallAsUserRequest { env: target.env.clone(), function: function.to_owned(), event, user: user.to_owned() };
     let request = connection.signed("Trials/CallAsUser", message)?;
-    let response = client(&connection)
-        .call_as_user(request)
-        .await?
-        .into_inner();
+    let response = client(&connection).call_as_user(request).await?.into_inner();
     match trace::fetch(target, &response.request_id).await {
         Ok(trace) if trace.spans.is_empty() => {}
         Ok(trace) => eprintln!("{}", trace::text(&trace, &target.env)),
@@ -128,11 +99,7 @@ pub async fn call_as_user(
     }
     match response.code.is_empty() {
         true => Ok(response.result),
-        false => Err(failed(
-            &response.code,
-            &response.message,
-            &response.request_id,
-        )),
+        false => Err(failed(&response.code, &response.message, &response.request_id)),
     }
 }
 
@@ -141,8 +108,5 @@ fn client(connection: &Connection) -> TrialsClient<tonic::transport::Channel> {
 }
 
 fn failed(code: &str, message: &str, request_id: &str) -> CliError {
-    CliError::new(
-        Exit::of_code(code),
-        format!("{code}: {} (request {request_id})", plain(message)),
-    )
+    CliError::new(Exit::of_code(code), format!("{code}: {} (request {request_id})", plain(message)))
 }

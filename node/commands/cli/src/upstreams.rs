@@ -9,8 +9,8 @@ use yunbase_base::policy::{UNLIMITED, names};
 use yunbase_client::proto::GetPolicyRequest;
 use yunbase_client::proto::policies_client::PoliciesClient;
 use yunbase_proto::{
-    AiModel, AiProvider, AiUsage, GetAiUsageRequest, ListAiProvidersRequest, ListServicesRequest,
-    OutsideService, RemoveUpstreamRequest, SetAiProviderRequest, SetServiceRequest,
+    AiModel, AiProvider, AiUsage, GetAiUsageRequest, ListAiProvidersRequest, ListServicesRequest, OutsideService,
+    RemoveUpstreamRequest, SetAiProviderRequest, SetServiceRequest,
 };
 
 use crate::connection::Connection;
@@ -30,15 +30,11 @@ struct Shared {
 }
 
 impl Shared {
-    async fn run(
-        self,
-        work: impl AsyncFnOnce(&mut Connection, String) -> Result<Printed, CliError>,
-    ) -> Exit {
+    async fn run(self, work: impl AsyncFnOnce(&mut Connection, String) -> Result<Printed, CliError>) -> Exit {
         let outcome = async {
             let target = self.environment.resolve()?;
             let mut connection = Connection::of(&target.cluster).await?;
-            self.output
-                .printed(work(&mut connection, target.env).await?)
+            self.output.printed(work(&mut connection, target.env).await?)
         };
         conclude(outcome.await)
     }
@@ -54,11 +50,7 @@ struct RemoveArgs {
 
 impl RemoveArgs {
     fn request(&self, env: String) -> RemoveUpstreamRequest {
-        RemoveUpstreamRequest {
-            env,
-            name: self.name.clone(),
-            dry_run: self.change.dry_run,
-        }
+        RemoveUpstreamRequest { env, name: self.name.clone(), dry_run: self.change.dry_run }
     }
 
     fn done(&self, kind: &str) -> Printed {
@@ -102,32 +94,16 @@ enum ServiceVerb {
 impl ServiceCommand {
     pub(crate) async fn run(self) -> Exit {
         let Self { shared, verb } = self;
-        shared
-            .run(async |connection, env| verb.run(connection, env).await)
-            .await
+        shared.run(async |connection, env| verb.run(connection, env).await).await
     }
 }
 
 impl ServiceVerb {
     async fn run(self, connection: &mut Connection, env: String) -> Result<Printed, CliError> {
         match self {
-            Self::Set {
-                name,
-                url,
-                idle_timeout,
-                change,
-            } => {
-                let service = Some(OutsideService {
-                    name,
-                    url,
-                    timeout_s: idle_timeout,
-                    updated_at_ms: 0,
-                });
-                let request = SetServiceRequest {
-                    env,
-                    service,
-                    dry_run: change.dry_run,
-                };
+            Self::Set { name, url, idle_timeout, change } => {
+                let service = Some(OutsideService { name, url, timeout_s: idle_timeout, updated_at_ms: 0 });
+                let request = SetServiceRequest { env, service, dry_run: change.dry_run };
                 let service = connection.set_service(request).await?;
                 Ok(match change.dry_run {
                     true => would(format!("set the service {}", service.name)),
@@ -135,13 +111,8 @@ impl ServiceVerb {
                 })
             }
             Self::List => {
-                let services = connection
-                    .list_services(ListServicesRequest { env })
-                    .await?
-                    .services;
-                Ok(Printed::Rows(
-                    services.iter().map(service_to_json).collect(),
-                ))
+                let services = connection.list_services(ListServicesRequest { env }).await?.services;
+                Ok(Printed::Rows(services.iter().map(service_to_json).collect()))
             }
             Self::Remove(args) => {
                 connection.remove_service(args.request(env)).await?;
@@ -153,15 +124,8 @@ impl ServiceVerb {
 
 /// The names of the services, or none if they cannot be listed.
 pub(crate) async fn service_names(target: &Environment) -> BTreeSet<String> {
-    let request = ListServicesRequest {
-        env: target.env.clone(),
-    };
-    let listed = async {
-        Connection::of(&target.cluster)
-            .await?
-            .list_services(request)
-            .await
-    };
+    let request = ListServicesRequest { env: target.env.clone() };
+    let listed = async { Connection::of(&target.cluster).await?.list_services(request).await };
     let services = listed.await.unwrap_or_default().services;
     services.into_iter().map(|service| service.name).collect()
 }
@@ -240,18 +204,13 @@ fn parse_model(text: &str) -> Result<AiModel, &'static str> {
         return Err("expected NAME or NAME=MODEL; repeat --model for each model");
     }
     let (name, upstream) = text.split_once('=').unwrap_or((text, ""));
-    Ok(AiModel {
-        name: name.to_owned(),
-        upstream: upstream.to_owned(),
-    })
+    Ok(AiModel { name: name.to_owned(), upstream: upstream.to_owned() })
 }
 
 impl AiCommand {
     pub(crate) async fn run(self) -> Exit {
         let Self { shared, verb } = self;
-        shared
-            .run(async |connection, env| verb.run(connection, env).await)
-            .await
+        shared.run(async |connection, env| verb.run(connection, env).await).await
     }
 }
 
@@ -260,27 +219,16 @@ impl AiVerb {
         match self {
             Self::Set(args) => args.run(connection, env).await,
             Self::List => {
-                let providers = connection
-                    .list_ai_providers(ListAiProvidersRequest { env })
-                    .await?
-                    .providers;
-                Ok(Printed::Rows(
-                    providers.iter().map(provider_to_json).collect(),
-                ))
+                let providers = connection.list_ai_providers(ListAiProvidersRequest { env }).await?.providers;
+                Ok(Printed::Rows(providers.iter().map(provider_to_json).collect()))
             }
             Self::Remove(args) => {
                 connection.remove_ai_provider(args.request(env)).await?;
                 Ok(args.done("AI provider"))
             }
             Self::Usage { days, users } => {
-                let usage = connection
-                    .get_ai_usage(GetAiUsageRequest { env, days })
-                    .await?;
-                let (rows, subject) = if users {
-                    (usage.users, "user")
-                } else {
-                    (usage.models, "model")
-                };
+                let usage = connection.get_ai_usage(GetAiUsageRequest { env, days }).await?;
+                let (rows, subject) = if users { (usage.users, "user") } else { (usage.models, "model") };
                 let row = |row: &AiUsage| {
                     json!({
                         "day": row.day, subject: row.subject, "requests": row.requests,
@@ -296,17 +244,11 @@ impl AiVerb {
 impl SetArgs {
     async fn run(self, connection: &mut Connection, env: String) -> Result<Printed, CliError> {
         let list = ListAiProvidersRequest { env: env.clone() };
-        let mut stored = connection
-            .list_ai_providers(list)
-            .await?
-            .providers
-            .into_iter();
+        let mut stored = connection.list_ai_providers(list).await?.providers.into_iter();
         let stored = stored.find(|provider| provider.name == self.provider);
         if stored.is_none() && self.base_url.is_none() {
             let name = &self.provider;
-            return Err(CliError::usage(format!(
-                "there is no AI provider `{name}` yet; give its --base-url"
-            )));
+            return Err(CliError::usage(format!("there is no AI provider `{name}` yet; give its --base-url")));
         }
         let stored = stored.unwrap_or_default();
         let keeps_models = self.model.is_empty() && !self.all_models;
@@ -314,11 +256,7 @@ impl SetArgs {
         let provider = AiProvider {
             name: self.provider,
             base_url: self.base_url.unwrap_or(stored.base_url),
-            models: if keeps_models {
-                stored.models
-            } else {
-                self.model
-            },
+            models: if keeps_models { stored.models } else { self.model },
             rule: self.rule.unwrap_or(stored.rule),
             max_tokens: self.max_tokens.unwrap_or(stored.max_tokens),
             max_tokens_member: self.max_tokens_member,
@@ -329,26 +267,13 @@ impl SetArgs {
         let request = SetAiProviderRequest {
             env: env.clone(),
             provider: Some(provider),
-            key: self
-                .key_file
-                .as_deref()
-                .map(secret::read)
-                .transpose()?
-                .unwrap_or_default(),
+            key: self.key_file.as_deref().map(secret::read).transpose()?.unwrap_or_default(),
             dry_run: self.change.dry_run,
         };
         if sets_body {
             // A node of an earlier release would store the other settings and ignore these.
-            let trial = SetAiProviderRequest {
-                dry_run: true,
-                ..request.clone()
-            };
-            if connection
-                .set_ai_provider(trial)
-                .await?
-                .extra_body
-                .is_none()
-            {
+            let trial = SetAiProviderRequest { dry_run: true, ..request.clone() };
+            if connection.set_ai_provider(trial).await?.extra_body.is_none() {
                 return Err(CliError::usage(
                     "this cluster does not support --max-tokens-member and --extra-body; upgrade it first",
                 ));
@@ -359,9 +284,7 @@ impl SetArgs {
             print_note("apps may use every model of this provider; choose some with --model");
         }
         let request = connection.signed("Policies/GetPolicy", GetPolicyRequest { env })?;
-        let policy = PoliciesClient::new(connection.channel())
-            .get_policy(request)
-            .await;
+        let policy = PoliciesClient::new(connection.channel()).get_policy(request).await;
         let mut settings = policy.iter().flat_map(|policy| &policy.get_ref().settings);
         if settings.any(|one| one.name == names::ENV_TOKENS && one.value == UNLIMITED) {
             print_note(format_args!(
@@ -377,13 +300,10 @@ impl SetArgs {
 }
 
 fn provider_to_json(provider: &AiProvider) -> Value {
-    let models = provider
-        .models
-        .iter()
-        .map(|AiModel { name, upstream }| match name == upstream {
-            true => name.clone(),
-            false => format!("{name}={upstream}"),
-        });
+    let models = provider.models.iter().map(|AiModel { name, upstream }| match name == upstream {
+        true => name.clone(),
+        false => format!("{name}={upstream}"),
+    });
     json!({
         "name": provider.name, "base_url": provider.base_url, "has_key": provider.has_key, "models": models.collect::<Vec<_>>(),
         "rule": provider.rule, "max_tokens": provider.max_tokens, "idle_timeout": provider.timeout_s,

@@ -10,10 +10,9 @@ use std::process::Stdio;
 
 use clap::{ArgMatches, Args, FromArgMatches as _};
 use rmcp::model::{
-    CallToolRequestParams, CallToolResponse, CallToolResult, ContentBlock, Implementation,
-    ListResourcesResult, ListToolsResult, PaginatedRequestParams, ReadResourceRequestParams,
-    ReadResourceResponse, ReadResourceResult, Resource, ResourceContents, ServerCapabilities,
-    ServerConfig, ToolAnnotations,
+    CallToolRequestParams, CallToolResponse, CallToolResult, ContentBlock, Implementation, ListResourcesResult,
+    ListToolsResult, PaginatedRequestParams, ReadResourceRequestParams, ReadResourceResponse, ReadResourceResult,
+    Resource, ResourceContents, ServerCapabilities, ServerConfig, ToolAnnotations,
 };
 use rmcp::service::RequestContext;
 use rmcp::{ErrorData, RoleServer, ServerHandler, ServiceExt as _};
@@ -63,27 +62,15 @@ pub fn run_command(matches: &ArgMatches) -> Exit {
     let operator = command.and_then(|command| command.target.implied_operator());
     let server = Server {
         allow_writes: matches.get_flag("allow_writes"),
-        options: inherited
-            .chain(operator.map(|name| format!("--operator={name}")))
-            .collect(),
+        options: inherited.chain(operator.map(|name| format!("--operator={name}"))).collect(),
         commands: Semaphore::new(COMMANDS_MAX),
     };
-    let failed =
-        |error: &dyn std::fmt::Display| CliError::failed(format!("the MCP server failed: {error}"));
+    let failed = |error: &dyn std::fmt::Display| CliError::failed(format!("the MCP server failed: {error}"));
     let serving = async {
-        let running = server
-            .serve(rmcp::transport::stdio())
-            .await
-            .map_err(|error| failed(&error))?;
-        running
-            .waiting()
-            .await
-            .map(drop)
-            .map_err(|error| failed(&error))
+        let running = server.serve(rmcp::transport::stdio()).await.map_err(|error| failed(&error))?;
+        running.waiting().await.map(drop).map_err(|error| failed(&error))
     };
-    let runtime = tokio::runtime::Builder::new_current_thread()
-        .enable_all()
-        .build();
+    let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build();
     conclude(runtime.map_err(|error| failed(&error)).and_then(|runtime| {
         let outcome = runtime.block_on(serving);
         // A read of standard input cannot be cancelled.
@@ -113,10 +100,7 @@ impl Server {
         match (name, &invocation.positions[..]) {
             ("search_manual", [words]) => Ok(manual::search(words)),
             ("read_manual", [page]) => manual::page(page).map(str::to_owned),
-            _ => self
-                .run(invocation)
-                .await
-                .unwrap_or_else(|error| Err(format!("cannot run yunbase: {error}"))),
+            _ => self.run(invocation).await.unwrap_or_else(|error| Err(format!("cannot run yunbase: {error}"))),
         }
     }
 
@@ -150,24 +134,15 @@ impl Server {
             "" => "No results.".to_owned(),
             text => text.to_owned(),
         };
-        Ok(if child.wait().await?.success() {
-            Ok(text)
-        } else {
-            Err(text)
-        })
+        Ok(if child.wait().await?.success() { Ok(text) } else { Err(text) })
     }
 }
 
 impl ServerHandler for Server {
     fn get_info(&self) -> ServerConfig {
-        ServerConfig::new(
-            ServerCapabilities::builder()
-                .enable_tools()
-                .enable_resources()
-                .build(),
-        )
-        .with_server_info(Implementation::new("yunbase", env!("CARGO_PKG_VERSION")))
-        .with_instructions(INSTRUCTIONS)
+        ServerConfig::new(ServerCapabilities::builder().enable_tools().enable_resources().build())
+            .with_server_info(Implementation::new("yunbase", env!("CARGO_PKG_VERSION")))
+            .with_instructions(INSTRUCTIONS)
     }
 
     async fn list_tools(
@@ -175,9 +150,7 @@ impl ServerHandler for Server {
         _: Option<PaginatedRequestParams>,
         _: RequestContext<RoleServer>,
     ) -> Result<ListToolsResult, ErrorData> {
-        let offered = TOOLS
-            .iter()
-            .filter(|tool| self.allow_writes || !tool.writes);
+        let offered = TOOLS.iter().filter(|tool| self.allow_writes || !tool.writes);
         let tools = offered.map(|tool| {
             rmcp::model::Tool::new(tool.name, tool.description, tool.schema())
                 .with_annotations(ToolAnnotations::new().read_only(!tool.writes))
@@ -203,14 +176,8 @@ impl ServerHandler for Server {
         _: RequestContext<RoleServer>,
     ) -> Result<ListResourcesResult, ErrorData> {
         let pages = manual::PAGES.iter().map(|(name, text)| {
-            let title = text
-                .lines()
-                .next()
-                .unwrap_or_default()
-                .trim_start_matches(['#', ' ']);
-            Resource::new(format!("{MANUAL}{name}"), *name)
-                .with_title(title)
-                .with_mime_type("text/markdown")
+            let title = text.lines().next().unwrap_or_default().trim_start_matches(['#', ' ']);
+            Resource::new(format!("{MANUAL}{name}"), *name).with_title(title).with_mime_type("text/markdown")
         });
         Ok(ListResourcesResult::with_all_items(pages.collect()))
     }

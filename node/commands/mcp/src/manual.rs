@@ -10,10 +10,7 @@ pub(crate) fn page(name: &str) -> Result<&'static str, String> {
     let found = PAGES.iter().find(|(own, _)| *own == name);
     found.map(|(_, text)| *text).ok_or_else(|| {
         let names: Vec<&str> = PAGES.iter().map(|(name, _)| *name).collect();
-        format!(
-            "the manual has no page `{name:.64}`; use one of {}",
-            names.join(", ")
-        )
+        format!("the manual has no page `{name:.64}`; use one of {}", names.join(", "))
     })
 }
 
@@ -22,35 +19,17 @@ pub(crate) fn search(words: &str) -> String {
     let words = words.to_lowercase();
     let count = |text: &str| {
         let text = text.to_lowercase();
-        words
-            .split_whitespace()
-            .take(20)
-            .filter(|word| text.contains(word))
-            .count()
+        words.split_whitespace().take(20).filter(|word| text.contains(word)).count()
     };
-    let sections = PAGES
-        .iter()
-        .flat_map(|(name, text)| text.split("\n##").map(move |section| (name, section)));
+    let sections = PAGES.iter().flat_map(|(name, text)| text.split("\n##").map(move |section| (name, section)));
     let mut found: Vec<_> = sections
-        .map(|(name, section)| {
-            (
-                (
-                    count(section),
-                    count(section.lines().next().unwrap_or_default()),
-                ),
-                name,
-                section,
-            )
-        })
+        .map(|(name, section)| ((count(section), count(section.lines().next().unwrap_or_default())), name, section))
         .filter(|((matches, _), ..)| *matches > 0)
         .collect();
     found.sort_by_key(|(score, ..)| std::cmp::Reverse(*score));
     let shown = found.iter().take(SECTIONS_MAX);
-    let shown: Vec<_> = shown
-        .map(|(_, name, section)| {
-            format!("[page {name}] {}", section.trim_matches(['#', ' ', '\n']))
-        })
-        .collect();
+    let shown: Vec<_> =
+        shown.map(|(_, name, section)| format!("[page {name}] {}", section.trim_matches(['#', ' ', '\n']))).collect();
     match shown.is_empty() {
         true => "No section contains these words. The manual is searched in English.".to_owned(),
         false => shown.join("\n\n"),

@@ -44,16 +44,8 @@ fn total_in(note: &str) -> Option<usize> {
 }
 
 impl Excerpt {
-    pub(crate) async fn read(
-        pipe: Option<impl AsyncRead + Unpin>,
-        content: Content,
-    ) -> io::Result<Self> {
-        let mut excerpt = Self {
-            content,
-            kept: Vec::new(),
-            bytes: 0,
-            lines: 0,
-        };
+    pub(crate) async fn read(pipe: Option<impl AsyncRead + Unpin>, content: Content) -> io::Result<Self> {
+        let mut excerpt = Self { content, kept: Vec::new(), bytes: 0, lines: 0 };
         let mut buffer = vec![0; 8 << 10];
         if let Some(mut pipe) = pipe {
             while let length @ 1.. = pipe.read(&mut buffer).await? {
@@ -78,10 +70,7 @@ impl Excerpt {
     /// The text for the agent.
     pub(crate) fn with_notes(&self, notes: &Self) -> String {
         let text = String::from_utf8_lossy(&self.kept);
-        let notes = match (
-            notes.bytes - notes.kept.len(),
-            String::from_utf8_lossy(&notes.kept),
-        ) {
+        let notes = match (notes.bytes - notes.kept.len(), String::from_utf8_lossy(&notes.kept)) {
             (0, all) => all.into_owned(),
             (cut, end) => format!("[{cut} bytes of earlier messages were cut]\n{end}"),
         };
@@ -104,10 +93,7 @@ impl Excerpt {
             None => (text.trim_end(), "only a part of 1".to_owned()),
         };
         let (noun, remedy) = match self.content {
-            Content::Documents => (
-                "documents",
-                "select fields with field(), or continue with skip()",
-            ),
+            Content::Documents => ("documents", "select fields with field(), or continue with skip()"),
             Content::Calls => ("calls", "the earlier ones were left out"),
             _ => ("results", "ask for less"),
         };

@@ -64,13 +64,7 @@ const fn reads(
     description: &'static str,
     parameters: &'static [Parameter],
 ) -> Tool {
-    Tool {
-        name,
-        description,
-        writes: false,
-        command,
-        parameters,
-    }
+    Tool { name, description, writes: false, command, parameters }
 }
 
 const fn writes(
@@ -79,10 +73,7 @@ const fn writes(
     description: &'static str,
     parameters: &'static [Parameter],
 ) -> Tool {
-    Tool {
-        writes: true,
-        ..reads(name, command, description, parameters)
-    }
+    Tool { writes: true, ..reads(name, command, description, parameters) }
 }
 
 pub(crate) const TOOLS: &[Tool] = &[
@@ -118,38 +109,13 @@ pub(crate) const TOOLS: &[Tool] = &[
             COLLECTION,
             Parameter("action", Text, Position, "read, create, update or delete"),
             Parameter("openid", Text, Flag("openid"), "auth.openid of the caller"),
-            Parameter(
-                "login_type",
-                Text,
-                Flag("login-type"),
-                "anonymous, username, email, phone, custom or wechat",
-            ),
-            Parameter(
-                "before",
-                Object,
-                Flag("before"),
-                "The document before the request",
-            ),
-            Parameter(
-                "after",
-                Object,
-                Flag("after"),
-                "The document after the request",
-            ),
-            Parameter(
-                "rule",
-                Object,
-                Flag("rule"),
-                "Custom rules to evaluate instead of the stored ones",
-            ),
+            Parameter("login_type", Text, Flag("login-type"), "anonymous, username, email, phone, custom or wechat"),
+            Parameter("before", Object, Flag("before"), "The document before the request"),
+            Parameter("after", Object, Flag("after"), "The document after the request"),
+            Parameter("rule", Object, Flag("rule"), "Custom rules to evaluate instead of the stored ones"),
         ],
     ),
-    reads(
-        "list_functions",
-        &["fn", "list"],
-        "List the deployed functions",
-        &[],
-    ),
+    reads("list_functions", &["fn", "list"], "List the deployed functions", &[]),
     reads(
         "function_logs",
         &["fn", "logs", "--limit=20"],
@@ -169,12 +135,7 @@ pub(crate) const TOOLS: &[Tool] = &[
         "trace",
         &["trace"],
         "Show a request: its caller, the function's output and stack, the calls that it made, and the rules that refused it",
-        &[Parameter(
-            "request_id",
-            Text,
-            Position,
-            "From a client's error, or from failed_requests",
-        )],
+        &[Parameter("request_id", Text, Position, "From a client's error, or from failed_requests")],
     ),
     reads(
         "search_manual",
@@ -186,12 +147,7 @@ pub(crate) const TOOLS: &[Tool] = &[
         "read_manual",
         &[],
         "Return a page of the manual",
-        &[Parameter(
-            "page",
-            Text,
-            Position,
-            "A name such as functions, queries or auth-and-rules",
-        )],
+        &[Parameter("page", Text, Position, "A name such as functions, queries or auth-and-rules")],
     ),
     writes(
         "change_documents",
@@ -199,30 +155,15 @@ pub(crate) const TOOLS: &[Tool] = &[
         "Run an add, update, set or remove. Use `query` first to see how many documents it touches",
         &[SCRIPT, USER],
     ),
-    writes(
-        "create_collection",
-        &["db", "collection", "create"],
-        "Create an empty collection",
-        &[COLLECTION],
-    ),
+    writes("create_collection", &["db", "collection", "create"], "Create an empty collection", &[COLLECTION]),
     writes(
         "create_index",
         &["db", "index", "create"],
         "Start building an index",
         &[
             COLLECTION,
-            Parameter(
-                "fields",
-                Object,
-                Position,
-                r#"Paths in key order, such as {"owner": 1, "at": -1}"#,
-            ),
-            Parameter(
-                "unique",
-                Switch,
-                Flag("unique"),
-                "Reject documents with a duplicate key",
-            ),
+            Parameter("fields", Object, Position, r#"Paths in key order, such as {"owner": 1, "at": -1}"#),
+            Parameter("unique", Switch, Flag("unique"), "Reject documents with a duplicate key"),
         ],
     ),
     writes(
@@ -231,18 +172,8 @@ pub(crate) const TOOLS: &[Tool] = &[
         "Set the access rules of a collection",
         &[
             COLLECTION,
-            Parameter(
-                "mode",
-                Text,
-                Position,
-                "readonly, private, adminwrite, adminonly or custom",
-            ),
-            Parameter(
-                "rule",
-                Object,
-                Flag("rule"),
-                r#"For custom: {"read": ..., "write": ...}"#,
-            ),
+            Parameter("mode", Text, Position, "readonly, private, adminwrite, adminonly or custom"),
+            Parameter("rule", Object, Flag("rule"), r#"For custom: {"read": ..., "write": ...}"#),
         ],
     ),
     writes(
@@ -272,10 +203,7 @@ impl Tool {
     pub(crate) fn schema(&self) -> Map<String, Value> {
         let (mut properties, mut required) = (Map::new(), Vec::new());
         for Parameter(name, kind, passed, description) in self.parameters {
-            properties.insert(
-                (*name).to_owned(),
-                json!({ "type": kind.name(), "description": description }),
-            );
+            properties.insert((*name).to_owned(), json!({ "type": kind.name(), "description": description }));
             required.extend((!matches!(passed, Flag(_))).then_some(*name));
         }
         let members = [
@@ -284,17 +212,11 @@ impl Tool {
             ("required", json!(required)),
             ("additionalProperties", json!(false)),
         ];
-        members
-            .into_iter()
-            .map(|(name, value)| (name.to_owned(), value))
-            .collect()
+        members.into_iter().map(|(name, value)| (name.to_owned(), value)).collect()
     }
 
     /// Checks the arguments. None of them can become an option of the command.
-    pub(crate) fn invocation(
-        &self,
-        mut arguments: Map<String, Value>,
-    ) -> Result<Invocation, String> {
+    pub(crate) fn invocation(&self, mut arguments: Map<String, Value>) -> Result<Invocation, String> {
         let mut invocation = Invocation {
             words: self.command.iter().map(|word| (*word).to_owned()).collect(),
             positions: Vec::new(),
@@ -323,10 +245,7 @@ impl Tool {
             }
         }
         match arguments.keys().next() {
-            Some(name) => Err(format!(
-                "the tool `{}` has no parameter `{name:.64}`",
-                self.name
-            )),
+            Some(name) => Err(format!("the tool `{}` has no parameter `{name:.64}`", self.name)),
             None => Ok(invocation),
         }
     }

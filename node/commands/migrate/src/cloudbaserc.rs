@@ -23,39 +23,26 @@ fn members(object: &Value) -> impl Iterator<Item = (&str, &Value)> {
 fn plugins<'v>(file: &'v Value, kind: &str) -> Vec<&'v Value> {
     let name = format!("@cloudbase/framework-plugin-{kind}");
     let plugins = members(&file["framework"]["plugins"]).map(|(_, plugin)| plugin);
-    let plugins = plugins.filter(|it| {
-        it["use"]
-            .as_str()
-            .is_some_and(|used| used.starts_with(&name))
-    });
+    let plugins = plugins.filter(|it| it["use"].as_str().is_some_and(|used| used.starts_with(&name)));
     plugins.map(|plugin| &plugin["inputs"]).collect()
 }
 
 /// The declaration of each site.
 pub(crate) fn sites(file: &Value) -> Vec<&Value> {
     let single = [&file["app"], &file["hosting"]].into_iter();
-    let all = single
-        .chain(items(&file["hosting"]))
-        .chain(plugins(file, "website"));
+    let all = single.chain(items(&file["hosting"])).chain(plugins(file, "website"));
     all.filter(|site| site.is_object()).collect()
 }
 
 /// The name and the declaration of each collection.
 pub(crate) fn collections(file: &Value) -> Vec<(&str, &Value)> {
     let mut all = Vec::new();
-    for section in [&file["databases"], &file["database"]]
-        .into_iter()
-        .chain(plugins(file, "database"))
-    {
+    for section in [&file["databases"], &file["database"]].into_iter().chain(plugins(file, "database")) {
         let collections = section.get("collections").unwrap_or(section);
         all.extend(
-            items(collections).filter_map(|it| {
-                Some((it["collectionName"].as_str().or(it["name"].as_str())?, it))
-            }),
+            items(collections).filter_map(|it| Some((it["collectionName"].as_str().or(it["name"].as_str())?, it))),
         );
-        all.extend(
-            members(collections).filter(|(_, it)| it.get("aclTag").or(it.get("aclRule")).is_some()),
-        );
+        all.extend(members(collections).filter(|(_, it)| it.get("aclTag").or(it.get("aclRule")).is_some()));
     }
     all
 }
@@ -71,11 +58,7 @@ pub(crate) fn index(declared: &Value) -> Option<Value> {
         };
         Some((key["name"].as_str()?.to_owned(), direction))
     };
-    let keys: Map<String, Value> = declared["keys"]
-        .as_array()?
-        .iter()
-        .map(key)
-        .collect::<Option<_>>()?;
+    let keys: Map<String, Value> = declared["keys"].as_array()?.iter().map(key).collect::<Option<_>>()?;
     let unique = declared["unique"] == true || declared["unique"] == "true";
     Some(json!({ "name": declared["name"].as_str()?, "keys": keys, "unique": unique }))
 }

@@ -23,18 +23,8 @@ pub(crate) use shell::is_plain;
 
 const ENV_OPTIONS: [&str; 3] = ["-e", "--envId", "--env-id"];
 /// The words that only serve to start the CLI.
-const LAUNCHERS: [&str; 10] = [
-    "npx",
-    "pnpm",
-    "yarn",
-    "exec",
-    "dlx",
-    "-y",
-    "--yes",
-    "-p",
-    "--package",
-    "@cloudbase/cli",
-];
+const LAUNCHERS: [&str; 10] =
+    ["npx", "pnpm", "yarn", "exec", "dlx", "-y", "--yes", "-p", "--package", "@cloudbase/cli"];
 /// The vendor's GitHub action.
 const ACTION: &str = "tencentcloudbase/cloudbase-action";
 
@@ -51,10 +41,7 @@ pub(crate) struct Command {
 
 impl Command {
     pub(crate) fn option(&self, names: &[&str]) -> Option<&str> {
-        names
-            .iter()
-            .find_map(|name| self.call.options.get(*name))
-            .map(String::as_str)
+        names.iter().find_map(|name| self.call.options.get(*name)).map(String::as_str)
     }
 
     /// The path in the tree that an argument names.
@@ -64,18 +51,12 @@ impl Command {
 
     /// The name of the one function that it deploys or routes to.
     pub(crate) fn function<'c>(&'c self, layout: &'c Layout) -> Option<&'c str> {
-        let own = layout
-            .functions
-            .iter()
-            .find(|(_, folder)| **folder == self.folder);
+        let own = layout.functions.iter().find(|(_, folder)| **folder == self.folder);
         let name = match &*self.call.verb {
             "service create" => self.option(&["-f", "--function"]),
-            "fn deploy" | "fn code update" => self
-                .call
-                .arguments
-                .first()
-                .or(own.map(|(name, _)| name))
-                .map(String::as_str),
+            "fn deploy" | "fn code update" => {
+                self.call.arguments.first().or(own.map(|(name, _)| name)).map(String::as_str)
+            }
             _ => None,
         };
         name.filter(|name| is_plain(name))
@@ -95,9 +76,7 @@ impl Command {
 fn is_script(path: &str) -> bool {
     match extension(path) {
         "sh" | "bash" | "ps1" | "bat" | "cmd" | "yml" | "yaml" => true,
-        "js" | "cjs" | "mjs" | "ts" => {
-            file_name(parent(path)) == "scripts" || file_name(path).contains("deploy")
-        }
+        "js" | "cjs" | "mjs" | "ts" => file_name(parent(path)) == "scripts" || file_name(path).contains("deploy"),
         _ => ["Makefile", "Jenkinsfile"].contains(&file_name(path)),
     }
 }
@@ -105,10 +84,7 @@ fn is_script(path: &str) -> bool {
 /// The commands of one script are adjacent in the result.
 pub(crate) fn find(tree: &Tree) -> Vec<Command> {
     let mut commands = Vec::new();
-    for path in tree
-        .files()
-        .filter(|path| file_name(path) == "package.json" || is_script(path))
-    {
+    for path in tree.files().filter(|path| file_name(path) == "package.json" || is_script(path)) {
         // Batch files are often in GBK. Only package scripts are edited, so only they need exact offsets.
         let text = match is_script(path) {
             true => tree.read_lossy(path),
@@ -120,27 +96,11 @@ pub(crate) fn find(tree: &Tree) -> Vec<Command> {
         let mut add = |call: Call, script: Option<(Range<usize>, String)>| {
             let (start, before) = match &script {
                 Some((range, script)) => (range.start, &script[..call.range.start]),
-                None => (
-                    call.range.start,
-                    text[..call.range.start]
-                        .rsplit('\n')
-                        .next()
-                        .unwrap_or_default(),
-                ),
+                None => (call.range.start, text[..call.range.start].rsplit('\n').next().unwrap_or_default()),
             };
-            let moves = before
-                .split(['&', ';'])
-                .filter_map(|step| step.trim().strip_prefix("cd "));
-            let folder = moves.fold(folder.clone(), |from, to| {
-                resolve(&from, to.trim()).unwrap_or(from)
-            });
-            commands.push(Command {
-                file: path.to_owned(),
-                line: lines.at(start),
-                folder,
-                call,
-                script,
-            });
+            let moves = before.split(['&', ';']).filter_map(|step| step.trim().strip_prefix("cd "));
+            let folder = moves.fold(folder.clone(), |from, to| resolve(&from, to.trim()).unwrap_or(from));
+            commands.push(Command { file: path.to_owned(), line: lines.at(start), folder, call, script });
         };
         if is_script(path) {
             for call in shell::calls(&text) {
@@ -148,14 +108,7 @@ pub(crate) fn find(tree: &Tree) -> Vec<Command> {
             }
             for (at, _) in text.to_ascii_lowercase().match_indices(ACTION) {
                 let verb = "framework deploy".to_owned();
-                add(
-                    Call {
-                        range: at..at,
-                        verb,
-                        ..Call::default()
-                    },
-                    None,
-                );
+                add(Call { range: at..at, verb, ..Call::default() }, None);
             }
             continue;
         }
@@ -165,10 +118,7 @@ pub(crate) fn find(tree: &Tree) -> Vec<Command> {
             let members = scripts.into_iter().flat_map(|scripts| &scripts.properties);
             for script in members.filter_map(|member| member.value.as_string_lit()) {
                 for call in shell::calls(&script.value) {
-                    add(
-                        call,
-                        Some((script.start()..script.end(), script.value.to_string())),
-                    );
+                    add(call, Some((script.start()..script.end(), script.value.to_string())));
                 }
             }
         });
@@ -185,9 +135,7 @@ pub(crate) fn stage(
     findings: &mut Vec<Finding>,
 ) -> Result<Option<Step>, CliError> {
     // Scripts for staging and for production must not become the same command.
-    let deploys = commands
-        .iter()
-        .filter(|it| it.call.verb.ends_with("deploy") || it.call.verb.ends_with("update"));
+    let deploys = commands.iter().filter(|it| it.call.verb.ends_with("deploy") || it.call.verb.ends_with("update"));
     let environments: BTreeSet<_> = deploys.map(|it| it.option(&ENV_OPTIONS)).collect();
     for in_file in commands.chunk_by(|one, next| one.file == next.file) {
         let mut edits = Vec::new();
@@ -198,9 +146,7 @@ pub(crate) fn stage(
                     // Its arguments may be credentials.
                     let name = format!("tcb {}", command.call.verb);
                     let advice = replacement::advice(command, layout, sites);
-                    Finding::new(&command.file, Some(command.line), "command", advice)
-                        .about(&name)
-                        .to(Task::EditCode)
+                    Finding::new(&command.file, Some(command.line), "command", advice).about(&name).to(Task::EditCode)
                 })),
             }
         }
@@ -228,21 +174,12 @@ fn edit(layout: &Layout, commands: &[Command], sites: &[Site]) -> Option<(Range<
     for command in commands {
         let Range { start, end } = command.call.range;
         let launcher = script[..start].rsplit(['&', ';']).next()?.trim_start();
-        if launcher
-            .split_whitespace()
-            .any(|word| !LAUNCHERS.contains(&word))
-        {
+        if launcher.split_whitespace().any(|word| !LAUNCHERS.contains(&word)) {
             return None;
         }
-        edits.push((
-            start - launcher.len()..end,
-            replacement::exact(command, layout, sites)?,
-        ));
+        edits.push((start - launcher.len()..end, replacement::exact(command, layout, sites)?));
     }
-    Some((
-        range.clone(),
-        Value::from(splice(script, edits)).to_string(),
-    ))
+    Some((range.clone(), Value::from(splice(script, edits)).to_string()))
 }
 
 #[cfg(test)]

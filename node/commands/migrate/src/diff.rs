@@ -12,21 +12,15 @@ pub(crate) fn unified(changes: &[Change]) -> String {
         .iter()
         .filter(|change| ![CLIENT, VIEW_MODULE].contains(&file_name(&change.path)))
         .filter(|change| change.after != PAGE_SCRIPT);
-    let diffs = shown.map(
-        |Change {
-             path,
-             before,
-             after,
-         }| {
-            let old_name = match before {
-                Some(_) => format!("a/{path}"),
-                None => "/dev/null".to_owned(),
-            };
-            TextDiff::from_lines(before.as_deref().unwrap_or_default(), after.as_str())
-                .unified_diff()
-                .header(&old_name, &format!("b/{path}"))
-                .to_string()
-        },
-    );
+    let diffs = shown.map(|Change { path, before, after }| {
+        let old_name = match before {
+            Some(_) => format!("a/{path}"),
+            None => "/dev/null".to_owned(),
+        };
+        TextDiff::from_lines(before.as_deref().unwrap_or_default(), after.as_str())
+            .unified_diff()
+            .header(&old_name, &format!("b/{path}"))
+            .to_string()
+    });
     diffs.collect()
 }

@@ -66,23 +66,13 @@ impl Export {
         files: Option<&Path>,
         findings: &mut Vec<Finding>,
     ) -> Result<Self, CliError> {
-        let collections = data
-            .map(|folder| collection_files(folder, findings))
-            .transpose()?;
+        let collections = data.map(|folder| collection_files(folder, findings)).transpose()?;
         let collections = collections.unwrap_or_default();
-        let mut export = Self {
-            files: files.map(LocalFolder::list).transpose()?,
-            ..Self::default()
-        };
+        let mut export = Self { files: files.map(LocalFolder::list).transpose()?, ..Self::default() };
         for file in collections.values() {
             import::read_documents(file, &mut |document| {
-                let owner = document
-                    .get_str("_openid")
-                    .ok()
-                    .filter(|owner| !owner.is_empty());
-                document
-                    .values()
-                    .for_each(|value| export.note(value, owner));
+                let owner = document.get_str("_openid").ok().filter(|owner| !owner.is_empty());
+                document.values().for_each(|value| export.note(value, owner));
             })?;
         }
         if let (Some(folder), Some((count, example))) = (files, &export.missing) {
@@ -90,12 +80,7 @@ impl Export {
                 "{count} file ids in the data name files that are not in this folder, such as {example}; the folder must correspond to the root of the old storage",
                 "数据中有 {count} 个文件 ID 指向的文件不在该目录中，例如 {example}；该目录必须对应旧环境云存储的根目录"
             );
-            findings.push(Finding::new(
-                &folder.to_string_lossy(),
-                None,
-                "files",
-                message,
-            ));
+            findings.push(Finding::new(&folder.to_string_lossy(), None, "files", message));
         }
         export.collections = collections;
         Ok(export)
@@ -123,10 +108,7 @@ impl Export {
                 return;
             }
             Some(_) => {
-                let known = self
-                    .owners
-                    .entry(path.to_owned())
-                    .or_insert_with(|| owner.map(str::to_owned));
+                let known = self.owners.entry(path.to_owned()).or_insert_with(|| owner.map(str::to_owned));
                 known.take_if(|known| Some(&**known) != owner);
             }
             None => {}
@@ -144,22 +126,12 @@ impl Export {
         dry_run: bool,
         imported: &mut Imported,
     ) -> Result<(), CliError> {
-        let conflict = if overwrite {
-            Conflict::Replace
-        } else {
-            Conflict::Skip
-        };
+        let conflict = if overwrite { Conflict::Replace } else { Conflict::Skip };
         let mut failure = None;
         for (name, file) in &self.collections {
-            let report = ImportArgs::repeatable(name, file, conflict)
-                .run(target, dry_run)
-                .await;
-            let report = report.map_err(|error| {
-                CliError::new(
-                    error.exit,
-                    format!("cannot import {}: {error}", file.display()),
-                )
-            })?;
+            let report = ImportArgs::repeatable(name, file, conflict).run(target, dry_run).await;
+            let report = report
+                .map_err(|error| CliError::new(error.exit, format!("cannot import {}: {error}", file.display())))?;
             if let Err(error) = report.conclude() {
                 let message = format!(
                     "{} rows of {} were rejected; correct them and run the command again",
@@ -190,24 +162,14 @@ impl Export {
 }
 
 /// The files `COLLECTION.json` in `folder`.
-fn collection_files(
-    folder: &Path,
-    findings: &mut Vec<Finding>,
-) -> Result<BTreeMap<String, PathBuf>, CliError> {
+fn collection_files(folder: &Path, findings: &mut Vec<Finding>) -> Result<BTreeMap<String, PathBuf>, CliError> {
     let failed = |error| CliError::failed(format!("cannot read {}: {error}", folder.display()));
     let entries = std::fs::read_dir(folder).map_err(failed)?;
     let paths: Result<BTreeSet<PathBuf>, _> = entries.map(|entry| Ok(entry?.path())).collect();
     let mut collections = BTreeMap::new();
     for path in paths.map_err(failed)? {
-        let (shown, name) = (
-            path.display(),
-            path.file_name().unwrap_or_default().to_string_lossy(),
-        );
-        let (stem, extension) = name
-            .strip_suffix(".gz")
-            .unwrap_or(&name)
-            .rsplit_once('.')
-            .unwrap_or_default();
+        let (shown, name) = (path.display(), path.file_name().unwrap_or_default().to_string_lossy());
+        let (stem, extension) = name.strip_suffix(".gz").unwrap_or(&name).rsplit_once('.').unwrap_or_default();
         match &*extension.to_ascii_lowercase() {
             _ if name.starts_with('.') => {}
             "csv" => {
@@ -241,9 +203,7 @@ fn collection_files(
     }
     if collections.is_empty() {
         let folder = folder.display();
-        return Err(CliError::usage(format!(
-            "{folder} has no exported collections; name each file COLLECTION.json"
-        )));
+        return Err(CliError::usage(format!("{folder} has no exported collections; name each file COLLECTION.json")));
     }
     Ok(collections)
 }
@@ -267,25 +227,10 @@ mod tests {
             ("files/both.png", ""),
             ("files/shop.png", ""),
         ]);
-        let (data, files, mut findings) = (
-            root.path().join("data"),
-            root.path().join("files"),
-            Vec::new(),
-        );
+        let (data, files, mut findings) = (root.path().join("data"), root.path().join("files"), Vec::new());
         let export = Export::read(Some(&data), Some(&files), &mut findings).unwrap();
-        let owners: Vec<_> = export
-            .owners
-            .iter()
-            .map(|(path, owner)| (&**path, owner.as_deref()))
-            .collect();
-        assert_eq!(
-            owners,
-            [
-                ("both.png", None),
-                ("mine.png", Some("ann")),
-                ("shop.png", None)
-            ]
-        );
+        let owners: Vec<_> = export.owners.iter().map(|(path, owner)| (&**path, owner.as_deref())).collect();
+        assert_eq!(owners, [("both.png", None), ("mine.png", Some("ann")), ("shop.png", None)]);
         assert!(export.environments.iter().eq(["old-1"]));
         assert!(export.collections.keys().eq(["posts", "products"]));
         assert!(findings[0].file.ends_with("notes.txt"));
@@ -300,8 +245,7 @@ mod tests {
             (&[("a.csv", "x")], "as JSON"),
             (&[("README", "")], "no exported collections"),
         ] {
-            let error =
-                Export::read(Some(folder(files).path()), None, &mut Vec::new()).unwrap_err();
+            let error = Export::read(Some(folder(files).path()), None, &mut Vec::new()).unwrap_err();
             assert!(error.message.contains(remedy), "{error}");
         }
     }

@@ -224,26 +224,19 @@ pub(crate) struct Flow {
 /// Whether a variable or member of this name probably means the same in all files.
 pub(crate) fn is_distinctive(name: &str) -> bool {
     let lower = name.to_ascii_lowercase();
-    is_constant(name)
-        || ["env", "cloudid", "collection", "table", "dbname"]
-            .iter()
-            .any(|word| lower.contains(word))
+    is_constant(name) || ["env", "cloudid", "collection", "table", "dbname"].iter().any(|word| lower.contains(word))
 }
 
 /// Whether a variable, member or field of this name probably holds an openid.
 pub(crate) fn is_openid_name(name: &str) -> bool {
-    const VERBS: [&str; 10] = [
-        "check", "ensure", "fetch", "get", "init", "load", "require", "save", "set", "signin",
-    ];
+    const VERBS: [&str; 10] = ["check", "ensure", "fetch", "get", "init", "load", "require", "save", "set", "signin"];
     let lower = name.to_ascii_lowercase().replace('_', "");
     lower.ends_with("openid") && !VERBS.iter().any(|verb| lower.starts_with(verb))
 }
 
 /// Whether the name is in capitals, and too long to come from a minifier.
 pub(crate) fn is_constant(name: &str) -> bool {
-    name.len() > 2
-        && name.starts_with(|c: char| c.is_ascii_uppercase())
-        && !name.contains(char::is_lowercase)
+    name.len() > 2 && name.starts_with(|c: char| c.is_ascii_uppercase()) && !name.contains(char::is_lowercase)
 }
 
 #[cfg(test)]

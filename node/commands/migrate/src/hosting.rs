@@ -43,29 +43,20 @@ impl Site {
         if let Some(package) = package.filter(|_| mount.is_empty()) {
             mount = base_path(tree, package).unwrap_or_default();
         }
-        Self {
-            folder,
-            mount,
-            fallback: has_router.then(|| INDEX.to_owned()),
-        }
+        Self { folder, mount, fallback: has_router.then(|| INDEX.to_owned()) }
     }
 
     /// Whether publishing the folder would publish the functions' code or the project's settings.
     fn has_sources(&self, layout: &Layout) -> bool {
         let mut private = layout.functions.values().chain([&layout.project]);
-        self.folder
-            .as_ref()
-            .is_some_and(|folder| private.any(|path| is_within(path, folder)))
+        self.folder.as_ref().is_some_and(|folder| private.any(|path| is_within(path, folder)))
     }
 
     /// Whether the folder can be the whole site as it is.
     pub(crate) fn is_whole(&self, layout: &Layout) -> bool {
         self.mount.is_empty()
             && !self.has_sources(layout)
-            && self
-                .folder
-                .as_ref()
-                .is_some_and(|folder| extension(folder).is_empty())
+            && self.folder.as_ref().is_some_and(|folder| extension(folder).is_empty())
     }
 
     /// The command that publishes it from the folder `from`.
@@ -79,14 +70,11 @@ impl Site {
 }
 
 fn manifest(tree: &Tree, folder: &str) -> Value {
-    tree.json(&child(folder, "package.json"))
-        .unwrap_or_default()
+    tree.json(&child(folder, "package.json")).unwrap_or_default()
 }
 
 fn depends_on(manifest: &Value, package: &str) -> bool {
-    ["dependencies", "devDependencies"]
-        .iter()
-        .any(|group| manifest[group].get(package).is_some())
+    ["dependencies", "devDependencies"].iter().any(|group| manifest[group].get(package).is_some())
 }
 
 fn member<'v>(object: &'v Value, names: &[&str]) -> Option<&'v str> {
@@ -94,9 +82,7 @@ fn member<'v>(object: &'v Value, names: &[&str]) -> Option<&'v str> {
 }
 
 fn folders_with<'t>(tree: &'t Tree, name: &'t str) -> impl Iterator<Item = &'t str> {
-    tree.files()
-        .filter(move |path| file_name(path) == name)
-        .map(parent)
+    tree.files().filter(move |path| file_name(path) == name).map(parent)
 }
 
 /// Returns the sites, and the rewrites that lead to functions.
@@ -109,16 +95,10 @@ pub(crate) fn find(
     let (mut sites, mut routes, mut fallback) = (Vec::new(), Vec::new(), None);
     for folder in folders_with(tree, CLOUDBASERC) {
         for declared in cloudbaserc::sites(&cloudbaserc::read(tree, folder)) {
-            let root = resolve(folder, member(declared, &["root"]).unwrap_or_default())
-                .unwrap_or_default();
-            let built = match member(
-                declared,
-                &["outputDir", "outputPath", "public", "localPath"],
-            ) {
+            let root = resolve(folder, member(declared, &["root"]).unwrap_or_default()).unwrap_or_default();
+            let built = match member(declared, &["outputDir", "outputPath", "public", "localPath"]) {
                 Some(named) => resolve(&root, named),
-                None => {
-                    output(tree, &root).or_else(|| tree.has(&child(&root, INDEX)).then_some(root))
-                }
+                None => output(tree, &root).or_else(|| tree.has(&child(&root, INDEX)).then_some(root)),
             };
             let mount = member(declared, &["deployPath", "cloudPath"]).unwrap_or_default();
             sites.extend(built.map(|built| Site::new(tree, Some(built), mount)));
@@ -126,19 +106,12 @@ pub(crate) fn find(
             fallback = rewrites(tree, layout, &file, declared, &mut routes, findings).or(fallback);
         }
     }
-    for command in commands
-        .iter()
-        .filter(|it| it.call.verb == "hosting deploy")
-    {
+    for command in commands.iter().filter(|it| it.call.verb == "hosting deploy") {
         let argument = |at: usize| command.call.arguments.get(at).map_or(".", String::as_str);
         sites.push(Site::new(tree, command.path(argument(0)), argument(1)));
     }
     if sites.is_empty() {
-        sites.extend(
-            undeclared(tree, layout)
-                .into_iter()
-                .map(|folder| Site::new(tree, Some(folder), "")),
-        );
+        sites.extend(undeclared(tree, layout).into_iter().map(|folder| Site::new(tree, Some(folder), "")));
     }
     sites.sort_by_key(|site| (site.mount.clone(), site.folder.clone()));
     sites.dedup_by_key(|site| (site.mount.clone(), site.folder.clone()));
@@ -150,24 +123,19 @@ pub(crate) fn find(
 
 /// The folders that look like sites.
 fn undeclared(tree: &Tree, layout: &Layout) -> Vec<String> {
-    let is_web = |folder: &&str| {
-        !layout.is_function(folder)
-            && (layout.kind == Kind::Web || !is_within(layout.root(), folder))
-    };
+    let is_web =
+        |folder: &&str| !layout.is_function(folder) && (layout.kind == Kind::Web || !is_within(layout.root(), folder));
     // Above a Mini Program, a build tool may serve only to build that.
     let has_own_page = |folder: &str| {
         !layout.kind.is_bundled()
             && !layout.is_function(folder)
             && output(tree, folder).is_some_and(|built| !is_within(layout.root(), &built))
-            && [INDEX, "public/index.html"]
-                .iter()
-                .any(|page| tree.has(&child(folder, page)))
+            && [INDEX, "public/index.html"].iter().any(|page| tree.has(&child(folder, page)))
     };
     let packages = folders_with(tree, "package.json").filter(|it| is_web(it) || has_own_page(it));
     let mut folders: Vec<String> = packages.filter_map(|folder| output(tree, folder)).collect();
     if folders.is_empty() {
-        let pages = folders_with(tree, INDEX)
-            .filter(|folder| is_web(folder) && !layout.is_application(folder));
+        let pages = folders_with(tree, INDEX).filter(|folder| is_web(folder) && !layout.is_application(folder));
         folders.extend(pages.min_by_key(|folder| folder.len()).map(str::to_owned));
     }
     folders
@@ -187,27 +155,16 @@ fn rewrites(
     for list in ["rewrites", "redirects", "headers"] {
         for rule in items(&site[list]) {
             let source = member(rule, &["source", "src", "path", "from"]).unwrap_or(list);
-            let line = text
-                .find(&format!("\"{source}\""))
-                .map(|at| line_of(&text, at));
-            let prefix = source
-                .trim_end_matches("(.*)")
-                .trim_end_matches(":path*")
-                .trim_end_matches(['*', '/']);
+            let line = text.find(&format!("\"{source}\"")).map(|at| line_of(&text, at));
+            let prefix = source.trim_end_matches("(.*)").trim_end_matches(":path*").trim_end_matches(['*', '/']);
             let target = member(rule, &["destination", "dest", "target", "to"]).unwrap_or_default();
             let last = target.rsplit([':', '/']).next().filter(|name| {
                 (*name == target || target.contains("function"))
                     && !target.starts_with("http")
                     && layout.functions.contains_key(*name)
             });
-            let function = member(rule, &["function", "functionName"])
-                .or(rule["function"]["name"].as_str())
-                .or(last);
-            let finding = |message, task| {
-                Finding::new(file, line, "hosting", message)
-                    .about(source)
-                    .to(task)
-            };
+            let function = member(rule, &["function", "functionName"]).or(rule["function"]["name"].as_str()).or(last);
+            let finding = |message, task| Finding::new(file, line, "hosting", message).about(source).to(task);
             match (list, function) {
                 ("rewrites", Some(function)) if source != list => {
                     let path = format!("/{}", prefix.trim_start_matches('/'));
@@ -232,15 +189,8 @@ fn rewrites(
 
 pub(crate) fn step(tree: &Tree, layout: &Layout, sites: &[Site]) -> Option<Step> {
     // A computed folder at the path of a known site is that site.
-    let is_known = |mount: &str| {
-        sites
-            .iter()
-            .any(|it| it.folder.is_some() && it.mount == mount)
-    };
-    let sites: Vec<&Site> = sites
-        .iter()
-        .filter(|it| it.folder.is_some() || !is_known(&it.mount))
-        .collect();
+    let is_known = |mount: &str| sites.iter().any(|it| it.folder.is_some() && it.mount == mount);
+    let sites: Vec<&Site> = sites.iter().filter(|it| it.folder.is_some() || !is_known(&it.mount)).collect();
     let message = match sites[..] {
         [] => return None,
         [site] if site.is_whole(layout) => {
@@ -252,10 +202,7 @@ pub(crate) fn step(tree: &Tree, layout: &Layout, sites: &[Site]) -> Option<Step>
         }
         _ => {
             let part = |site: &Site| {
-                let folder = site
-                    .folder
-                    .as_ref()
-                    .map_or_else(|| "…".to_owned(), |folder| relative("", folder));
+                let folder = site.folder.as_ref().map_or_else(|| "…".to_owned(), |folder| relative("", folder));
                 format!("{folder} → DIR/{}", site.mount)
             };
             let parts = Vec::from_iter(sites.iter().copied().map(part)).join(", ");
@@ -270,10 +217,7 @@ pub(crate) fn step(tree: &Tree, layout: &Layout, sites: &[Site]) -> Option<Step>
             )
         }
     };
-    Some(Step {
-        topic: "site",
-        message,
-    })
+    Some(Step { topic: "site", message })
 }
 
 #[cfg(test)]

@@ -63,31 +63,19 @@ fn add_or_offer(
 }
 
 /// Says where the functions are.
-pub(crate) fn stage_folders(
-    tree: &mut Tree,
-    layout: &mut Layout,
-    commands: &[Command],
-) -> Result<(), CliError> {
+pub(crate) fn stage_folders(tree: &mut Tree, layout: &mut Layout, commands: &[Command]) -> Result<(), CliError> {
     let mut folders = BTreeMap::new();
     for command in commands {
-        let has_code = |folder: &String| {
-            ["index.js", BOOTSTRAP]
-                .iter()
-                .any(|name| tree.has(&child(folder, name)))
-        };
+        let has_code = |folder: &String| ["index.js", BOOTSTRAP].iter().any(|name| tree.has(&child(folder, name)));
         if let Some(name) = command.function(layout)
-            && let Some(folder) = command
-                .option(&["--dir"])
-                .and_then(|dir| command.path(dir))
-                .filter(has_code)
+            && let Some(folder) = command.option(&["--dir"]).and_then(|dir| command.path(dir)).filter(has_code)
             && !layout.functions.contains_key(name)
         {
             folders.insert(name.to_owned(), folder);
         }
     }
     let outline = &layout.outline;
-    if outline.roots[0] == outline.folder && !tree.has(&child(&layout.project, project_file::NAME))
-    {
+    if outline.roots[0] == outline.folder && !tree.has(&child(&layout.project, project_file::NAME)) {
         let has_none = layout.kind == Kind::Web && layout.functions.is_empty();
         if has_none && folders.is_empty() && tree.has(&child(&layout.project, BOOTSTRAP)) {
             let name = outline.folder.file_name().and_then(|name| name.to_str());
@@ -103,20 +91,10 @@ pub(crate) fn stage_folders(
         }
     }
     for (name, folder) in folders.iter().filter(|(name, _)| is_function_name(name)) {
-        add(
-            tree,
-            layout,
-            &["functions", name, "dir"],
-            &json!(relative(&layout.project, folder)),
-        )?;
+        add(tree, layout, &["functions", name, "dir"], &json!(relative(&layout.project, folder)))?;
         if *folder == layout.project {
             // It holds the data and the keys of `yunbase dev`.
-            add(
-                tree,
-                layout,
-                &["functions", name, "ignore"],
-                &json!(["/.yunbase"]),
-            )?;
+            add(tree, layout, &["functions", name, "ignore"], &json!(["/.yunbase"]))?;
         }
     }
     layout.read_functions(tree)
@@ -130,28 +108,11 @@ pub(crate) fn stage_routes(
     mut routes: Vec<Route>,
     findings: &mut Vec<Finding>,
 ) -> Result<(), CliError> {
-    let known = |name: &str| {
-        layout
-            .outline
-            .functions
-            .get(name)
-            .filter(|_| is_function_name(name))
-    };
-    for command in commands
-        .iter()
-        .filter(|it| matches!(&*it.call.verb, "fn deploy" | "service create"))
-    {
+    let known = |name: &str| layout.outline.functions.get(name).filter(|_| is_function_name(name));
+    for command in commands.iter().filter(|it| matches!(&*it.call.verb, "fn deploy" | "service create")) {
         let name = command.function(layout);
-        if let Some(name) =
-            name.filter(|name| known(name).is_some() && command.option(&["--httpFn"]).is_some())
-        {
-            add_or_offer(
-                tree,
-                layout,
-                &["functions", name, "type"],
-                &json!("HTTP"),
-                findings,
-            )?;
+        if let Some(name) = name.filter(|name| known(name).is_some() && command.option(&["--httpFn"]).is_some()) {
+            add_or_offer(tree, layout, &["functions", name, "type"], &json!("HTTP"), findings)?;
         }
         routes.extend(command.route().map(|path| Route {
             function: name.map(str::to_owned),
@@ -169,42 +130,21 @@ pub(crate) fn stage_routes(
             && layout.outline.errors.is_empty()
             && known(name).is_some_and(|it| !it.is_closed() && it.config().http_paths.is_empty())
         {
-            paths
-                .entry(name)
-                .or_default()
-                .insert(format!("/{}", route.path.trim_matches('/')));
+            paths.entry(name).or_default().insert(format!("/{}", route.path.trim_matches('/')));
         }
     }
     for (name, paths) in paths {
-        let triggers = paths
-            .iter()
-            .map(|path| json!({ "type": "http", "path": path }));
-        add(
-            tree,
-            layout,
-            &["functions", name, "triggers"],
-            &triggers.collect(),
-        )?;
+        let triggers = paths.iter().map(|path| json!({ "type": "http", "path": path }));
+        add(tree, layout, &["functions", name, "triggers"], &triggers.collect())?;
     }
     layout.read_functions(tree)?;
-    for Route {
-        function,
-        path,
-        file,
-        line,
-        ..
-    } in routes
-    {
+    for Route { function, path, file, line, .. } in routes {
         if !function.is_some_and(|name| has_route(layout, &name, &path)) {
             let message = text!(
                 "this path was not added, because it is computed or set by a script outside package.json, a settings file is invalid, or its function is unknown, closed or has other triggers; to let anybody call it, add {{\"type\": \"http\", \"path\": PATH}} to `functions.NAME.triggers`, and run this command again",
                 "未添加该路径，因为它在运行时才确定、由 package.json 之外的脚本设置、配置文件有误，或者其云函数未知、禁止调用或已有其他触发器；如要允许任何人调用，请在 `functions.NAME.triggers` 中添加 {{\"type\": \"http\", \"path\": PATH}}，然后重新运行本命令"
             );
-            findings.push(
-                Finding::new(&file, line, "route", message)
-                    .about(&path)
-                    .to(Task::EditProjectFile),
-            );
+            findings.push(Finding::new(&file, line, "route", message).about(&path).to(Task::EditProjectFile));
         }
     }
     Ok(())
@@ -233,24 +173,10 @@ pub(crate) fn stage_collections(
                 "an index of this collection has an unknown form; declare it in `indexes`",
                 "该集合的某个索引格式无法识别；请在 `indexes` 中声明"
             );
-            findings.push(
-                Finding::new(
-                    &child(&layout.project, CLOUDBASERC),
-                    None,
-                    "collection",
-                    message,
-                )
-                .about(name),
-            );
+            findings.push(Finding::new(&child(&layout.project, CLOUDBASERC), None, "collection", message).about(name));
         }
         if !indexes.is_empty() {
-            add_or_offer(
-                tree,
-                layout,
-                &["collections", name, "indexes"],
-                &indexes.into(),
-                findings,
-            )?;
+            add_or_offer(tree, layout, &["collections", name, "indexes"], &indexes.into(), findings)?;
         }
     }
     Ok(())

@@ -59,8 +59,7 @@ impl Options {
 
     fn are_in(&self, call: &Call) -> bool {
         let urls = self.urls.iter().map(ServerUrl::http);
-        urls.eq(call.urls().iter().cloned())
-            && (self.env.is_none() || self.env.as_deref() == call.env())
+        urls.eq(call.urls().iter().cloned()) && (self.env.is_none() || self.env.as_deref() == call.env())
     }
 
     /// `text` with these options in `call`. Its layout and comments stay if the options are already the same.
@@ -88,12 +87,8 @@ pub(crate) fn stage(
     options: &Options,
     findings: &mut Vec<Finding>,
 ) -> Result<Installed, CliError> {
-    let mut options = Options {
-        deploy_on_upload: false,
-        phone_check: false,
-        urls: options.urls.clone(),
-        env: options.env.clone(),
-    };
+    let mut options =
+        Options { deploy_on_upload: false, phone_check: false, urls: options.urls.clone(), env: options.env.clone() };
     let (mut all_name_environment, mut is_built) = (true, false);
     for package in &layout.packages {
         let built = Built::find(tree, layout, &package.root);
@@ -119,10 +114,7 @@ pub(crate) fn stage(
             all_name_environment &= stage_entry(tree, layout, entry, &options, findings)?;
         }
     }
-    Ok(Installed {
-        names_environment: options.env.is_some() || all_name_environment,
-        is_built,
-    })
+    Ok(Installed { names_environment: options.env.is_some() || all_name_environment, is_built })
 }
 
 /// Every generated file names yunbase in a comment on its first line.
@@ -133,9 +125,7 @@ pub(crate) fn is_generated(text: &str) -> bool {
 
 pub(crate) fn foreign(tree: &Tree, path: &str) -> CliError {
     let path = tree.display(path);
-    let message = format!(
-        "{path} exists and was not written by yunbase; rename it and run the command again"
-    );
+    let message = format!("{path} exists and was not written by yunbase; rename it and run the command again");
     CliError::new(Exit::Conflict, message)
 }
 
@@ -171,12 +161,7 @@ fn stage_entry(
     let text = tree.require(path)?.unwrap_or_default();
     let import = format!("import '{}';", reference(path, root, SETUP));
     let mut report = |offset, message: Text| {
-        findings.push(Finding::new(
-            path,
-            Some(line_of(&text, offset)),
-            "install",
-            message,
-        ));
+        findings.push(Finding::new(path, Some(line_of(&text, offset)), "install", message));
     };
     let entry = match Entry::read(path, &text, kind) {
         Ok(entry) => entry,
@@ -279,9 +264,9 @@ fn stage_setup(
              if (process.env.TARO_ENV === 'weapp') {{\n  install({literal});\n  \
              // Taro copies wx.cloud before the app starts.\n  Taro.cloud = wx.cloud;\n}}\n"
         ),
-        Kind::UniApp => format!(
-            "// #ifdef MP-WEIXIN\nimport {{ install }} from './{CLIENT}';\n\ninstall({literal});\n// #endif\n"
-        ),
+        Kind::UniApp => {
+            format!("// #ifdef MP-WEIXIN\nimport {{ install }} from './{CLIENT}';\n\ninstall({literal});\n// #endif\n")
+        }
     };
     let header = "// Connects wx.cloud to yunbase. Import this file before any other.\n";
     tree.stage(&path, format!("{header}{body}"))?;

@@ -13,10 +13,8 @@ pub(crate) fn read(text: &str, reader: impl FnOnce(&Value<'_>)) -> Result<(), Un
         None => text.to_owned(),
     };
     let parsed = parse_to_ast(&text, &CollectOptions::default(), &ParseOptions::default());
-    let parsed = parsed.map_err(|error| Unreadable {
-        offset: error.range().start,
-        reason: error.kind().to_string(),
-    })?;
+    let parsed =
+        parsed.map_err(|error| Unreadable { offset: error.range().start, reason: error.kind().to_string() })?;
     if let Some(value) = &parsed.value {
         reader(value);
     }

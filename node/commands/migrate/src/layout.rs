@@ -144,23 +144,17 @@ impl Layout {
     }
 
     pub(crate) fn root(&self) -> &str {
-        self.packages
-            .first()
-            .map_or(&self.project, |package| &package.root)
+        self.packages.first().map_or(&self.project, |package| &package.root)
     }
 
     /// The roots of all Mini Programs that are migrated. One within another comes after it.
     pub(crate) fn app_roots(&self) -> impl DoubleEndedIterator<Item = &str> {
-        [self.root()]
-            .into_iter()
-            .chain(self.joined_apps.iter().map(String::as_str))
+        [self.root()].into_iter().chain(self.joined_apps.iter().map(String::as_str))
     }
 
     /// The folder from which absolute paths in the file `path` start.
     pub(crate) fn app_root(&self, path: &str) -> &str {
-        self.app_roots()
-            .rfind(|root| is_within(path, root))
-            .unwrap_or(self.root())
+        self.app_roots().rfind(|root| is_within(path, root)).unwrap_or(self.root())
     }
 
     /// The root of the package whose copy of the client `path` can reach.
@@ -176,10 +170,7 @@ impl Layout {
 
     pub(crate) fn is_application(&self, path: &str) -> bool {
         let is_output = self.kind == Kind::UniApp
-            && ["unpackage", "dist"]
-                .map(|name| child(self.root(), name))
-                .iter()
-                .any(|output| is_within(path, output));
+            && ["unpackage", "dist"].map(|name| child(self.root(), name)).iter().any(|output| is_within(path, output));
         self.kind != Kind::Web
             && is_within(path, self.app_root(path))
             && !self.other_apps.iter().any(|app| is_within(path, &app.root))
@@ -199,10 +190,8 @@ fn project_folder(tree: &Tree) -> Result<String, CliError> {
     let mut folders: Vec<&str> = markers.filter(is_marker).map(parent).collect();
     if folders.is_empty() && !is_taro(tree, "") && !tree.has("miniprogram/app.json") {
         // Many repositories leave that file out.
-        let has_pages = |path: &&str| {
-            file_name(path) == "app.json"
-                && tree.json(path).is_ok_and(|app| app["pages"].is_array())
-        };
+        let has_pages =
+            |path: &&str| file_name(path) == "app.json" && tree.json(path).is_ok_and(|app| app["pages"].is_array());
         folders.extend(tree.files().filter(has_pages).map(parent));
     }
     let depth = |folder: &str| folder.split_terminator('/').count();
@@ -225,13 +214,7 @@ fn project_folder(tree: &Tree) -> Result<String, CliError> {
 
 /// Whether there is a web app or a function near the top, and no sign of a Mini Program.
 fn is_web_project(tree: &Tree) -> bool {
-    const SIGNS: [&str; 5] = [
-        CLOUDBASERC,
-        "package.json",
-        "scf_bootstrap",
-        "index.js",
-        "yunbase.json",
-    ];
+    const SIGNS: [&str; 5] = [CLOUDBASERC, "package.json", "scf_bootstrap", "index.js", "yunbase.json"];
     let mut shallow = tree.files().filter(|path| path.matches('/').count() <= 2);
     shallow.any(|path| SIGNS.contains(&file_name(path)) || extension(path) == "html")
         && tree.files().all(|path| extension(path) != "wxml")
@@ -244,19 +227,12 @@ fn is_uni_app(tree: &Tree, folder: &str) -> bool {
 fn is_taro(tree: &Tree, folder: &str) -> bool {
     let manifest = tree.json(&child(folder, "package.json"));
     manifest.is_ok_and(|manifest| {
-        ["dependencies", "devDependencies"]
-            .iter()
-            .any(|group| manifest[group].get("@tarojs/taro").is_some())
+        ["dependencies", "devDependencies"].iter().any(|group| manifest[group].get("@tarojs/taro").is_some())
     })
 }
 
 /// The kind and the root. Source code is preferred to its build output, which the next build replaces.
-fn application(
-    tree: &Tree,
-    project: &str,
-    root: &str,
-    config: &Value,
-) -> Result<(Kind, String), CliError> {
+fn application(tree: &Tree, project: &str, root: &str, config: &Value) -> Result<(Kind, String), CliError> {
     let mut candidates = Vec::new();
     for folder in [project, parent(root)] {
         let source = child(folder, "src");
@@ -308,19 +284,17 @@ fn independent_packages(tree: &Tree, kind: Kind, root: &str) -> Result<Vec<Packa
     let skills = skill_folders(&manifest, root);
     let skills = skills.flat_map(|folder| ["index.ts", "index.js"].map(|it| child(&folder, it)));
     let skills = Vec::from_iter(skills.filter(|path| tree.has(path)));
-    let packages = folders
-        .filter(|folder| folder != root && is_within(folder, root))
-        .map(|folder| Package {
-            entries: match kind {
-                Kind::MiniGame => kind.entries(tree, &folder),
-                _ => {
-                    let own = skills.iter().filter(|path| is_within(path, &folder));
-                    let entries = own.cloned().chain(view_scripts(tree, &folder));
-                    BTreeSet::from_iter(entries).into_iter().collect()
-                }
-            },
-            root: folder,
-        });
+    let packages = folders.filter(|folder| folder != root && is_within(folder, root)).map(|folder| Package {
+        entries: match kind {
+            Kind::MiniGame => kind.entries(tree, &folder),
+            _ => {
+                let own = skills.iter().filter(|path| is_within(path, &folder));
+                let entries = own.cloned().chain(view_scripts(tree, &folder));
+                BTreeSet::from_iter(entries).into_iter().collect()
+            }
+        },
+        root: folder,
+    });
     Ok(packages.filter(|found| !found.entries.is_empty()).collect())
 }
 

@@ -141,10 +141,7 @@ impl FromArgMatches for Invocation {
         let is_explicit = matches.value_source("env") == Some(ValueSource::CommandLine);
         Ok(Self {
             command: MigrateCommand::from_arg_matches(matches)?,
-            env: matches
-                .get_one::<String>("env")
-                .filter(|_| is_explicit)
-                .cloned(),
+            env: matches.get_one::<String>("env").filter(|_| is_explicit).cloned(),
         })
     }
 
@@ -166,11 +163,7 @@ impl Invocation {
         }
         // Everything that can be checked is checked before the first write.
         let mut findings = Vec::new();
-        let mut export = Export::read(
-            command.data.as_deref(),
-            command.files.as_deref(),
-            &mut findings,
-        )?;
+        let mut export = Export::read(command.data.as_deref(), command.files.as_deref(), &mut findings)?;
         let mut target = None;
         let imports = command.data.is_some() || command.files.is_some();
         if imports || command.pull.env().is_some() {
@@ -195,13 +188,7 @@ impl Invocation {
             false => apply::choose(&command.apply, report),
         };
         let (tree, mut report) = apply::plan_with(choose, &mut export, |export| {
-            plan::plan(
-                directory,
-                &options,
-                export,
-                command.dry_run,
-                findings.clone(),
-            )
+            plan::plan(directory, &options, export, command.dry_run, findings.clone())
         })?;
         refusals::add(&tree, &mut report)?;
         if !command.dry_run {
@@ -235,7 +222,5 @@ impl Invocation {
 
 /// Runs the command.
 pub fn run_command(matches: &ArgMatches) -> Exit {
-    dispatch::parsed(matches, |invocation: Invocation| async {
-        conclude(invocation.run().await)
-    })
+    dispatch::parsed(matches, |invocation: Invocation| async { conclude(invocation.run().await) })
 }

@@ -28,18 +28,9 @@ const SCRIPT: &str = "index.js";
 pub(crate) const PAGE_SCRIPT: &str = include_str!("../../../../client/js/dist/check/index.js");
 const FUNCTION_SCRIPT: &str = include_str!("../../../../client/js/src/check/function.cjs");
 const PAGE_ASSETS: [(&str, &str); 3] = [
-    (
-        "index.json",
-        include_str!("../../../../client/js/src/check/index.json"),
-    ),
-    (
-        "index.wxml",
-        include_str!("../../../../client/js/src/check/index.wxml"),
-    ),
-    (
-        "index.wxss",
-        include_str!("../../../../client/js/src/check/index.wxss"),
-    ),
+    ("index.json", include_str!("../../../../client/js/src/check/index.json")),
+    ("index.wxml", include_str!("../../../../client/js/src/check/index.wxml")),
+    ("index.wxss", include_str!("../../../../client/js/src/check/index.wxss")),
 ];
 
 /// The entries for `yunbase.json` and for WeChat DevTools, which `yunbase init` writes too.
@@ -79,10 +70,7 @@ pub(crate) fn stage(tree: &mut Tree, layout: &Layout, is_built: bool) -> Result<
             "要添加真机检查的页面，请先构建，再对构建产物目录运行本命令并加上 --phone-check。"
         )
     };
-    Ok(Step {
-        topic: "phoneCheck",
-        message,
-    })
+    Ok(Step { topic: "phoneCheck", message })
 }
 
 fn stage_back_end(tree: &mut Tree, layout: &Layout) -> Result<(), CliError> {
@@ -121,10 +109,7 @@ fn stage_page(tree: &mut Tree, root: &str) -> Result<(), CliError> {
     for (name, text) in PAGE_ASSETS {
         let path = child(&folder, name);
         // Git may have converted the line endings.
-        if tree
-            .require(&path)?
-            .is_none_or(|old| old.replace("\r\n", "\n") != text)
-        {
+        if tree.require(&path)?.is_none_or(|old| old.replace("\r\n", "\n") != text) {
             tree.stage(&path, text.to_owned())?;
         }
     }
@@ -151,18 +136,13 @@ fn stage_compile_mode(tree: &mut Tree, project: &str) -> Result<(), CliError> {
     edit(tree, &path, "condition", |root| {
         let condition = root.object_value_or_create("condition")?;
         let modes = condition.object_value_or_create("miniprogram")?;
-        modes
-            .array_value_or_create("list")?
-            .append(input(&settings()["compileMode"]));
+        modes.array_value_or_create("list")?.append(input(&settings()["compileMode"]));
         Some(())
     })
 }
 
 fn page_position(app: &Value) -> Option<usize> {
-    app["pages"]
-        .as_array()?
-        .iter()
-        .position(|page| page == ROUTE)
+    app["pages"].as_array()?.iter().position(|page| page == ROUTE)
 }
 
 fn compile_modes(config: &Value) -> Option<&Vec<Value>> {
@@ -170,9 +150,7 @@ fn compile_modes(config: &Value) -> Option<&Vec<Value>> {
 }
 
 fn mode_position(config: &Value) -> Option<usize> {
-    compile_modes(config)?
-        .iter()
-        .position(|mode| mode["pathName"] == ROUTE)
+    compile_modes(config)?.iter().position(|mode| mode["pathName"] == ROUTE)
 }
 
 /// Stages a change to `member` of a JSON file.

@@ -13,10 +13,7 @@ use crate::layout::{Kind, Layout};
 use crate::report::{Changed, Domains, Finding, Report, Step, Task};
 use crate::survey::{self, Survey};
 use crate::tree::{Tree, child, is_outside};
-use crate::{
-    before_upload, commands, diff, hosting, inferred, install, phone_check, project_file, views,
-    web,
-};
+use crate::{before_upload, commands, diff, hosting, inferred, install, phone_check, project_file, views, web};
 
 /// Returns the project with its staged changes. `findings` are those about the export.
 pub(crate) fn plan(
@@ -50,32 +47,16 @@ pub(crate) fn plan(
         inferred::stage_folders(&mut tree, &mut layout, &commands)?;
         let (sites, routes) = hosting::find(&tree, &layout, &commands, &mut findings);
         inferred::stage_routes(&mut tree, &mut layout, &commands, routes, &mut findings)?;
-        last_steps.extend(commands::stage(
-            &mut tree,
-            &layout,
-            &commands,
-            &sites,
-            &mut findings,
-        )?);
+        last_steps.extend(commands::stage(&mut tree, &layout, &commands, &sites, &mut findings)?);
         last_steps.extend(hosting::step(&tree, &layout, &sites));
         let web = web::stage(&mut tree, &layout, options)?;
         let existing = tree.json(&path)?;
         survey = survey::run(&tree, &layout, &web, &existing, !dry_run, &mut findings);
         let unsurveyed = layout.strings_of_other_apps(&tree);
-        survey
-            .proposals
-            .retain(|it| !unsurveyed.contains(it.edit.name()));
-        hosting::settings::report(
-            &tree,
-            &layout,
-            options.env.as_deref(),
-            !dry_run,
-            &mut findings,
-        );
+        survey.proposals.retain(|it| !unsurveyed.contains(it.edit.name()));
+        hosting::settings::report(&tree, &layout, options.env.as_deref(), !dry_run, &mut findings);
         survey.adjust(export, options, &existing, &mut findings);
-        survey
-            .files
-            .settle(&layout.saved, &commands, export, &existing, &mut findings);
+        survey.files.settle(&layout.saved, &commands, export, &existing, &mut findings);
         project_file::stage(&mut tree, &layout.saved, &survey, &mut findings)?;
         inferred::stage_collections(&mut tree, &layout, &mut survey, &mut findings)?;
     }
@@ -132,11 +113,7 @@ pub(crate) fn plan(
         imported: None,
         pulled: None,
         findings,
-        domains: Domains::of(if layout.kind == Kind::Web {
-            &[]
-        } else {
-            &options.urls
-        }),
+        domains: Domains::of(if layout.kind == Kind::Web { &[] } else { &options.urls }),
     };
     report.configure.extend(last_steps);
     report.configure.extend(check);
@@ -151,12 +128,7 @@ pub(crate) fn plan(
 /// The options that are left out have lasting effects.
 fn command_line(folder: &Path, options: &install::Options) -> String {
     let mut words = vec![format!("yunbase migrate {}", word(folder))];
-    words.extend(
-        options
-            .urls
-            .iter()
-            .map(|url| format!("--url {}", word(url.http()))),
-    );
+    words.extend(options.urls.iter().map(|url| format!("--url {}", word(url.http()))));
     words.extend(options.env.iter().map(|env| format!("--env {env}")));
     words.join(" ")
 }
@@ -177,10 +149,8 @@ fn push_step(appid: &str, survey: &Survey) -> Text {
         "*" => format!(" --route '*={function}'"),
         _ => format!(" --route {kind}={function}"),
     });
-    let command = format!(
-        "yunbase wechat push set {appid} --token-file FILE --aes-key-file FILE{}",
-        routes.collect::<String>()
-    );
+    let command =
+        format!("yunbase wechat push set {appid} --token-file FILE --aes-key-file FILE{}", routes.collect::<String>());
     let mut kinds = survey.push_routes.keys();
     let goods = match kinds.any(|kind| kind.starts_with("xpay_")) {
         true => Text::fixed(
@@ -199,19 +169,12 @@ fn push_step(appid: &str, survey: &Survey) -> Text {
 /// The reasons for which the environment must be named, each with its place; `None` if there are none.
 fn environment_step(findings: &[Finding]) -> Option<Text> {
     let (mut english, mut chinese) = (Vec::new(), Vec::new());
-    for finding in findings
-        .iter()
-        .filter(|it| it.task == Task::NameEnvironment)
-    {
+    for finding in findings.iter().filter(|it| it.task == Task::NameEnvironment) {
         let place = format!("{}:{}", finding.file, finding.line.unwrap_or(1));
         // Each message ends with the remedy, which the step gives once.
         let (problem, _) = finding.message.rsplit_once("; ").unwrap_or_default();
         english.push(format!("{problem} ({place})"));
-        let (problem, _) = finding
-            .message
-            .chinese()
-            .rsplit_once('；')
-            .unwrap_or_default();
+        let (problem, _) = finding.message.chinese().rsplit_once('；').unwrap_or_default();
         chinese.push(format!("{problem}（{place}）"));
     }
     let (english, chinese) = (english.join(" and "), chinese.join("，"));
@@ -237,10 +200,7 @@ fn steps(tree: &Tree, layout: &Layout, survey: &Survey, findings: &[Finding]) ->
                 "登录、cloud.openapi 和开放数据都需要它；在 `yunbase dev` 下登录则不需要"
             )
         }
-        false => text!(
-            "Sign-in needs it, except under `yunbase dev`",
-            "登录需要它，但在 `yunbase dev` 下除外"
-        ),
+        false => text!("Sign-in needs it, except under `yunbase dev`", "登录需要它，但在 `yunbase dev` 下除外"),
     };
     let chinese = purpose.chinese();
     if layout.kind != Kind::Web || survey.uses_openapi {
@@ -284,10 +244,7 @@ fn steps(tree: &Tree, layout: &Layout, survey: &Survey, findings: &[Finding]) ->
         );
         add("variables", message);
     }
-    let has_library_changes = tree
-        .changes
-        .iter()
-        .any(|change| survey::is_library(&change.path));
+    let has_library_changes = tree.changes.iter().any(|change| survey::is_library(&change.path));
     if has_library_changes {
         add(
             "npm",

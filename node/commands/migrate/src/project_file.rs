@@ -34,12 +34,12 @@ pub(crate) struct Saved {
 impl Saved {
     /// `init` and `migrate` have always written a preset. If the owner has removed it, the installed client remains.
     pub(crate) fn read(tree: &Tree, path: String) -> Self {
-        let has_client = |file: &str| {
-            file_name(file) == CLIENT || (has_code(file) && tree.read_lossy(file).contains(WRAPPER))
-        };
-        let content = tree.json(&path).ok().filter(|file| {
-            file.get("preset").is_some() || (tree.has(&path) && tree.files().any(has_client))
-        });
+        let has_client =
+            |file: &str| file_name(file) == CLIENT || (has_code(file) && tree.read_lossy(file).contains(WRAPPER));
+        let content = tree
+            .json(&path)
+            .ok()
+            .filter(|file| file.get("preset").is_some() || (tree.has(&path) && tree.files().any(has_client)));
         Self { path, content }
     }
 
@@ -53,29 +53,18 @@ impl Saved {
     }
 
     /// Like [`Self::may_choose`], but offers the value if it may not be written.
-    pub(crate) fn allow_or_offer(
-        &self,
-        member: &[&str],
-        value: &Value,
-        findings: &mut Vec<Finding>,
-    ) -> bool {
+    pub(crate) fn allow_or_offer(&self, member: &[&str], value: &Value, findings: &mut Vec<Finding>) -> bool {
         let is_allowed = self.may_choose(member);
         if !is_allowed {
             let finding = Finding::new(&self.path, None, "rules", WITHHELD);
-            findings.push(
-                finding
-                    .about(&member.join("."))
-                    .offer(member, value.clone()),
-            );
+            findings.push(finding.about(&member.join(".")).offer(member, value.clone()));
         }
         is_allowed
     }
 }
 
 pub(crate) fn has(file: &Value, member: &[&str]) -> bool {
-    let found = member
-        .iter()
-        .try_fold(file, |object, name| object.get(name));
+    let found = member.iter().try_fold(file, |object, name| object.get(name));
     found.is_some()
 }
 
@@ -105,14 +94,11 @@ fn merge(
     survey: &Survey,
     findings: &mut Vec<Finding>,
 ) -> Option<String> {
-    let known = existing["aliases"]
-        .as_array()
-        .map_or(&[][..], Vec::as_slice);
+    let known = existing["aliases"].as_array().map_or(&[][..], Vec::as_slice);
     for alias in &survey.environments {
         if !known.iter().any(|known| known == alias) {
             text = edit(&text, |root| {
-                root.array_value_or_create("aliases")?
-                    .append(alias.as_str().into());
+                root.array_value_or_create("aliases")?.append(alias.as_str().into());
                 Some(())
             })?;
         }
@@ -126,10 +112,7 @@ fn merge(
     if saved.is_first_run() {
         add(&["httpPaths"], json!("relative"))?;
         add(&["preset"], json!("production"))?;
-        add(
-            &["policy", COMPATIBILITY],
-            json!(Compatibility::NEWEST.as_str()),
-        )?;
+        add(&["policy", COMPATIBILITY], json!(Compatibility::NEWEST.as_str()))?;
     }
     for (name, list) in &survey.lists {
         add(&["functions", name, "callers"], list.clone())?;
@@ -144,8 +127,7 @@ fn merge(
         let path = ["collections", name, "rules"];
         match survey.declared_rules.get(name).cloned() {
             // Without its rules, the collection stays undeclared, or a deploy would create it open to users.
-            Some(rules)
-                if has(existing, &path) || !saved.allow_or_offer(&path, &rules, findings) => {}
+            Some(rules) if has(existing, &path) || !saved.allow_or_offer(&path, &rules, findings) => {}
             Some(rules) => add(&path, rules)?,
             None => add(&["collections", name], json!({}))?,
         }

@@ -30,11 +30,7 @@ impl ProjectPull {
     }
 
     /// Copies the data, and writes the settings that follow from it, also if only a part was copied.
-    pub(crate) async fn copy(
-        &mut self,
-        target: &Environment,
-        origin: &str,
-    ) -> Result<(), CliError> {
+    pub(crate) async fn copy(&mut self, target: &Environment, origin: &str) -> Result<(), CliError> {
         let copied = self.pull.copy(target, origin).await;
         copied.and(self.write_edits_from_data())
     }
@@ -72,10 +68,7 @@ pub(crate) async fn begin(
     let mut pull = Pull::begin(args, old_env, &project, overwrite).await?;
     let undeclared = pull.collections();
     let undeclared = undeclared.filter(|name| existing["collections"].get(name).is_none());
-    let declare = |name: &str| Edit {
-        path: vec!["collections".to_owned(), name.to_owned()],
-        value: Some(json!({})),
-    };
+    let declare = |name: &str| Edit { path: vec!["collections".to_owned(), name.to_owned()], value: Some(json!({})) };
     let mut edits: Vec<Edit> = undeclared.map(declare).collect();
     edits.extend(vendor_edits(&existing, |file| pull.edits(file)));
     export.project_file = Some(edited(&tree, &path, edits)?);
@@ -91,9 +84,7 @@ fn edited(tree: &Tree, path: &str, edits: Vec<Edit>) -> Result<String, CliError>
         let member: Vec<&str> = edit.path.iter().map(String::as_str).collect();
         text = project_edit::set(&text, &member, edit.value.as_ref()).ok_or_else(|| {
             let (file, member) = (tree.display(path), member.join("."));
-            CliError::failed(format!(
-                "cannot set `{member}` in {file}: something that contains it is not an object"
-            ))
+            CliError::failed(format!("cannot set `{member}` in {file}: something that contains it is not an object"))
         })?;
     }
     Ok(text)
@@ -111,16 +102,11 @@ fn vendor_edits(file: &Value, merge: impl FnOnce(&Value) -> Vec<Edit>) -> Vec<Ed
         });
     }
     let edits = merge(&own);
-    let changes_default = edits
-        .iter()
-        .any(|edit| edit.path == ["policy", INVOKE_DEFAULT]);
+    let changes_default = edits.iter().any(|edit| edit.path == ["policy", INVOKE_DEFAULT]);
     let removals = chosen
         .into_iter()
         .filter(|_| changes_default)
-        .map(|setting| Edit {
-            path: vec!["policy".to_owned(), setting],
-            value: None,
-        });
+        .map(|setting| Edit { path: vec!["policy".to_owned(), setting], value: None });
     removals.chain(edits).collect()
 }
 
@@ -130,14 +116,10 @@ pub(crate) fn finish(ProjectPull { pull, .. }: ProjectPull, report: &mut Report)
         let steps = &mut report.configure;
         steps.retain(|step| !matches!(step.topic, "rules" | "variables"));
     }
-    report
-        .collections
-        .extend(pull.collections().map(str::to_owned));
+    report.collections.extend(pull.collections().map(str::to_owned));
     let (pulled, findings) = pull.finish();
     report.pulled = Some(pulled);
-    report
-        .findings
-        .extend(findings.into_iter().map(Finding::pulled));
+    report.findings.extend(findings.into_iter().map(Finding::pulled));
 }
 
 #[cfg(test)]
@@ -152,18 +134,12 @@ mod tests {
         } });
         for (pulled, expected) in [
             ("invoke.a", &["invoke.a"][..]),
-            (
-                INVOKE_DEFAULT,
-                &["invoke.a", "invoke.c", INVOKE_DEFAULT, INVOKE_DEFAULT][..],
-            ),
+            (INVOKE_DEFAULT, &["invoke.a", "invoke.c", INVOKE_DEFAULT, INVOKE_DEFAULT][..]),
         ] {
             let edits = vendor_edits(&file, |seen| {
                 assert_eq!(*seen, json!({ "policy": { "invoke.b": true } }));
                 let path = vec!["policy".to_owned(), pulled.to_owned()];
-                vec![Edit {
-                    path,
-                    value: Some(json!("false")),
-                }]
+                vec![Edit { path, value: Some(json!("false")) }]
             });
             let settings: Vec<&str> = edits.iter().map(|edit| &*edit.path[1]).collect();
             assert_eq!(settings, expected);

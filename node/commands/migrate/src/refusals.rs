@@ -23,10 +23,7 @@ pub(crate) fn add(tree: &Tree, report: &mut Report) -> Result<(), CliError> {
     let own_folder = format!("{}{MAIN_SEPARATOR}", layout.outline.folder.display());
     let refused = |file: &str, line, reason: &str| {
         let reason = reason.replace(&own_folder, "");
-        let message = text!(
-            "`yunbase deploy` will refuse this: {reason}",
-            "`yunbase deploy` 会拒绝此项：{reason}"
-        );
+        let message = text!("`yunbase deploy` will refuse this: {reason}", "`yunbase deploy` 会拒绝此项：{reason}");
         Finding::new(file, line, "deploy", message)
     };
     let mut findings = Vec::new();
@@ -35,9 +32,7 @@ pub(crate) fn add(tree: &Tree, report: &mut Report) -> Result<(), CliError> {
     }
     let mut checker = Checker::default();
     for (name, function) in &layout.outline.functions {
-        let folder = layout
-            .path_of(function.folder())
-            .filter(|folder| !folder.is_empty());
+        let folder = layout.path_of(function.folder()).filter(|folder| !folder.is_empty());
         let folder = folder.unwrap_or_else(|| ".".to_owned());
         let of_nodes = checker.refusals(name, function.config(), function.variables());
         for reason in function.refusals().into_iter().chain(of_nodes) {
@@ -60,29 +55,14 @@ pub(crate) fn add(tree: &Tree, report: &mut Report) -> Result<(), CliError> {
         );
         findings.push(Finding::new(&relative("", folder), None, "deploy", message));
     }
-    report.findings.extend(
-        findings
-            .into_iter()
-            .map(|finding| finding.to(Task::EditCode)),
-    );
+    report.findings.extend(findings.into_iter().map(|finding| finding.to(Task::EditCode)));
     report.sort_findings();
     Ok(())
 }
 
 /// The line of a function's settings that has a value which `reason` quotes.
-fn place(
-    tree: &Tree,
-    layout: &Layout,
-    name: &str,
-    folder: &str,
-    reason: &str,
-) -> Option<(String, usize)> {
-    let quoted: Vec<&str> = reason
-        .split('`')
-        .skip(1)
-        .step_by(2)
-        .filter(|value| *value != name)
-        .collect();
+fn place(tree: &Tree, layout: &Layout, name: &str, folder: &str, reason: &str) -> Option<(String, usize)> {
+    let quoted: Vec<&str> = reason.split('`').skip(1).step_by(2).filter(|value| *value != name).collect();
     let entry = format!("\"{name}\"");
     let files = [
         (child(&layout.project, project_file::NAME), &*entry),
@@ -92,16 +72,13 @@ fn place(
     quoted.iter().rev().find_map(|value| {
         let is_named = |file: &str| reason.contains(file_name(file));
         let names_file = files.iter().any(|(file, _)| is_named(file));
-        files
-            .iter()
-            .filter(|(file, _)| !names_file || is_named(file))
-            .find_map(|(file, entry)| {
-                let text = tree.current(file).ok()??;
-                let start = text.find(entry)?;
-                let forms = [format!("\"{value}\""), format!("env.{value}")];
-                let at = forms.iter().find_map(|form| text[start..].find(form))?;
-                Some((file.clone(), line_of(&text, start + at)))
-            })
+        files.iter().filter(|(file, _)| !names_file || is_named(file)).find_map(|(file, entry)| {
+            let text = tree.current(file).ok()??;
+            let start = text.find(entry)?;
+            let forms = [format!("\"{value}\""), format!("env.{value}")];
+            let at = forms.iter().find_map(|form| text[start..].find(form))?;
+            Some((file.clone(), line_of(&text, start + at)))
+        })
     })
 }
 
@@ -119,10 +96,7 @@ mod tests {
         let project = Project(folder(&[
             ("cloudbaserc.json", cloudbaserc),
             ("functions/git/index.js", ""),
-            (
-                "functions/git/package.json",
-                r#"{"dependencies": {"a": "github:a/b"}}"#,
-            ),
+            ("functions/git/package.json", r#"{"dependencies": {"a": "github:a/b"}}"#),
             ("functions/nightly/index.js", ""),
             ("functions/nightly/config.json", timer),
             ("functions/one/index.js", ""),
@@ -138,10 +112,7 @@ mod tests {
         let expected = [
             ("cloudbaserc.json:3", "requires variable `YB_T_ABSENT`"),
             ("functions/git:0", "git"),
-            (
-                "functions/nightly/config.json:2",
-                "write `30 3 * * *` as `0 30 3 * * * *`",
-            ),
+            ("functions/nightly/config.json:2", "write `30 3 * * *` as `0 30 3 * * * *`"),
             ("functions/secret:0", "is 901"),
             ("functions/typed:0", "has no module"),
             ("functions/wide:0", "index.js is encoded in UTF-16"),
@@ -150,16 +121,9 @@ mod tests {
         assert_eq!(report.findings.len(), expected.len(), "{report}");
         for (place, reason) in expected {
             let at = places(&report).iter().position(|it| it.starts_with(place));
-            assert!(
-                at.is_some_and(|at| report.findings[at].message.contains(reason)),
-                "{place}: {report}"
-            );
+            assert!(at.is_some_and(|at| report.findings[at].message.contains(reason)), "{place}: {report}");
         }
         assert_eq!(report.to_string().matches("timer `n`:").count(), 1);
-        assert!(
-            project
-                .read("yunbase.json")
-                .contains(r#""invoke.secret": false"#)
-        );
+        assert!(project.read("yunbase.json").contains(r#""invoke.secret": false"#));
     }
 }

@@ -41,10 +41,8 @@ impl Task {
     fn of(kind: &str) -> Self {
         match kind {
             "ai" | "container" => Self::Configure,
-            "build" | "environment" | "function" | "image" | "install" | "module" | "openapi"
-            | "order" | "rich-text" | "shared-environment" | "style" | "vendor-url" | "view" => {
-                Self::EditCode
-            }
+            "build" | "environment" | "function" | "image" | "install" | "module" | "openapi" | "order"
+            | "rich-text" | "shared-environment" | "style" | "vendor-url" | "view" => Self::EditCode,
             "manager" | "merchant" | "model" | "web" => Self::EditCode,
             "aliases" | "collection" | "rules" => Self::EditProjectFile,
             "library" | "option" | "plugin" | "seed" | "skipped" | "syntax" => Self::Check,
@@ -97,10 +95,7 @@ impl Finding {
 
     pub(crate) fn pulled(found: yunbase_pull::Finding) -> Self {
         let finding = Self::new(&found.subject, None, "pull", found.message);
-        Self {
-            subject: Some(found.subject),
-            ..finding
-        }
+        Self { subject: Some(found.subject), ..finding }
     }
 
     /// Replaces the task that follows from the kind.
@@ -110,20 +105,14 @@ impl Finding {
 
     pub(crate) fn about(self, name: &str) -> Self {
         Self {
-            message: Text::new(
-                format!("{name}: {}", self.message),
-                format!("{name}: {}", self.message.chinese()),
-            ),
+            message: Text::new(format!("{name}: {}", self.message), format!("{name}: {}", self.message.chinese())),
             name: Some(name.to_owned()),
             ..self
         }
     }
 
     pub(crate) fn about_money(self) -> Self {
-        Self {
-            is_about_money: true,
-            ..self
-        }
+        Self { is_about_money: true, ..self }
     }
 
     /// Adds an edit of the project file that would settle it.
@@ -160,10 +149,7 @@ impl Finding {
     }
 
     pub(crate) fn unreadable(file: &str, reason: &Text) -> Self {
-        let message = Text::new(
-            format!("skipped because it {reason}"),
-            format!("已跳过：该文件{}", reason.chinese()),
-        );
+        let message = Text::new(format!("skipped because it {reason}"), format!("已跳过：该文件{}", reason.chinese()));
         Self::new(file, None, "skipped", message)
     }
 }
@@ -215,14 +201,7 @@ pub(crate) struct Changed {
 
 impl Changed {
     pub(crate) fn of(change: &Change) -> Self {
-        Self {
-            file: change.path.clone(),
-            action: if change.before.is_some() {
-                "update"
-            } else {
-                "create"
-            },
-        }
+        Self { file: change.path.clone(), action: if change.before.is_some() { "update" } else { "create" } }
     }
 }
 
@@ -240,8 +219,7 @@ pub(crate) struct Domains {
 
 impl Domains {
     pub(crate) fn of(urls: &[ServerUrl]) -> Self {
-        let (public, local): (Vec<_>, Vec<_>) =
-            urls.iter().partition(|url| url.can_be_registered());
+        let (public, local): (Vec<_>, Vec<_>) = urls.iter().partition(|url| url.can_be_registered());
         let http: Vec<String> = public.iter().map(|url| url.http()).collect();
         Self {
             request: http.clone(),
@@ -329,14 +307,10 @@ impl Report {
 
 /// The handler of the function in the folder `path`, or the line with `name` in the JSON file `path`.
 fn start(tree: &Tree, path: &str, name: Option<&str>) -> Option<(String, usize)> {
-    let entries =
-        ["index.js", "index.mjs", "index.cjs", "index.ts", "app.js"].map(|it| child(path, it));
+    let entries = ["index.js", "index.mjs", "index.cjs", "index.ts", "app.js"].map(|it| child(path, it));
     let Some(entry) = entries.into_iter().find(|entry| tree.has(entry)) else {
         let (name, text) = (name?, tree.current(path).ok()??);
-        return Some((
-            path.to_owned(),
-            line_of(&text, text.find(&format!("\"{name}\""))?),
-        ));
+        return Some((path.to_owned(), line_of(&text, text.find(&format!("\"{name}\""))?)));
     };
     let text = tree.read_lossy(&entry);
     let forms = ["exports.main", "function main", "const main"];

@@ -19,8 +19,7 @@ use oxc_span::{GetSpan, SourceType};
 use crate::layout::Kind;
 use crate::tree::extension;
 
-pub(crate) const EXTENSIONS: [&str; 9] =
-    ["js", "ts", "jsx", "tsx", "mjs", "cjs", "vue", "nvue", "wxs"];
+pub(crate) const EXTENSIONS: [&str; 9] = ["js", "ts", "jsx", "tsx", "mjs", "cjs", "vue", "nvue", "wxs"];
 
 /// Files of web apps that have `<script>` elements.
 pub(crate) const PAGES: [&str; 4] = ["html", "htm", "ejs", "svelte"];
@@ -44,10 +43,7 @@ pub(crate) struct Unreadable {
 
 impl Unreadable {
     fn whole(reason: &str) -> Self {
-        Self {
-            offset: 0,
-            reason: reason.to_owned(),
-        }
+        Self { offset: 0, reason: reason.to_owned() }
     }
 }
 
@@ -82,12 +78,7 @@ impl Script {
             "tsx" => SourceType::tsx(),
             _ => SourceType::jsx(),
         };
-        Self {
-            code,
-            language: language.with_unambiguous(true),
-            markup,
-            blocks,
-        }
+        Self { code, language: language.with_unambiguous(true), markup, blocks }
     }
 
     pub(crate) fn is_typescript(&self) -> bool {
@@ -105,15 +96,10 @@ impl Script {
     /// The first error that [`Self::read`] ignores and an engine does not, such as a constant that is declared twice.
     pub(crate) fn early_error(&self) -> Option<Unreadable> {
         let first = self.read_parsed(|parsed| {
-            let checked = SemanticBuilder::new()
-                .with_check_syntax_error(true)
-                .build(&parsed.program);
+            let checked = SemanticBuilder::new().with_check_syntax_error(true).build(&parsed.program);
             let errors = parsed.errors.iter().chain(&checked.errors).map(|error| {
                 let offsets = error.labels.iter().flatten().map(|label| label.offset());
-                Unreadable {
-                    offset: offsets.max().unwrap_or(0),
-                    reason: error.message.to_string(),
-                }
+                Unreadable { offset: offsets.max().unwrap_or(0), reason: error.message.to_string() }
             });
             errors.min_by_key(|error| error.offset)
         });
@@ -139,15 +125,9 @@ impl Script {
         })
     }
 
-    fn parse<T>(
-        &self,
-        reader: impl for<'a> FnOnce(&'a ParserReturn<'a>) -> T,
-    ) -> Result<T, Unreadable> {
+    fn parse<T>(&self, reader: impl for<'a> FnOnce(&'a ParserReturn<'a>) -> T) -> Result<T, Unreadable> {
         let allocator = Allocator::default();
-        let options = ParseOptions {
-            allow_return_outside_function: true,
-            ..ParseOptions::default()
-        };
+        let options = ParseOptions { allow_return_outside_function: true, ..ParseOptions::default() };
         let parser = Parser::new(&allocator, &self.code, self.language);
         let parsed = parser.with_options(options).parse();
         if parsed.panicked {
@@ -155,18 +135,13 @@ impl Script {
             let labels = error.and_then(|error| error.labels.as_ref()?.first());
             return Err(Unreadable {
                 offset: labels.map_or(0, |label| label.offset()),
-                reason: error
-                    .map_or("syntax error", |error| &error.message)
-                    .to_owned(),
+                reason: error.map_or("syntax error", |error| &error.message).to_owned(),
             });
         }
         let mut depth = Depth::default();
         depth.visit_program(&parsed.program);
         match depth.exceeded_at {
-            Some(offset) => Err(Unreadable {
-                offset,
-                reason: "it is nested too deeply".to_owned(),
-            }),
+            Some(offset) => Err(Unreadable { offset, reason: "it is nested too deeply".to_owned() }),
             None => Ok(reader(&parsed)),
         }
     }
@@ -178,10 +153,7 @@ pub(crate) fn has_code(path: &str) -> bool {
 }
 
 /// Passes the tree of one expression to `reader`; `None` if `text` is not one.
-pub(crate) fn read_expression<T: Send>(
-    text: &str,
-    reader: impl FnOnce(&Expression<'_>) -> T + Send,
-) -> Option<T> {
+pub(crate) fn read_expression<T: Send>(text: &str, reader: impl FnOnce(&Expression<'_>) -> T + Send) -> Option<T> {
     let script = Script::of("", &format!("({text}\n)"), Kind::MiniProgram);
     let result = script.read(|program| match &program.body[..] {
         [Statement::ExpressionStatement(statement)] => match &statement.expression {

@@ -15,7 +15,8 @@ impl FromStr for ServerUrl {
     type Err = &'static str;
 
     fn from_str(text: &str) -> Result<Self, Self::Err> {
-        const EXPECTED: &str = "expected http:// or https://, a host and an optional port, such as https://api.example.com";
+        const EXPECTED: &str =
+            "expected http:// or https://, a host and an optional port, such as https://api.example.com";
         let text = text.to_ascii_lowercase();
         let (is_https, rest) = match text.split_once("://") {
             Some(("https", rest)) => (true, rest),
@@ -24,9 +25,7 @@ impl FromStr for ServerUrl {
         };
         let authority = rest.trim_end_matches('/');
         let (host, port) = match authority.rsplit_once(':') {
-            Some((host, port)) if !port.ends_with(']') => {
-                (host, Some(port.parse().map_err(|_| EXPECTED)?))
-            }
+            Some((host, port)) if !port.ends_with(']') => (host, Some(port.parse().map_err(|_| EXPECTED)?)),
             _ => (authority, None),
         };
         let is_name = |c: char| c.is_ascii_alphanumeric() || "-._".contains(c);
@@ -38,11 +37,7 @@ impl FromStr for ServerUrl {
             return Err(EXPECTED);
         }
         let host = host.to_owned();
-        Ok(Self {
-            is_https,
-            host,
-            port,
-        })
+        Ok(Self { is_https, host, port })
     }
 }
 
@@ -57,13 +52,8 @@ impl ServerUrl {
 
     /// WeChat's domain lists take only HTTPS and public host names.
     pub(crate) fn can_be_registered(&self) -> bool {
-        let is_local = [".localhost", ".local"]
-            .iter()
-            .any(|end| self.host.ends_with(end));
-        self.is_https
-            && self.host.contains('.')
-            && !is_local
-            && self.host.parse::<IpAddr>().is_err()
+        let is_local = [".localhost", ".local"].iter().any(|end| self.host.ends_with(end));
+        self.is_https && self.host.contains('.') && !is_local && self.host.parse::<IpAddr>().is_err()
     }
 
     fn with_scheme(&self, scheme: &str) -> String {
@@ -83,12 +73,7 @@ mod tests {
         assert_eq!(url.http(), "https://api.example.com:8443");
         assert_eq!(url.socket(), "wss://api.example.com:8443");
         assert!(url.can_be_registered());
-        for local in [
-            "http://a.com",
-            "https://10.0.0.1",
-            "https://localhost",
-            "https://[::1]:7600",
-        ] {
+        for local in ["http://a.com", "https://10.0.0.1", "https://localhost", "https://[::1]:7600"] {
             assert!(!local.parse::<ServerUrl>().unwrap().can_be_registered());
         }
         for wrong in [

@@ -77,15 +77,13 @@ pub(crate) struct Survey {
 
 /// The environment of each file id in `text`, with the id's offset.
 pub(crate) fn file_ids(text: &str) -> impl Iterator<Item = (usize, &str)> {
-    text.match_indices(FILE_ID_SCHEME)
-        .filter_map(|(offset, _)| {
-            let rest = &text[offset + FILE_ID_SCHEME.len()..];
-            let (name, after) = rest
-                .split_at(rest.find(|c: char| !c.is_ascii_alphanumeric() && !"-_".contains(c))?);
-            let is_placeholder = name.chars().all(|c| c == 'x');
-            (after.starts_with(['.', '/']) && !is_placeholder && environments::is_environment(name))
-                .then_some((offset, name))
-        })
+    text.match_indices(FILE_ID_SCHEME).filter_map(|(offset, _)| {
+        let rest = &text[offset + FILE_ID_SCHEME.len()..];
+        let (name, after) = rest.split_at(rest.find(|c: char| !c.is_ascii_alphanumeric() && !"-_".contains(c))?);
+        let is_placeholder = name.chars().all(|c| c == 'x');
+        (after.starts_with(['.', '/']) && !is_placeholder && environments::is_environment(name))
+            .then_some((offset, name))
+    })
 }
 
 /// Surveys the project. Line numbers refer to the staged text if `staged` is set, and otherwise to the files on disk.
@@ -119,13 +117,7 @@ pub(crate) fn run(
         route.or_insert_with(|| "FUNCTION".to_owned());
     }
     web_code.report(tree, staged, &web::own_inits(&sources), findings);
-    web::report(
-        &sources,
-        callers.called,
-        project_file,
-        &mut survey,
-        findings,
-    );
+    web::report(&sources, callers.called, project_file, &mut survey, findings);
     functions::find(tree, &sources, &mut survey, findings);
     routes::report(&sources, &settings, findings);
     survey.files = files::Files::find(tree, &sources);
@@ -142,13 +134,7 @@ pub(crate) fn run(
 
 impl Survey {
     /// Rules that cannot be used close their collection.
-    fn take_declared_rules(
-        &mut self,
-        tree: &Tree,
-        layout: &Layout,
-        project_file: &Value,
-        findings: &mut Vec<Finding>,
-    ) {
+    fn take_declared_rules(&mut self, tree: &Tree, layout: &Layout, project_file: &Value, findings: &mut Vec<Finding>) {
         let all = declared::collection_rules(tree, layout).into_iter();
         for (name, rules) in all.filter(|(name, _)| collections::is_collection(name)) {
             let own = &project_file["collections"][&name]["rules"];
@@ -164,8 +150,7 @@ impl Survey {
             }
             self.seeded.remove(&name);
             self.collections.insert(name.clone());
-            self.declared_rules
-                .insert(name, rules.unwrap_or_else(|_| CLOSED.into()));
+            self.declared_rules.insert(name, rules.unwrap_or_else(|_| CLOSED.into()));
         }
     }
 
@@ -178,14 +163,10 @@ impl Survey {
         findings: &mut Vec<Finding>,
     ) {
         self.collections.extend(export.collections.keys().cloned());
-        self.environments
-            .extend(export.environments.iter().cloned());
-        self.environments
-            .retain(|name| Some(name) != options.env.as_ref());
-        self.seeded.retain(|name| {
-            !export.collections.contains_key(name)
-                && project_file["collections"].get(name).is_none()
-        });
+        self.environments.extend(export.environments.iter().cloned());
+        self.environments.retain(|name| Some(name) != options.env.as_ref());
+        self.seeded
+            .retain(|name| !export.collections.contains_key(name) && project_file["collections"].get(name).is_none());
         findings.retain(|finding| {
             let is_seeded = |name: &String| self.seeded.contains(name);
             finding.kind != "seed" || finding.name.as_ref().is_some_and(is_seeded)
@@ -197,10 +178,7 @@ impl Survey {
         let mut groups: BTreeMap<Text, Vec<String>> = BTreeMap::new();
         for (setting, InvokeRule { rule, reason }) in &self.invoke_rules {
             if project_file["policy"][setting] == *rule {
-                groups
-                    .entry(reason.clone())
-                    .or_default()
-                    .push(format!("\"{setting}\": {rule}"));
+                groups.entry(reason.clone()).or_default().push(format!("\"{setting}\": {rule}"));
             }
         }
         for (name, list) in &self.lists {
@@ -213,24 +191,17 @@ impl Survey {
                 "这些集合沿用 cloudbaserc.json 中的安全规则"
             );
             if project_file["collections"][name]["rules"] == *rules {
-                groups
-                    .entry(reason)
-                    .or_default()
-                    .push(format!("\"{name}\": {{\"rules\": {rules}}}"));
+                groups.entry(reason).or_default().push(format!("\"{name}\": {{\"rules\": {rules}}}"));
             }
         }
         let groups = groups.into_iter();
-        groups
-            .map(|(reason, members)| Access { reason, members })
-            .chain(self.files.access())
-            .collect()
+        groups.map(|(reason, members)| Access { reason, members }).chain(self.files.access()).collect()
     }
 
     pub(crate) fn without_rules(&self, project_file: &Value) -> Vec<WithoutRules> {
         let uses = self.uses.iter();
         let uses = uses.filter(|(name, _)| project_file["collections"][name]["rules"].is_null());
-        uses.filter_map(|(name, uses)| rules::missing(uses, name, self.seeded.contains(name)))
-            .collect()
+        uses.filter_map(|(name, uses)| rules::missing(uses, name, self.seeded.contains(name))).collect()
     }
 }
 
@@ -242,8 +213,7 @@ pub(crate) fn is_library(path: &str) -> bool {
 /// Reports what follows from the shape of the project.
 fn report_layout(tree: &Tree, layout: &Layout, findings: &mut Vec<Finding>) {
     for path in &tree.skipped {
-        let may_be_source =
-            ["", "wxml"].contains(&extension(path)) || sources::is_surveyed(layout, path);
+        let may_be_source = ["", "wxml"].contains(&extension(path)) || sources::is_surveyed(layout, path);
         if may_be_source && (layout.is_application(path) || layout.is_function(path)) {
             findings.push(Finding::unreadable(
                 path,
@@ -258,10 +228,7 @@ fn report_layout(tree: &Tree, layout: &Layout, findings: &mut Vec<Finding>) {
         return;
     };
     let mut report = |message: Text| findings.push(Finding::new(entry, Some(1), "build", message));
-    let has_sources = || {
-        tree.files()
-            .any(|path| parent(path) == child(&layout.project, "src"))
-    };
+    let has_sources = || tree.files().any(|path| parent(path) == child(&layout.project, "src"));
     if layout.kind.is_bundled() {
         let kind = layout.kind.name();
         report(text!(
@@ -269,10 +236,7 @@ fn report_layout(tree: &Tree, layout: &Layout, findings: &mut Vec<Finding>) {
             "{kind} 自行生成 WXML，其中的 cloud:// 文件 ID 无法加载；请在每次构建后对输出目录运行 `yunbase migrate`，或用 {CLIENT} 的 fileUrl(id) 转换每个文件 ID"
         ));
     } else if layout.kind == Kind::MiniProgram
-        && layout
-            .root()
-            .split('/')
-            .any(|part| matches!(part, "dist" | "build"))
+        && layout.root().split('/').any(|part| matches!(part, "dist" | "build"))
         && has_sources()
     {
         report(text!(

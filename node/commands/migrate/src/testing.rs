@@ -40,12 +40,7 @@ impl Project {
         self.run_with(&[URL], None, ids)
     }
 
-    fn run_with(
-        &self,
-        urls: &[&str],
-        env: Option<&str>,
-        ids: &[String],
-    ) -> Result<Report, CliError> {
+    fn run_with(&self, urls: &[&str], env: Option<&str>, ids: &[String]) -> Result<Report, CliError> {
         let options = Options {
             deploy_on_upload: false,
             phone_check: false,
@@ -87,7 +82,5 @@ impl Project {
 /// Each finding as `file:line kind`.
 pub(crate) fn places(report: &Report) -> Vec<String> {
     let findings = report.findings.iter();
-    findings
-        .map(|found| format!("{}:{} {}", found.file, found.line.unwrap_or(0), found.kind))
-        .collect()
+    findings.map(|found| format!("{}:{} {}", found.file, found.line.unwrap_or(0), found.kind)).collect()
 }

@@ -74,9 +74,8 @@ impl Tree {
                 entries += 1;
                 if entries > ENTRIES_MAX {
                     let folder = folder.display();
-                    let message = format!(
-                        "{folder} has more than {ENTRIES_MAX} files; specify the folder of one project"
-                    );
+                    let message =
+                        format!("{folder} has more than {ENTRIES_MAX} files; specify the folder of one project");
                     return Err(CliError::new(Exit::Limit, message));
                 }
             }
@@ -147,10 +146,7 @@ impl Tree {
                 String::from_utf8(decoded.map_err(drop)?).map_err(drop)
             })
             .map_err(|()| {
-                text!(
-                    "is not UTF-8; convert it and run the command again",
-                    "不是 UTF-8 编码；请转换后重新运行本命令"
-                )
+                text!("is not UTF-8; convert it and run the command again", "不是 UTF-8 编码；请转换后重新运行本命令")
             })
     }
 
@@ -158,9 +154,7 @@ impl Tree {
     pub(crate) fn read_lossy(&self, path: &str) -> String {
         let path = self.folder.join(path);
         match fs::metadata(&path) {
-            Ok(file) if file.len() <= FILE_BYTES_MAX => {
-                yunbase_base::text::read_file_lossy(&path).unwrap_or_default()
-            }
+            Ok(file) if file.len() <= FILE_BYTES_MAX => yunbase_base::text::read_file_lossy(&path).unwrap_or_default(),
             _ => String::new(),
         }
     }
@@ -194,9 +188,8 @@ impl Tree {
         let Some(text) = self.current(path)? else {
             return Ok(Value::Null);
         };
-        lenient_json::parse(&text).map_err(|error| {
-            CliError::failed(format!("{} is not valid JSON: {error}", self.display(path)))
-        })
+        lenient_json::parse(&text)
+            .map_err(|error| CliError::failed(format!("{} is not valid JSON: {error}", self.display(path))))
     }
 
     /// The text that a file will have, if it changes.
@@ -219,25 +212,18 @@ impl Tree {
         if before.as_ref() != Some(&after) {
             let path = path.to_owned();
             self.positions.insert(path.clone(), self.changes.len());
-            self.changes.push(Change {
-                path,
-                before,
-                after,
-            });
+            self.changes.push(Change { path, before, after });
         }
         Ok(())
     }
 
     /// Writes the changes. Each file is replaced atomically, and another run completes an interrupted one.
     pub(crate) fn commit(&self) -> Result<(), CliError> {
-        let failed = |path: &str, error| {
-            CliError::failed(format!("cannot write {}: {error}", self.display(path)))
-        };
+        let failed = |path: &str, error| CliError::failed(format!("cannot write {}: {error}", self.display(path)));
         let mut folders = BTreeSet::new();
         for change in &self.changes {
             let folder = parent(&change.path);
-            self.replace(folder, change)
-                .map_err(|error| failed(&change.path, error))?;
+            self.replace(folder, change).map_err(|error| failed(&change.path, error))?;
             folders.insert(folder);
         }
         folders.into_iter().try_for_each(|folder| {
@@ -275,32 +261,16 @@ fn is_hidden(path: &str, is_folder: bool) -> bool {
     }
     match is_folder {
         true => name.starts_with('.') && !WORKFLOWS.contains(&name),
-        false => {
-            !(name == ".env"
-                || name.starts_with(".env.")
-                || ["yml", "yaml", "sh"].contains(&extension(path)))
-        }
+        false => !(name == ".env" || name.starts_with(".env.") || ["yml", "yaml", "sh"].contains(&extension(path))),
     }
 }
 
 /// The path of `to` as seen from the folder `from`.
 pub(crate) fn relative(from: &str, to: &str) -> String {
     let (from, to) = (from.split_terminator('/'), to.split_terminator('/'));
-    let shared = from
-        .clone()
-        .zip(to.clone())
-        .take_while(|(a, b)| a == b)
-        .count();
-    let parts: Vec<&str> = from
-        .skip(shared)
-        .map(|_| "..")
-        .chain(to.skip(shared))
-        .collect();
-    if parts.is_empty() {
-        ".".to_owned()
-    } else {
-        parts.join("/")
-    }
+    let shared = from.clone().zip(to.clone()).take_while(|(a, b)| a == b).count();
+    let parts: Vec<&str> = from.skip(shared).map(|_| "..").chain(to.skip(shared)).collect();
+    if parts.is_empty() { ".".to_owned() } else { parts.join("/") }
 }
 
 pub(crate) fn child(folder: &str, name: &str) -> String {

@@ -57,14 +57,8 @@ impl View<'_> {
 }
 
 /// Stages the WXML files that change.
-pub(crate) fn stage(
-    tree: &mut Tree,
-    layout: &Layout,
-    findings: &mut Vec<Finding>,
-) -> Result<(), CliError> {
-    let paths = tree
-        .files()
-        .filter(|path| path.ends_with(".wxml") && layout.is_application(path));
+pub(crate) fn stage(tree: &mut Tree, layout: &Layout, findings: &mut Vec<Finding>) -> Result<(), CliError> {
+    let paths = tree.files().filter(|path| path.ends_with(".wxml") && layout.is_application(path));
     let mut files = Vec::new();
     for path in paths {
         match tree.read(path) {
@@ -89,11 +83,7 @@ pub(crate) fn stage(
     Ok(())
 }
 
-fn parse<'a>(
-    files: &'a [(String, String)],
-    layout: &Layout,
-    findings: &mut Vec<Finding>,
-) -> Vec<View<'a>> {
+fn parse<'a>(files: &'a [(String, String)], layout: &Layout, findings: &mut Vec<Finding>) -> Vec<View<'a>> {
     let mut views = Vec::new();
     for (path, text) in files {
         match wxml::parse(text) {
@@ -111,33 +101,20 @@ fn parse<'a>(
                     "the WXML is not well-formed here, so the file was not converted; correct it and run the command again",
                     "此处的 WXML 格式有误，因此没有转换该文件；请更正后重新运行本命令"
                 );
-                findings.push(Finding::new(
-                    path,
-                    Some(line_of(text, offset)),
-                    "view",
-                    message,
-                ));
+                findings.push(Finding::new(path, Some(line_of(text, offset)), "view", message));
             }
         }
     }
     let indexes: BTreeMap<&str, usize> = views.iter().map(|view| view.path).zip(0..).collect();
     for view in &mut views {
         let target = |tag: &Tag<'_>| {
-            let src = tag
-                .value("src")
-                .filter(|_| matches!(tag.name, "import" | "include"))?;
-            let base = if src.starts_with('/') {
-                layout.app_root(view.path)
-            } else {
-                tree::parent(view.path)
-            };
+            let src = tag.value("src").filter(|_| matches!(tag.name, "import" | "include"))?;
+            let base = if src.starts_with('/') { layout.app_root(view.path) } else { tree::parent(view.path) };
             let path = tree::resolve(base, src.strip_suffix(".wxml").unwrap_or(src))?;
             indexes.get(&*format!("{path}.wxml")).copied()
         };
         let tags = view.document.tags.iter().enumerate();
-        view.links = tags
-            .filter_map(|(index, tag)| Some((index, target(tag)?)))
-            .collect();
+        view.links = tags.filter_map(|(index, tag)| Some((index, target(tag)?))).collect();
     }
     views
 }
@@ -154,11 +131,7 @@ fn module_name(views: &[View<'_>]) -> String {
             let declared = ["module", "wx:for-item", "wx:for-index"].map(|name| tag.value(name));
             taken.extend(declared.into_iter().flatten().map(str::to_owned));
         }
-        for binding in document
-            .bindings
-            .iter()
-            .filter(|binding| binding.contains(MODULE))
-        {
+        for binding in document.bindings.iter().filter(|binding| binding.contains(MODULE)) {
             taken.extend(source::variables(binding));
         }
     }
@@ -180,11 +153,7 @@ fn convert_sources(view: &mut View<'_>, module: &str, findings: &mut Vec<Finding
             let mut report = |message| findings.push(view.finding(attribute.range.start, message));
             let is_style = attribute.name == "style";
             if is_style || source_attributes(tag.name).contains(&attribute.name) {
-                let wrap = if is_style {
-                    source::wrap_style
-                } else {
-                    source::wrap
-                };
+                let wrap = if is_style { source::wrap_style } else { source::wrap };
                 match wrap(attribute, module) {
                     Ok(Some(wrapped)) => {
                         value.clone_from(&wrapped);

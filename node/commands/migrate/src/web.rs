@@ -90,14 +90,9 @@ pub(crate) fn stage(tree: &mut Tree, layout: &Layout, options: &Options) -> Resu
         }
     }
     web.pages = files.pages(tree, layout, &web.clients);
-    web.servers = servers::find(
-        &files.imports,
-        &web.clients,
-        &Resolver::new(tree, layout, &web),
-    );
+    web.servers = servers::find(&files.imports, &web.clients, &Resolver::new(tree, layout, &web));
     // WeChat loads the scripts of the Mini Program without an import.
-    web.servers
-        .retain(|path| web.pages.contains(path) || !layout.is_application(path));
+    web.servers.retain(|path| web.pages.contains(path) || !layout.is_application(path));
     web.pages.retain(|path| !web.servers.contains(path));
     web.scripts.clone_from(&files.managers);
     web.files = files;
@@ -123,8 +118,7 @@ impl Web {
         let has_sdk = !self.clients.is_empty() || !self.files.bundles.is_empty();
         for path in &self.files.starters {
             let text = read(path);
-            let at =
-                |offset, message| Finding::new(path, Some(line_of(&text, offset)), "web", message);
+            let at = |offset, message| Finding::new(path, Some(line_of(&text, offset)), "web", message);
             let script = Script::of(path, &text, Kind::Web);
             let inits = match Inits::of(&script, self.files.has_legacy) {
                 Ok(inits) => inits,

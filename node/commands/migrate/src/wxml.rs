@@ -94,12 +94,7 @@ pub(crate) fn parse(text: &str) -> Result<Document<'_>, usize> {
 /// The tag at `start`, and the offset after its `>`.
 fn start_tag(text: &str, start: usize) -> Option<(Tag<'_>, usize)> {
     let (name, mut rest) = name(text[start + 1..].trim_start())?;
-    let mut tag = Tag {
-        name,
-        start,
-        attributes: Vec::new(),
-        template: None,
-    };
+    let mut tag = Tag { name, start, attributes: Vec::new(), template: None };
     loop {
         rest = rest.trim_start_matches(|c: char| c.is_whitespace() || c == '/');
         if let Some(after) = rest.strip_prefix('>') {
@@ -158,8 +153,7 @@ pub(crate) fn pieces(mut value: &str, quote: char) -> Option<Vec<Piece<'_>>> {
 
 /// The offset of the first `}}` outside a string. In an attribute, its own quote character appears escaped.
 fn binding_length(text: &str, attribute_quote: Option<char>) -> Option<usize> {
-    let unescaped =
-        attribute_quote.map(|quote| text.replace(&format!("\\{quote}"), &format!(" {quote}")));
+    let unescaped = attribute_quote.map(|quote| text.replace(&format!("\\{quote}"), &format!(" {quote}")));
     let text = unescaped.as_deref().unwrap_or(text);
     let mut at = 0;
     loop {

@@ -128,11 +128,7 @@ pub(super) struct HowArgs {
 
 impl From<HowArgs> for How {
     fn from(args: HowArgs) -> Self {
-        Self {
-            dry_run: args.dry_run,
-            force: args.force,
-            skip_broken: args.skip_broken,
-        }
+        Self { dry_run: args.dry_run, force: args.force, skip_broken: args.skip_broken }
     }
 }
 

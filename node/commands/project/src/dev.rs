@@ -124,10 +124,7 @@ pub struct Problem {
 
 impl Problem {
     fn new(exit: Exit, message: impl Into<String>) -> Self {
-        Self {
-            message: message.into(),
-            exit,
-        }
+        Self { message: message.into(), exit }
     }
 }
 
@@ -148,11 +145,7 @@ fn used(dir: &DirArgs) -> Result<(Layout, Settings), Problem> {
     let settings = layout.settings()?.ok_or_else(|| {
         Problem::new(
             Exit::NotFound,
-            say!(
-                "no development cluster found in {}",
-                "{} 中没有开发集群",
-                layout.path().display()
-            ),
+            say!("no development cluster found in {}", "{} 中没有开发集群", layout.path().display()),
         )
     })?;
     Ok((layout, settings))
@@ -173,20 +166,13 @@ async fn restart_node(args: &DirArgs, k: u16) -> Result<Exit, Problem> {
     if k == 0 || k > settings.nodes {
         return Err(Problem::new(
             Exit::NotFound,
-            say!(
-                "node number must be between 1 and {}",
-                "节点编号必须在 1 到 {} 之间",
-                settings.nodes
-            ),
+            say!("node number must be between 1 and {}", "节点编号必须在 1 到 {} 之间", settings.nodes),
         ));
     }
     if let Some(pid) = process::running(&layout, k) {
         return Err(Problem::new(
             Exit::Conflict,
-            say!(
-                "node {k} is running as process {pid}",
-                "节点 {k} 正在运行，进程号 {pid}"
-            ),
+            say!("node {k} is running as process {pid}", "节点 {k} 正在运行，进程号 {pid}"),
         ));
     }
     let pid = process::start(&layout, k, Lifetime::Detached)?;
@@ -197,9 +183,6 @@ async fn restart_node(args: &DirArgs, k: u16) -> Result<Exit, Problem> {
         json.write(&layout)?;
     }
     start::wait_ready(&layout, &settings, k..=k).await?;
-    sayln!(
-        "node {k} is ready as process {pid}",
-        "节点 {k} 已就绪，进程号 {pid}"
-    );
+    sayln!("node {k} is ready as process {pid}", "节点 {k} 已就绪，进程号 {pid}");
     Ok(Exit::Ok)
 }

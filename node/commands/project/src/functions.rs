@@ -97,11 +97,7 @@ enum Verb {
 #[derive(Debug, Args)]
 struct DeployArgs {
     /// Function directories or zip files
-    #[arg(
-        value_name = "DIR|ZIP",
-        required_unless_present = "all",
-        conflicts_with = "all"
-    )]
+    #[arg(value_name = "DIR|ZIP", required_unless_present = "all", conflicts_with = "all")]
     paths: Vec<PathBuf>,
     /// Name of a single function [default: its directory name, or its zip file name without `.zip`]
     #[arg(long, conflicts_with = "all")]
@@ -175,9 +171,8 @@ impl FunctionCommand {
 
 impl DeployArgs {
     async fn run(self, target: &EnvironmentArgs, output: OutputArgs) -> Result<Printed, CliError> {
-        let unpacked = tempfile::tempdir().map_err(|error| {
-            CliError::failed(format!("cannot create a directory for zip files: {error}"))
-        })?;
+        let unpacked = tempfile::tempdir()
+            .map_err(|error| CliError::failed(format!("cannot create a directory for zip files: {error}")))?;
         let target = target.resolve()?;
         let (name, env) = (self.name.as_deref(), &target.env);
         let project = match self.all {

@@ -54,9 +54,8 @@ impl InitCommand {
     fn create(&self) -> Result<(), CliError> {
         let mut files = sample::files(&self.url, &self.env, &self.appid);
         if self.phone_check {
-            phone_check::add(&mut files).map_err(|error| {
-                CliError::failed(format!("cannot add the phone check: {error}"))
-            })?;
+            phone_check::add(&mut files)
+                .map_err(|error| CliError::failed(format!("cannot add the phone check: {error}")))?;
         }
         require_absent(&self.dir, &files)?;
         let dry_run = self.change.dry_run;
@@ -64,11 +63,8 @@ impl InitCommand {
             write_all(&self.dir, &files)?;
         }
         let change = if dry_run { "would create" } else { "created" };
-        let rows = files
-            .iter()
-            .map(|(path, _)| json!({ "file": path, "change": change }));
-        self.output
-            .printed(crate::table::rows(rows.collect(), self.output))?;
+        let rows = files.iter().map(|(path, _)| json!({ "file": path, "change": change }));
+        self.output.printed(crate::table::rows(rows.collect(), self.output))?;
         if !dry_run {
             eprintln!("\n{}", self.next_steps());
             if self.phone_check {
@@ -97,15 +93,9 @@ impl InitCommand {
             }
             None => {
                 let target = format!("--target {}", shell::word(self.url.join(",")));
-                let appid = if appid == DEFAULT_APPID {
-                    "APPID"
-                } else {
-                    appid
-                };
+                let appid = if appid == DEFAULT_APPID { "APPID" } else { appid };
                 steps.push(format!("yunbase login {target}"));
-                steps.push(format!(
-                    "yunbase wechat set {appid} --secret-file FILE {target} --env {env}"
-                ));
+                steps.push(format!("yunbase wechat set {appid} --secret-file FILE {target} --env {env}"));
                 steps.push(format!("yunbase deploy {target} --env {env}"));
             }
         }
@@ -152,11 +142,7 @@ fn change_directory(dir: &Path) -> String {
     let text = dir.to_string_lossy();
     let prefix = if text.starts_with('-') { "./" } else { "" };
     // In cmd, `cd` does not change the drive.
-    let verb = if cfg!(windows) && dir.is_absolute() {
-        "pushd"
-    } else {
-        "cd"
-    };
+    let verb = if cfg!(windows) && dir.is_absolute() { "pushd" } else { "cd" };
     format!("{verb} {}", shell::word(format!("{prefix}{text}")))
 }
 
@@ -164,8 +150,7 @@ fn change_directory(dir: &Path) -> String {
 fn require_absent(dir: &Path, files: &[(&str, String)]) -> Result<(), CliError> {
     for (name, _) in files {
         let path = dir.join(name);
-        let is_in_the_way =
-            |entry: &&Path| entry.symlink_metadata().is_ok() && (*entry == path || !entry.is_dir());
+        let is_in_the_way = |entry: &&Path| entry.symlink_metadata().is_ok() && (*entry == path || !entry.is_dir());
         if let Some(existing) = path.ancestors().find(is_in_the_way) {
             let message = say!(
                 "{} already exists; name a new directory, or use `yunbase migrate` for an existing Mini Program",
@@ -193,11 +178,7 @@ fn write_all(dir: &Path, files: &[(&str, String)]) -> Result<(), CliError> {
             for path in created {
                 let _ = fs::remove_file(path);
             }
-            let message = say!(
-                "cannot write {}: {error}",
-                "无法写入 {}：{error}",
-                path.display()
-            );
+            let message = say!("cannot write {}: {error}", "无法写入 {}：{error}", path.display());
             return Err(CliError::failed(message));
         }
     }
@@ -211,8 +192,7 @@ fn parse_url(text: &str) -> Result<String, String> {
         authority.chars().all(is_plain)
             && url.parse::<Uri>().is_ok_and(|uri| {
                 let host = uri.host().unwrap_or_default();
-                !host.is_empty()
-                    && (host == authority || uri.port_u16().is_some_and(|port| port > 0))
+                !host.is_empty() && (host == authority || uri.port_u16().is_some_and(|port| port > 0))
             })
     };
     match url.split_once("://") {

@@ -102,21 +102,13 @@ async fn rollback(
         return Ok(report(Ok(plan), would(what), output));
     }
     let planned = plan.iter().flatten().next().map(|plan| plan.versions().1);
-    let site = target
-        .connect()
-        .await?
-        .sites()
-        .rollback(planned.or(to))
-        .await?;
+    let site = target.connect().await?.sites().rollback(planned.or(to)).await?;
     let result = json!({ "url": url_of(&site), "version": site.live });
     Ok(report(plan, Printed::Value(result), output))
 }
 
 /// The live version, and the one that a node of release 0.5.0 or earlier would return to.
-async fn versions_on_older_node(
-    target: &Environment,
-    to: Option<u64>,
-) -> Result<(u64, u64), CliError> {
+async fn versions_on_older_node(target: &Environment, to: Option<u64>) -> Result<(u64, u64), CliError> {
     let SiteInfo { live, versions, .. } = target.connect().await?.sites().describe().await?;
     if live == 0 {
         return Err(no_site(target));
@@ -140,10 +132,7 @@ async fn delete(target: &Environment, yes: bool, change: ChangeArgs) -> Result<P
     if count == 0 {
         return Err(no_site(target));
     }
-    let loss = format!(
-        "delete the site of {} and its versions ({count})",
-        target.describe()
-    );
+    let loss = format!("delete the site of {} and its versions ({count})", target.describe());
     if change.dry_run {
         return Ok(would(loss));
     }

@@ -54,8 +54,7 @@ impl Pull {
                 is_whole = false;
             }
             let is_complete = exported.fault.is_none();
-            self.copy_collection(&client, &name, is_complete, &mut documents, &mut links)
-                .await?;
+            self.copy_collection(&client, &name, is_complete, &mut documents, &mut links).await?;
         }
         if let Some(path) = links.first_lost {
             let message = text!(
@@ -89,10 +88,7 @@ impl Pull {
                 }
                 Err(error) => self.findings.add(
                     &function_named(name),
-                    text!(
-                        "cannot store its variables: {error}",
-                        "无法保存它的环境变量：{error}"
-                    ),
+                    text!("cannot store its variables: {error}", "无法保存它的环境变量：{error}"),
                 ),
             }
             progress.advance(1);
@@ -101,27 +97,14 @@ impl Pull {
     }
 
     /// Exports all collections, and compares each export with the vendor's count.
-    async fn export(
-        &mut self,
-        inventory: &mut Inventory,
-    ) -> Result<(Sorted, BTreeMap<String, Exported>), CliError> {
+    async fn export(&mut self, inventory: &mut Inventory) -> Result<(Sorted, BTreeMap<String, Exported>), CliError> {
         let mut documents = Sorter::new(&self.folder).map_err(local)?;
-        let mut exporter = Exporter {
-            vendor: &self.vendor,
-            folder: &self.folder,
-            documents: &mut documents,
-            inventory,
-        };
+        let mut exporter =
+            Exporter { vendor: &self.vendor, folder: &self.folder, documents: &mut documents, inventory };
         let mut exports = BTreeMap::new();
         for (name, tally) in &mut self.pulled.collections {
-            let indexes = self
-                .settings
-                .unique_indexes
-                .entry(name.clone())
-                .or_default();
-            let mut exported = exporter
-                .export(name, &key_prefix(name), indexes, tally)
-                .await?;
+            let indexes = self.settings.unique_indexes.entry(name.clone()).or_default();
+            let mut exported = exporter.export(name, &key_prefix(name), indexes, tally).await?;
             if exported.fault.is_none() && exported.rows < tally.vendor {
                 // The app is live, so documents may have been deleted since they were counted.
                 let counts = self.vendor.collections().await.unwrap_or_default();
@@ -143,11 +126,7 @@ impl Pull {
     }
 
     /// Returns the identity of the environment's files.
-    async fn copy_files(
-        &mut self,
-        client: &Client,
-        mut inventory: Inventory,
-    ) -> Result<String, CliError> {
+    async fn copy_files(&mut self, client: &Client, mut inventory: Inventory) -> Result<String, CliError> {
         let bucket = self.settings.bucket.as_ref();
         let listed = match bucket {
             Some(bucket) => match inventory.list(&self.vendor, bucket).await {
@@ -208,9 +187,10 @@ impl Pull {
             self.findings.add(&ALL_FILES, message);
         }
         merged?;
-        let stored = client.storage().files("").try_fold(0, async |count, file| {
-            Ok(count + u64::from(!file.path.starts_with(OWN_FILES)))
-        });
+        let stored = client
+            .storage()
+            .files("")
+            .try_fold(0, async |count, file| Ok(count + u64::from(!file.path.starts_with(OWN_FILES))));
         tally.here = Some(stored.await?);
         Ok(identity)
     }
@@ -272,11 +252,7 @@ async fn storage_identity(client: &Client, old_env: &str) -> Result<String, CliE
         return Ok(marker.etag);
     }
     let content = hex::encode(rand::random::<[u8; 16]>());
-    Ok(storage
-        .put_bytes(NewFile::at(path), content)
-        .await?
-        .file
-        .etag)
+    Ok(storage.put_bytes(NewFile::at(path), content).await?.file.etag)
 }
 
 /// Creates the collection if it is missing. One that was dropped and created again has another identity.
@@ -289,9 +265,7 @@ async fn collection_identity(client: &Client, name: &str) -> Result<String, CliE
         _ => {}
     }
     let collections = client.list_collections().await?;
-    let mut found = collections
-        .iter()
-        .filter(|one| one.get_str("name").ok() == Some(name));
+    let mut found = collections.iter().filter(|one| one.get_str("name").ok() == Some(name));
     let created = found.find_map(|one| one.get_datetime("createdAt").ok());
     let created = created.ok_or_else(|| {
         let message = format!("collection {name} was dropped meanwhile; run the command again");

@@ -55,9 +55,7 @@ impl Store for Documents<'_, '_> {
     async fn next_items(&mut self, _: &mut Tally) -> Result<Vec<Item<Bytes>>, CliError> {
         let (mut keys, mut documents, mut bytes) = (Vec::new(), Vec::new(), 0);
         while keys.len() < WAVE_KEYS_MAX && bytes < WAVE_BYTES_MAX {
-            let next = self
-                .exported
-                .pop_last_if(|key| key.starts_with(self.prefix));
+            let next = self.exported.pop_last_if(|key| key.starts_with(self.prefix));
             let Some((mut key, document)) = next.map_err(local)? else {
                 break;
             };
@@ -81,8 +79,7 @@ impl Store for Documents<'_, '_> {
         let reads = keys.chunks(BATCH_DOCUMENTS_MAX).map(|keys| {
             let ids: Vec<Bson> = keys.iter().map(|key| id_of(key)).collect();
             let found = self.collection.find(doc! {"_id": {"$in": ids}});
-            let version =
-                |stored: Bytes| (key_of(&stored).unwrap_or_default(), Version::of(&stored));
+            let version = |stored: Bytes| (key_of(&stored).unwrap_or_default(), Version::of(&stored));
             found.stream_raw().map_ok(version).try_collect::<Vec<_>>()
         });
         let found: HashMap<_, _> = try_join_all(reads).await?.into_iter().flatten().collect();
@@ -150,9 +147,7 @@ impl Documents<'_, '_> {
         match matched {
             Ok(0) => Ok(Applied::Conflict),
             Ok(_) => Ok(Applied::Done),
-            Err(error) if is_about_a_document(&error) => {
-                Ok(Applied::Failed(error.message().to_owned()))
-            }
+            Err(error) if is_about_a_document(&error) => Ok(Applied::Failed(error.message().to_owned())),
             Err(error) => Err(error.into()),
         }
     }
@@ -173,10 +168,7 @@ fn batches<T>(mut items: &[T], bytes_of: impl Fn(&T) -> usize) -> impl Iterator<
 
 /// Whether other documents may still be accepted after this error.
 fn is_about_a_document(error: &Error) -> bool {
-    let is_refused = matches!(
-        error.kind(),
-        ErrorKind::Refused | ErrorKind::InvalidArgument
-    );
+    let is_refused = matches!(error.kind(), ErrorKind::Refused | ErrorKind::InvalidArgument);
     is_refused && !error.is_unknown() && error.code() != ErrorCode::DatabaseCollectionNotExist
 }
 

@@ -52,10 +52,7 @@ impl Exporter<'_> {
             };
             Ok::<_, VendorError>((job, file))
         };
-        let mut exported = Exported {
-            rows: 0,
-            fault: None,
-        };
+        let mut exported = Exported { rows: 0, fault: None };
         let (job, file) = match downloaded.await {
             Ok(downloaded) => downloaded,
             Err(error) => {
@@ -90,18 +87,12 @@ impl Exporter<'_> {
         let options = Options {
             format: Some(FileFormat::Jsonl),
             encoding: "utf-8".parse().ok(),
-            json: JsonOptions {
-                product: Some(Product::WxCloud),
-                ..JsonOptions::default()
-            },
+            json: JsonOptions { product: Some(Product::WxCloud), ..JsonOptions::default() },
             ..Options::default()
         };
         let plan = read::inspect(Input::opened(file).map_err(local)?, &options);
         let mut unreadable = |refusal| {
-            exported.fault = Some(text!(
-                "the export cannot be read: {refusal}",
-                "无法读取导出结果：{refusal}"
-            ));
+            exported.fault = Some(text!("the export cannot be read: {refusal}", "无法读取导出结果：{refusal}"));
         };
         let rows = plan.and_then(|plan| plan.rows(Place::default()));
         for row in rows.map_err(&mut unreadable).into_iter().flatten() {

@@ -45,11 +45,7 @@ impl Inventory {
     }
 
     /// Adds the bucket's listing, and returns the number of its files.
-    pub(crate) async fn list(
-        &mut self,
-        vendor: &Vendor,
-        bucket: &Bucket,
-    ) -> Result<u64, VendorError> {
+    pub(crate) async fn list(&mut self, vendor: &Vendor, bucket: &Bucket) -> Result<u64, VendorError> {
         let mut progress = Progress::new("listing files", None);
         let (mut marker, mut count) = (Some(String::new()), 0);
         while let Some(after) = marker {
@@ -168,10 +164,7 @@ impl Files<'_> {
     async fn guess_rules(&self, sample: &Source) -> Result<FileRules, CliError> {
         let mut url = sample.url.clone();
         if let (None, Some(bucket)) = (&url, self.bucket) {
-            let id = format!(
-                "cloud://{}.{}/{}",
-                self.vendor.env, bucket.name, sample.path
-            );
+            let id = format!("cloud://{}.{}/{}", self.vendor.env, bucket.name, sample.path);
             let urls = self.vendor.file_urls(&[&id]).await.unwrap_or_default();
             url = urls.into_iter().flatten().flatten().next();
         }
@@ -190,10 +183,7 @@ impl Files<'_> {
         let Some(key) = self.inventory.peek().map(<[u8]>::to_vec) else {
             return Ok(None);
         };
-        let mut source = Source {
-            path: Self::describe(&key),
-            ..Source::default()
-        };
+        let mut source = Source { path: Self::describe(&key), ..Source::default() };
         while let Some((_, value)) = self.inventory.pop_if(|next| next == key)? {
             let text = String::from_utf8_lossy(&value[1..]);
             match text.split_once('/').filter(|_| value[0] == MENTIONED) {
@@ -215,10 +205,7 @@ impl Files<'_> {
     async fn look_up(&self, sources: &mut [Source], tally: &mut Tally) -> Result<(), CliError> {
         let unlisted = sources.iter_mut().filter(|source| source.etag.is_none());
         let unlisted: Vec<&mut Source> = unlisted.collect();
-        let ids: Vec<&str> = unlisted
-            .iter()
-            .filter_map(|one| one.id.as_deref())
-            .collect();
+        let ids: Vec<&str> = unlisted.iter().filter_map(|one| one.id.as_deref()).collect();
         let urls = match self.vendor.file_urls(&ids).await {
             Ok(urls) => urls,
             Err(error) => vec![Err(error.refusal()?); ids.len()],
@@ -260,9 +247,8 @@ impl Files<'_> {
                 return Ok(Applied::Conflict);
             }
         }
-        let (condition, owner) = stored.map_or((Condition::Absent, None), |stored| {
-            (Condition::Version(stored.version), stored.owner)
-        });
+        let (condition, owner) =
+            stored.map_or((Condition::Absent, None), |stored| (Condition::Version(stored.version), stored.owner));
         let Some(source) = &change.item.content else {
             return applied(self.storage.delete(&path, condition).await.map(drop));
         };
@@ -297,12 +283,10 @@ fn applied(result: Result<(), Error>) -> Result<Applied, CliError> {
         return Ok(Applied::Done);
     };
     match error.kind() {
-        ErrorKind::Refused | ErrorKind::InvalidArgument if !error.is_unknown() => {
-            Ok(match exit_of(&error) {
-                Exit::Conflict => Applied::Conflict,
-                _ => Applied::Failed(error.message().to_owned()),
-            })
-        }
+        ErrorKind::Refused | ErrorKind::InvalidArgument if !error.is_unknown() => Ok(match exit_of(&error) {
+            Exit::Conflict => Applied::Conflict,
+            _ => Applied::Failed(error.message().to_owned()),
+        }),
         _ => Err(error.into()),
     }
 }

@@ -38,27 +38,17 @@ pub(crate) struct Entry {
 
 impl Entry {
     pub(crate) fn settled(base: Version) -> Self {
-        Self {
-            base,
-            pending: base,
-        }
+        Self { base, pending: base }
     }
 
     fn decode(value: &[u8]) -> Option<Self> {
         let (base, pending) = value.split_first_chunk()?;
-        Some(Self {
-            base: Version(*base),
-            pending: Version(pending.try_into().ok()?),
-        })
+        Some(Self { base: Version(*base), pending: Version(pending.try_into().ok()?) })
     }
 }
 
 /// Folds the journal of `identity` into its sorted file, up to the first invalid value. Returns that file and an empty journal.
-pub(crate) fn fold(
-    folder: &Path,
-    identity: &str,
-    is_valid: fn(&[u8]) -> bool,
-) -> io::Result<(File, BufWriter<File>)> {
+pub(crate) fn fold(folder: &Path, identity: &str, is_valid: fn(&[u8]) -> bool) -> io::Result<(File, BufWriter<File>)> {
     let name = hex::encode(Version::of(identity.as_bytes()).0);
     let (path, journal) = (folder.join(&name), folder.join(name + ".journal"));
     let mut sorter = Sorter::new(folder)?;
@@ -104,10 +94,7 @@ impl Ledger {
     /// Opens the ledger of `identity` in `folder`, or creates an empty one.
     pub(crate) fn open(folder: &Path, identity: &str) -> io::Result<Self> {
         let (sorted, journal) = fold(folder, identity, |value| Entry::decode(value).is_some())?;
-        Ok(Self {
-            entries: Sorted::of_file(sorted)?,
-            journal,
-        })
+        Ok(Self { entries: Sorted::of_file(sorted)?, journal })
     }
 
     /// The smallest key that has not been taken.

@@ -60,12 +60,7 @@ const STATE_FOLDER: &str = ".yunbase/pull-1";
 #[derive(Debug, clap::Args)]
 pub struct PullArgs {
     /// Copy this environment from the vendor: data, files, rules, indexes and function settings
-    #[arg(
-        long,
-        value_name = "OLD_ENV",
-        group = "import",
-        requires = "secret_file"
-    )]
+    #[arg(long, value_name = "OLD_ENV", group = "import", requires = "secret_file")]
     pull: Option<String>,
     /// AppID of the Mini Program that owns the old environment [default: the project's]
     #[arg(long, value_name = "ID", requires = "pull")]
@@ -97,10 +92,7 @@ impl PullArgs {
         let invalid = || CliError::usage("--tencent-key-file must contain SECRET_ID:SECRET_KEY");
         Vendor::new(
             env.to_owned(),
-            (
-                appid.to_owned(),
-                read(&self.secret_file)?.unwrap_or_default(),
-            ),
+            (appid.to_owned(), read(&self.secret_file)?.unwrap_or_default()),
             key.map(|key| key.ok_or_else(invalid)).transpose()?,
             self.base_url.clone(),
         )
@@ -142,24 +134,17 @@ fn local(error: io::Error) -> CliError {
 
 impl Pull {
     /// Signs in at the vendor and reads the settings of `env`. Changes nothing.
-    pub async fn begin(
-        args: &PullArgs,
-        env: &str,
-        project: &Project<'_>,
-        overwrite: bool,
-    ) -> Result<Self, CliError> {
+    pub async fn begin(args: &PullArgs, env: &str, project: &Project<'_>, overwrite: bool) -> Result<Self, CliError> {
         check_env_name(env).map_err(|failure| CliError::usage(failure.message))?;
         let appid = args.appid.as_deref().or(project.appid);
-        let appid =
-            appid.ok_or_else(|| CliError::usage("the project has no AppID; use --appid"))?;
+        let appid = appid.ok_or_else(|| CliError::usage("the project has no AppID; use --appid"))?;
         let vendor = args.vendor(env, appid)?;
         let fatal = |exit, context: String, error: VendorError| match error.refusal() {
             Ok(reason) => CliError::new(exit, format!("{context}: {reason}")),
             Err(error) => error,
         };
         let signed_in = vendor.sign_in().await;
-        signed_in
-            .map_err(|error| fatal(Exit::Auth, format!("cannot sign in as {appid}"), error))?;
+        signed_in.map_err(|error| fatal(Exit::Auth, format!("cannot sign in as {appid}"), error))?;
         let counts = vendor.collections().await.map_err(|error| {
             let context = format!("cannot list the collections of {env} as {appid}");
             fatal(Exit::Failed, context, error)
@@ -172,16 +157,7 @@ impl Pull {
             pulled.collections.insert(name, Tally::of(count));
         }
         let folder = project.folder.join(STATE_FOLDER).join(env);
-        Ok(Self {
-            vendor,
-            settings,
-            copied: Copied::load(&folder)?,
-            folder,
-            lock: None,
-            overwrite,
-            pulled,
-            findings,
-        })
+        Ok(Self { vendor, settings, copied: Copied::load(&folder)?, folder, lock: None, overwrite, pulled, findings })
     }
 
     /// The vendor's collections.

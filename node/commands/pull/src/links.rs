@@ -52,27 +52,12 @@ pub(crate) struct Links<'a> {
 }
 
 impl<'a> Links<'a> {
-    pub(crate) fn new(
-        target: &'a Environment,
-        old_env: &'a str,
-        origin: &'a str,
-        history: History,
-    ) -> Self {
-        Self {
-            target,
-            old_env,
-            origin,
-            cache: HashMap::new(),
-            history,
-            first_lost: None,
-        }
+    pub(crate) fn new(target: &'a Environment, old_env: &'a str, origin: &'a str, history: History) -> Self {
+        Self { target, old_env, origin, cache: HashMap::new(), history, first_lost: None }
     }
 
     /// Rewrites encoded documents. Returns the indexes of those that still have a URL of the vendor.
-    pub(crate) async fn rewrite(
-        &mut self,
-        encoded: &mut [Vec<u8>],
-    ) -> Result<Vec<usize>, CliError> {
+    pub(crate) async fn rewrite(&mut self, encoded: &mut [Vec<u8>]) -> Result<Vec<usize>, CliError> {
         if self.cache.len() > CACHED_LINKS_MAX {
             self.cache.clear();
         }

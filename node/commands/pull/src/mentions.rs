@@ -54,9 +54,7 @@ pub(crate) fn find<'a>(text: &'a str, env: &str) -> Vec<Mention<'a>> {
     let starts: Vec<(usize, &str)> = starts.collect();
     let ends = starts.iter().skip(1).map(|(start, _)| *start);
     let spans = starts.iter().zip(ends.chain([text.len()]));
-    spans
-        .filter_map(|(&(start, scheme), end)| mention(&text[..end], start, scheme, env))
-        .collect()
+    spans.filter_map(|(&(start, scheme), end)| mention(&text[..end], start, scheme, env)).collect()
 }
 
 /// The mention at `start`. `text` ends where the next URL begins.
@@ -96,19 +94,14 @@ fn mention<'a>(text: &'a str, start: usize, scheme: &str, env: &str) -> Option<M
 }
 
 /// Replaces each mention for whose path `link_of` has a link with a query. Also returns whether one that needs a link is left.
-pub(crate) fn rewrite<'l>(
-    text: &str,
-    env: &str,
-    link_of: impl Fn(&str) -> Option<&'l str>,
-) -> (String, bool) {
+pub(crate) fn rewrite<'l>(text: &str, env: &str, link_of: impl Fn(&str) -> Option<&'l str>) -> (String, bool) {
     let (mut result, mut copied, mut is_left) = (String::new(), 0, false);
     for mention in find(text, env) {
         if !mention.needs_link || mention.start < copied {
             continue;
         }
         let mut readings = mention.readings.iter();
-        let Some((link, end)) = readings.find_map(|(path, end)| Some((link_of(path)?, *end)))
-        else {
+        let Some((link, end)) = readings.find_map(|(path, end)| Some((link_of(path)?, *end))) else {
             is_left = true;
             continue;
         };
@@ -140,10 +133,7 @@ fn query_at(text: &str) -> &str {
         '?' => false,
         _ => is_terminator(c) || is_separator(c) || !c.is_ascii(),
     };
-    &text[..text
-        .char_indices()
-        .find(is_end)
-        .map_or(text.len(), |(at, _)| at)]
+    &text[..text.char_indices().find(is_end).map_or(text.len(), |(at, _)| at)]
 }
 
 #[cfg(test)]
@@ -179,10 +169,7 @@ mod tests {
             ),
             ("url(&quot;URL/a.png?t=1&quot;)", "url(&quot;A?k&quot;)"),
             (r#"<img src="ID/a.png">"#, r#"<img src="A?k">"#),
-            (
-                "http://7368-shop-1a-125.cos.ap-shanghai.myqcloud.com/a.png?q-ak=1",
-                "A?k",
-            ),
+            ("http://7368-shop-1a-125.cos.ap-shanghai.myqcloud.com/a.png?q-ak=1", "A?k"),
         ] {
             assert_eq!(rewritten(text), (expected.to_owned(), false), "{text}");
         }

@@ -65,8 +65,7 @@ pub(crate) trait Store {
     type Content;
 
     /// The vendor's next items in the order of their keys; empty at the end.
-    async fn next_items(&mut self, tally: &mut Tally)
-    -> Result<Vec<Item<Self::Content>>, CliError>;
+    async fn next_items(&mut self, tally: &mut Tally) -> Result<Vec<Item<Self::Content>>, CliError>;
 
     /// The cluster's version of each key.
     async fn versions(&self, keys: &[&[u8]]) -> Result<Vec<Version>, CliError>;
@@ -110,15 +109,10 @@ impl Merge<'_> {
     }
 
     /// Pairs the next items with their entries, and adds the keys between them that only the ledger has.
-    fn join<T>(
-        &mut self,
-        items: &mut VecDeque<Item<T>>,
-        has_ended: bool,
-    ) -> std::io::Result<Vec<(Item<T>, Entry)>> {
+    fn join<T>(&mut self, items: &mut VecDeque<Item<T>>, has_ended: bool) -> std::io::Result<Vec<(Item<T>, Entry)>> {
         let mut wave = Vec::new();
         while wave.len() < WAVE_KEYS_MAX {
-            let is_missing =
-                |key: &&[u8]| items.front().map_or(has_ended, |next| **key < *next.key);
+            let is_missing = |key: &&[u8]| items.front().map_or(has_ended, |next| **key < *next.key);
             let missing = self.ledger.peek().filter(is_missing).map(|key| Item {
                 key: key.to_vec(),
                 version: Version::ABSENT,
@@ -135,19 +129,11 @@ impl Merge<'_> {
         Ok(wave)
     }
 
-    async fn settle<S: Store>(
-        &mut self,
-        store: &S,
-        wave: &[(Item<S::Content>, Entry)],
-    ) -> Result<(), CliError> {
+    async fn settle<S: Store>(&mut self, store: &S, wave: &[(Item<S::Content>, Entry)]) -> Result<(), CliError> {
         let keys: Vec<&[u8]> = wave.iter().map(|(item, _)| &*item.key).collect();
         let (mut changes, mut bases) = (Vec::new(), Vec::new());
         for ((item, entry), here) in wave.iter().zip(store.versions(&keys).await?) {
-            let base = if here == entry.pending {
-                here
-            } else {
-                entry.base
-            };
+            let base = if here == entry.pending { here } else { entry.base };
             let mut next = Entry::settled(base);
             match decide(&base, &item.version, &here, self.overwrite) {
                 Decision::Same => {
@@ -157,10 +143,7 @@ impl Merge<'_> {
                 Decision::Copy => {
                     next.pending = item.version;
                     bases.push(base);
-                    changes.push(Change {
-                        item,
-                        expected: here,
-                    });
+                    changes.push(Change { item, expected: here });
                 }
                 Decision::ChangedHere => self.tally.changed_here += 1,
                 Decision::Conflict => self.tally.conflict(|| S::describe(&item.key)),

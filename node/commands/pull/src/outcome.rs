@@ -66,10 +66,7 @@ pub(crate) struct Tally {
 impl Tally {
     /// The counts before anything is copied.
     pub(crate) fn of(vendor: u64) -> Self {
-        Self {
-            vendor,
-            ..Self::default()
-        }
+        Self { vendor, ..Self::default() }
     }
 
     pub(crate) fn conflict(&mut self, key: impl FnOnce() -> String) {
@@ -119,10 +116,7 @@ impl Tally {
 
     fn line(&self, name: &Text, language: Language) -> String {
         let (name, vendor) = (name.get(language), self.vendor);
-        let mut parts = vec![text!(
-            "{name}: {vendor} at the vendor",
-            "{name}：云开发 {vendor} 项"
-        )];
+        let mut parts = vec![text!("{name}: {vendor} at the vendor", "{name}：云开发 {vendor} 项")];
         if let Some(here) = self.here {
             parts.push(text!(", {here} here", "，本集群 {here} 项"));
             let counts = [
@@ -133,9 +127,8 @@ impl Tally {
                 (self.failed, "failed", "失败"),
             ];
             let counts = counts.into_iter().filter(|(count, ..)| *count > 0);
-            parts.extend(counts.map(|(count, english, chinese)| {
-                text!("; {count} {english}", "；{chinese} {count} 项")
-            }));
+            parts
+                .extend(counts.map(|(count, english, chinese)| text!("; {count} {english}", "；{chinese} {count} 项")));
         }
         parts.iter().map(|part| part.get(language)).collect()
     }
@@ -162,22 +155,15 @@ impl Pulled {
     /// The lines of the text report.
     pub fn lines(&self, language: Language) -> Vec<String> {
         let collections = self.collections.iter();
-        let collections =
-            collections.map(|(name, tally)| tally.line(&collection_named(name), language));
+        let collections = collections.map(|(name, tally)| tally.line(&collection_named(name), language));
         let files = self.files.iter().map(|tally| match self.are_files_listed {
             true => tally.line(&ALL_FILES, language),
-            false => tally.line(
-                &text!("files that documents mention", "文档中引用的文件"),
-                language,
-            ),
+            false => tally.line(&text!("files that documents mention", "文档中引用的文件"), language),
         });
         let variables = self.variables.iter();
         let variables = variables.map(|(name, names)| {
             let names = names.join(", ");
-            let line = text!(
-                "function {name}: has {names}",
-                "云函数 {name}：已有环境变量 {names}"
-            );
+            let line = text!("function {name}: has {names}", "云函数 {name}：已有环境变量 {names}");
             line.get(language).to_owned()
         });
         collections.chain(files).chain(variables).collect()
@@ -197,12 +183,7 @@ impl Progress {
     pub(crate) fn new(step: &str, total: Option<u64>) -> Self {
         let step = step.replace(char::is_control, " ");
         eprintln!("{step}");
-        Self {
-            step,
-            total,
-            done: 0,
-            printed_at: Instant::now(),
-        }
+        Self { step, total, done: 0, printed_at: Instant::now() }
     }
 
     pub(crate) fn advance(&mut self, count: u64) {

@@ -52,9 +52,7 @@ impl Copied {
             let here = path.iter().try_fold(file, |object, name| object.get(name));
             let base = self.0.get(path);
             // What only the project has, or what a fuller answer gave, is not the vendor's to remove.
-            if (base.is_none() && vendor.is_none())
-                || (base.is_some() && settings.partial.contains(path))
-            {
+            if (base.is_none() && vendor.is_none()) || (base.is_some() && settings.partial.contains(path)) {
                 continue;
             }
             let aligned = |member| sparse::aligned(member, here);
@@ -62,10 +60,7 @@ impl Copied {
             let base = base.cloned().map(aligned);
             match decide(&base.as_ref(), &vendor.as_ref(), &here, overwrite) {
                 Decision::Same => {}
-                Decision::Copy => edits.push(Edit {
-                    path: path.clone(),
-                    value: vendor.clone(),
-                }),
+                Decision::Copy => edits.push(Edit { path: path.clone(), value: vendor.clone() }),
                 Decision::ChangedHere => continue,
                 Decision::Conflict => {
                     let vendor = vendor.as_ref().map_or("none".to_owned(), Value::to_string);
@@ -90,9 +85,7 @@ impl Copied {
 fn with_removed_timers(vendor: Option<&Value>, base: Option<&Value>) -> Option<Value> {
     let items = |list: Option<&Value>| list.and_then(Value::as_array).cloned().unwrap_or_default();
     let (mut removed, present) = (items(base), items(vendor));
-    removed.retain(|old| {
-        old["type"] == "timer" && present.iter().all(|new| new["name"] != old["name"])
-    });
+    removed.retain(|old| old["type"] == "timer" && present.iter().all(|new| new["name"] != old["name"]));
     if removed.is_empty() {
         return vendor.cloned();
     }

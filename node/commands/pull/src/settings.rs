@@ -25,9 +25,9 @@ const DEFAULT_REGION: &str = "ap-shanghai";
 const MODES: [&str; 4] = ["READONLY", "PRIVATE", "ADMINWRITE", "ADMINONLY"];
 /// The errors for a key that is wrong, as opposed to one that lacks a permission.
 const UNKNOWN_KEY: [&str; 3] = ["SecretIdNotFound", "InvalidSecretId", "SignatureFailure"];
-const BY_HAND: &str = "copy them from the vendor's console into yunbase.json, or give --tencent-key-file a key that may read them";
-const BY_HAND_CHINESE: &str =
-    "请从云开发控制台抄写到 yunbase.json，或通过 --tencent-key-file 提供有读取权限的密钥";
+const BY_HAND: &str =
+    "copy them from the vendor's console into yunbase.json, or give --tencent-key-file a key that may read them";
+const BY_HAND_CHINESE: &str = "请从云开发控制台抄写到 yunbase.json，或通过 --tencent-key-file 提供有读取权限的密钥";
 
 /// The settings of an environment.
 #[derive(Default)]
@@ -68,10 +68,7 @@ pub(crate) async fn read(
     if let Err(error) = vendor.key().await {
         let reason = error.refusal()?;
         findings.add(
-            &Text::fixed(
-                "rules, indexes and function settings",
-                "安全规则、索引和云函数配置",
-            ),
+            &Text::fixed("rules, indexes and function settings", "安全规则、索引和云函数配置"),
             yunbase_cli::text!(
                 "WeChat gave no key to read them ({reason}); {BY_HAND}",
                 "微信没有提供读取它们所需的密钥（{reason}）；{BY_HAND_CHINESE}"
@@ -87,18 +84,10 @@ pub(crate) async fn read(
         refusals: BTreeMap::new(),
         findings,
     };
-    let info = reader.ask(
-        Text::fixed("storage settings", "云存储配置"),
-        "",
-        "DescribeEnvInfo",
-        json!({}),
-    );
+    let info = reader.ask(Text::fixed("storage settings", "云存储配置"), "", "DescribeEnvInfo", json!({}));
     let info = info.await?.unwrap_or_default();
     let is_unknown_key = |reason: &str| UNKNOWN_KEY.iter().any(|code| reason.contains(code));
-    if let Some((reason, _)) = reader
-        .refusals
-        .values()
-        .find(|(why, _)| is_unknown_key(why))
+    if let Some((reason, _)) = reader.refusals.values().find(|(why, _)| is_unknown_key(why))
         && vendor.key().await.is_ok_and(|key| key.token.is_none())
     {
         let message = format!("the key in --tencent-key-file is not accepted: {reason}");
@@ -116,11 +105,7 @@ pub(crate) async fn read(
     reader.settings.is_complete = reader.refusals.is_empty();
     for (what, (reason, mut names)) in reader.refusals {
         names.retain(|name| !name.is_empty());
-        let (of, colon) = if names.is_empty() {
-            ("", "")
-        } else {
-            (" for ", "：")
-        };
+        let (of, colon) = if names.is_empty() { ("", "") } else { (" for ", "：") };
         let names = names.join(", ");
         let message = yunbase_cli::text!(
             "not readable{of}{names} ({reason}); {BY_HAND}",
@@ -151,28 +136,15 @@ impl Reader<'_> {
     }
 
     /// Runs an action of CloudBase to read `what` of `name`; `None` if it is refused.
-    async fn ask(
-        &mut self,
-        what: Text,
-        name: &str,
-        action: &str,
-        mut body: Value,
-    ) -> Result<Option<Value>, CliError> {
+    async fn ask(&mut self, what: Text, name: &str, action: &str, mut body: Value) -> Result<Option<Value>, CliError> {
         body["EnvId"] = self.vendor.env.as_str().into();
-        self.ask_service(what, name, Service::CLOUDBASE, action, &body)
-            .await
+        self.ask_service(what, name, Service::CLOUDBASE, action, &body).await
     }
 
     /// Runs an action of CloudBase, and leaves the reason of a refusal to the caller.
-    async fn try_ask(
-        &self,
-        action: &str,
-        mut body: Value,
-    ) -> Result<Result<Value, String>, CliError> {
+    async fn try_ask(&self, action: &str, mut body: Value) -> Result<Result<Value, String>, CliError> {
         body["EnvId"] = self.vendor.env.as_str().into();
-        let answer = self
-            .vendor
-            .action(Service::CLOUDBASE, &self.region, action, &body);
+        let answer = self.vendor.action(Service::CLOUDBASE, &self.region, action, &body);
         match answer.await {
             Ok(answer) => Ok(Ok(answer)),
             Err(error) => error.refusal().map(Err),
@@ -187,11 +159,7 @@ impl Reader<'_> {
         action: &str,
         body: &Value,
     ) -> Result<Option<Value>, CliError> {
-        match self
-            .vendor
-            .action(service, &self.region, action, body)
-            .await
-        {
+        match self.vendor.action(service, &self.region, action, body).await {
             Ok(answer) => Ok(Some(answer)),
             Err(error) => {
                 let first = (error.refusal()?, Vec::new());
@@ -209,12 +177,7 @@ impl Reader<'_> {
         self.region.clone_from(&bucket.region);
         let body = json!({"Bucket": bucket.name});
         self.settings.bucket = Some(bucket);
-        let answer = self.ask(
-            Text::fixed("rules for files", "文件的安全规则"),
-            "",
-            "DescribeStorageSafeRule",
-            body,
-        );
+        let answer = self.ask(Text::fixed("rules for files", "文件的安全规则"), "", "DescribeStorageSafeRule", body);
         if let Some(answer) = answer.await? {
             let (rules, access) = self.rules_of(&ALL_FILES, &answer);
             self.declare(&["files", "rules"], Some(rules));
@@ -223,12 +186,7 @@ impl Reader<'_> {
         Ok(())
     }
 
-    async fn read_collection(
-        &mut self,
-        name: &str,
-        appid: &str,
-        database: &Value,
-    ) -> Result<(), CliError> {
+    async fn read_collection(&mut self, name: &str, appid: &str, database: &Value) -> Result<(), CliError> {
         let subject = collection_named(name);
         let body = json!({"CollectionName": name, "WxAppId": appid});
         let what = Text::fixed("rules", "安全规则");

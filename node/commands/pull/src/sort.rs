@@ -58,12 +58,7 @@ pub(crate) struct Sorter {
 impl Sorter {
     /// The temporary file has no name, so no data is left in `folder` however the process ends.
     pub(crate) fn new(folder: &Path) -> io::Result<Self> {
-        Ok(Self {
-            file: tempfile::tempfile_in(folder)?,
-            runs: Vec::new(),
-            held: Vec::new(),
-            held_bytes: 0,
-        })
+        Ok(Self { file: tempfile::tempfile_in(folder)?, runs: Vec::new(), held: Vec::new(), held_bytes: 0 })
     }
 
     pub(crate) fn push(&mut self, key: Vec<u8>, value: Vec<u8>) -> io::Result<()> {
@@ -128,10 +123,7 @@ impl Sorted {
         let file = Arc::new(file);
         let buffer_bytes = (MEMORY_BYTES / runs.len().max(16)).max(READ_BYTES_MIN);
         let reader = |run| BufReader::with_capacity(buffer_bytes, Section(file.clone(), run));
-        let mut sorted = Self {
-            runs: runs.into_iter().map(reader).collect(),
-            heads: BinaryHeap::new(),
-        };
+        let mut sorted = Self { runs: runs.into_iter().map(reader).collect(), heads: BinaryHeap::new() };
         (0..sorted.runs.len()).try_for_each(|run| sorted.advance(run))?;
         Ok(sorted)
     }
@@ -161,10 +153,7 @@ impl Sorted {
     }
 
     /// Takes all records of the next key, if that is wanted, and returns the last of them.
-    pub(crate) fn pop_last_if(
-        &mut self,
-        wanted: impl Fn(&[u8]) -> bool,
-    ) -> io::Result<Option<Record>> {
+    pub(crate) fn pop_last_if(&mut self, wanted: impl Fn(&[u8]) -> bool) -> io::Result<Option<Record>> {
         let Some(mut record) = self.pop_if(wanted)? else {
             return Ok(None);
         };

@@ -26,20 +26,15 @@ impl UniqueIndex {
             return None;
         }
         let paths = keys.keys().map(|path| Path::parse(path).ok());
-        Some(Self {
-            declared: declared.clone(),
-            paths: paths.collect::<Option<_>>()?,
-            lacking: 0,
-        })
+        Some(Self { declared: declared.clone(), paths: paths.collect::<Option<_>>()?, lacking: 0 })
     }
 
     pub(crate) fn observe(&mut self, document: &[u8]) {
         let Ok(document) = RawDocument::from_bytes(document) else {
             return;
         };
-        let is_missing = |path: &Path| {
-            index_values(document, path).is_ok_and(|found| found.values.iter().all(Option::is_none))
-        };
+        let is_missing =
+            |path: &Path| index_values(document, path).is_ok_and(|found| found.values.iter().all(Option::is_none));
         self.lacking += u64::from(self.paths.iter().all(is_missing));
     }
 }
@@ -93,10 +88,7 @@ impl Pull {
             }
             if indexes != *before {
                 let path = ["collections", collection.as_str(), "indexes"].map(str::to_owned);
-                edits.push(Edit {
-                    path: path.into(),
-                    value: Some(indexes),
-                });
+                edits.push(Edit { path: path.into(), value: Some(indexes) });
             }
         }
         edits

@@ -27,15 +27,11 @@ pub(crate) async fn store(
     match deployed {
         None => deploy_placeholder(client, name).await?,
         Some(_) if overwrite => {}
-        Some(function) => secrets.retain(|(variable, _)| {
-            !function.secrets.contains(variable) && !function.variables.contains_key(variable)
-        }),
+        Some(function) => secrets
+            .retain(|(variable, _)| !function.secrets.contains(variable) && !function.variables.contains_key(variable)),
     }
     if !secrets.is_empty() {
-        let settings = Settings {
-            secrets,
-            ..Settings::default()
-        };
+        let settings = Settings { secrets, ..Settings::default() };
         client.functions().configure(name, settings).await?;
     }
     Ok(())
@@ -53,10 +49,7 @@ async fn deploy_placeholder(client: &Client, name: &str) -> Result<(), CliError>
         name: name.to_owned(),
         package_path: path,
         package_version: stored.file.version,
-        config: Some(FunctionConfig {
-            handler: PLACEHOLDER_HANDLER.to_owned(),
-            ..FunctionConfig::default()
-        }),
+        config: Some(FunctionConfig { handler: PLACEHOLDER_HANDLER.to_owned(), ..FunctionConfig::default() }),
         ..DeployedFunction::default()
     };
     client.functions().deploy(vec![function], false).await?;

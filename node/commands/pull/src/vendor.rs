@@ -22,12 +22,8 @@ pub(crate) use self::tencent::Service;
 pub(crate) use self::wechat::{EXPORT_FOLDER, FILE_IDS_MAX};
 
 /// The pauses between the attempts of one request.
-const RETRY_DELAYS: [Duration; 4] = [
-    Duration::from_millis(250),
-    Duration::from_secs(1),
-    Duration::from_secs(2),
-    Duration::from_secs(4),
-];
+const RETRY_DELAYS: [Duration; 4] =
+    [Duration::from_millis(250), Duration::from_secs(1), Duration::from_secs(2), Duration::from_secs(4)];
 /// The pause after the quota of a minute is used up.
 const QUOTA_DELAY: Duration = Duration::from_secs(60);
 /// The live app shares the quota, and may use up that of the next minute too.
@@ -56,10 +52,9 @@ impl VendorError {
     pub(crate) fn refusal(self) -> Result<String, CliError> {
         match self {
             Self::Refused(reason) | Self::Transient(reason) | Self::OverQuota(reason) => Ok(reason),
-            Self::Unreachable(reason) => Err(CliError::new(
-                Exit::Unavailable,
-                format!("{reason}; run the command again to continue"),
-            )),
+            Self::Unreachable(reason) => {
+                Err(CliError::new(Exit::Unavailable, format!("{reason}; run the command again to continue")))
+            }
             Self::Local(error) => Err(crate::local(error)),
         }
     }
@@ -113,11 +108,7 @@ impl Vendor {
         key: Option<(String, String)>,
         base_url: Option<BaseUrl>,
     ) -> Result<Self, CliError> {
-        let key = key.map(|(key_id, secret_key)| AwsCredential {
-            key_id,
-            secret_key,
-            token: None,
-        });
+        let key = key.map(|(key_id, secret_key)| AwsCredential { key_id, secret_key, token: None });
         let failed = |error| CliError::failed(format!("cannot set up TLS: {error}"));
         Ok(Self {
             env,

@@ -25,14 +25,8 @@ impl Source {
     /// The collection `name` in the result of `listCollections`.
     pub fn find(descriptions: &[Document], name: &str) -> Option<Self> {
         let is_named = |one: &&Document| one.get_str("name").is_ok_and(|own| own == name);
-        let created = descriptions
-            .iter()
-            .find(is_named)?
-            .get_datetime("createdAt");
-        Some(Self {
-            name: name.to_owned(),
-            created_ms: created.map_or(0, |created| created.timestamp_millis()),
-        })
+        let created = descriptions.iter().find(is_named)?.get_datetime("createdAt");
+        Some(Self { name: name.to_owned(), created_ms: created.map_or(0, |created| created.timestamp_millis()) })
     }
 }
 
@@ -61,9 +55,7 @@ impl Header {
 /// The value at a path that leads through objects.
 pub(crate) fn value_at<'a>(document: &'a Document, path: &[String]) -> Option<&'a Bson> {
     let (first, rest) = path.split_first()?;
-    (rest.iter()).try_fold(document.get(first)?, |value, name| {
-        value.as_document()?.get(name)
-    })
+    rest.iter().try_fold(document.get(first)?, |value, name| value.as_document()?.get(name))
 }
 
 /// Sets or removes the value at `path`. Setting it replaces a parent that is not an object.

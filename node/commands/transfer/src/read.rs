@@ -80,11 +80,7 @@ pub fn inspect(input: Input, options: &Options) -> Result<Plan, Refusal> {
 }
 
 /// Like [`inspect`], but the cells of a table keep the values and take the types that are stored in `destination`.
-pub fn inspect_for(
-    input: Input,
-    options: &Options,
-    destination: Option<Destination>,
-) -> Result<Plan, Refusal> {
+pub fn inspect_for(input: Input, options: &Options, destination: Option<Destination>) -> Result<Plan, Refusal> {
     let (format, text) = signature::identify(input, options)?;
     let mut findings = Findings::new(format);
     if !matches!(format, FileFormat::Bson | FileFormat::Xlsx) {
@@ -100,21 +96,14 @@ pub fn inspect_for(
     }
     let content = match format {
         FileFormat::Bson => Content::Bson,
-        FileFormat::Json | FileFormat::Jsonl => {
-            Content::Json(inspect_json(&text, options, &mut findings)?)
-        }
+        FileFormat::Json | FileFormat::Jsonl => Content::Json(inspect_json(&text, options, &mut findings)?),
         FileFormat::Csv | FileFormat::Xlsx => {
             let table = table::inspect(&text, options, destination, &mut findings)?;
             Content::Table(Box::new(table))
         }
     };
     let is_table = matches!(content, Content::Table(_));
-    let mut plan = Plan {
-        text,
-        content,
-        finisher: Finisher::new(options),
-        findings,
-    };
+    let mut plan = Plan { text, content, finisher: Finisher::new(options), findings };
     if is_table {
         plan.finisher.skip_types();
     } else {
@@ -123,11 +112,7 @@ pub fn inspect_for(
     Ok(plan)
 }
 
-fn inspect_json(
-    text: &Text,
-    options: &Options,
-    findings: &mut Findings,
-) -> Result<JsonPlan, Refusal> {
+fn inspect_json(text: &Text, options: &Options, findings: &mut Findings) -> Result<JsonPlan, Refusal> {
     let mut json = options.json.clone();
     if options.format == Some(FileFormat::Jsonl) {
         json.layout.get_or_insert(Layout::Lines);

@@ -200,19 +200,10 @@ impl Writer {
         })
     }
 
-    fn with_spool(
-        options: &Options,
-        count: u64,
-        open: impl FnOnce() -> io::Result<File>,
-    ) -> Result<Self, Error> {
+    fn with_spool(options: &Options, count: u64, open: impl FnOnce() -> io::Result<File>) -> Result<Self, Error> {
         let is_table = options.format.is_table();
         let table = is_table.then(|| Table::new(options, count, open));
-        Ok(Self {
-            format: options.format,
-            precision: options.precision,
-            count,
-            table: table.transpose()?,
-        })
+        Ok(Self { format: options.format, precision: options.precision, count, table: table.transpose()? })
     }
 
     /// The number of documents so far.
@@ -255,9 +246,6 @@ impl Writer {
             (Format::Json, _) => out.write_all(b"\n]\n")?,
             _ => {}
         }
-        Ok(Summary {
-            documents: self.count,
-            ..Summary::default()
-        })
+        Ok(Summary { documents: self.count, ..Summary::default() })
     }
 }

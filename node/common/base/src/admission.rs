@@ -12,19 +12,11 @@ use crate::system_store::Scope;
 /// Applies invoke rules and quotas. `yunbase-policy` implements it.
 pub trait Admission: Send + Sync + 'static {
     /// Admits and counts a call of a function. `has_triggers`: the function has a timer or a change trigger.
-    fn admit_call<'a>(
-        &'a self,
-        call: &'a FunctionCall,
-        has_triggers: bool,
-    ) -> BoxFuture<'a, Result<(), Failure>>;
+    fn admit_call<'a>(&'a self, call: &'a FunctionCall, has_triggers: bool) -> BoxFuture<'a, Result<(), Failure>>;
 
     /// Applies the invoke rule again to a call that is still open, and counts nothing.
     #[doc(hidden)]
-    fn readmit_call<'a>(
-        &'a self,
-        _call: &'a FunctionCall,
-        _has_triggers: bool,
-    ) -> BoxFuture<'a, Result<(), Failure>> {
+    fn readmit_call<'a>(&'a self, _call: &'a FunctionCall, _has_triggers: bool) -> BoxFuture<'a, Result<(), Failure>> {
         Box::pin(std::future::ready(Ok(())))
     }
 
@@ -32,19 +24,10 @@ pub trait Admission: Send + Sync + 'static {
     fn admit_key<'a>(&'a self, call: &'a FunctionCall) -> BoxFuture<'a, Result<(), Failure>>;
 
     /// Counts the result of a call, and returns whether it may be stored.
-    fn admit_result<'a>(
-        &'a self,
-        call: &'a FunctionCall,
-        kind: KeyKind,
-        bytes: u64,
-    ) -> BoxFuture<'a, bool>;
+    fn admit_result<'a>(&'a self, call: &'a FunctionCall, kind: KeyKind, bytes: u64) -> BoxFuture<'a, bool>;
 
     /// Admits a new file in `env`. `owner` is the openid of the user that it will belong to.
-    fn admit_upload<'a>(
-        &'a self,
-        env: &'a str,
-        owner: Option<&'a str>,
-    ) -> BoxFuture<'a, Result<UploadMeter, Failure>>;
+    fn admit_upload<'a>(&'a self, env: &'a str, owner: Option<&'a str>) -> BoxFuture<'a, Result<UploadMeter, Failure>>;
 
     /// The place of an operation in the queues of `env`.
     #[doc(hidden)]
@@ -59,11 +42,7 @@ pub trait ModelAdmission: Admission {
     fn check_rule(&self, rule: &str) -> Result<(), String>;
 
     /// Refuses a user whom `rule` does not allow to call the provider that `call` names, and counts nothing.
-    fn check_user<'a>(
-        &'a self,
-        _call: &'a FunctionCall,
-        _rule: &'a str,
-    ) -> BoxFuture<'a, Result<(), Failure>> {
+    fn check_user<'a>(&'a self, _call: &'a FunctionCall, _rule: &'a str) -> BoxFuture<'a, Result<(), Failure>> {
         Box::pin(std::future::ready(Ok(())))
     }
 

@@ -74,14 +74,7 @@ pub enum LoginType {
 
 impl LoginType {
     /// All of them.
-    pub const ALL: [Self; 6] = [
-        Self::Anonymous,
-        Self::Username,
-        Self::Email,
-        Self::Phone,
-        Self::Custom,
-        Self::Wechat,
-    ];
+    pub const ALL: [Self; 6] = [Self::Anonymous, Self::Username, Self::Email, Self::Phone, Self::Custom, Self::Wechat];
 
     /// As rules (`auth.loginType`) and `auth.getUserInfo` spell it.
     pub fn as_str(self) -> &'static str {
@@ -161,16 +154,8 @@ pub struct Failure {
 
 impl Failure {
     /// A failure of class `code`.
-    pub fn new(
-        code: impl Into<Cow<'static, str>>,
-        message: impl Into<String>,
-        retry: Retry,
-    ) -> Self {
-        Self {
-            code: code.into(),
-            message: message.into(),
-            retry,
-        }
+    pub fn new(code: impl Into<Cow<'static, str>>, message: impl Into<String>, retry: Retry) -> Self {
+        Self { code: code.into(), message: message.into(), retry }
     }
 
     /// The code, if this release knows it.
@@ -237,9 +222,7 @@ const SYSTEM_PREFIXES: [&str; 2] = ["_sys.", "_cluster."];
 
 /// Whether a collection of this name is the system's.
 pub fn is_system(collection: &str) -> bool {
-    SYSTEM_PREFIXES
-        .iter()
-        .any(|prefix| collection.starts_with(prefix))
+    SYSTEM_PREFIXES.iter().any(|prefix| collection.starts_with(prefix))
 }
 
 /// Whether an operation is about collections of the system.
@@ -256,9 +239,7 @@ fn concerns_system(op: &Op) -> bool {
 /// Whether an operation joins collections of the system to another.
 fn joins_system(op: &Op) -> Result<bool, Failure> {
     match op {
-        Op::Aggregate { pipeline, .. } => {
-            Ok(joined_by(pipeline)?.iter().any(|name| is_system(name)))
-        }
+        Op::Aggregate { pipeline, .. } => Ok(joined_by(pipeline)?.iter().any(|name| is_system(name))),
         Op::Explain(inner)
         | Op::Guarded { op: inner, .. }
         | Op::GuardedJoin { op: inner, .. }
@@ -276,8 +257,7 @@ pub fn is_housekeeping(env: &str, op: &Op) -> bool {
 /// they say is believed.
 pub fn check_collection(caller: &Caller, op: &Op) -> Result<(), Failure> {
     // What end users may do with files is for administrators to say, as with any collection of theirs.
-    if let (Caller::Administrator { .. }, Op::SetAccess { .. } | Op::GetAccess { .. }) =
-        (caller, op)
+    if let (Caller::Administrator { .. }, Op::SetAccess { .. } | Op::GetAccess { .. }) = (caller, op)
         && op.collection() == Some(FILES)
     {
         return Ok(());
@@ -295,11 +275,7 @@ pub fn check_collection(caller: &Caller, op: &Op) -> Result<(), Failure> {
 /// Refuses the cluster's own environment to everybody but the node itself: it holds the keys of all others.
 pub fn check_environment(caller: &Caller, env: &str) -> Result<(), Failure> {
     if env == CLUSTER_ENV && *caller != Caller::System {
-        return Err(Failure::new(
-            ErrorCode::InvalidEnv,
-            format!("environment `{env}` does not exist"),
-            Retry::Never,
-        ));
+        return Err(Failure::new(ErrorCode::InvalidEnv, format!("environment `{env}` does not exist"), Retry::Never));
     }
     Ok(())
 }
@@ -380,16 +356,9 @@ pub fn login_type_of(text: &str) -> LoginType {
 }
 
 /// The failure for BSON that cannot be parsed.
-#[allow(
-    clippy::needless_pass_by_value,
-    reason = "its shape is that of `map_err`"
-)]
+#[allow(clippy::needless_pass_by_value, reason = "its shape is that of `map_err`")]
 pub fn malformed(error: bson::error::Error) -> Failure {
-    Failure::new(
-        ErrorCode::InvalidParam,
-        format!("malformed bson: {error}; send a well-formed document"),
-        Retry::Never,
-    )
+    Failure::new(ErrorCode::InvalidParam, format!("malformed bson: {error}; send a well-formed document"), Retry::Never)
 }
 
 /// Code of a write that the disk has no room for.
@@ -397,11 +366,7 @@ pub const RESOURCE_INSUFFICIENT: &str = ErrorCode::ResourceInsufficient.as_str()
 
 /// The failure for a request that was not started because the node is busy.
 pub fn overloaded(reason: &str) -> Failure {
-    Failure::new(
-        ErrorCode::ExceedConcurrentRequestLimit,
-        format!("{reason}; retry later"),
-        Retry::Safe,
-    )
+    Failure::new(ErrorCode::ExceedConcurrentRequestLimit, format!("{reason}; retry later"), Retry::Safe)
 }
 
 /// Key of the metadata of a refusal that say more than its code.
@@ -418,10 +383,8 @@ mod tests {
 
     #[test]
     fn system_collections_are_for_the_node_alone() {
-        let count = |collection: &str| Op::Count {
-            collection: collection.to_owned(),
-            filter: bson::RawDocumentBuf::new(),
-        };
+        let count =
+            |collection: &str| Op::Count { collection: collection.to_owned(), filter: bson::RawDocumentBuf::new() };
         let administrator = Caller::Administrator { key_id: "k".into() };
         let user = Caller::User(Arc::new(EndUser {
             uid: "u".into(),
@@ -438,9 +401,7 @@ mod tests {
                 }
             }
         }
-        let get_access = |collection: &str| Op::GetAccess {
-            collection: collection.to_owned(),
-        };
+        let get_access = |collection: &str| Op::GetAccess { collection: collection.to_owned() };
         assert_eq!(check_collection(&administrator, &get_access(FILES)), Ok(()));
         assert!(check_collection(&user, &get_access(FILES)).is_err());
         assert!(check_collection(&administrator, &count(FILES)).is_err());
@@ -453,10 +414,8 @@ mod tests {
             assert!(check_environment(caller, CLUSTER_ENV).is_err());
             assert_eq!(check_environment(caller, "demo"), Ok(()));
         }
-        let rename = |collection: &str, to: &str| Op::RenameCollection {
-            collection: collection.to_owned(),
-            to: to.to_owned(),
-        };
+        let rename =
+            |collection: &str, to: &str| Op::RenameCollection { collection: collection.to_owned(), to: to.to_owned() };
         for op in [rename("a", "_sys.keys"), rename("_cluster.nodes", "a")] {
             assert!(check_collection(&administrator, &op).is_err());
         }
@@ -476,16 +435,10 @@ mod tests {
                 rawdoc! { "$facet": { "a": [{ "$unionWith": { "coll": "b", "pipeline": [lookup] } }] } },
             ]
         };
-        let aggregate = |stage| Op::Aggregate {
-            collection: "a".into(),
-            pipeline: vec![rawdoc! { "$limit": 1 }, stage],
-            seed: 0,
-        };
+        let aggregate =
+            |stage| Op::Aggregate { collection: "a".into(), pipeline: vec![rawdoc! { "$limit": 1 }, stage], seed: 0 };
         for stage in joins("_sys.keys") {
-            for op in [
-                aggregate(stage.clone()),
-                Op::Explain(Box::new(aggregate(stage))),
-            ] {
+            for op in [aggregate(stage.clone()), Op::Explain(Box::new(aggregate(stage)))] {
                 let refused = check_collection(&administrator, &op).unwrap_err();
                 assert_eq!(refused.code, "DATABASE_PERMISSION_DENIED", "{op:?}");
                 assert_eq!(check_collection(&Caller::System, &op), Ok(()));

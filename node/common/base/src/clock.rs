@@ -32,16 +32,11 @@ pub fn utc_date(unix_seconds: u64) -> String {
     let days = unix_seconds / 86_400 + 719_468;
     let era = days / 146_097;
     let day_of_era = days % 146_097;
-    let year_of_era =
-        (day_of_era - day_of_era / 1460 + day_of_era / 36_524 - day_of_era / 146_096) / 365;
+    let year_of_era = (day_of_era - day_of_era / 1460 + day_of_era / 36_524 - day_of_era / 146_096) / 365;
     let day_of_year = day_of_era - (365 * year_of_era + year_of_era / 4 - year_of_era / 100);
     let shifted_month = (5 * day_of_year + 2) / 153;
     let day = day_of_year - (153 * shifted_month + 2) / 5 + 1;
-    let month = if shifted_month < 10 {
-        shifted_month + 3
-    } else {
-        shifted_month - 9
-    };
+    let month = if shifted_month < 10 { shifted_month + 3 } else { shifted_month - 9 };
     let year = year_of_era + era * 400 + u64::from(month <= 2);
     format!("{year:04}-{month:02}-{day:02}")
 }
@@ -51,9 +46,7 @@ pub fn utc_date(unix_seconds: u64) -> String {
 pub fn now_ms() -> i64 {
     let (own, offset) = (machine_ms(), AGREED_OFFSET_MS.load(Ordering::Relaxed));
     let agreed = (offset != 0).then(|| monotonic_ms().saturating_add(offset));
-    agreed
-        .filter(|agreed| agreed.abs_diff(own) > SKEW_MS_MAX)
-        .unwrap_or(own)
+    agreed.filter(|agreed| agreed.abs_diff(own) > SKEW_MS_MAX).unwrap_or(own)
 }
 
 /// Sets the time on which a majority of the nodes agree, as its distance from [`monotonic_ms`].
@@ -71,9 +64,7 @@ pub fn monotonic_ms() -> i64 {
 pub fn machine_ms() -> i64 {
     SystemTime::now()
         .duration_since(UNIX_EPOCH)
-        .map_or(0, |elapsed| {
-            i64::try_from(elapsed.as_millis()).unwrap_or(i64::MAX)
-        })
+        .map_or(0, |elapsed| i64::try_from(elapsed.as_millis()).unwrap_or(i64::MAX))
 }
 
 #[cfg(test)]

@@ -20,9 +20,7 @@ const ENV_NAME_BYTES_MAX: usize = 64;
 pub fn check_env_name(name: &str) -> Result<(), Failure> {
     let well_formed = !name.is_empty()
         && name.len() <= ENV_NAME_BYTES_MAX
-        && name
-            .bytes()
-            .all(|byte| byte.is_ascii_alphanumeric() || byte == b'-' || byte == b'_')
+        && name.bytes().all(|byte| byte.is_ascii_alphanumeric() || byte == b'-' || byte == b'_')
         && !name.starts_with('_');
     if well_formed && name != CLUSTER_ENV {
         return Ok(());

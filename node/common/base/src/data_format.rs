@@ -30,10 +30,7 @@ pub struct NewerFormat {
 pub fn check(data: &DataDir) -> io::Result<Result<(), NewerFormat>> {
     let path = data.path().join(FILE);
     match durable_file::read::<u32>(&path, FILE, FILE_VERSION)? {
-        Some(found) if found > VERSION => Ok(Err(NewerFormat {
-            folder: data.path().to_owned(),
-            found,
-        })),
+        Some(found) if found > VERSION => Ok(Err(NewerFormat { folder: data.path().to_owned(), found })),
         Some(VERSION) => Ok(Ok(())),
         Some(_) | None => durable_file::write(&path, FILE, FILE_VERSION, &VERSION).map(Ok),
     }

@@ -10,12 +10,7 @@ pub fn is_supported(folder: &Path) -> bool {
     use std::os::unix::fs::OpenOptionsExt as _;
 
     let path = folder.join(".direct-io-probe");
-    let opened = OpenOptions::new()
-        .write(true)
-        .create(true)
-        .truncate(true)
-        .custom_flags(libc::O_DIRECT)
-        .open(&path);
+    let opened = OpenOptions::new().write(true).create(true).truncate(true).custom_flags(libc::O_DIRECT).open(&path);
     let is_supported = opened.is_ok();
     // What is left behind is empty and is used again by the next probe.
     let _ = fs::remove_file(&path);

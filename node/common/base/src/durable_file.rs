@@ -17,9 +17,7 @@ const MAGIC: &str = "yunbase";
 
 /// Replaces `path` with `bytes`, durably and atomically.
 pub fn write_bytes(path: &Path, bytes: &[u8]) -> io::Result<()> {
-    let folder = path
-        .parent()
-        .ok_or_else(|| io::Error::other("a durable file needs a parent folder"))?;
+    let folder = path.parent().ok_or_else(|| io::Error::other("a durable file needs a parent folder"))?;
     let partial = path.with_extension("partial");
     // These files may hold keys.
     let mut file = files::private().truncate(true).open(&partial)?;
@@ -34,10 +32,7 @@ pub fn write_bytes(path: &Path, bytes: &[u8]) -> io::Result<()> {
 pub fn write<T: Serialize>(path: &Path, kind: &str, version: u32, value: &T) -> io::Result<()> {
     let body = serde_json::to_string_pretty(value).map_err(io::Error::other)?;
     let checksum = blake3::hash(body.as_bytes()).to_hex();
-    write_bytes(
-        path,
-        format!("{MAGIC} {kind} {version} {checksum}\n{body}\n").as_bytes(),
-    )
+    write_bytes(path, format!("{MAGIC} {kind} {version} {checksum}\n{body}\n").as_bytes())
 }
 
 /// Reads what [`write`] wrote; `None` when there is no such file.
@@ -56,25 +51,19 @@ pub fn read<T: DeserializeOwned>(path: &Path, kind: &str, version: u32) -> io::R
             ),
         )
     };
-    let (head, body) = text
-        .split_once('\n')
-        .ok_or_else(|| damaged("no header line"))?;
+    let (head, body) = text.split_once('\n').ok_or_else(|| damaged("no header line"))?;
     let body = body.strip_suffix('\n').unwrap_or(body);
     let mut words = head.split(' ');
     if words.next() != Some(MAGIC) || words.next() != Some(kind) {
         return Err(damaged(&format!("not a yunbase {kind} file")));
     }
     if words.next() != Some(version.to_string().as_str()) {
-        return Err(damaged(&format!(
-            "unsupported format, expected version {version}"
-        )));
+        return Err(damaged(&format!("unsupported format, expected version {version}")));
     }
     if words.next() != Some(blake3::hash(body.as_bytes()).to_hex().as_str()) {
         return Err(damaged("checksum mismatch"));
     }
-    serde_json::from_str(body)
-        .map(Some)
-        .map_err(|error| damaged(&error.to_string()))
+    serde_json::from_str(body).map(Some).map_err(|error| damaged(&error.to_string()))
 }
 
 #[cfg(test)]
@@ -85,15 +74,9 @@ mod tests {
     fn what_was_written_is_read_and_damage_is_named() {
         let folder = tempfile::tempdir().expect("a temporary folder");
         let path = folder.path().join("identity");
-        assert_eq!(
-            read::<Vec<u32>>(&path, "numbers", 1).expect("absent is fine"),
-            None
-        );
+        assert_eq!(read::<Vec<u32>>(&path, "numbers", 1).expect("absent is fine"), None);
         write(&path, "numbers", 1, &vec![1, 2, 3]).expect("write");
-        assert_eq!(
-            read::<Vec<u32>>(&path, "numbers", 1).expect("read"),
-            Some(vec![1, 2, 3])
-        );
+        assert_eq!(read::<Vec<u32>>(&path, "numbers", 1).expect("read"), Some(vec![1, 2, 3]));
         assert!(read::<Vec<u32>>(&path, "numbers", 2).is_err());
         assert!(read::<Vec<u32>>(&path, "letters", 1).is_err());
 

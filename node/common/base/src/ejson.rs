@@ -13,9 +13,7 @@ mod surrogates;
 mod wrapper;
 
 pub use decode::{Context, Root, decode, decode_from_sdk};
-pub use encode::{
-    Dialect, write_document, write_document_as_string, write_json_string, write_value,
-};
+pub use encode::{Dialect, write_document, write_document_as_string, write_json_string, write_value};
 pub use relaxed::{RFC_3339_MS, to_relaxed};
 pub use surrogates::{well_formed, well_formed_bytes};
 

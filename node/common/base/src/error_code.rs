@@ -128,9 +128,8 @@ mod tests {
     #[test]
     fn every_code_of_the_database_is_known() {
         // bincode numbers the variants from zero, so this visits all of them.
-        let codes = (0_u32..).map_while(|variant| {
-            bincode::deserialize::<yunbase_docdb_core::ErrorCode>(&variant.to_le_bytes()).ok()
-        });
+        let codes = (0_u32..)
+            .map_while(|variant| bincode::deserialize::<yunbase_docdb_core::ErrorCode>(&variant.to_le_bytes()).ok());
         let texts: Vec<&str> = codes.map(|code| code.as_str()).collect();
         assert!(texts.contains(&"DATABASE_INVALID_OPERRATOR"), "{texts:?}");
         for text in texts {

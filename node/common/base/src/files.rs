@@ -41,11 +41,7 @@ pub fn mode(metadata: &Metadata) -> u32 {
     #[cfg(unix)]
     return metadata.permissions().mode();
     #[cfg(windows)]
-    return if metadata.permissions().readonly() {
-        0o500
-    } else {
-        0o700
-    };
+    return if metadata.permissions().readonly() { 0o500 } else { 0o700 };
 }
 
 /// Creates a symbolic link. On Windows that needs Developer Mode.

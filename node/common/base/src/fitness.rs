@@ -25,13 +25,7 @@ pub enum Fault {
 
 impl Fault {
     /// Every fault.
-    pub const ALL: [Self; 5] = [
-        Self::Disk,
-        Self::Peers,
-        Self::Clock,
-        Self::Runtime,
-        Self::Network,
-    ];
+    pub const ALL: [Self; 5] = [Self::Disk, Self::Peers, Self::Clock, Self::Runtime, Self::Network];
 
     /// Its name between nodes, in `status` and in alerts.
     pub fn as_str(self) -> &'static str {
@@ -163,10 +157,7 @@ impl Fitness {
 
     fn is(&self, node: Option<u64>, test: impl FnOnce(&Verdict) -> bool) -> bool {
         let verdicts = self.0.verdicts.borrow();
-        verdicts
-            .nodes
-            .get(&node.unwrap_or(verdicts.own))
-            .is_some_and(test)
+        verdicts.nodes.get(&node.unwrap_or(verdicts.own)).is_some_and(test)
     }
 
     /// Whether a planned stop has begun.
@@ -181,43 +172,31 @@ impl Fitness {
 
     /// Whether this node has withdrawn because of its disk, so that its replicas make no progress.
     pub fn has_hung_disk(&self) -> bool {
-        self.is(None, |own| {
-            own.is_withdrawn && own.faults.contains_key(&Fault::Disk)
-        })
+        self.is(None, |own| own.is_withdrawn && own.faults.contains_key(&Fault::Disk))
     }
 
     /// Whether this node has withdrawn, and would serve outdated data or none. A wrong clock alone affects only its functions.
     pub fn is_detached(&self) -> bool {
-        self.is(None, |own| {
-            own.is_withdrawn && own.faults.keys().any(|fault| *fault <= Fault::Peers)
-        })
+        self.is(None, |own| own.is_withdrawn && own.faults.keys().any(|fault| *fault <= Fault::Peers))
     }
 
     /// Why this node has withdrawn, if it has.
     pub fn withdrawal(&self) -> Option<String> {
         let verdicts = self.0.verdicts.borrow();
-        let own = verdicts
-            .nodes
-            .get(&verdicts.own)
-            .filter(|own| own.is_withdrawn)?;
-        Some(
-            match own.faults.iter().find(|(fault, _)| fault.is_disabling()) {
-                Some((fault, detail)) => {
-                    format!("this node is unfit ({}): {detail}", fault.as_str())
-                }
-                None => "this node is recovering from a fault".to_owned(),
-            },
-        )
+        let own = verdicts.nodes.get(&verdicts.own).filter(|own| own.is_withdrawn)?;
+        Some(match own.faults.iter().find(|(fault, _)| fault.is_disabling()) {
+            Some((fault, detail)) => {
+                format!("this node is unfit ({}): {detail}", fault.as_str())
+            }
+            None => "this node is recovering from a fault".to_owned(),
+        })
     }
 
     /// Whether clients must use another node, because of a fault or a planned stop.
     pub fn is_out_of_service(&self) -> bool {
         let has_fit_peer = || {
             let verdicts = self.verdicts();
-            verdicts
-                .nodes
-                .iter()
-                .any(|(node, one)| *node != verdicts.own && one.is_fit())
+            verdicts.nodes.iter().any(|(node, one)| *node != verdicts.own && one.is_fit())
         };
         self.is_detached() || (self.is_stopping() && has_fit_peer())
     }

@@ -73,10 +73,7 @@ impl DataDir {
     pub fn open(path: impl Into<PathBuf>) -> io::Result<Self> {
         let path = path.into();
         fs::create_dir_all(&path).map_err(|error| {
-            io::Error::new(
-                error.kind(),
-                format!("failed to create data folder {}: {error}", path.display()),
-            )
+            io::Error::new(error.kind(), format!("failed to create data folder {}: {error}", path.display()))
         })?;
         Ok(Self(path))
     }
@@ -177,10 +174,7 @@ impl DataDir {
             }
             entries => entries?.collect::<Result<Vec<_>, _>>()?,
         };
-        Ok(entries
-            .iter()
-            .filter_map(|entry| entry.file_name().to_str()?.parse().ok())
-            .collect())
+        Ok(entries.iter().filter_map(|entry| entry.file_name().to_str()?.parse().ok()).collect())
     }
 
     /// Folder of the groups' snapshots; on the file system of the states, so that files can be linked.
@@ -208,11 +202,7 @@ impl DataDir {
     /// has been killed holds its locks until the last of its threads is gone.
     pub async fn lock(&self) -> io::Result<DirLock> {
         let path = self.0.join("LOCK");
-        let file = fs::OpenOptions::new()
-            .write(true)
-            .create(true)
-            .truncate(false)
-            .open(&path)?;
+        let file = fs::OpenOptions::new().write(true).create(true).truncate(false).open(&path)?;
         let given_up = Instant::now() + LOCK_TIMEOUT;
         loop {
             match file.try_lock() {
@@ -269,21 +259,10 @@ mod tests {
     async fn an_identity_is_given_once_and_a_folder_has_one_user() {
         let folder = tempfile::tempdir().expect("a temporary folder");
         let dir = DataDir::open(folder.path()).expect("open");
-        let first = Identity {
-            cluster_id: random_id(),
-            node_id: 1,
-            disk_id: random_id(),
-            groups: 2,
-        };
+        let first = Identity { cluster_id: random_id(), node_id: 1, disk_id: random_id(), groups: 2 };
         dir.set_identity(&first).expect("set");
         dir.set_identity(&first).expect("the same again is fine");
-        assert!(
-            dir.set_identity(&Identity {
-                node_id: 2,
-                ..first.clone()
-            })
-            .is_err()
-        );
+        assert!(dir.set_identity(&Identity { node_id: 2, ..first.clone() }).is_err());
         assert_eq!(dir.identity().expect("read"), Some(first));
 
         let held = dir.lock().await.expect("lock");

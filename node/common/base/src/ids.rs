@@ -36,10 +36,8 @@ impl DocumentIds {
 /// A copy of `document` with `_id` moved to the front; `None` if it is there already, if there is no `_id`, or if the
 /// document is malformed.
 pub fn with_id_first(document: &RawDocument) -> Option<RawDocumentBuf> {
-    let at = document
-        .iter()
-        .position(|field| field.is_ok_and(|(name, _)| name.as_str() == "_id"))
-        .filter(|at| *at > 0)?;
+    let at =
+        document.iter().position(|field| field.is_ok_and(|(name, _)| name.as_str() == "_id")).filter(|at| *at > 0)?;
     let mut moved = RawDocumentBuf::new();
     let fields = || document.iter();
     let others = fields().take(at).chain(fields().skip(at + 1));
@@ -64,9 +62,7 @@ pub fn request_id() -> String {
 /// Takes over the client's own id where it is short and plain enough to stand in a log line and a header.
 pub fn adopt_request_id(offered: Option<&str>, bytes_max: usize) -> String {
     match offered {
-        Some(id) if !id.is_empty() && id.len() <= bytes_max && id.bytes().all(is_plain) => {
-            id.to_owned()
-        }
+        Some(id) if !id.is_empty() && id.len() <= bytes_max && id.bytes().all(is_plain) => id.to_owned(),
         _ => request_id(),
     }
 }
@@ -102,11 +98,7 @@ mod tests {
         let (early, late) = (document_id(1_000), document_id(2_000));
         for id in [&early, &late] {
             assert_eq!(id.len(), 32);
-            assert!(
-                id.bytes()
-                    .all(|b| b.is_ascii_digit() || (b'a'..=b'f').contains(&b)),
-                "{id}"
-            );
+            assert!(id.bytes().all(|b| b.is_ascii_digit() || (b'a'..=b'f').contains(&b)), "{id}");
         }
         assert!(early < late);
         assert_ne!(document_id(1_000), early);

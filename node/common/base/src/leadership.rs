@@ -74,12 +74,7 @@ pub trait GroupLog: Send + Sync + 'static {
     /// Changes whenever the replica has applied something.
     fn news(&self) -> watch::Receiver<u64>;
     /// Blocking. Changes behind `after`: at most `count_max`, and but for the first at most `bytes_max` bytes.
-    fn changes(
-        &self,
-        after: Position,
-        count_max: usize,
-        bytes_max: usize,
-    ) -> Result<Changes, ChangesError>;
+    fn changes(&self, after: Position, count_max: usize, bytes_max: usize) -> Result<Changes, ChangesError>;
 
     /// The replica, for reading the changes of an environment across a move.
     fn database(&self) -> &Database;

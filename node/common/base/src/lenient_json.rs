@@ -22,10 +22,7 @@ pub fn strict(text: &str) -> Vec<u8> {
     while let Some(&byte) = rest.first() {
         let length = match rest {
             [b'"', ..] => string_length(rest),
-            [b'/', b'/', ..] => rest
-                .iter()
-                .position(|byte| *byte == b'\n')
-                .unwrap_or(rest.len()),
+            [b'/', b'/', ..] => rest.iter().position(|byte| *byte == b'\n').unwrap_or(rest.len()),
             [b'/', b'*', ..] => {
                 let end = rest.windows(2).skip(2).position(|pair| pair == b"*/");
                 end.map_or(rest.len(), |end| end + 4)

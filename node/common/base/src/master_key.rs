@@ -79,11 +79,7 @@ impl MasterKey {
 }
 
 /// Returns the plain form of `stored`, whether or not it is encrypted.
-pub fn decrypt(
-    key: Option<&MasterKey>,
-    place: &str,
-    stored: &str,
-) -> Result<String, MasterKeyError> {
+pub fn decrypt(key: Option<&MasterKey>, place: &str, stored: &str) -> Result<String, MasterKeyError> {
     let Some(encrypted) = stored.strip_prefix(PREFIX) else {
         return Ok(stored.to_owned());
     };
@@ -105,10 +101,7 @@ mod tests {
         let wrong = Err(MasterKeyError::Wrong);
         assert_eq!(decrypt(Some(&key), "key:2", &stored), wrong);
         assert_eq!(decrypt(Some(&other), "key:1", &stored), wrong);
-        assert_eq!(
-            decrypt(None, "key:1", &stored),
-            Err(MasterKeyError::Missing)
-        );
+        assert_eq!(decrypt(None, "key:1", &stored), Err(MasterKeyError::Missing));
         assert_eq!(decrypt(None, "key:1", "plain").unwrap(), "plain");
     }
 

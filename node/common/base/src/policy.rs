@@ -232,10 +232,7 @@ pub struct Policy {
 
 impl From<PolicyRecord> for Policy {
     fn from(record: PolicyRecord) -> Self {
-        Self {
-            preset: record.preset,
-            overrides: record.overrides.into_iter().collect(),
-        }
+        Self { preset: record.preset, overrides: record.overrides.into_iter().collect() }
     }
 }
 
@@ -274,32 +271,26 @@ impl Policy {
     /// The release whose behaviour applies.
     pub fn compatibility(&self) -> Compatibility {
         let value = self.overrides.get(names::COMPATIBILITY);
-        value.map_or(Compatibility::Unset, |value| {
-            Compatibility::parse(value).unwrap_or(Compatibility::NEWEST)
-        })
+        value.map_or(Compatibility::Unset, |value| Compatibility::parse(value).unwrap_or(Compatibility::NEWEST))
     }
 
     /// The list that `function` has declared.
     pub fn callers(&self, function: &str) -> Option<Callers<'_>> {
-        self.lists()
-            .find(|(name, _)| *name == function)
-            .map(|(_, list)| list)
+        self.lists().find(|(name, _)| *name == function).map(|(_, list)| list)
     }
 
     /// Each function that has declared its callers, with its list.
     pub fn lists(&self) -> impl Iterator<Item = (&str, Callers<'_>)> {
         let from = (Bound::Included(callers::PREFIX), Bound::Unbounded);
         let settings = self.overrides.range::<str, _>(from);
-        settings
-            .map_while(|(name, list)| Some((name.strip_prefix(callers::PREFIX)?, Callers(list))))
+        settings.map_while(|(name, list)| Some((name.strip_prefix(callers::PREFIX)?, Callers(list))))
     }
 
     /// Takes over the lists of `present`, as a restored policy does. Other functions keep the lists that they had.
     #[must_use]
     pub fn with_lists_of(mut self, present: &Self) -> Self {
         let lists = present.lists();
-        (self.overrides)
-            .extend(lists.map(|(function, list)| (callers::setting(function), list.0.to_owned())));
+        self.overrides.extend(lists.map(|(function, list)| (callers::setting(function), list.0.to_owned())));
         self
     }
 
@@ -329,9 +320,7 @@ impl Policy {
             ));
         }
         for (name, value) in self.compatibility().defaults().rev() {
-            self.overrides
-                .entry(name.to_owned())
-                .or_insert_with(|| value.to_owned());
+            self.overrides.entry(name.to_owned()).or_insert_with(|| value.to_owned());
         }
         Ok(self)
     }
@@ -376,9 +365,7 @@ impl Policy {
 
     /// The setting that decides who may call `function`, and its rule.
     pub fn invoke_rule(&self, function: &str, has_triggers: bool) -> (&str, &str) {
-        let own = self
-            .overrides
-            .get_key_value(&format!("{INVOKE_PREFIX}{function}"));
+        let own = self.overrides.get_key_value(&format!("{INVOKE_PREFIX}{function}"));
         if let Some((name, rule)) = own {
             return (name, rule);
         }
@@ -395,9 +382,7 @@ impl Policy {
         let value = normalized(kind_of(name)?, value.trim())
             .map_err(|expected| format!("`{name}` is `{value}`; expected {expected}"))?;
         if name == names::ANONYMOUS_IDLE_DAYS && value == "0" {
-            return Err(format!(
-                "`{name}` is `0`; expected at least 1, or {UNLIMITED} to keep all users"
-            ));
+            return Err(format!("`{name}` is `0`; expected at least 1, or {UNLIMITED} to keep all users"));
         }
         if self.overrides.len() >= OVERRIDES_MAX && !self.overrides.contains_key(name) {
             return Err(format!(
@@ -427,10 +412,7 @@ fn is_function_name(name: &str) -> bool {
 
 /// The form of the setting `name`; an error if there is no such setting.
 pub fn kind_of(name: &str) -> Result<Kind, String> {
-    for (prefix, kind) in [
-        (INVOKE_PREFIX, Kind::Rule),
-        (callers::PREFIX, Kind::Callers),
-    ] {
+    for (prefix, kind) in [(INVOKE_PREFIX, Kind::Rule), (callers::PREFIX, Kind::Callers)] {
         if name.strip_prefix(prefix).is_some_and(is_function_name) {
             return Ok(kind);
         }
@@ -438,7 +420,10 @@ pub fn kind_of(name: &str) -> Result<Kind, String> {
     setting(name).map(|setting| setting.kind).ok_or_else(|| {
         let names: Vec<&str> = SETTINGS.iter().map(|setting| setting.name).collect();
         let names = names.join(", ");
-        format!("unknown policy setting `{name}`; use {INVOKE_PREFIX}FUNCTION, {}FUNCTION or one of {names}", callers::PREFIX)
+        format!(
+            "unknown policy setting `{name}`; use {INVOKE_PREFIX}FUNCTION, {}FUNCTION or one of {names}",
+            callers::PREFIX
+        )
     })
 }
 
@@ -462,15 +447,10 @@ fn normalized(kind: Kind, value: &str) -> Result<String, String> {
         Kind::Bytes => bytes().ok_or(format!("a size such as 500MiB or 2GiB, or {UNLIMITED}")),
         Kind::Count => number(value, 0).ok_or(format!("a whole number, or {UNLIMITED}")),
         Kind::Release if Compatibility::parse(value).is_some() => Ok(value.to_owned()),
-        Kind::Release => Err(format!(
-            "one of {}",
-            Compatibility::ALL.map(Compatibility::as_str).join(", ")
-        )),
+        Kind::Release => Err(format!("one of {}", Compatibility::ALL.map(Compatibility::as_str).join(", "))),
         Kind::Callers => callers::stored(value.split(',').map(str::trim)),
         Kind::Url if value == NO_URL => Ok(value.to_owned()),
-        Kind::Url => origin(value).ok_or(format!(
-            "a URL without a path, such as https://img.example.com, or {NO_URL}"
-        )),
+        Kind::Url => origin(value).ok_or(format!("a URL without a path, such as https://img.example.com, or {NO_URL}")),
     }
 }
 

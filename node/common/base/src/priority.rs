@@ -61,14 +61,10 @@ mod os {
 
     /// Returns zero for the clock of a thread that has ended.
     fn read(clock: libc::clockid_t) -> Duration {
-        let mut time = libc::timespec {
-            tv_sec: 0,
-            tv_nsec: 0,
-        };
+        let mut time = libc::timespec { tv_sec: 0, tv_nsec: 0 };
         // SAFETY: the function accepts any clock id, and writes only `time`.
         unsafe { libc::clock_gettime(clock, &raw mut time) };
-        Duration::from_secs(time.tv_sec.unsigned_abs())
-            + Duration::from_nanos(time.tv_nsec.unsigned_abs())
+        Duration::from_secs(time.tv_sec.unsigned_abs()) + Duration::from_nanos(time.tv_nsec.unsigned_abs())
     }
 
     /// A thread of this process that has not ended.
@@ -86,9 +82,7 @@ mod os {
         pub fn yield_to_others(self) {
             let parameters = libc::sched_param { sched_priority: 0 };
             // SAFETY: it reads `parameters` and knows threads by number, so that no number is unsound.
-            let outcome = unsafe {
-                libc::sched_setscheduler(self.0, libc::SCHED_IDLE, &raw const parameters)
-            };
+            let outcome = unsafe { libc::sched_setscheduler(self.0, libc::SCHED_IDLE, &raw const parameters) };
             if outcome != 0 {
                 let error = io::Error::last_os_error();
                 tracing::warn!(%error, "failed to lower the priority of a thread");

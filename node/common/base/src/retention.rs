@@ -4,10 +4,7 @@ use std::sync::LazyLock;
 use std::time::Duration;
 
 static LIMIT: LazyLock<Option<Duration>> = LazyLock::new(|| {
-    let seconds = std::env::var("YUNBASE_TEST_RETENTION_S")
-        .ok()?
-        .parse()
-        .ok()?;
+    let seconds = std::env::var("YUNBASE_TEST_RETENTION_S").ok()?.parse().ok()?;
     tracing::warn!(
         seconds,
         "YUNBASE_TEST_RETENTION_S is set, so logs and payment records expire early; unset it except in tests"
@@ -22,7 +19,5 @@ pub fn limited(time: Duration) -> Duration {
 
 /// [`limited`], in milliseconds.
 pub fn limited_ms(ms: i64) -> i64 {
-    LIMIT
-        .and_then(|limit| i64::try_from(limit.as_millis()).ok())
-        .map_or(ms, |limit| ms.min(limit))
+    LIMIT.and_then(|limit| i64::try_from(limit.as_millis()).ok()).map_or(ms, |limit| ms.min(limit))
 }

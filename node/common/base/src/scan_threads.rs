@@ -81,10 +81,7 @@ impl ScanThreads {
     }
 
     /// Runs `scan`. If the caller stops waiting, the scan continues at the lowest priority.
-    pub async fn run<T: Send + 'static>(
-        &self,
-        scan: impl FnOnce() -> T + Send + 'static,
-    ) -> Result<T, ScanError> {
+    pub async fn run<T: Send + 'static>(&self, scan: impl FnOnce() -> T + Send + 'static) -> Result<T, ScanError> {
         self.run_for(QUICK, |_| scan()).await
     }
 
@@ -155,9 +152,7 @@ impl ScanThreads {
             return Ok(());
         }
         let shared = self.shared.clone();
-        let started = std::thread::Builder::new()
-            .name("yunbase-scan".into())
-            .spawn(move || shared.work());
+        let started = std::thread::Builder::new().name("yunbase-scan".into()).spawn(move || shared.work());
         if let Err(error) = started {
             tracing::error!(%error, "failed to start a query thread");
             queue.jobs.pop_back();
@@ -218,9 +213,7 @@ impl Priority {
     /// The processor time of a scan that is running, or else zero.
     fn used(&self) -> Duration {
         let progress = self.0.lock();
-        progress
-            .thread
-            .map_or(Duration::ZERO, |(_, time)| time.used())
+        progress.thread.map_or(Duration::ZERO, |(_, time)| time.used())
     }
 
     fn lower(&self) {
@@ -365,9 +358,7 @@ mod tests {
     #[tokio::test]
     async fn a_panic_ends_its_scan_alone() {
         let threads = ScanThreads::new();
-        let broken = threads
-            .run(|| std::panic::resume_unwind(Box::new(())))
-            .await;
+        let broken = threads.run(|| std::panic::resume_unwind(Box::new(()))).await;
         assert_eq!(broken, Err::<(), _>(ScanError::Broken));
         assert_eq!(threads.run(|| 1).await, Ok(1));
     }

@@ -24,19 +24,13 @@ pub struct SecretBox {
 impl SecretBox {
     /// Uses the key of the cluster that `map` describes.
     pub fn of_cluster(map: SharedMap) -> Self {
-        Self {
-            signer: TokenSigner::of_cluster(map.clone()),
-            map,
-        }
+        Self { signer: TokenSigner::of_cluster(map.clone()), map }
     }
 
     /// Uses `key` instead of the cluster's key.
     #[cfg(any(test, feature = "testing"))]
     pub fn fixed(key: [u8; 32]) -> Self {
-        Self {
-            signer: TokenSigner::fixed(key),
-            map: SharedMap::default(),
-        }
+        Self { signer: TokenSigner::fixed(key), map: SharedMap::default() }
     }
 
     fn key(&self, env: &str) -> Result<Cipher, Failure> {
@@ -75,9 +69,8 @@ impl SecretBox {
     /// Decrypts what [`Self::encrypt`] returned. Fails with `SYS_ERR` if another cluster or place encrypted it.
     pub fn decrypt(&self, env: &str, place: &str, encrypted: &str) -> Result<String, Failure> {
         decrypt_with(&self.key(env)?, place, encrypted).ok_or_else(|| {
-            let message = format!(
-                "the secret `{place}` cannot be decrypted because another cluster encrypted it; set it again"
-            );
+            let message =
+                format!("the secret `{place}` cannot be decrypted because another cluster encrypted it; set it again");
             Failure::new(ErrorCode::SysErr, message, Retry::Never)
         })
     }
@@ -130,11 +123,7 @@ mod tests {
             assert!(decrypt(env, place).is_err());
         }
         let other_cluster = SecretBox::fixed([2; 32]);
-        assert!(
-            other_cluster
-                .decrypt("demo", "pay/KEY", &encrypted)
-                .is_err()
-        );
+        assert!(other_cluster.decrypt("demo", "pay/KEY", &encrypted).is_err());
         for bad in ["", "AA", "%"] {
             assert!(secrets.decrypt("demo", "pay/KEY", bad).is_err());
         }

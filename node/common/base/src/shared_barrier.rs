@@ -30,21 +30,16 @@ pub async fn backdated<F: Future>(since: Instant, request: F) -> (F::Output, Rea
     let observed = async {
         let output = request.await;
         let state = BACKDATED.with(|(_, state)| state.get());
-        let reads = Reads {
-            is_read_only: state != State::Unshared,
-            is_local: matches!(state, State::Passed(_)),
-        };
+        let reads = Reads { is_read_only: state != State::Unshared, is_local: matches!(state, State::Passed(_)) };
         (output, reads)
     };
-    (BACKDATED.scope((since, Cell::new(State::Unshared)), observed)).await
+    BACKDATED.scope((since, Cell::new(State::Unshared)), observed).await
 }
 
 /// When the current request counts as sent, if it is backdated and writes nothing.
 #[doc(hidden)]
 pub fn backdated_to() -> Option<Instant> {
-    let since = |(since, state): &(Instant, Cell<State>)| {
-        (state.get() != State::Unshared).then_some(*since)
-    };
+    let since = |(since, state): &(Instant, Cell<State>)| (state.get() != State::Unshared).then_some(*since);
     BACKDATED.try_with(since).ok()?
 }
 
@@ -87,10 +82,7 @@ pub fn has_passed(group: GroupId) -> bool {
 
 /// Records that it has.
 pub fn pass(group: GroupId) {
-    if STATE
-        .try_with(Cell::get)
-        .is_ok_and(|state| state != State::Unshared)
-    {
+    if STATE.try_with(Cell::get).is_ok_and(|state| state != State::Unshared) {
         set(State::Passed(group));
     }
 }
@@ -110,10 +102,7 @@ mod tests {
             [before, has_passed(GroupId(1)), has_passed(GroupId(2))]
         };
         for is_read_only in [true, true, false] {
-            assert_eq!(
-                scope(request(is_read_only)).await,
-                [false, is_read_only, false]
-            );
+            assert_eq!(scope(request(is_read_only)).await, [false, is_read_only, false]);
         }
         assert_eq!(request(true).await, [false; 3]);
     }
@@ -133,10 +122,7 @@ mod tests {
             };
             let (seen, reads) = backdated(since, scope(request)).await;
             assert_eq!(seen, is_read_only.then_some(since));
-            assert_eq!(
-                (reads.is_read_only, reads.is_local),
-                (is_read_only, is_read_only && passes)
-            );
+            assert_eq!((reads.is_read_only, reads.is_local), (is_read_only, is_read_only && passes));
         }
         assert_eq!(backdated_to(), None);
     }

@@ -103,9 +103,7 @@ impl TokenSigner {
     /// Whether `code` is the one of `payload`.
     pub fn check(&self, kind: Kind, env: &str, payload: &[u8], code: &str) -> bool {
         let expected = self.sign(kind, env, payload);
-        expected.is_some_and(|expected| {
-            subtle::ConstantTimeEq::ct_eq(code.as_bytes(), expected.as_bytes()).into()
-        })
+        expected.is_some_and(|expected| subtle::ConstantTimeEq::ct_eq(code.as_bytes(), expected.as_bytes()).into())
     }
 
     /// The payload of the token `text`, unless its signature is invalid or was made for another purpose.
@@ -126,16 +124,10 @@ mod tests {
     fn only_what_was_sealed_opens_and_only_for_its_purpose() {
         let seal = TokenSigner::fixed([7; 32]);
         let text = seal.seal(Kind::Ticket, "demo", b"payload").unwrap();
-        assert_eq!(
-            seal.open(Kind::Ticket, "demo", &text).as_deref(),
-            Some(&b"payload"[..])
-        );
+        assert_eq!(seal.open(Kind::Ticket, "demo", &text).as_deref(), Some(&b"payload"[..]));
         assert_eq!(seal.open(Kind::QueryId, "demo", &text), None);
         assert_eq!(seal.open(Kind::Ticket, "other", &text), None);
-        assert_eq!(
-            TokenSigner::fixed([8; 32]).open(Kind::Ticket, "demo", &text),
-            None
-        );
+        assert_eq!(TokenSigner::fixed([8; 32]).open(Kind::Ticket, "demo", &text), None);
         for at in 0..text.len() {
             let mut changed = text.clone().into_bytes();
             changed[at] = if changed[at] == b'A' { b'B' } else { b'A' };

@@ -135,21 +135,14 @@ pub fn of_environments() -> impl Iterator<Item = &'static State> {
 /// The row of a system collection of `env`.
 pub fn find(env: &str, collection: &str) -> Option<&'static State> {
     let is_here = |row: &&State| (row.home == Home::Environment) != (env == CLUSTER_ENV);
-    TABLE
-        .iter()
-        .filter(is_here)
-        .find(|row| row.name == collection)
+    TABLE.iter().filter(is_here).find(|row| row.name == collection)
 }
 
 /// Whether a collection needs a row and has none.
 pub fn lacks_row(env: &str, collection: &str) -> bool {
     // The sign-in of operators keeps its secret and its counters in `_cluster`, under the names that environments use.
     let needs_row = env == CLUSTER_ENV || collection.starts_with("_sys.");
-    let home = if collection.starts_with("_sys.") {
-        ""
-    } else {
-        env
-    };
+    let home = if collection.starts_with("_sys.") { "" } else { env };
     needs_row && !collection.starts_with(RESTORE_MARKER_PREFIX) && find(home, collection).is_none()
 }
 
@@ -165,17 +158,8 @@ mod tests {
         assert_eq!(names.len(), TABLE.len());
         for row in TABLE {
             let is_in_environment = row.home == Home::Environment;
-            assert_eq!(
-                row.name.starts_with("_sys."),
-                is_in_environment,
-                "{}",
-                row.name
-            );
-            assert!(
-                is_in_environment || matches!(row.user, User::Unrelated),
-                "{}",
-                row.name
-            );
+            assert_eq!(row.name.starts_with("_sys."), is_in_environment, "{}", row.name);
+            assert!(is_in_environment || matches!(row.user, User::Unrelated), "{}", row.name);
         }
     }
 

@@ -52,21 +52,12 @@ pub struct Page<T> {
 impl SystemStore {
     /// A store over `execute`; each call waits at most `timeout`.
     pub fn new(execute: Arc<dyn Execute>, timeout: Duration, layouts: Layouts) -> Self {
-        Self {
-            execute,
-            timeout,
-            deadline: None,
-            layouts,
-            laid_out: LaidOut::new(),
-        }
+        Self { execute, timeout, deadline: None, layouts, laid_out: LaidOut::new() }
     }
 
     /// The same store for somebody who waits until `deadline`.
     pub fn until(&self, deadline: Instant) -> Self {
-        Self {
-            deadline: Some(deadline),
-            ..self.clone()
-        }
+        Self { deadline: Some(deadline), ..self.clone() }
     }
 
     /// Executes `op` as the node itself.
@@ -74,12 +65,7 @@ impl SystemStore {
         self.run_at(scope, op, ReadLevel::Linearizable).await
     }
 
-    async fn run_at(
-        &self,
-        scope: &Scope,
-        op: Op,
-        read_level: ReadLevel,
-    ) -> Result<OpReply, Failure> {
+    async fn run_at(&self, scope: &Scope, op: Op, read_level: ReadLevel) -> Result<OpReply, Failure> {
         self.execute
             .execute(Call {
                 caller: Caller::System,
@@ -87,7 +73,7 @@ impl SystemStore {
                 op,
                 session: None,
                 read_level,
-                deadline: (self.deadline).unwrap_or_else(|| Instant::now() + self.timeout),
+                deadline: self.deadline.unwrap_or_else(|| Instant::now() + self.timeout),
                 request_id: scope.request_id.clone(),
             })
             .await
@@ -104,10 +90,7 @@ impl SystemStore {
         let Some(bytes) = document.await? else {
             return Ok(None);
         };
-        Ok(Some(Kept {
-            record: record(&bytes)?,
-            bytes,
-        }))
+        Ok(Some(Kept { record: record(&bytes)?, bytes }))
     }
 
     /// The record with `id` as it is stored, as fresh as `level` says: for callers that can detect from the bytes that
@@ -119,22 +102,13 @@ impl SystemStore {
         id: &str,
         level: ReadLevel,
     ) -> Result<Option<RawDocumentBuf>, Failure> {
-        let lookup = Lookup {
-            env: &scope.env,
-            collection,
-            id,
-            level,
-        };
+        let lookup = Lookup { env: &scope.env, collection, id, level };
         // A loop of reads must not keep its thread.
         tokio::task::coop::consume_budget().await;
         if let Some(found) = self.execute.find_at_once(lookup) {
             return Ok(found);
         }
-        let find = FindOp {
-            filter: rawdoc! { "_id": id },
-            limit: Some(1),
-            ..FindOp::default()
-        };
+        let find = FindOp { filter: rawdoc! { "_id": id }, limit: Some(1), ..FindOp::default() };
         let (documents, _) = self.find(scope, collection, find, level).await?;
         Ok(documents.into_iter().next())
     }
@@ -149,10 +123,7 @@ impl SystemStore {
         after: Vec<u8>,
         limit: usize,
     ) -> Result<Page<T>, Failure> {
-        let projection: Document = without
-            .iter()
-            .map(|field| ((*field).to_owned(), bson::Bson::Int32(0)))
-            .collect();
+        let projection: Document = without.iter().map(|field| ((*field).to_owned(), bson::Bson::Int32(0))).collect();
         let find = FindOp {
             filter: raw(&filter)?,
             projection: raw(&projection)?,
@@ -162,10 +133,7 @@ impl SystemStore {
         };
         let found = self.find(scope, collection, find, ReadLevel::Linearizable);
         let (documents, next) = found.await?;
-        Ok(Page {
-            records: documents.iter().map(record).collect::<Result<_, _>>()?,
-            next,
-        })
+        Ok(Page { records: documents.iter().map(record).collect::<Result<_, _>>()?, next })
     }
 
     /// The documents that `find` asks for, and where the next ones begin.
@@ -187,10 +155,7 @@ impl SystemStore {
         find: FindOp,
         level: ReadLevel,
     ) -> Result<(Vec<RawDocumentBuf>, Vec<u8>), Failure> {
-        let op = Op::Find {
-            collection: collection.to_owned(),
-            find,
-        };
+        let op = Op::Find { collection: collection.to_owned(), find };
         match self.run_at(scope, op, level).await? {
             OpReply::Found { documents, next } => Ok((documents, next)),
             _ => Err(unexpected()),
@@ -228,11 +193,7 @@ impl SystemStore {
         filter: &Document,
         multi: bool,
     ) -> Result<u64, Failure> {
-        let op = Op::Remove {
-            collection: collection.to_owned(),
-            filter: raw(filter)?,
-            multi,
-        };
+        let op = Op::Remove { collection: collection.to_owned(), filter: raw(filter)?, multi };
         match self.run(scope, op).await? {
             OpReply::Removed { removed } => Ok(removed),
             _ => Err(unexpected()),
@@ -240,16 +201,8 @@ impl SystemStore {
     }
 
     /// Inserts a record; `false` when one with its `_id` exists already.
-    pub async fn insert<T: Serialize>(
-        &self,
-        scope: &Scope,
-        collection: &str,
-        record: &T,
-    ) -> Result<bool, Failure> {
-        let op = Op::Insert {
-            collection: collection.to_owned(),
-            documents: vec![raw(record)?],
-        };
+    pub async fn insert<T: Serialize>(&self, scope: &Scope, collection: &str, record: &T) -> Result<bool, Failure> {
+        let op = Op::Insert { collection: collection.to_owned(), documents: vec![raw(record)?] };
         inserted(self.run_creating(scope, &[collection], op).await)
     }
 
@@ -281,12 +234,7 @@ impl SystemStore {
     }
 
     /// Removes all records that match.
-    pub async fn remove_all(
-        &self,
-        scope: &Scope,
-        collection: &str,
-        filter: Document,
-    ) -> Result<(), Failure> {
+    pub async fn remove_all(&self, scope: &Scope, collection: &str, filter: Document) -> Result<(), Failure> {
         or_empty(self.remove(scope, collection, &filter, true).await).map(drop)
     }
 
@@ -363,11 +311,7 @@ pub fn is_missing(failure: &Failure) -> bool {
 
 /// What to answer where the database's reply makes no sense.
 pub fn unexpected() -> Failure {
-    Failure::new(
-        ErrorCode::SysErr,
-        "unexpected reply type from the database",
-        Retry::SameSequence,
-    )
+    Failure::new(ErrorCode::SysErr, "unexpected reply type from the database", Retry::SameSequence)
 }
 
 /// Treats a missing collection as an empty one.

@@ -64,21 +64,11 @@ impl Fixture {
             bed.run(CLUSTER_ENV, Op::CreateCollection { collection });
         }
         for name in [ENV, OTHER_ENV] {
-            let record = EnvRecord {
-                name: name.to_owned(),
-                group: 1,
-                created_at_ms: START_MS,
-                signing_keys: Vec::new(),
-            };
+            let record =
+                EnvRecord { name: name.to_owned(), group: 1, created_at_ms: START_MS, signing_keys: Vec::new() };
             let documents = vec![bson::serialize_to_raw_document_buf(&record).unwrap()];
             let collection = ENVIRONMENTS.to_owned();
-            bed.run(
-                CLUSTER_ENV,
-                Op::Insert {
-                    collection,
-                    documents,
-                },
-            );
+            bed.run(CLUSTER_ENV, Op::Insert { collection, documents });
         }
         bed
     }
@@ -102,14 +92,9 @@ impl Fixture {
             self.run(CLUSTER_ENV, Op::DropCollection { collection });
         }
         let (collection, documents) = (collection(), vec![record]);
-        let create = Op::CreateCollection {
-            collection: collection.clone(),
-        };
+        let create = Op::CreateCollection { collection: collection.clone() };
         self.run(CLUSTER_ENV, create);
-        let insert = Op::Insert {
-            collection,
-            documents,
-        };
+        let insert = Op::Insert { collection, documents };
         self.run(CLUSTER_ENV, insert);
     }
 
@@ -128,13 +113,10 @@ impl Fixture {
         let op = Op::Find { collection, find };
         let expired = || false;
         match self.database.read(env, &op, &Budget::new(&expired), 0) {
-            Ok(OpReply::Found { documents, .. }) => documents
-                .iter()
-                .map(|document| bson::deserialize_from_slice(document.as_bytes()).unwrap())
-                .collect(),
-            Err(error) if error.code == yunbase_docdb_core::ErrorCode::CollectionNotExist => {
-                Vec::new()
+            Ok(OpReply::Found { documents, .. }) => {
+                documents.iter().map(|document| bson::deserialize_from_slice(document.as_bytes()).unwrap()).collect()
             }
+            Err(error) if error.code == yunbase_docdb_core::ErrorCode::CollectionNotExist => Vec::new(),
             other => panic!("{other:?}"),
         }
     }
@@ -192,15 +174,8 @@ impl Fixture {
 
     fn apply(&self, payload: &[u8]) -> Vec<u8> {
         let log_index = self.log_index.fetch_add(1, Ordering::Relaxed) + 1;
-        let entry = Entry {
-            log_index,
-            position: 0,
-            payload,
-        };
-        let mut replies = self
-            .database
-            .apply(&[entry], &log_index.to_le_bytes())
-            .unwrap();
+        let entry = Entry { log_index, position: 0, payload };
+        let mut replies = self.database.apply(&[entry], &log_index.to_le_bytes()).unwrap();
         replies.pop().unwrap()
     }
 }
@@ -225,15 +200,7 @@ pub fn zip(files: &[(&str, &str, u32)]) -> Vec<u8> {
         facts.extend(crc.sum().to_le_bytes());
         facts.extend([size, size].concat());
         facts.extend((name.len() as u32).to_le_bytes());
-        out.extend(
-            [
-                &b"PK\x03\x04"[..],
-                &facts[..],
-                name.as_bytes(),
-                text.as_bytes(),
-            ]
-            .concat(),
-        );
+        out.extend([&b"PK\x03\x04"[..], &facts[..], name.as_bytes(), text.as_bytes()].concat());
         // 3 = made on Unix, so that the upper half of the attributes is the mode.
         list.extend([&b"PK\x01\x02\x14\x03"[..], &facts[..], &[0; 6]].concat());
         list.extend((mode << 16).to_le_bytes());

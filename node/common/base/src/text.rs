@@ -102,11 +102,7 @@ mod tests {
 
     #[test]
     fn invalid_text_is_refused() {
-        for bytes in [
-            &b"\xc3\xdc\xd4\xbf\xff"[..],
-            b"\xff\xfea",
-            b"\xff\xfe\x00\xd8",
-        ] {
+        for bytes in [&b"\xc3\xdc\xd4\xbf\xff"[..], b"\xff\xfea", b"\xff\xfe\x00\xd8"] {
             let error = read(bytes, 100).unwrap_err();
             assert!(error.to_string().contains("save it as UTF-8"), "{error}");
         }

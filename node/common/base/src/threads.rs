@@ -37,9 +37,7 @@ mod tests {
 
     #[test]
     fn both_runtimes_have_a_thread_and_together_they_fill_the_machine() {
-        let shares: Vec<_> = [1, 2, 4, 8, 64]
-            .map(|cores| (doors_of(cores), raft_of(cores)))
-            .into();
+        let shares: Vec<_> = [1, 2, 4, 8, 64].map(|cores| (doors_of(cores), raft_of(cores))).into();
         assert_eq!(shares, [(1, 1), (1, 1), (3, 1), (6, 2), (56, 8)]);
     }
 }

@@ -5,10 +5,7 @@
 use std::sync::Arc;
 
 use image::{DynamicImage, RgbImage, RgbaImage};
-use moxcms::{
-    ColorProfile, DataColorSpace, Layout, TransferCharacteristics, Transform8BitExecutor,
-    TransformOptions,
-};
+use moxcms::{ColorProfile, DataColorSpace, Layout, TransferCharacteristics, Transform8BitExecutor, TransformOptions};
 
 use crate::Error;
 use crate::raster::{Channels, Raster};
@@ -19,11 +16,7 @@ const BLACK_POINT_MAX: f64 = 0.18;
 
 /// The result has three or four channels of eight bits.
 pub(crate) fn to_srgb(raster: Raster, profile: Option<&[u8]>) -> Result<DynamicImage, Error> {
-    let Raster {
-        mut bytes,
-        size: (width, height),
-        channels,
-    } = raster;
+    let Raster { mut bytes, size: (width, height), channels } = raster;
     let profile = profile.and_then(|bytes| ColorProfile::new_from_slice(bytes).ok());
     let transform = |space, from, to| -> Option<Arc<Transform8BitExecutor>> {
         let profile = profile.as_ref().filter(|own| own.color_space == space)?;
@@ -35,10 +28,7 @@ pub(crate) fn to_srgb(raster: Raster, profile: Option<&[u8]>) -> Result<DynamicI
         Channels::Rgba | Channels::InvertedCmyk => Layout::Rgba,
     };
     if channels == Channels::InvertedCmyk {
-        bytes = from_cmyk(
-            bytes,
-            transform(DataColorSpace::Cmyk, layout, Layout::Rgb).as_deref(),
-        )?;
+        bytes = from_cmyk(bytes, transform(DataColorSpace::Cmyk, layout, Layout::Rgb).as_deref())?;
     } else if let Some(transform) = transform(DataColorSpace::Rgb, layout, layout) {
         let mut converted = vec![0; width as usize * channels.count()];
         for row in bytes.chunks_exact_mut(converted.len()) {
@@ -49,9 +39,7 @@ pub(crate) fn to_srgb(raster: Raster, profile: Option<&[u8]>) -> Result<DynamicI
         && is_gray(&bytes, channels.count())
     {
         let (shades, mut colors) = (Vec::from_iter(0..=u8::MAX), [[0; 3]; 256]);
-        transform
-            .transform(&shades, colors.as_flattened_mut())
-            .map_err(damaged)?;
+        transform.transform(&shades, colors.as_flattened_mut()).map_err(damaged)?;
         for pixel in bytes.chunks_exact_mut(channels.count()) {
             let color = colors[usize::from(pixel[0])];
             pixel[..3].copy_from_slice(&color);
@@ -65,19 +53,12 @@ pub(crate) fn to_srgb(raster: Raster, profile: Option<&[u8]>) -> Result<DynamicI
 }
 
 pub(crate) fn is_gray(bytes: &[u8], channels: usize) -> bool {
-    bytes
-        .chunks_exact(channels)
-        .all(|pixel| pixel[0] == pixel[1] && pixel[1] == pixel[2])
+    bytes.chunks_exact(channels).all(|pixel| pixel[0] == pixel[1] && pixel[1] == pixel[2])
 }
 
-fn from_cmyk(
-    mut inks: Vec<u8>,
-    transform: Option<&Transform8BitExecutor>,
-) -> Result<Vec<u8>, Error> {
+fn from_cmyk(mut inks: Vec<u8>, transform: Option<&Transform8BitExecutor>) -> Result<Vec<u8>, Error> {
     let Some(transform) = transform else {
-        let mixed = |pixel: &[u8]| {
-            [0, 1, 2].map(|ink| (u16::from(pixel[ink]) * u16::from(pixel[3]) / 255) as u8)
-        };
+        let mixed = |pixel: &[u8]| [0, 1, 2].map(|ink| (u16::from(pixel[ink]) * u16::from(pixel[3]) / 255) as u8);
         return Ok(inks.chunks_exact(4).flat_map(mixed).collect());
     };
     for ink in &mut inks {
@@ -86,9 +67,7 @@ fn from_cmyk(
     let mut colors = vec![0; inks.len() / 4 * 3];
     transform.transform(&inks, &mut colors).map_err(damaged)?;
     let mut darkest = [0; 3];
-    transform
-        .transform(&[u8::MAX; 4], &mut darkest)
-        .map_err(damaged)?;
+    transform.transform(&[u8::MAX; 4], &mut darkest).map_err(damaged)?;
     let tables = darkest.map(black_point_table);
     for (value, table) in colors.iter_mut().zip(tables.iter().cycle()) {
         *value = table[usize::from(*value)];

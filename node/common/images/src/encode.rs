@@ -14,9 +14,7 @@ use crate::palette::Indexed;
 const THOROUGH_BYTES_MAX: usize = 16 << 20;
 
 fn failed(format: &str, why: impl std::fmt::Display) -> Error {
-    Error(format!(
-        "cannot encode the result as {format}: {why}; ask for a smaller size"
-    ))
+    Error(format!("cannot encode the result as {format}: {why}; ask for a smaller size"))
 }
 
 /// Transparent areas become white.
@@ -26,21 +24,12 @@ pub(crate) fn jpeg(pixels: &DynamicImage, quality: u8) -> Result<Vec<u8>, Error>
         [0, 1, 2].map(|at| ((u32::from(pixel[at]) * alpha + 255 * (255 - alpha)) / 255) as u8)
     };
     let opaque: Cow<'_, [u8]> = match pixels.color().has_alpha() {
-        true => pixels
-            .as_bytes()
-            .chunks_exact(4)
-            .flat_map(on_white)
-            .collect(),
+        true => pixels.as_bytes().chunks_exact(4).flat_map(on_white).collect(),
         false => pixels.as_bytes().into(),
     };
     let mut bytes = Vec::new();
     JpegEncoder::new_with_quality(&mut bytes, quality)
-        .encode(
-            &opaque,
-            pixels.width(),
-            pixels.height(),
-            ExtendedColorType::Rgb8,
-        )
+        .encode(&opaque, pixels.width(), pixels.height(), ExtendedColorType::Rgb8)
         .map_err(|error| failed("JPEG", error))?;
     Ok(bytes)
 }
@@ -77,30 +66,18 @@ pub(crate) fn png(pixels: &DynamicImage, colors: Option<usize>) -> Result<Vec<u8
             let colors = || indexed.colors.iter();
             encoder.set_depth(depth);
             encoder.set_filter(Filter::NoFilter);
-            encoder.set_palette(Vec::from_iter(
-                colors().flat_map(|color| &color[..3]).copied(),
-            ));
+            encoder.set_palette(Vec::from_iter(colors().flat_map(|color| &color[..3]).copied()));
             if has_alpha {
                 encoder.set_trns(Vec::from_iter(colors().map(|color| color[3])));
             }
-            (
-                ColorType::Indexed,
-                indexed.packed(pixels.width(), depth as usize).into(),
-            )
+            (ColorType::Indexed, indexed.packed(pixels.width(), depth as usize).into())
         }
-        None if is_gray => (
-            ColorType::Grayscale,
-            pixels.as_bytes().iter().step_by(3).copied().collect(),
-        ),
+        None if is_gray => (ColorType::Grayscale, pixels.as_bytes().iter().step_by(3).copied().collect()),
         None if has_alpha => (ColorType::Rgba, pixels.as_bytes().into()),
         None => (ColorType::Rgb, pixels.as_bytes().into()),
     };
     encoder.set_color(color);
-    let level = if data.len() <= THOROUGH_BYTES_MAX {
-        6
-    } else {
-        2
-    };
+    let level = if data.len() <= THOROUGH_BYTES_MAX { 6 } else { 2 };
     encoder.set_deflate_compression(DeflateCompression::Level(level));
     let written = encoder.write_header().and_then(|mut writer| {
         writer.write_image_data(&data)?;

@@ -19,11 +19,7 @@ pub(crate) struct Crop {
 
 impl Crop {
     pub(crate) fn centered(width: u32, height: u32) -> Self {
-        Self {
-            sides: [Some(width), Some(height)],
-            gravity: [1, 1],
-            offset: [0, 0],
-        }
+        Self { sides: [Some(width), Some(height)], gravity: [1, 1], offset: [0, 0] }
     }
 
     /// Reads a size, which may be followed by `xDXxDY`.
@@ -32,11 +28,7 @@ impl Crop {
             [y, x, size] => (size, [pixels(x)?, pixels(y)?]),
             _ => (text, [0, 0]),
         };
-        Some(Self {
-            sides: sides(size)?.into(),
-            gravity: [0, 0],
-            offset,
-        })
+        Some(Self { sides: sides(size)?.into(), gravity: [0, 0], offset })
     }
 
     /// The first pixel that is kept of `side` pixels, and how many are kept. `None` if the offset leaves none.
@@ -80,9 +72,7 @@ pub(crate) enum Direction {
 }
 
 fn number(text: &str) -> Option<u32> {
-    text.parse()
-        .ok()
-        .filter(|number| *number > 0 && !text.starts_with('+'))
+    text.parse().ok().filter(|number| *number > 0 && !text.starts_with('+'))
 }
 
 /// Rounds a fraction, which apps get when they compute a size from the width of the screen.
@@ -91,19 +81,14 @@ fn pixels(text: &str) -> Option<u32> {
     if fraction.is_empty() || !fraction.bytes().all(|byte| byte.is_ascii_digit()) {
         return None;
     }
-    whole
-        .parse::<u32>()
-        .ok()?
-        .checked_add(u32::from(fraction >= "5"))
+    whole.parse::<u32>().ok()?.checked_add(u32::from(fraction >= "5"))
 }
 
 /// A number of pixels. Zero or nothing leaves the side open.
 pub(crate) fn optional_side(text: &str) -> Option<Option<u32>> {
     match text {
         "" | "0" => Some(None),
-        _ => pixels(text)
-            .filter(|side| *side > 0 && !text.starts_with('+'))
-            .map(Some),
+        _ => pixels(text).filter(|side| *side > 0 && !text.starts_with('+')).map(Some),
     }
 }
 
@@ -118,25 +103,16 @@ impl Scale {
     pub(crate) fn parse(text: &str) -> Option<Self> {
         let both = |text| sides(text).and_then(|(width, height)| width.zip(height));
         if let Some(text) = text.strip_prefix('!') {
-            return Some(
-                match (
-                    text.strip_suffix('r'),
-                    text.strip_suffix('p'),
-                    text.strip_suffix("px"),
-                ) {
-                    (Some(text), ..) => both(text)
-                        .map(|(width, height)| Self::Cover(width, height, Direction::Any))?,
-                    (_, Some(text), _) => match text.strip_prefix('x') {
-                        Some(height) => Self::Percent(100, number(height)?),
-                        None => Self::Percent(number(text)?, number(text)?),
-                    },
-                    (.., width) => Self::Percent(number(width?)?, 100),
+            return Some(match (text.strip_suffix('r'), text.strip_suffix('p'), text.strip_suffix("px")) {
+                (Some(text), ..) => both(text).map(|(width, height)| Self::Cover(width, height, Direction::Any))?,
+                (_, Some(text), _) => match text.strip_prefix('x') {
+                    Some(height) => Self::Percent(100, number(height)?),
+                    None => Self::Percent(number(text)?, number(text)?),
                 },
-            );
+                (.., width) => Self::Percent(number(width?)?, 100),
+            });
         }
-        let fit = |text, direction| {
-            sides(text).map(|(width, height)| Self::Fit(width, height, direction))
-        };
+        let fit = |text, direction| sides(text).map(|(width, height)| Self::Fit(width, height, direction));
         match text.split_at_checked(text.len().checked_sub(1)?)? {
             (text, "@") => number(text).map(Self::Area),
             (text, "!") => both(text).map(|(width, height)| Self::Stretch(width, height)),
@@ -148,34 +124,23 @@ impl Scale {
 
     pub(crate) fn apply(self, size: Size) -> Size {
         let (width, height) = (f64::from(size.0), f64::from(size.1));
-        let ratio =
-            |side: Option<u32>, of: f64| side.map_or(f64::INFINITY, |side| f64::from(side) / of);
+        let ratio = |side: Option<u32>, of: f64| side.map_or(f64::INFINITY, |side| f64::from(side) / of);
         let (factor, direction) = match self {
             Self::Fit(w, h, direction) => (ratio(w, width).min(ratio(h, height)), direction),
-            Self::Cover(w, h, direction) => {
-                ((f64::from(w) / width).max(f64::from(h) / height), direction)
+            Self::Cover(w, h, direction) => ((f64::from(w) / width).max(f64::from(h) / height), direction),
+            Self::FitEdges(long, short) => {
+                (ratio(long, width.max(height)).min(ratio(short, width.min(height))), Direction::Shrink)
             }
-            Self::FitEdges(long, short) => (
-                ratio(long, width.max(height)).min(ratio(short, width.min(height))),
-                Direction::Shrink,
-            ),
-            Self::CoverEdges(long, short) => (
-                (f64::from(long) / width.max(height)).max(f64::from(short) / width.min(height)),
-                Direction::Shrink,
-            ),
+            Self::CoverEdges(long, short) => {
+                ((f64::from(long) / width.max(height)).max(f64::from(short) / width.min(height)), Direction::Shrink)
+            }
             Self::Stretch(w, h) => return (w, h),
             Self::Percent(w, h) => {
-                return (
-                    side(width * f64::from(w) / 100.0),
-                    side(height * f64::from(h) / 100.0),
-                );
+                return (side(width * f64::from(w) / 100.0), side(height * f64::from(h) / 100.0));
             }
             Self::Area(pixels) => {
                 let factor = (f64::from(pixels) / (width * height)).sqrt();
-                return (
-                    side((width * factor).floor()),
-                    side((height * factor).floor()),
-                );
+                return (side((width * factor).floor()), side((height * factor).floor()));
             }
         };
         let factor = match direction {
@@ -216,27 +181,11 @@ mod tests {
             ("120000@", (400, 300)),
             ("1x", (1, 1)),
         ] {
-            assert_eq!(
-                Scale::parse(text).unwrap().apply((800, 600)),
-                size,
-                "{text}"
-            );
+            assert_eq!(Scale::parse(text).unwrap().apply((800, 600)), size, "{text}");
         }
-        for text in [
-            "",
-            "x",
-            "200",
-            "0x",
-            "-1x",
-            "1.x",
-            "1.5e3x",
-            "4294967295.5x",
-            "!200xr",
-            "200x!",
-            "!",
-            "9999999999x",
-            "图",
-        ] {
+        for text in
+            ["", "x", "200", "0x", "-1x", "1.x", "1.5e3x", "4294967295.5x", "!200xr", "200x!", "!", "9999999999x", "图"]
+        {
             assert_eq!(Scale::parse(text), None, "{text}");
         }
     }

@@ -71,11 +71,7 @@ fn factor(scale: JpegScale) -> f64 {
 
 fn quality_of(table: &[u16; 64]) -> u8 {
     let ratio = table.iter().copied().map(f64::from).sum::<f64>() / STANDARD_TABLE_SUM;
-    let quality = if ratio <= 1.0 {
-        100.0 - 50.0 * ratio
-    } else {
-        50.0 / ratio
-    };
+    let quality = if ratio <= 1.0 { 100.0 - 50.0 * ratio } else { 50.0 / ratio };
     quality.round() as u8
 }
 
@@ -90,14 +86,9 @@ impl<'a> Jpeg<'a> {
                 "the picture has {width}x{height} pixels; the limit for JPEG is {SOURCE_PIXELS_MAX}; upload a smaller one"
             )));
         }
-        let tables = header
-            .raw_output()
-            .quantization_tables()
-            .unwrap_or_default();
+        let tables = header.raw_output().quantization_tables().unwrap_or_default();
         let planes = header.raw_output().layout();
-        let samples = planes.map_or(4 * area(size), |planes| {
-            planes.iter().map(|plane| plane.byte_size as u64).sum()
-        });
+        let samples = planes.map_or(4 * area(size), |planes| planes.iter().map(|plane| plane.byte_size as u64).sum());
         Ok(Self {
             bytes,
             size,
@@ -125,15 +116,8 @@ impl<'a> Jpeg<'a> {
     /// Decodes at least what `pass` needs, and makes `pass` relative to that.
     pub(crate) fn decode(&self, pass: &mut Pass) -> Result<Raster, Error> {
         let usable = |method| Some((method, self.size_by(method, *pass)?));
-        let (method, size) = METHODS
-            .into_iter()
-            .find_map(usable)
-            .ok_or_else(|| self.too_large())?;
-        let decode = |scale| {
-            decoder(self.bytes, self.channels, scale)
-                .decode()
-                .map_err(damaged)
-        };
+        let (method, size) = METHODS.into_iter().find_map(usable).ok_or_else(|| self.too_large())?;
+        let decode = |scale| decoder(self.bytes, self.channels, scale).decode().map_err(damaged);
         let bytes = match method {
             Method::Reduced(scale) => {
                 for span in pass {
@@ -148,11 +132,7 @@ impl<'a> Jpeg<'a> {
         if bytes.len() != area(size) as usize * self.channels.count() {
             return Err(damaged("its pixels do not match its header"));
         }
-        Ok(Raster {
-            bytes,
-            size,
-            channels: self.channels,
-        })
+        Ok(Raster { bytes, size, channels: self.channels })
     }
 
     /// The size that `method` decodes. `None` if that is too coarse for `pass` or needs too much memory.
@@ -162,9 +142,7 @@ impl<'a> Jpeg<'a> {
             Method::Reduced(scale) => {
                 let (width, height) = self.header.scaled_dimensions(scale)?;
                 let size = (width as u32, height as u32);
-                let is_sharp = pass
-                    .iter()
-                    .all(|span| span.length * factor(scale) >= f64::from(span.pixels));
+                let is_sharp = pass.iter().all(|span| span.length * factor(scale) >= f64::from(span.pixels));
                 // The decoder holds each sample with 16 bits, and again with 8.
                 let bytes = self.coefficient_bytes + 3 * area(size) * self.channels.count() as u64;
                 (is_sharp && (is_small || bytes <= MEMORY_BYTES_MAX)).then_some(size)
@@ -180,10 +158,7 @@ impl<'a> Jpeg<'a> {
     fn too_large(&self) -> Error {
         let (kind, remedy) = match self.coefficient_bytes {
             0 => ("JPEG", "ask for a smaller result"),
-            _ => (
-                "progressive or multi-scan JPEG",
-                "upload a baseline JPEG, or a smaller picture",
-            ),
+            _ => ("progressive or multi-scan JPEG", "upload a baseline JPEG, or a smaller picture"),
         };
         let ((width, height), mib) = (self.size, MEMORY_BYTES_MAX >> 20);
         Error(format!(

@@ -50,9 +50,7 @@ impl Indexed {
         let interval = (samples.len() / SAMPLES).clamp(1, 30);
         let samples = samples.repeat(SAMPLES.div_ceil(4 * samples.len()));
         let quantizer = NeuQuant::new(interval as i32, count, samples.as_flattened());
-        let mut colors: Vec<_> = (0..count)
-            .filter_map(|index| quantizer.lookup(index))
-            .collect();
+        let mut colors: Vec<_> = (0..count).filter_map(|index| quantizer.lookup(index)).collect();
         // The longest run of an entry gives it its exact color, so that white stays white and a transparent area invisible.
         let mut longest = vec![PLAIN_RUN_PIXELS; count];
         let mut indexes = Vec::new();
@@ -69,14 +67,10 @@ impl Indexed {
     /// The indexes with `bits` bits each, in rows that start at a byte.
     pub(crate) fn packed(&self, width: u32, bits: usize) -> Vec<u8> {
         let byte = |group: &[u8]| {
-            let placed = group
-                .iter()
-                .zip(1_usize..)
-                .map(|(index, place)| index << (8 - bits * place));
+            let placed = group.iter().zip(1_usize..).map(|(index, place)| index << (8 - bits * place));
             placed.sum::<u8>()
         };
         let rows = self.indexes.chunks(width as usize);
-        rows.flat_map(|row| row.chunks(8 / bits).map(byte))
-            .collect()
+        rows.flat_map(|row| row.chunks(8 / bits).map(byte)).collect()
     }
 }

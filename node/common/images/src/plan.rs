@@ -46,11 +46,7 @@ impl Span {
 pub(crate) type Pass = [Span; 2];
 
 fn whole((width, height): Size) -> Pass {
-    [width, height].map(|pixels| Span {
-        start: 0.0,
-        length: pixels.into(),
-        pixels,
-    })
+    [width, height].map(|pixels| Span { start: 0.0, length: pixels.into(), pixels })
 }
 
 pub(crate) struct Plan {
@@ -62,19 +58,10 @@ pub(crate) struct Plan {
 }
 
 impl Plan {
-    pub(crate) fn new(
-        stored: Size,
-        orientation: Orientation,
-        steps: &[Step],
-    ) -> Result<Self, Error> {
+    pub(crate) fn new(stored: Size, orientation: Orientation, steps: &[Step]) -> Result<Self, Error> {
         let known = ORIENTATIONS.into_iter().find(|row| row.0 == orientation);
         let (_, is_swapped, is_reversed) = known.unwrap_or(ORIENTATIONS[0]);
-        let mut plan = Self {
-            earlier: Vec::new(),
-            last: whole(stored),
-            is_swapped,
-            is_reversed,
-        };
+        let mut plan = Self { earlier: Vec::new(), last: whole(stored), is_swapped, is_reversed };
         for step in steps {
             let size = plan.size_of(plan.last);
             match *step {
@@ -108,11 +95,7 @@ impl Plan {
     }
 
     fn swapped(&self, (width, height): Size) -> Size {
-        if self.is_swapped {
-            (height, width)
-        } else {
-            (width, height)
-        }
+        if self.is_swapped { (height, width) } else { (width, height) }
     }
 
     fn scale(&mut self, size: Size) {
@@ -138,11 +121,7 @@ impl Plan {
                 first = span.pixels - first - pixels;
             }
             let unit = span.length / f64::from(span.pixels);
-            *span = Span {
-                start: span.start + f64::from(first) * unit,
-                length: f64::from(pixels) * unit,
-                pixels,
-            };
+            *span = Span { start: span.start + f64::from(first) * unit, length: f64::from(pixels) * unit, pixels };
         }
         Ok(())
     }

@@ -52,16 +52,9 @@ impl Raster {
             Channels::Rgba | Channels::InvertedCmyk => self.resized::<U8x4>(size, &options),
         };
         let bytes = bytes.ok_or_else(|| {
-            Error(format!(
-                "cannot scale the picture to {}x{} pixels; keep its proportions",
-                size.0, size.1
-            ))
+            Error(format!("cannot scale the picture to {}x{} pixels; keep its proportions", size.0, size.1))
         })?;
-        Ok(Self {
-            bytes,
-            size,
-            channels: self.channels,
-        })
+        Ok(Self { bytes, size, channels: self.channels })
     }
 
     fn crop(&mut self, (left, width): (u32, u32), (top, height): (u32, u32)) {
@@ -82,9 +75,7 @@ impl Raster {
         let source = TypedImageRef::<P>::from_buffer(self.size.0, self.size.1, &self.bytes).ok()?;
         let mut bytes = vec![0; area(size) as usize * P::size()];
         let mut target = TypedImage::<P>::from_buffer(size.0, size.1, &mut bytes).ok()?;
-        Resizer::new()
-            .resize_typed(&source, &mut target, options)
-            .ok()?;
+        Resizer::new().resize_typed(&source, &mut target, options).ok()?;
         Some(bytes)
     }
 }

@@ -5,15 +5,7 @@ use crate::geometry::{Crop, Direction, Scale, optional_side};
 
 const STEPS_MAX: usize = 8;
 /// The vendor's other operations. A URL with one of them must not serve the original as if it had been applied.
-const OTHERS: [&str; 7] = [
-    "watermark",
-    "imageInfo",
-    "imageAve",
-    "imageSlim",
-    "exif",
-    "ci-process",
-    "roundPic",
-];
+const OTHERS: [&str; 7] = ["watermark", "imageInfo", "imageAve", "imageSlim", "exif", "ci-process", "roundPic"];
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
 pub(crate) enum Format {
@@ -99,18 +91,11 @@ impl Recipe {
                 }
             }
             if recipe.steps.len() > STEPS_MAX {
-                return Err(Error(format!(
-                    "the URL has {} image steps; the limit is {STEPS_MAX}",
-                    recipe.steps.len()
-                )));
+                return Err(Error(format!("the URL has {} image steps; the limit is {STEPS_MAX}", recipe.steps.len())));
             }
         }
         match found {
-            Some(Self {
-                invalid: Some(message),
-                ignores_errors: false,
-                ..
-            }) => Err(Error(message)),
+            Some(Self { invalid: Some(message), ignores_errors: false, .. }) => Err(Error(message)),
             found => Ok(found),
         }
     }
@@ -121,16 +106,9 @@ impl Recipe {
     }
 
     /// Passes `parsed` on, and records an error if it is `None`.
-    fn require<T>(
-        &mut self,
-        parsed: Option<T>,
-        (name, value): (&str, &str),
-        expected: &str,
-    ) -> Option<T> {
+    fn require<T>(&mut self, parsed: Option<T>, (name, value): (&str, &str), expected: &str) -> Option<T> {
         if parsed.is_none() && self.invalid.is_none() {
-            self.invalid = Some(format!(
-                "the image step `{name}` has the value `{value:.40}`; expected {expected}"
-            ));
+            self.invalid = Some(format!("the image step `{name}` has the value `{value:.40}`; expected {expected}"));
         }
         parsed
     }
@@ -144,23 +122,13 @@ impl Recipe {
             }
             let value = words.next().unwrap_or_default();
             let (step, expected) = match name {
-                "thumbnail" => (
-                    Scale::parse(value).map(Step::Scale),
-                    "a size such as 200x, 200x200 or !50p",
-                ),
-                "crop" | "cut" => (
-                    Crop::parse(value).map(Step::Crop),
-                    "a size such as 200x200, or 200x200x10x10 with offsets",
-                ),
+                "thumbnail" => (Scale::parse(value).map(Step::Scale), "a size such as 200x, 200x200 or !50p"),
+                "crop" | "cut" => {
+                    (Crop::parse(value).map(Step::Crop), "a size such as 200x200, or 200x200x10x10 with offsets")
+                }
                 "rotate" => {
-                    let degrees = value
-                        .parse::<u32>()
-                        .ok()
-                        .filter(|degrees| degrees % 90 == 0);
-                    (
-                        degrees.map(|degrees| Step::Rotate(degrees / 90 % 4)),
-                        "0, 90, 180 or 270",
-                    )
+                    let degrees = value.parse::<u32>().ok().filter(|degrees| degrees % 90 == 0);
+                    (degrees.map(|degrees| Step::Rotate(degrees / 90 % 4)), "0, 90, 180 or 270")
                 }
                 "gravity" => {
                     let expected = "center, or a direction such as northwest";
@@ -206,10 +174,7 @@ impl Recipe {
         let (w, h) = (width.unwrap_or(either), height.unwrap_or(either));
         let (scale, crop) = match mode {
             0 => (Scale::FitEdges(width, height), None),
-            1 => (
-                Scale::Cover(w, h, Direction::Any),
-                Some(Step::Crop(Crop::centered(w, h))),
-            ),
+            1 => (Scale::Cover(w, h, Direction::Any), Some(Step::Crop(Crop::centered(w, h)))),
             2 => (Scale::Fit(width, height, Direction::Shrink), None),
             3 => (Scale::Cover(w, h, Direction::Shrink), None),
             4 => (Scale::CoverEdges(w, h), None),
@@ -252,20 +217,8 @@ impl Recipe {
 }
 
 fn gravity_of(name: &str) -> Option<[u32; 2]> {
-    let names = [
-        "northwest",
-        "north",
-        "northeast",
-        "west",
-        "center",
-        "east",
-        "southwest",
-        "south",
-        "southeast",
-    ];
-    let place = names
-        .iter()
-        .position(|one| one.eq_ignore_ascii_case(name))? as u32;
+    let names = ["northwest", "north", "northeast", "west", "center", "east", "southwest", "south", "southeast"];
+    let place = names.iter().position(|one| one.eq_ignore_ascii_case(name))? as u32;
     Some([place % 3, place / 3])
 }
 
@@ -280,16 +233,10 @@ mod tests {
     #[test]
     fn other_parameters_are_no_recipe_and_spellings_are_equal() {
         assert_eq!(find("sign=a&t=1&imageMogr2x=1"), Ok(None));
-        let recipe = find("sign=a&imageMogr2/auto-orient/thumbnail/!200x200r/gravity/Center/crop/200x200/format/WEBP/").unwrap();
-        assert_eq!(
-            recipe,
-            find("imageView2/1/w/200|imageMogr2/format/webp").unwrap()
-        );
-        assert_eq!(
-            recipe,
-            find("imageMogr2/thumbnail/!200x200r/crop/200x200/gravity/center/format/webp=")
-                .unwrap()
-        );
+        let recipe =
+            find("sign=a&imageMogr2/auto-orient/thumbnail/!200x200r/gravity/Center/crop/200x200/format/WEBP/").unwrap();
+        assert_eq!(recipe, find("imageView2/1/w/200|imageMogr2/format/webp").unwrap());
+        assert_eq!(recipe, find("imageMogr2/thumbnail/!200x200r/crop/200x200/gravity/center/format/webp=").unwrap());
     }
 
     #[test]
@@ -306,10 +253,7 @@ mod tests {
             ("imageMogr2/ignore-error/yes", "`yes`"),
             ("imageMogr2/ignore-error/1/rotate/45/blur/8x5", "`blur`"),
             ("imageView2/2/q/101", "`101`"),
-            (
-                &format!("imageMogr2{}", "/rotate/90".repeat(9)),
-                "limit is 8",
-            ),
+            (&format!("imageMogr2{}", "/rotate/90".repeat(9)), "limit is 8"),
         ] {
             assert!(find(query).unwrap_err().0.contains(name), "{query}");
         }

@@ -41,11 +41,7 @@ impl Recipe {
         let may_grow = format != own_format
             || area(pixels.dimensions()) > area(source.size)
             || self.quality == Some(Quality::Exact(100));
-        let bytes_max = if may_grow {
-            usize::MAX
-        } else {
-            source_bytes.max(SMALL_BYTES)
-        };
+        let bytes_max = if may_grow { usize::MAX } else { source_bytes.max(SMALL_BYTES) };
         let lossy = |encode: fn(&DynamicImage, u8) -> Result<Vec<u8>, Error>| {
             let Some(quality) = self.quality else {
                 let lower = LOWER_QUALITIES.iter().map(|lower| encode(&pixels, *lower));
@@ -64,11 +60,7 @@ impl Recipe {
 }
 
 fn check_size((width, height): Size, format: Format) -> Result<(), Error> {
-    let side_max = if format == Format::Webp {
-        WEBP_SIDE_MAX
-    } else {
-        SIDE_MAX
-    };
+    let side_max = if format == Format::Webp { WEBP_SIDE_MAX } else { SIDE_MAX };
     if area((width, height)) <= RESULT_PIXELS_MAX && width.max(height) <= side_max {
         return Ok(());
     }
@@ -103,21 +95,13 @@ fn first_within(
 }
 
 /// Scaling blends neighboring pixels into new colors, which compress badly. A picture that was not scaled loses nothing.
-fn png_within(
-    bytes_max: usize,
-    pixels: DynamicImage,
-    source: &Source<'_>,
-    plan: &Plan,
-) -> Result<Vec<u8>, Error> {
+fn png_within(bytes_max: usize, pixels: DynamicImage, source: &Source<'_>, plan: &Plan) -> Result<Vec<u8>, Error> {
     let exact = encode::png(&pixels, None)?;
     if !plan.passes()[0].iter().any(|span| span.shrinks()) {
         return Ok(exact);
     }
-    let reduced = [256, 64]
-        .into_iter()
-        .map(move |colors| encode::png(&pixels, Some(colors)));
-    let unblended =
-        std::iter::once_with(|| encode::png(&draw(source, plan, ResizeAlg::Nearest)?, None));
+    let reduced = [256, 64].into_iter().map(move |colors| encode::png(&pixels, Some(colors)));
+    let unblended = std::iter::once_with(|| encode::png(&draw(source, plan, ResizeAlg::Nearest)?, None));
     match source.has_few_colors() {
         true => first_within(bytes_max, exact, reduced.chain(unblended)),
         false => first_within(bytes_max, exact, reduced.take(1)),

@@ -27,18 +27,13 @@ pub(crate) struct Source<'a> {
 }
 
 pub(crate) fn damaged(error: impl std::fmt::Display) -> Error {
-    Error(format!(
-        "cannot decode the picture: {:.200}",
-        error.to_string()
-    ))
+    Error(format!("cannot decode the picture: {:.200}", error.to_string()))
 }
 
 impl<'a> Source<'a> {
     /// Reads only the header.
     pub(crate) fn open(bytes: &'a [u8]) -> Result<Self, Error> {
-        let format = image::guess_format(bytes)
-            .ok()
-            .filter(ImageFormat::reading_enabled);
+        let format = image::guess_format(bytes).ok().filter(ImageFormat::reading_enabled);
         let format = format.ok_or_else(|| unsupported(bytes))?;
         let (size, orientation, profile, jpeg) = if format == ImageFormat::Jpeg {
             let jpeg = Jpeg::open(bytes)?;
@@ -46,25 +41,13 @@ impl<'a> Source<'a> {
         } else {
             let mut decoder = decoder(bytes, format)?;
             let profile = decoder.icc_profile().ok().flatten();
-            (
-                decoder.dimensions(),
-                decoder.orientation().ok(),
-                profile,
-                None,
-            )
+            (decoder.dimensions(), decoder.orientation().ok(), profile, None)
         };
         if area(size) == 0 {
             return Err(damaged("its header gives no size"));
         }
         let orientation = orientation.unwrap_or(Orientation::NoTransforms);
-        Ok(Self {
-            bytes,
-            format,
-            size,
-            orientation,
-            profile,
-            jpeg,
-        })
+        Ok(Self { bytes, format, size, orientation, profile, jpeg })
     }
 
     /// Whether the file has a palette, or at most 16 shades of gray.
@@ -81,17 +64,12 @@ impl<'a> Source<'a> {
         if let Some(jpeg) = &self.jpeg {
             return jpeg.decode(pass);
         }
-        let pixels =
-            DynamicImage::from_decoder(decoder(self.bytes, self.format)?).map_err(damaged)?;
+        let pixels = DynamicImage::from_decoder(decoder(self.bytes, self.format)?).map_err(damaged)?;
         let (bytes, channels) = match pixels.color().has_alpha() {
             true => (pixels.into_rgba8().into_raw(), Channels::Rgba),
             false => (pixels.into_rgb8().into_raw(), Channels::Rgb),
         };
-        Ok(Raster {
-            bytes,
-            size: self.size,
-            channels,
-        })
+        Ok(Raster { bytes, size: self.size, channels })
     }
 }
 
@@ -102,10 +80,7 @@ fn decoder(bytes: &[u8], format: ImageFormat) -> Result<impl ImageDecoder, Error
     reader.limits(limits);
     let decoder = reader.into_decoder().map_err(damaged)?;
     let (width, height) = decoder.dimensions();
-    if area((width, height)) > PIXELS_MAX
-        || width.max(height) > SIDE_MAX
-        || decoder.total_bytes() > DECODED_BYTES_MAX
-    {
+    if area((width, height)) > PIXELS_MAX || width.max(height) > SIDE_MAX || decoder.total_bytes() > DECODED_BYTES_MAX {
         return Err(Error(format!(
             "the picture has {width}x{height} pixels; the limit for PNG, WebP and GIF is {PIXELS_MAX} pixels, {SIDE_MAX} a side and {} MiB when decoded; upload a smaller one, or a JPEG",
             DECODED_BYTES_MAX >> 20
@@ -136,10 +111,10 @@ fn unsupported(bytes: &[u8]) -> Error {
         Ok(ImageFormat::Bmp) => "BMP",
         Ok(ImageFormat::Tiff) => "TIFF",
         _ => {
-            return Error("the file is not a JPEG, PNG, WebP or GIF picture; remove the image steps from its URL".to_owned());
+            return Error(
+                "the file is not a JPEG, PNG, WebP or GIF picture; remove the image steps from its URL".to_owned(),
+            );
         }
     };
-    Error(format!(
-        "{name} pictures are not supported; upload the picture as a JPEG, PNG, WebP or GIF file"
-    ))
+    Error(format!("{name} pictures are not supported; upload the picture as a JPEG, PNG, WebP or GIF file"))
 }

@@ -11,12 +11,10 @@ const EXIF: &[u8] = b"Exif\0\0";
 /// Every kind of metadata that has location tags contains one of these, in either case.
 const METADATA_MARKS: [&[u8]; 4] = [b"exif", b"xmp", b"8bim", b"raw profile"];
 const PNG_KEPT: [&[u8]; 16] = [
-    b"IHDR", b"PLTE", b"IDAT", b"IEND", b"tRNS", b"iCCP", b"sRGB", b"gAMA", b"cHRM", b"cICP",
-    b"sBIT", b"bKGD", b"pHYs", b"acTL", b"fcTL", b"fdAT",
+    b"IHDR", b"PLTE", b"IDAT", b"IEND", b"tRNS", b"iCCP", b"sRGB", b"gAMA", b"cHRM", b"cICP", b"sBIT", b"bKGD",
+    b"pHYs", b"acTL", b"fcTL", b"fdAT",
 ];
-const WEBP_KEPT: [&[u8]; 7] = [
-    b"VP8X", b"VP8 ", b"VP8L", b"ALPH", b"ICCP", b"ANIM", b"ANMF",
-];
+const WEBP_KEPT: [&[u8]; 7] = [b"VP8X", b"VP8 ", b"VP8L", b"ALPH", b"ICCP", b"ANIM", b"ANMF"];
 /// The loop count, under both of its names, and the color profile.
 const GIF_KEPT: [&[u8]; 3] = [b"NETSCAPE2.0", b"ANIMEXTS1.0", b"ICCRGBG1012"];
 /// The offset of the flags of a `VP8X` chunk in its file.
@@ -31,25 +29,18 @@ pub fn strip_metadata(file: &[u8]) -> Result<Picture, Error> {
         [0xff, 0xd8, 0xff, ..] => ("image/jpeg", jpeg(file)),
         [0x89, b'P', b'N', b'G', ..] => ("image/png", png(file)),
         [b'G', b'I', b'F', b'8', ..] => ("image/gif", gif(file)),
-        [b'R', b'I', b'F', b'F', ..] if file.get(8..12) == Some(b"WEBP") => {
-            ("image/webp", webp(file))
-        }
+        [b'R', b'I', b'F', b'F', ..] if file.get(8..12) == Some(b"WEBP") => ("image/webp", webp(file)),
         _ => {
             return Err(Error("the format is not supported".to_owned()));
         }
     };
-    let has = |mark: &[u8]| {
-        file.windows(mark.len())
-            .any(|part| part.eq_ignore_ascii_case(mark))
-    };
+    let has = |mark: &[u8]| file.windows(mark.len()).any(|part| part.eq_ignore_ascii_case(mark));
     let bytes = match stripped {
         Some(bytes) => bytes,
         // Viewers tolerate some damage, and there is nothing to remove.
         None if !METADATA_MARKS.into_iter().any(has) => file.to_vec(),
         None => {
-            return Err(Error(
-                "the file is damaged, so its metadata cannot be removed".to_owned(),
-            ));
+            return Err(Error("the file is damaged, so its metadata cannot be removed".to_owned()));
         }
     };
     Ok(Picture { media_type, bytes })
@@ -59,10 +50,7 @@ pub fn strip_metadata(file: &[u8]) -> Result<Picture, Error> {
 pub fn is_animated(file: &[u8]) -> bool {
     match file {
         [0x89, b'P', b'N', b'G', ..] => png_chunks(file).any(|chunk| &chunk[4..8] == b"acTL"),
-        _ => {
-            file.starts_with(b"GIF8")
-                || webp_flags(file).is_some_and(|flags| flags & WEBP_ANIMATED != 0)
-        }
+        _ => file.starts_with(b"GIF8") || webp_flags(file).is_some_and(|flags| flags & WEBP_ANIMATED != 0),
     }
 }
 
@@ -75,12 +63,7 @@ fn orientation_only(exif: &[u8]) -> Option<Vec<u8>> {
 }
 
 fn jpeg_segment(marker: u8, data: &[u8]) -> Vec<u8> {
-    [
-        &[0xff, marker][..],
-        &(data.len() as u16 + 2).to_be_bytes(),
-        data,
-    ]
-    .concat()
+    [&[0xff, marker][..], &(data.len() as u16 + 2).to_be_bytes(), data].concat()
 }
 
 fn jpeg(mut rest: &[u8]) -> Option<Vec<u8>> {
@@ -154,19 +137,11 @@ fn png(file: &[u8]) -> Option<Vec<u8>> {
 }
 
 fn webp_flags(file: &[u8]) -> Option<u8> {
-    file.get(WEBP_FLAGS)
-        .copied()
-        .filter(|_| &file[8..16] == b"WEBPVP8X")
+    file.get(WEBP_FLAGS).copied().filter(|_| &file[8..16] == b"WEBPVP8X")
 }
 
 fn riff_chunk(kind: &[u8], data: &[u8]) -> Vec<u8> {
-    [
-        kind,
-        &(data.len() as u32).to_le_bytes(),
-        data,
-        &[0][..data.len() % 2],
-    ]
-    .concat()
+    [kind, &(data.len() as u32).to_le_bytes(), data, &[0][..data.len() % 2]].concat()
 }
 
 /// Takes the type and the data of the next chunk.
@@ -202,11 +177,7 @@ fn webp(mut file: &[u8]) -> Option<Vec<u8>> {
 
 fn gif(mut rest: &[u8]) -> Option<Vec<u8>> {
     let palette_bytes = |flags: u8| {
-        if flags & 0x80 == 0 {
-            0
-        } else {
-            6_usize << (flags & 7)
-        }
+        if flags & 0x80 == 0 { 0 } else { 6_usize << (flags & 7) }
     };
     let header_bytes = 13 + palette_bytes(*rest.get(10)?);
     let mut out = rest.split_off(..header_bytes)?.to_vec();
@@ -237,10 +208,7 @@ mod tests {
     use std::io::Cursor;
 
     use image::codecs::{gif::GifEncoder, jpeg::JpegEncoder, png::PngEncoder, webp::WebPEncoder};
-    use image::{
-        DynamicImage, ExtendedColorType, Frame, ImageDecoder as _, ImageEncoder, ImageReader,
-        RgbaImage,
-    };
+    use image::{DynamicImage, ExtendedColorType, Frame, ImageDecoder as _, ImageEncoder, ImageReader, RgbaImage};
 
     use super::*;
 
@@ -249,14 +217,10 @@ mod tests {
 
     fn write(mut encoder: impl ImageEncoder) {
         let turned = b"II*\0\x08\0\0\0\x01\0\x12\x01\x03\0\x01\0\0\0\x06\0\0\0\0\0\0\0";
-        encoder
-            .set_exif_metadata([&turned[..], PLACE].concat())
-            .unwrap();
+        encoder.set_exif_metadata([&turned[..], PLACE].concat()).unwrap();
         encoder.set_icc_profile(PROFILE.to_vec()).unwrap();
         let pixels: Vec<u8> = (0..384_u32).map(|at| (at * at) as u8).collect();
-        encoder
-            .write_image(&pixels, 16, 8, ExtendedColorType::Rgb8)
-            .unwrap();
+        encoder.write_image(&pixels, 16, 8, ExtendedColorType::Rgb8).unwrap();
     }
 
     fn inserted(file: &[u8], at: usize, part: &[u8]) -> Vec<u8> {
@@ -273,16 +237,10 @@ mod tests {
         write(JpegEncoder::new(&mut jpeg));
         write(PngEncoder::new(&mut png));
         write(WebPEncoder::new_lossless(&mut webp));
-        let segments = [0xe1, 0xe2, 0xed, 0xfe]
-            .map(|marker| jpeg_segment(marker, PLACE))
-            .concat();
+        let segments = [0xe1, 0xe2, 0xed, 0xfe].map(|marker| jpeg_segment(marker, PLACE)).concat();
         [
             inserted(&inserted(&jpeg, jpeg.len() - 2, &segments), 2, &segments),
-            inserted(
-                &png,
-                png.len() - 12,
-                &png_chunk(b"tEXt", &[&b"a\0"[..], PLACE].concat()),
-            ),
+            inserted(&png, png.len() - 12, &png_chunk(b"tEXt", &[&b"a\0"[..], PLACE].concat())),
             riff_chunk(b"RIFF", &[&webp[8..], &riff_chunk(b"XMP ", PLACE)].concat()),
         ]
     }
@@ -290,35 +248,20 @@ mod tests {
     #[test]
     fn a_photograph_loses_its_location_and_keeps_its_appearance() {
         for file in photographs() {
-            let Picture { media_type, bytes } =
-                strip_metadata(&[&file[..], PLACE].concat()).unwrap();
+            let Picture { media_type, bytes } = strip_metadata(&[&file[..], PLACE].concat()).unwrap();
             assert!(!has_place(&bytes) && !is_animated(&bytes), "{media_type}");
-            let reader = ImageReader::new(Cursor::new(&bytes))
-                .with_guessed_format()
-                .unwrap();
+            let reader = ImageReader::new(Cursor::new(&bytes)).with_guessed_format().unwrap();
             let mut decoder = reader.into_decoder().unwrap();
-            assert_eq!(
-                decoder.orientation().unwrap(),
-                Orientation::Rotate90,
-                "{media_type}"
-            );
-            assert_eq!(
-                decoder.icc_profile().unwrap().unwrap(),
-                PROFILE,
-                "{media_type}"
-            );
-            assert_eq!(
-                DynamicImage::from_decoder(decoder).unwrap(),
-                image::load_from_memory(&file).unwrap()
-            );
+            assert_eq!(decoder.orientation().unwrap(), Orientation::Rotate90, "{media_type}");
+            assert_eq!(decoder.icc_profile().unwrap().unwrap(), PROFILE, "{media_type}");
+            assert_eq!(DynamicImage::from_decoder(decoder).unwrap(), image::load_from_memory(&file).unwrap());
         }
     }
 
     #[test]
     fn an_animation_keeps_its_frames() {
         let mut plain = Vec::new();
-        let frames =
-            [0, 255].map(|red| Frame::new(RgbaImage::from_pixel(2, 2, [red, 0, 0, 255].into())));
+        let frames = [0, 255].map(|red| Frame::new(RgbaImage::from_pixel(2, 2, [red, 0, 0, 255].into())));
         GifEncoder::new(&mut plain).encode_frames(frames).unwrap();
         for head in [&b"!\xfe"[..], b"!\xff\x0bXMP DataXMP"] {
             let block = [head, &[PLACE.len() as u8], PLACE, &[0]].concat();
@@ -332,9 +275,7 @@ mod tests {
     fn a_truncated_file_never_keeps_its_location() {
         for file in photographs() {
             for length in 0..file.len() {
-                assert!(
-                    !strip_metadata(&file[..length]).is_ok_and(|picture| has_place(&picture.bytes))
-                );
+                assert!(!strip_metadata(&file[..length]).is_ok_and(|picture| has_place(&picture.bytes)));
             }
         }
     }

@@ -76,9 +76,7 @@ impl CalledFunctions {
         let all = self.0.lock();
         let functions = all.get(env).into_iter().flatten().map(|(name, called)| {
             let mut figures = Figures::default();
-            called
-                .history
-                .each(step_ms, &span, |_, step| figures.add(step));
+            called.history.each(step_ms, &span, |_, step| figures.add(step));
             CalledFunction {
                 name: name.clone(),
                 figures: Some(figures),
@@ -117,10 +115,7 @@ fn evict(all: &mut HashMap<String, HashMap<String, FunctionStats>>) {
         let functions = functions.iter();
         functions.map(move |(name, called)| (called.last_call_ms, env, name))
     });
-    let Some((env, name)) = known
-        .min()
-        .map(|(_, env, name)| (env.clone(), name.clone()))
-    else {
+    let Some((env, name)) = known.min().map(|(_, env, name)| (env.clone(), name.clone())) else {
         return;
     };
     if let Some(functions) = all.get_mut(&env) {
@@ -170,13 +165,7 @@ mod tests {
     const HOUR_MS: i64 = 3_600_000;
 
     fn call(function: &str, at_ms: i64) -> EndedCall<'_> {
-        EndedCall {
-            function,
-            at_ms,
-            took: Some(Duration::from_millis(4)),
-            error: None,
-            is_cold: false,
-        }
+        EndedCall { function, at_ms, took: Some(Duration::from_millis(4)), error: None, is_cold: false }
     }
 
     #[test]
@@ -185,15 +174,7 @@ mod tests {
         for hours in [30, 20, 2, 0] {
             one.count("e", &call("pay", NOW_MS - hours * HOUR_MS));
         }
-        other.count(
-            "e",
-            &EndedCall {
-                took: None,
-                error: Some("FULL"),
-                is_cold: true,
-                ..call("pay", NOW_MS - 1)
-            },
-        );
+        other.count("e", &EndedCall { took: None, error: Some("FULL"), is_cold: true, ..call("pay", NOW_MS - 1) });
         other.count("e", &call("old", NOW_MS - 2 * HOUR_MS));
         other.count("another", &call("theirs", NOW_MS));
         let stats_since = |since_ms| {
@@ -205,10 +186,7 @@ mod tests {
         let pay = &last_hour[0];
         assert_eq!((pay.calls, pay.errors, pay.cold_starts), (2, 1, 1));
         assert!((3.5..4.5).contains(&pay.p50_ms), "{pay:?}");
-        assert_eq!(
-            (pay.last_error.as_str(), pay.last_error_at_ms),
-            ("FULL", NOW_MS - 1)
-        );
+        assert_eq!((pay.last_error.as_str(), pay.last_error_at_ms), ("FULL", NOW_MS - 1));
         let last_day = stats_since(NOW_MS - 24 * HOUR_MS);
         let calls = last_day.iter().map(|one| (one.name.as_str(), one.calls));
         assert_eq!(calls.collect::<Vec<_>>(), [("pay", 4), ("old", 1)]);

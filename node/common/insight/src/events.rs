@@ -71,10 +71,7 @@ pub fn together(mut events: Vec<ClusterEvent>, since_ms: i64, limit: usize) -> V
         kind::ELECTION => seen.insert((event.group, event.detail.clone())),
         kind::NODE_LEFT => seen.insert((None, event.about.to_string())),
         // Several nodes may ask for one index. All report its replicated creation time.
-        kind::INDEX_CREATED => seen.insert((
-            None,
-            format!("{}/{}/{}", event.env, event.detail, event.at_ms),
-        )),
+        kind::INDEX_CREATED => seen.insert((None, format!("{}/{}/{}", event.env, event.detail, event.at_ms))),
         // The next leader detects it again.
         kind::NODE_UNREACHABLE => unreachable.insert(event.about),
         // The node that led when another became unreachable may no longer lead when it returns. In that case only the
@@ -96,21 +93,11 @@ mod tests {
     use super::*;
 
     fn event(at_ms: i64, node: u64, kind: &str, about: u64) -> ClusterEvent {
-        ClusterEvent {
-            at_ms,
-            node,
-            kind: kind.to_owned(),
-            about,
-            ..ClusterEvent::default()
-        }
+        ClusterEvent { at_ms, node, kind: kind.to_owned(), about, ..ClusterEvent::default() }
     }
 
     fn election(at_ms: i64, node: u64, group: u32, term: u64) -> ClusterEvent {
-        ClusterEvent {
-            group: Some(group),
-            detail: term.to_string(),
-            ..event(at_ms, node, kind::ELECTION, 2)
-        }
+        ClusterEvent { group: Some(group), detail: term.to_string(), ..event(at_ms, node, kind::ELECTION, 2) }
     }
 
     #[test]

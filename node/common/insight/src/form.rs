@@ -33,10 +33,7 @@ pub(crate) fn of_sort(sort: &RawDocument) -> String {
     let fields = sort.iter().flatten().map(|(path, direction)| {
         let is_descending = matches!(direction, RawBsonRef::Int32(-1) | RawBsonRef::Int64(-1))
             || matches!(direction, RawBsonRef::Double(direction) if direction < 0.0);
-        (
-            mask_ids(path.as_str()),
-            json!(if is_descending { -1 } else { 1 }),
-        )
+        (mask_ids(path.as_str()), json!(if is_descending { -1 } else { 1 }))
     });
     let fields: Map<String, Value> = fields.collect();
     match fields.is_empty() {
@@ -47,12 +44,7 @@ pub(crate) fn of_sort(sort: &RawDocument) -> String {
 
 /// The fields and directions of an index, as JSON.
 pub(crate) fn of_index(fields: &[IndexField]) -> String {
-    let key = |field: &IndexField| {
-        (
-            field.path.clone(),
-            json!(if field.descending { -1 } else { 1 }),
-        )
-    };
+    let key = |field: &IndexField| (field.path.clone(), json!(if field.descending { -1 } else { 1 }));
     Value::Object(fields.iter().map(key).collect()).to_string()
 }
 
@@ -81,9 +73,7 @@ fn conditions(filter: &RawDocument, depth: usize) -> Value {
                     _ => json!(ANY),
                 }))
             }
-            RawBsonRef::Document(inner)
-                if is_nested || !name.starts_with('$') && has_operators(inner) =>
-            {
+            RawBsonRef::Document(inner) if is_nested || !name.starts_with('$') && has_operators(inner) => {
                 conditions(inner, depth - 1)
             }
             _ => json!(ANY),
@@ -106,9 +96,7 @@ fn members(document: &RawDocument, depth: usize) -> Value {
     let members = document.iter().flatten().map(|(name, value)| {
         let form = match (name.as_str(), value) {
             ("$literal", _) => json!(ANY),
-            (name, RawBsonRef::Document(filter)) if FILTERS.contains(&name) => {
-                conditions(filter, depth - 1)
-            }
+            (name, RawBsonRef::Document(filter)) if FILTERS.contains(&name) => conditions(filter, depth - 1),
             (_, value) => expression(value, depth - 1),
         };
         (mask_ids(name.as_str()), form)
@@ -175,10 +163,7 @@ mod tests {
             ),
             // An equality operand is masked whole, with its field names.
             (rawdoc! { "a": { "secret": 1 } }, r#"{"a":"?"}"#),
-            (
-                rawdoc! { "a": { "$eq": { "secret": 1 } } },
-                r#"{"a":{"$eq":"?"}}"#,
-            ),
+            (rawdoc! { "a": { "$eq": { "secret": 1 } } }, r#"{"a":{"$eq":"?"}}"#),
             (
                 rawdoc! { "scores.oLVPpjqs9BhvzwPjA-vTYAXGLc": 1, "by.13800138000": 1, "items.0.n": 1 },
                 r#"{"scores.?":"?","by.?":"?","items.0.n":"?"}"#,

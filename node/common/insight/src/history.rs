@@ -41,11 +41,7 @@ struct Steps {
 
 impl History {
     pub(crate) fn new(tiers: &'static [Tier]) -> Self {
-        let steps = tiers.iter().map(|tier| Steps {
-            tier,
-            ended: VecDeque::new(),
-            open: None,
-        });
+        let steps = tiers.iter().map(|tier| Steps { tier, ended: VecDeque::new(), open: None });
         Self(steps.collect())
     }
 
@@ -57,12 +53,7 @@ impl History {
     }
 
     /// Calls `take` with the start time and figures of each `step_ms` step that starts in `span`.
-    pub(crate) fn each(
-        &self,
-        step_ms: i64,
-        span: &Range<i64>,
-        mut take: impl FnMut(i64, &Figures),
-    ) {
+    pub(crate) fn each(&self, step_ms: i64, span: &Range<i64>, mut take: impl FnMut(i64, &Figures)) {
         let Some(steps) = self.0.iter().find(|steps| steps.tier.step_ms == step_ms) else {
             return;
         };
@@ -94,12 +85,9 @@ impl Steps {
             if self.ended.len() >= self.tier.steps {
                 self.ended.pop_front();
             }
-            self.ended
-                .push_back((ended, figures.encode_to_vec().into_boxed_slice()));
+            self.ended.push_back((ended, figures.encode_to_vec().into_boxed_slice()));
         }
-        let open = self
-            .open
-            .get_or_insert_with(|| (number, Figures::default()));
+        let open = self.open.get_or_insert_with(|| (number, Figures::default()));
         &mut open.1
     }
 }
@@ -108,16 +96,7 @@ impl Steps {
 mod tests {
     use super::*;
 
-    const TIERS: &[Tier] = &[
-        Tier {
-            step_ms: 10,
-            steps: 3,
-        },
-        Tier {
-            step_ms: 100,
-            steps: 2,
-        },
-    ];
+    const TIERS: &[Tier] = &[Tier { step_ms: 10, steps: 3 }, Tier { step_ms: 100, steps: 2 }];
 
     fn kept(history: &History, step_ms: i64) -> Vec<(i64, u64)> {
         let mut kept = Vec::new();
@@ -137,14 +116,8 @@ mod tests {
     fn short_steps_are_forgotten_and_long_ones_have_them_all() {
         let mut history = History::new(TIERS);
         read_at(&mut history, 1_000..1_250);
-        assert_eq!(
-            kept(&history, 10),
-            [(1_210, 10), (1_220, 10), (1_230, 10), (1_240, 10)]
-        );
-        assert_eq!(
-            kept(&history, 100),
-            [(1_000, 100), (1_100, 100), (1_200, 50)]
-        );
+        assert_eq!(kept(&history, 10), [(1_210, 10), (1_220, 10), (1_230, 10), (1_240, 10)]);
+        assert_eq!(kept(&history, 100), [(1_000, 100), (1_100, 100), (1_200, 50)]);
         read_at(&mut history, [1_300]);
         assert_eq!(kept(&history, 100), [(1_100, 100), (1_200, 50), (1_300, 1)]);
         let mut within = 0;

@@ -7,30 +7,13 @@ use crate::history::Tier;
 /// Retention for the node and each measured environment: an hour, a day and a week, each with a margin for request
 /// delay and clock skew. An environment that is never idle uses about 300 KiB.
 pub const TIERS: &[Tier] = &[
-    Tier {
-        step_ms: 5_000,
-        steps: 756,
-    },
-    Tier {
-        step_ms: 120_000,
-        steps: 756,
-    },
-    Tier {
-        step_ms: 900_000,
-        steps: 684,
-    },
+    Tier { step_ms: 5_000, steps: 756 },
+    Tier { step_ms: 120_000, steps: 756 },
+    Tier { step_ms: 900_000, steps: 684 },
 ];
 /// Retention per function: an hour and a day, in about 5 KiB.
-pub(crate) const FUNCTION_TIERS: &[Tier] = &[
-    Tier {
-        step_ms: 300_000,
-        steps: 13,
-    },
-    Tier {
-        step_ms: 3_600_000,
-        steps: 25,
-    },
-];
+pub(crate) const FUNCTION_TIERS: &[Tier] =
+    &[Tier { step_ms: 300_000, steps: 13 }, Tier { step_ms: 3_600_000, steps: 25 }];
 /// Delay before a finished step is reported, so that all nodes have recorded it if their clocks agree.
 pub(crate) const SETTLING_MS: i64 = 2_000;
 /// Maximum separately tracked environments.

@@ -105,24 +105,14 @@ impl Totals {
     fn meter(&self, env: &str) -> Arc<Meter> {
         let label = [("env", env.to_owned())];
         let durations = self.durations.get_or_create_owned(&label);
-        Arc::new(Meter {
-            totals: Some((durations, self.errors.get_or_create_owned(&label))),
-            ..Meter::default()
-        })
+        Arc::new(Meter { totals: Some((durations, self.errors.get_or_create_owned(&label))), ..Meter::default() })
     }
 }
 
 impl Default for Meters {
     fn default() -> Self {
-        let totals = Totals {
-            durations: Family::new_with_constructor(latency_histogram),
-            errors: Family::default(),
-        };
-        Self {
-            measured: ArcSwap::default(),
-            others: totals.meter(""),
-            totals,
-        }
+        let totals = Totals { durations: Family::new_with_constructor(latency_histogram), errors: Family::default() };
+        Self { measured: ArcSwap::default(), others: totals.meter(""), totals }
     }
 }
 
@@ -158,9 +148,7 @@ impl Meters {
     /// Takes the counts of each environment that is measured, and those of all others.
     pub(crate) fn take(&self) -> (Vec<(String, Figures)>, Figures) {
         let measured = self.measured.load();
-        let taken = measured
-            .iter()
-            .map(|(env, meter)| (env.clone(), meter.take()));
+        let taken = measured.iter().map(|(env, meter)| (env.clone(), meter.take()));
         (taken.collect(), self.others.take())
     }
 }
@@ -189,21 +177,14 @@ mod tests {
         before.operation_began(true);
         meters.measure(vec!["a".to_owned(), "b".to_owned()]);
         before.request_ended(Duration::from_millis(1), true);
-        meters
-            .of("b")
-            .function_ended(Some(Duration::from_millis(1)), false, true);
+        meters.of("b").function_ended(Some(Duration::from_millis(1)), false, true);
         meters.of("made up by somebody").operation_began(false);
         let (measured, others) = meters.take();
         let [(_, a), (_, b)] = measured.as_slice() else {
             panic!("{measured:?}");
         };
         assert_eq!((a.reads, a.errors, a.requests()), (1, 1, 1));
-        let calls = (
-            b.function_calls,
-            b.function_errors,
-            b.function_cold_starts,
-            b.requests(),
-        );
+        let calls = (b.function_calls, b.function_errors, b.function_cold_starts, b.requests());
         assert_eq!(calls, (1, 0, 1, 0));
         assert_eq!((others.writes, others.reads), (1, 0));
         let (again, _) = meters.take();
@@ -220,9 +201,6 @@ mod tests {
         }
         let measured = measured(&map);
         assert_eq!(measured.len(), ENVIRONMENTS_MAX);
-        assert_eq!(
-            (measured[0].as_str(), measured[1].as_str()),
-            ("e100", "e99")
-        );
+        assert_eq!((measured[0].as_str(), measured[1].as_str()), ("e100", "e99"));
     }
 }

@@ -20,19 +20,11 @@ pub fn note(recorder: &Recorder, env: &str, function: &str, at_ms: i64) {
 }
 
 /// One event for each node and function that has been overloaded since `since_ms`.
-pub async fn of_cluster(
-    recorder: &Recorder,
-    others: &InsightPeers,
-    since_ms: i64,
-) -> Vec<ClusterEvent> {
+pub async fn of_cluster(recorder: &Recorder, others: &InsightPeers, since_ms: i64) -> Vec<ClusterEvent> {
     let responses = others.ask(|mut other| async move { other.noticed(NoticedRequest {}).await });
     let mut events = recorder.events();
     for (_, response) in responses.await {
-        events.extend(
-            EventsResponse::decode(response.answer)
-                .unwrap_or_default()
-                .events,
-        );
+        events.extend(EventsResponse::decode(response.answer).unwrap_or_default().events);
     }
     events.retain(|event| event.kind == KIND && event.at_ms >= since_ms);
     let key = |event: &ClusterEvent| (event.node, event.env.clone(), event.detail.clone());

@@ -13,8 +13,8 @@ use yunbase_net::lanes;
 use yunbase_net::peer_proto::insight_client::InsightClient;
 use yunbase_net::peer_proto::insight_server::{Insight, InsightServer};
 use yunbase_net::peer_proto::{
-    CalledFunctionsRequest, CalledFunctionsResponse, CostlyQueriesRequest, CostlyQueriesResponse,
-    NoticedRequest, NoticedResponse, StepsRequest, StepsResponse,
+    CalledFunctionsRequest, CalledFunctionsResponse, CostlyQueriesRequest, CostlyQueriesResponse, NoticedRequest,
+    NoticedResponse, StepsRequest, StepsResponse,
 };
 use yunbase_net::peers::{EndpointFactory, PeerChannels};
 use yunbase_protocol::proto::EventsResponse;
@@ -50,10 +50,7 @@ impl InsightPeers {
     where
         F: Future<Output = Result<Response<T>, Status>>,
     {
-        self.ask_by(|channel| {
-            send(InsightClient::new(channel).max_decoding_message_size(MESSAGE_BYTES_MAX))
-        })
-        .await
+        self.ask_by(|channel| send(InsightClient::new(channel).max_decoding_message_size(MESSAGE_BYTES_MAX))).await
     }
 
     /// Like [`Self::ask`], for any service of the peer port.
@@ -94,10 +91,7 @@ impl PeerInsight {
 
 #[tonic::async_trait]
 impl Insight for PeerInsight {
-    async fn steps(
-        &self,
-        request: Request<StepsRequest>,
-    ) -> Result<Response<StepsResponse>, Status> {
+    async fn steps(&self, request: Request<StepsRequest>) -> Result<Response<StepsResponse>, Status> {
         let message = request.into_inner();
         let steps = self.0.steps(&message.env, &Grid::requested(&message));
         Ok(Response::new(StepsResponse { steps }))
@@ -117,17 +111,11 @@ impl Insight for PeerInsight {
         request: Request<CalledFunctionsRequest>,
     ) -> Result<Response<CalledFunctionsResponse>, Status> {
         let message = request.get_ref();
-        let functions = self
-            .0
-            .functions
-            .of(&message.env, message.since_ms, now_ms());
+        let functions = self.0.functions.of(&message.env, message.since_ms, now_ms());
         Ok(Response::new(CalledFunctionsResponse { functions }))
     }
 
-    async fn noticed(
-        &self,
-        _: Request<NoticedRequest>,
-    ) -> Result<Response<NoticedResponse>, Status> {
+    async fn noticed(&self, _: Request<NoticedRequest>) -> Result<Response<NoticedResponse>, Status> {
         let events = self.0.events();
         let answer = EventsResponse { events }.encode_to_vec().into();
         Ok(Response::new(NoticedResponse { answer }))

@@ -18,8 +18,7 @@ use yunbase_proto::{AdvisedQuery, SuggestedIndex};
 use yunbase_protocol::proto::SlowQuery;
 
 use crate::limits::{
-    FORM_BYTES_MAX, QUERIES_MAX, QUERY_LIFE_MS, REQUEST_ID_BYTES_MAX, SLOW_QUERY, WASTE_FACTOR,
-    WASTED_MIN,
+    FORM_BYTES_MAX, QUERIES_MAX, QUERY_LIFE_MS, REQUEST_ID_BYTES_MAX, SLOW_QUERY, WASTE_FACTOR, WASTED_MIN,
 };
 use crate::{InsightPeers, Recorder, form};
 
@@ -70,12 +69,7 @@ impl<'a> QueryParts<'a> {
             }
             _ => return None,
         };
-        Some(Self {
-            operation,
-            collection: op.collection()?,
-            by,
-            sort,
-        })
+        Some(Self { operation, collection: op.collection()?, by, sort })
     }
 
     /// `None` unless the write searches for its documents.
@@ -119,10 +113,7 @@ pub fn cause_of_write(plan: &WritePlan) -> String {
 
 /// Whether a query is the node's own, which an app cannot tune. Restores and drills work in hidden areas.
 pub(crate) fn is_internal(env: &str, collection: &str, request_id: &str) -> bool {
-    env == CLUSTER_ENV
-        || manage::owner_of(env).is_some()
-        || is_system(collection)
-        || request_id == BACKUP_REQUEST_ID
+    env == CLUSTER_ENV || manage::owner_of(env).is_some() || is_system(collection) || request_id == BACKUP_REQUEST_ID
 }
 
 /// The queries of one form.
@@ -136,10 +127,7 @@ struct Entry {
 
 impl From<SlowQuery> for Entry {
     fn from(query: SlowQuery) -> Self {
-        Self {
-            query,
-            suggested_indexes: Vec::new(),
-        }
+        Self { query, suggested_indexes: Vec::new() }
     }
 }
 
@@ -173,13 +161,7 @@ impl CostlyQueries {
 
     /// Like [`Self::read`], with the advisor's findings.
     #[doc(hidden)]
-    pub fn read_advised(
-        &self,
-        ran: &Ran<'_>,
-        op: &Op,
-        outcome: &Result<OpReply, Error>,
-        findings: &[Finding],
-    ) {
+    pub fn read_advised(&self, ran: &Ran<'_>, op: &Op, outcome: &Result<OpReply, Error>, findings: &[Finding]) {
         if let Some(parts) = QueryParts::by(op) {
             self.note(ran, &parts, outcome.as_ref().map_or(0, found), findings);
         }
@@ -192,13 +174,7 @@ impl CostlyQueries {
 
     /// Like [`Self::write`], with the advisor's findings.
     #[doc(hidden)]
-    pub fn write_advised(
-        &self,
-        ran: &Ran<'_>,
-        plan: &WritePlan,
-        changed: u64,
-        findings: &[Finding],
-    ) {
+    pub fn write_advised(&self, ran: &Ran<'_>, plan: &WritePlan, changed: u64, findings: &[Finding]) {
         if let Some(parts) = QueryParts::of_write(plan) {
             self.note(ran, &parts, changed, findings);
         }
@@ -207,20 +183,17 @@ impl CostlyQueries {
     fn note(&self, ran: &Ran<'_>, parts: &QueryParts<'_>, returned: u64, findings: &[Finding]) {
         let examined = ran.examined.keys.max(ran.examined.documents);
         // Aggregations normally reduce many documents to a few.
-        let is_wasteful = parts.operation != "aggregate"
-            && examined >= WASTED_MIN
-            && examined / WASTE_FACTOR >= returned.max(1);
+        let is_wasteful =
+            parts.operation != "aggregate" && examined >= WASTED_MIN && examined / WASTE_FACTOR >= returned.max(1);
         let lacks_index = findings.iter().any(|finding| {
-            matches!(finding.advice, Advice::Create(_))
-                && (finding.wasted >= WASTED_MIN || finding.is_cut_off)
+            matches!(finding.advice, Advice::Create(_)) && (finding.wasted >= WASTED_MIN || finding.is_cut_off)
         });
         let is_costly = ran.took >= SLOW_QUERY || is_wasteful || lacks_index;
         if !is_costly || is_internal(ran.env, parts.collection, ran.request_id) {
             return;
         }
         let index = ran.examined.index;
-        let index =
-            index.and_then(|index| ran.database.index_name(ran.env, parts.collection, index));
+        let index = index.and_then(|index| ran.database.index_name(ran.env, parts.collection, index));
         let took_us = u64::try_from(ran.took.as_micros()).unwrap_or(u64::MAX);
         let query = SlowQuery {
             env: ran.env.to_owned(),
@@ -237,10 +210,7 @@ impl CostlyQueries {
             last_request_id: bounded(ran.request_id, REQUEST_ID_BYTES_MAX),
             sort: parts.sort.map(form::of_sort).unwrap_or_default(),
         };
-        let entry = Entry {
-            query,
-            suggested_indexes: suggestions(findings),
-        };
+        let entry = Entry { query, suggested_indexes: suggestions(findings) };
         let mut queries = self.0.lock();
         add(&mut queries, entry);
         if queries.len() > QUERIES_MAX {
@@ -276,10 +246,7 @@ fn suggestions(findings: &[Finding]) -> Vec<SuggestedIndex> {
             continue;
         };
         for fields in indexes {
-            let index = SuggestedIndex {
-                collection: finding.collection.to_string(),
-                keys: form::of_index(fields),
-            };
+            let index = SuggestedIndex { collection: finding.collection.to_string(), keys: form::of_index(fields) };
             if index.keys.len() <= FORM_BYTES_MAX && !suggested.contains(&index) {
                 suggested.push(index);
             }
@@ -319,10 +286,7 @@ fn add(queries: &mut Vec<Entry>, entry: Entry) {
             && known.sort == query.sort
             && known.env == query.env
     };
-    let Some(same) = queries
-        .iter_mut()
-        .find(|one| is_same(&one.query, &entry.query))
-    else {
+    let Some(same) = queries.iter_mut().find(|one| is_same(&one.query, &entry.query)) else {
         queries.push(entry);
         return;
     };
@@ -359,14 +323,15 @@ pub async fn of_cluster(
         let env = env.to_owned();
         async move { peer.costly_queries(CostlyQueriesRequest { env }).await }
     });
-    let entries = (responses.await.into_iter())
+    let entries = responses
+        .await
+        .into_iter()
         .filter_map(|(_, response)| Report::decode(response.answer).ok())
         .chain([recorder.queries.report(env, now_ms)])
         .flat_map(Report::into_entries);
-    let advised = merge(entries, limit).into_iter().map(|entry| AdvisedQuery {
-        query: Some(entry.query),
-        suggested_indexes: entry.suggested_indexes,
-    });
+    let advised = merge(entries, limit)
+        .into_iter()
+        .map(|entry| AdvisedQuery { query: Some(entry.query), suggested_indexes: entry.suggested_indexes });
     advised.collect()
 }
 

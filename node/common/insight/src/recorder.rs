@@ -53,10 +53,7 @@ struct Histories {
 impl Recorder {
     /// An empty recorder for node `node`.
     pub fn new(node: u64) -> Self {
-        let kept = Histories {
-            whole: History::new(TIERS),
-            environments: HashMap::new(),
-        };
+        let kept = Histories { whole: History::new(TIERS), environments: HashMap::new() };
         Self {
             node,
             meters: Meters::default(),
@@ -113,11 +110,7 @@ impl Recorder {
 
     /// Remembers an event that this node has noticed.
     pub fn notice(&self, event: ClusterEvent) {
-        self.events.add(ClusterEvent {
-            node: self.node,
-            detail: bounded(&event.detail, DETAIL_BYTES_MAX),
-            ..event
-        });
+        self.events.add(ClusterEvent { node: self.node, detail: bounded(&event.detail, DETAIL_BYTES_MAX), ..event });
     }
 
     /// Records the free space on the database's disk.
@@ -132,14 +125,12 @@ impl Recorder {
 
     /// Starts tracking new environments and drops deleted ones.
     pub fn follow(&self, map: &ClusterMap) {
-        self.queries
-            .retain(|env| map.environments.contains_key(env));
+        self.queries.retain(|env| map.environments.contains_key(env));
         self.traces.follow(map);
         self.waste.follow(map);
         let environments = measured(map);
         let mut kept = self.kept.lock();
-        kept.environments
-            .retain(|env, _| environments.contains(env));
+        kept.environments.retain(|env, _| environments.contains(env));
         self.meters.measure(environments);
     }
 
@@ -167,9 +158,7 @@ impl Recorder {
             "" => Some(&kept.whole),
             env => kept.environments.get(env),
         };
-        history
-            .map(|history| grid.read(history))
-            .unwrap_or_default()
+        history.map(|history| grid.read(history)).unwrap_or_default()
     }
 
     /// This node's recent events.
@@ -191,9 +180,7 @@ mod tests {
     fn map(environments: &[&str]) -> ClusterMap {
         let environments = environments.iter();
         ClusterMap {
-            environments: environments
-                .map(|env| ((*env).to_owned(), GroupId(1)))
-                .collect(),
+            environments: environments.map(|env| ((*env).to_owned(), GroupId(1))).collect(),
             ..ClusterMap::default()
         }
     }
@@ -202,24 +189,15 @@ mod tests {
     fn the_whole_has_what_its_environments_have_and_the_rest() {
         let recorder = Recorder::new(3);
         recorder.follow(&map(&["a", "b"]));
-        let count = |collection: &str| Op::Count {
-            collection: collection.to_owned(),
-            filter: bson::RawDocumentBuf::new(),
-        };
+        let count =
+            |collection: &str| Op::Count { collection: collection.to_owned(), filter: bson::RawDocumentBuf::new() };
         recorder.operation_began("a", &count("c"));
         recorder.operation_began("b", &count("c"));
         recorder.operation_began("b", &count("_sys.users"));
         recorder.operation_began("", &count("c"));
-        let levels = Levels {
-            watches: 4,
-            ..Levels::default()
-        };
+        let levels = Levels { watches: 4, ..Levels::default() };
         recorder.keep(BEGIN_MS, BEGIN_MS + 5_010, levels);
-        let grid = Grid {
-            first_ms: BEGIN_MS,
-            step_ms: 5_000,
-            count: 2,
-        };
+        let grid = Grid { first_ms: BEGIN_MS, step_ms: 5_000, count: 2 };
         let whole = recorder.steps("", &grid);
         assert_eq!((whole[0].reads, whole[0].covered_ms), (3, 5_010));
         assert_eq!(whole[0].levels, Some(levels));

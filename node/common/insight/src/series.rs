@@ -45,25 +45,15 @@ impl Grid {
         let since_ms = since_ms.clamp(oldest_ms, until_ms - finest_ms);
         let kept_ms = covering_tier(TIERS, now_ms - since_ms).step_ms;
         let shortest_ms = (until_ms - since_ms) / i64::from(points);
-        let step_ms =
-            kept_ms * (shortest_ms / kept_ms + i64::from(shortest_ms % kept_ms > 0)).max(1);
+        let step_ms = kept_ms * (shortest_ms / kept_ms + i64::from(shortest_ms % kept_ms > 0)).max(1);
         let end = until_ms.div_euclid(step_ms) + i64::from(until_ms.rem_euclid(step_ms) > 0);
         let first = since_ms.div_euclid(step_ms).max(end - i64::from(points));
-        Self {
-            first_ms: first * step_ms,
-            step_ms,
-            count: usize::try_from(end - first).unwrap_or(0),
-        }
+        Self { first_ms: first * step_ms, step_ms, count: usize::try_from(end - first).unwrap_or(0) }
     }
 
     /// The peer request for this grid.
     pub fn request(&self, env: &str) -> StepsRequest {
-        StepsRequest {
-            env: env.to_owned(),
-            first_ms: self.first_ms,
-            step_ms: self.step_ms,
-            count: self.count as u32,
-        }
+        StepsRequest { env: env.to_owned(), first_ms: self.first_ms, step_ms: self.step_ms, count: self.count as u32 }
     }
 
     /// The grid of a peer's request, clamped to the limits.
@@ -106,40 +96,20 @@ const OF_REQUESTS: [(&str, Value); 11] = [
     ("errors", |nodes| rate(nodes, |node| node.errors)),
     ("reads", |nodes| rate(nodes, |node| node.reads)),
     ("writes", |nodes| rate(nodes, |node| node.writes)),
-    ("latency_p50", |nodes| {
-        quantile(nodes, 0.5, |node| &node.request_times)
-    }),
-    ("latency_p99", |nodes| {
-        quantile(nodes, 0.99, |node| &node.request_times)
-    }),
-    ("function_calls", |nodes| {
-        rate(nodes, |node| node.function_calls)
-    }),
-    ("function_errors", |nodes| {
-        rate(nodes, |node| node.function_errors)
-    }),
-    ("function_cold_starts", |nodes| {
-        rate(nodes, |node| node.function_cold_starts)
-    }),
-    ("function_p50", |nodes| {
-        quantile(nodes, 0.5, |node| &node.function_times)
-    }),
-    ("function_p99", |nodes| {
-        quantile(nodes, 0.99, |node| &node.function_times)
-    }),
+    ("latency_p50", |nodes| quantile(nodes, 0.5, |node| &node.request_times)),
+    ("latency_p99", |nodes| quantile(nodes, 0.99, |node| &node.request_times)),
+    ("function_calls", |nodes| rate(nodes, |node| node.function_calls)),
+    ("function_errors", |nodes| rate(nodes, |node| node.function_errors)),
+    ("function_cold_starts", |nodes| rate(nodes, |node| node.function_cold_starts)),
+    ("function_p50", |nodes| quantile(nodes, 0.5, |node| &node.function_times)),
+    ("function_p99", |nodes| quantile(nodes, 0.99, |node| &node.function_times)),
 ];
 
 /// The series reported for nodes.
 const OF_NODES: [(&str, Value); 4] = [
-    ("watches", |nodes| {
-        level(nodes, |node| node.watches, u64::saturating_add)
-    }),
-    ("resident_bytes", |nodes| {
-        level(nodes, |node| node.resident_bytes, u64::saturating_add)
-    }),
-    ("disk_free_bytes", |nodes| {
-        level(nodes, |node| node.disk_free_bytes, u64::saturating_add)
-    }),
+    ("watches", |nodes| level(nodes, |node| node.watches, u64::saturating_add)),
+    ("resident_bytes", |nodes| level(nodes, |node| node.resident_bytes, u64::saturating_add)),
+    ("disk_free_bytes", |nodes| level(nodes, |node| node.disk_free_bytes, u64::saturating_add)),
     // A sum of follower lags would be meaningless.
     ("lag", |nodes| level(nodes, |node| node.lag, u64::max)),
 ];
@@ -149,9 +119,7 @@ fn rate(nodes: &[&Figures], count: fn(&Figures) -> u64) -> f64 {
     if nodes.is_empty() {
         return f64::NAN;
     }
-    let rates = nodes
-        .iter()
-        .map(|node| count(node) as f64 * 1_000.0 / node.covered_ms as f64);
+    let rates = nodes.iter().map(|node| count(node) as f64 * 1_000.0 / node.covered_ms as f64);
     rates.sum()
 }
 
@@ -176,9 +144,7 @@ pub fn series(
     by_node: bool,
     of_environment: bool,
 ) -> proto::SeriesResponse {
-    let kinds = OF_REQUESTS
-        .iter()
-        .chain(OF_NODES.iter().filter(|_| !of_environment));
+    let kinds = OF_REQUESTS.iter().chain(OF_NODES.iter().filter(|_| !of_environment));
     let known = |node: u64, at: usize| {
         let steps = nodes.get(&node)?;
         steps.get(at).filter(|figures| figures.covered_ms > 0)
@@ -189,25 +155,13 @@ pub fn series(
             let figures = nodes.keys().filter_map(|node| known(*node, at));
             value(&figures.collect::<Vec<_>>())
         });
-        series.push(proto::Series {
-            name: (*name).to_owned(),
-            node: 0,
-            values: together.collect(),
-        });
+        series.push(proto::Series { name: (*name).to_owned(), node: 0, values: together.collect() });
         for node in nodes.keys().filter(|_| by_node) {
             let alone = (0..grid.count).map(|at| value(known(*node, at).as_slice()));
-            series.push(proto::Series {
-                name: (*name).to_owned(),
-                node: *node,
-                values: alone.collect(),
-            });
+            series.push(proto::Series { name: (*name).to_owned(), node: *node, values: alone.collect() });
         }
     }
-    proto::SeriesResponse {
-        first_ms: grid.first_ms + grid.step_ms,
-        step_ms: grid.step_ms,
-        series,
-    }
+    proto::SeriesResponse { first_ms: grid.first_ms + grid.step_ms, step_ms: grid.step_ms, series }
 }
 
 #[cfg(test)]
@@ -221,11 +175,7 @@ mod tests {
     const MINUTE_MS: i64 = 60_000;
 
     fn series_request(back_ms: i64, points_max: u32) -> proto::SeriesRequest {
-        proto::SeriesRequest {
-            since_ms: NOW_MS - back_ms,
-            points_max,
-            ..proto::SeriesRequest::default()
-        }
+        proto::SeriesRequest { since_ms: NOW_MS - back_ms, points_max, ..proto::SeriesRequest::default() }
     }
 
     #[test]
@@ -257,18 +207,9 @@ mod tests {
 
     #[test]
     fn questions_that_make_no_sense_have_short_answers() {
-        for (since_ms, until_ms) in [
-            (i64::MAX, 0),
-            (i64::MIN, i64::MIN),
-            (NOW_MS, NOW_MS - MINUTE_MS),
-            (0, i64::MAX),
-        ] {
-            let request = proto::SeriesRequest {
-                since_ms,
-                until_ms,
-                points_max: u32::MAX,
-                ..proto::SeriesRequest::default()
-            };
+        for (since_ms, until_ms) in [(i64::MAX, 0), (i64::MIN, i64::MIN), (NOW_MS, NOW_MS - MINUTE_MS), (0, i64::MAX)] {
+            let request =
+                proto::SeriesRequest { since_ms, until_ms, points_max: u32::MAX, ..proto::SeriesRequest::default() };
             let grid = Grid::of(&request, NOW_MS);
             assert!((1..=POINTS_MAX as usize).contains(&grid.count), "{grid:?}");
         }
@@ -285,11 +226,7 @@ mod tests {
             });
         }
         for step_ms in [5_000, 30_000, 120_000, 360_000] {
-            let grid = Grid {
-                first_ms: begin_ms - begin_ms % step_ms,
-                step_ms,
-                count: 3,
-            };
+            let grid = Grid { first_ms: begin_ms - begin_ms % step_ms, step_ms, count: 3 };
             for step in &grid.read(&history)[1..] {
                 assert_eq!(step.covered_ms as i64, step_ms);
                 assert_eq!(step.reads as i64, step_ms / 500);
@@ -305,11 +242,7 @@ mod tests {
         Figures {
             covered_ms,
             request_times,
-            levels: Some(Levels {
-                watches,
-                lag,
-                ..Levels::default()
-            }),
+            levels: Some(Levels { watches, lag, ..Levels::default() }),
             ..Figures::default()
         }
     }
@@ -322,26 +255,16 @@ mod tests {
 
     #[test]
     fn rates_are_added_and_percentiles_are_those_of_all() {
-        let grid = Grid {
-            first_ms: 10_000,
-            step_ms: 5_000,
-            count: 3,
-        };
+        let grid = Grid { first_ms: 10_000, step_ms: 5_000, count: 3 };
         let quick = [1; 98];
         let nodes = BTreeMap::from([
             // Started in the middle of the first step.
-            (
-                1,
-                vec![figures(2_500, &quick, 3, 7), figures(5_000, &[], 1, 0)],
-            ),
+            (1, vec![figures(2_500, &quick, 3, 7), figures(5_000, &[], 1, 0)]),
             (2, vec![figures(5_000, &[900, 900], 4, 2)]),
         ]);
         let answer = series(grid, &nodes, true, false);
         assert_eq!((answer.first_ms, answer.step_ms), (15_000, 5_000));
-        assert_eq!(
-            answer.series.len(),
-            3 * (OF_REQUESTS.len() + OF_NODES.len())
-        );
+        assert_eq!(answer.series.len(), 3 * (OF_REQUESTS.len() + OF_NODES.len()));
         let requests = values(&answer, "requests", 0);
         assert!((requests[0] - (98.0 / 2.5 + 0.4)).abs() < 1e-9);
         assert!(requests[1] == 0.0 && requests[2].is_nan(), "{requests:?}");

@@ -21,14 +21,7 @@ use self::proto::disks_server::{Disks, DisksServer};
 use self::proto::{ReportRequest, ReportResponse};
 use crate::{InsightPeers, Recorder};
 
-#[allow(
-    unreachable_pub,
-    unused_qualifications,
-    missing_docs,
-    clippy::all,
-    clippy::pedantic,
-    reason = "generated code"
-)]
+#[allow(unreachable_pub, unused_qualifications, missing_docs, clippy::all, clippy::pedantic, reason = "generated code")]
 mod proto {
     tonic::include_proto!("yunbase.peer.space.v1");
 }
@@ -69,10 +62,7 @@ impl Calls {
     }
 
     fn note(&mut self, bytes: u64, now: Instant) {
-        if self
-            .recent_bytes(now)
-            .is_some_and(|last| last.abs_diff(bytes) > IDLE_BYTES_MAX)
-        {
+        if self.recent_bytes(now).is_some_and(|last| last.abs_diff(bytes) > IDLE_BYTES_MAX) {
             self.busy_until = Some(now + CALLS_LIFE);
         }
         (self.bytes, self.expires_at) = (bytes, Some(now + CALLS_LIFE));
@@ -84,9 +74,7 @@ impl Calls {
 pub fn call_bytes(nodes: &[NodeSpace]) -> u64 {
     let kinds = [Kind::Functions.name(), Kind::Database.name()];
     let sent = nodes.iter().flat_map(|node| &node.sent);
-    sent.filter(|sent| kinds.contains(&sent.kind.as_str()))
-        .map(|sent| sent.bytes)
-        .sum()
+    sent.filter(|sent| kinds.contains(&sent.kind.as_str())).map(|sent| sent.bytes).sum()
 }
 
 /// The free space on a node's data disk.
@@ -100,11 +88,7 @@ pub struct Room {
 
 impl Room {
     fn new(node: u64, free_bytes: u64, reserve_bytes: u64) -> Self {
-        Self {
-            node,
-            free_bytes,
-            kept_bytes: reserve_bytes.saturating_add(reserve_bytes / 4),
-        }
+        Self { node, free_bytes, kept_bytes: reserve_bytes.saturating_add(reserve_bytes / 4) }
     }
 
     /// The room that a node has reported.
@@ -149,7 +133,7 @@ impl Room {
 }
 
 fn buffered(imported_bytes: u64) -> u64 {
-    (imported_bytes.saturating_mul(IMPORT_FACTOR)).min(BUFFERED_BYTES_MAX)
+    imported_bytes.saturating_mul(IMPORT_FACTOR).min(BUFFERED_BYTES_MAX)
 }
 
 #[doc(hidden)]
@@ -185,10 +169,7 @@ impl Recorder {
         if let Some(disk) = space.disks.first_mut() {
             disk.free_bytes = self.disk_free_bytes();
         }
-        let sent = Kind::ALL.map(|kind| BytesOfKind {
-            kind: kind.name().to_owned(),
-            bytes: kind.sent(),
-        });
+        let sent = Kind::ALL.map(|kind| BytesOfKind { kind: kind.name().to_owned(), bytes: kind.sent() });
         space.sent = sent.into();
         space
     }
@@ -197,11 +178,8 @@ impl Recorder {
 /// The reports of this node and of the others that respond, by node. A release without the service counts as silent.
 pub async fn of_cluster(recorder: &Recorder, peers: &InsightPeers) -> Vec<NodeSpace> {
     let calls = &recorder.space.calls;
-    let request = ReportRequest {
-        call_bytes: calls.lock().recent_bytes(Instant::now()).unwrap_or(0),
-    };
-    let responses =
-        peers.ask_by(|channel| async move { DisksClient::new(channel).report(request).await });
+    let request = ReportRequest { call_bytes: calls.lock().recent_bytes(Instant::now()).unwrap_or(0) };
+    let responses = peers.ask_by(|channel| async move { DisksClient::new(channel).report(request).await });
     let responses: Vec<(u64, ReportResponse)> = responses.await;
     let mut nodes = vec![recorder.space()];
     for (_, response) in responses {
@@ -214,20 +192,14 @@ pub async fn of_cluster(recorder: &Recorder, peers: &InsightPeers) -> Vec<NodeSp
 
 /// Adds the peer service to `routes`, for the members of `map`.
 pub fn serve_peers(routes: Routes, recorder: Arc<Recorder>, map: SharedMap) -> Routes {
-    routes.add_service(DisksServer::with_interceptor(
-        PeerService(recorder),
-        PeerAuth::new(map),
-    ))
+    routes.add_service(DisksServer::with_interceptor(PeerService(recorder), PeerAuth::new(map)))
 }
 
 struct PeerService(Arc<Recorder>);
 
 #[tonic::async_trait]
 impl Disks for PeerService {
-    async fn report(
-        &self,
-        request: Request<ReportRequest>,
-    ) -> Result<Response<ReportResponse>, Status> {
+    async fn report(&self, request: Request<ReportRequest>) -> Result<Response<ReportResponse>, Status> {
         let bytes = request.get_ref().call_bytes;
         if bytes > 0 {
             self.0.space.calls.lock().note(bytes, Instant::now());
@@ -244,14 +216,9 @@ mod tests {
     #[test]
     fn only_a_change_between_recent_samples_counts_as_calls() {
         let (mut calls, start) = (Calls::default(), Instant::now());
-        for (second, bytes, is_busy) in [
-            (0, 5, false),
-            (1, 22, false),
-            (2, 600, true),
-            (11, 600, true),
-            (12, 600, false),
-            (60, 900, false),
-        ] {
+        for (second, bytes, is_busy) in
+            [(0, 5, false), (1, 22, false), (2, 600, true), (11, 600, true), (12, 600, false), (60, 900, false)]
+        {
             let now = start + Duration::from_secs(second);
             calls.note(bytes, now);
             assert_eq!(calls.busy_until > Some(now), is_busy, "{second}");
@@ -273,7 +240,8 @@ mod tests {
         let room = |free_mib: u64| Room::new(2, free_mib * MIB, 256 * MIB);
         assert!(room(420).check_import(25 * MIB).is_ok());
         let refused = room(419).check_import(25 * MIB).unwrap_err().message;
-        let expected = "the import needs about 100 MiB, but node 2 has 419 MiB of free disk space and must keep 320 MiB;";
+        let expected =
+            "the import needs about 100 MiB, but node 2 has 419 MiB of free disk space and must keep 320 MiB;";
         assert!(refused.starts_with(expected), "{refused}");
         assert!(room(576).check_running_import(1 << 40).is_ok());
         assert!(room(339).check_running_import(10 * MIB).is_err());

@@ -44,9 +44,7 @@ impl Times {
     /// Returns and resets the counts.
     pub(crate) fn take(&self) -> Vec<u64> {
         let taken = self.0.iter();
-        let mut counts: Vec<u64> = taken
-            .map(|bucket| bucket.swap(0, Ordering::Relaxed))
-            .collect();
+        let mut counts: Vec<u64> = taken.map(|bucket| bucket.swap(0, Ordering::Relaxed)).collect();
         let used = counts.iter().rposition(|count| *count > 0);
         counts.truncate(used.map_or(0, |last| last + 1));
         counts

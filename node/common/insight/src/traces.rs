@@ -28,9 +28,7 @@ use yunbase_proto::Trace;
 
 use self::notes::Book;
 pub use self::notes::{CALL, SERVER};
-pub use self::peers::{
-    Note, Notes, SpansRequest, forget_on_peers, of_peers, refusals_of_peers, serve_peers,
-};
+pub use self::peers::{Note, Notes, SpansRequest, forget_on_peers, of_peers, refusals_of_peers, serve_peers};
 pub use self::refusals::{CONDITION, CONNECT, PATH, SITE_PATH, THROWN, USER_INFO};
 use self::ring::Rings;
 use self::scans::Waiters;
@@ -53,11 +51,8 @@ const HOPS_MAX: usize = 24;
 /// Keeps a response within the size of a message between nodes, even if all its spans have payloads.
 const RESPONSE_BYTES_MAX: usize = 3 << 20;
 /// Failures that clients provoke and handle in their normal work.
-const ROUTINE: [ErrorCode; 3] = [
-    ErrorCode::AccessTokenExpired,
-    ErrorCode::DatabaseCollectionAlreadyExist,
-    ErrorCode::DatabaseTransactionConflict,
-];
+const ROUTINE: [ErrorCode; 3] =
+    [ErrorCode::AccessTokenExpired, ErrorCode::DatabaseCollectionAlreadyExist, ErrorCode::DatabaseTransactionConflict];
 
 /// The spans of one node.
 pub struct Traces {
@@ -92,18 +87,15 @@ impl Traces {
 
     /// Whether `env` has spans. Check this before building one.
     pub fn is_on(&self, env: &str) -> bool {
-        (self.settings.get()).is_none_or(|(map, _)| map.allows(env, names::TRACES))
+        self.settings.get().is_none_or(|(map, _)| map.allows(env, names::TRACES))
     }
 
     /// Whether the spans of `env` hold the events and results of functions.
     pub fn keeps_payloads(&self, env: &str) -> bool {
         self.settings.get().is_some_and(|(map, is_development)| {
             let policy = map.policy(env);
-            let policy =
-                policy.filter(|policy| policy.overrides().contains_key(names::TRACE_PAYLOADS));
-            policy.map_or(*is_development, |policy| {
-                policy.allows(names::TRACE_PAYLOADS)
-            })
+            let policy = policy.filter(|policy| policy.overrides().contains_key(names::TRACE_PAYLOADS));
+            policy.map_or(*is_development, |policy| policy.allows(names::TRACE_PAYLOADS))
         })
     }
 
@@ -166,9 +158,7 @@ impl Traces {
             calls.extend(next.into_iter().filter(|id| !id.is_empty()));
         }
         for rings in [&self.failures, &self.others] {
-            rings
-                .lock()
-                .remove(env, |span| is_own(span) || calls.contains(&span.parent_id));
+            rings.lock().remove(env, |span| is_own(span) || calls.contains(&span.parent_id));
         }
     }
 
@@ -223,11 +213,7 @@ fn has_failed(span: &Span) -> bool {
 
 /// Sorts the spans that a trace must not lose before the others.
 pub fn importance(span: &Span) -> (bool, bool, i64) {
-    (
-        span.action != FUNCTION,
-        span.code.is_empty(),
-        span.started_at_ms,
-    )
+    (span.action != FUNCTION, span.code.is_empty(), span.started_at_ms)
 }
 
 /// The ids by which a span is found.
@@ -269,11 +255,8 @@ pub fn payload(json: &[u8]) -> String {
 
 /// A span that says only who called.
 pub fn span_of(caller: &Caller) -> Span {
-    let named = |kind: &str, name: &str| Span {
-        caller_kind: kind.to_owned(),
-        caller: name.to_owned(),
-        ..Span::default()
-    };
+    let named =
+        |kind: &str, name: &str| Span { caller_kind: kind.to_owned(), caller: name.to_owned(), ..Span::default() };
     match caller {
         Caller::System => named("system", ""),
         Caller::User(user) if user.is_visitor() => named("visitor", ""),

@@ -160,9 +160,7 @@ impl Waste {
 
     fn add_at(&self, origin: &Origin<'_>, findings: &[Finding], now: Instant) {
         for finding in findings {
-            if finding.documents < DOCUMENTS_MIN
-                || is_internal(origin.env, &finding.collection, origin.request_id)
-            {
+            if finding.documents < DOCUMENTS_MIN || is_internal(origin.env, &finding.collection, origin.request_id) {
                 continue;
             }
             match &finding.advice {
@@ -207,22 +205,16 @@ impl Waste {
                 other.requesters.user() == user && other.env == origin.env
             });
         }
-        evict(&mut entries, ENTRIES_MAX, now, |other| {
-            other.requesters.user().is_some() == user.is_some()
-        });
-        entries.push(Entry {
-            demand,
-            documents: finding.documents,
-            wasted,
-            scanned_at: now,
-        });
+        evict(&mut entries, ENTRIES_MAX, now, |other| other.requesters.user().is_some() == user.is_some());
+        entries.push(Entry { demand, documents: finding.documents, wasted, scanned_at: now });
     }
 
     /// The indexes whose waste exceeds this node's share of a build. The app's come first, and then the longer ones, which can
     /// make their prefixes unnecessary.
     pub fn demands(&self, nodes: usize) -> Vec<Demand> {
         let entries = self.entries.lock();
-        let mut demands: Vec<Demand> = (entries.iter())
+        let mut demands: Vec<Demand> = entries
+            .iter()
             .filter(|entry| entry.builds_at(entry.scanned_at) * nodes as f64 > 1.0)
             .map(|entry| entry.demand.clone())
             .collect();
@@ -268,14 +260,9 @@ impl Waste {
     }
 
     /// Records who ran a query, if it read a tracked index. Only then is `requester` called.
-    pub fn add_use(
-        &self,
-        ran: &Ran<'_>,
-        collection: &str,
-        requester: impl FnOnce() -> Option<u64>,
-    ) {
+    pub fn add_use(&self, ran: &Ran<'_>, collection: &str, requester: impl FnOnce() -> Option<u64>) {
         if let Some(index) = ran.examined.index
-            && (self.user_indexes.load().iter()).any(|one| one.is_in(ran.env, collection))
+            && self.user_indexes.load().iter().any(|one| one.is_in(ran.env, collection))
             && !is_internal(ran.env, collection, ran.request_id)
             && let Some(name) = ran.database.index_name(ran.env, collection, index)
         {
@@ -283,13 +270,7 @@ impl Waste {
         }
     }
 
-    fn add_requester(
-        &self,
-        env: &str,
-        collection: &str,
-        name: &str,
-        requester: impl FnOnce() -> Option<u64>,
-    ) {
+    fn add_requester(&self, env: &str, collection: &str, name: &str, requester: impl FnOnce() -> Option<u64>) {
         let tracked = self.user_indexes.load();
         let mut tracked = tracked.iter();
         if let Some(index) = tracked.find(|one| one.is_in(env, collection) && one.name == name) {
@@ -301,7 +282,7 @@ impl Waste {
     /// Whether a tracked index has turned out to be the app's.
     pub fn is_needed_by_app(&self, index: &Status) -> bool {
         let tracked = self.user_indexes.load();
-        (tracked.iter()).any(|one| one.is(index) && *one.requesters.lock() == Requesters::App)
+        tracked.iter().any(|one| one.is(index) && *one.requesters.lock() == Requesters::App)
     }
 
     /// Forgets the environments that were deleted, replaced or moved.
@@ -314,26 +295,20 @@ impl Waste {
         let earlier = std::mem::replace(&mut *identities, current.collect());
         self.entries.lock().retain(|entry| {
             let env = &entry.demand.env;
-            (identities.get(env)).is_some_and(|now| earlier.get(env).is_none_or(|then| then == now))
+            identities.get(env).is_some_and(|now| earlier.get(env).is_none_or(|then| then == now))
         });
     }
 }
 
 fn take(entries: &mut Vec<Entry>, demand: &Demand) -> Option<Entry> {
-    let is_same =
-        |entry: &Entry| (entry.demand).is_about(&demand.env, demand.collection_id, &demand.subject);
+    let is_same = |entry: &Entry| entry.demand.is_about(&demand.env, demand.collection_id, &demand.subject);
     let at = entries.iter().position(is_same)?;
     Some(entries.swap_remove(at))
 }
 
 /// Makes room for one entry in a share of the ledger. The environment with the most entries loses its least wasteful one.
-fn evict(
-    entries: &mut Vec<Entry>,
-    limit: usize,
-    now: Instant,
-    is_in_share: impl Fn(&Demand) -> bool,
-) {
-    let share = || (entries.iter().enumerate()).filter(|(_, entry)| is_in_share(&entry.demand));
+fn evict(entries: &mut Vec<Entry>, limit: usize, now: Instant, is_in_share: impl Fn(&Demand) -> bool) {
+    let share = || entries.iter().enumerate().filter(|(_, entry)| is_in_share(&entry.demand));
     if share().count() < limit {
         return;
     }

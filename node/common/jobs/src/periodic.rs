@@ -30,14 +30,7 @@ pub struct Every {
 
 /// Pauses for `interval` before each pass, until `stop` is set. A pass that has begun is completed.
 pub fn every(interval: Duration, stop: watch::Receiver<bool>) -> Every {
-    Every {
-        interval,
-        pause: interval,
-        stop,
-        cancels: false,
-        last_error: Arc::default(),
-        warn_at: None,
-    }
+    Every { interval, pause: interval, stop, cancels: false, last_error: Arc::default(), warn_at: None }
 }
 
 impl Every {
@@ -91,9 +84,7 @@ impl Every {
             self.warn_at = None;
             return;
         }
-        let job = CURRENT
-            .try_with(|job| job.lock().attach(&self.last_error))
-            .ok();
+        let job = CURRENT.try_with(|job| job.lock().attach(&self.last_error)).ok();
         let now = Instant::now();
         let warns = now >= *self.warn_at.get_or_insert(now + LASTING);
         if warns {

@@ -100,8 +100,7 @@ impl Record {
     /// Shows `error` in the status until its loop ends. Returns the name of the job.
     pub(crate) fn attach(&mut self, error: &Arc<LastError>) -> &'static str {
         let error = Arc::downgrade(error);
-        self.loops
-            .retain(|other| other.strong_count() > 0 && !other.ptr_eq(&error));
+        self.loops.retain(|other| other.strong_count() > 0 && !other.ptr_eq(&error));
         self.loops.push(error);
         self.name
     }

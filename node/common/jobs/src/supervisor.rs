@@ -102,24 +102,14 @@ impl Supervisor {
         record
     }
 
-    fn spawn_restarting(
-        &self,
-        name: &'static str,
-        is_finite: bool,
-        mut start: Box<dyn FnMut() -> Run + Send>,
-    ) {
+    fn spawn_restarting(&self, name: &'static str, is_finite: bool, mut start: Box<dyn FnMut() -> Run + Send>) {
         let (this, record) = (self.clone(), self.register(name, false));
         let mut stopping = self.0.stopping.clone();
         let job = CURRENT.scope(record.clone(), async move {
             while let Err(reason) = this.attempt(name, is_finite, &mut start).await {
                 let pause = record.lock().fail();
                 let pause_s = pause.as_secs();
-                tracing::error!(
-                    job = name,
-                    reason,
-                    pause_s,
-                    "background job failed; restarting"
-                );
+                tracing::error!(job = name, reason, pause_s, "background job failed; restarting");
                 tokio::select! {
                     () = tokio::time::sleep(pause) => record.lock().enter(State::Running),
                     _ = stopping.wait_for(|stopping| *stopping) => break,
@@ -131,12 +121,7 @@ impl Supervisor {
     }
 
     /// Runs a job once. The error says how it failed.
-    async fn attempt(
-        &self,
-        name: &str,
-        is_finite: bool,
-        start: impl FnOnce() -> Run,
-    ) -> Result<(), String> {
+    async fn attempt(&self, name: &str, is_finite: bool, start: impl FnOnce() -> Run) -> Result<(), String> {
         let run = async {
             assert!(self.0.faulty.as_deref() != Some(name), "injected fault");
             start().await;
@@ -149,9 +134,7 @@ impl Supervisor {
     }
 
     fn is_node_ending(&self) -> bool {
-        let Shared {
-            stopping, failure, ..
-        } = &*self.0;
+        let Shared { stopping, failure, .. } = &*self.0;
         let is_dropped = stopping.has_changed().is_err();
         is_dropped || *stopping.borrow() || failure.borrow().is_some()
     }

@@ -22,8 +22,7 @@ async fn pass(seconds: u64) {
 
 fn states(jobs: &Supervisor) -> Vec<(State, u64, bool)> {
     let all = jobs.statuses().into_iter();
-    all.map(|job| (job.state, job.failures, job.is_failing))
-        .collect()
+    all.map(|job| (job.state, job.failures, job.is_failing)).collect()
 }
 
 #[tokio::test(start_paused = true)]
@@ -69,16 +68,10 @@ async fn returning_is_a_failure_unless_the_job_is_finite_or_the_node_stops() {
     jobs.adopt_critical("c", tokio::spawn(pass(5)));
     pass(0).await;
     let finished = (State::Finished, 0, false);
-    assert_eq!(
-        states(&jobs)[..2],
-        [(State::Restarting, 1, false), finished]
-    );
+    assert_eq!(states(&jobs)[..2], [(State::Restarting, 1, false), finished]);
     stop.send_replace(true);
     pass(10).await;
-    assert_eq!(
-        states(&jobs),
-        [(State::Finished, 1, false), finished, finished]
-    );
+    assert_eq!(states(&jobs), [(State::Finished, 1, false), finished, finished]);
     assert_eq!(*jobs.failure().borrow(), None);
 }
 
@@ -136,21 +129,13 @@ async fn a_failed_pass_is_shown_at_once_and_logged_if_it_lasts() {
         let (first, second, outcome) = (schedule(), schedule(), outcome.clone());
         Box::pin(async move {
             // The successes of one loop do not hide the error of another.
-            tokio::join!(
-                first.run(|| async { outcome.borrow().clone() }),
-                second.run(|| async { None })
-            );
+            tokio::join!(first.run(|| async { outcome.borrow().clone() }), second.run(|| async { None }));
         })
     });
     let warning = " WARN yunbase_jobs::periodic: passes of a background job keep failing job=\"purge\" error=\"b\"\n";
-    for (message, seconds, warnings) in [
-        (Some("a"), 20, 0),
-        (None, 1, 0),
-        (Some("b"), 20, 0),
-        (Some("b"), 60, 1),
-        (Some("b"), 20, 2),
-        (None, 100, 2),
-    ] {
+    for (message, seconds, warnings) in
+        [(Some("a"), 20, 0), (None, 1, 0), (Some("b"), 20, 0), (Some("b"), 60, 1), (Some("b"), 20, 2), (None, 100, 2)]
+    {
         error.send_replace(message.map(str::to_owned));
         pass(seconds).await;
         assert_eq!(jobs.statuses()[0].last_error.as_deref(), message);

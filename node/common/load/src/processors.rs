@@ -11,8 +11,7 @@ const TICKS_PER_SECOND: f64 = 100.0;
 
 /// The cores that this process may use.
 pub fn cores() -> usize {
-    static CORES: LazyLock<usize> =
-        LazyLock::new(|| std::thread::available_parallelism().map_or(1, usize::from));
+    static CORES: LazyLock<usize> = LazyLock::new(|| std::thread::available_parallelism().map_or(1, usize::from));
     *CORES
 }
 
@@ -31,9 +30,7 @@ impl Processors {
         if cfg!(not(target_os = "linux")) {
             return None;
         }
-        self.measure(Instant::now(), || {
-            std::fs::read_to_string("/proc/stat").ok()
-        })
+        self.measure(Instant::now(), || std::fs::read_to_string("/proc/stat").ok())
     }
 
     fn measure(&mut self, now: Instant, read: impl FnOnce() -> Option<String>) -> Option<f64> {
@@ -53,11 +50,7 @@ impl Processors {
 /// The sum of `idle` and `iowait` in the line of all processors.
 fn idle_ticks(stat: &str) -> Option<u64> {
     let fields = stat.strip_prefix("cpu ")?.split_whitespace();
-    fields
-        .skip(3)
-        .take(2)
-        .map(|ticks| ticks.parse::<u64>().ok())
-        .sum()
+    fields.skip(3).take(2).map(|ticks| ticks.parse::<u64>().ok()).sum()
 }
 
 #[cfg(test)]

@@ -113,7 +113,7 @@ impl Shares {
         let now_ms = (now - self.started).as_millis() as u64;
         let previous = self.latest.swap(hash, Relaxed);
         if previous != hash && previous != 0 {
-            (self.contended_until_ms).store(now_ms + CONTENTION_MS, Relaxed);
+            self.contended_until_ms.store(now_ms + CONTENTION_MS, Relaxed);
         }
         if now_ms >= self.contended_until_ms.load(Relaxed) {
             return Share(None);
@@ -122,18 +122,13 @@ impl Shares {
         let period = now - state.adjusted;
         if period >= ADJUST_EVERY {
             let idle = state.processors.idle_cores();
-            let is_saturated =
-                idle.is_some_and(|idle| idle < SATURATED_IDLE_FRACTION * cores() as f64);
+            let is_saturated = idle.is_some_and(|idle| idle < SATURATED_IDLE_FRACTION * cores() as f64);
             state.adjusted = now;
             state.adjust(period, is_saturated);
         }
         let environment = match state.environments.get(env) {
             Some(known) => known.clone(),
-            None => state
-                .environments
-                .entry(env.to_owned())
-                .or_default()
-                .clone(),
+            None => state.environments.entry(env.to_owned()).or_default().clone(),
         };
         Share(Some((environment, work)))
     }
@@ -149,9 +144,8 @@ fn turns_max() -> u32 {
 
 impl State {
     fn adjust(&mut self, period: Duration, is_saturated: bool) {
-        self.environments.retain(|_, environment| {
-            Arc::strong_count(environment) > 1 || environment.in_turn_ns.load(Relaxed) > 0
-        });
+        self.environments
+            .retain(|_, environment| Arc::strong_count(environment) > 1 || environment.in_turn_ns.load(Relaxed) > 0);
         let steady_ns = nanoseconds(period.mul_f64(STEADY_FRACTION));
         let mut fair_ns = u64::MAX;
         let mut used = Vec::with_capacity(self.environments.len());
@@ -172,7 +166,7 @@ impl State {
                 true => turns + 1,
                 false => turns + turns / 4 + 1,
             };
-            (environment.turns).store(turns.clamp(turns_min(), turns_max()), Relaxed);
+            environment.turns.store(turns.clamp(turns_min(), turns_max()), Relaxed);
         }
     }
 }
@@ -193,10 +187,7 @@ impl Default for Environment {
 impl Environment {
     /// Never `None`, because the semaphores are never closed.
     async fn turn(&self, work: Work) -> Option<SemaphorePermit<'_>> {
-        let (queue, permits) = (
-            &self.queues[work as usize],
-            PERMITS / self.turns.load(Relaxed),
-        );
+        let (queue, permits) = (&self.queues[work as usize], PERMITS / self.turns.load(Relaxed));
         if let Ok(turn) = queue.try_acquire_many(permits) {
             return Some(turn);
         }
@@ -206,11 +197,7 @@ impl Environment {
     }
 
     /// Polls `operation` until it ends or has used `slice` of CPU time.
-    fn metered<F: Future + Unpin>(
-        &self,
-        mut operation: F,
-        slice: Duration,
-    ) -> impl Future<Output = Option<F::Output>> {
+    fn metered<F: Future + Unpin>(&self, mut operation: F, slice: Duration) -> impl Future<Output = Option<F::Output>> {
         let mut used = Duration::ZERO;
         poll_fn(move |context| {
             let began = std::time::Instant::now();
@@ -228,11 +215,7 @@ impl Environment {
 
 impl Share {
     /// Runs an operation when it has a turn. The time that it takes to poll counts as its CPU time.
-    pub async fn run<F: Future>(
-        &self,
-        deadline: std::time::Instant,
-        operation: F,
-    ) -> Result<F::Output, Late> {
+    pub async fn run<F: Future>(&self, deadline: std::time::Instant, operation: F) -> Result<F::Output, Late> {
         let mut operation = pin!(operation);
         let Some((environment, work)) = &self.0 else {
             return Ok(operation.await);
@@ -245,10 +228,9 @@ impl Share {
         };
         loop {
             let began = Instant::now();
-            let outcome =
-                timeout(TURN_MAX, environment.metered(&mut operation, Duration::MAX)).await;
+            let outcome = timeout(TURN_MAX, environment.metered(&mut operation, Duration::MAX)).await;
             drop(turn);
-            (environment.in_turn_ns).fetch_add(nanoseconds(began.elapsed()).max(1), Relaxed);
+            environment.in_turn_ns.fetch_add(nanoseconds(began.elapsed()).max(1), Relaxed);
             let outcome = match outcome {
                 Ok(outcome) => outcome,
                 Err(_) => environment.metered(&mut operation, slice).await,
@@ -257,10 +239,7 @@ impl Share {
                 return Ok(outcome);
             }
             // It has begun and may hold resources, so it does not wait for long.
-            turn = timeout(TURN_MAX, environment.turn(*work))
-                .await
-                .ok()
-                .flatten();
+            turn = timeout(TURN_MAX, environment.turn(*work)).await.ok().flatten();
         }
     }
 

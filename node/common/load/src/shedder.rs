@@ -83,18 +83,14 @@ impl Shedder {
 
     /// Whether it has been unused for so long that it can be forgotten.
     pub fn is_idle(&self, now: Instant) -> bool {
-        (self.updated).is_none_or(|updated| now >= updated + OVERLOAD_ENDS_AFTER)
+        self.updated.is_none_or(|updated| now >= updated + OVERLOAD_ENDS_AFTER)
     }
 }
 
 impl Forecast {
     /// For a request that may wait `allowed_s` seconds in an overload.
     pub fn new(allowed_s: f64) -> Self {
-        Self {
-            allowed_s,
-            wait_s: 0.0,
-            is_overloaded: false,
-        }
+        Self { allowed_s, wait_s: 0.0, is_overloaded: false }
     }
 
     /// Adds a queue that has `waiting` requests.

@@ -11,9 +11,5 @@ const BYTES_MIN: usize = 64 << 10;
 /// Does `work` on so many bytes.
 pub fn aside<T>(bytes: usize, work: impl FnOnce() -> T) -> T {
     let has_other_threads = || Handle::current().runtime_flavor() == RuntimeFlavor::MultiThread;
-    if bytes >= BYTES_MIN && has_other_threads() {
-        tokio::task::block_in_place(work)
-    } else {
-        work()
-    }
+    if bytes >= BYTES_MIN && has_other_threads() { tokio::task::block_in_place(work) } else { work() }
 }

@@ -30,41 +30,20 @@ pub struct HeldBody {
 }
 
 /// Reads a body of at most `body_bytes_max`, charging each arriving piece to `memory`.
-pub async fn read(
-    body: Body,
-    limits: &Limits,
-    memory: &Arc<Semaphore>,
-) -> Result<HeldBody, Failure> {
-    match tokio::time::timeout(
-        limits.body_read_timeout,
-        read_unhurried(body, limits, memory),
-    )
-    .await
-    {
+pub async fn read(body: Body, limits: &Limits, memory: &Arc<Semaphore>) -> Result<HeldBody, Failure> {
+    match tokio::time::timeout(limits.body_read_timeout, read_unhurried(body, limits, memory)).await {
         Ok(outcome) => outcome,
         Err(_) => Err(too_slow(limits.body_read_timeout)),
     }
 }
 
-async fn read_unhurried(
-    mut body: Body,
-    limits: &Limits,
-    memory: &Arc<Semaphore>,
-) -> Result<HeldBody, Failure> {
-    let mut held = HeldBody {
-        bytes: Vec::new(),
-        _share: None,
-    };
+async fn read_unhurried(mut body: Body, limits: &Limits, memory: &Arc<Semaphore>) -> Result<HeldBody, Failure> {
+    let mut held = HeldBody { bytes: Vec::new(), _share: None };
     let mut received = 0_usize;
     let mut refusal = None;
     while let Some(frame) = body.frame().await {
-        let frame = frame.map_err(|_| {
-            Failure::new(
-                ErrorCode::InvalidParam,
-                "the request body is incomplete",
-                Retry::Safe,
-            )
-        })?;
+        let frame =
+            frame.map_err(|_| Failure::new(ErrorCode::InvalidParam, "the request body is incomplete", Retry::Safe))?;
         let Ok(data) = frame.into_data() else {
             continue;
         };
@@ -79,39 +58,18 @@ async fn read_unhurried(
     refusal.map_or(Ok(held), Err)
 }
 
-fn hold(
-    held: &mut HeldBody,
-    data: &[u8],
-    limits: &Limits,
-    memory: &Arc<Semaphore>,
-) -> Result<(), Failure> {
+fn hold(held: &mut HeldBody, data: &[u8], limits: &Limits, memory: &Arc<Semaphore>) -> Result<(), Failure> {
     if held.bytes.len() + data.len() > limits.body_bytes_max {
-        let message = format!(
-            "the body is larger than {} bytes: send fewer or smaller documents",
-            limits.body_bytes_max
-        );
-        *held = HeldBody {
-            bytes: Vec::new(),
-            _share: None,
-        };
-        return Err(Failure::new(
-            ErrorCode::ExceedRequestSizeLimit,
-            message,
-            Retry::Never,
-        ));
+        let message =
+            format!("the body is larger than {} bytes: send fewer or smaller documents", limits.body_bytes_max);
+        *held = HeldBody { bytes: Vec::new(), _share: None };
+        return Err(Failure::new(ErrorCode::ExceedRequestSizeLimit, message, Retry::Never));
     }
     let permits = u32::try_from(data.len()).unwrap_or(u32::MAX);
     let Ok(share) = Arc::clone(memory).try_acquire_many_owned(permits) else {
-        *held = HeldBody {
-            bytes: Vec::new(),
-            _share: None,
-        };
+        *held = HeldBody { bytes: Vec::new(), _share: None };
         let message = "too many request bodies are being buffered; retry later";
-        return Err(Failure::new(
-            ErrorCode::ExceedConcurrentRequestLimit,
-            message,
-            Retry::Safe,
-        ));
+        return Err(Failure::new(ErrorCode::ExceedConcurrentRequestLimit, message, Retry::Safe));
     };
     match &mut held._share {
         Some(own) => own.merge(share),
@@ -135,31 +93,19 @@ pub struct Members<'a> {
 impl<'a> Members<'a> {
     /// Opens the object in `bytes` one level deep.
     pub fn parse(bytes: &'a [u8], limits: &Limits) -> Result<Self, Failure> {
-        let text = std::str::from_utf8(bytes).map_err(|error| {
-            invalid(format!(
-                "the body is not UTF-8 at byte {}",
-                error.valid_up_to()
-            ))
-        })?;
+        let text = std::str::from_utf8(bytes)
+            .map_err(|error| invalid(format!("the body is not UTF-8 at byte {}", error.valid_up_to())))?;
         check_depth(text, limits.json_depth_max).map_err(|error| invalid(error.to_string()))?;
         let mut json = serde_json::Deserializer::from_str(text);
         let entries = json
-            .deserialize_map(MembersVisitor {
-                members_max: limits.body_members_max,
-            })
+            .deserialize_map(MembersVisitor { members_max: limits.body_members_max })
             .and_then(|entries| json.end().map(|()| entries))
             .map_err(|error| invalid(format!("the body must be one JSON object: {error}")))?;
-        let mut names: Vec<String> = entries
-            .iter()
-            .map(|(name, _)| name.to_lowercase())
-            .collect();
+        let mut names: Vec<String> = entries.iter().map(|(name, _)| name.to_lowercase()).collect();
         names.sort_unstable();
         // Two members of one name could let the signature cover one and the action read the other.
         if let Some(pair) = names.windows(2).find(|pair| pair[0] == pair[1]) {
-            return Err(invalid(format!(
-                "the body contains the member `{}` twice",
-                pair[0]
-            )));
+            return Err(invalid(format!("the body contains the member `{}` twice", pair[0])));
         }
         Ok(Self { entries })
     }
@@ -171,10 +117,7 @@ impl<'a> Members<'a> {
 
     /// The raw JSON text of a member.
     pub fn raw(&self, name: &str) -> Option<&'a str> {
-        self.entries
-            .iter()
-            .find(|(own, _)| own == name)
-            .map(|(_, raw)| *raw)
+        self.entries.iter().find(|(own, _)| own == name).map(|(_, raw)| *raw)
     }
 
     /// All members in the order sent.
@@ -195,9 +138,7 @@ pub fn string_of(raw: &str) -> Option<Cow<'_, str>> {
     }
     match raw.get(1..raw.len().saturating_sub(1)) {
         Some(inner) if !inner.contains('\\') => Some(Cow::Borrowed(inner)),
-        _ => serde_json::from_str::<String>(&well_formed(raw))
-            .ok()
-            .map(Cow::Owned),
+        _ => serde_json::from_str::<String>(&well_formed(raw)).ok().map(Cow::Owned),
     }
 }
 
@@ -216,10 +157,7 @@ impl<'de> Visitor<'de> for MembersVisitor {
         let mut entries = Vec::with_capacity(16);
         while let Some(name) = map.next_key::<Name<'de>>()? {
             if entries.len() >= self.members_max {
-                return Err(A::Error::custom(format!(
-                    "it has more than {} members",
-                    self.members_max
-                )));
+                return Err(A::Error::custom(format!("it has more than {} members", self.members_max)));
             }
             let raw: &'de RawValue = map.next_value()?;
             entries.push((name.0, raw.get()));

@@ -27,12 +27,7 @@ pub struct BodyTimer {
 impl BodyTimer {
     /// Starts timing a body.
     pub fn start(idle: Duration, total: Duration) -> Self {
-        Self {
-            idle,
-            deadline: Instant::now() + total,
-            sleep: None,
-            is_waiting: false,
-        }
+        Self { idle, deadline: Instant::now() + total, sleep: None, is_waiting: false }
     }
 
     /// Records that a piece has arrived. Fails if the time for the whole body is over.
@@ -47,18 +42,10 @@ impl BodyTimer {
     /// Waits for either timeout. Call it whenever the body has no piece ready.
     pub fn poll_expired(&mut self, cx: &mut Context<'_>) -> Poll<Expired> {
         let end = self.deadline.min(Instant::now() + self.idle);
-        let sleep = self
-            .sleep
-            .get_or_insert_with(|| Box::pin(tokio::time::sleep_until(end)));
+        let sleep = self.sleep.get_or_insert_with(|| Box::pin(tokio::time::sleep_until(end)));
         if !std::mem::replace(&mut self.is_waiting, true) {
             sleep.as_mut().reset(end);
         }
-        sleep.as_mut().poll(cx).map(|()| {
-            if Instant::now() >= self.deadline {
-                Expired::Total
-            } else {
-                Expired::Idle
-            }
-        })
+        sleep.as_mut().poll(cx).map(|()| if Instant::now() >= self.deadline { Expired::Total } else { Expired::Idle })
     }
 }

@@ -27,17 +27,9 @@ impl TrustedProxies {
         let network = |text: &String| {
             IpNet::from_str(text)
                 .or_else(|_| IpAddr::from_str(text).map(IpNet::from))
-                .map_err(|_| {
-                    format!(
-                        "`{text}` is not an IP address or network such as 10.0.0.1 or 10.0.0.0/24"
-                    )
-                })
+                .map_err(|_| format!("`{text}` is not an IP address or network such as 10.0.0.1 or 10.0.0.0/24"))
         };
-        texts
-            .iter()
-            .map(network)
-            .collect::<Result<Vec<_>, _>>()
-            .map(|networks| Self(networks.into()))
+        texts.iter().map(network).collect::<Result<Vec<_>, _>>().map(|networks| Self(networks.into()))
     }
 
     /// Whether `address` is one of the proxies.
@@ -52,11 +44,8 @@ impl TrustedProxies {
             return ClientAddress(client);
         }
         let values = headers.get_all("x-forwarded-for");
-        let mut hops: Vec<&str> = values
-            .iter()
-            .filter_map(|value| value.to_str().ok())
-            .flat_map(|value| value.split(','))
-            .collect();
+        let mut hops: Vec<&str> =
+            values.iter().filter_map(|value| value.to_str().ok()).flat_map(|value| value.split(',')).collect();
         for _ in 0..HOPS_MAX {
             let Some(hop) = hops.pop().and_then(|hop| address_of(hop.trim())) else {
                 break;

@@ -23,15 +23,8 @@ const BYTES_MIN: u64 = 1024;
 /// How long the head of a response waits for the first bytes of its body.
 const FIRST_BYTES_WAIT: Duration = Duration::from_millis(100);
 /// Headers of a response that carries a credential, or that describe the bytes as the handler has produced them.
-const EXCLUDING_HEADERS: [&str; 7] = [
-    "set-cookie",
-    "content-encoding",
-    "content-range",
-    "content-md5",
-    "content-digest",
-    "repr-digest",
-    "digest",
-];
+const EXCLUDING_HEADERS: [&str; 7] =
+    ["set-cookie", "content-encoding", "content-range", "content-md5", "content-digest", "repr-digest", "digest"];
 
 #[derive(Clone)]
 struct Allowed;
@@ -89,10 +82,7 @@ pub struct Gzip {
 impl Gzip {
     /// Reads the head of `request`.
     pub fn of(request: &Request) -> Self {
-        Self {
-            is_accepted: accepts_gzip(request.headers()),
-            is_head: request.method() == Method::HEAD,
-        }
+        Self { is_accepted: accepts_gzip(request.headers()), is_head: request.method() == Method::HEAD }
     }
 
     /// Compresses `response` if that is allowed.
@@ -114,8 +104,7 @@ impl Gzip {
         if self.is_head {
             describe_gzip(response.headers_mut());
             // The length is unknown. An empty body would be announced as one of 0 bytes.
-            return response
-                .map(|_| Body::from_stream(stream::empty::<Result<Bytes, axum::Error>>()));
+            return response.map(|_| Body::from_stream(stream::empty::<Result<Bytes, axum::Error>>()));
         }
         // Boxed, so that other requests do not carry this future.
         Box::pin(encode(response, length)).await
@@ -153,26 +142,19 @@ fn is_suitable(response: &Response, length: Option<u64>) -> bool {
     // A strong tag names exact bytes. Changing it would fail the `If-Match` of the client's next request.
     let has_strong_tag = head::text(headers, "etag").is_some_and(|tag| !tag.starts_with("W/"));
     // Other types without a length are used for streams, which some clients cannot decode as they arrive.
-    let is_document = || {
-        matches!(
-            essence(media_type).as_str(),
-            "application/json" | "text/html"
-        )
-    };
+    let is_document = || matches!(essence(media_type).as_str(), "application/json" | "text/html");
     length.map_or_else(is_document, |length| length >= BYTES_MIN)
         && is_compressible(media_type)
         && !has_no_body
         && !has_strong_tag
         && !forbids_transform(headers)
-        && !(EXCLUDING_HEADERS.iter()).any(|name| headers.contains_key(*name))
+        && !EXCLUDING_HEADERS.iter().any(|name| headers.contains_key(*name))
 }
 
 fn is_compressible(media_type: &str) -> bool {
     match essence(media_type).as_str() {
         "text/event-stream" => false,
-        "application/json" | "application/javascript" | "application/xml" | "application/wasm" => {
-            true
-        }
+        "application/json" | "application/javascript" | "application/xml" | "application/wasm" => true,
         other => other.starts_with("text/") || other.ends_with("+json") || other.ends_with("+xml"),
     }
 }
@@ -200,10 +182,7 @@ fn describe_gzip(headers: &mut HeaderMap) {
 }
 
 /// The members of a header that is a list.
-fn members<'a>(
-    headers: &'a HeaderMap,
-    name: &HeaderName,
-) -> impl Iterator<Item = &'a str> + use<'a> {
+fn members<'a>(headers: &'a HeaderMap, name: &HeaderName) -> impl Iterator<Item = &'a str> + use<'a> {
     let lines = headers.get_all(name).into_iter();
     let lines = lines.filter_map(|line| line.to_str().ok());
     lines.flat_map(|line| line.split(',')).map(str::trim)

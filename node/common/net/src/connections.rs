@@ -74,11 +74,7 @@ impl Connections {
         reserved: OwnedSemaphorePermit,
     ) -> Option<Counted> {
         let _slot = self.count(address, reserved)?;
-        Some(Counted {
-            stream,
-            meter: Arc::default(),
-            _slot,
-        })
+        Some(Counted { stream, meter: Arc::default(), _slot })
     }
 
     /// Counts a connection that is opened on behalf of `address`. `None` if either limit is reached.
@@ -86,11 +82,7 @@ impl Connections {
         self.count(address, self.free.clone().try_acquire_owned().ok()?)
     }
 
-    fn count(
-        self: &Arc<Self>,
-        address: Option<IpAddr>,
-        reserved: OwnedSemaphorePermit,
-    ) -> Option<Slot> {
+    fn count(self: &Arc<Self>, address: Option<IpAddr>, reserved: OwnedSemaphorePermit) -> Option<Slot> {
         let address = address.filter(|_| self.per_address_max > 0).map(network_of);
         if let Some(address) = address {
             let mut by_address = self.by_address.lock();
@@ -100,11 +92,7 @@ impl Connections {
             }
             *count += 1;
         }
-        Some(Slot {
-            connections: self.clone(),
-            address,
-            _reserved: reserved,
-        })
+        Some(Slot { connections: self.clone(), address, _reserved: reserved })
     }
 }
 
@@ -143,21 +131,13 @@ impl Drop for Slot {
 }
 
 impl AsyncRead for Counted {
-    fn poll_read(
-        mut self: Pin<&mut Self>,
-        cx: &mut Context<'_>,
-        into: &mut ReadBuf<'_>,
-    ) -> Poll<io::Result<()>> {
+    fn poll_read(mut self: Pin<&mut Self>, cx: &mut Context<'_>, into: &mut ReadBuf<'_>) -> Poll<io::Result<()>> {
         Pin::new(&mut self.stream).poll_read(cx, into)
     }
 }
 
 impl AsyncWrite for Counted {
-    fn poll_write(
-        mut self: Pin<&mut Self>,
-        cx: &mut Context<'_>,
-        bytes: &[u8],
-    ) -> Poll<io::Result<usize>> {
+    fn poll_write(mut self: Pin<&mut Self>, cx: &mut Context<'_>, bytes: &[u8]) -> Poll<io::Result<usize>> {
         let written = Pin::new(&mut self.stream).poll_write(cx, bytes);
         self.meter.wrote(written)
     }

@@ -19,10 +19,7 @@ const PREFLIGHT_LIFE: Duration = Duration::from_secs(7200);
 
 /// The layer for app endpoints. Allows pages from `origins` (all pages if it contains [`ANY`]) and the console of `members`.
 pub fn for_apps(origins: &[String], members: MemberOrigins) -> CorsLayer {
-    let origins: Vec<HeaderValue> = origins
-        .iter()
-        .filter_map(|origin| origin.parse().ok())
-        .collect();
+    let origins: Vec<HeaderValue> = origins.iter().filter_map(|origin| origin.parse().ok()).collect();
     let any = origins.iter().any(|origin| origin == ANY);
     layer(move |origin| any || origins.contains(origin) || members.contains(origin))
 }
@@ -58,14 +55,10 @@ fn layer(allows: impl Fn(&HeaderValue) -> bool + Clone + Send + Sync + 'static) 
 
 /// Whether `origin` has the form in which browsers name origins, such as `https://app.example.com`.
 pub fn is_origin(origin: &str) -> bool {
-    let rest = origin
-        .strip_prefix("https://")
-        .or_else(|| origin.strip_prefix("http://"));
+    let rest = origin.strip_prefix("https://").or_else(|| origin.strip_prefix("http://"));
     let plain = |host: &str| {
         !host.is_empty()
-            && host
-                .bytes()
-                .all(|byte| byte.is_ascii_graphic() && !matches!(byte, b'/' | b'*' | b'?' | b'#'))
+            && host.bytes().all(|byte| byte.is_ascii_graphic() && !matches!(byte, b'/' | b'*' | b'?' | b'#'))
     };
     origin == ANY || rest.is_some_and(plain)
 }
@@ -84,17 +77,11 @@ mod tests {
 
     async fn send(origins: &[&str], request: Request<Body>) -> (StatusCode, HeaderMap) {
         let origins: Vec<String> = origins.iter().map(|&origin| origin.to_owned()).collect();
-        send_to(
-            for_apps(&origins, MemberOrigins::of(&["10.0.0.1:7600"])),
-            request,
-        )
-        .await
+        send_to(for_apps(&origins, MemberOrigins::of(&["10.0.0.1:7600"])), request).await
     }
 
     async fn send_to(layer: CorsLayer, request: Request<Body>) -> (StatusCode, HeaderMap) {
-        let doors = Router::new()
-            .route("/web", post(|| async { "{}" }))
-            .layer(layer);
+        let doors = Router::new().route("/web", post(|| async { "{}" })).layer(layer);
         let response = doors.oneshot(request).await.unwrap();
         (response.status(), response.headers().clone())
     }
@@ -103,10 +90,7 @@ mod tests {
         Request::options(path)
             .header("origin", origin)
             .header("access-control-request-method", "PATCH")
-            .header(
-                "access-control-request-headers",
-                "authorization,x-seqid,x-new",
-            )
+            .header("access-control-request-headers", "authorization,x-seqid,x-new")
             .body(Body::empty())
             .unwrap()
     }
@@ -117,15 +101,9 @@ mod tests {
             let (status, headers) = send(&["*"], preflight(path, "https://a.example")).await;
             assert!(status.is_success(), "{path}: {status}");
             assert_eq!(headers["access-control-allow-origin"], "https://a.example");
-            assert_eq!(
-                headers["access-control-allow-headers"],
-                "authorization,x-seqid,x-new"
-            );
+            assert_eq!(headers["access-control-allow-headers"], "authorization,x-seqid,x-new");
             let methods = headers["access-control-allow-methods"].to_str().unwrap();
-            assert!(
-                methods.contains("PATCH") && methods.contains("DELETE"),
-                "{methods}"
-            );
+            assert!(methods.contains("PATCH") && methods.contains("DELETE"), "{methods}");
             assert!(!headers.contains_key("access-control-allow-credentials"));
         }
     }
@@ -175,14 +153,7 @@ mod tests {
         for good in ["*", "https://a.example", "http://localhost:5173"] {
             assert!(is_origin(good), "{good}");
         }
-        for bad in [
-            "",
-            "a.example",
-            "https://",
-            "https://a.example/",
-            "https://*.example",
-            "ftp://a",
-        ] {
+        for bad in ["", "a.example", "https://", "https://a.example/", "https://*.example", "ftp://a"] {
             assert!(!is_origin(bad), "{bad}");
         }
     }

@@ -11,9 +11,8 @@ use crate::inside::PublicHost;
 /// The id under which the request is answered: the client's own where it is fit, else a new one.
 pub fn request_id(parts: &Parts, bytes_max: usize) -> String {
     let named = |name| text(&parts.headers, name);
-    let offered = named("x-request-id")
-        .or_else(|| query_value(parts.uri.query(), "seqId"))
-        .or_else(|| named("x-seqid"));
+    let offered =
+        named("x-request-id").or_else(|| query_value(parts.uri.query(), "seqId")).or_else(|| named("x-seqid"));
     ids::adopt_request_id(offered, bytes_max)
 }
 
@@ -67,9 +66,7 @@ fn caller_origin(parts: &Parts) -> Option<(bool, &str)> {
     // Of several proxies the first speaks with the client.
     let outside = text(&parts.headers, "x-forwarded-proto").unwrap_or_default();
     let first = outside.split(',').next().unwrap_or_default().trim();
-    let secure = ["https", "wss"]
-        .iter()
-        .any(|scheme| first.eq_ignore_ascii_case(scheme));
+    let secure = ["https", "wss"].iter().any(|scheme| first.eq_ignore_ascii_case(scheme));
     Some((secure || parts.extensions.get::<Secure>().is_some(), host))
 }
 
@@ -80,25 +77,15 @@ pub fn text<'a>(headers: &'a HeaderMap, name: &str) -> Option<&'a str> {
 
 /// A parameter of a query as it stands there, not decoded; empty and absent are the same.
 pub fn query_value<'a>(query: Option<&'a str>, name: &str) -> Option<&'a str> {
-    query?
-        .split('&')
-        .find_map(|pair| pair.strip_prefix(name)?.strip_prefix('='))
-        .filter(|value| !value.is_empty())
+    query?.split('&').find_map(|pair| pair.strip_prefix(name)?.strip_prefix('=')).filter(|value| !value.is_empty())
 }
 
 /// Refuses headers that are too large.
 pub fn check_header_bytes(headers: &HeaderMap, bytes_max: usize) -> Result<(), Failure> {
-    let bytes: usize = headers
-        .iter()
-        .map(|(name, value)| name.as_str().len() + value.len())
-        .sum();
+    let bytes: usize = headers.iter().map(|(name, value)| name.as_str().len() + value.len()).sum();
     if bytes > bytes_max {
         let message = format!("the headers are larger than {bytes_max} bytes");
-        return Err(Failure::new(
-            ErrorCode::ExceedRequestSizeLimit,
-            message,
-            Retry::Never,
-        ));
+        return Err(Failure::new(ErrorCode::ExceedRequestSizeLimit, message, Retry::Never));
     }
     Ok(())
 }

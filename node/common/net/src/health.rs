@@ -48,10 +48,8 @@ pub fn metrics(health: Arc<dyn Health>, token: Option<&str>) -> Router {
     let expected = token.map(|token| format!("Bearer {token}"));
     let page = move |headers: HeaderMap| async move {
         let sent = text(&headers, "authorization").unwrap_or_default();
-        if expected.is_some_and(|expected| !bool::from(expected.as_bytes().ct_eq(sent.as_bytes())))
-        {
-            let message =
-                "/metrics requires the header `Authorization: Bearer` with the metrics_token\n";
+        if expected.is_some_and(|expected| !bool::from(expected.as_bytes().ct_eq(sent.as_bytes()))) {
+            let message = "/metrics requires the header `Authorization: Bearer` with the metrics_token\n";
             let challenge = [(header::WWW_AUTHENTICATE, "Bearer")];
             return (StatusCode::UNAUTHORIZED, challenge, message).into_response();
         }
@@ -67,9 +65,7 @@ pub fn metrics(health: Arc<dyn Health>, token: Option<&str>) -> Router {
 
 /// The header tells a client behind a balancer that its pending request may be on a node that will never answer.
 async fn alive(State(health): State<Arc<dyn Health>>) -> Response {
-    let silent = health
-        .has_silent_peer()
-        .then_some([("x-yunbase-silent", "1")]);
+    let silent = health.has_silent_peer().then_some([("x-yunbase-silent", "1")]);
     (silent, "ok\n").into_response()
 }
 
@@ -84,9 +80,8 @@ async fn ready(State(health): State<Arc<dyn Health>>) -> Response {
 /// its samples, and there are no `UNIT` and `EOF` lines.
 fn prometheus_text(open_metrics: &str) -> String {
     let counters = open_metrics.lines();
-    let counters: HashSet<&str> = counters
-        .filter_map(|line| line.strip_prefix("# TYPE ")?.strip_suffix(" counter"))
-        .collect();
+    let counters: HashSet<&str> =
+        counters.filter_map(|line| line.strip_prefix("# TYPE ")?.strip_suffix(" counter")).collect();
     let mut page = String::with_capacity(open_metrics.len());
     for line in open_metrics.lines() {
         match line.splitn(4, ' ').collect::<Vec<_>>()[..] {

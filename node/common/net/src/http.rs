@@ -75,8 +75,7 @@ impl<T: AsyncRead + AsyncWrite + Send + Unpin> Socket for T {}
 /// Terminates TLS.
 pub trait Tls: Send + Sync + 'static {
     /// Performs the handshake. `None` if the connection has served its purpose with that.
-    fn accept(&self, socket: Box<dyn Socket>)
-    -> BoxFuture<'_, io::Result<Option<Box<dyn Socket>>>>;
+    fn accept(&self, socket: Box<dyn Socket>) -> BoxFuture<'_, io::Result<Option<Box<dyn Socket>>>>;
 }
 
 /// The settings of one public port.
@@ -157,7 +156,7 @@ pub fn serve_port(
         }
         stopped(&mut stop).await;
         let drained = async { while serving.join_next().await.is_some() {} };
-        if (tokio::time::timeout(limits.drain_timeout, drained).await).is_err() {
+        if tokio::time::timeout(limits.drain_timeout, drained).await.is_err() {
             tracing::info!("some clients kept their connections open past the drain time");
         }
     })

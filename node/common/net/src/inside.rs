@@ -58,9 +58,9 @@ impl Inside {
     /// Starts serving the given routes.
     pub fn open(&self, doors: Router) {
         let doors = match self.fence_of.get().cloned() {
-            Some(fence_of) => middleware::around(doors, move |request, next| {
-                fenced::serve(fence_of.clone(), request, next)
-            }),
+            Some(fence_of) => {
+                middleware::around(doors, move |request, next| fenced::serve(fence_of.clone(), request, next))
+            }
             None => doors,
         };
         *self.doors.write() = Some(doors);
@@ -74,9 +74,7 @@ impl Inside {
 
 impl fmt::Debug for Inside {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.debug_struct("Inside")
-            .field("host", &self.host)
-            .finish_non_exhaustive()
+        f.debug_struct("Inside").field("host", &self.host).finish_non_exhaustive()
     }
 }
 
@@ -97,19 +95,8 @@ impl Gateway for Inside {
             let served = shared_barrier::backdated(action.since, routes.oneshot(request));
             let (Ok(response), reads) = served.await;
             // The whole body is in memory.
-            let body = move || {
-                Some(
-                    to_bytes(response.into_body(), usize::MAX)
-                        .now_or_never()?
-                        .ok()?
-                        .into(),
-                )
-            };
-            Reply {
-                body: Box::new(body),
-                is_read_only: reads.is_read_only,
-                is_local: reads.is_local,
-            }
+            let body = move || Some(to_bytes(response.into_body(), usize::MAX).now_or_never()?.ok()?.into());
+            Reply { body: Box::new(body), is_read_only: reads.is_read_only, is_local: reads.is_local }
         }))
     }
 

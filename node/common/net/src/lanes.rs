@@ -122,11 +122,7 @@ mod tests {
     async fn a_connection_takes_the_lane_that_it_names() {
         let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
         let address = listener.local_addr().unwrap();
-        let Lanes {
-            mut prompt,
-            mut bulk,
-            accept,
-        } = split(listener);
+        let Lanes { mut prompt, mut bulk, accept } = split(listener);
         let accepting = tokio::spawn(accept);
         for (first, is_bulk) in [(0x16, false), (BULK, true), (b'G', false)] {
             let mut client = TcpStream::connect(address).await.unwrap();

@@ -27,9 +27,7 @@ pub struct LargeRequests {
 impl LargeRequests {
     /// Prepares to run requests. The threads start with the first one.
     pub fn start() -> io::Result<Self> {
-        Ok(Self {
-            runtime: Mutex::new(None),
-        })
+        Ok(Self { runtime: Mutex::new(None) })
     }
 
     fn handle(&self) -> io::Result<Handle> {
@@ -51,21 +49,17 @@ impl LargeRequests {
         &self,
         request: impl Future<Output = T> + Send + 'static,
     ) -> Result<T, Failure> {
-        let handle = self.handle().map_err(|error| {
-            overloaded(&format!(
-                "failed to start the threads for large requests: {error}"
-            ))
-        })?;
+        let handle = self
+            .handle()
+            .map_err(|error| overloaded(&format!("failed to start the threads for large requests: {error}")))?;
         let mut only = JoinSet::new();
         only.spawn_on(request, &handle);
         match only.join_next().await {
             Some(Ok(outcome)) => Ok(outcome),
             Some(Err(error)) if error.is_panic() => resume_unwind(error.into_panic()),
-            _ => Err(Failure::new(
-                ErrorCode::SysErr,
-                "the node is shutting down; use another node",
-                Retry::SameSequence,
-            )),
+            _ => {
+                Err(Failure::new(ErrorCode::SysErr, "the node is shutting down; use another node", Retry::SameSequence))
+            }
         }
     }
 }

@@ -35,9 +35,7 @@ impl MemberOrigins {
 /// The origin of pages from an address with port. It stands in headers and pages as it is, so only plain addresses have one.
 fn origin_of(address: &str) -> Option<String> {
     let is_plain = |byte: u8| byte.is_ascii_alphanumeric() || b".-:[]".contains(&byte);
-    let is_everywhere = ["0.0.0.0:", "[::]:"]
-        .iter()
-        .any(|any| address.starts_with(any));
+    let is_everywhere = ["0.0.0.0:", "[::]:"].iter().any(|any| address.starts_with(any));
     if address.is_empty() || is_everywhere || !address.bytes().all(is_plain) {
         return None;
     }
@@ -80,11 +78,7 @@ mod tests {
     #[test]
     fn members_are_known_by_their_pages() {
         let members = MemberOrigins::of(&["127.0.0.1:7600", "Node-2.example:80", "[fd00::1]:7600"]);
-        let listed = [
-            "http://127.0.0.1:7600",
-            "http://node-2.example",
-            "http://[fd00::1]:7600",
-        ];
+        let listed = ["http://127.0.0.1:7600", "http://node-2.example", "http://[fd00::1]:7600"];
         assert_eq!(members.list(), listed);
         for (origin, expected) in [
             ("http://127.0.0.1:7600", true),

@@ -27,11 +27,7 @@ pub struct StreamLimits {
 
 impl Default for StreamLimits {
     fn default() -> Self {
-        Self {
-            in_flight_max: 1024,
-            frame_items_max: 256,
-            frame_bytes_max: 1 << 20,
-        }
+        Self { in_flight_max: 1024, frame_items_max: 256, frame_bytes_max: 1 << 20 }
     }
 }
 
@@ -120,25 +116,10 @@ mod tests {
     #[tokio::test]
     async fn every_request_is_answered_and_batches_respect_their_bounds() {
         let frames = futures::stream::iter([vec![1_u32, 2, 3], vec![4, 5], vec![]]);
-        let limits = StreamLimits {
-            in_flight_max: 2,
-            frame_items_max: 2,
-            frame_bytes_max: 1000,
-        };
-        let answered: Vec<Vec<u32>> = serve(
-            frames,
-            limits,
-            |_| 1,
-            std::future::pending(),
-            |item| async move { item * 10 },
-        )
-        .collect()
-        .await;
-        assert!(
-            answered
-                .iter()
-                .all(|frame| !frame.is_empty() && frame.len() <= 2)
-        );
+        let limits = StreamLimits { in_flight_max: 2, frame_items_max: 2, frame_bytes_max: 1000 };
+        let answered: Vec<Vec<u32>> =
+            serve(frames, limits, |_| 1, std::future::pending(), |item| async move { item * 10 }).collect().await;
+        assert!(answered.iter().all(|frame| !frame.is_empty() && frame.len() <= 2));
         let mut all: Vec<u32> = answered.into_iter().flatten().collect();
         all.sort_unstable();
         assert_eq!(all, [10, 20, 30, 40, 50]);
@@ -172,11 +153,7 @@ mod tests {
             sender.send(size).await.expect("room");
         }
         drop(sender);
-        let limits = StreamLimits {
-            in_flight_max: 8,
-            frame_items_max: 8,
-            frame_bytes_max: 1000,
-        };
+        let limits = StreamLimits { in_flight_max: 8, frame_items_max: 8, frame_bytes_max: 1000 };
         let frames: Vec<Vec<usize>> = batches(receiver, limits, |size| *size).collect().await;
         assert_eq!(frames, [vec![600, 600], vec![600]]);
     }

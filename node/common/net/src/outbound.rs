@@ -36,11 +36,7 @@ pub enum OutboundError {
 type Connector = BoxCloneSyncService<Uri, TokioIo<TcpStream>, BoxError>;
 
 /// Checks the address of the open socket, so that it does not matter how a name is written or resolved.
-async fn connect(
-    tcp: HttpConnector,
-    uri: Uri,
-    metadata: &'static [IpAddr],
-) -> Result<TokioIo<TcpStream>, BoxError> {
+async fn connect(tcp: HttpConnector, uri: Uri, metadata: &'static [IpAddr]) -> Result<TokioIo<TcpStream>, BoxError> {
     let socket = tcp.oneshot(uri).await?;
     let address = socket.inner().peer_addr()?.ip().to_canonical();
     if metadata.contains(&address) {
@@ -60,11 +56,11 @@ impl Outbound {
 
     fn refusing(metadata: &'static [IpAddr]) -> Result<Self, rustls::Error> {
         let client = ClientBuilder::new(public_client_config()?).idle_timeout(IDLE_TIMEOUT);
-        Ok(Self(client.build_with(|tcp| {
-            Connector::new(tower::service_fn(move |uri: Uri| {
-                connect(tcp.clone(), uri, metadata)
-            }))
-        })))
+        Ok(Self(
+            client.build_with(|tcp| {
+                Connector::new(tower::service_fn(move |uri: Uri| connect(tcp.clone(), uri, metadata)))
+            }),
+        ))
     }
 
     /// Returns the whole response, whatever its status.
@@ -81,8 +77,7 @@ impl Outbound {
         let user_agent = HeaderValue::from_static(USER_AGENT);
         request.headers_mut().insert(header::USER_AGENT, user_agent);
         let response = self.0.request(request.map(Full::new)).await;
-        let response =
-            response.map_err(|error| OutboundError::Unreachable(root_cause(&error).to_string()))?;
+        let response = response.map_err(|error| OutboundError::Unreachable(root_cause(&error).to_string()))?;
         let (head, body) = response.into_parts();
         let body = Limited::new(body, response_bytes_max).collect().await;
         let body = body.map_err(|_| OutboundError::Body)?;
@@ -125,19 +120,9 @@ mod tests {
         let service = axum::Router::new().fallback(async || "credentials");
         tokio::spawn(axum::serve(listener, service).into_future());
         for host in ["127.0.0.1", "2130706433"] {
-            let request = || {
-                Request::get(format!("http://{host}:{port}/"))
-                    .body(Bytes::new())
-                    .unwrap()
-            };
-            let refused = Outbound::refusing(&LOOPBACK)
-                .unwrap()
-                .send(request(), 100)
-                .await;
-            assert!(
-                format!("{refused:?}").contains("is a cloud metadata service"),
-                "{refused:?}"
-            );
+            let request = || Request::get(format!("http://{host}:{port}/")).body(Bytes::new()).unwrap();
+            let refused = Outbound::refusing(&LOOPBACK).unwrap().send(request(), 100).await;
+            assert!(format!("{refused:?}").contains("is a cloud metadata service"), "{refused:?}");
             let served = Outbound::new().unwrap().send(request(), 100).await;
             assert_eq!(served.unwrap().body(), "credentials");
         }

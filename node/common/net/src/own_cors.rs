@@ -42,9 +42,7 @@ pub fn with_default(routes: Router, cors: CorsLayer) -> Router {
         }
         let inner = service_fn(move |request| next.run(request).map(Ok::<_, Infallible>));
         let response = Box::pin(cors.layer(inner).oneshot(request));
-        response
-            .map(|Ok(response)| restore(response))
-            .right_future()
+        response.map(|Ok(response)| restore(response)).right_future()
     })
 }
 

@@ -32,9 +32,7 @@ impl PeerAuth {
     /// Lets the caller of one method of a service in that is not closed as a whole.
     #[allow(clippy::result_large_err)] // The error that tonic's services have.
     pub fn admit(&self, extensions: &tonic::Extensions) -> Result<(), Status> {
-        let certificates = extensions
-            .get::<TlsConnectInfo<TcpConnectInfo>>()
-            .and_then(TlsConnectInfo::peer_certs);
+        let certificates = extensions.get::<TlsConnectInfo<TcpConnectInfo>>().and_then(TlsConnectInfo::peer_certs);
         let node = certificates
             .iter()
             .flat_map(|certificates| certificates.iter())
@@ -47,9 +45,7 @@ impl PeerAuth {
     #[allow(clippy::result_large_err)] // As above.
     fn check(&self, node: NodeId) -> Result<(), Status> {
         match self.map.get().removed.contains(&node) {
-            true => Err(Status::permission_denied(format!(
-                "node {node} was removed from this cluster"
-            ))),
+            true => Err(Status::permission_denied(format!("node {node} was removed from this cluster"))),
             false => Ok(()),
         }
     }
@@ -74,11 +70,7 @@ pub struct PeerAddresses {
 impl PeerAddresses {
     /// Addresses of the nodes in `map`.
     pub fn new(certificates: NodeCertificates, cluster_id: String, map: SharedMap) -> Self {
-        Self {
-            certificates,
-            cluster_id,
-            map,
-        }
+        Self { certificates, cluster_id, map }
     }
 
     /// The endpoint of a node.
@@ -91,9 +83,7 @@ impl PeerAddresses {
             .or(fallback)
             .ok_or_else(|| format!("the address of node {node} is not known yet"))?;
         Endpoint::from_shared(format!("https://{address}"))
-            .and_then(|endpoint| {
-                endpoint.tls_config(self.certificates.client(&self.cluster_id, node))
-            })
+            .and_then(|endpoint| endpoint.tls_config(self.certificates.client(&self.cluster_id, node)))
             .map_err(|error| format!("{address}: {error}"))
     }
 }
@@ -107,15 +97,8 @@ pub struct PeerChannels {
 
 impl PeerChannels {
     /// Channels to `endpoints`. `connect` applies the caller's timeouts and must not block.
-    pub fn new(
-        endpoints: EndpointFactory,
-        connect: impl Fn(Endpoint) -> Channel + Send + Sync + 'static,
-    ) -> Self {
-        Self {
-            endpoints,
-            connect: Box::new(connect),
-            channels: Mutex::default(),
-        }
+    pub fn new(endpoints: EndpointFactory, connect: impl Fn(Endpoint) -> Channel + Send + Sync + 'static) -> Self {
+        Self { endpoints, connect: Box::new(connect), channels: Mutex::default() }
     }
 
     /// The channel to `node`. Fails if the node's address is unknown.
@@ -146,10 +129,7 @@ mod tests {
         let map = SharedMap::default();
         let door = PeerAuth::new(map.clone());
         assert!(door.check(3).is_ok());
-        map.set(ClusterMap {
-            removed: [3].into(),
-            ..ClusterMap::default()
-        });
+        map.set(ClusterMap { removed: [3].into(), ..ClusterMap::default() });
         let refused = door.check(3).expect_err("removed");
         assert_eq!(refused.code(), tonic::Code::PermissionDenied);
         assert!(door.check(4).is_ok());

@@ -39,10 +39,7 @@ impl PortMetrics {
     /// The counters of the port `name`.
     pub fn port(&self, name: &'static str) -> PortCounters {
         let port = ("port", name);
-        let responses = |class| {
-            self.responses
-                .get_or_create_owned(&[port, ("status", class)])
-        };
+        let responses = |class| self.responses.get_or_create_owned(&[port, ("status", class)]);
         PortCounters {
             responses: STATUS_CLASSES.map(responses),
             durations: self.durations.get_or_create_owned(&[port]),
@@ -62,8 +59,7 @@ impl PortMetrics {
         page.register("connections_refused", help, self.refused.clone());
         let sent = Family::<Labels<1>, Counter>::default();
         for kind in Kind::ALL {
-            sent.get_or_create(&[("kind", kind.name())])
-                .inc_by(kind.sent());
+            sent.get_or_create(&[("kind", kind.name())]).inc_by(kind.sent());
         }
         let help = "Bytes sent over the network, after compression";
         page.register_with_unit("sent", help, Unit::Bytes, sent);

@@ -59,26 +59,14 @@ impl Relay {
     pub fn new(map: SharedMap, endpoints: EndpointFactory) -> Arc<Self> {
         let channels = PeerChannels::new(endpoints, |endpoint| {
             let endpoint = endpoint.connect_timeout(CONNECT_TIMEOUT);
-            lanes::bulk_channel(
-                &endpoint
-                    .http2_keep_alive_interval(KEEPALIVE)
-                    .keep_alive_timeout(KEEPALIVE),
-            )
+            lanes::bulk_channel(&endpoint.http2_keep_alive_interval(KEEPALIVE).keep_alive_timeout(KEEPALIVE))
         });
-        Arc::new(Self {
-            map,
-            channels,
-            routes: OnceLock::new(),
-            turn: AtomicUsize::new(0),
-        })
+        Arc::new(Self { map, channels, routes: OnceLock::new(), turn: AtomicUsize::new(0) })
     }
 
     /// Adds the receiving end to the routes of the peer port. It admits only members.
     pub fn serve_peers(self: Arc<Self>, routes: Routes) -> Routes {
-        routes
-            .into_axum_router()
-            .route(PATH, any(receive).with_state(self))
-            .into()
+        routes.into_axum_router().route(PATH, any(receive).with_state(self)).into()
     }
 
     /// Serves the requests that other nodes relay with `routes`.
@@ -91,23 +79,15 @@ impl Relay {
         let path = request.uri().path();
         let verdicts = self.map.fitness().verdicts();
         let own = verdicts.nodes.get(&verdicts.own)?;
-        let needs_runtime = own.lacks_runtime
-            && !WITHOUT_HTTP_FUNCTIONS
-                .iter()
-                .any(|prefix| path.starts_with(prefix));
-        let mut peers = verdicts.nodes.iter().filter(|(_, one)| {
-            one.takes_relays && (own.is_withdrawn || (needs_runtime && !one.lacks_runtime))
-        });
-        let turn = self
-            .turn
-            .fetch_add(1, Ordering::Relaxed)
-            .checked_rem(peers.clone().count())?;
-        let must_stay = request.headers().contains_key(header::UPGRADE)
-            || request.extensions().get::<Relayed>().is_some();
-        peers
-            .nth(turn)
-            .map(|(node, _)| *node)
-            .filter(|_| !must_stay)
+        let needs_runtime = own.lacks_runtime && !WITHOUT_HTTP_FUNCTIONS.iter().any(|prefix| path.starts_with(prefix));
+        let mut peers = verdicts
+            .nodes
+            .iter()
+            .filter(|(_, one)| one.takes_relays && (own.is_withdrawn || (needs_runtime && !one.lacks_runtime)));
+        let turn = self.turn.fetch_add(1, Ordering::Relaxed).checked_rem(peers.clone().count())?;
+        let must_stay =
+            request.headers().contains_key(header::UPGRADE) || request.extensions().get::<Relayed>().is_some();
+        peers.nth(turn).map(|(node, _)| *node).filter(|_| !must_stay)
     }
 
     /// Relays `request` to `node`, and returns that node's response.
@@ -127,24 +107,13 @@ impl Relay {
         let response = unavailable(&format!(
             "the request was relayed to node {node}, which did not respond; it may have taken effect"
         ));
-        let broken = futures::stream::iter([Err::<Bytes, _>(io::Error::from(
-            io::ErrorKind::ConnectionAborted,
-        ))]);
-        response.map(|body| {
-            if ignores_status {
-                Body::from_stream(broken)
-            } else {
-                body
-            }
-        })
+        let broken = futures::stream::iter([Err::<Bytes, _>(io::Error::from(io::ErrorKind::ConnectionAborted))]);
+        response.map(|body| if ignores_status { Body::from_stream(broken) } else { body })
     }
 }
 
 async fn receive(State(relay): State<Arc<Relay>>, request: Request) -> Response {
-    if PeerAuth::new(relay.map.clone())
-        .admit(request.extensions())
-        .is_err()
-    {
+    if PeerAuth::new(relay.map.clone()).admit(request.extensions()).is_err() {
         return StatusCode::FORBIDDEN.into_response();
     }
     match (relay.routes.get(), unwrapped(request)) {
@@ -161,22 +130,9 @@ fn wrapped(request: Request) -> Option<Request> {
     }
     let builder = builder
         .header(URI, parts.uri.to_string())
-        .header(
-            ADDRESS,
-            parts.extensions.get::<ClientAddress>()?.0.to_string(),
-        )
-        .header(
-            SECURE,
-            parts.extensions.get::<Secure>().is_some().to_string(),
-        )
-        .header(
-            PROXIED,
-            parts
-                .extensions
-                .get::<FromTrustedProxy>()
-                .is_some()
-                .to_string(),
-        );
+        .header(ADDRESS, parts.extensions.get::<ClientAddress>()?.0.to_string())
+        .header(SECURE, parts.extensions.get::<Secure>().is_some().to_string())
+        .header(PROXIED, parts.extensions.get::<FromTrustedProxy>().is_some().to_string());
     builder.body(body).ok()
 }
 
@@ -243,13 +199,7 @@ mod tests {
             .extension(address)
             .extension(Secure);
         let request = request.body(Body::empty()).unwrap();
-        let head = |one: &Request| {
-            (
-                one.method().clone(),
-                one.uri().clone(),
-                one.headers().clone(),
-            )
-        };
+        let head = |one: &Request| (one.method().clone(), one.uri().clone(), one.headers().clone());
         let before = head(&request);
         let arrived = unwrapped(wrapped(request).unwrap()).unwrap();
         assert_eq!(head(&arrived), before);
@@ -263,11 +213,7 @@ mod tests {
     fn a_wrong_clock_alone_refuses_nothing() {
         use yunbase_base::fitness::{Fault, Verdicts};
 
-        for (fault, is_refused) in [
-            (Fault::Peers, true),
-            (Fault::Disk, true),
-            (Fault::Clock, false),
-        ] {
+        for (fault, is_refused) in [(Fault::Peers, true), (Fault::Disk, true), (Fault::Clock, false)] {
             let (fitness, mut verdicts) = (Fitness::default(), Verdicts::default());
             let own = verdicts.nodes.entry(0).or_default();
             (own.is_withdrawn, own.faults) = (true, [(fault, String::new())].into());

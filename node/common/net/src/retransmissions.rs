@@ -24,9 +24,7 @@ impl Retransmissions {
 
     async fn connect(self, address: Uri) -> io::Result<TokioIo<tokio::net::TcpStream>> {
         let authority = address.authority().ok_or(io::ErrorKind::InvalidInput)?;
-        let stream = tokio::net::TcpStream::connect(authority.as_str())
-            .await?
-            .into_std()?;
+        let stream = tokio::net::TcpStream::connect(authority.as_str()).await?.into_std()?;
         stream.set_nodelay(true)?;
         if cfg!(target_os = "linux") {
             *self.0.lock() = stream.try_clone().ok();

@@ -10,22 +10,12 @@ use yunbase_protocol::status::failed;
 #[allow(clippy::needless_pass_by_value)] // The shape that `map_err` wants.
 pub fn status_of(failure: Failure, request_id: &str) -> Status {
     let class = match failure.known_code() {
-        Some(ErrorCode::InvalidParam | ErrorCode::DatabaseInvalidOperrator) => {
-            Code::InvalidArgument
-        }
+        Some(ErrorCode::InvalidParam | ErrorCode::DatabaseInvalidOperrator) => Code::InvalidArgument,
+        Some(ErrorCode::InvalidEnv | ErrorCode::DatabaseCollectionNotExist | ErrorCode::PathNotFound) => Code::NotFound,
+        Some(ErrorCode::ObjectAlreadyExist | ErrorCode::DatabaseCollectionAlreadyExist) => Code::AlreadyExists,
+        Some(ErrorCode::InvalidAccessToken | ErrorCode::AccessTokenExpired) => Code::Unauthenticated,
         Some(
-            ErrorCode::InvalidEnv | ErrorCode::DatabaseCollectionNotExist | ErrorCode::PathNotFound,
-        ) => Code::NotFound,
-        Some(ErrorCode::ObjectAlreadyExist | ErrorCode::DatabaseCollectionAlreadyExist) => {
-            Code::AlreadyExists
-        }
-        Some(ErrorCode::InvalidAccessToken | ErrorCode::AccessTokenExpired) => {
-            Code::Unauthenticated
-        }
-        Some(
-            ErrorCode::PermissionDenied
-            | ErrorCode::DatabasePermissionDenied
-            | ErrorCode::CollectionPermissionDenied,
+            ErrorCode::PermissionDenied | ErrorCode::DatabasePermissionDenied | ErrorCode::CollectionPermissionDenied,
         ) => Code::PermissionDenied,
         Some(
             ErrorCode::ExceedRequestLimit
@@ -34,9 +24,9 @@ pub fn status_of(failure: Failure, request_id: &str) -> Status {
             | ErrorCode::ExceedConcurrentRequestLimit
             | ErrorCode::ResourceInsufficient,
         ) => Code::ResourceExhausted,
-        Some(
-            ErrorCode::ServerTimeout | ErrorCode::ResourceNotInitial | ErrorCode::WatchInterrupted,
-        ) => Code::Unavailable,
+        Some(ErrorCode::ServerTimeout | ErrorCode::ResourceNotInitial | ErrorCode::WatchInterrupted) => {
+            Code::Unavailable
+        }
         _ => Code::Internal,
     };
     let retry = match failure.retry {

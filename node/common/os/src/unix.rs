@@ -50,13 +50,7 @@ pub fn plain_path(path: &str) -> PathBuf {
 
 /// Like [`links`](crate::links), for a caller that has the metadata of `path`.
 pub fn links_of(_path: &Path, metadata: &Metadata) -> io::Result<Links> {
-    Ok(Links {
-        file: FileId {
-            device: metadata.dev(),
-            number: metadata.ino(),
-        },
-        count: metadata.nlink(),
-    })
+    Ok(Links { file: FileId { device: metadata.dev(), number: metadata.ino() }, count: metadata.nlink() })
 }
 
 /// The space that a file takes, without its holes.
@@ -66,10 +60,7 @@ pub fn allocated_bytes(metadata: &Metadata) -> u64 {
 }
 
 /// The size of the file system that holds `folder`.
-#[allow(
-    clippy::useless_conversion,
-    reason = "the types differ between systems"
-)]
+#[allow(clippy::useless_conversion, reason = "the types differ between systems")]
 pub fn space(folder: &Path) -> io::Result<Space> {
     let found = statvfs(folder)?;
     let unit = u64::from(found.fragment_size());
@@ -125,10 +116,7 @@ pub fn restart() -> io::Error {
     let mut arguments = std::env::args_os();
     let name = arguments.next().unwrap_or_default();
     match std::env::current_exe() {
-        Ok(program) => std::process::Command::new(program)
-            .arg0(name)
-            .args(arguments)
-            .exec(),
+        Ok(program) => std::process::Command::new(program).arg0(name).args(arguments).exec(),
         Err(error) => error,
     }
 }

@@ -14,12 +14,12 @@ use std::path::{Path, PathBuf};
 use std::time::{Duration, Instant, UNIX_EPOCH};
 
 use windows_sys::Win32::Foundation::{
-    ERROR_ACCESS_DENIED, ERROR_CRC, ERROR_INVALID_FUNCTION, ERROR_INVALID_PARAMETER,
-    ERROR_NOT_SUPPORTED, ERROR_SHARING_VIOLATION,
+    ERROR_ACCESS_DENIED, ERROR_CRC, ERROR_INVALID_FUNCTION, ERROR_INVALID_PARAMETER, ERROR_NOT_SUPPORTED,
+    ERROR_SHARING_VIOLATION,
 };
 use windows_sys::Win32::Storage::FileSystem::{
-    BY_HANDLE_FILE_INFORMATION, FILE_FLAG_BACKUP_SEMANTICS, FILE_READ_ATTRIBUTES,
-    GetDiskFreeSpaceExW, GetFileInformationByHandle,
+    BY_HANDLE_FILE_INFORMATION, FILE_FLAG_BACKUP_SEMANTICS, FILE_READ_ATTRIBUTES, GetDiskFreeSpaceExW,
+    GetFileInformationByHandle,
 };
 use windows_sys::Win32::System::ProcessStatus::{K32GetProcessMemoryInfo, PROCESS_MEMORY_COUNTERS};
 use windows_sys::Win32::System::SystemInformation::{GlobalMemoryStatusEx, MEMORYSTATUSEX};
@@ -100,10 +100,7 @@ pub fn sync_file(path: &Path) -> io::Result<()> {
 
 /// Makes the names in a folder durable. Network shares and folders without write access cannot be flushed, and are skipped.
 pub fn sync_folder(folder: &Path) -> io::Result<()> {
-    let opened = OpenOptions::new()
-        .write(true)
-        .custom_flags(FILE_FLAG_BACKUP_SEMANTICS)
-        .open(folder);
+    let opened = OpenOptions::new().write(true).custom_flags(FILE_FLAG_BACKUP_SEMANTICS).open(folder);
     let Err(error) = opened.and_then(|folder| folder.sync_all()) else {
         return Ok(());
     };
@@ -191,18 +188,12 @@ pub fn space(folder: &Path) -> io::Result<Space> {
     if unsafe { GetDiskFreeSpaceExW(name.as_ptr(), free, total, std::ptr::null_mut()) } == 0 {
         return Err(io::Error::last_os_error());
     }
-    Ok(Space {
-        free_bytes,
-        total_bytes,
-    })
+    Ok(Space { free_bytes, total_bytes })
 }
 
 /// The physical memory of the machine.
 pub fn memory_bytes() -> Option<u64> {
-    let mut status = MEMORYSTATUSEX {
-        dwLength: size_of::<MEMORYSTATUSEX>() as u32,
-        ..MEMORYSTATUSEX::default()
-    };
+    let mut status = MEMORYSTATUSEX { dwLength: size_of::<MEMORYSTATUSEX>() as u32, ..MEMORYSTATUSEX::default() };
     // SAFETY: `status` is writable and states its size.
     let is_read = unsafe { GlobalMemoryStatusEx(&raw mut status) } != 0;
     is_read.then_some(status.ullTotalPhys)

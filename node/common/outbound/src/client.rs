@@ -25,12 +25,7 @@ pub struct ClientBuilder {
 impl ClientBuilder {
     /// Starts from hyper's defaults.
     pub fn new(tls: rustls::ClientConfig) -> Self {
-        Self {
-            tcp: HttpConnector::new(),
-            http: legacy::Client::builder(TokioExecutor::new()),
-            https_only: false,
-            tls,
-        }
+        Self { tcp: HttpConnector::new(), http: legacy::Client::builder(TokioExecutor::new()), https_only: false, tls }
     }
 
     /// Closes connections that have been idle for `timeout`.
@@ -58,8 +53,7 @@ impl ClientBuilder {
             true => tls.https_only(),
             false => tls.https_or_http(),
         };
-        self.http
-            .build(tls.enable_http1().wrap_connector(wrap(self.tcp)))
+        self.http.build(tls.enable_http1().wrap_connector(wrap(self.tcp)))
     }
 }
 
@@ -78,8 +72,5 @@ pub fn public_client_config() -> Result<rustls::ClientConfig, rustls::Error> {
 pub fn client_config(roots: rustls::RootCertStore) -> Result<rustls::ClientConfig, rustls::Error> {
     let provider = std::sync::Arc::new(rustls::crypto::ring::default_provider());
     let builder = rustls::ClientConfig::builder_with_provider(provider);
-    Ok(builder
-        .with_safe_default_protocol_versions()?
-        .with_root_certificates(roots)
-        .with_no_client_auth())
+    Ok(builder.with_safe_default_protocol_versions()?.with_root_certificates(roots).with_no_client_auth())
 }

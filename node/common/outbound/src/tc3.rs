@@ -15,9 +15,7 @@ pub fn authorization(
     now: Timestamp,
 ) -> String {
     let hash = |text: &str| hex::encode(digest::digest(&digest::SHA256, text.as_bytes()));
-    let sign = |key: &[u8], text: &str| {
-        hmac::sign(&hmac::Key::new(hmac::HMAC_SHA256, key), text.as_bytes())
-    };
+    let sign = |key: &[u8], text: &str| hmac::sign(&hmac::Key::new(hmac::HMAC_SHA256, key), text.as_bytes());
     let headers = format!("content-type:{content_type}\nhost:{host}\n");
     let request = format!("POST\n/\n\n{headers}\n{SIGNED_HEADERS}\n{}", hash(body));
     let date = now.strftime("%Y-%m-%d").to_string();
@@ -26,7 +24,5 @@ pub fn authorization(
     let first = sign(format!("TC3{secret_key}").as_bytes(), &date);
     let rest = [service, "tc3_request", &text].into_iter();
     let signature = hex::encode(rest.fold(first, |key, text| sign(key.as_ref(), text)));
-    format!(
-        "TC3-HMAC-SHA256 Credential={secret_id}/{scope}, SignedHeaders={SIGNED_HEADERS}, Signature={signature}"
-    )
+    format!("TC3-HMAC-SHA256 Credential={secret_id}/{scope}, SignedHeaders={SIGNED_HEADERS}, Signature={signature}")
 }

@@ -13,24 +13,16 @@ pub fn has_valid_port(uri: &Uri) -> bool {
 pub fn check_base_url(url: &str) -> Result<(), String> {
     let problem = match url.parse::<Uri>() {
         Err(_) => "is malformed",
-        Ok(uri) if !matches!(uri.scheme_str(), Some("http" | "https")) => {
-            "must begin with http:// or https://"
-        }
+        Ok(uri) if !matches!(uri.scheme_str(), Some("http" | "https")) => "must begin with http:// or https://",
         Ok(uri) if uri.host().is_none_or(str::is_empty) => "has no host",
-        Ok(uri)
-            if uri
-                .authority()
-                .is_some_and(|all| all.as_str().contains('@')) =>
-        {
+        Ok(uri) if uri.authority().is_some_and(|all| all.as_str().contains('@')) => {
             "has a user name, which would not be sent"
         }
         Ok(uri) if !has_valid_port(&uri) => "has a port that is not a number from 1 to 65535",
         Ok(_) if url.contains(['?', '#']) => "has a query or a fragment",
         Ok(_) => return Ok(()),
     };
-    Err(format!(
-        "the base URL {problem}; use the form https://HOST[:PORT][/PATH]"
-    ))
+    Err(format!("the base URL {problem}; use the form https://HOST[:PORT][/PATH]"))
 }
 
 #[cfg(test)]
@@ -39,12 +31,7 @@ mod tests {
 
     #[test]
     fn a_base_url_is_accepted_only_if_requests_use_all_of_it() {
-        for url in [
-            "https://a.test",
-            "http://a.test:/",
-            "http://[::1]",
-            "http://[::1]:81/a@b/",
-        ] {
+        for url in ["https://a.test", "http://a.test:/", "http://[::1]", "http://[::1]:81/a@b/"] {
             assert_eq!(check_base_url(url), Ok(()), "{url}");
         }
         for (url, problem) in [

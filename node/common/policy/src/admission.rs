@@ -21,11 +21,7 @@ impl Admission for Enforcer {
         self.shares.of(env, work)
     }
 
-    fn admit_call<'a>(
-        &'a self,
-        call: &'a FunctionCall,
-        has_triggers: bool,
-    ) -> BoxFuture<'a, Result<(), Failure>> {
+    fn admit_call<'a>(&'a self, call: &'a FunctionCall, has_triggers: bool) -> BoxFuture<'a, Result<(), Failure>> {
         Box::pin(async move {
             // Timers, changes and payment notices must not be lost because clients have used up a quota.
             let is_own = call.caller == Caller::System && call.source != Source::Http;
@@ -39,11 +35,7 @@ impl Admission for Enforcer {
         })
     }
 
-    fn readmit_call<'a>(
-        &'a self,
-        call: &'a FunctionCall,
-        has_triggers: bool,
-    ) -> BoxFuture<'a, Result<(), Failure>> {
+    fn readmit_call<'a>(&'a self, call: &'a FunctionCall, has_triggers: bool) -> BoxFuture<'a, Result<(), Failure>> {
         Box::pin(async move {
             match self.map.policy(&call.env) {
                 Some(policy) => self.invoke_rules.check(&policy, call, has_triggers).await,
@@ -56,44 +48,26 @@ impl Admission for Enforcer {
         Box::pin(self.check_room_for_result(call))
     }
 
-    fn admit_result<'a>(
-        &'a self,
-        call: &'a FunctionCall,
-        kind: KeyKind,
-        bytes: u64,
-    ) -> BoxFuture<'a, bool> {
+    fn admit_result<'a>(&'a self, call: &'a FunctionCall, kind: KeyKind, bytes: u64) -> BoxFuture<'a, bool> {
         Box::pin(self.count_result(call, kind, bytes))
     }
 
-    fn admit_upload<'a>(
-        &'a self,
-        env: &'a str,
-        owner: Option<&'a str>,
-    ) -> BoxFuture<'a, Result<UploadMeter, Failure>> {
+    fn admit_upload<'a>(&'a self, env: &'a str, owner: Option<&'a str>) -> BoxFuture<'a, Result<UploadMeter, Failure>> {
         Box::pin(async move {
             let Some(policy) = self.map.policy(env) else {
                 return Ok(Box::new(|_| Ok(())) as UploadMeter);
             };
             self.count(&policy, (env, owner), REQUESTS).await?;
-            let allowances = self
-                .tallies
-                .allowances(&policy, (env, owner), BYTES)
-                .await?;
-            let settings = [
-                owner.map(|_| names::USER_FILE_BYTES),
-                Some(names::ENV_FILE_BYTES),
-            ];
+            let allowances = self.tallies.allowances(&policy, (env, owner), BYTES).await?;
+            let settings = [owner.map(|_| names::USER_FILE_BYTES), Some(names::ENV_FILE_BYTES)];
             let limits = settings.into_iter().flatten();
-            let lowest = limits
-                .filter_map(|name| Some((policy.limit(name)?, name)))
-                .min();
+            let lowest = limits.filter_map(|name| Some((policy.limit(name)?, name))).min();
             let mut size = 0_u64;
             Ok(Box::new(move |bytes| {
                 size = size.saturating_add(bytes);
                 if let Some((limit, setting)) = lowest.filter(|(limit, _)| size > *limit) {
-                    let message = format!(
-                        "the file exceeds the limit `{setting}` of {limit} bytes; upload a smaller file"
-                    );
+                    let message =
+                        format!("the file exceeds the limit `{setting}` of {limit} bytes; upload a smaller file");
                     let code = ErrorCode::ExceedRequestSizeLimit;
                     return Err(Failure::new(code, message, Retry::Never));
                 }
@@ -108,17 +82,10 @@ impl ModelAdmission for Enforcer {
         invoke::compile(rule).map(drop)
     }
 
-    fn check_user<'a>(
-        &'a self,
-        call: &'a FunctionCall,
-        rule: &'a str,
-    ) -> BoxFuture<'a, Result<(), Failure>> {
+    fn check_user<'a>(&'a self, call: &'a FunctionCall, rule: &'a str) -> BoxFuture<'a, Result<(), Failure>> {
         Box::pin(async move {
             if let (Caller::User(user), 0) = (&call.caller, call.depth)
-                && !self
-                    .invoke_rules
-                    .holds(rule, user, invoke::scope_of(call))
-                    .await?
+                && !self.invoke_rules.holds(rule, user, invoke::scope_of(call)).await?
             {
                 let provider = &call.function;
                 let message = format!(

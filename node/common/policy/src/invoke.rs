@@ -21,25 +21,18 @@ const COMPILED_MAX: u64 = 4096;
 /// Compiles an invoke rule into rules whose `read` permission is that rule.
 pub(crate) fn compile(rule: &str) -> Result<Rules, String> {
     fn needs_document(expr: &Expr) -> bool {
-        matches!(expr.kind, Kind::Doc(_) | Kind::Data(_))
-            || expr.children().into_iter().any(needs_document)
+        matches!(expr.kind, Kind::Doc(_) | Kind::Data(_)) || expr.children().into_iter().any(needs_document)
     }
     let expression = Expression::parse(rule).map_err(|error| error.to_string())?;
     if needs_document(&expression.root) {
-        return Err(
-            "an invoke rule cannot use `doc` or `request.data`; use `auth`, `now` and `get()`"
-                .to_owned(),
-        );
+        return Err("an invoke rule cannot use `doc` or `request.data`; use `auth`, `now` and `get()`".to_owned());
     }
     let access = rawdoc! { "mode": "CUSTOM", "rule": { "read": rule } };
     Rules::parse(&access).map_err(|error| error.to_string())
 }
 
 pub(crate) fn scope_of(call: &FunctionCall) -> Scope {
-    Scope {
-        env: call.env.clone(),
-        request_id: call.request_id.clone(),
-    }
+    Scope { env: call.env.clone(), request_id: call.request_id.clone() }
 }
 
 /// Evaluates invoke rules.
@@ -51,20 +44,11 @@ pub(crate) struct InvokeRules {
 
 impl InvokeRules {
     pub(crate) fn new(store: SystemStore, clock: Arc<dyn Clock>) -> Self {
-        Self {
-            store,
-            clock,
-            compiled: Cache::new(COMPILED_MAX),
-        }
+        Self { store, clock, compiled: Cache::new(COMPILED_MAX) }
     }
 
     /// Refuses a client's call that the policy does not allow. Administrators, triggers and other functions are not clients.
-    pub(crate) async fn check(
-        &self,
-        policy: &Policy,
-        call: &FunctionCall,
-        has_triggers: bool,
-    ) -> Result<(), Failure> {
+    pub(crate) async fn check(&self, policy: &Policy, call: &FunctionCall, has_triggers: bool) -> Result<(), Failure> {
         let user = match (&call.caller, call.source) {
             (Caller::User(user), _) if call.depth == 0 => Some(user),
             (Caller::System, Source::Http) => None,
@@ -84,36 +68,19 @@ impl InvokeRules {
         let message = format!(
             "the rule `{setting}` does not allow {caller} to call `{function}`; an administrator can set its rule with `yunbase policy set {INVOKE_PREFIX}{function}=RULE`"
         );
-        Err(Failure::new(
-            ErrorCode::PermissionDenied,
-            message,
-            Retry::Never,
-        ))
+        Err(Failure::new(ErrorCode::PermissionDenied, message, Retry::Never))
     }
 
-    pub(crate) async fn holds(
-        &self,
-        rule: &str,
-        user: &EndUser,
-        scope: Scope,
-    ) -> Result<bool, Failure> {
-        let compiled = (self.compiled).get_with_by_ref(rule, || compile(rule).map(Arc::new));
+    pub(crate) async fn holds(&self, rule: &str, user: &EndUser, scope: Scope) -> Result<bool, Failure> {
+        let compiled = self.compiled.get_with_by_ref(rule, || compile(rule).map(Arc::new));
         let rules = compiled.map_err(|reason| {
             let message = format!("the stored invoke rule is not valid: {reason}");
             Failure::new(ErrorCode::SysErr, message, Retry::Never)
         })?;
         let empty = RawDocumentBuf::new();
-        let trial = Trial {
-            action: Action::Read,
-            before: Some(&empty),
-            after: None,
-            data: None,
-        };
+        let trial = Trial { action: Action::Read, before: Some(&empty), after: None, data: None };
         let now_ms = self.clock.now_unix_ms();
-        let documents = EnvironmentDocuments {
-            store: &self.store,
-            scope,
-        };
+        let documents = EnvironmentDocuments { store: &self.store, scope };
         let verdict = test(&rules, Principal { user, now_ms }, trial, &documents).await?;
         Ok(verdict.allowed)
     }
@@ -132,12 +99,8 @@ impl Documents for EnvironmentDocuments<'_> {
         id: &'a Bson,
     ) -> BoxFuture<'a, Result<Option<RawDocumentBuf>, Failure>> {
         Box::pin(async move {
-            let find = FindOp {
-                filter: raw(&doc! { "_id": id })?,
-                limit: Some(1),
-                ..FindOp::default()
-            };
-            let found = (self.store).find(&self.scope, collection, find, ReadLevel::Linearizable);
+            let find = FindOp { filter: raw(&doc! { "_id": id })?, limit: Some(1), ..FindOp::default() };
+            let found = self.store.find(&self.scope, collection, find, ReadLevel::Linearizable);
             Ok(found.await?.0.pop())
         })
     }

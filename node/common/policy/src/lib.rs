@@ -51,12 +51,7 @@ pub struct Enforcer {
 
 impl Enforcer {
     /// Enforces the policies in `map`. Its own requests go to `execute` and wait at most `timeout`.
-    pub fn new(
-        map: SharedMap,
-        execute: Arc<dyn Execute>,
-        clock: Arc<dyn Clock>,
-        timeout: Duration,
-    ) -> Arc<Self> {
+    pub fn new(map: SharedMap, execute: Arc<dyn Execute>, clock: Arc<dyn Clock>, timeout: Duration) -> Arc<Self> {
         let store = SystemStore::new(execute, timeout, Arc::new(|_| Layout::default()));
         Arc::new(Self {
             map: map.clone(),
@@ -80,19 +75,10 @@ impl Enforcer {
     }
 
     /// Whether an invoke rule admits a new user who has signed in by one of `login_types`.
-    pub async fn admits_any(
-        &self,
-        scope: &Scope,
-        rule: &str,
-        login_types: &[LoginType],
-    ) -> Result<bool, Failure> {
+    pub async fn admits_any(&self, scope: &Scope, rule: &str, login_types: &[LoginType]) -> Result<bool, Failure> {
         for &login_type in login_types {
-            let user = EndUser {
-                uid: NEW_USER.to_owned(),
-                openid: NEW_USER.to_owned(),
-                login_type,
-                session: String::new(),
-            };
+            let user =
+                EndUser { uid: NEW_USER.to_owned(), openid: NEW_USER.to_owned(), login_type, session: String::new() };
             if self.invoke_rules.holds(rule, &user, scope.clone()).await? {
                 return Ok(true);
             }

@@ -103,10 +103,7 @@ impl Growth {
             }
             // The size of the result is unknown, so only a quota that is already used up refuses it.
             op if op.has_output() => {
-                return Self {
-                    documents: 1,
-                    bytes: 1,
-                };
+                return Self { documents: 1, bytes: 1 };
             }
             Op::Guarded { op, .. } | Op::Positioned(op) => return Self::of(op),
             Op::Commit(transaction) => &transaction.writes,
@@ -128,11 +125,7 @@ impl Charge {
     fn settle(self, outcome: &Result<OpReply, Failure>) {
         let Self { taken, .. } = self;
         let used = match outcome {
-            Ok(OpReply::Updated {
-                modified,
-                upserted_id,
-                ..
-            }) => {
+            Ok(OpReply::Updated { modified, upserted_id, .. }) => {
                 let documents = u64::from(upserted_id.is_some());
                 let bytes = taken.bytes.saturating_mul(modified + documents);
                 Growth { documents, bytes }
@@ -180,12 +173,7 @@ impl Enforcer {
         };
         let bytes = self.tallies.allowances(&policy, who, BYTES).await?;
         take_all(&documents, taken.documents)?;
-        take_all(&bytes, taken.bytes)
-            .inspect_err(|_| correct_all(&documents, taken.documents, 0))?;
-        Ok(Some(Charge {
-            taken,
-            documents,
-            bytes,
-        }))
+        take_all(&bytes, taken.bytes).inspect_err(|_| correct_all(&documents, taken.documents, 0))?;
+        Ok(Some(Charge { taken, documents, bytes }))
     }
 }

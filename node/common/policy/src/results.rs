@@ -47,9 +47,7 @@ fn stores_results(policy: &Policy) -> bool {
 impl Enforcer {
     /// Timers, changes and payment notices have no quotas.
     fn policy_of(&self, call: &FunctionCall) -> Option<Arc<Policy>> {
-        self.map
-            .policy(&call.env)
-            .filter(|_| call.caller != Caller::System)
+        self.map.policy(&call.env).filter(|_| call.caller != Caller::System)
     }
 
     pub(crate) async fn check_room_for_result(&self, call: &FunctionCall) -> Result<(), Failure> {
@@ -57,21 +55,14 @@ impl Enforcer {
             return Ok(());
         };
         let who = (call.env.as_str(), user_of(&call.caller));
-        let allowances = self
-            .tallies
-            .allowances(&policy, who, [USER_BYTES, ENV_RESULT_BYTES]);
+        let allowances = self.tallies.allowances(&policy, who, [USER_BYTES, ENV_RESULT_BYTES]);
         for allowance in allowances.await? {
             allowance.check()?;
         }
         Ok(())
     }
 
-    pub(crate) async fn count_result(
-        &self,
-        call: &FunctionCall,
-        kind: KeyKind,
-        bytes: u64,
-    ) -> bool {
+    pub(crate) async fn count_result(&self, call: &FunctionCall, kind: KeyKind, bytes: u64) -> bool {
         let Some(policy) = self.policy_of(call) else {
             return true;
         };
@@ -85,10 +76,7 @@ impl Enforcer {
         let total = self.result_totals.0.get_with_by_ref(&key, Arc::default);
         if kind == KeyKind::Numbered {
             let within = |used: u64| used.checked_add(bytes).filter(|sum| *sum <= limit);
-            return total
-                .numbered
-                .fetch_update(Ordering::Relaxed, Ordering::Relaxed, within)
-                .is_ok();
+            return total.numbered.fetch_update(Ordering::Relaxed, Ordering::Relaxed, within).is_ok();
         }
         let before = total.explicit.fetch_add(bytes, Ordering::Relaxed);
         let uncharged_max = limit / UNCHARGED_DIVISOR;

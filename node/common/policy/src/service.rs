@@ -11,9 +11,7 @@ use yunbase_base::cluster::lifecycle::{FEATURE_LEVEL, FIRST_LEVEL, LevelRecord};
 use yunbase_base::cluster::store::ClusterStore;
 use yunbase_base::error_code::ErrorCode;
 use yunbase_base::policy::names::{ANONYMOUS_IDLE_DAYS, FILES_URL, OUTSIDE_CALLS};
-use yunbase_base::policy::{
-    INVOKE_PREFIX, Kind, POLICIES, Policy, PolicyRecord, Preset, SETTINGS, callers, kind_of,
-};
+use yunbase_base::policy::{INVOKE_PREFIX, Kind, POLICIES, Policy, PolicyRecord, Preset, SETTINGS, callers, kind_of};
 use yunbase_base::roles::Action;
 use yunbase_base::state;
 use yunbase_base::system_store::{Changes, Scope};
@@ -36,16 +34,8 @@ pub struct PolicyService {
 
 impl PolicyService {
     /// A service over the cluster's documents.
-    pub fn new(
-        store: ClusterStore,
-        authenticator: Authenticator,
-        declarations: Arc<dyn Declarations>,
-    ) -> Self {
-        Self {
-            store,
-            authenticator,
-            declarations,
-        }
+    pub fn new(store: ClusterStore, authenticator: Authenticator, declarations: Arc<dyn Declarations>) -> Self {
+        Self { store, authenticator, declarations }
     }
 
     /// The service as tonic mounts it.
@@ -54,9 +44,7 @@ impl PolicyService {
     }
 
     async fn level(&self) -> Result<u32, Failure> {
-        let kept = self
-            .store
-            .kept_one::<LevelRecord>(FEATURE_LEVEL, FEATURE_LEVEL);
+        let kept = self.store.kept_one::<LevelRecord>(FEATURE_LEVEL, FEATURE_LEVEL);
         Ok(kept.await?.map_or(FIRST_LEVEL, |kept| kept.record.level))
     }
 
@@ -80,9 +68,7 @@ impl PolicyService {
                 .and_then(|policy| policy.for_nodes_at(level))
                 .map_err(|message| Failure::new(ErrorCode::InvalidParam, message, Retry::Never))?
                 .at_level(level);
-            self.declarations
-                .check_change(scope, &before, &after)
-                .await?;
+            self.declarations.check_change(scope, &before, &after).await?;
             if request.dry_run || after == before.at_level(level) {
                 return Ok((after, false));
             }
@@ -145,27 +131,16 @@ fn described(policy: &Policy) -> proto::Policy {
     let functions = policy.overrides().keys();
     let functions = functions.filter(|name| name.starts_with(INVOKE_PREFIX));
     let functions = functions.map(|name| describe(name, Kind::Rule, ""));
-    let lists = policy
-        .lists()
-        .map(|(function, _)| callers::setting(function));
+    let lists = policy.lists().map(|(function, _)| callers::setting(function));
     let lists = lists.map(|name| describe(&name, Kind::Callers, ""));
-    proto::Policy {
-        preset: policy.preset.as_str().to_owned(),
-        settings: fixed.chain(lists).chain(functions).collect(),
-    }
+    proto::Policy { preset: policy.preset.as_str().to_owned(), settings: fixed.chain(lists).chain(functions).collect() }
 }
 
 #[tonic::async_trait]
 impl Policies for PolicyService {
-    async fn get_policy(
-        &self,
-        request: Request<GetPolicyRequest>,
-    ) -> Result<Response<proto::Policy>, Status> {
+    async fn get_policy(&self, request: Request<GetPolicyRequest>) -> Result<Response<proto::Policy>, Status> {
         let env = &request.get_ref().env;
-        let call = self
-            .authenticator
-            .begin(&request, "Policies/GetPolicy", Action::SchemaView, env)
-            .await?;
+        let call = self.authenticator.begin(&request, "Policies/GetPolicy", Action::SchemaView, env).await?;
         let level = self.level().await.map_err(|failure| call.status(failure))?;
         let kept = self.store.kept_one::<PolicyRecord>(POLICIES, env).await;
         let kept = kept.map_err(|failure| call.status(failure))?;
@@ -173,20 +148,13 @@ impl Policies for PolicyService {
         Ok(Response::new(described(&policy.at_level(level))))
     }
 
-    async fn update_policy(
-        &self,
-        request: Request<UpdatePolicyRequest>,
-    ) -> Result<Response<proto::Policy>, Status> {
+    async fn update_policy(&self, request: Request<UpdatePolicyRequest>) -> Result<Response<proto::Policy>, Status> {
         let env = &request.get_ref().env;
-        let call = self
-            .authenticator
-            .begin(&request, "Policies/UpdatePolicy", Action::RulesChange, env)
-            .await?;
+        let call = self.authenticator.begin(&request, "Policies/UpdatePolicy", Action::RulesChange, env).await?;
         let level = self.level().await.map_err(|failure| call.status(failure))?;
         // Nodes of earlier releases would ignore these.
         let mut names = request.get_ref().set.iter().map(|one| one.name.as_str());
-        if let Some(name) =
-            names.find(|name| [OUTSIDE_CALLS, FILES_URL, ANONYMOUS_IDLE_DAYS].contains(name))
+        if let Some(name) = names.find(|name| [OUTSIDE_CALLS, FILES_URL, ANONYMOUS_IDLE_DAYS].contains(name))
             && level < state::FEATURE_LEVEL
         {
             return Err(Status::failed_precondition(format!(
@@ -199,8 +167,7 @@ impl Policies for PolicyService {
             Ok((_, is_stored)) => *is_stored,
             Err(_) => !request.get_ref().dry_run,
         };
-        let act =
-            is_audited.then(|| Act::new("policy.update", env).with(summary(request.get_ref())));
+        let act = is_audited.then(|| Act::new("policy.update", env).with(summary(request.get_ref())));
         let (policy, _) = call.finish(act, updated).await?;
         Ok(Response::new(described(&policy)))
     }

@@ -123,19 +123,12 @@ impl Allowance {
             return Err(self.exceeded());
         }
         let before = self.tally.held.fetch_add(signed(amount), Ordering::Relaxed);
-        let hold = Hold {
-            allowance: self,
-            amount,
-        };
+        let hold = Hold { allowance: self, amount };
         if before >= remaining {
             let message = format!(
                 "open requests may use the rest of the quota `{setting}` of {limit}; retry when they have ended"
             );
-            return Err(Failure::new(
-                ErrorCode::ExceedRequestLimit,
-                message,
-                Retry::Never,
-            ));
+            return Err(Failure::new(ErrorCode::ExceedRequestLimit, message, Retry::Never));
         }
         Ok(hold)
     }
@@ -149,10 +142,7 @@ impl Allowance {
                 ErrorCode::ExceedRequestLimit,
                 "call without an idempotency key, wait until stored results expire, or raise the quota",
             ),
-            Period::Stored => (
-                ErrorCode::ExceedRequestLimit,
-                "delete data or raise the quota",
-            ),
+            Period::Stored => (ErrorCode::ExceedRequestLimit, "delete data or raise the quota"),
         };
         let message = format!("the request exceeds the quota `{setting}` of {limit}; {remedy}");
         Failure::new(code, message, Retry::Never)
@@ -204,14 +194,7 @@ impl Tallies {
                 .time_to_live(Duration::from_millis(life_ms.unsigned_abs()))
                 .build()
         };
-        Self {
-            map,
-            store,
-            clock,
-            brief: cache(MINUTE_MS),
-            daily: cache(DAY_MS),
-            pruned: Cache::new(TALLIES_MAX),
-        }
+        Self { map, store, clock, brief: cache(MINUTE_MS), daily: cache(DAY_MS), pruned: Cache::new(TALLIES_MAX) }
     }
 
     /// The allowances of `user`, if there is one, and of the environment. Quotas without a limit are left out.
@@ -243,11 +226,7 @@ impl Tallies {
     }
 
     pub(crate) async fn allowance(&self, key: &Key, limit: u64) -> Result<Allowance, Failure> {
-        Ok(Allowance {
-            setting: key.setting,
-            limit,
-            tally: self.tally(key).await?,
-        })
+        Ok(Allowance { setting: key.setting, limit, tally: self.tally(key).await? })
     }
 
     async fn tally(&self, key: &Key) -> Result<Arc<Tally>, Failure> {
@@ -261,9 +240,7 @@ impl Tallies {
             let load = || async {
                 let used = match period {
                     Period::Day => usage::daily(&self.store, key).await?,
-                    _ if key.setting == names::ENV_RESULT_BYTES => {
-                        usage::results(&self.store, key).await?
-                    }
+                    _ if key.setting == names::ENV_RESULT_BYTES => usage::results(&self.store, key).await?,
                     Period::Minute | Period::Stored => usage::stored(&self.store, key).await?,
                 };
                 tally.used.store(used, Ordering::Relaxed);
@@ -304,14 +281,12 @@ impl Tallies {
             self.pruned.insert(day, ());
         }
         let amount = tally.unsaved.swap(0, Ordering::Relaxed);
-        let total = usage::add(&self.store, key, amount)
-            .await
-            .inspect_err(|failure| {
-                // If the outcome is unknown, counting too little is better than counting twice.
-                if failure.retry != Retry::SameSequence {
-                    tally.unsaved.fetch_add(amount, Ordering::Relaxed);
-                }
-            })?;
+        let total = usage::add(&self.store, key, amount).await.inspect_err(|failure| {
+            // If the outcome is unknown, counting too little is better than counting twice.
+            if failure.retry != Retry::SameSequence {
+                tally.unsaved.fetch_add(amount, Ordering::Relaxed);
+            }
+        })?;
         let total = total.saturating_add(tally.unsaved.load(Ordering::Relaxed));
         tally.used.fetch_max(total, Ordering::Relaxed);
         Ok(())

@@ -43,10 +43,7 @@ impl Node {
 
     async fn insert(&self, caller: Caller, id: &str) -> Result<OpReply, Failure> {
         let (collection, documents) = ("notes".to_owned(), vec![rawdoc! { "_id": id }]);
-        let op = Op::Insert {
-            collection,
-            documents,
-        };
+        let op = Op::Insert { collection, documents };
         self.run(caller, op).await
     }
 
@@ -102,10 +99,7 @@ fn administrator() -> Caller {
 fn assert_refused<T>(outcome: Result<T, Failure>, code: &str, setting: &str) {
     let failure = outcome.map(drop).unwrap_err();
     assert_eq!(failure.code, code, "{failure}");
-    assert!(
-        failure.message.contains(&format!("`{setting}`")),
-        "{failure}"
-    );
+    assert!(failure.message.contains(&format!("`{setting}`")), "{failure}");
 }
 
 #[tokio::test]
@@ -113,24 +107,9 @@ async fn the_production_preset_closes_functions_to_strangers_and_triggered_ones_
     let (fixture, node) = node_with(Preset::Production, &[]).await;
     for (caller, source, function, refused_by) in [
         (user("ann"), Source::Call, "hello", None),
-        (
-            user("stranger"),
-            Source::Call,
-            "hello",
-            Some("invoke_default"),
-        ),
-        (
-            Caller::System,
-            Source::Http,
-            "hello",
-            Some("invoke_default"),
-        ),
-        (
-            user("ann"),
-            Source::Call,
-            "nightly",
-            Some("invoke_triggered"),
-        ),
+        (user("stranger"), Source::Call, "hello", Some("invoke_default")),
+        (Caller::System, Source::Http, "hello", Some("invoke_default")),
+        (user("ann"), Source::Call, "nightly", Some("invoke_triggered")),
         (Caller::System, Source::Timer, "nightly", None),
         (administrator(), Source::Call, "nightly", None),
     ] {
@@ -140,15 +119,10 @@ async fn the_production_preset_closes_functions_to_strangers_and_triggered_ones_
             None => outcome.unwrap(),
         }
     }
-    let nested = FunctionCall {
-        depth: 1,
-        ..function_call(user("ann"), Source::Call, "nightly")
-    };
+    let nested = FunctionCall { depth: 1, ..function_call(user("ann"), Source::Call, "nightly") };
     node.enforcer.admit_call(&nested, true).await.unwrap();
     fixture.set_policy(Preset::Production, &[("invoke.hello", "true")]);
-    node.call(Caller::System, Source::Http, "hello")
-        .await
-        .unwrap();
+    node.call(Caller::System, Source::Http, "hello").await.unwrap();
 }
 
 #[tokio::test]
@@ -156,9 +130,7 @@ async fn an_invoke_rule_can_read_documents_but_has_no_document_of_its_own() {
     let rule = "get(`database.notes.${auth.openid}`)._id == auth.openid";
     let (_, node) = node_with(Preset::Open, &[("invoke.report", rule)]).await;
     node.insert(Caller::System, "ann").await.unwrap();
-    node.call(user("ann"), Source::Call, "report")
-        .await
-        .unwrap();
+    node.call(user("ann"), Source::Call, "report").await.unwrap();
     let other = node.call(user("bob"), Source::Call, "report").await;
     assert_refused(other, "PERMISSION_DENIED", "invoke.report");
     assert!(invoke::compile("false").is_ok());
@@ -171,8 +143,7 @@ async fn an_invoke_rule_can_read_documents_but_has_no_document_of_its_own() {
 async fn results_count_for_their_user_and_a_few_cost_no_write() {
     let setting = "user.bytes_per_day";
     let (fixture, node) = node_with(Preset::Open, &[(setting, "5MiB")]).await;
-    let [ann, bob, eve] =
-        ["ann", "bob", "eve"].map(|name| function_call(user(name), Source::Call, "list"));
+    let [ann, bob, eve] = ["ann", "bob", "eve"].map(|name| function_call(user(name), Source::Call, "list"));
     let enforcer = &node.enforcer;
     for _ in 0..6 {
         assert!(enforcer.admit_result(&eve, KeyKind::Explicit, 12_000).await);
@@ -183,11 +154,7 @@ async fn results_count_for_their_user_and_a_few_cost_no_write() {
     let (mut explicit, mut numbered) = (0, 0);
     for _ in 0..500 {
         if enforcer.admit_key(&ann).await.is_ok() {
-            assert!(
-                enforcer
-                    .admit_result(&ann, KeyKind::Explicit, 500_000)
-                    .await
-            );
+            assert!(enforcer.admit_result(&ann, KeyKind::Explicit, 500_000).await);
             explicit += 1;
         }
         numbered += u32::from(enforcer.admit_result(&bob, KeyKind::Numbered, 12_000).await);
@@ -208,33 +175,21 @@ async fn results_count_for_their_user_and_a_few_cost_no_write() {
 async fn an_environment_at_its_limit_of_results_refuses_only_the_keys_of_clients() {
     let setting = "env.result_bytes";
     let (fixture, node) = node_with(Preset::Open, &[(setting, "1000")]).await;
-    let [client, timer] =
-        [administrator(), Caller::System].map(|caller| function_call(caller, Source::Call, "list"));
+    let [client, timer] = [administrator(), Caller::System].map(|caller| function_call(caller, Source::Call, "list"));
     let store = SystemStore::new(fixture.clone(), TIMEOUT, Arc::new(|_| Layout::default()));
     let record = bson::doc! { "_id": "a", EXPLICIT_BYTES: 1000_i64 };
-    store
-        .insert(&invoke::scope_of(&client), RUNS, &record)
-        .await
-        .unwrap();
+    store.insert(&invoke::scope_of(&client), RUNS, &record).await.unwrap();
     // The first measurement adds the total that the collection lacks.
     let enforcer = &node.enforcer;
     enforcer.admit_key(&client).await.unwrap();
     fixture.finish_builds();
     fixture.pass(tallies::MEASUREMENT_MS);
-    assert_refused(
-        enforcer.admit_key(&client).await,
-        "EXCEED_REQUEST_LIMIT",
-        setting,
-    );
+    assert_refused(enforcer.admit_key(&client).await, "EXCEED_REQUEST_LIMIT", setting);
     enforcer.admit_key(&timer).await.unwrap();
 
     fixture.set_policy(Preset::Open, &[(setting, "0")]);
     enforcer.admit_key(&client).await.unwrap();
-    assert!(
-        !enforcer
-            .admit_result(&client, KeyKind::Explicit, 1000)
-            .await
-    );
+    assert!(!enforcer.admit_result(&client, KeyKind::Explicit, 1000).await);
     assert!(enforcer.admit_result(&timer, KeyKind::Explicit, 1000).await);
 }
 
@@ -294,11 +249,7 @@ async fn a_full_environment_takes_writes_again_after_a_deletion() {
             assert_refused(third, "EXCEED_REQUEST_LIMIT", setting);
             fixture.pass(tallies::MEASUREMENT_MS);
         }
-        let remove = Op::Remove {
-            collection: "notes".to_owned(),
-            filter: rawdoc! { "_id": "1" },
-            multi: false,
-        };
+        let remove = Op::Remove { collection: "notes".to_owned(), filter: rawdoc! { "_id": "1" }, multi: false };
         node.run(administrator(), remove).await.unwrap();
         node.insert(administrator(), "3").await.unwrap();
     }
@@ -319,9 +270,7 @@ async fn requests_and_calls_are_limited_for_users_and_for_the_environment() {
         assert_eq!(call("bob").await.is_ok(), setting.starts_with("user."));
         let write = node.insert(user("ann"), "1").await;
         assert_eq!(write.is_ok(), setting.contains("calls"));
-        node.call(Caller::System, Source::Timer, "hello")
-            .await
-            .unwrap();
+        node.call(Caller::System, Source::Timer, "hello").await.unwrap();
         fixture.pass(period_ms);
         call("ann").await.unwrap();
     }
@@ -329,11 +278,7 @@ async fn requests_and_calls_are_limited_for_users_and_for_the_environment() {
 
 #[tokio::test]
 async fn uploads_are_limited_while_they_arrive_and_unfinished_ones_count() {
-    let limits = [
-        ("user.file_bytes", "100"),
-        ("user.bytes_per_day", "150"),
-        ("env.file_bytes", "1000"),
-    ];
+    let limits = [("user.file_bytes", "100"), ("user.bytes_per_day", "150"), ("env.file_bytes", "1000")];
     let (_, node) = node_with(Preset::Open, &limits).await;
     let begin = async |owner| node.enforcer.admit_upload(ENV, owner).await.unwrap();
     let mut first = begin(Some("ann")).await;

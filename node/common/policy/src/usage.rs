@@ -14,10 +14,7 @@ use crate::tallies::Key;
 pub(crate) const USAGE: &str = "_sys.usage";
 
 fn scope(key: &Key) -> Scope {
-    Scope {
-        env: key.env.clone(),
-        request_id: "quota".to_owned(),
-    }
+    Scope { env: key.env.clone(), request_id: "quota".to_owned() }
 }
 
 /// The day is padded so that ids sort by it.
@@ -36,15 +33,12 @@ pub(crate) async fn stored(store: &SystemStore, key: &Key) -> Result<i64, Failur
         return Err(unexpected());
     };
     let in_bytes = key.setting == names::ENV_BYTES;
-    let amounts =
-        documents
-            .iter()
-            .filter_map(|collection| match collection.get_str("name").ok()? {
-                FILES if in_bytes => collection.get_document("total").ok()?.get_i64("sum").ok(),
-                name if is_system(name) => None,
-                _ if in_bytes => collection.get_i64("size").ok(),
-                _ => collection.get_i64("count").ok(),
-            });
+    let amounts = documents.iter().filter_map(|collection| match collection.get_str("name").ok()? {
+        FILES if in_bytes => collection.get_document("total").ok()?.get_i64("sum").ok(),
+        name if is_system(name) => None,
+        _ if in_bytes => collection.get_i64("size").ok(),
+        _ => collection.get_i64("count").ok(),
+    });
     Ok(amounts.sum())
 }
 
@@ -55,16 +49,10 @@ pub(crate) async fn results(store: &SystemStore, key: &Key) -> Result<i64, Failu
     let OpReply::Described { documents } = described.await? else {
         return Err(unexpected());
     };
-    match documents
-        .first()
-        .map(|runs| runs.get_document("total").ok())
-    {
+    match documents.first().map(|runs| runs.get_document("total").ok()) {
         Some(Some(total)) => Ok(total.get_i64("sum").unwrap_or(0)),
         // An earlier release created the collection.
-        Some(None) => store
-            .keep_total(&scope, RUNS, EXPLICIT_BYTES)
-            .await
-            .map(|()| 0),
+        Some(None) => store.keep_total(&scope, RUNS, EXPLICIT_BYTES).await.map(|()| 0),
         None => Ok(0),
     }
 }

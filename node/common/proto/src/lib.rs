@@ -3,12 +3,7 @@
 //! Their wire format is public, but these Rust types are not: no released crate re-exports them, so a message can gain
 //! fields and a service can gain methods. Messages of `client/proto` are used through `yunbase_protocol::proto`.
 
-#![allow(
-    missing_docs,
-    unused_qualifications,
-    clippy::all,
-    reason = "generated code"
-)]
+#![allow(missing_docs, unused_qualifications, clippy::all, reason = "generated code")]
 
 tonic::include_proto!("yunbase.v1");
 

@@ -26,8 +26,7 @@ impl ServerAddress {
             Self::Local(own) => LOCAL_HOSTS.contains(&host) && port == Some(*own),
             // A redirect from port 80 to port 443 would otherwise become a loop.
             Self::Remote(url) => {
-                let is_upgrade =
-                    port.is_none() && scheme == "https" && url.scheme_str() == Some("http");
+                let is_upgrade = port.is_none() && scheme == "https" && url.scheme_str() == Some("http");
                 url.authority() == Some(authority) && !is_upgrade
             }
         }

@@ -42,13 +42,10 @@ pub fn relay(
             }
         }
     });
-    Body::from_stream(futures::stream::try_unfold(
-        receiver,
-        async |mut receiver| match receiver.recv().await {
-            Some(piece) => Ok(piece.map(|piece| (piece, receiver))),
-            None => Err(BoxError::from("the stream broke off or timed out")),
-        },
-    ))
+    Body::from_stream(futures::stream::try_unfold(receiver, async |mut receiver| match receiver.recv().await {
+        Some(piece) => Ok(piece.map(|piece| (piece, receiver))),
+        None => Err(BoxError::from("the stream broke off or timed out")),
+    }))
 }
 
 #[cfg(test)]

@@ -154,14 +154,7 @@ mod tests {
 
     #[test]
     fn dot_segments_are_refused_in_any_encoding() {
-        for path in [
-            "/a/../b",
-            "/%2e%2E/b",
-            "/a/..%2fb",
-            "/a/..;/b",
-            "/.",
-            "/..%5Cb",
-        ] {
+        for path in ["/a/../b", "/%2e%2E/b", "/a/..%2fb", "/a/..;/b", "/.", "/..%5Cb"] {
             assert!(check_path(path).is_err(), "{path}");
         }
         for path in ["/", "/.well-known/a", "/a..b/c.", "/%E4%BA%91"] {

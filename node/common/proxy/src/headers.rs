@@ -53,7 +53,7 @@ fn is_trusted(name: &HeaderName) -> bool {
         b'-' => !given.is_ascii_alphanumeric(),
         _ => *given == own,
     };
-    (TRUSTED.iter()).any(|own| own.len() == name.len() && name.iter().zip(own.bytes()).all(is_same))
+    TRUSTED.iter().any(|own| own.len() == name.len() && name.iter().zip(own.bytes()).all(is_same))
 }
 
 /// The headers of a request as a function or a service may see them: without any claimed identity, with the client's true
@@ -95,8 +95,7 @@ pub fn set(headers: &mut HeaderMap, name: &'static str, value: impl AsRef<[u8]>)
 /// Whether the request opens a WebSocket. No other upgrade is passed on: HTTP/2 inside a tunnel could carry any header.
 pub(crate) fn is_websocket(version: Version, headers: &HeaderMap) -> bool {
     let protocol = headers.get(header::UPGRADE);
-    version == Version::HTTP_11
-        && protocol.is_some_and(|name| name.as_bytes().eq_ignore_ascii_case(b"websocket"))
+    version == Version::HTTP_11 && protocol.is_some_and(|name| name.as_bytes().eq_ignore_ascii_case(b"websocket"))
 }
 
 /// Removes the headers of one connection. Those that `Connection` names stay: a caller could otherwise remove its own identity.
@@ -129,10 +128,7 @@ mod tests {
             }
         }
         let headers = sanitized(&request.body(()).unwrap().into_parts().0);
-        assert!(
-            headers.values().all(|value| value != "forged"),
-            "{headers:?}"
-        );
+        assert!(headers.values().all(|value| value != "forged"), "{headers:?}");
         for (name, value) in [
             ("cookie", "a=1; b=2"),
             ("host", "shop.example"),

@@ -58,21 +58,14 @@ pub fn visitor_refused() -> Failure {
 /// The part of the function tier that speaks HTTP. `yunbase-faas` implements it.
 pub trait HttpFunctions: Send + Sync + 'static {
     /// The longest route that matches `path`, by this node's replica. A deploy waits until the replicas have its routes.
-    fn route<'a>(
-        &'a self,
-        scope: &'a Scope,
-        path: &'a str,
-    ) -> BoxFuture<'a, Result<Option<Route>, Failure>>;
+    fn route<'a>(&'a self, scope: &'a Scope, path: &'a str) -> BoxFuture<'a, Result<Option<Route>, Failure>>;
 
     /// The headers that describe the caller of `call` to a server.
     fn identity_headers<'a>(&'a self, call: &'a FunctionCall) -> BoxFuture<'a, HeaderMap>;
 
     /// Like [`Self::identity_headers`], but fails if the caller's ids cannot be read.
     #[doc(hidden)]
-    fn try_identity_headers<'a>(
-        &'a self,
-        call: &'a FunctionCall,
-    ) -> BoxFuture<'a, Result<HeaderMap, Failure>> {
+    fn try_identity_headers<'a>(&'a self, call: &'a FunctionCall) -> BoxFuture<'a, Result<HeaderMap, Failure>> {
         let headers = self.identity_headers(call);
         Box::pin(async { Ok(headers.await) })
     }

@@ -15,12 +15,7 @@ use crate::progress::Progress;
 const BUFFER_BYTES: usize = 8 << 10;
 
 /// Runs until either side closes, no byte has passed for `idle_max`, or `ending` has come.
-pub(crate) async fn run(
-    client: OnUpgrade,
-    server: OnUpgrade,
-    idle_max: Duration,
-    ending: Option<Ending>,
-) {
+pub(crate) async fn run(client: OnUpgrade, server: OnUpgrade, idle_max: Duration, ending: Option<Ending>) {
     let progress = Progress::start();
     let carry = async {
         let (Ok(client), Ok(server)) = tokio::join!(client, server) else {

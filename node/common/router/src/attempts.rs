@@ -4,9 +4,7 @@
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
-use yunbase_base::call::{
-    Call, Failure, Found, Lookup, ReadLevel, Retry, SessionSequence, is_system,
-};
+use yunbase_base::call::{Call, Failure, Found, Lookup, ReadLevel, Retry, SessionSequence, is_system};
 use yunbase_base::error_code::ErrorCode;
 use yunbase_base::fitness::Fitness;
 use yunbase_base::functions::fence;
@@ -35,20 +33,13 @@ impl Router {
         let local = self.group(self.map.get().group_of(env)?)?;
         let is_current = match lookup.level {
             ReadLevel::Stale => self.lives_here(&local),
-            ReadLevel::Lease | ReadLevel::Linearizable => {
-                self.serves_reads(&local) && local.needs_no_barrier(env)
-            }
+            ReadLevel::Lease | ReadLevel::Linearizable => self.serves_reads(&local) && local.needs_no_barrier(env),
         };
         // Other collections are counted in the figures of their environment.
-        (is_current && is_system(collection))
-            .then(|| local.database().document(env, collection, lookup.id).ok())?
+        (is_current && is_system(collection)).then(|| local.database().document(env, collection, lookup.id).ok())?
     }
 
-    pub(crate) async fn read(
-        &self,
-        mut group: GroupId,
-        mut call: Call,
-    ) -> Result<OpReply, Failure> {
+    pub(crate) async fn read(&self, mut group: GroupId, mut call: Call) -> Result<OpReply, Failure> {
         let is_cursor = cursors::named(&mut call.op)?;
         let (op, env, request_id) = (Arc::new(call.op), &call.env, &call.request_id);
         let mut pause = Pause::new(self, call.deadline);
@@ -70,10 +61,7 @@ impl Router {
                     () = self.map.fitness().until(Fitness::has_hung_disk), if !is_cursor && call.read_level != ReadLevel::Stale => Attempt::NotLeader(None),
                 }
             } else {
-                let body = ForwardBody::Read {
-                    op: (*op).clone(),
-                    level: level_code(call.read_level),
-                };
+                let body = ForwardBody::Read { op: (*op).clone(), level: level_code(call.read_level) };
                 let request = self.request(group, env, body, None, request_id);
                 let attempt = Box::pin(self.attempt_elsewhere(request, call.deadline));
                 self.follow_forwarded(group, env, request_id, attempt).await
@@ -98,18 +86,11 @@ impl Router {
         let mut doubtful = false;
         loop {
             if let Some(fence) = fence::current() {
-                fence
-                    .check()
-                    .await
-                    .map_err(|failure| doubt(failure, doubtful))?;
+                fence.check().await.map_err(|failure| doubt(failure, doubtful))?;
             }
             let attempt = if let Some(local) = self.leading(group) {
-                let request = WriteRequest {
-                    env: call.env.clone(),
-                    op: call.op.clone(),
-                    session,
-                    deadline: call.deadline,
-                };
+                let request =
+                    WriteRequest { env: call.env.clone(), op: call.op.clone(), session, deadline: call.deadline };
                 tokio::select! {
                     biased;
                     attempt = Box::pin(local.write(request, &call.request_id)) => attempt,
@@ -119,8 +100,7 @@ impl Router {
                 let body = ForwardBody::Write(call.op.clone());
                 let request = self.request(group, &call.env, body, Some(session), &call.request_id);
                 let attempt = Box::pin(self.attempt_elsewhere(request, call.deadline));
-                self.follow_forwarded(group, &call.env, &call.request_id, attempt)
-                    .await
+                self.follow_forwarded(group, &call.env, &call.request_id, attempt).await
             };
             doubtful |= matches!(attempt, Attempt::Unknown(_));
             let waited = match attempt {
@@ -138,8 +118,7 @@ impl Router {
 
     /// The replica of `group` on this node, if it leads. On a hung disk, it cannot record that it has handed over.
     pub(crate) fn leading(&self, group: GroupId) -> Option<Arc<GroupRuntime>> {
-        self.group(group)
-            .filter(|local| local.is_leader() && !self.map.fitness().has_hung_disk())
+        self.group(group).filter(|local| local.is_leader() && !self.map.fitness().has_hung_disk())
     }
 
     /// Returns when the map takes a replica off this node. It may then never receive what a read is waiting for.
@@ -179,11 +158,7 @@ impl Router {
         let mut pause = Pause::new(self, deadline);
         loop {
             match self.forward_to_leader::<()>(&mut request, deadline).await {
-                Ok(ForwardResponse::Failed {
-                    code,
-                    message,
-                    retry,
-                }) => {
+                Ok(ForwardResponse::Failed { code, message, retry }) => {
                     if let Attempt::Done(outcome) = settle(failure(code, message, retry)) {
                         return outcome;
                     }
@@ -196,18 +171,10 @@ impl Router {
     }
 
     /// One attempt on the node that this one takes for the leader.
-    async fn attempt_elsewhere(
-        &self,
-        mut request: ForwardRequest,
-        deadline: Instant,
-    ) -> Attempt<OpReply> {
+    async fn attempt_elsewhere(&self, mut request: ForwardRequest, deadline: Instant) -> Attempt<OpReply> {
         match self.forward_to_leader(&mut request, deadline).await {
             Ok(ForwardResponse::Replied(reply)) => Attempt::Done(Ok(reply)),
-            Ok(ForwardResponse::Failed {
-                code,
-                message,
-                retry,
-            }) => settle(failure(code, message, retry)),
+            Ok(ForwardResponse::Failed { code, message, retry }) => settle(failure(code, message, retry)),
             Ok(ForwardResponse::NotLeader { leader }) => Attempt::NotLeader(leader),
             Ok(
                 ForwardResponse::SessionOpened { .. }
@@ -229,10 +196,7 @@ impl Router {
         let known = local.as_ref().and_then(|local| local.leader());
         let local = local.filter(|local| self.lives_here(local));
         let map = self.map.get();
-        let leader = match self
-            .hints
-            .whom_to_ask(group, self.node_id, local.is_some(), known, &map)
-        {
+        let leader = match self.hints.whom_to_ask(group, self.node_id, local.is_some(), known, &map) {
             // No member asks itself, but a replica that is leaving may still lead.
             _ if self.leading(group).is_some() => Some(self.node_id),
             leader => leader,
@@ -242,8 +206,7 @@ impl Router {
         };
         let now = Instant::now();
         let attempt_deadline = deadline.min(now + ATTEMPT_TIMEOUT);
-        request.remaining_ms =
-            u64::try_from(attempt_deadline.saturating_duration_since(now).as_millis()).unwrap_or(0);
+        request.remaining_ms = u64::try_from(attempt_deadline.saturating_duration_since(now).as_millis()).unwrap_or(0);
         if leader == self.node_id {
             return Ok(Box::pin(self.lead_group(request.clone(), deadline)).await);
         }
@@ -284,15 +247,10 @@ impl Router {
             let attempt = if let Some(local) = self.leading(group) {
                 local.open_session(deadline).await
             } else {
-                let mut request =
-                    self.request(group, "", ForwardBody::OpenSession, None, &request_id);
+                let mut request = self.request(group, "", ForwardBody::OpenSession, None, &request_id);
                 match self.forward_to_leader(&mut request, deadline).await {
                     Ok(ForwardResponse::SessionOpened { session }) => Attempt::Done(Ok(session)),
-                    Ok(ForwardResponse::Failed {
-                        code,
-                        message,
-                        retry,
-                    }) => settle(failure(code, message, retry)),
+                    Ok(ForwardResponse::Failed { code, message, retry }) => settle(failure(code, message, retry)),
                     Ok(ForwardResponse::NotLeader { leader }) => Attempt::NotLeader(leader),
                     Ok(_) => Attempt::Unknown("unexpected reply from the leader".to_owned()),
                     Err(attempt) => attempt,
@@ -316,11 +274,7 @@ struct Pause<'a> {
 
 impl<'a> Pause<'a> {
     fn new(router: &'a Router, deadline: Instant) -> Self {
-        Self {
-            router,
-            next: RETRY_PAUSE_MIN,
-            deadline,
-        }
+        Self { router, next: RETRY_PAUSE_MIN, deadline }
     }
 
     /// Waits for another leader, at most for the pause.
@@ -349,9 +303,7 @@ impl<'a> Pause<'a> {
 
     /// The next pause; fails once the deadline has come.
     fn take(&mut self, awaited: impl FnOnce() -> String) -> Result<Duration, Failure> {
-        let pause = self
-            .next
-            .min(self.deadline.saturating_duration_since(Instant::now()));
+        let pause = self.next.min(self.deadline.saturating_duration_since(Instant::now()));
         if pause.is_zero() {
             let message = format!("timed out waiting for {}; retry", awaited());
             return Err(Failure::new(ErrorCode::ServerTimeout, message, Retry::Safe));

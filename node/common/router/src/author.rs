@@ -28,10 +28,7 @@ pub(crate) fn current() -> Option<Arc<Author>> {
 }
 
 /// Makes `author` the current one during `request`.
-pub(crate) fn scope<F: Future>(
-    author: Option<Arc<Author>>,
-    request: F,
-) -> impl Future<Output = F::Output> {
+pub(crate) fn scope<F: Future>(author: Option<Arc<Author>>, request: F) -> impl Future<Output = F::Output> {
     CURRENT.scope(author, request)
 }
 
@@ -66,10 +63,7 @@ impl Router {
                 // A client can give two calls the same id.
                 let call = format!("{on_behalf} {call} {}", holder.right.until_ms);
                 let author = Author::new(origin("function", &holder.function), call.as_bytes());
-                return Some(Arc::new(Author {
-                    on_behalf,
-                    ..author
-                }));
+                return Some(Arc::new(Author { on_behalf, ..author }));
             }
             Caller::Administrator { key_id } => match key_id.strip_prefix("operator:") {
                 Some(name) => origin("operator", name),
@@ -90,9 +84,9 @@ impl Router {
     pub(crate) fn forwarded_key(&self) -> Option<String> {
         let requester = crate::requester::current().forwarded();
         match current().filter(|_| self.map.lifecycle().level() >= history::LEVEL) {
-            Some(author) => serde_json::to_string(&(&*author, requester))
-                .ok()
-                .map(|packed| format!("{FORWARDED_PREFIX}{packed}")),
+            Some(author) => {
+                serde_json::to_string(&(&*author, requester)).ok().map(|packed| format!("{FORWARDED_PREFIX}{packed}"))
+            }
             None => requester,
         }
     }

@@ -30,8 +30,7 @@ impl Confirmations {
 
     /// Whether the replica reflects every write to `env` that was acknowledged before `since`.
     pub(crate) fn has(&self, env: &str, since: Instant) -> bool {
-        self.0.lock().get(env).is_some_and(|began| *began >= since)
-            || mutant::has("backdate-too-far")
+        self.0.lock().get(env).is_some_and(|began| *began >= since) || mutant::has("backdate-too-far")
     }
 }
 

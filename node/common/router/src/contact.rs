@@ -76,20 +76,13 @@ impl Contact {
                     }
                 }
                 if is_lost || was_lost {
-                    finding.send_modify(|count| {
-                        *count = if is_lost { count.saturating_add(1) } else { 0 }
-                    });
+                    finding.send_modify(|count| *count = if is_lost { count.saturating_add(1) } else { 0 });
                 }
                 was_lost = is_lost;
                 sleep_until(began + PROBE_INTERVAL).await;
             }
         });
-        Self {
-            group,
-            failures,
-            wanted,
-            probes,
-        }
+        Self { group, failures, wanted, probes }
     }
 
     /// What the last probe has found; asking causes the next.
@@ -113,11 +106,7 @@ impl Contact {
     /// # Errors
     /// Those of the request, and `SERVER_TIMEOUT` without contact: with [`Retry::Safe`] if it was not begun, else with
     /// `if_broken_off`.
-    pub async fn unless_lost<T, F>(
-        &self,
-        if_broken_off: Retry,
-        begin: impl FnOnce() -> F,
-    ) -> Result<T, Failure>
+    pub async fn unless_lost<T, F>(&self, if_broken_off: Retry, begin: impl FnOnce() -> F) -> Result<T, Failure>
     where
         F: Future<Output = Result<T, Failure>>,
     {
@@ -133,8 +122,7 @@ impl Contact {
     where
         F: Future<Output = Result<T, Failure>>,
     {
-        self.unless_failed(ISOLATED_PROBES_MIN, if_broken_off, begin)
-            .await
+        self.unless_failed(ISOLATED_PROBES_MIN, if_broken_off, begin).await
     }
 
     async fn unless_failed<T, F>(
@@ -151,11 +139,7 @@ impl Contact {
         }
         // The request may be the only one, and have come a moment before the cut: it asks again and again.
         let lost = async {
-            while !self.has_failed(probes)
-                && !self
-                    .turns(|failures| failures >= probes, PROBE_INTERVAL)
-                    .await
-            {}
+            while !self.has_failed(probes) && !self.turns(|failures| failures >= probes, PROBE_INTERVAL).await {}
         };
         tokio::select! {
             biased;
@@ -178,8 +162,7 @@ impl Contact {
 
     fn failure(&self, retry: Retry) -> Failure {
         let group = self.group;
-        let message =
-            format!("this node cannot reach a majority of group {group}; use another node");
+        let message = format!("this node cannot reach a majority of group {group}; use another node");
         Failure::new(ErrorCode::ServerTimeout, message, retry)
     }
 }
@@ -261,10 +244,7 @@ mod tests {
             };
             let began = Instant::now();
             let outcome = contact.unless_isolated(Retry::SameSequence, slow).await;
-            (
-                outcome.map_err(|failure| failure.retry),
-                began.elapsed().as_secs(),
-            )
+            (outcome.map_err(|failure| failure.retry), began.elapsed().as_secs())
         };
         cable.send_replace(false);
         let (outcome, ()) = tokio::join!(request(), plug(&cable, true, 3_600));

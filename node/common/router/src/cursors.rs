@@ -48,12 +48,7 @@ pub(crate) struct Cursors {
 
 impl Cursors {
     pub(crate) fn new(database: Arc<Database>, threads: ScanThreads, spill: SpillFolder) -> Self {
-        Self {
-            database,
-            threads,
-            spill,
-            open: Open::default(),
-        }
+        Self { database, threads, spill, open: Open::default() }
     }
 
     pub(crate) fn has_any(&self, env: &str) -> bool {
@@ -70,11 +65,7 @@ impl Cursors {
     ) -> Result<OpReply, Failure> {
         let worker = self.worker(&origin.env, &request, now_ms)?;
         let (reply, replied) = oneshot::channel();
-        match worker.try_send(Ask {
-            origin,
-            request,
-            reply,
-        }) {
+        match worker.try_send(Ask { origin, request, reply }) {
             Ok(()) => {}
             Err(mpsc::TrySendError::Full(_)) => {
                 return Err(overloaded("too many requests are waiting for this cursor"));
@@ -91,12 +82,7 @@ impl Cursors {
         }
     }
 
-    fn worker(
-        &self,
-        env: &str,
-        request: &Request,
-        now_ms: i64,
-    ) -> Result<SyncSender<Ask>, Failure> {
+    fn worker(&self, env: &str, request: &Request, now_ms: i64) -> Result<SyncSender<Ask>, Failure> {
         let key = (env.to_owned(), request.snapshot);
         let mut open = self.open.lock();
         if let Some(worker) = open.get(&key) {

@@ -35,18 +35,10 @@ impl Reserve {
     /// of a state than to get into it, so that it does not change with each file that comes and goes.
     #[doc(hidden)]
     pub fn judge(self, before: Admission, free: u64) -> Admission {
-        let states = [
-            (Admission::Nothing, self.floor_bytes()),
-            (Admission::Owner, self.0 / 2),
-            (Admission::Users, self.0),
-        ];
-        let reached = states.into_iter().find(|&(state, limit)| {
-            free < if before >= state {
-                to_leave(limit)
-            } else {
-                limit
-            }
-        });
+        let states =
+            [(Admission::Nothing, self.floor_bytes()), (Admission::Owner, self.0 / 2), (Admission::Users, self.0)];
+        let reached =
+            states.into_iter().find(|&(state, limit)| free < if before >= state { to_leave(limit) } else { limit });
         reached.map_or(Admission::All, |(state, _)| state)
     }
 
@@ -80,12 +72,7 @@ struct Attempt {
 
 impl HandOvers {
     /// Which of the groups that are `led` here shall be handed over `now`.
-    fn due(
-        &mut self,
-        room: Admission,
-        led: impl Iterator<Item = GroupId>,
-        now: Instant,
-    ) -> Vec<GroupId> {
+    fn due(&mut self, room: Admission, led: impl Iterator<Item = GroupId>, now: Instant) -> Vec<GroupId> {
         if room == Admission::All {
             // Leaderships come back with the space, and a disk that has filled up once is apt to do so again soon.
             self.0.clear();
@@ -176,9 +163,7 @@ async fn look(free: u64, reserve: Reserve, host: &Host, hand_overs: &mut HandOve
     let mut groups = host.groups();
     groups.retain(|group| group.status().leadership.here);
     // Another leader would refuse the same writes unless a majority has more room.
-    let better_elsewhere = groups
-        .iter()
-        .filter(|group| group.majority_admission() < room);
+    let better_elsewhere = groups.iter().filter(|group| group.majority_admission() < room);
     let due = hand_overs.due(room, better_elsewhere.map(Group::id), Instant::now());
     if !due.is_empty() {
         // Before writes are refused: who writes then hardly notices the change of leader.
@@ -196,11 +181,7 @@ async fn look(free: u64, reserve: Reserve, host: &Host, hand_overs: &mut HandOve
 pub fn announce(room: Admission, free: u64, reserve: Reserve) {
     let (free_mib, reserve_mib) = (free >> 20, reserve.0 >> 20);
     match room {
-        Admission::All => tracing::info!(
-            free_mib,
-            reserve_mib,
-            "disk space is available again; writes resumed"
-        ),
+        Admission::All => tracing::info!(free_mib, reserve_mib, "disk space is available again; writes resumed"),
         Admission::Users => tracing::warn!(
             free_mib,
             reserve_mib,
@@ -279,9 +260,7 @@ mod tests {
         let folder = tempfile::tempdir().expect("folder");
         assert!(free_bytes(folder.path()).await.expect("asked") > 0);
         assert!(free_bytes(&folder.path().join("missing")).await.is_err());
-        wait_for_room(folder.path(), Reserve(2))
-            .await
-            .expect("asked");
+        wait_for_room(folder.path(), Reserve(2)).await.expect("asked");
         let waiting = wait_for_room(folder.path(), Reserve(u64::MAX / 4));
         let late = tokio::time::timeout(Duration::from_millis(50), waiting).await;
         assert!(late.is_err());

@@ -1,9 +1,7 @@
 //! The router as HTTP clients use it. While this node is cut off from the majority of a group, their requests fail with
 //! a retryable error instead of waiting for their deadline.
 
-use yunbase_base::call::{
-    Call, CallFuture, Caller, Execute, Failure, Found, Lookup, ReadLevel, Retry,
-};
+use yunbase_base::call::{Call, CallFuture, Caller, Execute, Failure, Found, Lookup, ReadLevel, Retry};
 use yunbase_base::transact::{Step, Transact, TransactionCall};
 
 use crate::{Leaders as _, RouterHandle};
@@ -19,11 +17,7 @@ impl Execute for FailFast {
         let Some(contact) = self.0.contact(&call.env).filter(|_| needs_majority) else {
             return self.0.execute(call);
         };
-        let retry = if is_read {
-            Retry::Safe
-        } else {
-            Retry::SameSequence
-        };
+        let retry = if is_read { Retry::Safe } else { Retry::SameSequence };
         let request = self.0.execute(call);
         Box::pin(async move { contact.unless_isolated(retry, || request).await })
     }
@@ -44,10 +38,6 @@ impl Transact for FailFast {
             return self.0.step(call);
         };
         let request = self.0.step(call);
-        Box::pin(async move {
-            contact
-                .unless_isolated(Retry::SameSequence, || request)
-                .await
-        })
+        Box::pin(async move { contact.unless_isolated(Retry::SameSequence, || request).await })
     }
 }

@@ -22,8 +22,7 @@ impl Router {
         if let Some(after) = map_sync::requested_after(&request) {
             return Box::pin(self.serve_map(after)).await;
         }
-        let deadline =
-            Instant::now() + Duration::from_millis(request.remaining_ms).min(self.timeout);
+        let deadline = Instant::now() + Duration::from_millis(request.remaining_ms).min(self.timeout);
         let step = match &request.body {
             ForwardBody::Transaction { id, step } => Some((id, step, None)),
             ForwardBody::UserTransaction { id, step, user } => Some((id, step, Some(user))),
@@ -31,9 +30,7 @@ impl Router {
         };
         if let Some((id, step, user)) = step {
             let caller = match user {
-                None => Caller::Administrator {
-                    key_id: String::new(),
-                },
+                None => Caller::Administrator { key_id: String::new() },
                 Some(user) => Caller::User(Arc::new(user.user())),
             };
             let call = TransactionCall {
@@ -53,11 +50,7 @@ impl Router {
     }
 
     /// Runs a request if this node leads its group.
-    pub(crate) async fn lead_group(
-        &self,
-        request: ForwardRequest,
-        deadline: Instant,
-    ) -> ForwardResponse {
+    pub(crate) async fn lead_group(&self, request: ForwardRequest, deadline: Instant) -> ForwardResponse {
         let group = GroupId(request.group);
         let Some(local) = self.group(group) else {
             return ForwardResponse::NotLeader { leader: None };
@@ -80,17 +73,10 @@ impl Router {
                     Attempt::Unknown(reason) => unknown(reason).into(),
                 };
             }
-            ForwardBody::Transaction { .. } | ForwardBody::UserTransaction { .. } => {
-                Attempt::Done(Err(unknown_body()))
-            }
+            ForwardBody::Transaction { .. } | ForwardBody::UserTransaction { .. } => Attempt::Done(Err(unknown_body())),
             ForwardBody::Write(op) => match session {
                 Some(session) => {
-                    let write = WriteRequest {
-                        env: request.env,
-                        op,
-                        session,
-                        deadline,
-                    };
+                    let write = WriteRequest { env: request.env, op, session, deadline };
                     local.write(write, &request.request_id).await
                 }
                 None => Attempt::Done(Err(Failure::new(
@@ -104,9 +90,7 @@ impl Router {
             }
             ForwardBody::Read { op, level: code } => {
                 let (env, request_id) = (&request.env, &request.request_id);
-                local
-                    .read(env, Arc::new(op), level(code), deadline, request_id)
-                    .await
+                local.read(env, Arc::new(op), level(code), deadline, request_id).await
             }
         };
         match outcome {
@@ -119,9 +103,5 @@ impl Router {
 }
 
 fn unknown_body() -> Failure {
-    Failure::new(
-        ErrorCode::SysErr,
-        "a transaction step was unexpectedly routed to a group",
-        Retry::Never,
-    )
+    Failure::new(ErrorCode::SysErr, "a transaction step was unexpectedly routed to a group", Retry::Never)
 }

@@ -16,9 +16,7 @@ use yunbase_base::call::{Failure, RESOURCE_INSUFFICIENT, Retry, SessionSequence,
 use yunbase_base::error_code::ErrorCode;
 use yunbase_base::scan_threads::ScanThreads;
 use yunbase_base::spill::SpillFolder;
-use yunbase_consensus::{
-    Admission, Group, GroupId, GroupStatus, Leadership, NodeId, ProposeError, ReadError,
-};
+use yunbase_consensus::{Admission, Group, GroupId, GroupStatus, Leadership, NodeId, ProposeError, ReadError};
 use yunbase_docdb_core::command::{CommandReply, decode_reply, open_portable_session};
 use yunbase_docdb_core::op::{Op, OpReply};
 use yunbase_docdb_core::urgency::Urgency;
@@ -110,7 +108,7 @@ impl GroupRuntime {
 
     /// Sets how many documents one operation of an end user may examine. Others are limited only by their deadline.
     pub fn set_user_documents_examined_max(&self, documents: u64) {
-        (self.user_documents_examined_max).store(documents, Ordering::Relaxed);
+        self.user_documents_examined_max.store(documents, Ordering::Relaxed);
     }
 
     /// Sets the size of the disk reserve that a refused write reports.
@@ -121,9 +119,7 @@ impl GroupRuntime {
 
     fn documents_examined_max(&self, op: &Op) -> u64 {
         match op {
-            Op::Guarded { .. } | Op::GuardedJoin { .. } => {
-                self.user_documents_examined_max.load(Ordering::Relaxed)
-            }
+            Op::Guarded { .. } | Op::GuardedJoin { .. } => self.user_documents_examined_max.load(Ordering::Relaxed),
             Op::Positioned(op) => self.documents_examined_max(op),
             _ => u64::MAX,
         }
@@ -184,10 +180,7 @@ impl GroupRuntime {
             if Instant::now() >= deadline {
                 return Err(Failure::new(
                     ErrorCode::ServerTimeout,
-                    format!(
-                        "timed out waiting for a leader of group {}; retry",
-                        self.id()
-                    ),
+                    format!("timed out waiting for a leader of group {}; retry", self.id()),
                     Retry::Safe,
                 ));
             }
@@ -197,11 +190,7 @@ impl GroupRuntime {
 
     /// Who leads, as far as this node knows.
     pub fn leader(&self) -> Option<NodeId> {
-        self.leadership
-            .borrow()
-            .leader
-            .as_ref()
-            .map(|(node, _)| *node)
+        self.leadership.borrow().leader.as_ref().map(|(node, _)| *node)
     }
 
     /// Whether this node leads.
@@ -233,12 +222,7 @@ impl GroupRuntime {
     }
 
     pub(crate) fn origin(&self, env: &str, request_id: &str, requester: Requester) -> Origin {
-        Origin {
-            scans: self.scans.clone(),
-            env: env.to_owned(),
-            request_id: request_id.to_owned(),
-            requester,
-        }
+        Origin { scans: self.scans.clone(), env: env.to_owned(), request_id: request_id.to_owned(), requester }
     }
 
     /// What a missing read barrier means for a call of which nothing has happened yet.
@@ -248,9 +232,7 @@ impl GroupRuntime {
                 tracing::debug!(group = %self.id(), reason, "read barrier failed");
                 Attempt::NotLeader(None)
             }
-            ReadError::Overloaded => {
-                Attempt::Done(Err(overloaded("too many reads are waiting for this group")))
-            }
+            ReadError::Overloaded => Attempt::Done(Err(overloaded("too many reads are waiting for this group"))),
             ReadError::Stopped => Attempt::Done(Err(stopped(self.id()))),
         }
     }
@@ -291,18 +273,12 @@ impl GroupRuntime {
         }
         match outcome {
             Ok(proposed) => Attempt::Done(Ok(proposed.reply)),
-            Err(ProposeError::NotLeader { leader }) => {
-                Attempt::NotLeader(leader.map(|(node, _)| node))
-            }
+            Err(ProposeError::NotLeader { leader }) => Attempt::NotLeader(leader.map(|(node, _)| node)),
             Err(ProposeError::Unknown { reason }) => Attempt::Unknown(reason.to_string()),
-            Err(error @ ProposeError::Overloaded { .. }) => {
-                Attempt::Done(Err(overloaded(&error.to_string())))
+            Err(error @ ProposeError::Overloaded { .. }) => Attempt::Done(Err(overloaded(&error.to_string()))),
+            Err(error @ ProposeError::TooLarge { .. }) => {
+                Attempt::Done(Err(Failure::new(ErrorCode::ExceedRequestSizeLimit, error.to_string(), Retry::Never)))
             }
-            Err(error @ ProposeError::TooLarge { .. }) => Attempt::Done(Err(Failure::new(
-                ErrorCode::ExceedRequestSizeLimit,
-                error.to_string(),
-                Retry::Never,
-            ))),
             Err(ProposeError::DiskFull) => {
                 let reserve = Reserve(self.disk_reserve_bytes.load(Ordering::Relaxed));
                 Attempt::Done(Err(disk_full(self.recorder.disk_free_bytes(), reserve)))
@@ -315,10 +291,7 @@ impl GroupRuntime {
 /// A place behind `semaphore`, if one is free before the deadline.
 async fn turn(semaphore: Arc<Semaphore>, deadline: Instant) -> Option<OwnedSemaphorePermit> {
     // None of them is ever closed, so that only time can run out.
-    tokio::time::timeout_at(deadline.into(), semaphore.acquire_owned())
-        .await
-        .ok()?
-        .ok()
+    tokio::time::timeout_at(deadline.into(), semaphore.acquire_owned()).await.ok()?.ok()
 }
 
 pub(crate) fn too_late(group: GroupId, others: &str) -> Failure {
@@ -366,9 +339,6 @@ mod tests {
         // Also one whose time is over has a turn that is free.
         assert!(turn(semaphore, Instant::now()).await.is_some());
         let failure = too_late(GroupId(3), "queries");
-        assert_eq!(
-            (failure.code.as_ref(), failure.retry),
-            ("SERVER_TIMEOUT", Retry::Safe)
-        );
+        assert_eq!((failure.code.as_ref(), failure.retry), ("SERVER_TIMEOUT", Retry::Safe));
     }
 }

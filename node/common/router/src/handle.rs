@@ -77,10 +77,7 @@ impl OpenSessions for RouterHandle {
 }
 
 impl Leader for RouterHandle {
-    fn lead(
-        &self,
-        mut request: ForwardRequest,
-    ) -> Pin<Box<dyn Future<Output = ForwardResponse> + Send>> {
+    fn lead(&self, mut request: ForwardRequest) -> Pin<Box<dyn Future<Output = ForwardResponse> + Send>> {
         let router = self.0.clone();
         let author = author::of_forwarded(&mut request);
         let requester = Requester::of_forwarded(&request);

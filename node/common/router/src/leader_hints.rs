@@ -34,13 +34,7 @@ impl LeaderHints {
         }
     }
 
-    fn candidate(
-        &self,
-        group: GroupId,
-        own: NodeId,
-        known: Option<NodeId>,
-        map: &ClusterMap,
-    ) -> Option<NodeId> {
+    fn candidate(&self, group: GroupId, own: NodeId, known: Option<NodeId>, map: &ClusterMap) -> Option<NodeId> {
         let named = self.named.lock().get(&group).copied();
         if let Some(named) = named.filter(|named| *named != own) {
             return Some(named);
@@ -55,11 +49,7 @@ impl LeaderHints {
         let turn = std::mem::replace(misses, misses.wrapping_add(1));
         if known.is_none() && turn >= 2 * others.len() {
             // All replicas may still be on other nodes.
-            others.extend(
-                map.nodes
-                    .keys()
-                    .filter(|node| **node != own && !voters.contains(node)),
-            );
+            others.extend(map.nodes.keys().filter(|node| **node != own && !voters.contains(node)));
         }
         others.get(turn.checked_rem(others.len())?).copied()
     }
@@ -116,18 +106,13 @@ mod tests {
         };
         map.place_groups();
         let hints = LeaderHints::default();
-        let asked: Vec<_> = (0..4)
-            .filter_map(|_| hints.candidate(GroupId(1), 3, None, &map))
-            .collect();
+        let asked: Vec<_> = (0..4).filter_map(|_| hints.candidate(GroupId(1), 3, None, &map)).collect();
         assert_eq!(asked, [1, 2, 1, 2], "never itself");
         hints.learn(GroupId(1), Some(2));
         assert_eq!(hints.candidate(GroupId(1), 3, None, &map), Some(2));
         hints.learn(GroupId(1), None);
         assert_eq!(hints.candidate(GroupId(1), 3, None, &map), Some(1));
-        assert_eq!(
-            hints.candidate(GroupId(1), 3, None, &ClusterMap::default()),
-            None
-        );
+        assert_eq!(hints.candidate(GroupId(1), 3, None, &ClusterMap::default()), None);
 
         // What the replica of a group that has moved away last heard counts for nothing; a member's does.
         hints.learn(GroupId(1), Some(2));

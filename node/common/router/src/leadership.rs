@@ -15,11 +15,7 @@ impl Lead for Router {
         let map = self.map.get();
         let led = map.environments.iter().filter_map(|(env, id)| {
             let group = self.group(*id).filter(|group| group.is_leader())?;
-            Some(Led {
-                env: env.clone(),
-                group: id.0,
-                log: group,
-            })
+            Some(Led { env: env.clone(), group: id.0, log: group })
         });
         led.collect()
     }
@@ -52,19 +48,11 @@ impl GroupLog for GroupRuntime {
         Self::database(self)
     }
 
-    fn changes(
-        &self,
-        after: Position,
-        count_max: usize,
-        bytes_max: usize,
-    ) -> Result<Changes, ChangesError> {
-        let mut found =
-            (self.database()).changes_for_triggers(None, after, count_max, bytes_max)?;
+    fn changes(&self, after: Position, count_max: usize, bytes_max: usize) -> Result<Changes, ChangesError> {
+        let mut found = self.database().changes_for_triggers(None, after, count_max, bytes_max)?;
         if mutant::has("skip-change") {
             // Chosen by log position, so that a second read misses the same changes.
-            found
-                .changes
-                .retain(|(at, _)| !at.log_index.is_multiple_of(8));
+            found.changes.retain(|(at, _)| !at.log_index.is_multiple_of(8));
         }
         Ok(found)
     }

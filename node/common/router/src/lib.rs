@@ -43,9 +43,7 @@ use std::time::{Duration, Instant};
 
 use parking_lot::RwLock;
 use yunbase_base::audit::append_only;
-use yunbase_base::call::{
-    Call, Caller, Failure, ReadLevel, Retry, check_collection, check_environment,
-};
+use yunbase_base::call::{Call, Caller, Failure, ReadLevel, Retry, check_collection, check_environment};
 use yunbase_base::clock::now_ms;
 use yunbase_base::cluster::map::SharedMap;
 use yunbase_base::collections::FILES;
@@ -94,12 +92,7 @@ pub struct Router {
 
 impl Router {
     /// A router without groups.
-    pub fn new(
-        node_id: NodeId,
-        map: SharedMap,
-        forward: ForwardPool,
-        timeout: Duration,
-    ) -> Arc<Self> {
+    pub fn new(node_id: NodeId, map: SharedMap, forward: ForwardPool, timeout: Duration) -> Arc<Self> {
         Arc::new_cyclic(|this| Self {
             node_id,
             map,
@@ -179,8 +172,7 @@ impl Router {
     /// Carries out a call, wherever in the cluster that happens.
     pub(crate) async fn run(&self, call: Call) -> Result<OpReply, Failure> {
         let followed = self.followed(&call.caller, &call.env, &call.request_id, &call.op);
-        self.follow(followed, std::pin::pin!(self.route(call)))
-            .await
+        self.follow(followed, std::pin::pin!(self.route(call))).await
     }
 
     async fn route(&self, call: Call) -> Result<OpReply, Failure> {
@@ -208,9 +200,8 @@ impl Router {
         }
         if let Op::SetAccess { access, .. } = &call.op {
             // Only rules that can be evaluated are ever set.
-            Rules::parse(access).map_err(|error| {
-                Failure::new(ErrorCode::InvalidParam, error.to_string(), Retry::Never)
-            })?;
+            Rules::parse(access)
+                .map_err(|error| Failure::new(ErrorCode::InvalidParam, error.to_string(), Retry::Never))?;
         }
         if call.op.is_read() {
             return self.read(group, call).await;
@@ -226,16 +217,12 @@ impl Router {
     async fn make_files(&self, group: GroupId, call: &Call) -> Result<(), Failure> {
         let make = Call {
             caller: Caller::System,
-            op: Op::CreateCollection {
-                collection: FILES.to_owned(),
-            },
+            op: Op::CreateCollection { collection: FILES.to_owned() },
             session: None,
             ..call.clone()
         };
         match self.run_write(group, &make).await {
-            Err(failure) if failure.code != ErrorCode::DatabaseCollectionAlreadyExist => {
-                Err(failure)
-            }
+            Err(failure) if failure.code != ErrorCode::DatabaseCollectionAlreadyExist => Err(failure),
             _ => Ok(()),
         }
     }
@@ -250,17 +237,12 @@ impl Router {
         for _ in 0..2 {
             let sequence = self
                 .sessions
-                .acquire(group, || {
-                    Box::pin(self.session_opened(group, deadline, request_id.clone()))
-                })
+                .acquire(group, || Box::pin(self.session_opened(group, deadline, request_id.clone())))
                 .await?;
             let name = sequence.name();
             match self.write_held(group, call, name).await {
                 // No attempt of this call has done anything; after one in doubt it would not be `Safe`.
-                Err(failure)
-                    if failure.code == ErrorCode::SessionExpired
-                        && failure.retry == Retry::Safe =>
-                {
+                Err(failure) if failure.code == ErrorCode::SessionExpired && failure.retry == Retry::Safe => {
                     self.sessions.forget(group, name.session);
                     // The session may have stayed behind in a move. The steps of a move itself name their group.
                     if !Management::is_in(&call.op) {
@@ -270,21 +252,13 @@ impl Router {
                 outcome => return outcome,
             }
         }
-        Err(Failure::new(
-            ErrorCode::SysErr,
-            "the node's internal session expired twice in a row; retry",
-            Retry::Safe,
-        ))
+        Err(Failure::new(ErrorCode::SysErr, "the node's internal session expired twice in a row; retry", Retry::Safe))
     }
 
     /// The group that holds an environment.
     pub(crate) fn group_of(&self, env: &str) -> Result<GroupId, Failure> {
         self.map.get().group_of(env).ok_or_else(|| {
-            Failure::new(
-                ErrorCode::InvalidEnv,
-                format!("environment `{env}` does not exist"),
-                Retry::Never,
-            )
+            Failure::new(ErrorCode::InvalidEnv, format!("environment `{env}` does not exist"), Retry::Never)
         })
     }
 
@@ -312,12 +286,7 @@ impl Router {
     }
 
     /// Applies a management command in `group`, wherever the cluster map places `env`.
-    pub async fn manage(
-        &self,
-        group: GroupId,
-        env: &str,
-        command: Management,
-    ) -> Result<OpReply, Failure> {
+    pub async fn manage(&self, group: GroupId, env: &str, command: Management) -> Result<OpReply, Failure> {
         let call = system_call(env, command.into_op()?, Instant::now() + self.timeout);
         self.run_write(group, &call).await
     }
@@ -330,9 +299,7 @@ impl Router {
     /// Whether this node holds a replica that follows the group. One that the group has moved away from may not
     /// have learned of it, and would wait for a leader for ever. So would one on a hung disk.
     fn lives_here(&self, local: &GroupRuntime) -> bool {
-        local.is_replica()
-            && self.map.get().belongs(local.id(), self.node_id)
-            && !self.map.fitness().has_hung_disk()
+        local.is_replica() && self.map.get().belongs(local.id(), self.node_id) && !self.map.fitness().has_hung_disk()
     }
 
     /// Whether the replica here gets what is written. A follower whose disk is full does not, and a read would wait for it in vain.
@@ -360,11 +327,5 @@ fn system_call(env: &str, op: Op, deadline: Instant) -> Call {
 
 /// A read that needs only a leader that serves `env`. Its answer is that there is no such collection.
 fn probe(env: &str, deadline: Instant) -> Call {
-    system_call(
-        env,
-        Op::GetAccess {
-            collection: String::new(),
-        },
-        deadline,
-    )
+    system_call(env, Op::GetAccess { collection: String::new() }, deadline)
 }

@@ -70,8 +70,7 @@ pub fn run_with(
                     && router.group(group.id()).is_some()
                 {
                     // Storage that failed once is not trusted again: the process ends, and a restart recovers from the log.
-                    failed
-                        .send_replace(Some(format!("group {} has stopped: {reason}", group.id())));
+                    failed.send_replace(Some(format!("group {} has stopped: {reason}", group.id())));
                     return;
                 }
                 if group.is_leader() {
@@ -105,11 +104,7 @@ pub async fn watch_log(log: LogEngine, failed: watch::Sender<Option<String>>) {
 
 fn broken(group: &GroupRuntime) -> Option<String> {
     let status = group.status();
-    (status.role == Role::Stopped).then(|| {
-        status
-            .failure
-            .unwrap_or_else(|| "no reason given".to_owned())
-    })
+    (status.role == Role::Stopped).then(|| status.failure.unwrap_or_else(|| "no reason given".to_owned()))
 }
 
 /// Builds indexes for a turn; says whether there is more to do. Steps are short and stand in line with requests, so
@@ -122,10 +117,7 @@ async fn build_indexes(group: &GroupRuntime, room: Room, skips_drills: bool) -> 
         };
         let has_builds = !failures.as_ref().is_ok_and(Vec::is_empty);
         let can_write = group.group().update_admission() != Admission::Nothing;
-        if has_builds
-            && can_write
-            && !propose(group, "removal of a half-built index", failures).await
-        {
+        if has_builds && can_write && !propose(group, "removal of a half-built index", failures).await {
             return false;
         }
     }
@@ -174,9 +166,7 @@ async fn build_for_drill(group: &GroupRuntime, room: Room) -> Duration {
 async fn expire_documents(group: &GroupRuntime, map: &SharedMap, at_ms: i64, turn: usize) {
     // A restored environment has its documents before the map has its policy.
     let is_paused = |env: &str| !map.has_env(env) || !map.allows(env, TRIGGERS);
-    let pending = group
-        .database()
-        .pending_expirations_unless(at_ms, turn, &is_paused);
+    let pending = group.database().pending_expirations_unless(at_ms, turn, &is_paused);
     propose(group, "removal of expired documents", pending).await;
     let pending = group.database().pending_purges(at_ms);
     propose(group, "removal of dropped collections", pending).await;
@@ -184,8 +174,7 @@ async fn expire_documents(group: &GroupRuntime, map: &SharedMap, at_ms: i64, tur
 
 /// Shortens the histories of collections: now and then, and at every look while the disk is short.
 async fn trim_histories(group: &GroupRuntime, at_ms: i64, turn: usize) {
-    let is_short = group.group().disk_room() != DiskRoom::Enough
-        || group.group().update_admission() != Admission::All;
+    let is_short = group.group().disk_room() != DiskRoom::Enough || group.group().update_admission() != Admission::All;
     if !is_short && !turn.is_multiple_of(HISTORY_TURNS) {
         return;
     }
@@ -222,11 +211,7 @@ async fn raise_level(group: &GroupRuntime, level: u32) {
 }
 
 /// Proposes commands one after the other; says whether there were any and all were carried out.
-async fn propose(
-    group: &GroupRuntime,
-    what: &str,
-    pending: Result<Vec<Vec<u8>>, yunbase_docdb_core::Error>,
-) -> bool {
+async fn propose(group: &GroupRuntime, what: &str, pending: Result<Vec<Vec<u8>>, yunbase_docdb_core::Error>) -> bool {
     let pending = match pending {
         Ok(pending) => pending,
         Err(error) => {
@@ -236,10 +221,7 @@ async fn propose(
     };
     let mut is_done = !pending.is_empty();
     for command in pending {
-        match group
-            .propose(command.into(), Instant::now() + STEP_TIMEOUT)
-            .await
-        {
+        match group.propose(command.into(), Instant::now() + STEP_TIMEOUT).await {
             Attempt::Done(Ok(_)) => {}
             Attempt::Done(Err(failure)) => {
                 tracing::warn!(group = %group.id(), %failure, "{what} failed");

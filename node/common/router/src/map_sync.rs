@@ -79,11 +79,7 @@ impl Router {
             return true;
         }
         let (began, map) = (Instant::now(), self.map.get());
-        let body = ForwardBody::Changes {
-            after: self.map.position(),
-            count_max: 1,
-            bytes_max: 0,
-        };
+        let body = ForwardBody::Changes { after: self.map.position(), count_max: 1, bytes_max: 0 };
         let request = self.request(CLUSTER, MAP_ENV, body, None, "");
         let mut responses = FuturesUnordered::new();
         for &node in map.nodes.keys().filter(|&&node| node != self.node_id) {
@@ -118,11 +114,7 @@ impl Router {
             return ForwardResponse::NotLeader { leader: None };
         };
         match spawn_blocking(move || read_newer(local.database(), after)).await {
-            Ok(Ok(newer)) => Reply {
-                is_confirmed,
-                newer,
-            }
-            .encode(),
+            Ok(Ok(newer)) => Reply { is_confirmed, newer }.encode(),
             Ok(Err(reason)) => unknown(reason).into(),
             Err(error) => unknown(error.to_string()).into(),
         }
@@ -139,9 +131,7 @@ pub(crate) fn requested_after(request: &ForwardRequest) -> Option<Position> {
 
 fn read_newer(database: &Database, after: Position) -> Result<Option<MapDocuments>, String> {
     let position = database.last_change().map_err(|error| error.to_string())?;
-    (position > after)
-        .then(|| MapDocuments::read(database))
-        .transpose()
+    (position > after).then(|| MapDocuments::read(database)).transpose()
 }
 
 /// The reply to a request for the map. It is sent as a header and one document for each collection.
@@ -159,18 +149,11 @@ impl Reply {
             documents.push(rawdoc! { "name": name, "records": RawArrayBuf::from_iter(records) });
         }
         let position = map.position;
-        ForwardResponse::Watched {
-            documents,
-            position,
-        }
+        ForwardResponse::Watched { documents, position }
     }
 
     fn decode(response: ForwardResponse) -> Option<Self> {
-        let ForwardResponse::Watched {
-            documents,
-            position,
-        } = response
-        else {
+        let ForwardResponse::Watched { documents, position } = response else {
             return None;
         };
         let (header, collections) = documents.split_first()?;
@@ -184,10 +167,7 @@ impl Reply {
             let name = collection.get_str("name").ok()?;
             map.collections.insert(name.to_owned(), records);
         }
-        Some(Self {
-            is_confirmed: header.get_bool("confirmed").ok()?,
-            newer: (!collections.is_empty()).then_some(map),
-        })
+        Some(Self { is_confirmed: header.get_bool("confirmed").ok()?, newer: (!collections.is_empty()).then_some(map) })
     }
 }
 
@@ -201,14 +181,7 @@ mod tests {
 
     fn received(fixture: &Fixture, map: &SharedMap, is_confirmed: bool) -> Option<MapDocuments> {
         let newer = read_newer(fixture.database(), map.position()).unwrap();
-        let reply = Reply::decode(
-            Reply {
-                is_confirmed,
-                newer,
-            }
-            .encode(),
-        )
-        .unwrap();
+        let reply = Reply::decode(Reply { is_confirmed, newer }.encode()).unwrap();
         assert_eq!(reply.is_confirmed, is_confirmed);
         reply.newer
     }
@@ -216,10 +189,7 @@ mod tests {
     #[test]
     fn a_map_is_sent_only_when_it_is_newer() {
         let (fixture, map) = (Fixture::new(), SharedMap::default());
-        received(&fixture, &map, false)
-            .unwrap()
-            .install(&map)
-            .unwrap();
+        received(&fixture, &map, false).unwrap().install(&map).unwrap();
         assert_eq!(map.get().group_of(ENV), Some(GroupId(1)));
         assert!(received(&fixture, &map, true).is_none());
     }
@@ -231,10 +201,7 @@ mod tests {
         older.install(&map).unwrap();
         assert!(map.policy(ENV).is_none());
         fixture.set_policy(Preset::Production, &[]);
-        received(&fixture, &map, true)
-            .unwrap()
-            .install(&map)
-            .unwrap();
+        received(&fixture, &map, true).unwrap().install(&map).unwrap();
         older.install(&map).unwrap();
         assert!(map.policy(ENV).is_some());
     }

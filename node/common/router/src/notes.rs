@@ -28,8 +28,7 @@ const PROBE_TIME_MAX: Duration = Duration::from_secs(1);
 const FIELD_BYTES_MAX: usize = 64;
 
 /// A request that is in progress.
-pub(crate) type Running<'a> =
-    Pin<&'a mut (dyn Future<Output = Result<OpReply, Failure>> + Send + 'a)>;
+pub(crate) type Running<'a> = Pin<&'a mut (dyn Future<Output = Result<OpReply, Failure>> + Send + 'a)>;
 
 /// What an end user asks of a collection.
 struct Asked<'a> {
@@ -64,15 +63,7 @@ impl<'a> Asked<'a> {
             Op::Insert { documents, .. } => documents.as_slice(),
             _ => &[],
         };
-        Some(Self {
-            env,
-            user,
-            collection,
-            operation,
-            query,
-            inserted,
-            is_single,
-        })
+        Some(Self { env, user, collection, operation, query, inserted, is_single })
     }
 }
 
@@ -114,15 +105,7 @@ impl Router {
         failure: Option<&'a Failure>,
     ) -> BoxFuture<'a, ()> {
         let (operation, query) = ("watch", Some(query.to_owned()));
-        let asked = Asked {
-            env,
-            user,
-            collection,
-            operation,
-            query,
-            inserted: &[],
-            is_single: false,
-        };
+        let asked = Asked { env, user, collection, operation, query, inserted: &[], is_single: false };
         Box::pin(async move {
             let ended = failure.map_or(Ok(false), Err);
             if is_decided_by_rules(&asked, ended) {
@@ -141,7 +124,7 @@ impl Router {
             Err(refused) => (note.is_refused, note.reason) = (true, refused.message.clone()),
         }
         let (uid, query) = (&asked.user.uid, asked.query.as_deref());
-        (self.recorder.traces).add_note(asked.env, uid, note, query, now_ms());
+        self.recorder.traces.add_note(asked.env, uid, note, query, now_ms());
     }
 
     /// The note of a request, with the owners of its matches. `None` if they cannot be read.
@@ -167,21 +150,13 @@ impl Router {
         note.is_by_id = names_ids(&conditions);
         note.own_field = own_field(&conditions, openid).unwrap_or_default();
         let own = rawdoc! { "_openid": openid };
-        note.matches_own = self
-            .first_match(asked, own, &query, deadline)
-            .await
-            .ok()?
-            .is_some();
+        note.matches_own = self.first_match(asked, own, &query, deadline).await.ok()?.is_some();
         // A write of one document is satisfied with the user's own.
         if !(asked.is_single && note.matches_own) {
             let foreign = rawdoc! { "_openid": { "$ne": openid } };
-            let found = self
-                .first_match(asked, foreign, &query, deadline)
-                .await
-                .ok()?;
+            let found = self.first_match(asked, foreign, &query, deadline).await.ok()?;
             let has_owner = found.map(|document| document.get_str(OWNER).is_ok());
-            (note.matches_others, note.matches_unowned) =
-                (has_owner == Some(true), has_owner == Some(false));
+            (note.matches_others, note.matches_unowned) = (has_owner == Some(true), has_owner == Some(false));
         }
         Some(note)
     }
@@ -195,11 +170,7 @@ impl Router {
         deadline: Instant,
     ) -> Result<Option<RawDocumentBuf>, Failure> {
         let find = FindOp {
-            filter: Guard {
-                visible,
-                ..Guard::default()
-            }
-            .narrow(query),
+            filter: Guard { visible, ..Guard::default() }.narrow(query),
             projection: rawdoc! { "_openid": 1 },
             limit: Some(1),
             ..FindOp::default()
@@ -209,21 +180,17 @@ impl Router {
             request_id: REQUEST_ID.to_owned(),
             ..system_call(asked.env, Op::Find { collection, find }, deadline)
         };
-        Ok(
-            match Box::pin(self.read(self.group_of(asked.env)?, call)).await? {
-                OpReply::Found { documents, .. } => documents.into_iter().next(),
-                _ => None,
-            },
-        )
+        Ok(match Box::pin(self.read(self.group_of(asked.env)?, call)).await? {
+            OpReply::Found { documents, .. } => documents.into_iter().next(),
+            _ => None,
+        })
     }
 }
 
 /// Whether a request has succeeded, or other rules of its own collection could let it.
 fn is_decided_by_rules(asked: &Asked<'_>, ended: Result<bool, &Failure>) -> bool {
     ended.err().is_none_or(|failure| {
-        let names_rules = failure
-            .message
-            .contains(&format!("collection '{}'", asked.collection));
+        let names_rules = failure.message.contains(&format!("collection '{}'", asked.collection));
         failure.code == DENIED && names_rules && !failure.message.contains("is set by the server")
     })
 }
@@ -231,29 +198,25 @@ fn is_decided_by_rules(asked: &Asked<'_>, ended: Result<bool, &Failure>) -> bool
 fn is_empty(reply: &OpReply) -> bool {
     match reply {
         OpReply::Found { documents, .. } => documents.is_empty(),
-        OpReply::Updated {
-            matched,
-            upserted_id,
-            ..
-        } => *matched == 0 && upserted_id.is_none(),
+        OpReply::Updated { matched, upserted_id, .. } => *matched == 0 && upserted_id.is_none(),
         OpReply::Counted { count } | OpReply::Removed { removed: count } => *count == 0,
         _ => false,
     }
 }
 
 fn names_ids(query: &Document) -> bool {
-    let is_listed =
-        matches!(query.get("_id"), Some(Bson::Document(test)) if test.contains_key("$in"));
+    let is_listed = matches!(query.get("_id"), Some(Bson::Document(test)) if test.contains_key("$in"));
     is_listed || Facts::of(query).fixed().contains_key("_id")
 }
 
 /// Only a plain name counts, because it becomes part of an offered rule.
 fn own_field(query: &Document, openid: &str) -> Option<String> {
     let is_name = |part: &str| {
-        part.starts_with(|c: char| !c.is_ascii_digit())
-            && part.bytes().all(|c| c.is_ascii_alphanumeric() || c == b'_')
+        part.starts_with(|c: char| !c.is_ascii_digit()) && part.bytes().all(|c| c.is_ascii_alphanumeric() || c == b'_')
     };
-    let mut own = (Facts::of(query).fixed().into_iter())
+    let mut own = Facts::of(query)
+        .fixed()
+        .into_iter()
         .filter(|(_, value)| !openid.is_empty() && value.as_str() == Some(openid))
         .map(|(path, _)| path);
     own.find(|path| path != OWNER && path.len() <= FIELD_BYTES_MAX && path.split('.').all(is_name))
@@ -262,9 +225,7 @@ fn own_field(query: &Document, openid: &str) -> Option<String> {
 /// The query with which a pipeline begins.
 fn leading_query(pipeline: &[RawDocumentBuf]) -> RawDocumentBuf {
     let leading = pipeline.first().and_then(|stage| {
-        let near = stage
-            .get_document("$geoNear")
-            .and_then(|near| near.get_document("query"));
+        let near = stage.get_document("$geoNear").and_then(|near| near.get_document("query"));
         near.or_else(|_| stage.get_document("$match")).ok()
     });
     leading.map(RawDocument::to_owned).unwrap_or_default()

@@ -27,10 +27,7 @@ pub(super) fn doubt(failure: Failure, doubtful: bool) -> Failure {
     }
     // The code that compiles the rules depends on this error code, and retries under the same name.
     if failure.code == ErrorCode::AccessChanged {
-        return Failure {
-            retry: Retry::SameSequence,
-            ..failure
-        };
+        return Failure { retry: Retry::SameSequence, ..failure };
     }
     unknown(format!(
         "this write may or may not have been applied, so check before retrying; the last attempt failed with {failure}"
@@ -53,14 +50,8 @@ mod tests {
             let refused = Failure::new(code, "no room", Retry::Safe);
             assert_eq!(doubt(refused.clone(), false), refused);
             let told = doubt(refused, true);
-            assert_eq!(
-                (told.code.as_ref(), told.retry),
-                ("SERVER_TIMEOUT", Retry::SameSequence)
-            );
-            assert!(
-                told.message.ends_with(&format!("{code}: no room")),
-                "{told}"
-            );
+            assert_eq!((told.code.as_ref(), told.retry), ("SERVER_TIMEOUT", Retry::SameSequence));
+            assert!(told.message.ends_with(&format!("{code}: no room")), "{told}");
         }
     }
 

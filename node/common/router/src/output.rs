@@ -50,25 +50,18 @@ impl Router {
         let collection = output.collection.clone();
         check_collection(&call.caller, &Op::CreateCollection { collection })?;
         let (router, target) = (self, output.collection.as_str());
-        let writing = Writing {
-            router,
-            group,
-            call,
-        };
+        let writing = Writing { router, group, call };
         match &output.merge {
             None => writing.out(source, target).await?,
             // Some documents may have been written, so no client may repeat the request by itself.
             Some(merge) => {
-                (writing.merge(source, target, merge).await).map_err(|failure| Failure {
-                    retry: Retry::Never,
-                    ..failure
-                })?;
+                writing
+                    .merge(source, target, merge)
+                    .await
+                    .map_err(|failure| Failure { retry: Retry::Never, ..failure })?;
             }
         }
-        Ok(OpReply::Found {
-            documents: Vec::new(),
-            next: Vec::new(),
-        })
+        Ok(OpReply::Found { documents: Vec::new(), next: Vec::new() })
     }
 }
 
@@ -99,10 +92,7 @@ impl Writing<'_> {
         let OpReply::Found { documents, next } = self.run(op).await? else {
             return Err(Error::internal("a cursor returned no page").into());
         };
-        let find = (!next.is_empty()).then(|| FindOp {
-            after: next,
-            ..FindOp::default()
-        });
+        let find = (!next.is_empty()).then(|| FindOp { after: next, ..FindOp::default() });
         Ok((documents, find.map(|find| Op::Find { collection, find })))
     }
 
@@ -115,19 +105,11 @@ impl Writing<'_> {
         }
     }
 
-    async fn insert(
-        &self,
-        collection: &str,
-        documents: Vec<RawDocumentBuf>,
-    ) -> Result<(), Failure> {
+    async fn insert(&self, collection: &str, documents: Vec<RawDocumentBuf>) -> Result<(), Failure> {
         for documents in documents.chunks(INSERT_DOCUMENTS_MAX) {
             let collection = collection.to_owned();
             let documents = documents.iter().map(with_id).collect::<Result<_, _>>()?;
-            self.run(Op::Insert {
-                collection,
-                documents,
-            })
-            .await?;
+            self.run(Op::Insert { collection, documents }).await?;
         }
         Ok(())
     }
@@ -139,22 +121,14 @@ impl Writing<'_> {
         let outcome = self.fill_and_replace(source, &temporary, target).await;
         if outcome.is_err() {
             let discard = Management::Discard(temporary).into_op()?;
-            if let Err(failure) = self
-                .run_until(discard, Instant::now() + self.router.timeout)
-                .await
-            {
+            if let Err(failure) = self.run_until(discard, Instant::now() + self.router.timeout).await {
                 tracing::warn!(%failure, "failed to remove the temporary collection of '$out'");
             }
         }
         outcome
     }
 
-    async fn fill_and_replace(
-        &self,
-        source: Op,
-        temporary: &str,
-        target: &str,
-    ) -> Result<(), Failure> {
+    async fn fill_and_replace(&self, source: Op, temporary: &str, target: &str) -> Result<(), Failure> {
         if let Some(described) = self.describe(target).await? {
             for op in definition::operations(temporary, &described)? {
                 self.run(op).await?;
@@ -167,9 +141,7 @@ impl Writing<'_> {
             request = next;
         }
         let (from, to) = (temporary.to_owned(), target.to_owned());
-        self.run(Management::Replace { from, to }.into_op()?)
-            .await
-            .map(drop)
+        self.run(Management::Replace { from, to }.into_op()?).await.map(drop)
     }
 
     async fn merge(&self, source: Op, target: &str, merge: &Merge) -> Result<(), Failure> {
@@ -196,12 +168,7 @@ impl Writing<'_> {
     }
 
     /// Documents with different keys are written together, and those with the same key in their order.
-    async fn merge_page(
-        &self,
-        target: &str,
-        merge: &Merge,
-        documents: Vec<RawDocumentBuf>,
-    ) -> Result<(), Failure> {
+    async fn merge_page(&self, target: &str, merge: &Merge, documents: Vec<RawDocumentBuf>) -> Result<(), Failure> {
         let (mut batch, mut keys) = (Vec::new(), HashSet::new());
         for document in documents {
             let document = match merge.is_on_id() {
@@ -210,8 +177,7 @@ impl Writing<'_> {
             };
             let key = merge.key(&document)?;
             if keys.contains(&key) {
-                self.merge_batch(target, merge, std::mem::take(&mut batch))
-                    .await?;
+                self.merge_batch(target, merge, std::mem::take(&mut batch)).await?;
                 keys.clear();
             }
             keys.insert(key);
@@ -220,19 +186,11 @@ impl Writing<'_> {
         self.merge_batch(target, merge, batch).await
     }
 
-    async fn merge_batch(
-        &self,
-        target: &str,
-        merge: &Merge,
-        documents: Vec<RawDocumentBuf>,
-    ) -> Result<(), Failure> {
-        let merges = documents
-            .into_iter()
-            .map(|document| self.merge_one(target, merge, document));
+    async fn merge_batch(&self, target: &str, merge: &Merge, documents: Vec<RawDocumentBuf>) -> Result<(), Failure> {
+        let merges = documents.into_iter().map(|document| self.merge_one(target, merge, document));
         let merges = futures::stream::iter(merges.collect::<Vec<_>>()).buffered(MERGE_CONCURRENCY);
         let unmatched: Vec<Option<RawDocumentBuf>> = merges.try_collect().await?;
-        self.insert(target, unmatched.into_iter().flatten().collect())
-            .await
+        self.insert(target, unmatched.into_iter().flatten().collect()).await
     }
 
     /// Applies a document to its match. Returns the document if it is to be inserted instead.

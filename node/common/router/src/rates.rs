@@ -53,10 +53,7 @@ mod tests {
         let rates = Rates::new(start);
         (0..120).for_each(|_| rates.count("shop"));
         rates.advance(start + WINDOW);
-        assert_eq!(
-            rates.read(start + WINDOW),
-            [("shop".to_owned(), 2.0)].into()
-        );
+        assert_eq!(rates.read(start + WINDOW), [("shop".to_owned(), 2.0)].into());
         rates.advance(start + 2 * WINDOW);
         assert!(rates.read(start + 2 * WINDOW).is_empty());
     }

@@ -36,9 +36,7 @@ impl ReadCost {
             Op::Positioned(op) => return Self::of(op),
             Op::Guarded { op, guard } => {
                 return match Self::of(op) {
-                    Self::Plain if !is_plain(&guard.visible) || !is_plain(&guard.before) => {
-                        Self::Unknown
-                    }
+                    Self::Plain if !is_plain(&guard.visible) || !is_plain(&guard.before) => Self::Unknown,
                     cost => cost,
                 };
             }
@@ -60,34 +58,25 @@ fn is_plain(filter: &RawDocument) -> bool {
 
 /// Whether a stage evaluates no expression, and neither joins nor multiplies documents.
 fn is_plain_stage(stage: &RawDocument) -> bool {
-    let is_operand =
-        |value: RawBsonRef<'_>| !matches!(value, RawBsonRef::Document(_) | RawBsonRef::Array(_));
+    let is_operand = |value: RawBsonRef<'_>| !matches!(value, RawBsonRef::Document(_) | RawBsonRef::Array(_));
     let is_sum = |accumulator: &RawDocument| {
-        (accumulator.iter().flatten())
-            .all(|(name, value)| matches!(name.as_str(), "$sum" | "$avg") && is_operand(value))
+        accumulator.iter().flatten().all(|(name, value)| matches!(name.as_str(), "$sum" | "$avg") && is_operand(value))
     };
-    stage
-        .iter()
-        .flatten()
-        .all(|(name, value)| match (name.as_str(), value.as_document()) {
-            ("$sort" | "$skip" | "$limit" | "$count", _) => true,
-            ("$match", Some(filter)) => is_plain(filter),
-            ("$project", Some(projection)) => only_selects(projection),
-            ("$group", Some(fields)) => (fields.iter().flatten())
-                .all(|(_, value)| is_operand(value) || value.as_document().is_some_and(is_sum)),
-            _ => false,
-        })
+    stage.iter().flatten().all(|(name, value)| match (name.as_str(), value.as_document()) {
+        ("$sort" | "$skip" | "$limit" | "$count", _) => true,
+        ("$match", Some(filter)) => is_plain(filter),
+        ("$project", Some(projection)) => only_selects(projection),
+        ("$group", Some(fields)) => {
+            fields.iter().flatten().all(|(_, value)| is_operand(value) || value.as_document().is_some_and(is_sum))
+        }
+        _ => false,
+    })
 }
 
 /// Whether a projection has no operator or expression.
 fn only_selects(projection: &RawDocument) -> bool {
     let mut fields = projection.into_iter().flatten();
-    fields.all(|(_, value)| {
-        !matches!(
-            value,
-            RawBsonRef::Document(_) | RawBsonRef::Array(_) | RawBsonRef::String(_)
-        )
-    })
+    fields.all(|(_, value)| !matches!(value, RawBsonRef::Document(_) | RawBsonRef::Array(_) | RawBsonRef::String(_)))
 }
 
 /// How deep a filter is looked into before it is taken for one that is not quick.
@@ -103,14 +92,8 @@ fn fixes_id(filter: &RawDocument) -> bool {
     filter.into_iter().flatten().any(|(name, value)| {
         name == "_id"
             && match value {
-                RawBsonRef::String(_)
-                | RawBsonRef::Int32(_)
-                | RawBsonRef::Int64(_)
-                | RawBsonRef::Double(_) => true,
-                RawBsonRef::Document(inner) => inner
-                    .into_iter()
-                    .flatten()
-                    .any(|(operator, _)| operator == "$eq"),
+                RawBsonRef::String(_) | RawBsonRef::Int32(_) | RawBsonRef::Int64(_) | RawBsonRef::Double(_) => true,
+                RawBsonRef::Document(inner) => inner.into_iter().flatten().any(|(operator, _)| operator == "$eq"),
                 _ => false,
             }
     })
@@ -119,23 +102,21 @@ fn fixes_id(filter: &RawDocument) -> bool {
 /// Whether it has neither a regular expression nor an expression, each of which may be tried on many elements.
 fn is_quick(filter: &RawDocument, depth: usize) -> bool {
     filter.into_iter().flatten().all(|(name, value)| {
-        !matches!(
-            name.as_str(),
-            "$regex" | "$expr" | "$text" | "$hint" | "$let" | "$jsonSchema"
-        ) && match value {
-            RawBsonRef::RegularExpression(_) => false,
-            RawBsonRef::Document(inner) => depth > 0 && is_quick(inner, depth - 1),
-            RawBsonRef::Array(inner) => {
-                depth > 0
-                    && inner.into_iter().flatten().all(|element| match element {
-                        RawBsonRef::RegularExpression(_) => false,
-                        RawBsonRef::Document(inner) => is_quick(inner, depth - 1),
-                        // An array in an array is a value and no condition.
-                        _ => true,
-                    })
+        !matches!(name.as_str(), "$regex" | "$expr" | "$text" | "$hint" | "$let" | "$jsonSchema")
+            && match value {
+                RawBsonRef::RegularExpression(_) => false,
+                RawBsonRef::Document(inner) => depth > 0 && is_quick(inner, depth - 1),
+                RawBsonRef::Array(inner) => {
+                    depth > 0
+                        && inner.into_iter().flatten().all(|element| match element {
+                            RawBsonRef::RegularExpression(_) => false,
+                            RawBsonRef::Document(inner) => is_quick(inner, depth - 1),
+                            // An array in an array is a value and no condition.
+                            _ => true,
+                        })
+                }
+                _ => true,
             }
-            _ => true,
-        }
     })
 }
 
@@ -152,31 +133,12 @@ mod tests {
         for (filter, projection, expected) in [
             (rawdoc! { "_id": 1 }, rawdoc! { "a": 1 }, ReadCost::Point),
             (rawdoc! { "n": { "$gt": 1 } }, rawdoc! {}, ReadCost::Plain),
-            (
-                rawdoc! { "_id": 1 },
-                rawdoc! { "a": { "$range": [0, 99_999] } },
-                ReadCost::Unknown,
-            ),
-            (
-                rawdoc! { "_id": 1, "$jsonSchema": schema },
-                rawdoc! {},
-                ReadCost::Unknown,
-            ),
-            (
-                rawdoc! { "s": "x".repeat(2000) },
-                rawdoc! {},
-                ReadCost::Unknown,
-            ),
+            (rawdoc! { "_id": 1 }, rawdoc! { "a": { "$range": [0, 99_999] } }, ReadCost::Unknown),
+            (rawdoc! { "_id": 1, "$jsonSchema": schema }, rawdoc! {}, ReadCost::Unknown),
+            (rawdoc! { "s": "x".repeat(2000) }, rawdoc! {}, ReadCost::Unknown),
         ] {
-            let find = FindOp {
-                filter,
-                projection,
-                ..FindOp::default()
-            };
-            let op = Op::Find {
-                collection: "c".to_owned(),
-                find,
-            };
+            let find = FindOp { filter, projection, ..FindOp::default() };
+            let op = Op::Find { collection: "c".to_owned(), find };
             assert_eq!(ReadCost::of(&op), expected, "{op:?}");
         }
     }
@@ -185,14 +147,8 @@ mod tests {
     fn only_simple_stages_are_plain() {
         for (stage, expected) in [
             (rawdoc! { "$match": { "a": 1 } }, true),
-            (
-                rawdoc! { "$group": { "_id": "$a", "n": { "$sum": 1 } } },
-                true,
-            ),
-            (
-                rawdoc! { "$group": { "_id": 1, "n": { "$sum": { "$range": [0, 9] } } } },
-                false,
-            ),
+            (rawdoc! { "$group": { "_id": "$a", "n": { "$sum": 1 } } }, true),
+            (rawdoc! { "$group": { "_id": 1, "n": { "$sum": { "$range": [0, 9] } } } }, false),
             (rawdoc! { "$match": { "a": { "$regex": "a" } } }, false),
             (rawdoc! { "$unwind": "$a" }, false),
         ] {
@@ -207,13 +163,8 @@ mod tests {
         assert!(!names_one(&rawdoc! { "_id": { "$gt": 5 } }));
         assert!(!names_one(&rawdoc! { "$or": [{ "_id": 1 }] }));
         assert!(!names_one(&rawdoc! {}));
-        assert!(names_one(
-            &rawdoc! { "_id": 1, "o": { "a": [1, [2]] }, "$or": [{ "n": 1 }] }
-        ));
-        let pattern = || bson::Regex {
-            pattern: bson::raw::cstr!("a").into(),
-            options: bson::raw::cstr!("").into(),
-        };
+        assert!(names_one(&rawdoc! { "_id": 1, "o": { "a": [1, [2]] }, "$or": [{ "n": 1 }] }));
+        let pattern = || bson::Regex { pattern: bson::raw::cstr!("a").into(), options: bson::raw::cstr!("").into() };
         for slow in [
             rawdoc! { "_id": 1, "s": { "$regex": "(a|aa)+$" } },
             rawdoc! { "_id": 1, "s": { "$not": { "$regex": "a" } } },

@@ -89,5 +89,5 @@ fn hash(user: &EndUser) -> u64 {
         return ANONYMOUS;
     }
     let digest = blake3::hash(user.openid.as_bytes());
-    (digest.as_bytes().iter().take(6)).fold(0, |id, byte| (id << 8) | u64::from(*byte))
+    digest.as_bytes().iter().take(6).fold(0, |id, byte| (id << 8) | u64::from(*byte))
 }

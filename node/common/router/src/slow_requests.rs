@@ -40,8 +40,7 @@ pub(crate) fn current_call(recorder: &Recorder) -> Option<Arc<Waiter>> {
 /// Whether a scan may have caused `failure`.
 pub(crate) fn may_be_scan(failure: &Failure) -> bool {
     failure.code == ErrorCode::ServerTimeout
-        || (failure.code == ErrorCode::ExceedRequestLimit
-            && failure.message.contains(GENERAL_ADVICE))
+        || (failure.code == ErrorCode::ExceedRequestLimit && failure.message.contains(GENERAL_ADVICE))
 }
 
 /// A client's request that may scan.
@@ -54,20 +53,10 @@ pub(crate) struct Followed {
 }
 
 impl Router {
-    pub(crate) fn followed(
-        &self,
-        caller: &Caller,
-        env: &str,
-        request_id: &str,
-        op: &Op,
-    ) -> Option<Followed> {
+    pub(crate) fn followed(&self, caller: &Caller, env: &str, request_id: &str, op: &Op) -> Option<Followed> {
         let searches = matches!(
             op,
-            Op::Find { .. }
-                | Op::Count { .. }
-                | Op::Aggregate { .. }
-                | Op::Update { .. }
-                | Op::Remove { .. }
+            Op::Find { .. } | Op::Count { .. } | Op::Aggregate { .. } | Op::Update { .. } | Op::Remove { .. }
         );
         let (call, is_owner) = match caller {
             _ if !searches => return None,
@@ -78,12 +67,7 @@ impl Router {
             }
             Caller::Administrator { .. } => (None, true),
         };
-        Some(Followed {
-            env: env.to_owned(),
-            request_id: request_id.to_owned(),
-            call,
-            is_owner,
-        })
+        Some(Followed { env: env.to_owned(), request_id: request_id.to_owned(), call, is_owner })
     }
 
     /// Runs a request, and explains a failure that its scan has caused.
@@ -105,15 +89,8 @@ impl Router {
     }
 
     async fn explain(&self, followed: &Followed, failure: &mut Failure) {
-        let (
-            Followed {
-                env, request_id, ..
-            },
-            waiters,
-        ) = (followed, &self.recorder.traces.waiters);
-        let mut hint = waiters
-            .request(env, request_id)
-            .and_then(|request| request.hint());
+        let (Followed { env, request_id, .. }, waiters) = (followed, &self.recorder.traces.waiters);
+        let mut hint = waiters.request(env, request_id).and_then(|request| request.hint());
         if hint.is_none()
             && let Ok(group) = self.group_of(env)
         {
@@ -128,32 +105,16 @@ impl Router {
         };
         match followed.is_owner {
             true => failure.message = full,
-            false => waiters
-                .open_request(env, request_id)
-                .trace_as(&failure.message, &full),
+            false => waiters.open_request(env, request_id).trace_as(&failure.message, &full),
         }
     }
 
-    async fn ask_about(
-        &self,
-        group: GroupId,
-        env: &str,
-        request_id: &str,
-        level: u8,
-    ) -> Option<Hint> {
+    async fn ask_about(&self, group: GroupId, env: &str, request_id: &str, level: u8) -> Option<Hint> {
         if self.leading(group).is_some() {
             return None;
         }
-        let op = Op::GetAccess {
-            collection: String::new(),
-        };
-        let mut request = self.request(
-            group,
-            env,
-            ForwardBody::Read { op, level },
-            None,
-            request_id,
-        );
+        let op = Op::GetAccess { collection: String::new() };
+        let mut request = self.request(group, env, ForwardBody::Read { op, level }, None, request_id);
         // With a longer deadline of its own, a slow answer does not make this node forget who leads.
         let asked = self.forward_to_leader::<()>(&mut request, Instant::now() + ATTEMPT_TIMEOUT);
         let Ok(Ok(ForwardResponse::Replied(OpReply::Described { documents }))) =
@@ -170,25 +131,18 @@ impl Router {
 
     /// The leader's answer, if `request` is from [`Self::ask_about`].
     pub(crate) fn tell_about(&self, request: &ForwardRequest) -> Option<ForwardResponse> {
-        let ForwardBody::Read {
-            level: level @ (LEVEL_ASK | LEVEL_STOP),
-            ..
-        } = request.body
-        else {
+        let ForwardBody::Read { level: level @ (LEVEL_ASK | LEVEL_STOP), .. } = request.body else {
             return None;
         };
-        let waiter = (self.recorder.traces.waiters).request(&request.env, &request.request_id);
+        let waiter = self.recorder.traces.waiters.request(&request.env, &request.request_id);
         if let Some(waiter) = &waiter
             && level == LEVEL_STOP
         {
             waiter.stop();
         }
         let hint = waiter.and_then(|waiter| waiter.hint());
-        let hint = hint
-            .map(|hint| rawdoc! { "documents": hint.documents.cast_signed(), "text": &*hint.text });
-        Some(ForwardResponse::Replied(OpReply::Described {
-            documents: hint.into_iter().collect(),
-        }))
+        let hint = hint.map(|hint| rawdoc! { "documents": hint.documents.cast_signed(), "text": &*hint.text });
+        Some(ForwardResponse::Replied(OpReply::Described { documents: hint.into_iter().collect() }))
     }
 
     /// Waits for a forwarded attempt. While that of a function is slow, its call gets the hint, and the leader hears of the call's end.
@@ -212,10 +166,7 @@ impl Router {
             while let Some(router) = router.upgrade() {
                 let level = call.ended_at().map_or(LEVEL_ASK, |_| LEVEL_STOP);
                 if let Some(hint) = router.ask_about(group, &env, &request_id, level).await {
-                    waiting
-                        .get_or_insert_with(|| call.clone().wait())
-                        .0
-                        .advise(&hint);
+                    waiting.get_or_insert_with(|| call.clone().wait()).0.advise(&hint);
                 }
                 drop(router);
                 tokio::time::sleep(ASK_INTERVAL).await;

@@ -48,10 +48,7 @@ impl Check {
         let thread = Some(builder.spawn(hash)?);
         // It fails only if the thread has ended, and logged why.
         let _ = has_view.recv();
-        Ok(Self {
-            is_cancelled,
-            thread,
-        })
+        Ok(Self { is_cancelled, thread })
     }
 
     fn is_running(&self) -> bool {
@@ -69,11 +66,7 @@ impl Drop for Check {
 impl DatabaseState {
     /// Bridges `database`.
     pub fn new(database: Arc<Database>) -> Self {
-        Self {
-            database,
-            applied: watch::Sender::new(0),
-            check: Mutex::new(None),
-        }
+        Self { database, applied: watch::Sender::new(0), check: Mutex::new(None) }
     }
 
     /// Changes whenever something has been applied or restored.
@@ -125,9 +118,7 @@ impl StateMachine for DatabaseState {
     }
 
     fn checkpoint_progress(&self, checkpoint: &Path) -> io::Result<Option<Vec<u8>>> {
-        self.database
-            .checkpoint_progress(checkpoint)
-            .map_err(io::Error::other)
+        self.database.checkpoint_progress(checkpoint).map_err(io::Error::other)
     }
 
     fn restore(&self, from: &Path) -> io::Result<()> {

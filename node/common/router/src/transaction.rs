@@ -44,8 +44,7 @@ impl Router {
             Step::Run(op) => self.followed(&call.caller, &call.env, &call.request_id, op),
             Step::Commit | Step::Abort => None,
         };
-        self.follow(followed, std::pin::pin!(self.route_step(call)))
-            .await
+        self.follow(followed, std::pin::pin!(self.route_step(call))).await
     }
 
     async fn route_step(&self, call: TransactionCall) -> Result<OpReply, Failure> {
@@ -59,15 +58,12 @@ impl Router {
             env: call.env,
             group: 0,
             body: match call.caller {
-                Caller::User(user) => ForwardBody::UserTransaction {
-                    id: call.id,
-                    step: call.step,
-                    user: (&*user).into(),
-                },
-                Caller::Administrator { .. } | Caller::System => ForwardBody::Transaction {
-                    id: call.id,
-                    step: call.step,
-                },
+                Caller::User(user) => {
+                    ForwardBody::UserTransaction { id: call.id, step: call.step, user: (&*user).into() }
+                }
+                Caller::Administrator { .. } | Caller::System => {
+                    ForwardBody::Transaction { id: call.id, step: call.step }
+                }
             },
             key_id: self.forwarded_key(),
             session: None,
@@ -76,11 +72,7 @@ impl Router {
         };
         match self.forward.call(node, &request, call.deadline).await {
             Ok(ForwardResponse::Replied(reply)) => Ok(reply),
-            Ok(ForwardResponse::Failed {
-                code,
-                message,
-                retry,
-            }) => Err(failure(code, message, retry)),
+            Ok(ForwardResponse::Failed { code, message, retry }) => Err(failure(code, message, retry)),
             Err(ForwardError::Unknown(_)) if is_commit => Err(Failure::new(
                 FAIL,
                 format!(
@@ -90,11 +82,7 @@ impl Router {
             )),
             // Nothing has happened and nothing will: the clients run a transaction again after this.
             Err(_) => Err(conflict()),
-            Ok(_) => Err(Failure::new(
-                FAIL,
-                "unexpected reply from the node",
-                Retry::Never,
-            )),
+            Ok(_) => Err(Failure::new(FAIL, "unexpected reply from the node", Retry::Never)),
         }
     }
 
@@ -140,9 +128,7 @@ impl Router {
         match &call.step {
             Step::Run(op) => {
                 // The node's own rights are for what it adds itself.
-                let nobody = Caller::Administrator {
-                    key_id: String::new(),
-                };
+                let nobody = Caller::Administrator { key_id: String::new() };
                 check_collection(&nobody, op)?;
                 let open = self.transactions.find(id, env, caller).map_err(missing)?;
                 let _turn = open.turn.lock().await;
@@ -169,12 +155,10 @@ impl Router {
                 let set = std::mem::take(&mut *open.set.lock().await);
                 let required = open.owner().map(|owner| signed_in(owner)).transpose()?;
                 let written = set.written();
-                let op = set
-                    .into_transaction(required.into_iter().collect())
-                    .map(|checked| match checked.is_plain() {
-                        true => Op::Commit(Box::new(checked.transaction)),
-                        false => Op::CommitChecked(Box::new(checked)),
-                    });
+                let op = set.into_transaction(required.into_iter().collect()).map(|checked| match checked.is_plain() {
+                    true => Op::Commit(Box::new(checked.transaction)),
+                    false => Op::CommitChecked(Box::new(checked)),
+                });
                 let outcome = match op {
                     Some(op) => self.run_inside(call, op).await,
                     None => Ok(OpReply::Done),

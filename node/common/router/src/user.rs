@@ -14,19 +14,12 @@ use yunbase_docdb_core::op::{FindOp, Op, OpReply};
 use yunbase_rules::enforce::watch::{Decision, Watcher};
 use yunbase_rules::limits::RECOMPILATIONS_MAX;
 use yunbase_rules::refusal::DENIED;
-use yunbase_rules::{
-    Collections, Denial, Documents, InForce, Principal, Rules, enforce, fill_in, subject_of,
-};
+use yunbase_rules::{Collections, Denial, Documents, InForce, Principal, Rules, enforce, fill_in, subject_of};
 
 use crate::Router;
 
 impl Router {
-    pub(super) async fn run_for_user(
-        &self,
-        group: GroupId,
-        call: Call,
-        user: &EndUser,
-    ) -> Result<OpReply, Failure> {
+    pub(super) async fn run_for_user(&self, group: GroupId, call: Call, user: &EndUser) -> Result<OpReply, Failure> {
         let outcome = {
             let request = std::pin::pin!(async {
                 subject_of(&call.op)?;
@@ -45,8 +38,7 @@ impl Router {
         {
             self.denials.record(Denial {
                 at_ms: now_ms(),
-                operation: subject_of(&call.op)
-                    .map_or("administration", |(action, _)| action.as_str()),
+                operation: subject_of(&call.op).map_or("administration", |(action, _)| action.as_str()),
                 collection: call.op.collection().unwrap_or_default().to_owned(),
                 request_id: call.request_id,
                 env: call.env,
@@ -57,12 +49,7 @@ impl Router {
         outcome
     }
 
-    async fn read_held(
-        &self,
-        group: GroupId,
-        call: &Call,
-        user: &EndUser,
-    ) -> Result<OpReply, Failure> {
+    async fn read_held(&self, group: GroupId, call: &Call, user: &EndUser) -> Result<OpReply, Failure> {
         for attempt in 0..RECOMPILATIONS_MAX {
             let op = self.enforced(group, call, user, attempt > 0).await?;
             match self.read(group, own(call, op, call.read_level)).await {
@@ -112,44 +99,19 @@ impl Router {
 
     /// The operation, held to the rules. A refusal never reaches the database, which would notice outdated rules,
     /// so it is only given by rules that were read for it.
-    async fn enforced(
-        &self,
-        group: GroupId,
-        call: &Call,
-        user: &EndUser,
-        afresh: bool,
-    ) -> Result<Op, Failure> {
+    async fn enforced(&self, group: GroupId, call: &Call, user: &EndUser, afresh: bool) -> Result<Op, Failure> {
         match self.enforced_by(group, call, user, afresh).await {
-            Err(refused) if !afresh && refused.code == DENIED => {
-                self.enforced_by(group, call, user, true).await
-            }
+            Err(refused) if !afresh && refused.code == DENIED => self.enforced_by(group, call, user, true).await,
             outcome => outcome,
         }
     }
 
-    async fn enforced_by(
-        &self,
-        group: GroupId,
-        call: &Call,
-        user: &EndUser,
-        afresh: bool,
-    ) -> Result<Op, Failure> {
+    async fn enforced_by(&self, group: GroupId, call: &Call, user: &EndUser, afresh: bool) -> Result<Op, Failure> {
         let (_, collection) = subject_of(&call.op)?;
         let (version, rules) = self.rules_of(group, call, collection, afresh).await?;
-        let asker = Principal {
-            user,
-            now_ms: now_ms(),
-        };
-        let in_force = InForce {
-            rules: &rules,
-            version,
-        };
-        let documents = GroupDocuments {
-            router: self,
-            group,
-            call,
-            afresh,
-        };
+        let asker = Principal { user, now_ms: now_ms() };
+        let in_force = InForce { rules: &rules, version };
+        let documents = GroupDocuments { router: self, group, call, afresh };
         enforce(call.op.clone(), asker, in_force, &documents).await
     }
 
@@ -165,34 +127,20 @@ impl Router {
         let env = call.env.as_str();
         let identity = self.map.env_identity(env);
         if !afresh {
-            let here = self
-                .group(group)
-                .and_then(|local| local.database().access(env, collection).ok());
+            let here = self.group(group).and_then(|local| local.database().access(env, collection).ok());
             let heard = self.rules.heard(&identity, collection);
             match (here, heard) {
                 // Versions of an environment only grow.
-                (Some(here), heard)
-                    if heard
-                        .as_ref()
-                        .is_none_or(|(version, _)| *version <= here.version) =>
-                {
-                    let rules =
-                        self.rules
-                            .compiled(env, collection, here.version, &here.document)?;
+                (Some(here), heard) if heard.as_ref().is_none_or(|(version, _)| *version <= here.version) => {
+                    let rules = self.rules.compiled(env, collection, here.version, &here.document)?;
                     return Ok((here.version, rules));
                 }
                 (_, Some(heard)) => return Ok(heard),
                 (_, None) => {}
             }
         }
-        let level = if call.op.is_read() {
-            call.read_level
-        } else {
-            ReadLevel::Linearizable
-        };
-        let get = Op::GetAccess {
-            collection: collection.to_owned(),
-        };
+        let level = if call.op.is_read() { call.read_level } else { ReadLevel::Linearizable };
+        let get = Op::GetAccess { collection: collection.to_owned() };
         let (version, access) = match Box::pin(self.read(group, own(call, get, level))).await? {
             OpReply::Described { documents } => access_of(&documents),
             _ => None,
@@ -205,8 +153,7 @@ impl Router {
             )
         })?;
         let rules = self.rules.compiled(env, collection, version, &access)?;
-        self.rules
-            .hear(&identity, collection, version, rules.clone());
+        self.rules.hear(&identity, collection, version, rules.clone());
         Ok((version, rules))
     }
 }
@@ -224,10 +171,7 @@ pub fn decide_watch<'a>(
         let call = &Call {
             caller: Caller::User(user.clone()),
             env: env.to_owned(),
-            op: Op::Find {
-                collection: collection.to_owned(),
-                find: FindOp::default(),
-            },
+            op: Op::Find { collection: collection.to_owned(), find: FindOp::default() },
             session: None,
             read_level: ReadLevel::Linearizable,
             deadline,
@@ -243,15 +187,10 @@ pub fn decide_watch<'a>(
             filter: fill_in(query, user)?,
             opened_ms,
         };
-        let documents = GroupDocuments {
-            router,
-            group,
-            call,
-            afresh: true,
-        };
+        let documents = GroupDocuments { router, group, call, afresh: true };
         let decided = Decision::new(watcher, now_ms(), &documents).await;
         if router.recorder.traces.admits_note(env) {
-            (router.note_watch((env, collection), user, query, decided.as_ref().err())).await;
+            router.note_watch((env, collection), user, query, decided.as_ref().err()).await;
         }
         Ok((decided?, version))
     })
@@ -293,14 +232,8 @@ struct GroupDocuments<'a> {
 }
 
 impl Collections for GroupDocuments<'_> {
-    fn rules<'a>(
-        &'a self,
-        collection: &'a str,
-    ) -> BoxFuture<'a, Result<(u64, Arc<Rules>), Failure>> {
-        Box::pin(
-            self.router
-                .rules_of(self.group, self.call, collection, self.afresh),
-        )
+    fn rules<'a>(&'a self, collection: &'a str) -> BoxFuture<'a, Result<(u64, Arc<Rules>), Failure>> {
+        Box::pin(self.router.rules_of(self.group, self.call, collection, self.afresh))
     }
 }
 
@@ -312,19 +245,10 @@ impl Documents for GroupDocuments<'_> {
     ) -> BoxFuture<'a, Result<Option<RawDocumentBuf>, Failure>> {
         Box::pin(async move {
             let filter: Document = doc! { "_id": id.clone() };
-            let filter = RawDocumentBuf::try_from(&filter).map_err(|error| {
-                Failure::new(ErrorCode::InvalidParam, error.to_string(), Retry::Never)
-            })?;
-            let find = Op::Find {
-                collection: collection.to_owned(),
-                find: FindOp {
-                    filter,
-                    ..FindOp::default()
-                },
-            };
-            let read = self
-                .router
-                .read(self.group, own(self.call, find, ReadLevel::Linearizable));
+            let filter = RawDocumentBuf::try_from(&filter)
+                .map_err(|error| Failure::new(ErrorCode::InvalidParam, error.to_string(), Retry::Never))?;
+            let find = Op::Find { collection: collection.to_owned(), find: FindOp { filter, ..FindOp::default() } };
+            let read = self.router.read(self.group, own(self.call, find, ReadLevel::Linearizable));
             match read.await {
                 Ok(OpReply::Found { documents, .. }) => Ok(documents.into_iter().next()),
                 Ok(_) => Ok(None),

@@ -57,24 +57,15 @@ impl ChangeSource for Replica {
     }
 
     fn changes(&self, after: Position, limits: &Limits) -> Result<Changes, ChangesError> {
-        self.group
-            .database()
-            .changes(after, limits.changes_max, limits.changes_bytes_max)
+        self.group.database().changes(after, limits.changes_max, limits.changes_bytes_max)
     }
 
     fn has_log_of(&self, env: &str, after: Position) -> bool {
         self.group.database().has_log_of(env, after)
     }
 
-    fn changes_of(
-        &self,
-        env: &str,
-        after: Position,
-        limits: &Limits,
-    ) -> Result<Changes, ChangesError> {
-        self.group
-            .database()
-            .changes_of(env, after, limits.changes_max, limits.changes_bytes_max)
+    fn changes_of(&self, env: &str, after: Position, limits: &Limits) -> Result<Changes, ChangesError> {
+        self.group.database().changes_of(env, after, limits.changes_max, limits.changes_bytes_max)
     }
 
     fn find(
@@ -87,9 +78,8 @@ impl ChangeSource for Replica {
         let (env, collection) = (&query.env, query.collection.clone());
         let (database, op) = (self.group.database(), Op::Find { collection, find });
         let (expired, examined) = (|| Instant::now() >= deadline, &mut Examined::default());
-        let (found, findings) = advice::observe(|| {
-            find_until(database, env, &op, query.now_ms, limits, &expired, examined)
-        });
+        let (found, findings) =
+            advice::observe(|| find_until(database, env, &op, query.now_ms, limits, &expired, examined));
         let origin = self.group.origin(env, "", Requester::of_watch(query));
         origin.report(&findings, || cause_of_read(&op));
         found
@@ -109,15 +99,9 @@ impl Scanner for Replica {
         deadline: Instant,
         deliver: Deliver,
     ) -> BoxFuture<'static, Result<(), Failure>> {
-        let origin = self
-            .group
-            .origin(&query.env, "", Requester::of_watch(query));
-        let op = Op::Find {
-            collection: query.collection.clone(),
-            find,
-        };
-        let search =
-            first_result::search(origin, op, query.now_ms, limits, deadline, Some(deliver));
+        let origin = self.group.origin(&query.env, "", Requester::of_watch(query));
+        let op = Op::Find { collection: query.collection.clone(), find };
+        let search = first_result::search(origin, op, query.now_ms, limits, deadline, Some(deliver));
         Box::pin(async { search.await.map(drop) })
     }
 }
@@ -133,14 +117,8 @@ struct Remote {
 impl Sources for RouterHandle {
     fn locate<'a>(&'a self, env: &'a str, deadline: Instant) -> BoxFuture<'a, Result<(), Failure>> {
         Box::pin(async move {
-            match self
-                .0
-                .read(self.0.group_of(env)?, crate::probe(env, deadline))
-                .await
-            {
-                Err(failure) if failure.code != ErrorCode::DatabaseCollectionNotExist => {
-                    Err(failure)
-                }
+            match self.0.read(self.0.group_of(env)?, crate::probe(env, deadline)).await {
+                Err(failure) if failure.code != ErrorCode::DatabaseCollectionNotExist => Err(failure),
                 _ => Ok(()),
             }
         })
@@ -153,22 +131,13 @@ impl Sources for RouterHandle {
             return Ok((id.0, Arc::new(Replica { router, group })));
         }
         let runtime = Handle::current();
-        Ok((
-            id.0,
-            Arc::new(Remote {
-                router,
-                group: id,
-                runtime,
-            }),
-        ))
+        Ok((id.0, Arc::new(Remote { router, group: id, runtime })))
     }
 }
 
 impl ChangeSource for Remote {
     fn serves(&self) -> bool {
-        self.router
-            .group(self.group)
-            .is_none_or(|local| !self.router.keeps_up(&local))
+        self.router.group(self.group).is_none_or(|local| !self.router.keeps_up(&local))
     }
 
     fn barrier(&self, _deadline: Instant) -> BoxFuture<'_, Result<(), Failure>> {
@@ -179,10 +148,7 @@ impl ChangeSource for Remote {
     fn news(&self) -> watch::Receiver<u64> {
         let (news, receiver) = watch::channel(0);
         self.runtime.spawn(async move {
-            while tokio::time::timeout(POLL_INTERVAL, news.closed())
-                .await
-                .is_err()
-            {
+            while tokio::time::timeout(POLL_INTERVAL, news.closed()).await.is_err() {
                 news.send_modify(|looks| *looks += 1);
             }
         });
@@ -197,12 +163,7 @@ impl ChangeSource for Remote {
         false
     }
 
-    fn changes_of(
-        &self,
-        env: &str,
-        after: Position,
-        limits: &Limits,
-    ) -> Result<Changes, ChangesError> {
+    fn changes_of(&self, env: &str, after: Position, limits: &Limits) -> Result<Changes, ChangesError> {
         let body = ForwardBody::Changes {
             after,
             count_max: u32::try_from(limits.changes_max).unwrap_or(u32::MAX),
@@ -217,15 +178,7 @@ impl ChangeSource for Remote {
             ))
         };
         match self.runtime.block_on(asked) {
-            Ok(ForwardResponse::Changes {
-                changes,
-                next,
-                has_more,
-            }) => Ok(Changes {
-                changes,
-                next,
-                has_more,
-            }),
+            Ok(ForwardResponse::Changes { changes, next, has_more }) => Ok(Changes { changes, next, has_more }),
             Ok(ForwardResponse::TooOld { oldest }) => Err(ChangesError::TooOld { oldest }),
             Ok(_) => Err(unread("unexpected reply type from the leader".to_owned())),
             Err(failure) => Err(unread(failure.to_string())),
@@ -239,25 +192,12 @@ impl ChangeSource for Remote {
         _limits: &Limits,
         deadline: Instant,
     ) -> Result<(Vec<RawDocumentBuf>, Position), Failure> {
-        let body = ForwardBody::Watch {
-            collection: query.collection.clone(),
-            find,
-            now_ms: query.now_ms,
-        };
-        let asked = self
-            .router
-            .ask_leader(self.group, &query.env, body, deadline);
+        let body = ForwardBody::Watch { collection: query.collection.clone(), find, now_ms: query.now_ms };
+        let asked = self.router.ask_leader(self.group, &query.env, body, deadline);
         let asked = Requester::of_watch(query).scope(asked);
         match self.runtime.block_on(asked)? {
-            ForwardResponse::Watched {
-                documents,
-                position,
-            } => Ok((documents, position)),
-            _ => Err(Failure::new(
-                ErrorCode::SysErr,
-                "unexpected reply type from the leader",
-                Retry::Never,
-            )),
+            ForwardResponse::Watched { documents, position } => Ok((documents, position)),
+            _ => Err(Failure::new(ErrorCode::SysErr, "unexpected reply type from the leader", Retry::Never)),
         }
     }
 }
@@ -272,22 +212,10 @@ pub(crate) async fn serve(
     if let Err(failure) = group.caught_up(deadline).await {
         return failure.into();
     }
-    if let ForwardBody::Watch {
-        collection,
-        find,
-        now_ms,
-    } = body
-    {
-        let (origin, op) = (
-            group.origin(&env, "", requester::current()),
-            Op::Find { collection, find },
-        );
-        return match first_result::search(origin, op, now_ms, Arc::default(), deadline, None).await
-        {
-            Ok(Some((documents, position))) => ForwardResponse::Watched {
-                documents,
-                position,
-            },
+    if let ForwardBody::Watch { collection, find, now_ms } = body {
+        let (origin, op) = (group.origin(&env, "", requester::current()), Op::Find { collection, find });
+        return match first_result::search(origin, op, now_ms, Arc::default(), deadline, None).await {
+            Ok(Some((documents, position))) => ForwardResponse::Watched { documents, position },
             Ok(None) => Failure::from(ScanError::Broken).into(),
             Err(failure) => failure.into(),
         };
@@ -304,30 +232,13 @@ fn read_changes(group: &GroupRuntime, env: &str, body: &ForwardBody) -> ForwardR
         env => database.changes_of(env, after, count_max, bytes_max),
     };
     match *body {
-        ForwardBody::Changes {
-            after,
-            count_max,
-            bytes_max,
-        } => match changes(after, count_max as usize, bytes_max as usize) {
-            Ok(Changes {
-                changes,
-                next,
-                has_more,
-            }) => ForwardResponse::Changes {
-                changes,
-                next,
-                has_more,
-            },
-            Err(ChangesError::TooOld { oldest }) => ForwardResponse::TooOld { oldest },
-            Err(ChangesError::Storage(error)) => {
-                Failure::from(yunbase_docdb_core::Error::from(error)).into()
+        ForwardBody::Changes { after, count_max, bytes_max } => {
+            match changes(after, count_max as usize, bytes_max as usize) {
+                Ok(Changes { changes, next, has_more }) => ForwardResponse::Changes { changes, next, has_more },
+                Err(ChangesError::TooOld { oldest }) => ForwardResponse::TooOld { oldest },
+                Err(ChangesError::Storage(error)) => Failure::from(yunbase_docdb_core::Error::from(error)).into(),
             }
-        },
-        _ => Failure::new(
-            ErrorCode::SysErr,
-            "the request is not a watch read",
-            Retry::Never,
-        )
-        .into(),
+        }
+        _ => Failure::new(ErrorCode::SysErr, "the request is not a watch read", Retry::Never).into(),
     }
 }

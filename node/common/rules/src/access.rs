@@ -107,15 +107,12 @@ impl Rules {
     /// Reads an access document; an empty one means PRIVATE.
     pub fn parse(access: &RawDocument) -> Result<Self, AccessError> {
         let form = |text: String| AccessError::Form(text);
-        let access = Document::try_from(access)
-            .map_err(|error| form(format!("the access document is malformed: {error}")))?;
+        let access =
+            Document::try_from(access).map_err(|error| form(format!("the access document is malformed: {error}")))?;
         if access.is_empty() {
             return Ok(Self::Private);
         }
-        if let Some(other) = access
-            .keys()
-            .find(|key| !matches!(key.as_str(), "mode" | "rule"))
-        {
+        if let Some(other) = access.keys().find(|key| !matches!(key.as_str(), "mode" | "rule")) {
             return Err(form(format!(
                 "the access document has the unknown member `{other}`; expected `mode` and, for CUSTOM, `rule`"
             )));
@@ -127,23 +124,16 @@ impl Rules {
             Some("ADMINONLY") => Self::AdminOnly,
             Some("CUSTOM") => {
                 let Some(Bson::Document(rule)) = access.get("rule") else {
-                    return Err(form(
-                        "CUSTOM requires `rule`, an object of rules such as {\"read\": true}"
-                            .into(),
-                    ));
+                    return Err(form("CUSTOM requires `rule`, an object of rules such as {\"read\": true}".into()));
                 };
                 return Ok(Self::Custom(Box::new(CustomRules::parse(rule)?)));
             }
             _ => {
-                return Err(form(
-                    "`mode` must be one of READONLY, PRIVATE, ADMINWRITE, ADMINONLY, CUSTOM".into(),
-                ));
+                return Err(form("`mode` must be one of READONLY, PRIVATE, ADMINWRITE, ADMINONLY, CUSTOM".into()));
             }
         };
         if access.contains_key("rule") {
-            return Err(form(
-                "`rule` is only valid with mode CUSTOM; omit it".into(),
-            ));
+            return Err(form("`rule` is only valid with mode CUSTOM; omit it".into()));
         }
         Ok(rules)
     }
@@ -160,11 +150,7 @@ impl Rules {
     }
 
     /// The permission that applies to `user`. A visitor owns nothing, so only a custom rule lets one write.
-    pub(crate) fn permission_of(
-        &self,
-        action: Action,
-        user: &yunbase_base::call::EndUser,
-    ) -> Permission<'_> {
+    pub(crate) fn permission_of(&self, action: Action, user: &yunbase_base::call::EndUser) -> Permission<'_> {
         match self.permission(action) {
             permission if !user.is_visitor() || matches!(self, Self::Custom(_)) => permission,
             Permission::Everyone if action == Action::Read => Permission::Everyone,
@@ -175,8 +161,9 @@ impl Rules {
     /// Who may do `action`.
     pub fn permission(&self, action: Action) -> Permission<'_> {
         match (self, action) {
-            (Self::ReadOnly | Self::AdminWrite, Action::Read)
-            | (Self::ReadOnly | Self::Private, Action::Create) => Permission::Everyone,
+            (Self::ReadOnly | Self::AdminWrite, Action::Read) | (Self::ReadOnly | Self::Private, Action::Create) => {
+                Permission::Everyone
+            }
             (Self::ReadOnly | Self::Private, _) => Permission::Owner,
             (Self::AdminWrite | Self::AdminOnly, _) => Permission::Nobody,
             (Self::Custom(rules), action) => match &rules.0[action as usize] {
@@ -190,12 +177,9 @@ impl Rules {
 
 impl CustomRules {
     fn parse(rule: &Document) -> Result<Self, AccessError> {
-        if let Some(other) = rule.keys().find(|key| {
-            !matches!(
-                key.as_str(),
-                "read" | "write" | "create" | "update" | "delete"
-            )
-        }) {
+        if let Some(other) =
+            rule.keys().find(|key| !matches!(key.as_str(), "read" | "write" | "create" | "update" | "delete"))
+        {
             return Err(AccessError::Form(format!(
                 "`rule` has the unknown member `{other}`; expected read, write, create, update or delete"
             )));
@@ -204,9 +188,7 @@ impl CustomRules {
         let write = Rule::parse(rule, "write")?;
         let fine = |name| -> Result<Rule, AccessError> {
             let own = Rule::parse(rule, name)?;
-            Ok(own
-                .or_else(|| write.clone())
-                .unwrap_or(Rule::Constant(false)))
+            Ok(own.or_else(|| write.clone()).unwrap_or(Rule::Constant(false)))
         };
         Ok(Self([
             Rule::parse(rule, "read")?.unwrap_or(Rule::Constant(false)),
@@ -224,14 +206,11 @@ impl Rule {
             Some(Bson::Boolean(constant)) => Ok(Some(Self::Constant(*constant))),
             Some(Bson::String(source)) => match Expression::parse(source) {
                 Ok(expression) => Ok(Some(Self::When(expression))),
-                Err(error) => Err(AccessError::Expression {
-                    name: name.to_owned(),
-                    error,
-                }),
+                Err(error) => Err(AccessError::Expression { name: name.to_owned(), error }),
             },
-            Some(_) => Err(AccessError::Form(format!(
-                "rule `{name}` must be a boolean or a string containing an expression"
-            ))),
+            Some(_) => {
+                Err(AccessError::Form(format!("rule `{name}` must be a boolean or a string containing an expression")))
+            }
         }
     }
 }
@@ -268,16 +247,10 @@ mod tests {
 
     #[test]
     fn write_stands_for_what_is_missing_and_nothing_for_false() {
-        let rules =
-            parsed(&rawdoc! { "mode": "CUSTOM", "rule": { "write": true, "delete": false } });
+        let rules = parsed(&rawdoc! { "mode": "CUSTOM", "rule": { "write": true, "delete": false } });
         assert_eq!(
             Action::ALL.map(|action| rules.permission(action)),
-            [
-                Permission::Nobody,
-                Permission::Everyone,
-                Permission::Everyone,
-                Permission::Nobody
-            ]
+            [Permission::Nobody, Permission::Everyone, Permission::Everyone, Permission::Nobody]
         );
     }
 
@@ -288,14 +261,8 @@ mod tests {
             (rawdoc! { "mode": "CUSTOM" }, "rule"),
             (rawdoc! { "mode": "PRIVATE", "rule": {} }, "omit it"),
             (rawdoc! { "mode": "PRIVATE", "x": 1 }, "`x`"),
-            (
-                rawdoc! { "mode": "CUSTOM", "rule": { "reed": true } },
-                "`reed`",
-            ),
-            (
-                rawdoc! { "mode": "CUSTOM", "rule": { "read": 1 } },
-                "`read`",
-            ),
+            (rawdoc! { "mode": "CUSTOM", "rule": { "reed": true } }, "`reed`"),
+            (rawdoc! { "mode": "CUSTOM", "rule": { "read": 1 } }, "`read`"),
             (
                 rawdoc! { "mode": "CUSTOM", "rule": { "write": "doc.a ==" } },
                 "rule `write`, at character 9: expected a value, found the end",

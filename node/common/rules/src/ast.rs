@@ -142,9 +142,7 @@ impl Expr {
     /// The parts right below this one.
     pub fn children(&self) -> Vec<&Self> {
         match &self.kind {
-            Kind::Literal(_) | Kind::Auth(_) | Kind::Now | Kind::Data(_) | Kind::Doc(_) => {
-                Vec::new()
-            }
+            Kind::Literal(_) | Kind::Auth(_) | Kind::Now | Kind::Data(_) | Kind::Doc(_) => Vec::new(),
             Kind::List(items) | Kind::And(items) | Kind::Or(items) => items.iter().collect(),
             Kind::Template(pieces) => pieces
                 .iter()
@@ -161,9 +159,6 @@ impl Expr {
 
     /// Whether this is a condition by its form, so never a value to compare.
     pub fn is_condition(&self) -> bool {
-        matches!(
-            self.kind,
-            Kind::Not(_) | Kind::And(_) | Kind::Or(_) | Kind::Compare(..) | Kind::In(..)
-        )
+        matches!(self.kind, Kind::Not(_) | Kind::And(_) | Kind::Or(_) | Kind::Compare(..) | Kind::In(..))
     }
 }

@@ -5,9 +5,7 @@ use futures::executor::block_on;
 use yunbase_docdb_core::op::{FindOp, Op, OpReply};
 
 use crate::refusal::DENIED;
-use crate::testing::{
-    NOW_MS, World, count, find, found, insert, raw, remove, set, update, update_all, upsert, user,
-};
+use crate::testing::{NOW_MS, World, count, find, found, insert, raw, remove, set, update, update_all, upsert, user};
 use crate::{InForce, Principal, Rules, enforce};
 
 const OWN: &str = "doc._openid == auth.openid";
@@ -79,24 +77,14 @@ fn errors_do_not_tell_of_documents_out_of_sight() {
 fn refusals_do_not_tell_of_fields() {
     let world = mine_and_yours(&doc! { "mode": "CUSTOM", "rule": { "read": OWN, "write": OWN } });
     let me = user("me");
-    assert_eq!(
-        code(world.run_as(&me, find("c", doc! { "_id": "y" }))),
-        DENIED
-    );
+    assert_eq!(code(world.run_as(&me, find("c", doc! { "_id": "y" }))), DENIED);
     for guess in ["pear", "plum"] {
         let filter = doc! { "_id": "y", "secret": guess };
         assert!(ids(&world, filter.clone()).is_empty(), "{guess}");
         let change = doc! { "$set": { "x": 1 } };
         assert_eq!(
-            world
-                .run_as(&me, update("c", filter, change))
-                .expect("nothing"),
-            OpReply::Updated {
-                matched: 0,
-                modified: 0,
-                upserted_id: None,
-                document: None
-            }
+            world.run_as(&me, update("c", filter, change)).expect("nothing"),
+            OpReply::Updated { matched: 0, modified: 0, upserted_id: None, document: None }
         );
     }
 }
@@ -114,10 +102,7 @@ fn a_query_without_the_condition_is_told_which() {
     ] {
         let failure = world.run_as(&me, op).expect_err("refused");
         assert_eq!(failure.code, DENIED);
-        assert!(
-            failure.message.contains("`doc._openid == auth.openid`"),
-            "{failure}"
-        );
+        assert!(failure.message.contains("`doc._openid == auth.openid`"), "{failure}");
     }
     assert_eq!(ids(&world, doc! { "_openid": "{openid}", "n": 1 }).len(), 1);
 }
@@ -153,12 +138,7 @@ fn the_owner_cannot_be_forged_or_taken_away() {
             assert_eq!(code(refused), DENIED, "{change}");
         }
     }
-    for forged in [
-        bson!("you"),
-        bson!(null),
-        bson!(["me"]),
-        bson!({ "$ne": 1 }),
-    ] {
+    for forged in [bson!("you"), bson!(null), bson!(["me"]), bson!({ "$ne": 1 })] {
         for id in ["m", "new"] {
             let document = doc! { "_openid": forged.clone(), "a": 1 };
             let refused = world.run_as(&me, set("c", doc! { "_id": id }, document.clone()));
@@ -167,32 +147,18 @@ fn the_owner_cannot_be_forged_or_taken_away() {
             assert_eq!(code(refused), DENIED);
         }
     }
-    for filter in [
-        doc! { "_id": "new", "_openid": "you" },
-        doc! { "_openid": "nobody" },
-        doc! { "_openid.x": 1 },
-    ] {
-        let refused = world.run_as(
-            &me,
-            upsert("c", filter.clone(), doc! { "$set": { "a": 1 } }),
-        );
+    for filter in [doc! { "_id": "new", "_openid": "you" }, doc! { "_openid": "nobody" }, doc! { "_openid.x": 1 }] {
+        let refused = world.run_as(&me, upsert("c", filter.clone(), doc! { "$set": { "a": 1 } }));
         assert_eq!(code(refused), DENIED, "{filter}");
     }
     assert_eq!(world.all("c"), before);
     // What is given back as it was read is no forgery, and without it nothing is lost.
     let same = doc! { "_openid": "you", "a": 1 };
-    world
-        .run_as(&me, set("c", doc! { "_id": "y" }, same))
-        .expect("replaced");
-    world
-        .run_as(&me, set("c", doc! { "_id": "m" }, doc! { "a": 2 }))
-        .expect("replaced");
+    world.run_as(&me, set("c", doc! { "_id": "y" }, same)).expect("replaced");
+    world.run_as(&me, set("c", doc! { "_id": "m" }, doc! { "a": 2 })).expect("replaced");
     assert_eq!(
         world.all("c"),
-        [
-            doc! { "_id": "m", "a": 2, "_openid": "me" },
-            doc! { "_id": "y", "_openid": "you", "a": 1 },
-        ]
+        [doc! { "_id": "m", "a": 2, "_openid": "me" }, doc! { "_id": "y", "_openid": "you", "a": 1 },]
     );
 }
 
@@ -212,27 +178,11 @@ fn an_update_cannot_move_a_document_out_of_the_rule() {
     let before = world.all("c");
     let query = doc! { "state": "draft", "n": { "$lte": 10 } };
     for op in [
-        update(
-            "c",
-            doc! { "_id": 1 },
-            doc! { "$set": { "state": "final" } },
-        ),
-        update(
-            "c",
-            doc! { "_id": 1 },
-            doc! { "$set": { "state": ["draft", "final"] } },
-        ),
+        update("c", doc! { "_id": 1 }, doc! { "$set": { "state": "final" } }),
+        update("c", doc! { "_id": 1 }, doc! { "$set": { "state": ["draft", "final"] } }),
         update("c", doc! { "_id": 1 }, doc! { "$unset": { "state": 1 } }),
-        update(
-            "c",
-            doc! { "_id": 1 },
-            doc! { "$rename": { "state": "was" } },
-        ),
-        update(
-            "c",
-            doc! { "_id": 3 },
-            doc! { "$set": { "state": "draft" } },
-        ),
+        update("c", doc! { "_id": 1 }, doc! { "$rename": { "state": "was" } }),
+        update("c", doc! { "_id": 3 }, doc! { "$set": { "state": "draft" } }),
         // The first of them would stay within the rule: nothing is written all the same.
         update_all("c", query.clone(), doc! { "$inc": { "n": 1 } }),
         set("c", doc! { "_id": 1 }, doc! { "state": "final", "n": 1 }),
@@ -242,12 +192,7 @@ fn an_update_cannot_move_a_document_out_of_the_rule() {
         assert_eq!(code(world.run_as(&me, op)), DENIED, "{name}");
         assert_eq!(world.all("c"), before, "{name}");
     }
-    world
-        .run_as(
-            &me,
-            update_all("c", query, doc! { "$set": { "state": "ready" } }),
-        )
-        .expect("within the rule");
+    world.run_as(&me, update_all("c", query, doc! { "$set": { "state": "ready" } })).expect("within the rule");
     assert_eq!(world.all("c")[1].get_str("state").ok(), Some("ready"));
 }
 
@@ -261,16 +206,8 @@ fn an_upsert_creates_only_what_may_be_created() {
     );
     let me = user("me");
     for op in [
-        upsert(
-            "c",
-            doc! { "_id": "new" },
-            doc! { "$set": { "kind": "order" } },
-        ),
-        upsert(
-            "c",
-            doc! { "_id": "new", "kind": ["note"] },
-            doc! { "$set": { "a": 1 } },
-        ),
+        upsert("c", doc! { "_id": "new" }, doc! { "$set": { "kind": "order" } }),
+        upsert("c", doc! { "_id": "new", "kind": ["note"] }, doc! { "$set": { "a": 1 } }),
         set("c", doc! { "_id": "new" }, doc! { "kind": "order" }),
         set("c", doc! { "_id": "old" }, doc! { "kind": "note" }),
         update("c", doc! { "_id": "old" }, doc! { "$set": { "a": 1 } }),
@@ -278,46 +215,20 @@ fn an_upsert_creates_only_what_may_be_created() {
         let name = format!("{op:?}");
         assert_eq!(code(world.run_as(&me, op)), DENIED, "{name}");
     }
-    world
-        .run_as(
-            &me,
-            upsert(
-                "c",
-                doc! { "_id": "new" },
-                doc! { "$set": { "kind": "note" } },
-            ),
-        )
-        .expect("created");
-    assert_eq!(
-        world.all("c")[0],
-        doc! { "_id": "new", "kind": "note", "_openid": "me" }
-    );
+    world.run_as(&me, upsert("c", doc! { "_id": "new" }, doc! { "$set": { "kind": "note" } })).expect("created");
+    assert_eq!(world.all("c")[0], doc! { "_id": "new", "kind": "note", "_openid": "me" });
     // The owner condition of a simple mode puts nothing but the owner into the new document.
     let world = World::with("c", &doc! {}, &[]);
     world
-        .run_as(
-            &me,
-            upsert(
-                "c",
-                doc! { "a": 1, "_openid": "{openid}" },
-                doc! { "$set": { "b": 2 } },
-            ),
-        )
+        .run_as(&me, upsert("c", doc! { "a": 1, "_openid": "{openid}" }, doc! { "$set": { "b": 2 } }))
         .expect("created");
     let created = world.all("c").remove(0);
-    assert_eq!(
-        created,
-        doc! { "_id": "made", "a": 1, "_openid": "me", "b": 2 }
-    );
+    assert_eq!(created, doc! { "_id": "made", "a": 1, "_openid": "me", "b": 2 });
 }
 
 #[test]
 fn all_or_none_of_an_insert_is_allowed() {
-    let world = World::with(
-        "c",
-        &doc! { "mode": "CUSTOM", "rule": { "create": "doc.n < 3" } },
-        &[],
-    );
+    let world = World::with("c", &doc! { "mode": "CUSTOM", "rule": { "create": "doc.n < 3" } }, &[]);
     let documents: Vec<_> = (1..5).map(|n| doc! { "_id": n, "n": n }).collect();
     let me = user("me");
     assert_eq!(code(world.run_as(&me, insert("c", &documents))), DENIED);
@@ -327,39 +238,20 @@ fn all_or_none_of_an_insert_is_allowed() {
 
 #[test]
 fn what_is_for_administrators_is_closed() {
-    let world = World::with(
-        "c",
-        &doc! { "mode": "CUSTOM", "rule": { "read": true, "write": true } },
-        &[],
-    );
-    world.add(
-        "_sys.users",
-        &doc! { "mode": "CUSTOM", "rule": { "read": true, "write": true } },
-        &[],
-    );
+    let world = World::with("c", &doc! { "mode": "CUSTOM", "rule": { "read": true, "write": true } }, &[]);
+    world.add("_sys.users", &doc! { "mode": "CUSTOM", "rule": { "read": true, "write": true } }, &[]);
     let me = user("me");
     let c = || "c".to_owned();
     for op in [
-        Op::CreateCollection {
-            collection: "d".into(),
-        },
+        Op::CreateCollection { collection: "d".into() },
         Op::DropCollection { collection: c() },
         Op::ListCollections,
         Op::ListIndexes { collection: c() },
-        Op::DropIndex {
-            collection: c(),
-            name: "i".into(),
-        },
-        Op::SetAccess {
-            collection: c(),
-            access: raw(&doc! {}),
-        },
+        Op::DropIndex { collection: c(), name: "i".into() },
+        Op::SetAccess { collection: c(), access: raw(&doc! {}) },
         Op::GetAccess { collection: c() },
         Op::Explain(Box::new(find("c", doc! {}))),
-        Op::Guarded {
-            op: Box::new(find("c", doc! {})),
-            guard: Box::default(),
-        },
+        Op::Guarded { op: Box::new(find("c", doc! {})), guard: Box::default() },
         find("_sys.users", doc! {}),
         count("_sys.users", doc! {}),
         insert("_sys.users", &[doc! { "_id": 1 }]),
@@ -373,21 +265,10 @@ fn what_is_for_administrators_is_closed() {
 
 #[test]
 fn the_placeholder_is_plain_text_for_administrators() {
-    let world = World::with(
-        "c",
-        &doc! {},
-        &[
-            doc! { "_id": 1, "_openid": "me" },
-            doc! { "_id": 2, "_openid": "{openid}" },
-        ],
-    );
+    let world =
+        World::with("c", &doc! {}, &[doc! { "_id": 1, "_openid": "me" }, doc! { "_id": 2, "_openid": "{openid}" }]);
     let filter = doc! { "_openid": "{openid}" };
-    assert_eq!(
-        found(world.run(find("c", filter.clone())).expect("found"))[0]
-            .get_i32("_id")
-            .ok(),
-        Some(2)
-    );
+    assert_eq!(found(world.run(find("c", filter.clone())).expect("found"))[0].get_i32("_id").ok(), Some(2));
     assert_eq!(ids(&world, filter)[0].get_i32("_id").ok(), Some(1));
 }
 
@@ -423,10 +304,7 @@ fn rules_are_in_force_with_their_commit() {
         update("c", doc! { "n": 2 }, doc! { "$set": { "a": 1 } }),
         remove("c", doc! {}, true),
     ];
-    let compiled: Vec<_> = ops
-        .iter()
-        .map(|op| world.guarded(&me, op.clone()).expect("allowed"))
-        .collect();
+    let compiled: Vec<_> = ops.iter().map(|op| world.guarded(&me, op.clone()).expect("allowed")).collect();
     world.set_access("c", &doc! { "mode": "ADMINONLY" });
     let before = world.all("c");
     for op in compiled {
@@ -440,16 +318,8 @@ fn rules_are_in_force_with_their_commit() {
     // A collection of the same name that is recreated is another one, although its rules are the default again.
     world.set_access("c", &doc! {});
     let compiled = world.guarded(&me, find("c", doc! {})).expect("allowed");
-    world
-        .run(Op::DropCollection {
-            collection: "c".into(),
-        })
-        .expect("dropped");
-    world
-        .run(Op::CreateCollection {
-            collection: "c".into(),
-        })
-        .expect("created");
+    world.run(Op::DropCollection { collection: "c".into() }).expect("dropped");
+    world.run(Op::CreateCollection { collection: "c".into() }).expect("created");
     assert_eq!(code(world.run(compiled)), "ACCESS_CHANGED");
 }
 
@@ -457,21 +327,11 @@ fn rules_are_in_force_with_their_commit() {
 fn pipelines_begin_with_what_may_be_seen() {
     let world = World::default();
     let me = user("me");
-    let asker = Principal {
-        user: &me,
-        now_ms: NOW_MS,
-    };
+    let asker = Principal { user: &me, now_ms: NOW_MS };
     let judge = |access: Document, collection: &str, pipeline: &[Document]| {
         let rules = Rules::parse(&raw(&access)).expect("rules");
-        let op = Op::Aggregate {
-            collection: collection.into(),
-            pipeline: pipeline.iter().map(raw).collect(),
-            seed: 0,
-        };
-        let in_force = InForce {
-            rules: &rules,
-            version: 1,
-        };
+        let op = Op::Aggregate { collection: collection.into(), pipeline: pipeline.iter().map(raw).collect(), seed: 0 };
+        let in_force = InForce { rules: &rules, version: 1 };
         match block_on(enforce(op, asker, in_force, &world)) {
             Ok(Op::Guarded { guard, .. }) => Ok(guard.visible),
             Ok(other) => panic!("{other:?} is not guarded"),
@@ -483,10 +343,7 @@ fn pipelines_begin_with_what_may_be_seen() {
     let group = doc! { "$group": { "_id": "$a" } };
     assert_eq!(judge(doc! {}, "c", std::slice::from_ref(&group)), Ok(own));
     let everybody = doc! { "mode": "READONLY" };
-    assert_eq!(
-        judge(everybody.clone(), "c", std::slice::from_ref(&group)),
-        Ok(raw(&doc! {}))
-    );
+    assert_eq!(judge(everybody.clone(), "c", std::slice::from_ref(&group)), Ok(raw(&doc! {})));
     assert!(judge(doc! { "mode": "ADMINONLY" }, "c", &[]).is_err());
     for collection in ["_sys.users", "_sys"] {
         assert!(judge(everybody.clone(), collection, &[]).is_err());
@@ -509,11 +366,7 @@ fn joinable() -> World {
         doc! { "_id": "m", "_openid": "me", "key": 1 },
         doc! { "_id": "y", "_openid": "you", "key": 1, "secret": "pear", "up": "m" },
     ];
-    let world = World::with(
-        "root",
-        &doc! { "mode": "READONLY" },
-        &[doc! { "_id": 1, "key": 1 }],
-    );
+    let world = World::with("root", &doc! { "mode": "READONLY" }, &[doc! { "_id": 1, "key": 1 }]);
     let team = doc! { "mode": "CUSTOM", "rule": { "read": "doc._openid == auth.openid" } };
     for (name, access) in [
         ("mine", doc! {}),
@@ -527,18 +380,13 @@ fn joinable() -> World {
 }
 
 fn aggregate(stages: &[Document]) -> Op {
-    Op::Aggregate {
-        collection: "root".into(),
-        pipeline: stages.iter().map(raw).collect(),
-        seed: 0,
-    }
+    Op::Aggregate { collection: "root".into(), pipeline: stages.iter().map(raw).collect(), seed: 0 }
 }
 
 /// All forms of a join with `from`, each giving the joined `_id`s as `ids` of one document.
 fn joins(from: &str) -> Vec<Vec<Document>> {
     let ids = doc! { "$project": { "_id": 0, "ids": "$found._id" } };
-    let by_fields =
-        doc! { "from": from, "localField": "key", "foreignField": "key", "as": "found" };
+    let by_fields = doc! { "from": from, "localField": "key", "foreignField": "key", "as": "found" };
     let all = doc! { "from": from, "pipeline": [], "as": "found" };
     let mut both = by_fields.clone();
     both.insert("pipeline", vec![doc! { "$match": { "key": 1 } }]);
@@ -578,11 +426,7 @@ fn a_join_sees_what_the_rules_of_its_collection_show() {
     let world = joinable();
     let me = user("me");
     let mut checked = 0;
-    for (from, expected) in [
-        ("open", vec!["m", "y"]),
-        ("mine", vec!["m"]),
-        ("team", vec!["m"]),
-    ] {
+    for (from, expected) in [("open", vec!["m", "y"]), ("mine", vec!["m"]), ("team", vec!["m"])] {
         for join in joins(from) {
             let reply = world.run_as(&me, aggregate(&join)).expect("joined");
             let mut seen: Vec<String> = found(reply)
@@ -604,20 +448,14 @@ fn a_join_with_a_closed_collection_is_refused_in_every_form() {
     let me = user("me");
     for from in ["closed", "_sys.users", "_sys.sessions", "_cluster.keys"] {
         for join in joins(from) {
-            assert_eq!(
-                code(world.run_as(&me, aggregate(&join))),
-                DENIED,
-                "{join:?}"
-            );
+            assert_eq!(code(world.run_as(&me, aggregate(&join))), DENIED, "{join:?}");
         }
     }
     // What the join would reveal by failing on a document out of sight.
     let probe = doc! { "$lookup": { "from": "mine", "as": "x", "pipeline": [{ "$match": { "$expr": { "$cond": [
         { "$eq": ["$secret", "pear"] }, { "$divide": [1, 0] }, true,
     ] } } }] } };
-    world
-        .run_as(&me, aggregate(std::slice::from_ref(&probe)))
-        .expect("joined");
+    world.run_as(&me, aggregate(std::slice::from_ref(&probe))).expect("joined");
     assert!(world.run(aggregate(&[probe])).is_err());
     // Rules of a joined collection that have changed since count at once.
     let join = &joins("open")[0];
@@ -626,14 +464,9 @@ fn a_join_with_a_closed_collection_is_refused_in_every_form() {
     assert_eq!(code(world.run(guarded)), "ACCESS_CHANGED");
     assert_eq!(code(world.run_as(&me, aggregate(join))), DENIED);
     // The database joins only the collections that the guard lists.
-    let Ok(Op::Guarded { guard, .. }) = world.guarded(&me, aggregate(&[])) else {
-        panic!("guarded")
-    };
+    let Ok(Op::Guarded { guard, .. }) = world.guarded(&me, aggregate(&[])) else { panic!("guarded") };
     for join in joins("mine") {
-        let forged = Op::Guarded {
-            op: Box::new(aggregate(&join)),
-            guard: guard.clone(),
-        };
+        let forged = Op::Guarded { op: Box::new(aggregate(&join)), guard: guard.clone() };
         assert_eq!(code(world.run(forged)), DENIED, "{join:?}");
     }
 }

@@ -29,10 +29,7 @@ pub struct RuleCache {
 
 impl Default for RuleCache {
     fn default() -> Self {
-        Self {
-            compiled: Cache::new(CACHED_RULES_MAX),
-            remote: Cache::new(CACHED_RULES_MAX),
-        }
+        Self { compiled: Cache::new(CACHED_RULES_MAX), remote: Cache::new(CACHED_RULES_MAX) }
     }
 }
 
@@ -52,12 +49,9 @@ impl RuleCache {
             return Ok(rules);
         }
         let rules = Arc::new(Rules::parse(access).map_err(|error| {
-            denied(format!(
-                "this node cannot parse the rules of collection '{collection}': {error}"
-            ))
+            denied(format!("this node cannot parse the rules of collection '{collection}': {error}"))
         })?);
-        self.compiled
-            .insert(key, (access.as_bytes().into(), rules.clone()));
+        self.compiled.insert(key, (access.as_bytes().into(), rules.clone()));
         Ok(rules)
     }
 
@@ -69,8 +63,7 @@ impl RuleCache {
 
     /// Notes what was heard of a collection elsewhere.
     pub fn hear(&self, env: &str, collection: &str, version: u64, rules: Arc<Rules>) {
-        self.remote
-            .insert((env.into(), collection.into()), (version, rules));
+        self.remote.insert((env.into(), collection.into()), (version, rules));
     }
 }
 
@@ -83,20 +76,14 @@ mod tests {
     #[test]
     fn a_version_is_compiled_once_and_nonsense_allows_nothing() {
         let cache = RuleCache::default();
-        let first = cache
-            .compiled("e", "c", 1, &rawdoc! { "mode": "READONLY" })
-            .expect("compiled");
-        let again = cache
-            .compiled("e", "c", 1, &rawdoc! { "mode": "READONLY" })
-            .expect("cached");
+        let first = cache.compiled("e", "c", 1, &rawdoc! { "mode": "READONLY" }).expect("compiled");
+        let again = cache.compiled("e", "c", 1, &rawdoc! { "mode": "READONLY" }).expect("cached");
         assert!(Arc::ptr_eq(&first, &again));
         let reused = cache.compiled("e", "c", 1, &rawdoc! {}).expect("compiled");
         assert_eq!(*reused, Rules::Private);
         let next = cache.compiled("e", "c", 2, &rawdoc! {}).expect("compiled");
         assert_eq!(*next, Rules::Private);
-        let failure = cache
-            .compiled("e", "c", 3, &rawdoc! { "mode": "LATER" })
-            .expect_err("refused");
+        let failure = cache.compiled("e", "c", 3, &rawdoc! { "mode": "LATER" }).expect_err("refused");
         assert_eq!(failure.code, "DATABASE_PERMISSION_DENIED");
     }
 }

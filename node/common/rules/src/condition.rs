@@ -157,11 +157,7 @@ impl Test {
             Check::Field(_, other) | Check::ElementOf(other) => Some(other.as_str()),
             _ => None,
         };
-        for prefix in [Some(path), others]
-            .into_iter()
-            .flatten()
-            .flat_map(prefixes)
-        {
+        for prefix in [Some(path), others].into_iter().flatten().flat_map(prefixes) {
             filter.insert(prefix, doc! { "$not": array() });
         }
         filter
@@ -186,12 +182,7 @@ fn equal(path: &str, value: &Bson) -> Document {
 }
 
 fn one_of(path: &str, values: &[Bson]) -> Document {
-    let is_plain = |value: &Bson| {
-        !matches!(
-            value,
-            Bson::Array(_) | Bson::Document(_) | Bson::RegularExpression(_)
-        )
-    };
+    let is_plain = |value: &Bson| !matches!(value, Bson::Array(_) | Bson::Document(_) | Bson::RegularExpression(_));
     if values.iter().all(is_plain) {
         doc! { path: { "$in": values, "$not": array() } }
     } else {
@@ -243,25 +234,15 @@ mod tests {
     use super::*;
 
     fn test(path: &str, check: Check) -> Condition {
-        Condition::Test(Test {
-            path: path.into(),
-            check,
-            span: Span { start: 0, end: 0 },
-        })
+        Condition::Test(Test { path: path.into(), check, span: Span { start: 0, end: 0 } })
     }
 
     #[test]
     fn constants_fold_away() {
         let a = test("a", Check::Equal(1.into()));
         assert_eq!(Condition::all([Condition::Always, a.clone()]), a.clone());
-        assert_eq!(
-            Condition::all([a.clone(), Condition::Never]),
-            Condition::Never
-        );
-        assert_eq!(
-            Condition::any([a.clone(), Condition::Always]),
-            Condition::Always
-        );
+        assert_eq!(Condition::all([a.clone(), Condition::Never]), Condition::Never);
+        assert_eq!(Condition::any([a.clone(), Condition::Always]), Condition::Always);
         assert_eq!(Condition::any([]), Condition::Never);
         assert_eq!(a.clone().negated().negated(), a);
     }
@@ -272,10 +253,7 @@ mod tests {
             test("a.b", Check::Equal("x".into())).to_filter(),
             doc! { "a.b": { "$eq": "x", "$not": { "$type": "array" } }, "a": { "$not": { "$type": "array" } } }
         );
-        assert_eq!(
-            test("m", Check::Contains("x".into())).to_filter(),
-            doc! { "m": { "$eq": "x", "$type": "array" } }
-        );
+        assert_eq!(test("m", Check::Contains("x".into())).to_filter(), doc! { "m": { "$eq": "x", "$type": "array" } });
         assert_eq!(Condition::Always.to_filter(), doc! {});
     }
 }

@@ -12,30 +12,16 @@ fn request_data_is_what_a_write_brings() {
         "create": "request.data.price > 0 && request.data.price == doc.price",
         "update": "request.data.price == null && request.data.size.w != 0",
     };
-    let world = World::with(
-        "c",
-        &doc! { "mode": "CUSTOM", "rule": rule },
-        &[doc! { "_id": 1, "price": 5 }],
-    );
+    let world = World::with("c", &doc! { "mode": "CUSTOM", "rule": rule }, &[doc! { "_id": 1, "price": 5 }]);
     let me = user("me");
-    assert_eq!(
-        code(world.run_as(&me, insert("c", &[doc! { "_id": 2, "price": 0 }]))),
-        DENIED
-    );
-    world
-        .run_as(&me, insert("c", &[doc! { "_id": 2, "price": 1 }]))
-        .expect("created");
-    for change in [
-        doc! { "$set": { "price": 1 } },
-        doc! { "$set": { "size.w": 0 } },
-    ] {
+    assert_eq!(code(world.run_as(&me, insert("c", &[doc! { "_id": 2, "price": 0 }]))), DENIED);
+    world.run_as(&me, insert("c", &[doc! { "_id": 2, "price": 1 }])).expect("created");
+    for change in [doc! { "$set": { "price": 1 } }, doc! { "$set": { "size.w": 0 } }] {
         let refused = world.run_as(&me, update("c", doc! { "_id": 1 }, change.clone()));
         assert_eq!(code(refused), DENIED, "{change}");
     }
     let change = doc! { "$set": { "size.w": 3, "size.h": 0 } };
-    world
-        .run_as(&me, update("c", doc! { "_id": 1 }, change))
-        .expect("updated");
+    world.run_as(&me, update("c", doc! { "_id": 1 }, change)).expect("updated");
 }
 
 #[test]
@@ -47,59 +33,33 @@ fn request_data_hides_nothing_that_a_write_brings_otherwise() {
     let world = World::with(
         "c",
         &doc! { "mode": "CUSTOM", "rule": rule },
-        &[
-            doc! { "_id": 1, "price": 5, "cost": 1 },
-            doc! { "_id": 2, "price": 5, "owner": "me" },
-        ],
+        &[doc! { "_id": 1, "price": 5, "cost": 1 }, doc! { "_id": 2, "price": 5, "owner": "me" }],
     );
     let room = doc! { "_id": "r", "open": true };
     world.add("rooms", &doc! {}, &[room]);
     let me = user("me");
     // Of a new document: from the query, and from other operators.
     for (query, change) in [
-        (
-            doc! { "_id": "new", "role": "admin" },
-            doc! { "$set": { "room": "r" } },
-        ),
-        (
-            doc! { "_id": "new" },
-            doc! { "$set": { "room": "r" }, "$setOnInsert": { "role": "admin" } },
-        ),
-        (
-            doc! { "_id": "new" },
-            doc! { "$set": { "room": "r", "items": [{ "role": "admin" }] } },
-        ),
+        (doc! { "_id": "new", "role": "admin" }, doc! { "$set": { "room": "r" } }),
+        (doc! { "_id": "new" }, doc! { "$set": { "room": "r" }, "$setOnInsert": { "role": "admin" } }),
+        (doc! { "_id": "new" }, doc! { "$set": { "room": "r", "items": [{ "role": "admin" }] } }),
         (doc! { "_id": "new" }, doc! { "$set": { "room": "s" } }),
     ] {
         let refused = world.run_as(&me, upsert("c", query.clone(), change.clone()));
         assert_eq!(code(refused), DENIED, "{query} {change}");
     }
     let change = doc! { "$set": { "room": "r" }, "$setOnInsert": { "role": "guest" } };
-    world
-        .run_as(&me, upsert("c", doc! { "_id": "new" }, change))
-        .expect("created");
+    world.run_as(&me, upsert("c", doc! { "_id": "new" }, change)).expect("created");
     // Of one that is there.
-    for change in [
-        doc! { "$inc": { "price": -4 } },
-        doc! { "$unset": { "price": "" } },
-        doc! { "$rename": { "cost": "price" } },
-    ] {
+    for change in
+        [doc! { "$inc": { "price": -4 } }, doc! { "$unset": { "price": "" } }, doc! { "$rename": { "cost": "price" } }]
+    {
         let refused = world.run_as(&me, update("c", doc! { "_id": 1 }, change.clone()));
         assert_eq!(code(refused), DENIED, "{change}");
     }
-    world
-        .run_as(
-            &me,
-            update("c", doc! { "_id": 1 }, doc! { "$inc": { "cost": 1 } }),
-        )
-        .expect("updated");
+    world.run_as(&me, update("c", doc! { "_id": 1 }, doc! { "$inc": { "cost": 1 } })).expect("updated");
     // Where another part of the rule lets it through, it does not matter.
-    world
-        .run_as(
-            &me,
-            update("c", doc! { "_id": 2 }, doc! { "$inc": { "price": 1 } }),
-        )
-        .expect("the owner's");
+    world.run_as(&me, update("c", doc! { "_id": 2 }, doc! { "$inc": { "price": 1 } })).expect("the owner's");
 }
 
 #[test]
@@ -122,9 +82,7 @@ fn positional_and_pipeline_updates_do_not_bypass_request_data() {
         assert_eq!(code(refused), DENIED, "{change}");
     }
     let change = doc! { "$set": { "items.$.n": 2 } };
-    world
-        .run_as(&me, update("c", &filter, change))
-        .expect("updated");
+    world.run_as(&me, update("c", &filter, change)).expect("updated");
     let expected = doc! { "_id": 1, "items": [{ "price": 5, "n": 2 }] };
     assert_eq!(world.all("c"), [expected]);
 }

@@ -32,11 +32,7 @@ pub struct Denials(Mutex<VecDeque<Denial>>);
 impl Denials {
     /// Remembers one and forgets the oldest beyond the limit.
     pub fn record(&self, mut denial: Denial) {
-        if let Some((end, _)) = denial
-            .reason
-            .char_indices()
-            .nth(DENIAL_REASON_CHARACTERS_MAX)
-        {
+        if let Some((end, _)) = denial.reason.char_indices().nth(DENIAL_REASON_CHARACTERS_MAX) {
             denial.reason.truncate(end);
             denial.reason.push('…');
         }
@@ -90,10 +86,7 @@ mod tests {
         let all = denials.recent("", usize::MAX);
         assert_eq!(all.len(), DENIALS_MAX);
         assert_eq!((all[0].at_ms, all[DENIALS_MAX - 1].at_ms), (1004, 5));
-        assert_eq!(
-            all[0].reason.chars().count(),
-            DENIAL_REASON_CHARACTERS_MAX + 1
-        );
+        assert_eq!(all[0].reason.chars().count(), DENIAL_REASON_CHARACTERS_MAX + 1);
         let odd = denials.recent("odd", 2);
         assert_eq!((odd[0].at_ms, odd[1].at_ms), (1003, 1001));
     }

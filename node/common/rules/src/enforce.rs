@@ -42,10 +42,7 @@ pub trait Documents: Send + Sync {
 /// Also knows the rules of other collections.
 pub trait Collections: Documents {
     /// The rules of a collection and the version of the access document that they are from.
-    fn rules<'a>(
-        &'a self,
-        collection: &'a str,
-    ) -> BoxFuture<'a, Result<(u64, Arc<Rules>), Failure>>;
+    fn rules<'a>(&'a self, collection: &'a str) -> BoxFuture<'a, Result<(u64, Arc<Rules>), Failure>>;
 }
 
 /// A collection's rules, and what the database calls them.
@@ -70,16 +67,14 @@ pub struct Principal<'a> {
 /// operations that are not for end users, without looking at rules.
 pub fn subject_of(op: &Op) -> Result<(Action, &str), Failure> {
     let (action, collection) = match op {
-        Op::Find { collection, .. }
-        | Op::Count { collection, .. }
-        | Op::Aggregate { collection, .. } => (Action::Read, collection),
+        Op::Find { collection, .. } | Op::Count { collection, .. } | Op::Aggregate { collection, .. } => {
+            (Action::Read, collection)
+        }
         Op::Insert { collection, .. } => (Action::Create, collection),
         Op::Update { collection, .. } => (Action::Update, collection),
         Op::Remove { collection, .. } => (Action::Delete, collection),
         _ => {
-            return Err(denied(
-                "this operation is restricted to administrators; use a secret key or a cloud function",
-            ));
+            return Err(denied("this operation is restricted to administrators; use a secret key or a cloud function"));
         }
     };
     check_collection(collection)?;
@@ -88,9 +83,7 @@ pub fn subject_of(op: &Op) -> Result<(Action, &str), Failure> {
 
 fn check_collection(collection: &str) -> Result<(), Failure> {
     if is_system(collection) {
-        return Err(denied(format!(
-            "collection '{collection}' is reserved for the system"
-        )));
+        return Err(denied(format!("collection '{collection}' is reserved for the system")));
     }
     Ok(())
 }
@@ -103,85 +96,45 @@ pub async fn enforce(
     documents: &dyn Collections,
 ) -> Result<Op, Failure> {
     let (action, collection) = subject_of(&op)?;
-    let mut judge = Judge {
-        collection: collection.to_owned(),
-        asker,
-        rules: in_force.rules,
-        documents,
-        fetched: Fetched::new(),
-    };
-    let mut guard = Guard {
-        access_version: in_force.version,
-        ..Guard::default()
-    };
+    let mut judge =
+        Judge { collection: collection.to_owned(), asker, rules: in_force.rules, documents, fetched: Fetched::new() };
+    let mut guard = Guard { access_version: in_force.version, ..Guard::default() };
     let mut joined = Vec::new();
     let op = match op {
         Op::Find { collection, find } => {
             let filter = fill_in(&find.filter, asker.user)?;
-            judge
-                .narrow(action, &filter, Data::Nothing, &mut guard)
-                .await?;
+            judge.narrow(action, &filter, Data::Nothing, &mut guard).await?;
             let find = FindOp { filter, ..find };
             Op::Find { collection, find }
         }
         Op::Count { collection, filter } => {
             let filter = fill_in(&filter, asker.user)?;
-            judge
-                .narrow(action, &filter, Data::Nothing, &mut guard)
-                .await?;
+            judge.narrow(action, &filter, Data::Nothing, &mut guard).await?;
             Op::Count { collection, filter }
         }
-        Op::Aggregate {
-            collection,
-            pipeline,
-            seed,
-        } => {
+        Op::Aggregate { collection, pipeline, seed } => {
             let read = pipeline::read(pipeline, asker.user)?;
             guard.visible = judge.visible_to_pipeline(&read.stages).await?;
             joined = judge.joined(read.joined).await?;
-            Op::Aggregate {
-                collection,
-                pipeline: read.stages,
-                seed,
-            }
+            Op::Aggregate { collection, pipeline: read.stages, seed }
         }
-        Op::Insert {
-            collection,
-            documents,
-        } => {
+        Op::Insert { collection, documents } => {
             let documents = judge.creations(documents).await?;
-            Op::Insert {
-                collection,
-                documents,
-            }
+            Op::Insert { collection, documents }
         }
         Op::Update { collection, update } => {
             let update = judge.update(update, &mut guard).await?;
             Op::Update { collection, update }
         }
-        Op::Remove {
-            collection,
-            filter,
-            multi,
-        } => {
+        Op::Remove { collection, filter, multi } => {
             let filter = fill_in(&filter, asker.user)?;
-            judge
-                .narrow(action, &filter, Data::Nothing, &mut guard)
-                .await?;
-            Op::Remove {
-                collection,
-                filter,
-                multi,
-            }
+            judge.narrow(action, &filter, Data::Nothing, &mut guard).await?;
+            Op::Remove { collection, filter, multi }
         }
         _ => return Err(denied("this operation is restricted to administrators")),
     };
     let (op, guard) = (Box::new(op), Box::new(guard));
-    Ok(if joined.is_empty() {
-        Op::Guarded { op, guard }
-    } else {
-        Op::GuardedJoin { op, guard, joined }
-    })
+    Ok(if joined.is_empty() { Op::Guarded { op, guard } } else { Op::GuardedJoin { op, guard, joined } })
 }
 
 /// What a query says.
@@ -209,18 +162,12 @@ fn facts_of(filter: &RawDocument) -> Result<Query, Failure> {
     let facts = Facts::of(&filter);
     let is_id_alone = filter.len() == 1
         && match filter.get("_id") {
-            Some(Bson::Document(operators)) => {
-                operators.len() == 1 && operators.contains_key("$eq")
-            }
+            Some(Bson::Document(operators)) => operators.len() == 1 && operators.contains_key("$eq"),
             Some(Bson::RegularExpression(_) | Bson::Array(_)) | None => false,
             Some(_) => true,
         };
     let fixed = facts.fixed();
-    Ok(Query {
-        facts,
-        fixed,
-        is_id_alone,
-    })
+    Ok(Query { facts, fixed, is_id_alone })
 }
 
 /// Judges one request.
@@ -262,15 +209,10 @@ impl<'a> Judge<'a> {
 
     /// What documents a pipeline may begin with. Rules of CUSTOM collections must follow from its first `$match`, or
     /// the `query` of its `$geoNear`, as from a query.
-    async fn visible_to_pipeline(
-        &mut self,
-        pipeline: &[RawDocumentBuf],
-    ) -> Result<RawDocumentBuf, Failure> {
+    async fn visible_to_pipeline(&mut self, pipeline: &[RawDocumentBuf]) -> Result<RawDocumentBuf, Failure> {
         let leading = pipeline.first().and_then(|stage| {
             let near = stage.get_document("$geoNear");
-            near.and_then(|near| near.get_document("query"))
-                .or_else(|_| stage.get_document("$match"))
-                .ok()
+            near.and_then(|near| near.get_document("query")).or_else(|_| stage.get_document("$match")).ok()
         });
         let query = leading.map_or_else(|| Ok(Query::default()), facts_of)?;
         let (condition, source) = self.condition(Action::Read, &query, Data::Nothing).await?;
@@ -326,9 +268,7 @@ impl<'a> Judge<'a> {
             Permission::Nobody => Err(self.closed(action)),
             Permission::Owner => Ok((owner(self.asker.user), None)),
             Permission::When(expression) => {
-                let condition = self
-                    .evaluate(action, expression, Known::Query(query), data)
-                    .await?;
+                let condition = self.evaluate(action, expression, Known::Query(query), data).await?;
                 Ok((condition, Some(expression)))
             }
         }
@@ -401,12 +341,7 @@ impl<'a> Judge<'a> {
     }
 
     /// Refuses a query from which the rule does not follow.
-    fn demand(
-        &self,
-        query: &Query,
-        condition: &Condition,
-        source: &Expression,
-    ) -> Result<(), Failure> {
+    fn demand(&self, query: &Query, condition: &Condition, source: &Expression) -> Result<(), Failure> {
         let missing = match query.facts.imply(condition) {
             Ok(()) => return Ok(()),
             Err(missing) => missing.map_or(source.root.span, |test| test.span),
@@ -419,10 +354,7 @@ impl<'a> Judge<'a> {
     }
 
     /// Documents to insert, each the user's and each allowed.
-    async fn creations(
-        &mut self,
-        documents: Vec<RawDocumentBuf>,
-    ) -> Result<Vec<RawDocumentBuf>, Failure> {
+    async fn creations(&mut self, documents: Vec<RawDocumentBuf>) -> Result<Vec<RawDocumentBuf>, Failure> {
         let permission = self.rules.permission_of(Action::Create, self.asker.user);
         if permission == Permission::Nobody {
             return Err(self.closed(Action::Create));
@@ -433,9 +365,7 @@ impl<'a> Judge<'a> {
             if let Permission::When(expression) = permission {
                 check_document(&document)?;
                 let known = Known::Document(&document);
-                let verdict = self
-                    .evaluate(Action::Create, expression, known, Data::Document(&document))
-                    .await?;
+                let verdict = self.evaluate(Action::Create, expression, known, Data::Document(&document)).await?;
                 if verdict != Condition::Always {
                     return Err(self.refused(Action::Create, expression));
                 }
@@ -450,16 +380,8 @@ impl<'a> Judge<'a> {
         if !update.replace {
             check_update_for(&update.update, &filter)?;
         }
-        let changes = if update.replace {
-            Changes::default()
-        } else {
-            changes_of(&update.update)?
-        };
-        let data = if update.replace {
-            Data::Document(&update.update)
-        } else {
-            Data::Update(&changes)
-        };
+        let changes = if update.replace { Changes::default() } else { changes_of(&update.update)? };
+        let data = if update.replace { Data::Document(&update.update) } else { Data::Update(&changes) };
         guard.keep = vec![OWNER.to_owned()];
         if update.upsert {
             self.upsert(&filter, &update, data, guard).await?;
@@ -480,8 +402,7 @@ impl<'a> Judge<'a> {
         guard: &mut Guard,
     ) -> Result<(), Failure> {
         let query = facts_of(filter)?;
-        let may_create =
-            self.rules.permission_of(Action::Create, self.asker.user) != Permission::Nobody;
+        let may_create = self.rules.permission_of(Action::Create, self.asker.user) != Permission::Nobody;
         let changed = match self.condition(Action::Update, &query, data).await {
             Ok((condition, source)) => {
                 if let Some(source) = source
@@ -492,11 +413,7 @@ impl<'a> Judge<'a> {
                 }
                 condition
             }
-            Err(_)
-                if may_create
-                    && self.rules.permission_of(Action::Update, self.asker.user)
-                        == Permission::Nobody =>
-            {
+            Err(_) if may_create && self.rules.permission_of(Action::Update, self.asker.user) == Permission::Nobody => {
                 Condition::Never
             }
             Err(refused) => return Err(refused),
@@ -528,9 +445,7 @@ impl<'a> Judge<'a> {
         guard.after = changed;
         guard.inserted = to_raw(&created.to_filter())?;
         guard.stamp = RawDocumentBuf::new();
-        guard
-            .stamp
-            .append(bson::cstr!("_openid"), self.asker.user.openid.as_str());
+        guard.stamp.append(bson::cstr!("_openid"), self.asker.user.openid.as_str());
         Ok(())
     }
 
@@ -539,11 +454,7 @@ impl<'a> Judge<'a> {
             "collection '{}' does not allow `{}` by {} ({})",
             self.collection,
             action.as_str(),
-            if self.asker.user.is_visitor() {
-                "visitors who are not signed in"
-            } else {
-                "end users"
-            },
+            if self.asker.user.is_visitor() { "visitors who are not signed in" } else { "end users" },
             self.rules.mode()
         ))
     }
@@ -572,11 +483,7 @@ fn owner(user: &EndUser) -> Condition {
 
 /// What an upsert inserts where nothing matches: made of its query and its update, as the database makes it. `None`: that
 /// cannot be a document of this user.
-fn inserted_by(
-    filter: &RawDocument,
-    update: &UpdateOp,
-    asker: Principal<'_>,
-) -> Option<RawDocumentBuf> {
+fn inserted_by(filter: &RawDocument, update: &UpdateOp, asker: Principal<'_>) -> Option<RawDocumentBuf> {
     let now_ms = asker.now_ms;
     let seed = Filter::parse(filter, &FilterContext { now_ms }).ok()?;
     let seed = RawDocumentBuf::try_from(&seed.equality_document().ok()?).ok()?;
@@ -619,10 +526,7 @@ fn changes_of(update: &RawDocument) -> Result<Changes, Failure> {
             }
         }
     }
-    Ok(Changes {
-        set: to_raw(&set)?,
-        others,
-    })
+    Ok(Changes { set: to_raw(&set)?, others })
 }
 
 fn nest(data: &mut Document, path: &str, value: Bson) {
@@ -630,9 +534,7 @@ fn nest(data: &mut Document, path: &str, value: Bson) {
         data.insert(path, value);
         return;
     };
-    let inner = data
-        .entry(first.to_owned())
-        .or_insert_with(|| Bson::Document(Document::new()));
+    let inner = data.entry(first.to_owned()).or_insert_with(|| Bson::Document(Document::new()));
     if let Bson::Document(inner) = inner {
         nest(inner, rest, value);
     }
@@ -640,11 +542,7 @@ fn nest(data: &mut Document, path: &str, value: Bson) {
 
 fn flatten(prefix: &str, document: &Document, into: &mut BTreeMap<String, Bson>) {
     for (name, value) in document {
-        let path = if prefix.is_empty() {
-            name.clone()
-        } else {
-            format!("{prefix}.{name}")
-        };
+        let path = if prefix.is_empty() { name.clone() } else { format!("{prefix}.{name}") };
         if let Bson::Document(inner) = value {
             flatten(&path, inner, into);
         }

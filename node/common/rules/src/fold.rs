@@ -64,12 +64,7 @@ pub struct Changes {
 impl Changes {
     /// One of the other paths that is `path`, in it or around it.
     fn other_at(&self, path: &[String]) -> Option<&String> {
-        let meets = |other: &&String| {
-            other
-                .split('.')
-                .zip(path)
-                .all(|(part, of)| part == of || part.starts_with('$'))
-        };
+        let meets = |other: &&String| other.split('.').zip(path).all(|(part, of)| part == of || part.starts_with('$'));
         self.others.iter().find(meets)
     }
 }
@@ -118,9 +113,7 @@ pub fn fold(expression: &Expression, scope: &Scope<'_>) -> Result<Condition, Sto
         return Err(Stop::Senseless(reason));
     }
     // In front and never inside a negation: what `get()` found is only right for such documents.
-    Ok(Condition::all(
-        folder.demands.into_iter().chain([condition]),
-    ))
+    Ok(Condition::all(folder.demands.into_iter().chain([condition])))
 }
 
 /// The evaluation of one expression.
@@ -135,12 +128,7 @@ pub(super) struct Folder<'a> {
 
 impl<'a> Folder<'a> {
     pub(super) fn new(scope: &'a Scope<'a>) -> Self {
-        Self {
-            scope,
-            demands: Vec::new(),
-            is_negated: false,
-            unclear: None,
-        }
+        Self { scope, demands: Vec::new(), is_negated: false, unclear: None }
     }
 
     pub(super) fn condition(&mut self, expr: &Expr) -> Result<Condition, Stop> {
@@ -203,10 +191,7 @@ impl<'a> Folder<'a> {
     fn contained(&mut self, item: &Expr, list: &Expr, span: Span) -> Result<Condition, Stop> {
         let item = self.value(item)?;
         if let Kind::List(members) = &list.kind {
-            let values = members
-                .iter()
-                .map(|member| self.value(member))
-                .collect::<Result<Vec<_>, _>>()?;
+            let values = members.iter().map(|member| self.value(member)).collect::<Result<Vec<_>, _>>()?;
             return Ok(one_of(&item, values, span));
         }
         let list = self.value(list)?;
@@ -246,12 +231,9 @@ impl<'a> Folder<'a> {
             Kind::Template(pieces) => Value::Known(Bson::String(self.text(pieces)?)),
             Kind::Auth(None) if self.scope.user.is_visitor() => Value::Known(Bson::Null),
             // Null would equal a missing field, and any text would differ from null.
-            Kind::Auth(Some(AuthField::Openid | AuthField::Uid))
-                if self.scope.user.is_visitor() =>
-            {
+            Kind::Auth(Some(AuthField::Openid | AuthField::Uid)) if self.scope.user.is_visitor() => {
                 return Err(Stop::Unclear(
-                    "the rule needs a user, but the caller has only a publishable key; sign in"
-                        .to_owned(),
+                    "the rule needs a user, but the caller has only a publishable key; sign in".to_owned(),
                 ));
             }
             Kind::Auth(field) => Value::Known(self.auth(*field)),
@@ -306,27 +288,18 @@ impl<'a> Folder<'a> {
         let path = match self.known(path)? {
             Some(Bson::String(path)) => path,
             _ => {
-                return Err(Stop::Senseless(
-                    "the path of a get() is not a string for this request".to_owned(),
-                ));
+                return Err(Stop::Senseless("the path of a get() is not a string for this request".to_owned()));
             }
         };
         let Some((collection, id)) = key_of(&path) else {
             return Err(Stop::Senseless(
-                "the path of a get() is not 'database.<collection>.<id>' for this request"
-                    .to_owned(),
+                "the path of a get() is not 'database.<collection>.<id>' for this request".to_owned(),
             ));
         };
-        let key = DocumentKey {
-            collection: collection.to_owned(),
-            id: id.to_owned(),
-        };
+        let key = DocumentKey { collection: collection.to_owned(), id: id.to_owned() };
         Ok(match self.scope.fetched.get(&key) {
             None => return Err(Stop::Fetch(key)),
-            Some(Some(document)) => at(
-                RawBsonRef::Document(document),
-                field.iter().map(String::as_str),
-            ),
+            Some(Some(document)) => at(RawBsonRef::Document(document), field.iter().map(String::as_str)),
             Some(None) if field.is_empty() => Value::Known(Bson::Null),
             Some(None) => Value::Lost,
         })
@@ -366,8 +339,7 @@ impl<'a> Folder<'a> {
                     Some(Bson::Int64(value)) => text.push_str(&value.to_string()),
                     _ => {
                         return Err(Stop::Senseless(
-                            "a value in a template is neither a string nor an integer for this request"
-                                .to_owned(),
+                            "a value in a template is neither a string nor an integer for this request".to_owned(),
                         ));
                     }
                 },
@@ -422,11 +394,7 @@ fn one_of(item: &Value, values: Vec<Value>, span: Span) -> Condition {
             None => {}
         }
     }
-    Condition::any(
-        values
-            .into_iter()
-            .map(|value| compare(Comparison::Equal, item.clone(), value, span)),
-    )
+    Condition::any(values.into_iter().map(|value| compare(Comparison::Equal, item.clone(), value, span)))
 }
 
 /// A comparison, decided where both sides are known.
@@ -436,20 +404,12 @@ pub(super) fn compare(comparison: Comparison, left: Value, right: Value, span: S
     }
     match (left, right) {
         (Value::Lost, _) | (_, Value::Lost) => Condition::Never,
-        (Value::Field(path), Value::Field(other)) => {
-            test(path, Check::Field(comparison, other), span)
-        }
+        (Value::Field(path), Value::Field(other)) => test(path, Check::Field(comparison, other), span),
         (Value::Field(path), Value::Known(value)) => against(path, comparison, value, span),
-        (Value::Known(value), Value::Field(path)) => {
-            against(path, comparison.flipped(), value, span)
-        }
+        (Value::Known(value), Value::Field(path)) => against(path, comparison.flipped(), value, span),
         (Value::Field(path), Value::Now(now_ms)) => either(&path, comparison, now_ms, span),
-        (Value::Now(now_ms), Value::Field(path)) => {
-            either(&path, comparison.flipped(), now_ms, span)
-        }
-        (Value::Known(left), Value::Known(right)) => {
-            Condition::constant(holds(comparison, left, right))
-        }
+        (Value::Now(now_ms), Value::Field(path)) => either(&path, comparison.flipped(), now_ms, span),
+        (Value::Known(left), Value::Known(right)) => Condition::constant(holds(comparison, left, right)),
         (Value::Now(now_ms), Value::Known(right)) => {
             Condition::constant(holds(comparison, now_for(&right, now_ms), right))
         }

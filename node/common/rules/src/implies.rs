@@ -149,11 +149,7 @@ impl Facts {
         }
     }
 
-    fn imply_within<'c>(
-        &self,
-        condition: &'c Condition,
-        cases: &mut usize,
-    ) -> Result<(), Option<&'c Test>> {
+    fn imply_within<'c>(&self, condition: &'c Condition, cases: &mut usize) -> Result<(), Option<&'c Test>> {
         let directly = self.imply_directly(condition, cases);
         let Err(missing) = directly else {
             return Ok(());
@@ -169,8 +165,7 @@ impl Facts {
                 let mut case = self.clone();
                 case.alternatives.remove(number);
                 case.facts.extend(branch.facts.iter().cloned());
-                case.alternatives
-                    .extend(branch.alternatives.iter().cloned());
+                case.alternatives.extend(branch.alternatives.iter().cloned());
                 if case.imply_within(condition, cases).is_err() {
                     all = false;
                     break;
@@ -183,18 +178,14 @@ impl Facts {
         Err(missing)
     }
 
-    fn imply_directly<'c>(
-        &self,
-        condition: &'c Condition,
-        cases: &mut usize,
-    ) -> Result<(), Option<&'c Test>> {
+    fn imply_directly<'c>(&self, condition: &'c Condition, cases: &mut usize) -> Result<(), Option<&'c Test>> {
         match condition {
             Condition::Always => Ok(()),
             // No expression has it, and where it stands no query need imply anything.
             Condition::Never | Condition::Owner(_) => Err(None),
-            Condition::All(conditions) => conditions
-                .iter()
-                .try_for_each(|condition| self.imply_within(condition, cases)),
+            Condition::All(conditions) => {
+                conditions.iter().try_for_each(|condition| self.imply_within(condition, cases))
+            }
             Condition::Any(conditions) => {
                 let mut missing = None;
                 for condition in conditions {
@@ -215,10 +206,7 @@ impl Facts {
     }
 
     fn on<'s>(&'s self, path: &'s str) -> impl Iterator<Item = &'s Fact> {
-        self.facts
-            .iter()
-            .filter(move |fact| fact.0 == path)
-            .map(|fact| &fact.1)
+        self.facts.iter().filter(move |fact| fact.0 == path).map(|fact| &fact.1)
     }
 
     fn value<'s>(&'s self, path: &'s str) -> Option<&'s Bson> {
@@ -231,24 +219,16 @@ impl Facts {
     fn fulfils(&self, test: &Test) -> bool {
         self.on(&test.path).any(|fact| match (&test.check, fact) {
             (Check::Equal(wanted), Fact::Equal(value)) => same(wanted, value),
-            (Check::Order(order, bound), Fact::Equal(value)) => {
-                holds(*order, value.clone(), bound.clone())
+            (Check::Order(order, bound), Fact::Equal(value)) => holds(*order, value.clone(), bound.clone()),
+            (Check::Order(order, bound), Fact::Order(given, limit)) => is_tighter(*given, limit, *order, bound),
+            (Check::OneOf(values), Fact::Equal(value)) => values.iter().any(|wanted| same(wanted, value)),
+            (Check::Contains(wanted), Fact::Equal(value) | Fact::Element(value)) => same(wanted, value),
+            (Check::Field(relation, other), Fact::Equal(value)) => {
+                self.value(other).is_some_and(|other| holds(*relation, value.clone(), other.clone()))
             }
-            (Check::Order(order, bound), Fact::Order(given, limit)) => {
-                is_tighter(*given, limit, *order, bound)
-            }
-            (Check::OneOf(values), Fact::Equal(value)) => {
-                values.iter().any(|wanted| same(wanted, value))
-            }
-            (Check::Contains(wanted), Fact::Equal(value) | Fact::Element(value)) => {
-                same(wanted, value)
-            }
-            (Check::Field(relation, other), Fact::Equal(value)) => self
-                .value(other)
-                .is_some_and(|other| holds(*relation, value.clone(), other.clone())),
-            (Check::ElementOf(list), Fact::Equal(value)) => self.on(list).any(|fact| {
-                matches!(fact, Fact::Equal(element) | Fact::Element(element) if same(element, value))
-            }),
+            (Check::ElementOf(list), Fact::Equal(value)) => self
+                .on(list)
+                .any(|fact| matches!(fact, Fact::Equal(element) | Fact::Element(element) if same(element, value))),
             _ => false,
         })
     }
@@ -257,8 +237,7 @@ impl Facts {
     fn excludes(&self, test: &Test) -> bool {
         if let Check::OneOf(values) = &test.check
             && values.iter().all(|wanted| {
-                self.on(&test.path)
-                    .any(|fact| matches!(fact, Fact::NotEqual(value) if same(wanted, value)))
+                self.on(&test.path).any(|fact| matches!(fact, Fact::NotEqual(value) if same(wanted, value)))
             })
         {
             return true;
@@ -266,15 +245,9 @@ impl Facts {
         self.on(&test.path).any(|fact| match (&test.check, fact) {
             (Check::Equal(wanted), Fact::Equal(value)) => !same(wanted, value),
             (Check::Equal(wanted), Fact::NotEqual(value)) => same(wanted, value),
-            (Check::Equal(wanted), Fact::Order(given, limit)) => {
-                !holds(*given, wanted.clone(), limit.clone())
-            }
-            (Check::OneOf(values), Fact::Equal(value)) => {
-                !values.iter().any(|wanted| same(wanted, value))
-            }
-            (Check::Order(order, bound), Fact::Equal(value)) => {
-                !holds(*order, value.clone(), bound.clone())
-            }
+            (Check::Equal(wanted), Fact::Order(given, limit)) => !holds(*given, wanted.clone(), limit.clone()),
+            (Check::OneOf(values), Fact::Equal(value)) => !values.iter().any(|wanted| same(wanted, value)),
+            (Check::Order(order, bound), Fact::Equal(value)) => !holds(*order, value.clone(), bound.clone()),
             (Check::Contains(wanted), Fact::NotEqual(value)) => same(wanted, value),
             _ => false,
         })
@@ -292,22 +265,20 @@ fn take(room: &mut usize, wanted: usize) -> bool {
 fn is_short(value: &Bson) -> bool {
     match value {
         Bson::String(text) | Bson::Symbol(text) => text.len() <= FACT_BYTES_MAX,
-        Bson::Array(_) | Bson::Document(_) | Bson::Binary(_) => RawBson::try_from(value.clone())
-            .is_ok_and(|raw| match raw.as_raw_bson_ref() {
+        Bson::Array(_) | Bson::Document(_) | Bson::Binary(_) => {
+            RawBson::try_from(value.clone()).is_ok_and(|raw| match raw.as_raw_bson_ref() {
                 RawBsonRef::Array(array) => array.as_bytes().len() <= FACT_BYTES_MAX,
                 RawBsonRef::Document(document) => document.as_bytes().len() <= FACT_BYTES_MAX,
                 RawBsonRef::Binary(binary) => binary.bytes.len() <= FACT_BYTES_MAX,
                 _ => true,
-            }),
+            })
+        }
         _ => true,
     }
 }
 
 fn is_operators(document: &Document) -> bool {
-    document
-        .keys()
-        .next()
-        .is_some_and(|key| key.starts_with('$'))
+    document.keys().next().is_some_and(|key| key.starts_with('$'))
 }
 
 fn same(a: &Bson, b: &Bson) -> bool {
@@ -330,9 +301,7 @@ fn is_tighter(given: Comparison, limit: &Bson, wanted: Comparison, bound: &Bson)
 fn first_test(condition: &Condition) -> Option<&Test> {
     match condition {
         Condition::Always | Condition::Never | Condition::Owner(_) => None,
-        Condition::All(conditions) | Condition::Any(conditions) => {
-            conditions.iter().find_map(first_test)
-        }
+        Condition::All(conditions) | Condition::Any(conditions) => conditions.iter().find_map(first_test),
         Condition::Not(inner) => first_test(inner),
         Condition::Test(test) => Some(test),
     }

@@ -41,12 +41,8 @@ pub(super) fn fill_in_document(query: &mut Document, user: &EndUser) {
 fn fill_in_value(value: &mut Bson, user: &EndUser) {
     match value {
         Bson::String(text) if text == PLACEHOLDER => text.clone_from(&user.openid),
-        Bson::Array(values) => values
-            .iter_mut()
-            .for_each(|value| fill_in_value(value, user)),
-        Bson::Document(document) => document
-            .iter_mut()
-            .for_each(|(_, value)| fill_in_value(value, user)),
+        Bson::Array(values) => values.iter_mut().for_each(|value| fill_in_value(value, user)),
+        Bson::Document(document) => document.iter_mut().for_each(|(_, value)| fill_in_value(value, user)),
         _ => {}
     }
 }
@@ -92,9 +88,7 @@ pub(super) fn check_update_for(update: &RawDocument, filter: &RawDocument) -> Re
 }
 
 fn forged() -> Failure {
-    denied(format!(
-        "field `{OWNER}` identifies the document's owner and is set by the server; omit it"
-    ))
+    denied(format!("field `{OWNER}` identifies the document's owner and is set by the server; omit it"))
 }
 
 #[cfg(test)]
@@ -122,16 +116,9 @@ mod tests {
     #[test]
     fn new_documents_belong_to_their_author() {
         let me = user("me");
-        assert_eq!(
-            owned(rawdoc! { "_id": 1 }, &me).expect("owned"),
-            rawdoc! { "_id": 1, "_openid": "me" }
-        );
+        assert_eq!(owned(rawdoc! { "_id": 1 }, &me).expect("owned"), rawdoc! { "_id": 1, "_openid": "me" });
         assert!(owned(rawdoc! { "_openid": "me" }, &me).is_ok());
-        for forged in [
-            rawdoc! { "_openid": "you" },
-            rawdoc! { "_openid": null },
-            rawdoc! { "_openid": ["me"] },
-        ] {
+        for forged in [rawdoc! { "_openid": "you" }, rawdoc! { "_openid": null }, rawdoc! { "_openid": ["me"] }] {
             assert!(owned(forged, &me).is_err());
         }
         let mut twice = rawdoc! { "_openid": "me" };

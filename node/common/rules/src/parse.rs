@@ -8,9 +8,7 @@ use std::sync::Arc;
 use bson::Bson;
 
 use crate::ast::{AuthField, Comparison, Expr, Expression, Kind, Piece, Span};
-use crate::limits::{
-    EXPRESSION_BYTES_MAX, EXPRESSION_DEPTH_MAX, EXPRESSION_GETS_MAX, EXPRESSION_NODES_MAX,
-};
+use crate::limits::{EXPRESSION_BYTES_MAX, EXPRESSION_DEPTH_MAX, EXPRESSION_GETS_MAX, EXPRESSION_NODES_MAX};
 use crate::token::{Mistake, TemplatePiece, Token, TokenKind, tokens};
 
 /// A mistake in an expression.
@@ -27,17 +25,11 @@ impl Expression {
     /// Parses a condition.
     pub fn parse(source: &str) -> Result<Self, RuleError> {
         let located = |mistake: Mistake| RuleError {
-            position: source
-                .get(..mistake.at)
-                .map_or(0, |before| before.chars().count())
-                + 1,
+            position: source.get(..mistake.at).map_or(0, |before| before.chars().count()) + 1,
             message: mistake.message,
         };
         let root = parse(source).map_err(located)?;
-        Ok(Self {
-            source: Arc::from(source),
-            root,
-        })
+        Ok(Self { source: Arc::from(source), root })
     }
 }
 
@@ -45,19 +37,10 @@ fn parse(source: &str) -> Result<Expr, Mistake> {
     if source.len() > EXPRESSION_BYTES_MAX {
         return Err(Mistake {
             at: 0,
-            message: format!(
-                "the expression has {} bytes, more than {EXPRESSION_BYTES_MAX}; shorten it",
-                source.len()
-            ),
+            message: format!("the expression has {} bytes, more than {EXPRESSION_BYTES_MAX}; shorten it", source.len()),
         });
     }
-    let mut parser = Parser {
-        tokens: tokens(source, 0, source.len())?,
-        at: 0,
-        depth: 0,
-        nodes: 0,
-        gets: 0,
-    };
+    let mut parser = Parser { tokens: tokens(source, 0, source.len())?, at: 0, depth: 0, nodes: 0, gets: 0 };
     let root = parser.or()?;
     let root = as_condition(root)?;
     parser.end("`&&`, `||` or the end")?;
@@ -74,16 +57,12 @@ struct Parser {
 
 impl Parser {
     fn peek(&self) -> &TokenKind {
-        self.tokens
-            .get(self.at)
-            .map_or(&TokenKind::End, |token| &token.kind)
+        self.tokens.get(self.at).map_or(&TokenKind::End, |token| &token.kind)
     }
 
     fn span(&self) -> Span {
         let last = self.tokens.len().saturating_sub(1);
-        self.tokens
-            .get(self.at.min(last))
-            .map_or(Span { start: 0, end: 0 }, |token| token.span)
+        self.tokens.get(self.at.min(last)).map_or(Span { start: 0, end: 0 }, |token| token.span)
     }
 
     fn take(&mut self) -> TokenKind {
@@ -103,10 +82,7 @@ impl Parser {
     }
 
     fn expected<T>(&self, what: &str) -> Result<T, Mistake> {
-        Err(Mistake {
-            at: self.span().start,
-            message: format!("expected {what}, found {}", self.peek()),
-        })
+        Err(Mistake { at: self.span().start, message: format!("expected {what}, found {}", self.peek()) })
     }
 
     fn expect(&mut self, symbol: &str) -> Result<(), Mistake> {
@@ -129,33 +105,19 @@ impl Parser {
         if self.nodes > EXPRESSION_NODES_MAX {
             return Err(Mistake {
                 at: start,
-                message: format!(
-                    "the expression has more than {EXPRESSION_NODES_MAX} parts; shorten it"
-                ),
+                message: format!("the expression has more than {EXPRESSION_NODES_MAX} parts; shorten it"),
             });
         }
-        let end = self
-            .at
-            .checked_sub(1)
-            .and_then(|last| self.tokens.get(last))
-            .map_or(start, |token| token.span.end);
-        Ok(Expr {
-            kind,
-            span: Span { start, end },
-        })
+        let end = self.at.checked_sub(1).and_then(|last| self.tokens.get(last)).map_or(start, |token| token.span.end);
+        Ok(Expr { kind, span: Span { start, end } })
     }
 
-    fn deeper<T>(
-        &mut self,
-        inner: impl FnOnce(&mut Self) -> Result<T, Mistake>,
-    ) -> Result<T, Mistake> {
+    fn deeper<T>(&mut self, inner: impl FnOnce(&mut Self) -> Result<T, Mistake>) -> Result<T, Mistake> {
         self.depth += 1;
         if self.depth > EXPRESSION_DEPTH_MAX {
             return Err(Mistake {
                 at: self.span().start,
-                message: format!(
-                    "the expression nests deeper than {EXPRESSION_DEPTH_MAX} levels; flatten it"
-                ),
+                message: format!("the expression nests deeper than {EXPRESSION_DEPTH_MAX} levels; flatten it"),
             });
         }
         let result = inner(self)?;
@@ -195,13 +157,7 @@ impl Parser {
         }
         let start = self.span().start;
         self.at += 1;
-        let inner = self.deeper(|parser| {
-            if parser.is("!") {
-                parser.not()
-            } else {
-                parser.value()
-            }
-        })?;
+        let inner = self.deeper(|parser| if parser.is("!") { parser.not() } else { parser.value() })?;
         let inner = as_condition(inner)?;
         if self.comparison_operator().is_some() {
             return self.expected("`&&` or `||`: write `!(a == b)` to negate a comparison");
@@ -355,9 +311,7 @@ impl Parser {
             "get" => return self.get(start),
             _ => {
                 self.at -= 1;
-                return self.expected(
-                    "a value: `auth`, `doc`, `request.data`, `now`, `get(...)`, a literal or a list",
-                );
+                return self.expected("a value: `auth`, `doc`, `request.data`, `now`, `get(...)`, a literal or a list");
             }
         };
         self.part(start, kind)
@@ -365,12 +319,7 @@ impl Parser {
 
     fn auth(&mut self) -> Result<Kind, Mistake> {
         let members = self.path(false)?;
-        let field = match members
-            .iter()
-            .map(String::as_str)
-            .collect::<Vec<_>>()
-            .as_slice()
-        {
+        let field = match members.iter().map(String::as_str).collect::<Vec<_>>().as_slice() {
             [] => None,
             ["openid"] => Some(AuthField::Openid),
             ["uid"] => Some(AuthField::Uid),
@@ -398,9 +347,7 @@ impl Parser {
         if self.gets > EXPRESSION_GETS_MAX {
             return Err(Mistake {
                 at: start,
-                message: format!(
-                    "the expression has more than {EXPRESSION_GETS_MAX} get(); use fewer"
-                ),
+                message: format!("the expression has more than {EXPRESSION_GETS_MAX} get(); use fewer"),
             });
         }
         self.expect("(")?;
@@ -410,20 +357,13 @@ impl Parser {
             if !valid {
                 return Err(Mistake {
                     at: path.span.start,
-                    message: "expected 'database.<collection>.<id>' with a non-system collection"
-                        .to_owned(),
+                    message: "expected 'database.<collection>.<id>' with a non-system collection".to_owned(),
                 });
             }
         }
         self.expect(")")?;
         let field = self.path(true)?;
-        self.part(
-            start,
-            Kind::Get {
-                path: Box::new(path),
-                field,
-            },
-        )
+        self.part(start, Kind::Get { path: Box::new(path), field })
     }
 
     /// `.a.b['c']`, as many as there are.
@@ -460,15 +400,9 @@ impl Parser {
                 return Ok(parts);
             };
             let is_number = part.bytes().all(|byte| byte.is_ascii_digit());
-            if part.is_empty()
-                || part.starts_with('$')
-                || part.contains(['.', '\0'])
-                || (is_number && !indexes)
-            {
+            if part.is_empty() || part.starts_with('$') || part.contains(['.', '\0']) || (is_number && !indexes) {
                 self.at -= 1;
-                return self.expected(
-                    "the name of a field, without dots, not a number and not beginning with `$`",
-                );
+                return self.expected("the name of a field, without dots, not a number and not beginning with `$`");
             }
             parts.push(part);
         }
@@ -497,18 +431,14 @@ fn as_condition(expr: Expr) -> Result<Expr, Mistake> {
         Kind::Auth(_) => "`auth`",
         _ => "`now`",
     };
-    Err(Mistake {
-        at: expr.span.start,
-        message: format!("expected a condition such as `a == b`, found {what}"),
-    })
+    Err(Mistake { at: expr.span.start, message: format!("expected a condition such as `a == b`, found {what}") })
 }
 
 fn as_value(expr: Expr) -> Result<Expr, Mistake> {
     if expr.is_condition() {
         return Err(Mistake {
             at: expr.span.start,
-            message: "expected a value, found a condition: join conditions with `&&` and `||`"
-                .to_owned(),
+            message: "expected a value, found a condition: join conditions with `&&` and `||`".to_owned(),
         });
     }
     Ok(expr)

@@ -21,15 +21,10 @@ pub(super) struct Pipeline {
 pub(super) fn read(pipeline: Vec<RawDocumentBuf>, user: &EndUser) -> Result<Pipeline, Failure> {
     let joined = joined_by(&pipeline)?;
     if joined.len() > JOINED_COLLECTIONS_MAX {
-        return Err(denied(format!(
-            "a pipeline joins more than {JOINED_COLLECTIONS_MAX} collections; join fewer"
-        )));
+        return Err(denied(format!("a pipeline joins more than {JOINED_COLLECTIONS_MAX} collections; join fewer")));
     }
     let stages = pipeline.into_iter().map(|stage| filled(stage, user));
-    Ok(Pipeline {
-        stages: stages.collect::<Result<_, _>>()?,
-        joined,
-    })
+    Ok(Pipeline { stages: stages.collect::<Result<_, _>>()?, joined })
 }
 
 /// A stage with the placeholders of its conditions filled in.

@@ -24,11 +24,7 @@ fn geo_near(query: Document) -> Document {
 }
 
 fn aggregate(stages: &[Document]) -> Op {
-    Op::Aggregate {
-        collection: "c".into(),
-        pipeline: stages.iter().map(raw).collect(),
-        seed: 0,
-    }
+    Op::Aggregate { collection: "c".into(), pipeline: stages.iter().map(raw).collect(), seed: 0 }
 }
 
 /// Two documents of mine and one of somebody else's between them.
@@ -41,16 +37,10 @@ fn world(access: &Document) -> World {
             collection: "c".into(),
             index: IndexSpec {
                 name: "places".into(),
-                fields: vec![IndexField {
-                    path: "loc".into(),
-                    descending: false,
-                }],
+                fields: vec![IndexField { path: "loc".into(), descending: false }],
                 unique: false,
             },
-            options: IndexOptions {
-                geo: Some(0),
-                ..IndexOptions::default()
-            },
+            options: IndexOptions { geo: Some(0), ..IndexOptions::default() },
         })
         .expect("an index");
     world
@@ -79,10 +69,7 @@ fn owners_find_their_own_places() {
     assert_eq!(piped(&[geo_near(schema)]), [2]);
     assert_eq!(piped(&[geo_near(doc! { "_openid": "you" })]), [0; 0]);
     let change = update_all("c", near(), doc! { "$set": { "seen": true } });
-    assert!(matches!(
-        world.run_as(&me, change),
-        Ok(OpReply::Updated { matched: 2, .. })
-    ));
+    assert!(matches!(world.run_as(&me, change), Ok(OpReply::Updated { matched: 2, .. })));
     let removed = world.run_as(&me, remove("c", near(), true));
     assert_eq!(removed, Ok(OpReply::Removed { removed: 2 }));
     assert_eq!(world.all("c").len(), 1);
@@ -105,11 +92,7 @@ fn rules_must_follow_from_the_query_beside_the_place() {
     twice.append(bson::cstr!("query"), raw(&doc! { "_openid": "me" }));
     let mut stage = bson::RawDocumentBuf::new();
     stage.append(bson::cstr!("$geoNear"), twice);
-    let doubled = Op::Aggregate {
-        collection: "c".into(),
-        pipeline: vec![stage],
-        seed: 0,
-    };
+    let doubled = Op::Aggregate { collection: "c".into(), pipeline: vec![stage], seed: 0 };
     for op in [
         find("c", near()),
         find("c", schema),
@@ -127,10 +110,7 @@ fn the_shape_of_collections_is_for_administrators() {
     let world = world(&doc! { "mode": "READONLY" });
     let me = user("me");
     for op in [
-        Op::RenameCollection {
-            collection: "c".into(),
-            to: "d".into(),
-        },
+        Op::RenameCollection { collection: "c".into(), to: "d".into() },
         Op::SetValidator {
             collection: "c".into(),
             schema: raw(&doc! {}),
@@ -150,18 +130,9 @@ fn a_renamed_collection_takes_its_rules_along() {
     let me = user("me");
     let compiled = world.guarded(&me, find("c", doc! {})).expect("allowed");
     let rename = |from: &str, to: &str| {
-        world
-            .run(Op::RenameCollection {
-                collection: from.into(),
-                to: to.into(),
-            })
-            .expect("renamed")
+        world.run(Op::RenameCollection { collection: from.into(), to: to.into() }).expect("renamed")
     };
-    world.add(
-        "closed",
-        &doc! { "mode": "ADMINONLY" },
-        &[doc! { "_id": 1 }],
-    );
+    world.add("closed", &doc! { "mode": "ADMINONLY" }, &[doc! { "_id": 1 }]);
     rename("c", "open");
     rename("closed", "c");
     let refused = world.run(compiled).expect_err("refused");

@@ -7,9 +7,7 @@ use yunbase_base::call::{EndUser, Failure, LoginType};
 use yunbase_docdb_core::op::{Op, OpReply};
 
 use crate::refusal::DENIED;
-use crate::testing::{
-    World, count, find, found, insert, remove, set, update, update_all, upsert, user,
-};
+use crate::testing::{World, count, find, found, insert, remove, set, update, update_all, upsert, user};
 use crate::{Action, Rules};
 
 const C: &str = "things";
@@ -26,11 +24,7 @@ struct Thing {
 type Things = BTreeMap<&'static str, Thing>;
 
 fn things() -> Things {
-    let thing = |owner, published| Thing {
-        owner,
-        published,
-        touched: 0,
-    };
+    let thing = |owner, published| Thing { owner, published, touched: 0 };
     BTreeMap::from([
         ("a1", thing(Some("alice"), true)),
         ("a2", thing(Some("alice"), false)),
@@ -51,10 +45,7 @@ fn document(id: &str, thing: &Thing) -> Document {
 
 /// The documents without regard to the order of their fields.
 fn sorted(documents: Vec<Document>) -> Vec<BTreeMap<String, bson::Bson>> {
-    documents
-        .into_iter()
-        .map(|document| document.into_iter().collect())
-        .collect()
+    documents.into_iter().map(|document| document.into_iter().collect()).collect()
 }
 
 #[derive(Debug, Clone, Copy, PartialEq)]
@@ -71,15 +62,8 @@ enum Mode {
     Published,
 }
 
-const MODES: [Mode; 7] = [
-    Mode::ReadOnly,
-    Mode::Private,
-    Mode::AdminWrite,
-    Mode::AdminOnly,
-    Mode::Open,
-    Mode::Own,
-    Mode::Published,
-];
+const MODES: [Mode; 7] =
+    [Mode::ReadOnly, Mode::Private, Mode::AdminWrite, Mode::AdminOnly, Mode::Open, Mode::Own, Mode::Published];
 
 impl Mode {
     fn access(self) -> Document {
@@ -144,52 +128,21 @@ struct Who {
 }
 
 const WHO: [Who; 5] = [
-    Who {
-        name: "alice",
-        is_admin: false,
-        is_anonymous: false,
-    },
-    Who {
-        name: "bob",
-        is_admin: false,
-        is_anonymous: false,
-    },
-    Who {
-        name: "carol",
-        is_admin: false,
-        is_anonymous: false,
-    },
-    Who {
-        name: "dave",
-        is_admin: false,
-        is_anonymous: true,
-    },
-    Who {
-        name: "root",
-        is_admin: true,
-        is_anonymous: false,
-    },
+    Who { name: "alice", is_admin: false, is_anonymous: false },
+    Who { name: "bob", is_admin: false, is_anonymous: false },
+    Who { name: "carol", is_admin: false, is_anonymous: false },
+    Who { name: "dave", is_admin: false, is_anonymous: true },
+    Who { name: "root", is_admin: true, is_anonymous: false },
 ];
 
 impl Who {
     fn user(&self) -> EndUser {
-        let login_type = if self.is_anonymous {
-            LoginType::Anonymous
-        } else {
-            LoginType::Username
-        };
-        EndUser {
-            login_type,
-            ..user(self.name)
-        }
+        let login_type = if self.is_anonymous { LoginType::Anonymous } else { LoginType::Username };
+        EndUser { login_type, ..user(self.name) }
     }
 
     fn run(&self, world: &World, op: Op) -> Result<OpReply, Failure> {
-        if self.is_admin {
-            world.run(op)
-        } else {
-            world.run_as(&self.user(), op)
-        }
+        if self.is_admin { world.run(op) } else { world.run_as(&self.user(), op) }
     }
 }
 
@@ -255,12 +208,7 @@ enum What {
 fn everything() -> Vec<What> {
     let mut all = vec![What::Insert, What::InsertAs("alice"), What::InsertAs("eve")];
     for which in WHICH {
-        all.extend([
-            What::Find(which),
-            What::Count(which),
-            What::Update(which),
-            What::Remove(which),
-        ]);
+        all.extend([What::Find(which), What::Count(which), What::Update(which), What::Remove(which)]);
         if let Which::Id(id) = which {
             all.extend([What::UpdateOne(which), What::Set(id), What::Upsert(id)]);
         }
@@ -285,34 +233,22 @@ fn operation(what: What) -> Op {
         What::Update(which) => update_all(C, which.filter(), touch),
         What::UpdateOne(which) => update(C, which.filter(), touch),
         What::Set(id) => set(C, doc! { "_id": id }, whole),
-        What::Upsert(id) => upsert(
-            C,
-            doc! { "_id": id },
-            doc! { "$inc": { "touched": 1 }, "$setOnInsert": { "published": false } },
-        ),
+        What::Upsert(id) => {
+            upsert(C, doc! { "_id": id }, doc! { "$inc": { "touched": 1 }, "$setOnInsert": { "published": false } })
+        }
         What::Remove(which) => remove(C, which.filter(), true),
         What::Insert => insert(C, &[doc! { "_id": "z", "published": false, "touched": 0 }]),
-        What::InsertAs(owner) => insert(
-            C,
-            &[doc! { "_id": "z", "published": false, "touched": 0, "_openid": owner }],
-        ),
+        What::InsertAs(owner) => insert(C, &[doc! { "_id": "z", "published": false, "touched": 0, "_openid": owner }]),
     }
 }
 
 fn outcome(result: Result<OpReply, Failure>) -> Outcome {
     match result {
         Ok(reply @ OpReply::Found { .. }) => Outcome::Found(
-            found(reply)
-                .iter()
-                .map(|document| document.get_str("_id").expect("an id").to_owned())
-                .collect(),
+            found(reply).iter().map(|document| document.get_str("_id").expect("an id").to_owned()).collect(),
         ),
         Ok(OpReply::Counted { count }) => Outcome::Number(count),
-        Ok(OpReply::Updated {
-            matched,
-            upserted_id: None,
-            ..
-        }) => Outcome::Number(matched),
+        Ok(OpReply::Updated { matched, upserted_id: None, .. }) => Outcome::Number(matched),
         Ok(OpReply::Updated { .. } | OpReply::Inserted { .. }) => Outcome::Done,
         Ok(OpReply::Removed { removed }) => Outcome::Number(removed),
         Err(failure) if failure.code == DENIED => Outcome::Denied,
@@ -321,17 +257,8 @@ fn outcome(result: Result<OpReply, Failure>) -> Outcome {
 }
 
 /// The ids that an action reaches; `None`: refused.
-fn reached(
-    mode: Mode,
-    who: &Who,
-    action: Action,
-    which: Which,
-    things: &Things,
-) -> Option<Vec<&'static str>> {
-    let matching: Vec<_> = things
-        .iter()
-        .filter(|(id, thing)| which.matches(who, id, thing))
-        .collect();
+fn reached(mode: Mode, who: &Who, action: Action, which: Which, things: &Things) -> Option<Vec<&'static str>> {
+    let matching: Vec<_> = things.iter().filter(|(id, thing)| which.matches(who, id, thing)).collect();
     if !who.is_admin {
         if !mode.is_open(action) {
             return None;
@@ -339,23 +266,14 @@ fn reached(
         let names_one = matches!(which, Which::Id(_));
         if names_one && mode.is_custom() {
             // A document that is named and not allowed is a refusal.
-            if matching
-                .iter()
-                .any(|(_, thing)| !mode.allows(action, who, thing))
-            {
+            if matching.iter().any(|(_, thing)| !mode.allows(action, who, thing)) {
                 return None;
             }
         } else if !mode.takes(action, which) {
             return None;
         }
     }
-    Some(
-        matching
-            .into_iter()
-            .filter(|(_, thing)| mode.allows(action, who, thing))
-            .map(|(id, _)| *id)
-            .collect(),
-    )
+    Some(matching.into_iter().filter(|(_, thing)| mode.allows(action, who, thing)).map(|(id, _)| *id).collect())
 }
 
 fn owner_of(who: &Who) -> Option<&'static str> {
@@ -408,11 +326,7 @@ fn model(mode: Mode, who: &Who, what: What, things: &mut Things) -> Outcome {
                 }
                 return Outcome::Number(1);
             }
-            let new = Thing {
-                owner: owner_of(who),
-                published: is_set,
-                touched: if is_set { 9 } else { 1 },
-            };
+            let new = Thing { owner: owner_of(who), published: is_set, touched: if is_set { 9 } else { 1 } };
             if !mode.allows(Action::Create, who, &new) {
                 return Outcome::Denied;
             }
@@ -425,11 +339,7 @@ fn model(mode: Mode, who: &Who, what: What, things: &mut Things) -> Outcome {
                 What::InsertAs(owner) if owner != who.name => return Outcome::Denied,
                 _ => owner_of(who),
             };
-            let new = Thing {
-                owner,
-                published: false,
-                touched: 0,
-            };
+            let new = Thing { owner, published: false, touched: 0 };
             if !mode.allows(Action::Create, who, &new) {
                 return Outcome::Denied;
             }
@@ -447,19 +357,13 @@ fn every_row_of_the_table_is_as_the_model_says() {
         for who in &WHO {
             for what in everything() {
                 let mut things = things();
-                let documents: Vec<_> = things
-                    .iter()
-                    .map(|(id, thing)| document(id, thing))
-                    .collect();
+                let documents: Vec<_> = things.iter().map(|(id, thing)| document(id, thing)).collect();
                 let world = World::with(C, &mode.access(), &documents);
                 let expected = model(mode, who, what, &mut things);
                 let got = outcome(who.run(&world, operation(what)));
                 let row = format!("{mode:?}, {}, {what:?}", who.name);
                 assert_eq!(got, expected, "{row}");
-                let after: Vec<_> = things
-                    .iter()
-                    .map(|(id, thing)| document(id, thing))
-                    .collect();
+                let after: Vec<_> = things.iter().map(|(id, thing)| document(id, thing)).collect();
                 assert_eq!(sorted(world.all(C)), sorted(after), "{row}: documents");
                 rows += 1;
                 denied += usize::from(got == Outcome::Denied);
@@ -467,8 +371,5 @@ fn every_row_of_the_table_is_as_the_model_says() {
         }
     }
     assert!(rows > 2000, "{rows} rows");
-    assert!(
-        denied > rows / 5 && denied < rows * 4 / 5,
-        "{denied} of {rows} denied"
-    );
+    assert!(denied > rows / 5 && denied < rows * 4 / 5, "{denied} of {rows} denied");
 }

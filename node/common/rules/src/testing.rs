@@ -41,8 +41,7 @@ pub struct World {
 impl Default for World {
     fn default() -> Self {
         Self {
-            database: Database::open(Box::new(MemoryStore::new()), Options::default())
-                .expect("a database"),
+            database: Database::open(Box::new(MemoryStore::new()), Options::default()).expect("a database"),
             log_index: AtomicU64::new(0),
         }
     }
@@ -57,10 +56,7 @@ impl World {
     }
 
     pub fn add(&self, collection: &str, access: &Document, documents: &[Document]) {
-        self.run(Op::CreateCollection {
-            collection: collection.into(),
-        })
-        .expect("created");
+        self.run(Op::CreateCollection { collection: collection.into() }).expect("created");
         self.set_access(collection, access);
         if !documents.is_empty() {
             self.run(insert(collection, documents)).expect("inserted");
@@ -68,19 +64,13 @@ impl World {
     }
 
     pub(crate) fn set_access(&self, collection: &str, access: &Document) {
-        self.run(Op::SetAccess {
-            collection: collection.into(),
-            access: raw(access),
-        })
-        .expect("set");
+        self.run(Op::SetAccess { collection: collection.into(), access: raw(access) }).expect("set");
     }
 
     /// As an administrator, or what enforcement made of a user's operation.
     pub fn run(&self, op: Op) -> Result<OpReply, Failure> {
         if op.is_read() {
-            return Ok(self
-                .database
-                .read(ENV, &op, &Budget::new(&|| false), NOW_MS)?);
+            return Ok(self.database.read(ENV, &op, &Budget::new(&|| false), NOW_MS)?);
         }
         let mut plan = WritePlan::new(ENV, op, None)?;
         loop {
@@ -88,11 +78,7 @@ impl World {
                 Step::Done(reply) => return Ok(reply),
                 Step::Propose(payload) => {
                     let log_index = self.log_index.fetch_add(1, Ordering::Relaxed) + 1;
-                    let entry = Entry {
-                        log_index,
-                        position: 0,
-                        payload: &payload,
-                    };
+                    let entry = Entry { log_index, position: 0, payload: &payload };
                     let replies = self.database.apply(&[entry], b"").expect("applied");
                     plan.feed(&replies[0])?;
                 }
@@ -105,14 +91,8 @@ impl World {
         let (_, collection) = crate::subject_of(&op)?;
         let access = self.database.access(ENV, collection)?;
         let rules = Rules::parse(&access.document).expect("rules");
-        let asker = Principal {
-            user,
-            now_ms: NOW_MS,
-        };
-        let in_force = InForce {
-            rules: &rules,
-            version: access.version,
-        };
+        let asker = Principal { user, now_ms: NOW_MS };
+        let in_force = InForce { rules: &rules, version: access.version };
         futures::executor::block_on(enforce(op, asker, in_force, self))
     }
 
@@ -143,10 +123,7 @@ impl Documents for World {
 }
 
 impl Collections for World {
-    fn rules<'a>(
-        &'a self,
-        collection: &'a str,
-    ) -> BoxFuture<'a, Result<(u64, Arc<Rules>), Failure>> {
+    fn rules<'a>(&'a self, collection: &'a str) -> BoxFuture<'a, Result<(u64, Arc<Rules>), Failure>> {
         Box::pin(async move {
             let access = self.database.access(ENV, collection)?;
             let rules = Rules::parse(&access.document).expect("rules");
@@ -157,59 +134,34 @@ impl Collections for World {
 
 pub fn found(reply: OpReply) -> Vec<Document> {
     match reply {
-        OpReply::Found { documents, .. } => documents
-            .iter()
-            .map(|document| Document::try_from(&**document).expect("bson"))
-            .collect(),
+        OpReply::Found { documents, .. } => {
+            documents.iter().map(|document| Document::try_from(&**document).expect("bson")).collect()
+        }
         other => panic!("{other:?}"),
     }
 }
 
 pub fn find(collection: &str, filter: impl Borrow<Document>) -> Op {
-    Op::Find {
-        collection: collection.into(),
-        find: FindOp {
-            filter: raw(filter.borrow()),
-            ..FindOp::default()
-        },
-    }
+    Op::Find { collection: collection.into(), find: FindOp { filter: raw(filter.borrow()), ..FindOp::default() } }
 }
 
 pub fn count(collection: &str, filter: impl Borrow<Document>) -> Op {
-    Op::Count {
-        collection: collection.into(),
-        filter: raw(filter.borrow()),
-    }
+    Op::Count { collection: collection.into(), filter: raw(filter.borrow()) }
 }
 
 pub fn insert(collection: &str, documents: &[Document]) -> Op {
-    Op::Insert {
-        collection: collection.into(),
-        documents: documents.iter().map(raw).collect(),
-    }
+    Op::Insert { collection: collection.into(), documents: documents.iter().map(raw).collect() }
 }
 
-pub fn update(
-    collection: &str,
-    filter: impl Borrow<Document>,
-    update: impl Borrow<Document>,
-) -> Op {
+pub fn update(collection: &str, filter: impl Borrow<Document>, update: impl Borrow<Document>) -> Op {
     Op::Update {
         collection: collection.into(),
-        update: UpdateOp {
-            filter: raw(filter.borrow()),
-            update: raw(update.borrow()),
-            ..UpdateOp::default()
-        },
+        update: UpdateOp { filter: raw(filter.borrow()), update: raw(update.borrow()), ..UpdateOp::default() },
     }
 }
 
 /// `update` of all matches.
-pub fn update_all(
-    collection: &str,
-    filter: impl Borrow<Document>,
-    change: impl Borrow<Document>,
-) -> Op {
+pub fn update_all(collection: &str, filter: impl Borrow<Document>, change: impl Borrow<Document>) -> Op {
     changed(update(collection, filter, change), |update| {
         update.multi = true;
     })
@@ -225,11 +177,7 @@ pub fn set(collection: &str, filter: impl Borrow<Document>, document: impl Borro
 }
 
 /// An update by operators that creates.
-pub fn upsert(
-    collection: &str,
-    filter: impl Borrow<Document>,
-    change: impl Borrow<Document>,
-) -> Op {
+pub fn upsert(collection: &str, filter: impl Borrow<Document>, change: impl Borrow<Document>) -> Op {
     changed(update(collection, filter, change), |update| {
         update.upsert = true;
         update.upsert_id = "made".into();
@@ -238,10 +186,7 @@ pub fn upsert(
 
 fn changed(op: Op, change: impl FnOnce(&mut UpdateOp)) -> Op {
     match op {
-        Op::Update {
-            collection,
-            mut update,
-        } => {
+        Op::Update { collection, mut update } => {
             change(&mut update);
             Op::Update { collection, update }
         }
@@ -250,9 +195,5 @@ fn changed(op: Op, change: impl FnOnce(&mut UpdateOp)) -> Op {
 }
 
 pub fn remove(collection: &str, filter: impl Borrow<Document>, multi: bool) -> Op {
-    Op::Remove {
-        collection: collection.into(),
-        filter: raw(filter.borrow()),
-        multi,
-    }
+    Op::Remove { collection: collection.into(), filter: raw(filter.borrow()), multi }
 }

@@ -50,26 +50,15 @@ pub(super) struct Mistake {
 }
 
 /// Longest first, so that `<=` is not read as `<`.
-const SYMBOLS: [&str; 18] = [
-    "&&", "||", "==", "!=", "<=", ">=", "<", ">", "!", "(", ")", "[", "]", ",", ".", "-", "{", "}",
-];
+const SYMBOLS: [&str; 18] =
+    ["&&", "||", "==", "!=", "<=", ">=", "<", ">", "!", "(", ")", "[", "]", ",", ".", "-", "{", "}"];
 
 /// Operators of other languages that are written by habit, and what to write instead.
-const HABITS: [(&str, &str); 5] = [
-    ("===", "`==`"),
-    ("!==", "`!=`"),
-    ("&", "`&&`"),
-    ("|", "`||`"),
-    ("=", "`==`"),
-];
+const HABITS: [(&str, &str); 5] = [("===", "`==`"), ("!==", "`!=`"), ("&", "`&&`"), ("|", "`||`"), ("=", "`==`")];
 
 /// Cuts `source` into words; `from` and `to` bound the part of it that is read.
 pub(super) fn tokens(source: &str, from: usize, to: usize) -> Result<Vec<Token>, Mistake> {
-    let mut reader = Reader {
-        source,
-        at: from,
-        to,
-    };
+    let mut reader = Reader { source, at: from, to };
     let mut tokens = Vec::new();
     loop {
         let token = reader.next()?;
@@ -98,10 +87,7 @@ impl<'a> Reader<'a> {
 
     fn take_while(&mut self, belongs: impl Fn(char) -> bool) -> &'a str {
         let rest = self.rest();
-        let length = rest
-            .char_indices()
-            .find(|(_, character)| !belongs(*character))
-            .map_or(rest.len(), |(at, _)| at);
+        let length = rest.char_indices().find(|(_, character)| !belongs(*character)).map_or(rest.len(), |(at, _)| at);
         self.at += length;
         &rest[..length]
     }
@@ -114,33 +100,19 @@ impl<'a> Reader<'a> {
             Some('\'' | '"') => self.text()?,
             Some('`') => self.template()?,
             Some(first) if first.is_ascii_digit() => self.number()?,
-            Some(first) if first.is_alphabetic() || matches!(first, '_' | '$') => TokenKind::Name(
-                self.take_while(|c| c.is_alphanumeric() || matches!(c, '_' | '$'))
-                    .to_owned(),
-            ),
+            Some(first) if first.is_alphabetic() || matches!(first, '_' | '$') => {
+                TokenKind::Name(self.take_while(|c| c.is_alphanumeric() || matches!(c, '_' | '$')).to_owned())
+            }
             Some(other) => self.symbol(other)?,
         };
-        Ok(Token {
-            kind,
-            span: Span {
-                start,
-                end: self.at,
-            },
-        })
+        Ok(Token { kind, span: Span { start, end: self.at } })
     }
 
     fn symbol(&mut self, first: char) -> Result<TokenKind, Mistake> {
         let rest = self.rest();
-        let mistake = |message: String| {
-            Err(Mistake {
-                at: self.at,
-                message,
-            })
-        };
+        let mistake = |message: String| Err(Mistake { at: self.at, message });
         for (habit, instead) in HABITS {
-            let is_own = SYMBOLS
-                .iter()
-                .any(|symbol| symbol.len() > habit.len() && rest.starts_with(symbol));
+            let is_own = SYMBOLS.iter().any(|symbol| symbol.len() > habit.len() && rest.starts_with(symbol));
             if rest.starts_with(habit) && !is_own {
                 return mistake(format!("expected {instead}, found `{habit}`"));
             }
@@ -150,10 +122,9 @@ impl<'a> Reader<'a> {
                 self.at += symbol.len();
                 Ok(TokenKind::Symbol(symbol))
             }
-            None if first == '+' => mistake(
-                "expected a rule operator, found `+`; concatenate strings with a template, `a${b}`"
-                    .to_owned(),
-            ),
+            None if first == '+' => {
+                mistake("expected a rule operator, found `+`; concatenate strings with a template, `a${b}`".to_owned())
+            }
             None => mistake(format!("expected a value or an operator, found `{first}`")),
         }
     }
@@ -163,19 +134,12 @@ impl<'a> Reader<'a> {
         self.take_while(|c| c.is_ascii_digit());
         let rest = self.rest();
         let mut fraction = rest.strip_prefix('.').map(str::chars);
-        if fraction
-            .as_mut()
-            .and_then(Iterator::next)
-            .is_some_and(|c| c.is_ascii_digit())
-        {
+        if fraction.as_mut().and_then(Iterator::next).is_some_and(|c| c.is_ascii_digit()) {
             self.at += 1;
             self.take_while(|c| c.is_ascii_digit());
         }
         let text = &self.source[start..self.at];
-        let wrong = || Mistake {
-            at: start,
-            message: "expected a 64-bit number".to_owned(),
-        };
+        let wrong = || Mistake { at: start, message: "expected a 64-bit number".to_owned() };
         if text.contains('.') {
             text.parse().map(TokenKind::Float).map_err(|_| wrong())
         } else {
@@ -185,10 +149,7 @@ impl<'a> Reader<'a> {
 
     /// One character of a text, escapes resolved.
     fn character(&mut self, start: usize) -> Result<char, Mistake> {
-        let endless = || Mistake {
-            at: start,
-            message: "expected the end of the string that begins here".to_owned(),
-        };
+        let endless = || Mistake { at: start, message: "expected the end of the string that begins here".to_owned() };
         let character = self.peek().ok_or_else(endless)?;
         self.at += character.len_utf8();
         if character != '\\' {
@@ -234,19 +195,13 @@ impl<'a> Reader<'a> {
                 continue;
             }
             let begin = self.at + 2;
-            let length = self.source[begin..self.to]
-                .find('}')
-                .ok_or_else(|| Mistake {
-                    at: self.at,
-                    message: "expected `}` after the value that begins here".to_owned(),
-                })?;
+            let length = self.source[begin..self.to].find('}').ok_or_else(|| Mistake {
+                at: self.at,
+                message: "expected `}` after the value that begins here".to_owned(),
+            })?;
             pieces.push(TemplatePiece::Text(std::mem::take(&mut text)));
             // Templates do not nest: a backtick inside would be without an end there.
-            pieces.push(TemplatePiece::Value(tokens(
-                self.source,
-                begin,
-                begin + length,
-            )?));
+            pieces.push(TemplatePiece::Value(tokens(self.source, begin, begin + length)?));
             self.at = begin + length + 1;
         }
         self.at += 1;

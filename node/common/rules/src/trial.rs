@@ -72,25 +72,16 @@ impl<'a> Trial<'a> {
     }
 
     fn data(&self) -> Data<'a> {
-        self.data
-            .or(self.after)
-            .map_or(Data::Nothing, Data::Document)
+        self.data.or(self.after).map_or(Data::Nothing, Data::Document)
     }
 }
 
 /// Whether `rules` let everyone read `document` because of its own fields. Of a custom rule, only the alternatives
 /// count that use neither the caller, nor the time, nor another document.
 #[doc(hidden)]
-pub async fn everyone_reads(
-    rules: &Rules,
-    document: &RawDocument,
-    documents: &dyn Documents,
-) -> Result<bool, Failure> {
+pub async fn everyone_reads(rules: &Rules, document: &RawDocument, documents: &dyn Documents) -> Result<bool, Failure> {
     fn uses_only_document(expr: &Expr) -> bool {
-        let is_other = matches!(
-            expr.kind,
-            Kind::Auth(_) | Kind::Now | Kind::Data(_) | Kind::Get { .. }
-        );
+        let is_other = matches!(expr.kind, Kind::Auth(_) | Kind::Now | Kind::Data(_) | Kind::Get { .. });
         !is_other && expr.children().into_iter().all(uses_only_document)
     }
 
@@ -103,30 +94,15 @@ pub async fn everyone_reads(
         Kind::Or(alternatives) => alternatives.as_slice(),
         _ => std::slice::from_ref(root),
     };
-    let nobody = EndUser {
-        uid: String::new(),
-        openid: String::new(),
-        login_type: LoginType::Anonymous,
-        session: String::new(),
-    };
+    let nobody =
+        EndUser { uid: String::new(), openid: String::new(), login_type: LoginType::Anonymous, session: String::new() };
     for alternative in alternatives {
         if !uses_only_document(alternative) {
             continue;
         }
-        let asker = Principal {
-            user: &nobody,
-            now_ms: 0,
-        };
-        let trial = Trial {
-            action: Action::Read,
-            before: Some(document),
-            after: None,
-            data: None,
-        };
-        let holds = evaluated(asker, trial, document, documents, &mut |folder| {
-            folder.condition(alternative)
-        })
-        .await?;
+        let asker = Principal { user: &nobody, now_ms: 0 };
+        let trial = Trial { action: Action::Read, before: Some(document), after: None, data: None };
+        let holds = evaluated(asker, trial, document, documents, &mut |folder| folder.condition(alternative)).await?;
         match holds {
             Ok(Condition::Always) => return Ok(true),
             Ok(_) => {}
@@ -154,44 +130,29 @@ pub async fn test(
     }
     match rules.permission_of(trial.action, asker.user) {
         Permission::Everyone => verdict(true, format!("{mode} allows `{action}` for everyone")),
-        Permission::Nobody if asker.user.is_visitor() => verdict(
-            false,
-            format!("{mode} does not allow `{action}` without signing in"),
-        ),
-        Permission::Nobody => verdict(
-            false,
-            format!("{mode} does not allow `{action}` for end users"),
-        ),
+        Permission::Nobody if asker.user.is_visitor() => {
+            verdict(false, format!("{mode} does not allow `{action}` without signing in"))
+        }
+        Permission::Nobody => verdict(false, format!("{mode} does not allow `{action}` for end users")),
         Permission::Owner => {
-            let owns = subjects.iter().all(|(_, document)| {
-                document
-                    .get_str(OWNER)
-                    .is_ok_and(|owner| owner == asker.user.openid)
-            });
+            let owns = subjects
+                .iter()
+                .all(|(_, document)| document.get_str(OWNER).is_ok_and(|owner| owner == asker.user.openid));
             let is_or_not = if owns { "is" } else { "is not" };
-            verdict(
-                owns,
-                format!(
-                    "{mode} allows `{action}` for the owner, and the caller {is_or_not} the owner"
-                ),
-            )
+            verdict(owns, format!("{mode} allows `{action}` for the owner, and the caller {is_or_not} the owner"))
         }
         Permission::When(expression) => {
             for (name, document) in subjects {
-                let holds = evaluated(asker, trial, document, documents, &mut |folder| {
-                    folder.condition(&expression.root)
-                })
-                .await?;
+                let holds =
+                    evaluated(asker, trial, document, documents, &mut |folder| folder.condition(&expression.root))
+                        .await?;
                 match holds {
                     Ok(Condition::Always) => {}
                     Ok(_) => {
                         return verdict(false, format!("rule `{action}` is false for the {name}"));
                     }
                     Err(reason) => {
-                        return verdict(
-                            false,
-                            format!("rule `{action}` cannot be evaluated for the {name}: {reason}"),
-                        );
+                        return verdict(false, format!("rule `{action}` cannot be evaluated for the {name}: {reason}"));
                     }
                 }
             }
@@ -215,9 +176,7 @@ pub async fn explain(
         tokio::task::yield_now().await;
         let value = evaluated(asker, trial, document, documents, &mut |folder| {
             if expr.is_condition() {
-                return folder
-                    .condition(expr)
-                    .map(|condition| Bson::Boolean(condition == Condition::Always));
+                return folder.condition(expr).map(|condition| Bson::Boolean(condition == Condition::Always));
             }
             folder.value(expr).map(|value| match value {
                 Value::Known(value) => value,
@@ -226,11 +185,7 @@ pub async fn explain(
             })
         })
         .await?;
-        parts.push(Part {
-            depth,
-            text: expr.span.of(&expression.source).to_owned(),
-            value: value.and_then(shown),
-        });
+        parts.push(Part { depth, text: expr.span.of(&expression.source).to_owned(), value: value.and_then(shown) });
         for child in expr.children().into_iter().rev() {
             waiting.push((depth + 1, child));
         }
@@ -244,9 +199,7 @@ fn shown(value: Bson) -> Result<Bson, String> {
     let bytes = RawDocumentBuf::try_from(&whole).map_or(usize::MAX, |raw| raw.as_bytes().len());
     match whole.remove("") {
         Some(value) if bytes <= EXPLAINED_VALUE_BYTES_MAX => Ok(value),
-        _ => Err(format!(
-            "the value has more than {EXPLAINED_VALUE_BYTES_MAX} bytes"
-        )),
+        _ => Err(format!("the value has more than {EXPLAINED_VALUE_BYTES_MAX} bytes")),
     }
 }
 
@@ -274,9 +227,7 @@ async fn evaluated<T>(
             Err(Stop::Fetch(key)) => key,
         };
         if fetched.len() >= REQUEST_GETS_MAX {
-            return Err(denied(format!(
-                "the rule reads more than {REQUEST_GETS_MAX} documents"
-            )));
+            return Err(denied(format!("the rule reads more than {REQUEST_GETS_MAX} documents")));
         }
         let id = Bson::String(key.id.clone());
         let found = documents.document(&key.collection, &id).await?;

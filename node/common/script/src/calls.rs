@@ -14,9 +14,7 @@ fn unknown(path: &str) -> String {
 }
 
 pub(crate) fn only(name: &str, arguments: Vec<Value>) -> Result<Value, String> {
-    let [value] = arguments
-        .try_into()
-        .map_err(|_| format!("`{name:.40}` takes one argument"))?;
+    let [value] = arguments.try_into().map_err(|_| format!("`{name:.40}` takes one argument"))?;
     Ok(value)
 }
 
@@ -39,43 +37,23 @@ fn options(name: &str, value: Value) -> Result<Members, String> {
     let Value::Object(members) = value else {
         return Err(format!("`{name}` takes an object"));
     };
-    Ok(members
-        .into_iter()
-        .map(|(name, value)| (format!("${}", name.trim_start_matches('$')), value))
-        .collect())
+    Ok(members.into_iter().map(|(name, value)| (format!("${}", name.trim_start_matches('$')), value)).collect())
 }
 
 pub(crate) fn function(path: &str, arguments: Vec<Value>, now_ms: i64) -> Result<Value, String> {
     let (owner, name) = path.rsplit_once('.').unwrap_or(("", path));
-    let plain = |arguments: Vec<Value>| {
-        arguments
-            .into_iter()
-            .map(stored)
-            .collect::<Result<Vec<Json>, _>>()
-    };
+    let plain = |arguments: Vec<Value>| arguments.into_iter().map(stored).collect::<Result<Vec<Json>, _>>();
     Ok(match (owner, name) {
         ("db", "collection") => {
             let collection = only(name, arguments)?;
-            Value::Chain(
-                Some(
-                    collection
-                        .text()
-                        .ok_or("`collection` takes a name")?
-                        .to_owned(),
-                ),
-                Vec::new(),
-            )
+            Value::Chain(Some(collection.text().ok_or("`collection` takes a name")?.to_owned()), Vec::new())
         }
-        ("db.command.aggregate", "pipeline") if arguments.is_empty() => {
-            Value::Chain(None, Vec::new())
-        }
+        ("db.command.aggregate", "pipeline") if arguments.is_empty() => Value::Chain(None, Vec::new()),
         ("db.command.aggregate" | "db.command.project", _) if arguments.len() != 1 => {
             command(Kind::Expression, name, Value::List(arguments))
         }
         ("db.command.project", "elemMatch") => query(name, arguments)?,
-        ("db.command.aggregate" | "db.command.project", _) => {
-            command(Kind::Expression, name, only(name, arguments)?)
-        }
+        ("db.command.aggregate" | "db.command.project", _) => command(Kind::Expression, name, only(name, arguments)?),
         ("db.command", _) if is_update(name) => update(name, arguments)?,
         ("db.command", _) => query(name, arguments)?,
         ("db.Geo", _) => Value::Plain(geometry(name, plain(arguments)?)?),
@@ -100,9 +78,9 @@ pub(crate) fn function(path: &str, arguments: Vec<Value>, now_ms: i64) -> Result
 
 pub(crate) fn method(receiver: Value, name: &str, arguments: Vec<Value>) -> Result<Value, String> {
     match receiver {
-        Value::Chain(_, calls) if calls.len() >= CALLS_MAX => Err(format!(
-            "the query has more than {CALLS_MAX} calls in a row"
-        )),
+        Value::Chain(_, calls) if calls.len() >= CALLS_MAX => {
+            Err(format!("the query has more than {CALLS_MAX} calls in a row"))
+        }
         Value::Chain(collection, mut calls) => {
             calls.push((name.to_owned(), arguments));
             Ok(Value::Chain(collection, calls))
@@ -115,31 +93,20 @@ pub(crate) fn method(receiver: Value, name: &str, arguments: Vec<Value>) -> Resu
             let Value::List(others) = others else {
                 return Err(unknown(name));
             };
-            Ok(command(
-                Kind::Query,
-                logic,
-                Value::List(std::iter::once(receiver).chain(others).collect()),
-            ))
+            Ok(command(Kind::Query, logic, Value::List(std::iter::once(receiver).chain(others).collect())))
         }
-        Value::Plain(date) if name == "getTime" && date["$date"].is_i64() => {
-            Ok(Value::Plain(date["$date"].clone()))
-        }
+        Value::Plain(date) if name == "getTime" && date["$date"].is_i64() => Ok(Value::Plain(date["$date"].clone())),
         _ => Err(unknown(name)),
     }
 }
 
 fn query(name: &str, arguments: Vec<Value>) -> Result<Value, String> {
     let (name, operand) = match name {
-        "eq" | "neq" | "gt" | "gte" | "lt" | "lte" | "exists" | "size" | "elemMatch" | "not"
-        | "expr" | "jsonSchema" => (name, only(name, arguments)?),
+        "eq" | "neq" | "gt" | "gte" | "lt" | "lte" | "exists" | "size" | "elemMatch" | "not" | "expr"
+        | "jsonSchema" => (name, only(name, arguments)?),
         "in" | "nin" | "all" | "mod" | "and" | "or" | "nor" => (name, list(arguments)),
-        "geoNear" => (
-            "nearSphere",
-            Value::Object(options(name, only(name, arguments)?)?),
-        ),
-        "geoWithin" | "geoIntersects" => {
-            (name, Value::Object(options(name, only(name, arguments)?)?))
-        }
+        "geoNear" => ("nearSphere", Value::Object(options(name, only(name, arguments)?)?)),
+        "geoWithin" | "geoIntersects" => (name, Value::Object(options(name, only(name, arguments)?)?)),
         _ => return Err(unknown(&format!("db.command.{name}"))),
     };
     Ok(command(Kind::Query, name, operand))
@@ -147,31 +114,22 @@ fn query(name: &str, arguments: Vec<Value>) -> Result<Value, String> {
 
 fn is_update(name: &str) -> bool {
     let names = [
-        "set", "remove", "inc", "mul", "min", "max", "rename", "bit", "push", "pop", "shift",
-        "unshift", "addToSet", "pull", "pullAll",
+        "set", "remove", "inc", "mul", "min", "max", "rename", "bit", "push", "pop", "shift", "unshift", "addToSet",
+        "pull", "pullAll",
     ];
     names.contains(&name)
 }
 
 fn update(name: &str, arguments: Vec<Value>) -> Result<Value, String> {
-    let has_each =
-        matches!(&arguments[..], [one] if one.member("each").or(one.member("$each")).is_some());
+    let has_each = matches!(&arguments[..], [one] if one.member("each").or(one.member("$each")).is_some());
     let each = |arguments| ("$each".to_owned(), list(arguments));
     let (name, operand) = match name {
         "remove" => ("unset", Value::Plain("".into())),
         "pop" => ("pop", Value::Plain(1.into())),
         "shift" => ("pop", Value::Plain((-1).into())),
-        "push" | "addToSet" if has_each => {
-            (name, Value::Object(options(name, only(name, arguments)?)?))
-        }
+        "push" | "addToSet" if has_each => (name, Value::Object(options(name, only(name, arguments)?)?)),
         "push" => (name, Value::Object(vec![each(arguments)])),
-        "unshift" => (
-            "push",
-            Value::Object(vec![
-                each(arguments),
-                ("$position".to_owned(), Value::Plain(0.into())),
-            ]),
-        ),
+        "unshift" => ("push", Value::Object(vec![each(arguments), ("$position".to_owned(), Value::Plain(0.into()))])),
         _ => (name, only(name, arguments)?),
     };
     Ok(command(Kind::Update, name, operand))
@@ -180,16 +138,9 @@ fn update(name: &str, arguments: Vec<Value>) -> Result<Value, String> {
 fn geometry(kind: &str, mut arguments: Vec<Json>) -> Result<Json, String> {
     let coordinates = match (kind, &mut arguments[..]) {
         ("Point", [Json::Number(_), Json::Number(_)]) => arguments,
-        (
-            "LineString" | "Polygon" | "MultiPoint" | "MultiLineString" | "MultiPolygon",
-            [Json::Array(parts)],
-        ) => {
-            let parts = parts
-                .iter_mut()
-                .map(|part| part.get_mut("coordinates").map(Json::take));
-            parts
-                .collect::<Option<_>>()
-                .ok_or_else(|| format!("`db.Geo.{kind}` takes a list of geometries"))?
+        ("LineString" | "Polygon" | "MultiPoint" | "MultiLineString" | "MultiPolygon", [Json::Array(parts)]) => {
+            let parts = parts.iter_mut().map(|part| part.get_mut("coordinates").map(Json::take));
+            parts.collect::<Option<_>>().ok_or_else(|| format!("`db.Geo.{kind}` takes a list of geometries"))?
         }
         _ => return Err(unknown(&format!("db.Geo.{kind}")) + " with these arguments"),
     };

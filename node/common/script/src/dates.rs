@@ -8,16 +8,8 @@ use serde_json::Value as Json;
 
 /// The range of a JavaScript date, on either side of 1970.
 const MS_MAX: f64 = 8.64e15;
-const DAY_FORMATS: [&str; 8] = [
-    "%Y-%m-%d",
-    "%Y/%m/%d",
-    "%m/%d/%Y",
-    "%a %b %d %Y",
-    "%a, %d %b %Y",
-    "%b %d %Y",
-    "%b %d, %Y",
-    "%B %d, %Y",
-];
+const DAY_FORMATS: [&str; 8] =
+    ["%Y-%m-%d", "%Y/%m/%d", "%m/%d/%Y", "%a %b %d %Y", "%a, %d %b %Y", "%b %d %Y", "%b %d, %Y", "%B %d, %Y"];
 const TIME_FORMATS: [&str; 3] = ["%I:%M:%S %p", "%H:%M:%S%.f", "%H:%M"];
 const OFFSET_FORMATS: [&str; 2] = ["%:z", "%z"];
 
@@ -25,9 +17,7 @@ const OFFSET_FORMATS: [&str; 2] = ["%:z", "%z"];
 pub(crate) fn date(arguments: &[Json], now_ms: i64) -> Result<i64, String> {
     let ms = match arguments {
         [] => Some(now_ms),
-        [Json::String(text)] => {
-            (text.parse().ok().or_else(|| from_text(text))).map(Timestamp::as_millisecond)
-        }
+        [Json::String(text)] => text.parse().ok().or_else(|| from_text(text)).map(Timestamp::as_millisecond),
         [number] => number.as_i64().or_else(|| truncated(number)),
         parts => from_parts(parts),
     };
@@ -35,10 +25,7 @@ pub(crate) fn date(arguments: &[Json], now_ms: i64) -> Result<i64, String> {
 }
 
 fn truncated(number: &Json) -> Option<i64> {
-    number
-        .as_f64()
-        .filter(|n| n.abs() <= MS_MAX)
-        .map(|n| n as i64)
+    number.as_f64().filter(|n| n.abs() <= MS_MAX).map(|n| n as i64)
 }
 
 /// Reads the beginning of `text` in the first format that `convert` accepts. Returns the rest too.
@@ -58,29 +45,20 @@ fn from_text(text: &str) -> Option<Timestamp> {
     let named = text.strip_suffix(')').and_then(|text| text.split_once('('));
     let text = named.map_or(text, |(before, _)| before).trim();
     // A short year leaves the order of the parts open.
-    let (day, rest) = read_prefix(text, &DAY_FORMATS, |fields| {
-        fields.to_date().ok().filter(|day| day.year() >= 1000)
-    })?;
+    let (day, rest) = read_prefix(text, &DAY_FORMATS, |fields| fields.to_date().ok().filter(|day| day.year() >= 1000))?;
     let (time, zone) = match rest {
         "" => (Time::midnight(), ""),
-        _ => read_prefix(
-            rest.strip_prefix([' ', 'T', ','])?.trim_start(),
-            &TIME_FORMATS,
-            |fields| fields.to_time().ok(),
-        )?,
+        _ => read_prefix(rest.strip_prefix([' ', 'T', ','])?.trim_start(), &TIME_FORMATS, |fields| {
+            fields.to_time().ok()
+        })?,
     };
     let zone = zone.trim_start();
-    let after_name = ["GMT", "UTC", "Z"]
-        .iter()
-        .find_map(|name| zone.strip_prefix(name));
+    let after_name = ["GMT", "UTC", "Z"].iter().find_map(|name| zone.strip_prefix(name));
     let (offset, rest) = match after_name.unwrap_or(zone) {
         "" => (Offset::UTC, ""),
         offset => read_prefix(offset, &OFFSET_FORMATS, BrokenDownTime::offset)?,
     };
-    offset
-        .to_timestamp(day.to_datetime(time))
-        .ok()
-        .filter(|_| rest.is_empty())
+    offset.to_timestamp(day.to_datetime(time)).ok().filter(|_| rest.is_empty())
 }
 
 /// Months count from 0, and a part beyond its range carries over: day 0 is the last of the month before.
@@ -91,18 +69,10 @@ fn from_parts(given: &[Json]) -> Option<i64> {
         *parts.get_mut(index)? = i64::from(i32::try_from(truncated(number)?).ok()?);
     }
     let [year, month, day, hour, minute, second, ms]: [i64; 7] = parts;
-    let year = if (0..100).contains(&year) {
-        year + 1900
-    } else {
-        year
-    };
+    let year = if (0..100).contains(&year) { year + 1900 } else { year };
     let year = i16::try_from(year + month.div_euclid(12)).ok()?;
     let first = Date::new(year, month.rem_euclid(12) as i8 + 1, 1).ok()?;
-    let start = Offset::UTC
-        .to_timestamp(first.to_datetime(Time::midnight()))
-        .ok()?;
-    let total = start.as_millisecond()
-        + ((((day - 1) * 24 + hour) * 60 + minute) * 60 + second) * 1000
-        + ms;
+    let start = Offset::UTC.to_timestamp(first.to_datetime(Time::midnight())).ok()?;
+    let total = start.as_millisecond() + ((((day - 1) * 24 + hour) * 60 + minute) * 60 + second) * 1000 + ms;
     (total.abs() <= MS_MAX as i64).then_some(total)
 }

@@ -17,9 +17,9 @@ const FIELDLESS: [&str; 3] = ["$expr", "$jsonSchema", "$text"];
 fn join(path: &str, name: &str) -> Result<String, String> {
     match path {
         "" if name.is_empty() => Err("a field has an empty name".to_owned()),
-        _ if path.len() + name.len() > PATH_BYTES_MAX => Err(format!(
-            "the path of a field is longer than {PATH_BYTES_MAX} bytes"
-        )),
+        _ if path.len() + name.len() > PATH_BYTES_MAX => {
+            Err(format!("the path of a field is longer than {PATH_BYTES_MAX} bytes"))
+        }
         "" => Ok(name.to_owned()),
         _ => Ok(format!("{path}.{name}")),
     }
@@ -28,10 +28,9 @@ fn join(path: &str, name: &str) -> Result<String, String> {
 /// Whether an object stands for its fields, and not for one value.
 fn is_nested(members: &Members) -> bool {
     !members.is_empty()
-        && !members.iter().any(|(name, _)| {
-            name.strip_prefix('$')
-                .is_some_and(|rest| rest.starts_with(char::is_lowercase))
-        })
+        && !members
+            .iter()
+            .any(|(name, _)| name.strip_prefix('$').is_some_and(|rest| rest.starts_with(char::is_lowercase)))
 }
 
 fn single(name: impl Into<String>, value: impl Into<Json>) -> Object {
@@ -41,10 +40,7 @@ fn single(name: impl Into<String>, value: impl Into<Json>) -> Object {
 fn encoded(value: Value, special: fn(Value) -> Result<Json, String>) -> Result<Json, String> {
     match value {
         Value::Plain(json) => Ok(json),
-        Value::List(items) => items
-            .into_iter()
-            .map(|item| encoded(item, special))
-            .collect(),
+        Value::List(items) => items.into_iter().map(|item| encoded(item, special)).collect(),
         Value::Object(members) => members
             .into_iter()
             .map(|(name, value)| Ok((name, encoded(value, special)?)))
@@ -57,20 +53,14 @@ fn encoded(value: Value, special: fn(Value) -> Result<Json, String>) -> Result<J
 
 /// A value without commands.
 pub(crate) fn stored(value: Value) -> Result<Json, String> {
-    encoded(value, |_| {
-        Err("a command cannot be used inside a stored value".to_owned())
-    })
+    encoded(value, |_| Err("a command cannot be used inside a stored value".to_owned()))
 }
 
 /// A value that may contain query and aggregation commands.
 pub(crate) fn expression(value: Value) -> Result<Json, String> {
     encoded(value, |value| match value {
-        Value::Command(Kind::Expression, name, operand) => {
-            Ok(single(name, expression(*operand)?).into())
-        }
-        Value::Command(Kind::Update, name, _) => {
-            Err(format!("the command {name} can be used only in update()"))
-        }
+        Value::Command(Kind::Expression, name, operand) => Ok(single(name, expression(*operand)?).into()),
+        Value::Command(Kind::Update, name, _) => Err(format!("the command {name} can be used only in update()")),
         Value::Command(..) => filter(value, "").map(Into::into),
         Value::Chain(None, mut calls) => match calls.pop() {
             Some((name, _)) if name == "done" => pipeline(calls).map(Into::into),
@@ -85,16 +75,10 @@ pub(crate) fn filter(condition: Value, path: &str) -> Result<Object, String> {
     let mut all = Vec::new();
     add_clauses(condition, path, &mut all)?;
     let mut names = std::collections::HashSet::new();
-    Ok(
-        match all
-            .iter()
-            .flat_map(Object::keys)
-            .all(|name| names.insert(name))
-        {
-            true => all.into_iter().flatten().collect(),
-            false => single("$and", all),
-        },
-    )
+    Ok(match all.iter().flat_map(Object::keys).all(|name| names.insert(name)) {
+        true => all.into_iter().flatten().collect(),
+        false => single("$and", all),
+    })
 }
 
 fn add_clauses(condition: Value, path: &str, all: &mut Vec<Object>) -> Result<(), String> {
@@ -120,35 +104,18 @@ fn add_clauses(condition: Value, path: &str, all: &mut Vec<Object>) -> Result<()
     Ok(())
 }
 
-fn add_command(
-    name: &str,
-    operand: Value,
-    path: &str,
-    all: &mut Vec<Object>,
-) -> Result<(), String> {
+fn add_command(name: &str, operand: Value, path: &str, all: &mut Vec<Object>) -> Result<(), String> {
     let on_field = |value: Json| {
-        if path.is_empty() {
-            single(name, value)
-        } else {
-            single(path, single(name, value))
-        }
+        if path.is_empty() { single(name, value) } else { single(path, single(name, value)) }
     };
     match (name, operand) {
         // An empty list would match every document.
         (_, Value::List(parts)) if LOGICAL.contains(&name) && parts.is_empty() => {
             return Err(format!("{name} needs at least one condition"));
         }
-        ("$and", Value::List(parts)) => parts
-            .into_iter()
-            .try_for_each(|part| add_clauses(part, path, all))?,
+        ("$and", Value::List(parts)) => parts.into_iter().try_for_each(|part| add_clauses(part, path, all))?,
         ("$or" | "$nor", Value::List(parts)) => {
-            all.push(single(
-                name,
-                parts
-                    .into_iter()
-                    .map(|part| filter(part, path))
-                    .collect::<Result<Vec<_>, _>>()?,
-            ));
+            all.push(single(name, parts.into_iter().map(|part| filter(part, path)).collect::<Result<Vec<_>, _>>()?));
         }
         // `$not` takes only operators on one field; `$nor` negates any filter.
         ("$not", operand) if !path.is_empty() => {
@@ -156,11 +123,8 @@ fn add_command(
         }
         ("$not", operand) => {
             let negated = filter(operand, "")?;
-            let is_operator = |name: &String| {
-                name.starts_with('$')
-                    && !LOGICAL.contains(&&**name)
-                    && !FIELDLESS.contains(&&**name)
-            };
+            let is_operator =
+                |name: &String| name.starts_with('$') && !LOGICAL.contains(&&**name) && !FIELDLESS.contains(&&**name);
             all.push(if !negated.is_empty() && negated.keys().all(is_operator) {
                 single(name, negated)
             } else {
@@ -175,11 +139,7 @@ fn add_command(
 }
 
 /// Adds the changes in `members`, which are below `prefix`, to the operators of `update`.
-pub(crate) fn add_changes(
-    members: Members,
-    prefix: &str,
-    update: &mut Object,
-) -> Result<(), String> {
+pub(crate) fn add_changes(members: Members, prefix: &str, update: &mut Object) -> Result<(), String> {
     for (name, value) in members {
         let path = join(prefix, &name)?;
         let (operator, operand) = match value {
@@ -188,34 +148,22 @@ pub(crate) fn add_changes(
                 continue;
             }
             Value::Command(Kind::Update, operator, operand) => match *operand {
-                condition @ (Value::Object(_) | Value::Command(Kind::Query, ..))
-                    if operator == "$pull" =>
-                {
+                condition @ (Value::Object(_) | Value::Command(Kind::Query, ..)) if operator == "$pull" => {
                     (operator, filter(condition, "")?.into())
                 }
                 operand => (operator, stored(operand)?),
             },
             value => ("$set".to_owned(), stored(value)?),
         };
-        let fields = update
-            .entry(operator)
-            .or_insert_with(|| json!({}))
-            .as_object_mut();
-        if fields
-            .and_then(|fields| fields.insert(path.clone(), operand))
-            .is_some()
-        {
+        let fields = update.entry(operator).or_insert_with(|| json!({})).as_object_mut();
+        if fields.and_then(|fields| fields.insert(path.clone(), operand)).is_some() {
             return Err(format!("the field `{path:.40}` is changed twice"));
         }
     }
     Ok(())
 }
 
-pub(crate) fn add_fields(
-    members: Members,
-    prefix: &str,
-    projection: &mut Object,
-) -> Result<(), String> {
+pub(crate) fn add_fields(members: Members, prefix: &str, projection: &mut Object) -> Result<(), String> {
     for (name, value) in members {
         let path = join(prefix, &name)?;
         match value {
@@ -233,9 +181,7 @@ pub(crate) fn pipeline(calls: Vec<Call>) -> Result<Vec<Json>, String> {
     let stage = |(name, arguments): Call| {
         let value = match (name.as_str(), only(&name, arguments)?) {
             ("out" | "merge", _) => {
-                return Err(format!(
-                    "`{name}` is not supported, because an aggregation only reads"
-                ));
+                return Err(format!("`{name}` is not supported, because an aggregation only reads"));
             }
             ("match", condition) => filter(condition, "")?.into(),
             ("sample", Value::Plain(size)) => json!({ "size": size }),

@@ -42,17 +42,11 @@ pub fn parse(text: &str, now_ms: i64) -> Result<Statement, Error> {
     let mut parser = parse::Parser::new(text, now_ms);
     let outcome = match text.len() {
         ..=BYTES_MAX => parser.program().and_then(Statement::of),
-        bytes => Err(format!(
-            "the query has {bytes} bytes; the limit is {BYTES_MAX}; split it"
-        )),
+        bytes => Err(format!("the query has {bytes} bytes; the limit is {BYTES_MAX}; split it")),
     };
     outcome.map_err(|message| {
         let before = &text[..text.len() - parser.scanner.rest.len()];
         let line = before.rsplit('\n').next().unwrap_or_default();
-        Error {
-            line: before.matches('\n').count() + 1,
-            column: line.chars().count() + 1,
-            message,
-        }
+        Error { line: before.matches('\n').count() + 1, column: line.chars().count() + 1, message }
     })
 }

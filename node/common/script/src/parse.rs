@@ -19,47 +19,32 @@ pub(crate) struct Parser<'a> {
 fn check_depth(depth: usize) -> Result<(), String> {
     match depth {
         ..=DEPTH_MAX => Ok(()),
-        _ => Err(format!(
-            "the query is nested more than {DEPTH_MAX} levels deep"
-        )),
+        _ => Err(format!("the query is nested more than {DEPTH_MAX} levels deep")),
     }
 }
 
 fn member_of(value: &Value, name: &str) -> Result<Value, String> {
     match value {
         // The longest real one has 40 bytes.
-        Value::Name(path) if path.len() + name.len() < 100 => {
-            Ok(Value::Name(format!("{path}.{name}")))
-        }
-        _ => (value.member(name).cloned())
-            .ok_or_else(|| format!("the value has no member `{name:.40}`")),
+        Value::Name(path) if path.len() + name.len() < 100 => Ok(Value::Name(format!("{path}.{name}"))),
+        _ => value.member(name).cloned().ok_or_else(|| format!("the value has no member `{name:.40}`")),
     }
 }
 
 impl<'a> Parser<'a> {
     pub(crate) fn new(text: &'a str, now_ms: i64) -> Self {
-        let globals = [
-            ("db", "db"),
-            ("_", "db.command"),
-            ("$", "db.command.aggregate"),
-            ("Date", "Date"),
-            ("RegExp", "RegExp"),
-        ];
+        let globals =
+            [("db", "db"), ("_", "db.command"), ("$", "db.command.aggregate"), ("Date", "Date"), ("RegExp", "RegExp")];
         Self {
             scanner: Scanner { rest: text },
             now_ms,
-            constants: globals
-                .map(|(name, path)| (name, Value::Name(path.to_owned())))
-                .into(),
+            constants: globals.map(|(name, path)| (name, Value::Name(path.to_owned()))).into(),
             copies_left: BYTES_MAX,
         }
     }
 
     pub(crate) fn program(&mut self) -> Result<Value, String> {
-        while ["const", "let", "var"]
-            .iter()
-            .any(|word| self.scanner.eat_word(word))
-        {
+        while ["const", "let", "var"].iter().any(|word| self.scanner.eat_word(word)) {
             self.declaration()?;
             self.scanner.eat(';');
         }
@@ -82,14 +67,7 @@ impl<'a> Parser<'a> {
         }
         let names = self.items('}', |parser| {
             let member = parser.scanner.name()?;
-            Ok((
-                member,
-                if parser.scanner.eat(':') {
-                    parser.scanner.name()?
-                } else {
-                    member
-                },
-            ))
+            Ok((member, if parser.scanner.eat(':') { parser.scanner.name()? } else { member }))
         })?;
         self.scanner.expect('=')?;
         let whole = self.expression(0)?;
@@ -106,7 +84,9 @@ impl<'a> Parser<'a> {
             return Ok(());
         }
         let (own_depth, bytes) = value.measure();
-        self.copies_left = (self.copies_left.checked_sub(bytes))
+        self.copies_left = self
+            .copies_left
+            .checked_sub(bytes)
             .ok_or_else(|| format!("its constants add more than {BYTES_MAX} bytes to the query"))?;
         check_depth(depth + own_depth)
     }
@@ -143,9 +123,7 @@ impl<'a> Parser<'a> {
                     calls::function(&path, self.arguments(depth)?, self.now_ms)?
                 }
                 value if !self.scanner.eat('.') => return Ok(value),
-                value @ (Value::Name(_) | Value::Object(_)) => {
-                    member_of(&value, self.scanner.name()?)?
-                }
+                value @ (Value::Name(_) | Value::Object(_)) => member_of(&value, self.scanner.name()?)?,
                 value => {
                     let name = self.scanner.name()?;
                     self.scanner.expect('(')?;
@@ -168,9 +146,7 @@ impl<'a> Parser<'a> {
                 let (pattern, flags) = self.scanner.pattern()?;
                 Value::Plain(json!({ "$regex": pattern, "$options": flags }))
             }
-            _ if self.scanner.eat('[') => {
-                Value::List(self.items(']', |parser| parser.expression(depth + 1))?)
-            }
+            _ if self.scanner.eat('[') => Value::List(self.items(']', |parser| parser.expression(depth + 1))?),
             _ if self.scanner.eat('{') => self.object(depth)?,
             _ if self.scanner.eat('(') => {
                 let value = self.expression(depth + 1)?;
@@ -188,8 +164,7 @@ impl<'a> Parser<'a> {
 
     fn constant(&mut self, name: &str, depth: usize) -> Result<Value, String> {
         let value = self.constants.get(name).cloned();
-        let value = value
-            .ok_or_else(|| format!("`{name:.40}` is not defined; put quotes around a text"))?;
+        let value = value.ok_or_else(|| format!("`{name:.40}` is not defined; put quotes around a text"))?;
         self.charge(&value, depth)?;
         Ok(value)
     }
@@ -203,9 +178,7 @@ impl<'a> Parser<'a> {
             };
             // Dropping one of two conditions would widen a filter.
             if !names.insert(name.clone()) {
-                return Err(format!(
-                    "the member `{name:.40}` appears twice; combine conditions with _.and"
-                ));
+                return Err(format!("the member `{name:.40}` appears twice; combine conditions with _.and"));
             }
             let value = if parser.scanner.eat(':') {
                 parser.expression(depth + 1)?

@@ -19,9 +19,7 @@ impl<'a> Scanner<'a> {
             let after_block = || Some(self.rest.strip_prefix("/*")?.split_once("*/")?.1);
             match self.rest.strip_prefix("//") {
                 Some(comment) => {
-                    self.rest = comment.trim_start_matches(|c| {
-                        !matches!(c, '\n' | '\r' | '\u{2028}' | '\u{2029}')
-                    });
+                    self.rest = comment.trim_start_matches(|c| !matches!(c, '\n' | '\r' | '\u{2028}' | '\u{2029}'));
                 }
                 None => match after_block() {
                     Some(rest) => self.rest = rest,
@@ -58,10 +56,9 @@ impl<'a> Scanner<'a> {
 
     pub(crate) fn unexpected(&mut self, expected: &str) -> String {
         match self.peek() {
-            Some(found) => format!(
-                "expected {expected}, found `{}`; a query has no operators or functions",
-                found.escape_debug()
-            ),
+            Some(found) => {
+                format!("expected {expected}, found `{}`; a query has no operators or functions", found.escape_debug())
+            }
             None => format!("expected {expected}, found the end of the query"),
         }
     }
@@ -69,10 +66,7 @@ impl<'a> Scanner<'a> {
     /// Reads `word` if it is the next name.
     pub(crate) fn eat_word(&mut self, word: &str) -> bool {
         self.peek();
-        let rest = self
-            .rest
-            .strip_prefix(word)
-            .filter(|rest| !rest.starts_with(is_name_part));
+        let rest = self.rest.strip_prefix(word).filter(|rest| !rest.starts_with(is_name_part));
         self.rest = rest.unwrap_or(self.rest);
         rest.is_some()
     }
@@ -89,24 +83,15 @@ impl<'a> Scanner<'a> {
     pub(crate) fn number(&mut self) -> Result<Json, String> {
         let mut last = 'e';
         let text = self.take_while(|c| {
-            let is_part = c.is_ascii_alphanumeric()
-                || c == '.'
-                || (matches!(c, '+' | '-') && matches!(last, 'e' | 'E'));
+            let is_part =
+                c.is_ascii_alphanumeric() || c == '.' || (matches!(c, '+' | '-') && matches!(last, 'e' | 'E'));
             last = c;
             is_part
         });
         let float = || serde_json::Number::from_f64(text.parse().ok()?).map(Json::Number);
         // JavaScript would read `010` as 8.
-        let is_octal = matches!(
-            text.trim_start_matches(['+', '-']).as_bytes(),
-            [b'0', b'0'..=b'9', ..]
-        );
-        let number = text
-            .parse::<i64>()
-            .ok()
-            .map(Json::from)
-            .or_else(float)
-            .filter(|_| !is_octal);
+        let is_octal = matches!(text.trim_start_matches(['+', '-']).as_bytes(), [b'0', b'0'..=b'9', ..]);
+        let number = text.parse::<i64>().ok().map(Json::from).or_else(float).filter(|_| !is_octal);
         number.ok_or_else(|| format!("`{text:.40}` is not a decimal number"))
     }
 
@@ -129,9 +114,9 @@ impl<'a> Scanner<'a> {
                     '0'..='9' => return Err("octal escapes are not supported; use \\u".to_owned()),
                     '\n' => continue,
                     kind @ ('u' | 'x') => {
-                        let number = self.escaped(kind).ok_or_else(|| {
-                            format!("\\{kind} is not followed by the number of a character")
-                        })?;
+                        let number = self
+                            .escaped(kind)
+                            .ok_or_else(|| format!("\\{kind} is not followed by the number of a character"))?;
                         let Some(c) = char::from_u32(number) else {
                             // Half of a surrogate pair.
                             units.push(number as u16);
@@ -153,9 +138,8 @@ impl<'a> Scanner<'a> {
             ('u', None) => self.rest.split_at_checked(4)?,
             _ => self.rest.split_at_checked(2)?,
         };
-        let number = u32::from_str_radix(digits, 16)
-            .ok()
-            .filter(|number| *number <= 0x10_ffff && !digits.starts_with('+'))?;
+        let number =
+            u32::from_str_radix(digits, 16).ok().filter(|number| *number <= 0x10_ffff && !digits.starts_with('+'))?;
         self.rest = rest;
         Some(number)
     }

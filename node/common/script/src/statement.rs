@@ -20,10 +20,7 @@ pub struct Statement {
 
 /// The last call of a chain, with what the others have set.
 #[derive(Debug, Clone, PartialEq)]
-#[allow(
-    missing_docs,
-    reason = "the members have the names of the SDKs' methods"
-)]
+#[allow(missing_docs, reason = "the members have the names of the SDKs' methods")]
 pub enum Action {
     Get {
         field: Json,
@@ -69,9 +66,7 @@ fn data(name: &str, arguments: Vec<Value>) -> Result<Value, String> {
 
 /// As in JavaScript, `1.0` is the same as `1`.
 fn count(name: &str, number: &Json) -> Result<u64, String> {
-    let whole = number
-        .as_f64()
-        .filter(|n| n.fract() == 0.0 && (0.0..u64::MAX as f64).contains(n));
+    let whole = number.as_f64().filter(|n| n.fract() == 0.0 && (0.0..u64::MAX as f64).contains(n));
     let count = number.as_u64().or(whole.map(|n| n as u64));
     count.ok_or_else(|| format!("`{name}` takes a whole number that is not negative"))
 }
@@ -83,10 +78,7 @@ impl Query {
             let [Some(field), Some(direction @ ("asc" | "desc"))] = texts[..] else {
                 return Err("`orderBy` takes a field, and \"asc\" or \"desc\"".to_owned());
             };
-            self.order.insert(
-                field.to_owned(),
-                json!(if direction == "asc" { 1 } else { -1 }),
-            );
+            self.order.insert(field.to_owned(), json!(if direction == "asc" { 1 } else { -1 }));
             return Ok(());
         }
         match (name.as_str(), only(&name, arguments)?) {
@@ -101,9 +93,7 @@ impl Query {
             ("skip", Value::Plain(number)) => self.skip = Some(count(&name, &number)?),
             ("limit", Value::Plain(number)) => self.limit = Some(count(&name, &number)?),
             _ => {
-                return Err(format!(
-                    "`{name:.40}` is not a method of a query, or does not take this argument"
-                ));
+                return Err(format!("`{name:.40}` is not a method of a query, or does not take this argument"));
             }
         }
         Ok(())
@@ -123,9 +113,7 @@ impl Query {
                 return Err(format!("`{name}` cannot follow skip, limit or orderBy"));
             }
             "update" | "remove" if self.filters.is_empty() => {
-                return Err(format!(
-                    "`{name}` must follow doc or where; where({{}}) means all documents"
-                ));
+                return Err(format!("`{name}` must follow doc or where; where({{}}) means all documents"));
             }
             "remove" if arguments.is_empty() => Action::Remove,
             "update" => {
@@ -133,15 +121,13 @@ impl Query {
                 add_changes(members("data", data(&name, arguments)?)?, "", &mut update)?;
                 Action::Update(update.into())
             }
-            "set" if self.is_document && self.filters.len() == 1 => Action::Set(stored(
-                Value::Object(members("data", data(&name, arguments)?)?),
-            )?),
-            "add" if self.filters.is_empty() => {
-                Action::Add(match stored(data(&name, arguments)?)? {
-                    Json::Array(documents) => documents,
-                    document => vec![document],
-                })
+            "set" if self.is_document && self.filters.len() == 1 => {
+                Action::Set(stored(Value::Object(members("data", data(&name, arguments)?)?))?)
             }
+            "add" if self.filters.is_empty() => Action::Add(match stored(data(&name, arguments)?)? {
+                Json::Array(documents) => documents,
+                document => vec![document],
+            }),
             _ => {
                 return Err(format!(
                     "`{name:.40}` cannot end this query; use get(), count(), add, update, doc(…).set, remove() or end()"
@@ -162,9 +148,7 @@ impl Statement {
         let Value::Chain(Some(collection), mut calls) = value else {
             return Err("a query must have the form db.collection(\"NAME\")….get()".to_owned());
         };
-        let last = calls
-            .pop()
-            .ok_or("the query must end with a call such as get()")?;
+        let last = calls.pop().ok_or("the query must end with a call such as get()")?;
         let (filter, action) = if calls.first().is_some_and(|(name, _)| name == "aggregate") {
             if last.0 != "end" {
                 return Err("an aggregation must end with end()".to_owned());
@@ -175,10 +159,6 @@ impl Statement {
             calls.into_iter().try_for_each(|call| query.add(call))?;
             query.finish(last)?
         };
-        Ok(Self {
-            collection,
-            filter,
-            action,
-        })
+        Ok(Self { collection, filter, action })
     }
 }

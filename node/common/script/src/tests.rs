@@ -5,15 +5,11 @@ use serde_json::{Value as Json, json};
 use crate::{Action, BYTES_MAX, parse};
 
 fn filter(condition: &str) -> Json {
-    parse(&format!("db.collection('c').where({condition}).count()"), 7)
-        .unwrap()
-        .filter
+    parse(&format!("db.collection('c').where({condition}).count()"), 7).unwrap().filter
 }
 
 fn action(calls: &str) -> Action {
-    parse(&format!("db.collection('c').{calls}"), 7)
-        .unwrap()
-        .action
+    parse(&format!("db.collection('c').{calls}"), 7).unwrap().action
 }
 
 #[test]
@@ -31,10 +27,7 @@ fn literals_are_those_of_javascript() {
 fn dates_are_those_of_node_js_in_utc() {
     for (arguments, ms) in [
         ("'Fri May 01 2020 08:30:00 GMT+0800'", 1_588_293_000_000_i64),
-        (
-            "'Fri May 01 2020 08:30:00 GMT+0800 (中国标准时间)'",
-            1_588_293_000_000,
-        ),
+        ("'Fri May 01 2020 08:30:00 GMT+0800 (中国标准时间)'", 1_588_293_000_000),
         ("'Fri, 01 May 2020 00:30:00 GMT'", 1_588_293_000_000),
         ("1588293000000.0", 1_588_293_000_000),
         ("1588293000000.9", 1_588_293_000_000),
@@ -49,11 +42,7 @@ fn dates_are_those_of_node_js_in_utc() {
         ("2020,-1", 1_575_158_400_000),
         ("99,12,1,25,1,2,3", 946_774_862_003),
     ] {
-        assert_eq!(
-            filter(&format!("{{a: new Date({arguments})}}")),
-            json!({ "a": { "$date": ms } }),
-            "{arguments}"
-        );
+        assert_eq!(filter(&format!("{{a: new Date({arguments})}}")), json!({ "a": { "$date": ms } }), "{arguments}");
     }
     for arguments in [
         "''",
@@ -84,10 +73,7 @@ fn commands_become_filters() {
             "{a: {b: 1, c: _.neq(2)}, d: _.eq({e: 1})}",
             json!({ "a.b": 1, "a.c": { "$ne": 2 }, "d": { "$eq": { "e": 1 } } }),
         ),
-        (
-            "{n: _.gt(1).lt(5)}",
-            json!({ "$and": [{ "n": { "$gt": 1 } }, { "n": { "$lt": 5 } }] }),
-        ),
+        ("{n: _.gt(1).lt(5)}", json!({ "$and": [{ "n": { "$gt": 1 } }, { "n": { "$lt": 5 } }] })),
         (
             "{n: db.command.eq(1).or(_.in([2, 3]))}",
             json!({ "$or": [{ "n": { "$eq": 1 } }, { "n": { "$in": [2, 3] } }] }),
@@ -96,10 +82,7 @@ fn commands_become_filters() {
             "_.or([{a: 1}, {b: _.not(_.exists(true))}])",
             json!({ "$or": [{ "a": 1 }, { "$nor": [{ "b": { "$exists": true } }] }] }),
         ),
-        (
-            "{l: _.elemMatch({n: _.gte(2)})}",
-            json!({ "l": { "$elemMatch": { "n": { "$gte": 2 } } } }),
-        ),
+        ("{l: _.elemMatch({n: _.gte(2)})}", json!({ "l": { "$elemMatch": { "n": { "$gte": 2 } } } })),
         (r#"{"n": {"$gt": 1}}"#, json!({ "n": { "$gt": 1 } })),
         (
             "{at: _.geoNear({geometry: new db.Geo.Point(120, 30), maxDistance: 5})}",
@@ -112,29 +95,14 @@ fn commands_become_filters() {
 
 #[test]
 fn chains_become_actions() {
-    let get = Action::Get {
-        field: json!({ "a.b": 1 }),
-        order: json!({ "n": -1, "m": 1 }),
-        skip: 2,
-        limit: Some(3),
-    };
-    assert_eq!(
-        action(
-            "field({a: {b: true}}).orderBy('n', 'desc').orderBy('m', 'asc').skip(2).limit(3).get();"
-        ),
-        get
-    );
+    let get = Action::Get { field: json!({ "a.b": 1 }), order: json!({ "n": -1, "m": 1 }), skip: 2, limit: Some(3) };
+    assert_eq!(action("field({a: {b: true}}).orderBy('n', 'desc').orderBy('m', 'asc').skip(2).limit(3).get();"), get);
     let update = json!({ "$inc": { "a.n": 1 }, "$unset": { "b": "" }, "$push": { "c": { "$each": [1] } }, "$set": { "d": { "$date": { "offset": 0 } } } });
     assert_eq!(
-        action(
-            "doc(1).update({data: {a: {n: _.inc(1)}, b: _.remove(), c: _.push(1), d: db.serverDate()}})"
-        ),
+        action("doc(1).update({data: {a: {n: _.inc(1)}, b: _.remove(), c: _.push(1), d: db.serverDate()}})"),
         Action::Update(update)
     );
-    assert_eq!(
-        action("add({data: [{a: 1}, {a: 2}]})"),
-        Action::Add(vec![json!({ "a": 1 }), json!({ "a": 2 })])
-    );
+    assert_eq!(action("add({data: [{a: 1}, {a: 2}]})"), Action::Add(vec![json!({ "a": 1 }), json!({ "a": 2 })]));
     let text = "const {sum, pipeline: inner} = db.command.aggregate; const limit = 2
         db.collection('c').aggregate().group({_id: '$k', n: sum(1)}).lookup({pipeline: inner().match({limit}).done()}).end()";
     let stages = vec![
@@ -147,22 +115,10 @@ fn chains_become_actions() {
 #[test]
 fn code_and_dangerous_mistakes_are_refused_with_their_place() {
     for (calls, why) in [
-        (
-            "where({\n  a: 1 + 1}).get()",
-            "line 2, column 8: expected `}`, found `+`",
-        ),
-        (
-            "where({a: undefined}).remove()",
-            "`undefined` is not defined",
-        ),
-        (
-            "where({a: require('fs')}).get()",
-            "`require` is not defined",
-        ),
-        (
-            "where({a: db.constructor('x')}).get()",
-            "`db.constructor` is not supported",
-        ),
+        ("where({\n  a: 1 + 1}).get()", "line 2, column 8: expected `}`, found `+`"),
+        ("where({a: undefined}).remove()", "`undefined` is not defined"),
+        ("where({a: require('fs')}).get()", "`require` is not defined"),
+        ("where({a: db.constructor('x')}).get()", "`db.constructor` is not supported"),
         ("where({a: 1, a: 2}).remove()", "appears twice"),
         ("where(_.and([])).remove()", "at least one"),
         ("where({a: `${1}`}).get()", "not supported in a string"),
@@ -172,15 +128,10 @@ fn code_and_dangerous_mistakes_are_refused_with_their_place() {
         ("where({}).limit(1).remove()", "cannot follow"),
         ("remove()", "must follow"),
         ("doc('a').update({a: 1})", "takes {data"),
-        (
-            "get(); db.collection('c').where({}).remove()",
-            "expected the end",
-        ),
+        ("get(); db.collection('c').where({}).remove()", "expected the end"),
         ("aggregate().out('x').end()", "only reads"),
     ] {
-        let error = parse(&format!("db.collection('c').{calls}"), 0)
-            .unwrap_err()
-            .to_string();
+        let error = parse(&format!("db.collection('c').{calls}"), 0).unwrap_err().to_string();
         assert!(error.contains(why), "{calls}: {error}");
     }
 }
@@ -190,23 +141,11 @@ fn size_and_nesting_are_limited_however_they_arise() {
     for (text, why) in [
         ("[".repeat(100_000), "nested"),
         (format!("_.eq(1){}", ".or(1)".repeat(10_000)), "nested"),
-        (
-            format!("let a = 1; {} a", "let a = [a];".repeat(1000)),
-            "nested",
-        ),
-        (
-            format!("let a = 'text'; {} a", "let a = [a, a];".repeat(30)),
-            "constants add",
-        ),
-        (
-            format!("db.collection('c'){}", ".skip(1)".repeat(1000)),
-            "calls in a row",
-        ),
+        (format!("let a = 1; {} a", "let a = [a];".repeat(1000)), "nested"),
+        (format!("let a = 'text'; {} a", "let a = [a, a];".repeat(30)), "constants add"),
+        (format!("db.collection('c'){}", ".skip(1)".repeat(1000)), "calls in a row"),
         (" ".repeat(BYTES_MAX + 1), "the limit is"),
     ] {
-        assert!(
-            parse(&text, 0).unwrap_err().to_string().contains(why),
-            "{why}"
-        );
+        assert!(parse(&text, 0).unwrap_err().to_string().contains(why), "{why}");
     }
 }

@@ -40,34 +40,24 @@ impl Value {
         let Self::Object(members) = self else {
             return None;
         };
-        members
-            .iter()
-            .find(|(own, _)| own == name)
-            .map(|(_, value)| value)
+        members.iter().find(|(own, _)| own == name).map(|(_, value)| value)
     }
 
     /// Its depth, and about its size in bytes.
     pub(crate) fn measure(&self) -> (usize, usize) {
         fn around<'a>(own: usize, parts: impl Iterator<Item = &'a Value>) -> (usize, usize) {
-            (parts.map(Value::measure)).fold((1, 1 + own), |(depth, bytes), part| {
-                (depth.max(part.0 + 1), bytes + part.1)
-            })
+            parts.map(Value::measure).fold((1, 1 + own), |(depth, bytes), part| (depth.max(part.0 + 1), bytes + part.1))
         }
         match self {
             Self::Plain(json) => (1, json.to_string().len()),
             Self::Name(name) => (1, name.len()),
             Self::List(items) => around(0, items.iter()),
-            Self::Object(members) => around(
-                members.iter().map(|(name, _)| name.len()).sum(),
-                members.iter().map(|(_, value)| value),
-            ),
+            Self::Object(members) => {
+                around(members.iter().map(|(name, _)| name.len()).sum(), members.iter().map(|(_, value)| value))
+            }
             Self::Command(_, name, operand) => around(name.len(), std::iter::once(&**operand)),
             Self::Chain(name, calls) => {
-                let own = name
-                    .iter()
-                    .chain(calls.iter().map(|(name, _)| name))
-                    .map(String::len)
-                    .sum();
+                let own = name.iter().chain(calls.iter().map(|(name, _)| name)).map(String::len).sum();
                 around(own, calls.iter().flat_map(|(_, arguments)| arguments))
             }
         }

@@ -5,15 +5,10 @@ use yunbase_base::ejson::{Context, Dialect, Root, decode, write_document};
 use yunbase_docdb_core::filter::{Filter, FilterContext};
 use yunbase_docdb_core::value::{check_value, compare, decode_value, encode_value, skip_value};
 
-const CONTEXT: Context = Context {
-    now_unix_ms: 1,
-    depth_max: 32,
-    bytes_max: 1 << 20,
-};
+const CONTEXT: Context = Context { now_unix_ms: 1, depth_max: 32, bytes_max: 1 << 20 };
 
 fn decoded(input: &[u8]) -> Option<RawDocumentBuf> {
-    let (Root::Document(document) | Root::Array(document)) =
-        decode(str::from_utf8(input).ok()?, &CONTEXT).ok()?;
+    let (Root::Document(document) | Root::Array(document)) = decode(str::from_utf8(input).ok()?, &CONTEXT).ok()?;
     Some(document)
 }
 
@@ -60,10 +55,7 @@ fn key(value: RawBsonRef<'_>, descending: bool) -> Vec<u8> {
     let (again, length) = decode_value(&key, descending).expect("a key decodes");
     let again = RawDocumentBuf::try_from(&bson::doc! { "": again }).expect("the value is BSON");
     let again = again.get("").ok().flatten().expect("the value is there");
-    assert!(
-        length == key.len() && compare(value, again).is_eq(),
-        "{value:?} {again:?}"
-    );
+    assert!(length == key.len() && compare(value, again).is_eq(), "{value:?} {again:?}");
     key
 }
 
@@ -89,10 +81,7 @@ pub(crate) fn regex(input: &[u8]) -> bool {
     let Some(found) = matches(rawdoc! { "text": condition.clone() }) else {
         return false;
     };
-    assert_ne!(
-        matches(rawdoc! { "text": { "$not": condition } }),
-        Some(found)
-    );
+    assert_ne!(matches(rawdoc! { "text": { "$not": condition } }), Some(found));
     true
 }
 

@@ -2,16 +2,11 @@
 
 use std::io::{Cursor, Write as _};
 
-use yunbase_functions::package::{
-    Edits, PackageLimits, Summary, pack_edited, pack_zip, read_source,
-};
+use yunbase_functions::package::{Edits, PackageLimits, Summary, pack_edited, pack_zip, read_source};
 use zip::CompressionMethod;
 use zip::write::SimpleFileOptions;
 
-const LIMITS: PackageLimits = PackageLimits {
-    entries_max: 64,
-    bytes_max: 1 << 20,
-};
+const LIMITS: PackageLimits = PackageLimits { entries_max: 64, bytes_max: 1 << 20 };
 const BLOCK_BYTES: usize = 512;
 const SOURCE: &[u8] = b"exports.main = async () => 'aaaaaaaaaaaaaaaaaaaaaaaa'";
 
@@ -67,14 +62,9 @@ pub(crate) fn zip_seeds() -> Vec<Vec<u8>> {
         writer.add_symlink("lib/link.js", "../index.js", options)?;
         writer.finish().map(Cursor::into_inner)
     };
-    let kinds = [
-        (CompressionMethod::Stored, false),
-        (CompressionMethod::Deflated, true),
-    ];
+    let kinds = [(CompressionMethod::Stored, false), (CompressionMethod::Deflated, true)];
     let archives = kinds.map(|(method, is_large)| archive(method, is_large));
-    archives
-        .map(|archive| archive.expect("writing to memory succeeds"))
-        .into()
+    archives.map(|archive| archive.expect("writing to memory succeeds")).into()
 }
 
 pub(crate) fn tar_seeds() -> Vec<Vec<u8>> {

@@ -14,11 +14,7 @@ fn document() -> RawDocumentBuf {
 struct Same;
 
 impl Documents for Same {
-    fn document<'a>(
-        &'a self,
-        _: &'a str,
-        _: &'a Bson,
-    ) -> BoxFuture<'a, Result<Option<RawDocumentBuf>, Failure>> {
+    fn document<'a>(&'a self, _: &'a str, _: &'a Bson) -> BoxFuture<'a, Result<Option<RawDocumentBuf>, Failure>> {
         Box::pin(async { Ok(Some(document())) })
     }
 }
@@ -32,25 +28,10 @@ fn allows(rule: &str) -> Option<bool> {
         login_type: LoginType::Wechat,
         session: String::new(),
     };
-    let (principal, document) = (
-        Principal {
-            user: &user,
-            now_ms: 1,
-        },
-        document(),
-    );
-    let trial = Trial {
-        action: Action::Create,
-        before: None,
-        after: Some(&document),
-        data: None,
-    };
+    let (principal, document) = (Principal { user: &user, now_ms: 1 }, document());
+    let trial = Trial { action: Action::Create, before: None, after: Some(&document), data: None };
     let verdict = test(&rules, principal, trial, &Same).now_or_never();
-    Some(
-        verdict
-            .expect("nothing waits")
-            .is_ok_and(|verdict| verdict.allowed),
-    )
+    Some(verdict.expect("nothing waits").is_ok_and(|verdict| verdict.allowed))
 }
 
 pub(crate) fn run(input: &[u8]) -> bool {

@@ -80,10 +80,7 @@ pub fn observe<T>(work: impl FnOnce() -> T) -> (T, Vec<Finding>) {
 }
 
 fn collect<T>(reports_all: bool, work: impl FnOnce() -> T) -> (T, Vec<Finding>) {
-    let outer = OBSERVER.replace(Some(Observer {
-        findings: Vec::new(),
-        reports_all,
-    }));
+    let outer = OBSERVER.replace(Some(Observer { findings: Vec::new(), reports_all }));
     let result = work();
     let observer = OBSERVER.replace(outer);
     (result, observer.map(|it| it.findings).unwrap_or_default())
@@ -106,18 +103,9 @@ pub(crate) fn suggest<T>(work: impl FnOnce() -> T) -> (T, Vec<Document>) {
 /// Describes the geospatial index that a scan lacks. Such an index refuses some documents, so it is never automatic.
 pub(crate) fn geo_index(scan: &Scan<'_>, query: &Query) -> Option<Document> {
     let mut paths = query.filter.compared_paths(design::PATHS_MAX).into_iter();
-    let path = paths.find(|path| {
-        !query
-            .filter
-            .geo_constraints(path)
-            .iter()
-            .any(Interval::is_all)
-    })?;
+    let path = paths.find(|path| !query.filter.geo_constraints(path).iter().any(Interval::is_all))?;
     let mut indexes = scan.collection.indexes.iter();
-    let exists = indexes.any(|it| {
-        it.geo_field()
-            .is_some_and(|at| it.spec.fields[at].path == path)
-    });
+    let exists = indexes.any(|it| it.geo_field().is_some_and(|at| it.spec.fields[at].path == path));
     let field = doc! { "path": path, "direction": "2dsphere" };
     (!exists && matches!(scan.plan.access, Access::Collection { .. }))
         .then(|| doc! { "collection": &*scan.collection.name, "fields": [field] })
@@ -132,16 +120,9 @@ pub(crate) fn note_scan(scan: &Scan<'_>, query: &Query, error: Option<&Error>) {
         _ => FETCH_COST,
     };
     let spent = effort.keys_examined + effort.documents_examined * document_cost;
-    let needed = effort
-        .documents_matched
-        .min(query.wanted().unwrap_or(u64::MAX));
+    let needed = effort.documents_matched.min(query.wanted().unwrap_or(u64::MAX));
     let least = needed * if query.is_count { 1 } else { 1 + FETCH_COST };
-    let situation = Situation {
-        collection: scan.collection,
-        query,
-        plan: Some(plan),
-        now_ms: scan.now_ms,
-    };
+    let situation = Situation { collection: scan.collection, query, plan: Some(plan), now_ms: scan.now_ms };
     note(scan.view, &situation, (spent, least), error);
 }
 
@@ -152,21 +133,11 @@ pub(crate) fn note_join(
     (query, documents): (&Query, u64),
     error: Option<&Error>,
 ) {
-    let situation = Situation {
-        collection,
-        query,
-        plan: None,
-        now_ms: snapshot.now_ms,
-    };
+    let situation = Situation { collection, query, plan: None, now_ms: snapshot.now_ms };
     note(snapshot.view, &situation, (documents * SCAN_COST, 0), error);
 }
 
-fn note(
-    view: &dyn crate::kv::View,
-    situation: &Situation<'_>,
-    (spent, least): (u64, u64),
-    error: Option<&Error>,
-) {
+fn note(view: &dyn crate::kv::View, situation: &Situation<'_>, (spent, least): (u64, u64), error: Option<&Error>) {
     OBSERVER.with_borrow_mut(|observer| {
         let collection = situation.collection;
         let Some(observer) = observer.as_mut().filter(|_| collection.belongs_to_app()) else {
@@ -185,12 +156,8 @@ fn note(
         } else {
             return;
         };
-        let (findings, wasted) = (
-            &mut observer.findings,
-            spent.saturating_sub(least) / SCAN_COST,
-        );
-        let is_same =
-            |it: &&mut Finding| it.collection_id == collection.id.0 && it.advice == advice;
+        let (findings, wasted) = (&mut observer.findings, spent.saturating_sub(least) / SCAN_COST);
+        let is_same = |it: &&mut Finding| it.collection_id == collection.id.0 && it.advice == advice;
         if let Some(known) = findings.iter_mut().find(is_same) {
             known.wasted += wasted;
             known.is_cut_off |= is_cut_off;

@@ -76,38 +76,23 @@ pub(crate) struct Request<'a> {
 pub(crate) fn aggregate(snapshot: &Snapshot<'_>, request: &Request<'_>) -> Result<OpReply> {
     let mut result = Collected::new(snapshot.budget);
     run(snapshot, request, &mut result, false)?;
-    Ok(OpReply::Found {
-        documents: result.documents,
-        next: Vec::new(),
-    })
+    Ok(OpReply::Found { documents: result.documents, next: Vec::new() })
 }
 
 /// Passes the result of an aggregation to `emit`, whatever its size.
-pub(crate) fn stream(
-    snapshot: &Snapshot<'_>,
-    request: &Request<'_>,
-    emit: &mut Emit<'_>,
-) -> Result<()> {
+pub(crate) fn stream(snapshot: &Snapshot<'_>, request: &Request<'_>, emit: &mut Emit<'_>) -> Result<()> {
     struct Emitting<'e, 'f>(&'e mut Emit<'f>);
     impl Sink for Emitting<'_, '_> {
         fn take(&mut self, document: &RawDocument) -> Result<Flow> {
             check_document(document)?;
-            Ok(if (self.0)(&[], document)? {
-                Flow::More
-            } else {
-                Flow::Enough
-            })
+            Ok(if (self.0)(&[], document)? { Flow::More } else { Flow::Enough })
         }
     }
     run(snapshot, request, &mut Emitting(emit), false).map(drop)
 }
 
 /// Passes the wanted matches of an unordered scan to `emit` in the query's order, spilling what exceeds the memory.
-pub(crate) fn sort_with_spill(
-    scan: &mut Scan<'_>,
-    query: &Query,
-    emit: &mut Emit<'_>,
-) -> Result<()> {
+pub(crate) fn sort_with_spill(scan: &mut Scan<'_>, query: &Query, emit: &mut Emit<'_>) -> Result<()> {
     let resources = resources::Resources::new(scan.budget);
     let mut sorter = sorter::Sorter::new(&resources, query.wanted());
     scan.run(query, &mut |_, document| {
@@ -118,8 +103,7 @@ pub(crate) fn sort_with_spill(
     while let Some(document) = sorted.next()? {
         count += 1;
         resources.budget.check_time(count)?;
-        if count > query.skip && !emit(&[], RawDocument::from_bytes(document).map_err(malformed)?)?
-        {
+        if count > query.skip && !emit(&[], RawDocument::from_bytes(document).map_err(malformed)?)? {
             break;
         }
     }
@@ -135,12 +119,7 @@ pub(crate) fn explain(snapshot: &Snapshot<'_>, request: &Request<'_>) -> Result<
 }
 
 /// Returns the plan if `explains`, and an empty document otherwise.
-fn run(
-    snapshot: &Snapshot<'_>,
-    request: &Request<'_>,
-    sink: &mut dyn Sink,
-    explains: bool,
-) -> Result<Document> {
+fn run(snapshot: &Snapshot<'_>, request: &Request<'_>, sink: &mut dyn Sink, explains: bool) -> Result<Document> {
     let (mut stages, needs_score) = parsed(request.pipeline, snapshot.now_ms)?;
     if snapshot.budget.optimize {
         optimize::optimize(&mut stages);
@@ -160,20 +139,14 @@ pub(crate) fn check(pipeline: &[RawDocumentBuf], now_ms: i64) -> Result<()> {
 fn parsed(pipeline: &[RawDocumentBuf], now_ms: i64) -> Result<(Vec<Stage>, bool)> {
     let scored = text::with_score_field(pipeline)?;
     let pipeline = scored.as_deref().unwrap_or(pipeline);
-    let first = pipeline
-        .first()
-        .and_then(|stage| stage.get_document("$match").ok());
+    let first = pipeline.first().and_then(|stage| stage.get_document("$match").ok());
     let has = |filter: &RawDocument, name| filter.get(name).is_ok_and(|value| value.is_some());
     let options = match first.filter(|first| has(first, "$let") || has(first, "$collation")) {
         Some(first) => parse_filter(first, now_ms)?,
         None => Filter::everything(),
     };
     crate::filter::check_references(options.variables(), pipeline.iter().map(AsRef::as_ref))?;
-    let bindings = Bindings {
-        now_ms,
-        variables: options.variables(),
-        parts: false,
-    };
+    let bindings = Bindings { now_ms, variables: options.variables(), parts: false };
     let mut stages = parse::Parser::new(bindings).pipeline(pipeline)?;
     if options.is_collated() {
         collate(&mut stages);
@@ -200,34 +173,21 @@ struct Collected<'a> {
 
 impl<'a> Collected<'a> {
     fn new(budget: &'a Budget<'a>) -> Self {
-        Self {
-            budget,
-            bytes: 0,
-            documents: Vec::new(),
-        }
+        Self { budget, bytes: 0, documents: Vec::new() }
     }
 }
 
 impl Sink for Collected<'_> {
     fn take(&mut self, document: &RawDocument) -> Result<Flow> {
         if self.documents.len() as u64 >= self.budget.result_documents_max {
-            let limit = format!(
-                "the limit of {} documents in a result",
-                self.budget.result_documents_max
-            );
-            return Err(exceeded(
-                &limit,
-                "add a '$limit' or '$group' stage, or use a cursor",
-            ));
+            let limit = format!("the limit of {} documents in a result", self.budget.result_documents_max);
+            return Err(exceeded(&limit, "add a '$limit' or '$group' stage, or use a cursor"));
         }
         // Stages may nest documents deeper than any stored one.
         check_document(document)?;
         self.bytes += document.as_bytes().len();
         if self.bytes > self.budget.result_bytes_max {
-            let limit = format!(
-                "the limit of {} bytes in a result",
-                self.budget.result_bytes_max
-            );
+            let limit = format!("the limit of {} bytes in a result", self.budget.result_bytes_max);
             return Err(exceeded(&limit, "add a '$limit' or '$project' stage"));
         }
         self.documents.push(document.to_owned());

@@ -17,18 +17,13 @@ use crate::filter::WorkScope;
 use crate::index_build::BuildStep;
 use crate::keys::{self, CollectionId};
 use crate::kv::{Family, StorageError, StorageResult};
-use crate::limits::{
-    INDEX_STEP_DOCUMENTS_MAX, OUTCOME_BYTES_MAX, SESSION_WINDOW, STEP_DOCUMENTS_MAX,
-};
+use crate::limits::{INDEX_STEP_DOCUMENTS_MAX, OUTCOME_BYTES_MAX, SESSION_WINDOW, STEP_DOCUMENTS_MAX};
 use crate::op::{IndexOptions, OpReply};
 use crate::session::{self, Seen, StepProgress};
 use crate::state::State;
 use crate::validator::Validator;
 use crate::write::{Failure, Writer};
-use crate::{
-    change, definition, expiry, history, index_build, legacy, manage, owner_index, total,
-    transaction,
-};
+use crate::{change, definition, expiry, history, index_build, legacy, manage, owner_index, total, transaction};
 
 /// What the operation of one command needs to know about its place.
 pub(crate) struct Place {
@@ -44,10 +39,7 @@ pub(crate) struct Executed {
 
 impl From<OpReply> for Executed {
     fn from(reply: OpReply) -> Self {
-        Self {
-            reply: CommandReply::Op(reply),
-            progress: None,
-        }
+        Self { reply: CommandReply::Op(reply), progress: None }
     }
 }
 
@@ -86,10 +78,7 @@ pub(crate) fn command(
     } else if let (WriteOp::WriteStep(step), _) = command.op.parts() {
         progress.counts = step.earlier;
     }
-    let place = Place {
-        log_index,
-        now_ms: command.now_ms,
-    };
+    let place = Place { log_index, now_ms: command.now_ms };
     let executed = match execute(state, draft, &place, &command, progress) {
         Ok(executed) => {
             definition::log(state, draft, &place, &command.env, &command.op)?;
@@ -105,9 +94,7 @@ pub(crate) fn command(
         Ok(Executed { reply, progress }) => (Ok(reply), progress),
         Err(mut error) => {
             // Whether a session keeps the outcome depends on its size, which must not depend on wording.
-            error
-                .message
-                .truncate(error.message.floor_char_boundary(OUTCOME_BYTES_MAX / 2));
+            error.message.truncate(error.message.floor_char_boundary(OUTCOME_BYTES_MAX / 2));
             (Err(error), None)
         }
     };
@@ -133,13 +120,10 @@ fn check_residence(state: &State, command: &Command) -> Result<()> {
     if matches!(command.op, WriteOp::Manage(manage::Management::Move { .. })) {
         return Ok(());
     }
-    let has_moved =
-        state.catalog.residences.check(&command.env)?.since != keys::Position::default();
+    let has_moved = state.catalog.residences.check(&command.env)?.since != keys::Position::default();
     match command.session {
         // The same number may name another client's session here.
-        Some(request) if has_moved && !session::is_portable(request.session) => {
-            Err(session::unknown(request.session))
-        }
+        Some(request) if has_moved && !session::is_portable(request.session) => Err(session::unknown(request.session)),
         _ => Ok(()),
     }
 }
@@ -151,10 +135,8 @@ fn encode_reply(reply: &Result<CommandReply>) -> Vec<u8> {
 
 /// What stands for a reply that there is no room for.
 pub(crate) fn reply_too_large(problem: impl std::fmt::Display) -> Vec<u8> {
-    let error = Error::new(
-        ErrorCode::ExceedSize,
-        format!("the write was applied, but its reply is too large: {problem}"),
-    );
+    let error =
+        Error::new(ErrorCode::ExceedSize, format!("the write was applied, but its reply is too large: {problem}"));
     command::encode_reply(&Err(error)).unwrap_or_default()
 }
 
@@ -183,18 +165,13 @@ fn execute(
     match op {
         WriteOp::OpenSession => open_session(state, draft, place, None),
         WriteOp::OpenPortableSession(random) => open_session(state, draft, place, Some(*random)),
-        WriteOp::CreateCollection { collection } => {
-            create_collection(state, draft, place, env, collection)
-        }
+        WriteOp::CreateCollection { collection } => create_collection(state, draft, place, env, collection),
         WriteOp::DropCollection { collection } => {
             let collection = find(state, collection)?;
             manage::drop_collection(state, draft, place, &collection)?;
             Ok(OpReply::Done.into())
         }
-        WriteOp::Insert {
-            collection,
-            documents,
-        } => {
+        WriteOp::Insert { collection, documents } => {
             let collection = find(state, collection)?;
             let mut writer = Writer::new(draft, state, &collection, place.now_ms);
             let ids = change::insert(&mut writer, documents, guard, place.now_ms)?;
@@ -220,19 +197,9 @@ fn execute(
         }
         WriteOp::CreateIndex { collection, index } => {
             let collection = find(state, collection)?;
-            index_build::create(
-                state,
-                draft,
-                place,
-                &collection,
-                (index, &IndexOptions::default()),
-            )
+            index_build::create(state, draft, place, &collection, (index, &IndexOptions::default()))
         }
-        WriteOp::CreateIndexWith {
-            collection,
-            index,
-            options,
-        } => {
+        WriteOp::CreateIndexWith { collection, index, options } => {
             let collection = find(state, collection)?;
             index_build::create(state, draft, place, &collection, (index, options))
         }
@@ -240,11 +207,7 @@ fn execute(
             let collection = find(state, collection)?;
             index_build::drop_index(state, draft, &collection, name)
         }
-        WriteOp::BuildIndex {
-            collection,
-            index,
-            cursor,
-        } => {
+        WriteOp::BuildIndex { collection, index, cursor } => {
             let step = BuildStep {
                 collection: *collection,
                 index: *index,
@@ -253,49 +216,29 @@ fn execute(
             };
             index_build::step(state, draft, place, &step)
         }
-        WriteOp::ContinueBuild {
-            collection,
-            index,
-            documents_max,
-        } => {
+        WriteOp::ContinueBuild { collection, index, documents_max } => {
             let step = BuildStep {
                 collection: *collection,
                 index: *index,
                 behind: None,
-                documents_max: usize::try_from(*documents_max)
-                    .unwrap_or(usize::MAX)
-                    .min(INDEX_STEP_DOCUMENTS_MAX),
+                documents_max: usize::try_from(*documents_max).unwrap_or(usize::MAX).min(INDEX_STEP_DOCUMENTS_MAX),
             };
             index_build::step(state, draft, place, &step)
         }
-        WriteOp::FailBuild {
-            collection,
-            index,
-            reason,
-        } => index_build::fail(state, draft, (*collection, *index), reason),
+        WriteOp::FailBuild { collection, index, reason } => {
+            index_build::fail(state, draft, (*collection, *index), reason)
+        }
         WriteOp::SetAccess { collection, access } => {
             let collection = find(state, collection)?;
             set_access(state, draft, place, &collection, access)
         }
         WriteOp::Commit(transaction) => transaction::commit(state, draft, place, env, transaction),
-        WriteOp::CommitChecked(checked) => {
-            transaction::commit_checked(state, draft, place, env, checked)
-        }
+        WriteOp::CommitChecked(checked) => transaction::commit_checked(state, draft, place, env, checked),
         WriteOp::Guarded { .. } => Err(Error::internal("access guards cannot be nested").into()),
         WriteOp::Authored { .. } => Err(Error::internal("authors cannot be nested").into()),
-        WriteOp::History { collection, step } => {
-            history::execute(state, draft, place, (env, collection), step)
-        }
-        WriteOp::Expire {
-            collection,
-            index,
-            ids,
-        } => expiry::step(state, draft, place, (*collection, *index), ids),
-        WriteOp::SetValidator {
-            collection,
-            schema,
-            level,
-        } => {
+        WriteOp::History { collection, step } => history::execute(state, draft, place, (env, collection), step),
+        WriteOp::Expire { collection, index, ids } => expiry::step(state, draft, place, (*collection, *index), ids),
+        WriteOp::SetValidator { collection, schema, level } => {
             let mut collection = Collection::clone(&*find(state, collection)?);
             collection.validator = Validator::new(schema.clone(), *level)?;
             state.put_collection(draft, collection)?;
@@ -309,10 +252,7 @@ fn execute(
             let collection = find(state, collection)?;
             total::keep(state, draft, &collection, path)
         }
-        WriteOp::ContinueTotal {
-            collection,
-            documents_max,
-        } => {
+        WriteOp::ContinueTotal { collection, documents_max } => {
             let documents_max = usize::try_from(*documents_max).unwrap_or(usize::MAX);
             total::step(state, draft, *collection, documents_max)
         }
@@ -338,17 +278,9 @@ fn set_access(
 ) -> Result<Executed, Failure> {
     catalog::check_access(access)?;
     let mut changed = Collection::clone(collection);
-    changed.access = Some(Access {
-        version: state.new_id(),
-        document: Arc::new(access.clone()),
-    });
+    changed.access = Some(Access { version: state.new_id(), document: Arc::new(access.clone()) });
     state.put_collection(draft, changed)?;
-    let change = ChangeRef::new(
-        ChangeKind::SetAccess,
-        &collection.env,
-        &collection.name,
-        place.now_ms,
-    );
+    let change = ChangeRef::new(ChangeKind::SetAccess, &collection.env, &collection.name, place.now_ms);
     state.log_change_ref(draft, place.log_index, &change)?;
     Ok(OpReply::Done.into())
 }
@@ -366,14 +298,8 @@ fn open_session(
         None => state.new_id(),
     };
     state.sessions.open(draft, session, clock_ms)?;
-    let reply = CommandReply::SessionOpened {
-        session,
-        window: SESSION_WINDOW,
-    };
-    Ok(Executed {
-        reply,
-        progress: None,
-    })
+    let reply = CommandReply::SessionOpened { session, window: SESSION_WINDOW };
+    Ok(Executed { reply, progress: None })
 }
 
 fn create_collection(
@@ -422,13 +348,8 @@ pub(crate) fn rename_collection(
     state.put_collection(draft, renamed)?;
     let mut new_name = RawDocumentBuf::new();
     new_name.append(cstr!("to"), to);
-    let change = ChangeRef::new(
-        ChangeKind::RenameCollection,
-        &collection.env,
-        &collection.name,
-        place.now_ms,
-    )
-    .images(None, Some(&new_name));
+    let change = ChangeRef::new(ChangeKind::RenameCollection, &collection.env, &collection.name, place.now_ms)
+        .images(None, Some(&new_name));
     state.log_change_ref(draft, place.log_index, &change)?;
     Ok(OpReply::Done.into())
 }
@@ -436,22 +357,14 @@ pub(crate) fn rename_collection(
 /// The answer to a write to many documents from its totals.
 pub(crate) fn many_reply(change: &command::Change, counts: StepCounts) -> OpReply {
     match change {
-        command::Change::Remove => OpReply::Removed {
-            removed: counts.matched,
-        },
-        command::Change::Update(_) | command::Change::Replace(_) => OpReply::Updated {
-            matched: counts.matched,
-            modified: counts.modified,
-            upserted_id: None,
-            document: None,
-        },
+        command::Change::Remove => OpReply::Removed { removed: counts.matched },
+        command::Change::Update(_) | command::Change::Replace(_) => {
+            OpReply::Updated { matched: counts.matched, modified: counts.modified, upserted_id: None, document: None }
+        }
     }
 }
 
 /// The collection with this id, if it still exists.
-pub(crate) fn collection_by_id(
-    catalog: &catalog::Catalog,
-    id: CollectionId,
-) -> Option<&Arc<Collection>> {
+pub(crate) fn collection_by_id(catalog: &catalog::Catalog, id: CollectionId) -> Option<&Arc<Collection>> {
     catalog.all().find(|collection| collection.id == id)
 }

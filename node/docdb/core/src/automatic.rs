@@ -100,10 +100,7 @@ impl Step {
         let mut document = RawDocumentBuf::new();
         let (subtype, bytes) = (BinarySubtype::Generic, &bytes[..]);
         document.append(cstr!("automatic"), RawBinaryRef { subtype, bytes });
-        Ok(Op::Insert {
-            collection: COMMANDS.to_owned(),
-            documents: vec![document],
-        })
+        Ok(Op::Insert { collection: COMMANDS.to_owned(), documents: vec![document] })
     }
 }
 
@@ -124,7 +121,7 @@ pub(crate) fn execute(
     if state.level() < LEVEL {
         return Ok(());
     }
-    (collection.declined).retain(|one| one.until_ms.is_none_or(|until| until > now_ms));
+    collection.declined.retain(|one| one.until_ms.is_none_or(|until| until > now_ms));
     let origin = |cause: &str, requester| Origin {
         cause: shortened(cause, CAUSE_BYTES_MAX).to_owned(),
         requester,
@@ -132,31 +129,29 @@ pub(crate) fn execute(
         used_ms: None,
     };
     match step {
-        Step::Create {
-            fields,
-            cause,
-            requester,
-        } => match admit(&state.catalog, &collection, fields, *requester, now_ms) {
-            Admission::Refused => return Ok(()),
-            Admission::TakesOver(at) => {
-                if let Some(origin) = &mut collection.indexes[at].automatic {
-                    origin.requester = None;
+        Step::Create { fields, cause, requester } => {
+            match admit(&state.catalog, &collection, fields, *requester, now_ms) {
+                Admission::Refused => return Ok(()),
+                Admission::TakesOver(at) => {
+                    if let Some(origin) = &mut collection.indexes[at].automatic {
+                        origin.requester = None;
+                    }
+                }
+                Admission::Builds(displaced) => {
+                    add(state, &mut collection, fields, origin(cause, *requester))?;
+                    match displaced {
+                        Some((other, at)) if other.id == collection.id => {
+                            remove(draft, &mut collection, at);
+                        }
+                        Some((mut other, at)) => {
+                            remove(draft, &mut other, at);
+                            state.put_collection(draft, *other)?;
+                        }
+                        None => {}
+                    }
                 }
             }
-            Admission::Builds(displaced) => {
-                add(state, &mut collection, fields, origin(cause, *requester))?;
-                match displaced {
-                    Some((other, at)) if other.id == collection.id => {
-                        remove(draft, &mut collection, at);
-                    }
-                    Some((mut other, at)) => {
-                        remove(draft, &mut other, at);
-                        state.put_collection(draft, *other)?;
-                    }
-                    None => {}
-                }
-            }
-        },
+        }
         Step::Retire { name, is_unhelpful } => {
             if let Some(at) = named(&collection, name) {
                 let fields = remove(draft, &mut collection, at).spec.fields;
@@ -209,9 +204,7 @@ fn admit(
         };
     }
     // The longer index usually serves both queries. If it does not, the shorter one is requested again.
-    let may_serve = |index: &Index| {
-        is_complete(index) && !index.is_ready() && index.spec.fields.starts_with(fields)
-    };
+    let may_serve = |index: &Index| is_complete(index) && !index.is_ready() && index.spec.fields.starts_with(fields);
     if collection.indexes.iter().any(may_serve)
         || declined(collection, fields, now_ms).is_some()
         || !collection.belongs_to_app()
@@ -222,11 +215,10 @@ fn admit(
     let here: Vec<_> = origins(collection).collect();
     let others = catalog.collections(&collection.env);
     let in_env: Vec<_> = others.flat_map(|one| origins(one)).collect();
-    for (present, max, own_max) in [
-        (here, PER_COLLECTION_MAX, PER_REQUESTER_MAX.0),
-        (in_env, PER_ENV_MAX, PER_REQUESTER_MAX.1),
-    ] {
-        let of_users = || (present.iter()).filter(|(.., origin)| origin.requester.is_some());
+    for (present, max, own_max) in
+        [(here, PER_COLLECTION_MAX, PER_REQUESTER_MAX.0), (in_env, PER_ENV_MAX, PER_REQUESTER_MAX.1)]
+    {
+        let of_users = || present.iter().filter(|(.., origin)| origin.requester.is_some());
         if requester.is_some() {
             let own = of_users().filter(|(.., origin)| origin.requester == requester);
             if present.len() >= max || of_users().count() >= max / 2 || own.count() >= own_max {
@@ -268,11 +260,7 @@ fn named(collection: &Collection, name: &str) -> Option<usize> {
     indexes.position(|index| index.is_automatic() && index.spec.name == name)
 }
 
-pub(crate) fn declined<'a>(
-    collection: &'a Collection,
-    fields: &[IndexField],
-    now_ms: i64,
-) -> Option<&'a Declined> {
+pub(crate) fn declined<'a>(collection: &'a Collection, fields: &[IndexField], now_ms: i64) -> Option<&'a Declined> {
     let mut all = collection.declined.iter();
     all.find(|one| one.fields == fields && one.until_ms.is_none_or(|until| until > now_ms))
 }
@@ -282,12 +270,7 @@ fn shortened(text: &str, bytes_max: usize) -> &str {
     ends.find_map(|end| text.get(..end)).unwrap_or_default()
 }
 
-fn add(
-    state: &mut State,
-    collection: &mut Collection,
-    fields: &[IndexField],
-    origin: Origin,
-) -> Result<()> {
+fn add(state: &mut State, collection: &mut Collection, fields: &[IndexField], origin: Origin) -> Result<()> {
     let parts = fields.iter().flat_map(|field| {
         let direction = if field.descending { "_-1" } else { "_1" };
         ["_", field.path.as_str(), direction]
@@ -298,15 +281,8 @@ fn add(
     while collection.indexes.iter().any(|it| it.spec.name == name) {
         name.push('_');
     }
-    let spec = IndexSpec {
-        name,
-        fields: fields.to_vec(),
-        unique: false,
-    };
-    collection.push_index(Index {
-        automatic: Some(origin),
-        ..new_index(state, &spec, &IndexOptions::default())
-    })
+    let spec = IndexSpec { name, fields: fields.to_vec(), unique: false };
+    collection.push_index(Index { automatic: Some(origin), ..new_index(state, &spec, &IndexOptions::default()) })
 }
 
 fn remove(draft: &mut Draft<'_>, collection: &mut Collection, at: usize) -> Index {
@@ -328,11 +304,7 @@ fn decline(collection: &mut Collection, new: Declined) {
 }
 
 /// The collection without the automatic index of this name, which is not built again; `None` if it has no such index.
-pub(crate) fn without(
-    draft: &mut Draft<'_>,
-    collection: &Collection,
-    name: &str,
-) -> Option<Collection> {
+pub(crate) fn without(draft: &mut Draft<'_>, collection: &Collection, name: &str) -> Option<Collection> {
     let at = named(collection, name)?;
     let mut collection = collection.clone();
     let (fields, until_ms) = (remove(draft, &mut collection, at).spec.fields, None);

@@ -21,8 +21,8 @@ use crate::index_options;
 use crate::keys::{self, CollectionId, IndexId};
 use crate::kv::{Direction, Family, StorageResult, View};
 use crate::limits::{
-    ACCESS_BYTES_MAX, COLLECTIONS_PER_ENV_MAX, INDEX_FIELDS_MAX, INDEX_PATH_BYTES_MAX,
-    INDEXES_PER_COLLECTION_MAX, NAME_BYTES_MAX,
+    ACCESS_BYTES_MAX, COLLECTIONS_PER_ENV_MAX, INDEX_FIELDS_MAX, INDEX_PATH_BYTES_MAX, INDEXES_PER_COLLECTION_MAX,
+    NAME_BYTES_MAX,
 };
 use crate::manage;
 use crate::moving::residence::Residences;
@@ -178,17 +178,12 @@ impl Collection {
     /// The version of the access document. Ids are never given out twice and versions come from the same
     /// numbers, so a collection to which none was set is told apart by its id.
     pub(crate) fn access_version(&self) -> u64 {
-        self.access
-            .as_ref()
-            .map_or(self.id.0, |access| access.version)
+        self.access.as_ref().map_or(self.id.0, |access| access.version)
     }
 
     /// The access document, empty when none was set, and its version.
     pub(crate) fn access(&self) -> Access {
-        self.access.clone().unwrap_or_else(|| Access {
-            version: self.id.0,
-            document: Arc::default(),
-        })
+        self.access.clone().unwrap_or_else(|| Access { version: self.id.0, document: Arc::default() })
     }
 
     /// Whether it is neither a system collection nor in an area.
@@ -210,21 +205,14 @@ impl Collection {
 
     /// The declared indexes, and then the built-in one.
     pub(crate) fn listed_indexes(&self) -> impl Iterator<Item = &Index> {
-        let built_in = self
-            .indexes
-            .iter()
-            .filter(|it| owner_index::is_built_in(it));
+        let built_in = self.indexes.iter().filter(|it| owner_index::is_built_in(it));
         self.declared_indexes().chain(built_in)
     }
 
     pub(crate) fn push_index(&mut self, mut index: Index) -> Result<()> {
         index.partial = index_options::partial_filter(&index.options)?.map(Arc::new);
-        let paths = index
-            .spec
-            .fields
-            .iter()
-            .map(|field| Path::parse(text::field_path(&field.path)))
-            .collect::<Result<_>>()?;
+        let paths =
+            index.spec.fields.iter().map(|field| Path::parse(text::field_path(&field.path))).collect::<Result<_>>()?;
         self.indexes.push(index);
         self.index_paths.push(paths);
         Ok(())
@@ -246,15 +234,11 @@ pub(crate) struct Catalog {
 impl Catalog {
     /// Reads all collection records.
     pub(crate) fn load(view: &dyn View) -> StorageResult<Self> {
-        let mut catalog = Self {
-            residences: Residences::load(view)?,
-            ..Self::default()
-        };
+        let mut catalog = Self { residences: Residences::load(view)?, ..Self::default() };
         let mut cursor = view.scan(Family::Meta, &keys::collections(), Direction::Forward);
         while cursor.advance()? {
-            let id = keys::meta_number(cursor.key()).ok_or_else(|| {
-                crate::kv::StorageError::corrupt("a collection key has an invalid length")
-            })?;
+            let id = keys::meta_number(cursor.key())
+                .ok_or_else(|| crate::kv::StorageError::corrupt("a collection key has an invalid length"))?;
             catalog.put(Collection::decode(CollectionId(id), cursor.value())?);
         }
         Ok(catalog)
@@ -266,9 +250,7 @@ impl Catalog {
         self.get(env, name).ok_or_else(|| {
             Error::new(
                 ErrorCode::CollectionNotExist,
-                format!(
-                    "collection '{name}' does not exist in environment '{env}'; create it first"
-                ),
+                format!("collection '{name}' does not exist in environment '{env}'; create it first"),
             )
         })
     }
@@ -283,16 +265,9 @@ impl Catalog {
     }
 
     /// The collections of an environment and of its areas.
-    pub(crate) fn owned_by<'a>(
-        &'a self,
-        env: &str,
-    ) -> impl Iterator<Item = &'a Arc<Collection>> + use<'a> {
+    pub(crate) fn owned_by<'a>(&'a self, env: &str) -> impl Iterator<Item = &'a Arc<Collection>> + use<'a> {
         let names = [env, &manage::dropped_area(env), &manage::restore_area(env)];
-        names
-            .map(|name| self.envs.get(name))
-            .into_iter()
-            .flatten()
-            .flat_map(BTreeMap::values)
+        names.map(|name| self.envs.get(name)).into_iter().flatten().flat_map(BTreeMap::values)
     }
 
     /// All collections of all environments, in order of environment and name.
@@ -339,16 +314,10 @@ impl Catalog {
                 format!("collection '{name}' already exists in environment '{env}'"),
             ));
         }
-        if self
-            .envs
-            .get(env)
-            .is_some_and(|collections| collections.len() >= COLLECTIONS_PER_ENV_MAX)
-        {
+        if self.envs.get(env).is_some_and(|collections| collections.len() >= COLLECTIONS_PER_ENV_MAX) {
             return Err(Error::new(
                 ErrorCode::CollectionExceedLimit,
-                format!(
-                    "environment '{env}' has reached the limit of {COLLECTIONS_PER_ENV_MAX} collections; drop one"
-                ),
+                format!("environment '{env}' has reached the limit of {COLLECTIONS_PER_ENV_MAX} collections; drop one"),
             ));
         }
         Ok(())
@@ -368,9 +337,7 @@ pub(crate) fn check_name(what: &str, name: &str) -> Result<()> {
     } else {
         return Ok(());
     };
-    Err(Error::invalid(format!(
-        "the {what} name {problem}; choose another"
-    )))
+    Err(Error::invalid(format!("the {what} name {problem}; choose another")))
 }
 
 /// Whether an index of this definition may exist.
@@ -392,9 +359,7 @@ pub(crate) fn check_index(collection: &Collection, spec: &IndexSpec) -> Result<(
 /// Whether the index called `name` may have these fields.
 pub(crate) fn check_fields(name: &str, fields: &[IndexField]) -> Result<()> {
     if fields.is_empty() || fields.len() > INDEX_FIELDS_MAX {
-        return Err(Error::invalid(format!(
-            "index '{name}' must have 1 to {INDEX_FIELDS_MAX} fields",
-        )));
+        return Err(Error::invalid(format!("index '{name}' must have 1 to {INDEX_FIELDS_MAX} fields",)));
     }
     for (position, field) in fields.iter().enumerate() {
         let mut parts = text::field_path(&field.path).split('.');
@@ -410,14 +375,8 @@ pub(crate) fn check_fields(name: &str, fields: &[IndexField]) -> Result<()> {
             )));
         }
         Path::parse(&field.path)?;
-        if fields[..position]
-            .iter()
-            .any(|earlier| earlier.path == field.path)
-        {
-            return Err(Error::invalid(format!(
-                "index '{name}' lists the field '{}' twice",
-                field.path
-            )));
+        if fields[..position].iter().any(|earlier| earlier.path == field.path) {
+            return Err(Error::invalid(format!("index '{name}' lists the field '{}' twice", field.path)));
         }
     }
     Ok(())

@@ -30,14 +30,7 @@ struct Held<'a> {
 
 impl<'a> Held<'a> {
     fn parse(guard: Option<&'a Guard>, now_ms: i64) -> Result<Option<Self>> {
-        guard
-            .map(|guard| {
-                Ok(Self {
-                    guard,
-                    checks: Checks::parse(guard, now_ms)?,
-                })
-            })
-            .transpose()
+        guard.map(|guard| Ok(Self { guard, checks: Checks::parse(guard, now_ms)? })).transpose()
     }
 }
 
@@ -59,11 +52,7 @@ struct Changed {
 impl<'a> Parsed<'a> {
     pub(crate) fn new(target: &'a Target, guard: Option<&'a Guard>, now_ms: i64) -> Result<Self> {
         let update = match &target.change {
-            Change::Update(update) => Some(Update::parse_for(
-                update,
-                &target.filter,
-                &UpdateContext { now_ms },
-            )?),
+            Change::Update(update) => Some(Update::parse_for(update, &target.filter, &UpdateContext { now_ms })?),
             Change::Replace(_) | Change::Remove => None,
         };
         let context = FilterContext { now_ms };
@@ -71,12 +60,7 @@ impl<'a> Parsed<'a> {
             Some(guard) => Filter::parse(&guard.narrow(&target.filter), &context)?,
             None => Filter::parse(&target.filter, &context)?,
         };
-        Ok(Self {
-            target,
-            filter,
-            update,
-            held: Held::parse(guard, now_ms)?,
-        })
+        Ok(Self { target, filter, update, held: Held::parse(guard, now_ms)? })
     }
 
     /// The effect of the change on a document.
@@ -87,9 +71,7 @@ impl<'a> Parsed<'a> {
                 if let Some(held) = &self.held {
                     after = held.guard.kept(before, after, &self.target.collection)?;
                 }
-                Ok((after.as_bytes() != before.as_bytes())
-                    .then_some(after)
-                    .into())
+                Ok((after.as_bytes() != before.as_bytes()).then_some(after).into())
             }
             (Change::Update(text), Some(update)) => {
                 let effect = update.effect(before, inserting)?;
@@ -118,12 +100,7 @@ impl<'a> Parsed<'a> {
     }
 
     /// Changes a document that matches.
-    fn carry_out(
-        &self,
-        writer: &mut Writer<'_, '_>,
-        id: &[u8],
-        before: RawDocumentBuf,
-    ) -> Result<Changed, Failure> {
+    fn carry_out(&self, writer: &mut Writer<'_, '_>, id: &[u8], before: RawDocumentBuf) -> Result<Changed, Failure> {
         let collection = &self.target.collection;
         if let Some(held) = &self.held {
             held.checks.before(&before, collection)?;
@@ -131,10 +108,7 @@ impl<'a> Parsed<'a> {
         let kind = match self.target.change {
             Change::Remove => {
                 writer.remove(id, &before)?;
-                return Ok(Changed {
-                    modified: true,
-                    after: None,
-                });
+                return Ok(Changed { modified: true, after: None });
             }
             Change::Update(_) => ChangeKind::Update,
             Change::Replace(_) => ChangeKind::Replace,
@@ -146,15 +120,9 @@ impl<'a> Parsed<'a> {
                     held.checks.after(&after, collection)?;
                 }
                 writer.change(kind, id, &before, &after)?;
-                Ok(Changed {
-                    modified,
-                    after: Some(after),
-                })
+                Ok(Changed { modified, after: Some(after) })
             }
-            None => Ok(Changed {
-                modified,
-                after: Some(before),
-            }),
+            None => Ok(Changed { modified, after: Some(before) }),
         }
     }
 
@@ -182,7 +150,7 @@ impl<'a> Parsed<'a> {
 }
 
 fn check_growth(before: &RawDocument, after: &RawDocument, update: &RawDocument) -> Result<()> {
-    let growth = (after.as_bytes().len()).saturating_sub(before.as_bytes().len());
+    let growth = after.as_bytes().len().saturating_sub(before.as_bytes().len());
     let limit = update.as_bytes().len() + GUARDED_GROWTH_BYTES_MAX;
     if growth > limit {
         return Err(Error::new(
@@ -251,9 +219,7 @@ fn with_id(document: RawDocumentBuf, id: &str) -> Result<RawDocumentBuf> {
         Some(_) if crate::legacy::is_active() => return Ok(document),
         Some(own) => out.append(bson::cstr!("_id"), own),
         None if id.is_empty() => {
-            return Err(Error::invalid(
-                "the upsert has no _id for the new document; specify one",
-            ));
+            return Err(Error::invalid("the upsert has no _id for the new document; specify one"));
         }
         None => out.append(bson::cstr!("_id"), id),
     }
@@ -281,10 +247,7 @@ pub(crate) fn write_one(
         };
         if mutant::has("skip-recheck") || parsed.filter.matches(&before)? {
             let changed = parsed.carry_out(writer, id, before)?;
-            let counts = StepCounts {
-                matched: 1,
-                modified: u64::from(changed.modified),
-            };
+            let counts = StepCounts { matched: 1, modified: u64::from(changed.modified) };
             return Ok(with_document(
                 many_reply(&one.target.change, counts),
                 changed.after.filter(|_| one.return_document),
@@ -293,11 +256,7 @@ pub(crate) fn write_one(
     }
     if !one.complete && !one.candidates.is_empty() {
         // Another document may match now: only the leader can look for it.
-        return Err(Error::new(
-            ErrorCode::Replan,
-            "the documents found for the write no longer match",
-        )
-        .into());
+        return Err(Error::new(ErrorCode::Replan, "the documents found for the write no longer match").into());
     }
     if !one.target.upsert {
         return Ok(many_reply(&one.target.change, StepCounts::default()));
@@ -334,9 +293,7 @@ pub(crate) fn write_step(
                 }
                 Ok(None) => {}
                 // The documents of a command share its budget: this one may need the whole budget of the next.
-                Err(Failure::Refused(error))
-                    if error.code == ErrorCode::ExceedBudget && !is_first =>
-                {
+                Err(Failure::Refused(error)) if error.code == ErrorCode::ExceedBudget && !is_first => {
                     is_cut = true;
                     break;
                 }
@@ -347,14 +304,8 @@ pub(crate) fn write_step(
         progress.done_to.clone_from(id);
     }
     if !step.last || is_cut {
-        let reply = CommandReply::StepDone {
-            done_to: progress.done_to.clone(),
-            counts: progress.counts,
-        };
-        return Ok(Executed {
-            reply,
-            progress: Some(progress),
-        });
+        let reply = CommandReply::StepDone { done_to: progress.done_to.clone(), counts: progress.counts };
+        return Ok(Executed { reply, progress: Some(progress) });
     }
     if step.target.upsert && progress.counts.matched == 0 {
         let inserted = parsed.upsert(writer, now_ms)?;
@@ -365,26 +316,14 @@ pub(crate) fn write_step(
 
 fn with_document(reply: OpReply, document: Option<RawDocumentBuf>) -> OpReply {
     match reply {
-        OpReply::Updated {
-            matched,
-            modified,
-            upserted_id,
-            ..
-        } => OpReply::Updated {
-            matched,
-            modified,
-            upserted_id,
-            document,
-        },
+        OpReply::Updated { matched, modified, upserted_id, .. } => {
+            OpReply::Updated { matched, modified, upserted_id, document }
+        }
         other => other,
     }
 }
 
-fn upserted_reply(
-    counts: StepCounts,
-    inserted: &RawDocumentBuf,
-    return_document: bool,
-) -> Result<OpReply> {
+fn upserted_reply(counts: StepCounts, inserted: &RawDocumentBuf, return_document: bool) -> Result<OpReply> {
     Ok(OpReply::Updated {
         matched: counts.matched,
         modified: counts.modified,

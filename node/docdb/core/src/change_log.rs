@@ -40,13 +40,7 @@ pub enum ChangeKind {
 impl ChangeKind {
     /// Whether the change is one of a collection as a whole, and its images are no documents of it.
     pub fn is_of_collection(self) -> bool {
-        matches!(
-            self,
-            Self::CreateCollection
-                | Self::DropCollection
-                | Self::SetAccess
-                | Self::RenameCollection
-        )
+        matches!(self, Self::CreateCollection | Self::DropCollection | Self::SetAccess | Self::RenameCollection)
     }
 }
 
@@ -72,10 +66,7 @@ pub struct Change {
 impl Change {
     /// The `_id` of the document concerned; `None` for changes of a whole collection.
     pub fn id(&self) -> Option<bson::RawBsonRef<'_>> {
-        self.after
-            .as_ref()
-            .or(self.before.as_ref())
-            .and_then(|document| document.get("_id").ok().flatten())
+        self.after.as_ref().or(self.before.as_ref()).and_then(|document| document.get("_id").ok().flatten())
     }
 }
 
@@ -92,21 +83,10 @@ pub(crate) struct ChangeRef<'a> {
 
 impl<'a> ChangeRef<'a> {
     pub(crate) fn new(kind: ChangeKind, env: &'a str, collection: &'a str, now_ms: i64) -> Self {
-        Self {
-            kind,
-            env,
-            collection,
-            now_ms,
-            before: None,
-            after: None,
-        }
+        Self { kind, env, collection, now_ms, before: None, after: None }
     }
 
-    pub(crate) fn images(
-        mut self,
-        before: Option<&'a RawDocument>,
-        after: Option<&'a RawDocument>,
-    ) -> Self {
+    pub(crate) fn images(mut self, before: Option<&'a RawDocument>, after: Option<&'a RawDocument>) -> Self {
         self.before = before.map(|document| serde_bytes::Bytes::new(document.as_bytes()));
         self.after = after.map(|document| serde_bytes::Bytes::new(document.as_bytes()));
         self
@@ -178,9 +158,8 @@ impl ChangeLog {
         let mut log = Self::default();
         let mut cursor = view.scan(Family::Meta, &keys::segments(), Direction::Forward);
         while cursor.advance()? {
-            let start = keys::segment_start(cursor.key()).ok_or_else(|| {
-                StorageError::corrupt("a change log segment key has an invalid length")
-            })?;
+            let start = keys::segment_start(cursor.key())
+                .ok_or_else(|| StorageError::corrupt("a change log segment key has an invalid length"))?;
             let segment: Segment = codec::decode_record(Magic::Segment, cursor.value())?;
             log.bytes += segment.bytes;
             log.segments.push_back((start, segment));
@@ -210,14 +189,7 @@ impl ChangeLog {
                 open.last = position;
                 open.last_ms = now_ms;
             }
-            _ => self.segments.push_back((
-                position,
-                Segment {
-                    last: position,
-                    last_ms: now_ms,
-                    bytes,
-                },
-            )),
+            _ => self.segments.push_back((position, Segment { last: position, last_ms: now_ms, bytes })),
         }
         self.first_unsaved = self.first_unsaved.min(self.segments.len() - 1);
         self.bytes += bytes;
@@ -260,11 +232,7 @@ impl ChangeLog {
     /// Writes the records of segments that have changed.
     pub(crate) fn save(&mut self, draft: &mut Draft<'_>) -> StorageResult<()> {
         for (start, segment) in self.segments.iter().skip(self.first_unsaved) {
-            draft.put(
-                Family::Meta,
-                keys::segment(*start),
-                codec::encode_record(Magic::Segment, segment)?,
-            );
+            draft.put(Family::Meta, keys::segment(*start), codec::encode_record(Magic::Segment, segment)?);
         }
         self.first_unsaved = self.segments.len();
         Ok(())
@@ -300,11 +268,7 @@ pub struct Changes {
 
 impl Changes {
     pub(crate) fn none_after(next: Position) -> Self {
-        Self {
-            changes: Vec::new(),
-            next,
-            has_more: false,
-        }
+        Self { changes: Vec::new(), next, has_more: false }
     }
 }
 

@@ -48,9 +48,7 @@ pub(crate) enum DecodeError {
 }
 
 fn options() -> impl bincode::Options {
-    bincode::DefaultOptions::new()
-        .with_fixint_encoding()
-        .reject_trailing_bytes()
+    bincode::DefaultOptions::new().with_fixint_encoding().reject_trailing_bytes()
 }
 
 /// Writes `value` behind its header. Fails only beyond the size limit.
@@ -60,19 +58,12 @@ pub(crate) fn encode<T: Serialize>(magic: Magic, value: &T) -> Result<Vec<u8>, S
 
 fn encode_as<T: Serialize>(magic: Magic, version: u8, value: &T) -> Result<Vec<u8>, String> {
     // Counting first costs a walk over a few members; growing step by step would copy documents several times.
-    let body = options()
-        .serialized_size(value)
-        .map_err(|error| error.to_string())?;
+    let body = options().serialized_size(value).map_err(|error| error.to_string())?;
     let mut out = Vec::with_capacity(2 + usize::try_from(body).unwrap_or(0).min(COMMAND_BYTES_MAX));
     out.extend_from_slice(&[magic as u8, version]);
-    options()
-        .serialize_into(&mut out, value)
-        .map_err(|error| error.to_string())?;
+    options().serialize_into(&mut out, value).map_err(|error| error.to_string())?;
     if out.len() > COMMAND_BYTES_MAX {
-        return Err(format!(
-            "{} bytes exceed the limit of {COMMAND_BYTES_MAX}; send less data per request",
-            out.len()
-        ));
+        return Err(format!("{} bytes exceed the limit of {COMMAND_BYTES_MAX}; send less data per request", out.len()));
     }
     Ok(out)
 }
@@ -82,20 +73,14 @@ pub(crate) fn decode<T: DeserializeOwned>(magic: Magic, bytes: &[u8]) -> Result<
     decode_as(magic, VERSION, bytes)
 }
 
-fn decode_as<'a, T: Deserialize<'a>>(
-    magic: Magic,
-    wanted: u8,
-    bytes: &'a [u8],
-) -> Result<T, DecodeError> {
+fn decode_as<'a, T: Deserialize<'a>>(magic: Magic, wanted: u8, bytes: &'a [u8]) -> Result<T, DecodeError> {
     match bytes {
         [kind, version, body @ ..] if *kind == magic as u8 && *version == wanted => options()
             .with_limit(COMMAND_BYTES_MAX as u64)
             .deserialize(body)
             .map_err(|error| DecodeError::Body(error.to_string())),
         [kind, version, ..] if *kind == magic as u8 => Err(DecodeError::Version(*version)),
-        _ => Err(DecodeError::Magic {
-            expected: magic as u8,
-        }),
+        _ => Err(DecodeError::Magic { expected: magic as u8 }),
     }
 }
 
@@ -110,12 +95,8 @@ pub(crate) fn decode_record<T: DeserializeOwned>(magic: Magic, bytes: &[u8]) -> 
 }
 
 /// Like [`decode_record`], for a record that borrows its text and bytes.
-pub(crate) fn decode_borrowed<'a, T: Deserialize<'a>>(
-    magic: Magic,
-    bytes: &'a [u8],
-) -> StorageResult<T> {
-    decode_as(magic, VERSION, bytes)
-        .map_err(|error| StorageError::Corrupt(format!("{magic:?} record: {error}")))
+pub(crate) fn decode_borrowed<'a, T: Deserialize<'a>>(magic: Magic, bytes: &'a [u8]) -> StorageResult<T> {
+    decode_as(magic, VERSION, bytes).map_err(|error| StorageError::Corrupt(format!("{magic:?} record: {error}")))
 }
 
 /// The version of a record; `None` when there is not even a header.
@@ -125,29 +106,17 @@ pub(crate) fn record_version(bytes: &[u8]) -> Option<u8> {
 
 /// The first member of a record that begins with text.
 pub(crate) fn leading_text(bytes: &[u8]) -> Option<&str> {
-    options()
-        .allow_trailing_bytes()
-        .deserialize(bytes.get(2..)?)
-        .ok()
+    options().allow_trailing_bytes().deserialize(bytes.get(2..)?).ok()
 }
 
 /// Writes a record in a version of its own.
-pub(crate) fn encode_record_as<T: Serialize>(
-    magic: Magic,
-    version: u8,
-    value: &T,
-) -> StorageResult<Vec<u8>> {
+pub(crate) fn encode_record_as<T: Serialize>(magic: Magic, version: u8, value: &T) -> StorageResult<Vec<u8>> {
     encode_as(magic, version, value).map_err(StorageError::Corrupt)
 }
 
 /// Reads a record in a version of its own.
-pub(crate) fn decode_record_as<T: DeserializeOwned>(
-    magic: Magic,
-    version: u8,
-    bytes: &[u8],
-) -> StorageResult<T> {
-    decode_as(magic, version, bytes)
-        .map_err(|error| StorageError::Corrupt(format!("{magic:?} record: {error}")))
+pub(crate) fn decode_record_as<T: DeserializeOwned>(magic: Magic, version: u8, bytes: &[u8]) -> StorageResult<T> {
+    decode_as(magic, version, bytes).map_err(|error| StorageError::Corrupt(format!("{magic:?} record: {error}")))
 }
 
 #[cfg(test)]
@@ -164,23 +133,11 @@ mod tests {
     #[test]
     fn foreign_and_damaged_bytes_are_refused() {
         let bytes = encode(Magic::Tally, &7u32).unwrap();
-        assert_eq!(
-            decode::<u32>(Magic::Command, &bytes),
-            Err(DecodeError::Magic { expected: 0xc1 })
-        );
-        assert_eq!(
-            decode::<u32>(Magic::Tally, &[0xc4, 9, 0, 0, 0, 0]),
-            Err(DecodeError::Version(9))
-        );
-        assert!(matches!(
-            decode::<u32>(Magic::Tally, &bytes[..5]),
-            Err(DecodeError::Body(_))
-        ));
+        assert_eq!(decode::<u32>(Magic::Command, &bytes), Err(DecodeError::Magic { expected: 0xc1 }));
+        assert_eq!(decode::<u32>(Magic::Tally, &[0xc4, 9, 0, 0, 0, 0]), Err(DecodeError::Version(9)));
+        assert!(matches!(decode::<u32>(Magic::Tally, &bytes[..5]), Err(DecodeError::Body(_))));
         let long = [bytes.as_slice(), &[0]].concat();
-        assert!(matches!(
-            decode::<u32>(Magic::Tally, &long),
-            Err(DecodeError::Body(_))
-        ));
+        assert!(matches!(decode::<u32>(Magic::Tally, &long), Err(DecodeError::Body(_))));
         assert!(decode::<u32>(Magic::Tally, &[]).is_err());
         // A length that promises more than there is must not allocate it.
         let mut lying = vec![0xc4, 1];

@@ -42,10 +42,7 @@ pub(crate) fn key(text: &str) -> String {
         }
     }
     key.push('\0');
-    key.extend(
-        text.chars()
-            .map(|c| if c.is_uppercase() { '1' } else { '0' }),
-    );
+    key.extend(text.chars().map(|c| if c.is_uppercase() { '1' } else { '0' }));
     key
 }
 
@@ -58,7 +55,8 @@ mod tests {
 
     #[test]
     fn place_names_sort_by_their_own_readings() {
-        let expected = "北京 蚌埠 长春 长沙 长沙市 成都 重庆 大连 湖南长沙 湖南衡阳 六安市 上海 西安 厦门 乐清 长大 重量";
+        let expected =
+            "北京 蚌埠 长春 长沙 长沙市 成都 重庆 大连 湖南长沙 湖南衡阳 六安市 上海 西安 厦门 乐清 长大 重量";
         let mut sorted: Vec<_> = expected.split(' ').rev().collect();
         sorted.sort_by_key(|text| super::key(text));
         assert_eq!(sorted.join(" "), expected);

@@ -40,10 +40,7 @@ pub(crate) struct Command {
 impl Command {
     pub(crate) fn encode(&self) -> Result<Vec<u8>> {
         codec::encode(Magic::Command, self).map_err(|problem| {
-            Error::new(
-                crate::error::ErrorCode::ExceedSize,
-                format!("the request cannot be replicated: {problem}"),
-            )
+            Error::new(crate::error::ErrorCode::ExceedSize, format!("the request cannot be replicated: {problem}"))
         })
     }
 
@@ -56,8 +53,7 @@ impl Command {
     }
 
     pub(crate) fn decode(bytes: &[u8]) -> Result<Self> {
-        codec::decode(Magic::Command, bytes)
-            .map_err(|error| Error::internal(format!("undecodable command: {error}")))
+        codec::decode(Magic::Command, bytes).map_err(|error| Error::internal(format!("undecodable command: {error}")))
     }
 }
 
@@ -187,10 +183,7 @@ impl WriteOp {
     pub(crate) fn whole_documents(&self) -> usize {
         match self {
             Self::Guarded { op, .. } => op.whole_documents(),
-            Self::History {
-                step: history::Step::Undo { candidates, .. },
-                ..
-            } => candidates.len(),
+            Self::History { step: history::Step::Undo { candidates, .. }, .. } => candidates.len(),
             Self::Insert { documents, .. } => documents.len(),
             Self::Commit(transaction) => transaction.writes.len(),
             Self::CommitChecked(checked) => checked.transaction.writes.len(),
@@ -275,24 +268,12 @@ pub enum CommandReply {
 
 /// The command that opens a session for exactly-once writes. Its reply is [`CommandReply::SessionOpened`].
 pub fn open_session(now_ms: i64) -> Result<Vec<u8>> {
-    Command {
-        env: String::new(),
-        session: None,
-        now_ms,
-        op: WriteOp::OpenSession,
-    }
-    .encode()
+    Command { env: String::new(), session: None, now_ms, op: WriteOp::OpenSession }.encode()
 }
 
 /// Like [`open_session`], for a session that stays valid when an environment moves to another group.
 pub fn open_portable_session(random: u64, now_ms: i64) -> Result<Vec<u8>> {
-    Command {
-        env: String::new(),
-        session: None,
-        now_ms,
-        op: WriteOp::OpenPortableSession(random),
-    }
-    .encode()
+    Command { env: String::new(), session: None, now_ms, op: WriteOp::OpenPortableSession(random) }.encode()
 }
 
 /// Reads the reply of a command as `Database::apply` returned it.
@@ -322,15 +303,9 @@ mod tests {
     fn commands_and_replies_have_their_golden_bytes() {
         let command = Command {
             env: "e".into(),
-            session: Some(SessionSequence {
-                session: 2,
-                sequence: 3,
-            }),
+            session: Some(SessionSequence { session: 2, sequence: 3 }),
             now_ms: 4,
-            op: WriteOp::Insert {
-                collection: "c".into(),
-                documents: vec![rawdoc! { "_id": 5 }],
-            },
+            op: WriteOp::Insert { collection: "c".into(), documents: vec![rawdoc! { "_id": 5 }] },
         };
         let bytes = command.encode().unwrap();
         let golden = concat!(
@@ -353,10 +328,7 @@ mod tests {
         let refused = Err(Error::invalid("no"));
         let bytes = encode_reply(&refused).unwrap();
         let hex: String = bytes.iter().map(|byte| format!("{byte:02x}")).collect();
-        assert_eq!(
-            hex,
-            concat!("c201", "01000000", "00000000", "02000000000000006e6f")
-        );
+        assert_eq!(hex, concat!("c201", "01000000", "00000000", "02000000000000006e6f"));
         assert_eq!(decode_reply(&bytes), refused);
     }
 
@@ -371,18 +343,10 @@ mod tests {
         let mut unknown_operation = known.clone();
         *unknown_operation.last_mut().unwrap() = 1;
         for payload in [&newer_version, &unknown_operation, &Vec::new()] {
-            let database =
-                Database::open(Box::new(MemoryStore::new()), Options::default()).unwrap();
-            let entry = |log_index, payload| Entry {
-                log_index,
-                position: 0,
-                payload,
-            };
+            let database = Database::open(Box::new(MemoryStore::new()), Options::default()).unwrap();
+            let entry = |log_index, payload| Entry { log_index, position: 0, payload };
             database.apply(&[entry(1, &known)], b"1").unwrap();
-            let error = database
-                .apply(&[entry(2, payload), entry(3, &known)], b"3")
-                .unwrap_err()
-                .to_string();
+            let error = database.apply(&[entry(2, payload), entry(3, &known)], b"3").unwrap_err().to_string();
             assert!(error.contains("log entry 2"), "{error}");
             assert!(database.apply(&[entry(4, &known)], b"4").is_err());
             assert_eq!(database.progress().unwrap().unwrap(), b"1");

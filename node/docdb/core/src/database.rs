@@ -24,8 +24,8 @@ use crate::error::Result;
 use crate::keys::{self, IndexId, Position};
 use crate::kv::{Family, StorageError, StorageResult, Store, StoreSize};
 use crate::limits::{
-    APPLY_BATCH_BYTES_MAX, APPLY_REPLY_BYTES_MAX, CHANGE_LOG_AGE_MS_MAX, CHANGE_LOG_BYTES_MAX,
-    CHANGE_SEGMENT_BYTES, OUTCOME_BYTES_MAX,
+    APPLY_BATCH_BYTES_MAX, APPLY_REPLY_BYTES_MAX, CHANGE_LOG_AGE_MS_MAX, CHANGE_LOG_BYTES_MAX, CHANGE_SEGMENT_BYTES,
+    OUTCOME_BYTES_MAX,
 };
 use crate::moving::tracker::Tracker;
 use crate::op::{Op, OpReply};
@@ -212,8 +212,7 @@ impl Database {
         on_check: &mut dyn FnMut((u64, u32)),
     ) -> StorageResult<Vec<Vec<u8>>> {
         let mut draft = Draft::new(&*self.store);
-        let is_doubled =
-            mutant::has("apply-twice-after-restart") && entries.len() >= CATCHING_UP_MIN;
+        let is_doubled = mutant::has("apply-twice-after-restart") && entries.len() >= CATCHING_UP_MIN;
         let mut replies = Vec::with_capacity(entries.len());
         let mut reply_bytes = 0;
         for entry in entries {
@@ -228,9 +227,7 @@ impl Database {
             }
             reply_bytes += reply.len();
             if reply_bytes > APPLY_REPLY_BYTES_MAX && reply.len() > OUTCOME_BYTES_MAX {
-                reply = apply::reply_too_large(
-                    "too many other large replies were requested at the same time",
-                );
+                reply = apply::reply_too_large("too many other large replies were requested at the same time");
             }
             replies.push(reply);
             if is_doubled && let Some(again) = without_session(entry.payload) {
@@ -288,12 +285,7 @@ impl Database {
 
     fn for_trackers(&self, notify: impl Fn(&mut Tracker)) {
         let mut trackers = self.trackers.lock();
-        trackers.retain(|tracker| {
-            tracker
-                .upgrade()
-                .map(|tracker| notify(&mut tracker.lock()))
-                .is_some()
-        });
+        trackers.retain(|tracker| tracker.upgrade().map(|tracker| notify(&mut tracker.lock())).is_some());
     }
 
     /// Waits for the current apply. No view may be open on this thread.
@@ -335,12 +327,7 @@ impl Database {
 
     /// The document with the `_id` `id`, as a find for it would return it. A missing collection has none.
     #[doc(hidden)]
-    pub fn document(
-        &self,
-        env: &str,
-        collection: &str,
-        id: &str,
-    ) -> Result<Option<RawDocumentBuf>> {
+    pub fn document(&self, env: &str, collection: &str, id: &str) -> Result<Option<RawDocumentBuf>> {
         self.check_poison()?;
         let collection = {
             let catalog = self.published.read_recursive();
@@ -373,9 +360,10 @@ impl Database {
     #[doc(hidden)]
     pub fn is_building(&self, env: &str, collection: &str, name: &str) -> bool {
         self.collection(env, collection).is_ok_and(|collection| {
-            collection.indexes.iter().any(|index| {
-                index.spec.name == name && matches!(index.state, IndexState::Building { .. })
-            })
+            collection
+                .indexes
+                .iter()
+                .any(|index| index.spec.name == name && matches!(index.state, IndexState::Building { .. }))
         })
     }
 
@@ -411,12 +399,7 @@ impl Database {
     }
 
     /// Changes behind `after`: at most `count_max`, and but for the first at most `bytes_max` bytes.
-    pub fn changes(
-        &self,
-        after: Position,
-        count_max: usize,
-        bytes_max: usize,
-    ) -> Result<Changes, ChangesError> {
+    pub fn changes(&self, after: Position, count_max: usize, bytes_max: usize) -> Result<Changes, ChangesError> {
         let mut changes = None;
         self.store.with_view(&mut |view| {
             let read = |view| {
@@ -489,23 +472,14 @@ impl Database {
             if let (Some(read), Some(published)) = (read.take(), published.take()) {
                 let catalog = Arc::clone(&published);
                 drop(published);
-                answer = Some(read(&Snapshot {
-                    view,
-                    catalog: &catalog,
-                    budget,
-                    now_ms,
-                }));
+                answer = Some(read(&Snapshot { view, catalog: &catalog, budget, now_ms }));
             }
         })?;
         answer.unwrap_or_else(|| Err(StorageError::Poisoned.into()))
     }
 
     fn check_poison(&self) -> StorageResult<()> {
-        if self.is_poisoned.load(Ordering::Acquire) {
-            Err(StorageError::Poisoned)
-        } else {
-            Ok(())
-        }
+        if self.is_poisoned.load(Ordering::Acquire) { Err(StorageError::Poisoned) } else { Ok(()) }
     }
 }
 

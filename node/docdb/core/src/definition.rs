@@ -32,10 +32,7 @@ pub(crate) fn log(
     let (WriteOp::CreateIndex { collection, .. }
     | WriteOp::CreateIndexWith { collection, .. }
     | WriteOp::DropIndex { collection, .. }
-    | WriteOp::Automatic {
-        collection,
-        step: Step::Create { .. } | Step::Retire { .. } | Step::Restore { .. },
-    }
+    | WriteOp::Automatic { collection, step: Step::Create { .. } | Step::Retire { .. } | Step::Restore { .. } }
     | WriteOp::SetAccess { collection, .. }
     | WriteOp::SetValidator { collection, .. }
     | WriteOp::KeepTotal { collection, .. }) = op
@@ -96,10 +93,7 @@ pub(crate) struct Field {
 
 impl From<Field> for IndexField {
     fn from(field: Field) -> Self {
-        Self {
-            path: field.path,
-            descending: field.direction == Bson::Int32(-1),
-        }
+        Self { path: field.path, descending: field.direction == Bson::Int32(-1) }
     }
 }
 
@@ -121,11 +115,7 @@ impl Index {
         let fields = self.fields.into_iter().map(IndexField::from);
         Op::CreateIndexWith {
             collection,
-            index: IndexSpec {
-                name: self.name,
-                fields: fields.collect(),
-                unique: self.unique,
-            },
+            index: IndexSpec { name: self.name, fields: fields.collect(), unique: self.unique },
             options: IndexOptions {
                 sparse: self.sparse,
                 partial: self.partial_filter_expression.unwrap_or_default(),
@@ -147,10 +137,7 @@ pub fn operations(collection: &str, definition: &RawDocument) -> Result<Vec<Op>>
     let indexes = indexes.filter(|index| index.state != "failed");
     let mut ops: Vec<Op> = indexes.map(|index| index.into_op(collection())).collect();
     ops.extend(automatic);
-    ops.extend(definition.total.map(|total| Op::KeepTotal {
-        collection: collection(),
-        path: total.path,
-    }));
+    ops.extend(definition.total.map(|total| Op::KeepTotal { collection: collection(), path: total.path }));
     ops.extend(definition.validator.map(|validator| Op::SetValidator {
         collection: collection(),
         schema: validator.schema,
@@ -159,9 +146,6 @@ pub fn operations(collection: &str, definition: &RawDocument) -> Result<Vec<Op>>
             _ => ValidationLevel::Strict,
         },
     }));
-    ops.extend(definition.access.map(|access| Op::SetAccess {
-        collection: collection(),
-        access,
-    }));
+    ops.extend(definition.access.map(|access| Op::SetAccess { collection: collection(), access }));
     Ok(ops)
 }

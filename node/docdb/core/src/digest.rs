@@ -23,10 +23,7 @@ pub struct Checked {
 }
 
 /// Hashes all of `view` but its progress; see `Database::digest_while`.
-pub(crate) fn digest_of(
-    view: &dyn View,
-    goes_on: &mut dyn FnMut() -> bool,
-) -> StorageResult<Option<ContentAt>> {
+pub(crate) fn digest_of(view: &dyn View, goes_on: &mut dyn FnMut() -> bool) -> StorageResult<Option<ContentAt>> {
     if PartialApply::load(view)?.is_some() {
         return Ok(None);
     }
@@ -35,16 +32,10 @@ pub(crate) fn digest_of(
 }
 
 /// Like [`digest_of`], but also between two commands of one apply.
-pub(crate) fn hash(
-    view: &dyn View,
-    goes_on: &mut dyn FnMut() -> bool,
-) -> StorageResult<Option<[u8; 32]>> {
+pub(crate) fn hash(view: &dyn View, goes_on: &mut dyn FnMut() -> bool) -> StorageResult<Option<[u8; 32]>> {
     let mut hasher = blake3::Hasher::new();
     // No key of ours begins with 0xff: ids and log indexes count from zero, meta kinds are letters.
-    let everything = KeyRange {
-        start: Vec::new(),
-        end: vec![u8::MAX],
-    };
+    let everything = KeyRange { start: Vec::new(), end: vec![u8::MAX] };
     let mut unasked = 0;
     for family in Family::ALL {
         let mut cursor = view.scan(family, &everything, Direction::Forward);
@@ -112,18 +103,13 @@ mod tests {
         write(&mut draft);
         store.write(&draft.into_batch()).unwrap();
         let mut digest = None;
-        store
-            .with_view(&mut |view| digest = digest_of(view, &mut || true).unwrap())
-            .unwrap();
+        store.with_view(&mut |view| digest = digest_of(view, &mut || true).unwrap()).unwrap();
         digest.unwrap().0
     }
 
     fn with_failed_request(error: Error) -> [u8; 32] {
         let reply = command::encode_reply(&Err(error)).unwrap();
-        let request = SessionSequence {
-            session: 1,
-            sequence: 1,
-        };
+        let request = SessionSequence { session: 1, sequence: 1 };
         digest_after(|draft| session::finish(draft, "app", request, &reply).unwrap())
     }
 
@@ -133,10 +119,7 @@ mod tests {
             id: IndexId(2),
             spec: IndexSpec {
                 name: "a".into(),
-                fields: vec![IndexField {
-                    path: "a".into(),
-                    descending: false,
-                }],
+                fields: vec![IndexField { path: "a".into(), descending: false }],
                 unique: true,
             },
             state: IndexState::Failed { reason },
@@ -149,11 +132,7 @@ mod tests {
         };
         collection.push_index(index).unwrap();
         digest_after(|draft| {
-            draft.put(
-                Family::Meta,
-                keys::collection(collection.id),
-                collection.encode().unwrap(),
-            );
+            draft.put(Family::Meta, keys::collection(collection.id), collection.encode().unwrap());
         })
     }
 
@@ -161,14 +140,8 @@ mod tests {
     fn the_digest_covers_the_code_of_a_stored_error_but_not_its_text() {
         for digest in [with_failed_request, with_failed_index] {
             let first = digest(Error::new(ErrorCode::DuplicateWrite, "exists already"));
-            assert_eq!(
-                first,
-                digest(Error::new(ErrorCode::DuplicateWrite, "duplicate key"))
-            );
-            assert_ne!(
-                first,
-                digest(Error::new(ErrorCode::ExceedSize, "exists already"))
-            );
+            assert_eq!(first, digest(Error::new(ErrorCode::DuplicateWrite, "duplicate key")));
+            assert_ne!(first, digest(Error::new(ErrorCode::ExceedSize, "exists already")));
         }
     }
 }

@@ -69,16 +69,14 @@ impl<'s> Draft<'s> {
         let start = self.undo_keys.len();
         self.undo_keys.extend_from_slice(&key);
         let earlier = self.batch.changes[family as usize].insert(key, value);
-        self.undo
-            .push((family, start..self.undo_keys.len(), earlier));
+        self.undo.push((family, start..self.undo_keys.len(), earlier));
     }
 
     /// Deletes all keys in `range`. Cannot be rolled back.
     pub(crate) fn delete_range(&mut self, family: Family, range: KeyRange) {
         self.batch.changes[family as usize].retain(|key, _| !range.contains(key));
         let undo_keys = &self.undo_keys;
-        self.undo
-            .retain(|(of, key, _)| *of != family || !range.contains(&undo_keys[key.clone()]));
+        self.undo.retain(|(of, key, _)| *of != family || !range.contains(&undo_keys[key.clone()]));
         self.batch.deleted_ranges.push((family, range));
     }
 
@@ -147,9 +145,7 @@ impl<'s> Draft<'s> {
                         if key_order.is_eq() {
                             has_stored = stored.advance()?;
                         }
-                        drafted
-                            .next()
-                            .and_then(|(key, value)| Some((key.clone(), value.clone()?)))
+                        drafted.next().and_then(|(key, value)| Some((key.clone(), value.clone()?)))
                     };
                     if let Some((key, value)) = entry {
                         bytes += value.len();
@@ -176,10 +172,7 @@ impl<'s> Draft<'s> {
     }
 
     fn is_range_deleted(&self, family: Family, key: &[u8]) -> bool {
-        self.batch
-            .deleted_ranges
-            .iter()
-            .any(|(of, range)| *of == family && range.contains(key))
+        self.batch.deleted_ranges.iter().any(|(of, range)| *of == family && range.contains(key))
     }
 }
 
@@ -199,17 +192,9 @@ mod tests {
     }
 
     fn keys(draft: &Draft<'_>, from: &str, to: &str) -> Vec<String> {
-        let range = KeyRange {
-            start: from.into(),
-            end: to.into(),
-        };
-        let entries = draft
-            .first_entries(Family::Docs, &range, 100, 1000)
-            .unwrap();
-        entries
-            .into_iter()
-            .map(|(key, _)| String::from_utf8(key).unwrap())
-            .collect()
+        let range = KeyRange { start: from.into(), end: to.into() };
+        let entries = draft.first_entries(Family::Docs, &range, 100, 1000).unwrap();
+        entries.into_iter().map(|(key, _)| String::from_utf8(key).unwrap()).collect()
     }
 
     #[test]
@@ -220,18 +205,9 @@ mod tests {
         draft.put(Family::Docs, b"d".to_vec(), b"new".to_vec());
         draft.delete(Family::Docs, b"a".to_vec());
         assert_eq!(draft.get(Family::Docs, b"a").unwrap(), None);
-        assert_eq!(
-            draft.get(Family::Docs, b"d").unwrap(),
-            Some(b"new".to_vec())
-        );
+        assert_eq!(draft.get(Family::Docs, b"d").unwrap(), Some(b"new".to_vec()));
         assert_eq!(keys(&draft, "a", "z"), ["b", "bb", "c", "d"]);
-        draft.delete_range(
-            Family::Docs,
-            KeyRange {
-                start: b"b".to_vec(),
-                end: b"c".to_vec(),
-            },
-        );
+        draft.delete_range(Family::Docs, KeyRange { start: b"b".to_vec(), end: b"c".to_vec() });
         assert_eq!(keys(&draft, "a", "z"), ["c", "d"]);
         draft.put(Family::Docs, b"b".to_vec(), b"again".to_vec());
         assert_eq!(keys(&draft, "a", "z"), ["b", "c", "d"]);
@@ -250,10 +226,7 @@ mod tests {
         draft.delete(Family::Docs, b"a".to_vec());
         draft.put(Family::Docs, b"c".to_vec(), b"lost".to_vec());
         draft.rollback();
-        assert_eq!(
-            draft.get(Family::Docs, b"b").unwrap(),
-            Some(b"kept".to_vec())
-        );
+        assert_eq!(draft.get(Family::Docs, b"b").unwrap(), Some(b"kept".to_vec()));
         assert_eq!(keys(&draft, "a", "z"), ["a", "b"]);
     }
 
@@ -266,15 +239,9 @@ mod tests {
         draft.look_ahead(Family::Docs, keys.to_vec()).unwrap();
         let got = keys.map(|key| draft.get(Family::Docs, &key).unwrap());
         let expected = [Some("old"), Some("new"), Some("old"), None];
-        assert_eq!(
-            got,
-            expected.map(|value| value.map(|v| v.as_bytes().to_vec()))
-        );
+        assert_eq!(got, expected.map(|value| value.map(|v| v.as_bytes().to_vec())));
         draft.put(Family::Docs, b"d".to_vec(), b"later".to_vec());
-        assert_eq!(
-            draft.get(Family::Docs, b"d").unwrap(),
-            Some(b"later".to_vec())
-        );
+        assert_eq!(draft.get(Family::Docs, b"d").unwrap(), Some(b"later".to_vec()));
         assert_eq!(draft.get(Family::Index, b"d").unwrap(), None);
     }
 
@@ -282,30 +249,9 @@ mod tests {
     fn steps_are_bounded_by_count_and_bytes_but_always_move() {
         let store = stored(&["a", "b", "c"]);
         let draft = Draft::new(&store);
-        let range = KeyRange {
-            start: b"a".to_vec(),
-            end: b"z".to_vec(),
-        };
-        assert_eq!(
-            draft
-                .first_entries(Family::Docs, &range, 2, 1000)
-                .unwrap()
-                .len(),
-            2
-        );
-        assert_eq!(
-            draft
-                .first_entries(Family::Docs, &range, 9, 6)
-                .unwrap()
-                .len(),
-            2
-        );
-        assert_eq!(
-            draft
-                .first_entries(Family::Docs, &range, 9, 1)
-                .unwrap()
-                .len(),
-            1
-        );
+        let range = KeyRange { start: b"a".to_vec(), end: b"z".to_vec() };
+        assert_eq!(draft.first_entries(Family::Docs, &range, 2, 1000).unwrap().len(), 2);
+        assert_eq!(draft.first_entries(Family::Docs, &range, 9, 6).unwrap().len(), 2);
+        assert_eq!(draft.first_entries(Family::Docs, &range, 9, 1).unwrap().len(), 1);
     }
 }

@@ -36,10 +36,7 @@ pub(crate) fn has_patterns(target: &Target) -> bool {
 
 /// The depth is that of a document which was already checked.
 fn is_pattern_in(document: &RawDocument) -> bool {
-    document
-        .iter()
-        .flatten()
-        .any(|(name, value)| matches!(name.as_str(), "$regex" | "$expr") || is_pattern(value))
+    document.iter().flatten().any(|(name, value)| matches!(name.as_str(), "$regex" | "$expr") || is_pattern(value))
 }
 
 fn is_pattern(value: RawBsonRef<'_>) -> bool {

@@ -32,18 +32,12 @@ pub(crate) fn find(scan: &mut Scan<'_>, query: &Query) -> Result<Found> {
     // Most rows of a deep page are skipped, so their documents would only take memory.
     let keeps_documents = query.skip <= output.limit || query.needs_score;
     let rows = sorted(scan, query, keeps_documents)?;
-    for row in rows
-        .into_iter()
-        .skip(query.skip.try_into().unwrap_or(usize::MAX))
-    {
+    for row in rows.into_iter().skip(query.skip.try_into().unwrap_or(usize::MAX)) {
         let document = match keeps_documents {
             true => row.document,
             false => scan.fetch(&row.id)?,
         };
-        if !output.take(
-            &row.id,
-            RawDocument::from_bytes(&document).map_err(malformed)?,
-        )? {
+        if !output.take(&row.id, RawDocument::from_bytes(&document).map_err(malformed)?)? {
             break;
         }
     }
@@ -71,11 +65,7 @@ fn sorted(scan: &mut Scan<'_>, query: &Query, keeps_documents: bool) -> Result<V
     scan.run(query, &mut |id, document| {
         query.sort.write_key(document, &mut key)?;
         key.extend_from_slice(id);
-        let kept = if keeps_documents {
-            document.as_bytes()
-        } else {
-            &[]
-        };
+        let kept = if keeps_documents { document.as_bytes() } else { &[] };
         top.offer(&key, id, kept)?;
         Ok(true)
     })?;
@@ -129,14 +119,7 @@ impl<'a> Output<'a> {
     }
 
     fn finish(self) -> Found {
-        Found {
-            documents: self.documents,
-            next: if self.is_cut {
-                self.last_id
-            } else {
-                Vec::new()
-            },
-        }
+        Found { documents: self.documents, next: if self.is_cut { self.last_id } else { Vec::new() } }
     }
 }
 
@@ -151,11 +134,7 @@ struct Row {
 impl Row {
     /// Replaces the content, and returns its size.
     fn set(&mut self, key: &[u8], id: &[u8], document: &[u8]) -> usize {
-        for (buffer, bytes) in [
-            (&mut self.key, key),
-            (&mut self.id, id),
-            (&mut self.document, document),
-        ] {
+        for (buffer, bytes) in [(&mut self.key, key), (&mut self.id, id), (&mut self.document, document)] {
             bytes.clone_into(buffer);
             buffer.shrink_to(2 * bytes.len());
         }
@@ -177,12 +156,7 @@ struct Top<'a> {
 
 impl<'a> Top<'a> {
     fn new(count_max: u64, budget: &'a Budget<'a>) -> Self {
-        Self {
-            rows: BinaryHeap::new(),
-            count_max,
-            bytes: 0,
-            budget,
-        }
+        Self { rows: BinaryHeap::new(), count_max, bytes: 0, budget }
     }
 
     fn offer(&mut self, key: &[u8], id: &[u8], document: &[u8]) -> Result<()> {

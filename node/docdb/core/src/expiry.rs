@@ -58,8 +58,7 @@ pub(crate) fn pending(
         .all()
         .filter(|collection| !is_restore_area(&collection.env))
         .filter(|collection| {
-            collection.name.starts_with("_sys.")
-                || !is_paused(owner_of(&collection.env).unwrap_or(&collection.env))
+            collection.name.starts_with("_sys.") || !is_paused(owner_of(&collection.env).unwrap_or(&collection.env))
         })
         .flat_map(|collection| indexes(collection).map(move |index| (collection, index)))
         .collect();
@@ -67,12 +66,7 @@ pub(crate) fn pending(
     for number in 0..all.len() {
         let (collection, (at, seconds)) = &all[turn.wrapping_add(number) % all.len()];
         let index = &collection.indexes[*at];
-        let ids = candidates(
-            snapshot,
-            collection,
-            index,
-            expired_to(snapshot.now_ms, *seconds),
-        )?;
+        let ids = candidates(snapshot, collection, index, expired_to(snapshot.now_ms, *seconds))?;
         if ids.is_empty() {
             continue;
         }
@@ -80,11 +74,7 @@ pub(crate) fn pending(
             env: collection.env.to_string(),
             session: None,
             now_ms: snapshot.now_ms,
-            op: WriteOp::Expire {
-                collection: collection.id,
-                index: index.id,
-                ids,
-            },
+            op: WriteOp::Expire { collection: collection.id, index: index.id, ids },
         };
         commands.push(command.encode()?);
         if commands.len() >= steps_max {
@@ -102,20 +92,14 @@ fn candidates(
     expired_to: i64,
 ) -> Result<Vec<ByteBuf>> {
     let descending = index.spec.fields[0].descending;
-    let direction = if descending {
-        Direction::Backward
-    } else {
-        Direction::Forward
-    };
+    let direction = if descending { Direction::Backward } else { Direction::Forward };
     let range = expired_range(index, descending, expired_to)?;
     let mut ids: Vec<ByteBuf> = Vec::new();
     let mut bytes = 0;
     let mut cursor = snapshot.view.scan(Family::Index, &range, direction);
     while ids.len() < STEP_DOCUMENTS_MAX && cursor.advance()? {
         let id = index_entries::entry_id(index, cursor.key(), cursor.value())?;
-        let document = snapshot
-            .view
-            .get(Family::Docs, &keys::document(collection.id, id))?;
+        let document = snapshot.view.get(Family::Docs, &keys::document(collection.id, id))?;
         bytes += document.map_or(0, |document| document.len());
         if bytes > STEP_BYTES_MAX && !ids.is_empty() {
             break;
@@ -132,26 +116,15 @@ fn candidates(
 fn expired_range(index: &Index, descending: bool, expired_to: i64) -> Result<KeyRange> {
     let prefix = keys::index_prefix(index.id);
     let mut last = Vec::new();
-    encode_value(
-        RawBsonRef::DateTime(DateTime::from_millis(expired_to)),
-        descending,
-        &mut last,
-    )?;
+    encode_value(RawBsonRef::DateTime(DateTime::from_millis(expired_to)), descending, &mut last)?;
     let joined = |bytes: &[u8]| [prefix.as_slice(), bytes].concat();
     let behind = |bytes: Vec<u8>| {
-        prefix_successor(bytes)
-            .ok_or_else(|| Error::internal("cannot compute the upper bound of the date key range"))
+        prefix_successor(bytes).ok_or_else(|| Error::internal("cannot compute the upper bound of the date key range"))
     };
     Ok(if descending {
-        KeyRange {
-            start: joined(&last),
-            end: behind(joined(&[!rank::DATE]))?,
-        }
+        KeyRange { start: joined(&last), end: behind(joined(&[!rank::DATE]))? }
     } else {
-        KeyRange {
-            start: joined(&[rank::DATE]),
-            end: behind(joined(&last))?,
-        }
+        KeyRange { start: joined(&[rank::DATE]), end: behind(joined(&last))? }
     })
 }
 
@@ -170,9 +143,7 @@ pub(crate) fn step(
     let Some(collection) = collection_by_id(&state.catalog, collection).cloned() else {
         return nothing;
     };
-    let Some((at, seconds)) =
-        indexes(&collection).find(|(at, _)| collection.indexes[*at].id == index)
-    else {
+    let Some((at, seconds)) = indexes(&collection).find(|(at, _)| collection.indexes[*at].id == index) else {
         return nothing;
     };
     let expired_to = expired_to(place.now_ms, seconds);
@@ -197,21 +168,12 @@ pub(crate) fn step(
 }
 
 /// Whether the index has the document, with a date up to `expired_to`: of several dates the earliest counts.
-fn is_expired(
-    collection: &Collection,
-    at: usize,
-    document: &RawDocument,
-    id: &[u8],
-    expired_to: i64,
-) -> Result<bool> {
+fn is_expired(collection: &Collection, at: usize, document: &RawDocument, id: &[u8], expired_to: i64) -> Result<bool> {
     let paths: &[Path] = &collection.index_paths[at];
     let entries = index_entries::of_document(&collection.indexes[at], paths, document, id)?;
     if entries.keys.is_empty() {
         return Ok(false);
     }
     let is_past = |value: &Option<RawBsonRef<'_>>| matches!(value, Some(RawBsonRef::DateTime(date)) if date.timestamp_millis() <= expired_to);
-    Ok(index_values(document, &paths[0])?
-        .values
-        .iter()
-        .any(is_past))
+    Ok(index_values(document, &paths[0])?.values.iter().any(is_past))
 }

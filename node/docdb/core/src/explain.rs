@@ -37,9 +37,7 @@ pub(crate) fn explain(snapshot: &Snapshot<'_>, env: &str, op: &Op) -> Result<OpR
 }
 
 fn execute(snapshot: &Snapshot<'_>, env: &str, op: &Op) -> Result<Document> {
-    let name = op
-        .collection()
-        .ok_or_else(|| Error::invalid("only an operation on a collection can be explained"))?;
+    let name = op.collection().ok_or_else(|| Error::invalid("only an operation on a collection can be explained"))?;
     if let Op::Aggregate { pipeline, seed, .. } = op {
         let request = Request {
             env,
@@ -81,10 +79,7 @@ fn execute(snapshot: &Snapshot<'_>, env: &str, op: &Op) -> Result<Document> {
 pub(crate) fn plan(scan: &Scan<'_>, query: &Query) -> Document {
     let mut plan = describe(scan.collection, &scan.plan);
     plan.insert("sort", sort_text(query, &scan.plan));
-    plan.insert(
-        "covered",
-        scan.plan.covered || (scan.plan.exact && query.is_count),
-    );
+    plan.insert("covered", scan.plan.covered || (scan.plan.exact && query.is_count));
     plan.insert("keysExamined", scan.effort.keys_examined as i64);
     plan.insert("documentsExamined", scan.effort.documents_examined as i64);
     plan.insert("documentsMatched", scan.effort.documents_matched as i64);
@@ -94,9 +89,7 @@ pub(crate) fn plan(scan: &Scan<'_>, query: &Query) -> Document {
     };
     plan.insert("planning", planning);
     let others = scan.rejected.iter();
-    let others: Vec<_> = others
-        .map(|other| describe(scan.collection, other))
-        .collect();
+    let others: Vec<_> = others.map(|other| describe(scan.collection, other)).collect();
     plan.insert("otherPlans", others);
     plan
 }
@@ -125,9 +118,7 @@ fn explained_query(snapshot: &Snapshot<'_>, op: &Op) -> Result<Query> {
         Op::Remove { filter, multi, .. } => (filter, Sort::default(), multi),
         Op::Update { update, .. } => (&update.filter, Sort::parse(&update.sort)?, &update.multi),
         _ => {
-            return Err(Error::invalid(
-                "only find, count, update, remove and aggregate can be explained",
-            ));
+            return Err(Error::invalid("only find, count, update, remove and aggregate can be explained"));
         }
     };
     let mut query = Query::by_filter(parse_filter(filter, snapshot.now_ms)?)?;
@@ -166,9 +157,7 @@ pub(crate) fn describe_access(collection: &Collection, access: &Access) -> Docum
     match access {
         Access::Union(branches) => {
             let shown = branches.iter().take(RANGES_SHOWN_MAX);
-            let shown: Vec<_> = shown
-                .map(|branch| describe_access(collection, branch))
-                .collect();
+            let shown: Vec<_> = shown.map(|branch| describe_access(collection, branch)).collect();
             doc! { "stage": "index union", "branches": shown }
         }
         Access::Near { at, .. } => {
@@ -180,9 +169,7 @@ pub(crate) fn describe_access(collection: &Collection, access: &Access) -> Docum
         Access::Nothing => doc! { "stage": "nothing" },
         Access::Ids(ids) => {
             let shown = ids.iter().take(RANGES_SHOWN_MAX);
-            let shown: Vec<_> = shown
-                .map(|id| decode_value(id, false).map_or(Bson::Null, |(id, _)| id))
-                .collect();
+            let shown: Vec<_> = shown.map(|id| decode_value(id, false).map_or(Bson::Null, |(id, _)| id)).collect();
             doc! { "stage": "id lookup", "count": ids.len() as i64, "ids": shown }
         }
         Access::Collection { ranges } if *ranges == [keys::documents(collection.id)] => {
@@ -191,9 +178,7 @@ pub(crate) fn describe_access(collection: &Collection, access: &Access) -> Docum
         Access::Collection { ranges } => {
             doc! { "stage": "id range scan", "ranges": ranges.len() as i64 }
         }
-        Access::Index { at, ranges }
-        | Access::Merge { at, ranges, .. }
-        | Access::Distinct { at, ranges, .. } => {
+        Access::Index { at, ranges } | Access::Merge { at, ranges, .. } | Access::Distinct { at, ranges, .. } => {
             let index = &collection.indexes[*at];
             let stage = match access {
                 Access::Merge { .. } => "index merge",
@@ -201,11 +186,7 @@ pub(crate) fn describe_access(collection: &Collection, access: &Access) -> Docum
                 _ if index.is_text() => "text search",
                 _ => "index scan",
             };
-            let bounds: Vec<_> = ranges
-                .iter()
-                .take(RANGES_SHOWN_MAX)
-                .map(|range| range_text(index, range))
-                .collect();
+            let bounds: Vec<_> = ranges.iter().take(RANGES_SHOWN_MAX).map(|range| range_text(index, range)).collect();
             let mut scan = doc! {
                 "stage": stage,
                 "index": &index.spec.name,
@@ -230,11 +211,7 @@ fn range_text(index: &Index, range: &KeyRange) -> String {
         _ => {}
     }
     if after_prefix(&range.start) == range.end {
-        return if start.is_empty() {
-            "all".into()
-        } else {
-            bound(index, start).0
-        };
+        return if start.is_empty() { "all".into() } else { bound(index, start).0 };
     }
     let (from, is_behind) = bound(index, start);
     let open = if is_behind { '(' } else { '[' };

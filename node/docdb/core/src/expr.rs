@@ -129,21 +129,14 @@ enum Variable {
 impl Expression {
     /// Parses an expression of a request made at `now_ms`.
     pub fn parse(value: RawBsonRef<'_>, now_ms: i64) -> Result<Self> {
-        let bindings = Bindings {
-            now_ms,
-            ..Bindings::default()
-        };
+        let bindings = Bindings { now_ms, ..Bindings::default() };
         Self::parse_with(value, &bindings)
     }
 
     /// Parses an expression in which some variables have known values.
     pub fn parse_with(value: RawBsonRef<'_>, bindings: &Bindings<'_>) -> Result<Self> {
         crate::value::check_value(value)?;
-        Ok(Self {
-            root: parse::Parser::new(bindings).node(value)?,
-            now_ms: bindings.now_ms,
-            ordinal: 0,
-        })
+        Ok(Self { root: parse::Parser::new(bindings).node(value)?, now_ms: bindings.now_ms, ordinal: 0 })
     }
 
     /// Numbers the expression within its request, so that its `$rand` values are independent of the other expressions'.
@@ -218,12 +211,7 @@ impl Node {
             Self::Random(_) => false,
             Self::SortArray(input, _) => input.collect_paths(paths),
             Self::Convert(convert) => {
-                let optional = [
-                    &convert.format,
-                    &convert.byte_order,
-                    &convert.on_error,
-                    &convert.on_null,
-                ];
+                let optional = [&convert.format, &convert.byte_order, &convert.on_error, &convert.on_null];
                 [&convert.input, &convert.to]
                     .into_iter()
                     .chain(optional.into_iter().flatten())
@@ -235,20 +223,14 @@ impl Node {
             }
             Self::Variable(variable, _) => !matches!(variable, Variable::Root | Variable::Current),
             Self::Object(fields) => fields.iter().all(|(_, node)| node.collect_paths(paths)),
-            Self::Array(nodes)
-            | Self::Call(_, nodes)
-            | Self::Junction(_, nodes)
-            | Self::IfNull(nodes) => nodes.iter().all(|node| node.collect_paths(paths)),
+            Self::Array(nodes) | Self::Call(_, nodes) | Self::Junction(_, nodes) | Self::IfNull(nodes) => {
+                nodes.iter().all(|node| node.collect_paths(paths))
+            }
             Self::Switch(cases, default) => {
-                cases.iter().all(|(condition, then)| {
-                    condition.collect_paths(paths) && then.collect_paths(paths)
-                }) && default
-                    .as_ref()
-                    .is_none_or(|node| node.collect_paths(paths))
+                cases.iter().all(|(condition, then)| condition.collect_paths(paths) && then.collect_paths(paths))
+                    && default.as_ref().is_none_or(|node| node.collect_paths(paths))
             }
-            Self::Let(values, body) => {
-                values.iter().all(|node| node.collect_paths(paths)) && body.collect_paths(paths)
-            }
+            Self::Let(values, body) => values.iter().all(|node| node.collect_paths(paths)) && body.collect_paths(paths),
             Self::Map(input, body) => input.collect_paths(paths) && body.collect_paths(paths),
             Self::Filter(input, condition, limit) => {
                 input.collect_paths(paths)
@@ -256,9 +238,7 @@ impl Node {
                     && limit.as_ref().is_none_or(|node| node.collect_paths(paths))
             }
             Self::Reduce(input, initial, body) => {
-                input.collect_paths(paths)
-                    && initial.collect_paths(paths)
-                    && body.collect_paths(paths)
+                input.collect_paths(paths) && initial.collect_paths(paths) && body.collect_paths(paths)
             }
         }
     }
@@ -269,8 +249,7 @@ impl Node {
                 nodes.iter().for_each(|node| node.collect_equalities(found));
             }
             Self::Call(function, operands) if function.name == "$eq" => match operands.as_slice() {
-                [Self::Field(path), Self::Constant(Some(value))]
-                | [Self::Constant(Some(value)), Self::Field(path)] => {
+                [Self::Field(path), Self::Constant(Some(value))] | [Self::Constant(Some(value)), Self::Field(path)] => {
                     found.push((path.join("."), value.as_raw_bson_ref()));
                 }
                 _ => {}
@@ -284,13 +263,9 @@ impl Node {
 fn is_true(value: &Computed) -> bool {
     match value {
         None
-        | Some(
-            RawBson::Null
-            | RawBson::Undefined
-            | RawBson::Boolean(false)
-            | RawBson::Int32(0)
-            | RawBson::Int64(0),
-        ) => false,
+        | Some(RawBson::Null | RawBson::Undefined | RawBson::Boolean(false) | RawBson::Int32(0) | RawBson::Int64(0)) => {
+            false
+        }
         Some(RawBson::Double(v)) => *v != 0.0,
         Some(_) => true,
     }
@@ -315,9 +290,7 @@ fn legacy_null(operands: &[Computed]) -> bool {
 
 /// The value of an optional named operand, which is undefined if it was written and is missing.
 fn written_value(operand: &Computed) -> Computed {
-    operand
-        .clone()
-        .filter(|value| !matches!(value, RawBson::Undefined))
+    operand.clone().filter(|value| !matches!(value, RawBson::Undefined))
 }
 
 /// What one evaluation may still use.
@@ -329,10 +302,7 @@ struct Budget {
 
 impl Budget {
     fn new() -> Self {
-        Self {
-            steps: EXPRESSION_STEPS_MAX,
-            bytes: EXPRESSION_BYTES_MAX,
-        }
+        Self { steps: EXPRESSION_STEPS_MAX, bytes: EXPRESSION_BYTES_MAX }
     }
 
     /// Fails if a value under construction has outgrown the bytes that are left. It is charged when it is complete.
@@ -374,9 +344,7 @@ fn wrong_type(operator: &str, expected: &str, found: &Computed) -> Error {
         None | Some(RawBson::Undefined) => "missing",
         Some(value) => crate::value::type_name(value.as_raw_bson_ref()),
     };
-    refused(format!(
-        "expression operator '{operator}' takes {expected}, not {found}"
-    ))
+    refused(format!("expression operator '{operator}' takes {expected}, not {found}"))
 }
 
 fn refused(message: String) -> Error {

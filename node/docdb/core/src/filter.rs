@@ -95,19 +95,14 @@ pub(crate) enum Node {
 impl Filter {
     /// Parses a filter as clients send it; refuses what is malformed, unknown or beyond limits.
     pub fn parse(filter: &RawDocument, context: &FilterContext) -> Result<Self> {
-        let bindings = Bindings {
-            now_ms: context.now_ms,
-            ..Bindings::default()
-        };
+        let bindings = Bindings { now_ms: context.now_ms, ..Bindings::default() };
         Self::parse_with(filter, &bindings)
     }
 
     /// Parses a filter in whose expressions some variables have known values.
     pub(crate) fn parse_with(filter: &RawDocument, bindings: &Bindings<'_>) -> Result<Self> {
         crate::value::check_document(filter)?;
-        let filter = Self {
-            root: Parser::with(*bindings).document(filter)?,
-        };
+        let filter = Self { root: Parser::with(*bindings).document(filter)? };
         filter.check_near()?;
         filter.check_collation()?;
         Ok(filter)
@@ -115,9 +110,7 @@ impl Filter {
 
     /// A filter that every document satisfies.
     pub(crate) fn everything() -> Self {
-        Self {
-            root: Node::All(Vec::new()),
-        }
+        Self { root: Node::All(Vec::new()) }
     }
 
     /// The filter that holds when both do.
@@ -125,18 +118,15 @@ impl Filter {
         if self.is_empty() {
             return other;
         }
-        Self {
-            root: Node::All(vec![self.root, other.root]),
-        }
+        Self { root: Node::All(vec![self.root, other.root]) }
     }
 
     /// The filters that must all hold for this one to hold.
     pub(crate) fn into_conditions(self) -> Vec<Self> {
         match self.root {
-            Node::All(nodes) if !nodes.is_empty() => nodes
-                .into_iter()
-                .flat_map(|root| Self { root }.into_conditions())
-                .collect(),
+            Node::All(nodes) if !nodes.is_empty() => {
+                nodes.into_iter().flat_map(|root| Self { root }.into_conditions()).collect()
+            }
             root => vec![Self { root }],
         }
     }
@@ -187,9 +177,7 @@ impl Node {
 
     fn has_expression(&self) -> bool {
         match self {
-            Self::All(nodes) | Self::Any(nodes) | Self::Nor(nodes) => {
-                nodes.iter().any(Self::has_expression)
-            }
+            Self::All(nodes) | Self::Any(nodes) | Self::Nor(nodes) => nodes.iter().any(Self::has_expression),
             Self::Field { .. } | Self::Schema(_) | Self::Text(_) | Self::Modifier(_) => false,
             Self::Expression(_) => true,
         }

@@ -24,21 +24,14 @@ pub(crate) fn raw(document: &Document) -> RawDocumentBuf {
 }
 
 pub(crate) fn find(filter: &Document, sort: &Document, skip: u64, limit: Option<u64>) -> FindOp {
-    FindOp {
-        filter: raw(filter),
-        sort: raw(sort),
-        skip,
-        limit,
-        ..FindOp::default()
-    }
+    FindOp { filter: raw(filter), sort: raw(sort), skip, limit, ..FindOp::default() }
 }
 
 /// `keys` maps paths to 1 or -1.
 pub(crate) fn fields(keys: &Document) -> Vec<IndexField> {
-    let fields = keys.iter().map(|(path, direction)| IndexField {
-        path: path.clone(),
-        descending: direction.as_i32() == Some(-1),
-    });
+    let fields = keys
+        .iter()
+        .map(|(path, direction)| IndexField { path: path.clone(), descending: direction.as_i32() == Some(-1) });
     fields.collect()
 }
 
@@ -53,11 +46,7 @@ pub(crate) fn count_op(filter: &Document) -> Op {
 }
 
 pub(crate) fn aggregate_op(pipeline: &[Document]) -> Op {
-    Op::Aggregate {
-        collection: COLLECTION.into(),
-        pipeline: pipeline.iter().map(raw).collect(),
-        seed: 7,
-    }
+    Op::Aggregate { collection: COLLECTION.into(), pipeline: pipeline.iter().map(raw).collect(), seed: 7 }
 }
 
 impl Fixture {
@@ -67,9 +56,7 @@ impl Fixture {
 
     pub(crate) fn with_options(options: Options) -> Self {
         Self {
-            database: Database::open(Box::new(MemoryStore::new()), options)
-                .unwrap()
-                .into(),
+            database: Database::open(Box::new(MemoryStore::new()), options).unwrap().into(),
             log_index: Cell::new(0),
         }
     }
@@ -93,11 +80,7 @@ impl Fixture {
     pub(crate) fn apply(&self, payload: &[u8]) -> Vec<u8> {
         let log_index = self.log_index.get() + 1;
         self.log_index.set(log_index);
-        let entry = Entry {
-            log_index,
-            position: 0,
-            payload,
-        };
+        let entry = Entry { log_index, position: 0, payload };
         let replies = self.database.apply(&[entry], &log_index.to_le_bytes());
         replies.unwrap().remove(0)
     }
@@ -106,11 +89,7 @@ impl Fixture {
         self.write_once(op, None)
     }
 
-    pub(crate) fn write_once(
-        &self,
-        op: Op,
-        name: Option<crate::SessionSequence>,
-    ) -> Result<OpReply> {
+    pub(crate) fn write_once(&self, op: Op, name: Option<crate::SessionSequence>) -> Result<OpReply> {
         let mut plan = WritePlan::new(ENV, op, name)?.with_documents_examined_max(u64::MAX);
         loop {
             match plan.next(&self.database, 0, &|| false)? {
@@ -128,33 +107,15 @@ impl Fixture {
     pub(crate) fn insert(&self, documents: &[Document]) {
         for documents in documents.chunks(500) {
             let (collection, documents) = (COLLECTION.into(), documents.iter().map(raw).collect());
-            self.write(Op::Insert {
-                collection,
-                documents,
-            })
-            .unwrap();
+            self.write(Op::Insert { collection, documents }).unwrap();
         }
     }
 
     /// Creates and builds an index.
-    pub(crate) fn index(
-        &self,
-        name: &str,
-        keys: &Document,
-        unique: bool,
-        options: IndexOptions,
-    ) -> Result<()> {
-        let index = IndexSpec {
-            name: name.into(),
-            fields: fields(keys),
-            unique,
-        };
+    pub(crate) fn index(&self, name: &str, keys: &Document, unique: bool, options: IndexOptions) -> Result<()> {
+        let index = IndexSpec { name: name.into(), fields: fields(keys), unique };
         let collection = COLLECTION.into();
-        self.write(Op::CreateIndexWith {
-            collection,
-            index,
-            options,
-        })?;
+        self.write(Op::CreateIndexWith { collection, index, options })?;
         self.finish_builds();
         Ok(())
     }
@@ -162,11 +123,7 @@ impl Fixture {
     /// Asks for an automatic index, without building it.
     pub(crate) fn request_index(&self, fields: Vec<IndexField>, requester: Option<u64>) {
         let cause = "find".to_owned();
-        let step = crate::automatic::Step::Create {
-            fields,
-            cause,
-            requester,
-        };
+        let step = crate::automatic::Step::Create { fields, cause, requester };
         self.write(step.into_op(COLLECTION).unwrap()).unwrap();
     }
 
@@ -184,15 +141,10 @@ impl Fixture {
 
     /// The documents of a find, an aggregation or a description.
     pub(crate) fn documents(&self, op: &Op) -> Result<Vec<Document>> {
-        let (OpReply::Found { documents, .. } | OpReply::Described { documents }) =
-            self.read(op)?
-        else {
+        let (OpReply::Found { documents, .. } | OpReply::Described { documents }) = self.read(op)? else {
             panic!("{op:?} returns no documents");
         };
-        Ok(documents
-            .iter()
-            .map(|raw| raw.as_ref().try_into().unwrap())
-            .collect())
+        Ok(documents.iter().map(|raw| raw.as_ref().try_into().unwrap()).collect())
     }
 
     pub(crate) fn explain(&self, op: Op) -> Document {

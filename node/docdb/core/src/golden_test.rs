@@ -15,18 +15,13 @@ use crate::codec::{self, DecodeError, Magic};
 use crate::command::{Change, StepCounts, Target, WriteOne, WriteOp, WriteStep};
 use crate::guard::{Guard, Joined};
 use crate::keys::{CollectionId, IndexId, Position};
-use crate::op::{
-    FindOp, IndexField, IndexOptions, IndexSpec, Op, OpReply, UpdateOp, ValidationLevel,
-};
+use crate::op::{FindOp, IndexField, IndexOptions, IndexSpec, Op, OpReply, UpdateOp, ValidationLevel};
 use crate::transaction::{
-    AccessVersion, CheckedTransaction, ReadDocument, ReadQuery, RequiredDocument, Transaction,
-    WrittenDocument, fingerprint,
+    AccessVersion, CheckedTransaction, ReadDocument, ReadQuery, RequiredDocument, Transaction, WrittenDocument,
+    fingerprint,
 };
 
-const POSITION: Position = Position {
-    log_index: 7,
-    op: 8,
-};
+const POSITION: Position = Position { log_index: 7, op: 8 };
 
 fn check<T>(variants: &[T], golden: &str)
 where
@@ -35,22 +30,13 @@ where
     let mut lines = String::new();
     for variant in variants {
         let bytes = codec::encode(Magic::Command, variant).unwrap();
-        assert_eq!(
-            &codec::decode::<T>(Magic::Command, &bytes).unwrap(),
-            variant
-        );
+        assert_eq!(&codec::decode::<T>(Magic::Command, &bytes).unwrap(), variant);
         let debug = format!("{variant:?}");
         let name = debug.split([' ', '(']).next().unwrap();
-        let hex: String = bytes[2..]
-            .iter()
-            .map(|byte| format!("{byte:02x}"))
-            .collect();
+        let hex: String = bytes[2..].iter().map(|byte| format!("{byte:02x}")).collect();
         lines.push_str(&format!("{name} {hex}\n"));
     }
-    assert!(
-        lines == golden,
-        "the encoding has changed; it is now:\n{lines}"
-    );
+    assert!(lines == golden, "the encoding has changed; it is now:\n{lines}");
 
     let next = codec::encode(Magic::Command, &(variants.len() as u32)).unwrap();
     let is_complete = matches!(codec::decode::<T>(Magic::Command, &next), Err(DecodeError::Body(why)) if why.contains("variant index"));
@@ -71,23 +57,11 @@ fn id() -> ByteBuf {
 }
 
 fn index() -> IndexSpec {
-    IndexSpec {
-        name: "i".into(),
-        fields: vec![IndexField {
-            path: "p".into(),
-            descending: true,
-        }],
-        unique: false,
-    }
+    IndexSpec { name: "i".into(), fields: vec![IndexField { path: "p".into(), descending: true }], unique: false }
 }
 
 fn options() -> IndexOptions {
-    IndexOptions {
-        sparse: true,
-        partial: doc(1),
-        expire_after_seconds: Some(2),
-        geo: Some(3),
-    }
+    IndexOptions { sparse: true, partial: doc(1), expire_after_seconds: Some(2), geo: Some(3) }
 }
 
 fn guard() -> Box<Guard> {
@@ -104,49 +78,22 @@ fn guard() -> Box<Guard> {
 
 fn transaction() -> Transaction {
     Transaction {
-        reads: vec![ReadDocument {
-            collection: name(),
-            id: doc(1),
-            fingerprint: Some(fingerprint(&doc(2))),
-        }],
-        writes: vec![WrittenDocument {
-            collection: name(),
-            id: doc(3),
-            document: Some(doc(4)),
-            is_replacement: true,
-        }],
+        reads: vec![ReadDocument { collection: name(), id: doc(1), fingerprint: Some(fingerprint(&doc(2))) }],
+        writes: vec![WrittenDocument { collection: name(), id: doc(3), document: Some(doc(4)), is_replacement: true }],
     }
 }
 
 fn checked() -> Box<CheckedTransaction> {
     Box::new(CheckedTransaction {
         transaction: transaction(),
-        queries: vec![ReadQuery {
-            collection: name(),
-            filter: doc(5),
-            now_ms: 6,
-            as_of: POSITION,
-        }],
-        access: vec![AccessVersion {
-            collection: name(),
-            version: 9,
-        }],
-        required: vec![RequiredDocument {
-            collection: name(),
-            id: doc(10),
-            filter: doc(11),
-        }],
+        queries: vec![ReadQuery { collection: name(), filter: doc(5), now_ms: 6, as_of: POSITION }],
+        access: vec![AccessVersion { collection: name(), version: 9 }],
+        required: vec![RequiredDocument { collection: name(), id: doc(10), filter: doc(11) }],
     })
 }
 
 fn target(change: Change) -> Target {
-    Target {
-        collection: name(),
-        filter: doc(1),
-        change,
-        upsert: true,
-        upsert_id: "u".into(),
-    }
+    Target { collection: name(), filter: doc(1), change, upsert: true, upsert_id: "u".into() }
 }
 
 fn write_one(change: Change) -> WriteOp {
@@ -164,101 +111,38 @@ fn write_operations() {
         WriteOp::OpenSession,
         WriteOp::CreateCollection { collection: name() },
         WriteOp::DropCollection { collection: name() },
-        WriteOp::Insert {
-            collection: name(),
-            documents: vec![doc(1)],
-        },
+        WriteOp::Insert { collection: name(), documents: vec![doc(1)] },
         write_one(Change::Update(doc(2))),
         WriteOp::WriteStep(WriteStep {
             target: target(Change::Remove),
             ids: vec![id()],
             last: true,
-            earlier: StepCounts {
-                matched: 2,
-                modified: 3,
-            },
+            earlier: StepCounts { matched: 2, modified: 3 },
         }),
-        WriteOp::CreateIndex {
-            collection: name(),
-            index: index(),
-        },
-        WriteOp::DropIndex {
-            collection: name(),
-            name: "i".into(),
-        },
-        WriteOp::BuildIndex {
-            collection: CollectionId(1),
-            index: IndexId(2),
-            cursor: id(),
-        },
-        WriteOp::SetAccess {
-            collection: name(),
-            access: doc(1),
-        },
-        WriteOp::Guarded {
-            guard: guard(),
-            op: Box::new(write_one(Change::Replace(doc(2)))),
-        },
+        WriteOp::CreateIndex { collection: name(), index: index() },
+        WriteOp::DropIndex { collection: name(), name: "i".into() },
+        WriteOp::BuildIndex { collection: CollectionId(1), index: IndexId(2), cursor: id() },
+        WriteOp::SetAccess { collection: name(), access: doc(1) },
+        WriteOp::Guarded { guard: guard(), op: Box::new(write_one(Change::Replace(doc(2)))) },
         WriteOp::Commit(Box::new(transaction())),
         WriteOp::CommitChecked(checked()),
-        WriteOp::CreateIndexWith {
-            collection: name(),
-            index: index(),
-            options: options(),
-        },
-        WriteOp::Expire {
-            collection: CollectionId(1),
-            index: IndexId(2),
-            ids: vec![id()],
-        },
-        WriteOp::SetValidator {
-            collection: name(),
-            schema: doc(1),
-            level: ValidationLevel::Strict,
-        },
-        WriteOp::RenameCollection {
-            collection: name(),
-            to: "t".into(),
-        },
-        WriteOp::ContinueBuild {
-            collection: CollectionId(1),
-            index: IndexId(2),
-            documents_max: 3,
-        },
-        WriteOp::KeepTotal {
-            collection: name(),
-            path: "p".into(),
-        },
-        WriteOp::ContinueTotal {
-            collection: CollectionId(1),
-            documents_max: 2,
-        },
+        WriteOp::CreateIndexWith { collection: name(), index: index(), options: options() },
+        WriteOp::Expire { collection: CollectionId(1), index: IndexId(2), ids: vec![id()] },
+        WriteOp::SetValidator { collection: name(), schema: doc(1), level: ValidationLevel::Strict },
+        WriteOp::RenameCollection { collection: name(), to: "t".into() },
+        WriteOp::ContinueBuild { collection: CollectionId(1), index: IndexId(2), documents_max: 3 },
+        WriteOp::KeepTotal { collection: name(), path: "p".into() },
+        WriteOp::ContinueTotal { collection: CollectionId(1), documents_max: 2 },
         WriteOp::Manage(Management::RaiseLevel(1)),
         WriteOp::OpenPortableSession(1),
         WriteOp::TrimChanges(POSITION),
-        WriteOp::FailBuild {
-            collection: CollectionId(1),
-            index: IndexId(2),
-            reason: "r".into(),
-        },
-        WriteOp::Automatic {
-            collection: name(),
-            step: crate::automatic::Step::Used {
-                names: vec![name()],
-            },
-        },
+        WriteOp::FailBuild { collection: CollectionId(1), index: IndexId(2), reason: "r".into() },
+        WriteOp::Automatic { collection: name(), step: crate::automatic::Step::Used { names: vec![name()] } },
         WriteOp::Authored {
-            author: crate::history::Author {
-                operation: 1,
-                origin: "o".into(),
-                on_behalf: "u".into(),
-            },
+            author: crate::history::Author { operation: 1, origin: "o".into(), on_behalf: "u".into() },
             op: Box::new(WriteOp::OpenSession),
         },
-        WriteOp::History {
-            collection: name(),
-            step: crate::history::Step::Trim { before_ms: 2 },
-        },
+        WriteOp::History { collection: name(), step: crate::history::Step::Trim { before_ms: 2 } },
     ];
     check(&variants, include_str!("golden/write_op.txt"));
 }
@@ -267,29 +151,14 @@ fn write_operations() {
 fn management_commands() {
     let variants = [
         Management::RaiseLevel(1),
-        Management::Undrop {
-            stored: name(),
-            to: name(),
-        },
-        Management::Adopt {
-            marker: name(),
-            is_whole: true,
-            keep: vec![name()],
-        },
-        Management::Erase {
-            created_until_ms: 2,
-        },
+        Management::Undrop { stored: name(), to: name() },
+        Management::Adopt { marker: name(), is_whole: true, keep: vec![name()] },
+        Management::Erase { created_until_ms: 2 },
         Management::Check,
         Management::IndexOwners(name()),
-        Management::Replace {
-            from: name(),
-            to: "d".into(),
-        },
+        Management::Replace { from: name(), to: "d".into() },
         Management::Discard(name()),
-        Management::Move {
-            epoch: 1,
-            step: crate::moving::MoveStep::Resume,
-        },
+        Management::Move { epoch: 1, step: crate::moving::MoveStep::Resume },
     ];
     check(&variants, include_str!("golden/management.txt"));
 }
@@ -297,14 +166,7 @@ fn management_commands() {
 #[test]
 fn operations() {
     let inner = || Box::new(Op::ListCollections);
-    let find = FindOp {
-        filter: doc(1),
-        projection: doc(2),
-        sort: doc(3),
-        skip: 4,
-        limit: Some(5),
-        after: vec![6],
-    };
+    let find = FindOp { filter: doc(1), projection: doc(2), sort: doc(3), skip: 4, limit: Some(5), after: vec![6] };
     let update = UpdateOp {
         filter: doc(1),
         update: doc(2),
@@ -315,89 +177,33 @@ fn operations() {
         sort: doc(3),
         upsert_id: "u".into(),
     };
-    let joined = vec![Joined {
-        collection: name(),
-        access_version: 7,
-        visible: doc(8),
-    }];
+    let joined = vec![Joined { collection: name(), access_version: 7, visible: doc(8) }];
     let variants = [
         Op::CreateCollection { collection: name() },
         Op::DropCollection { collection: name() },
         Op::ListCollections,
-        Op::Insert {
-            collection: name(),
-            documents: vec![doc(1)],
-        },
-        Op::Find {
-            collection: name(),
-            find,
-        },
-        Op::Count {
-            collection: name(),
-            filter: doc(1),
-        },
-        Op::Update {
-            collection: name(),
-            update,
-        },
-        Op::Remove {
-            collection: name(),
-            filter: doc(1),
-            multi: true,
-        },
-        Op::CreateIndex {
-            collection: name(),
-            index: index(),
-        },
-        Op::DropIndex {
-            collection: name(),
-            name: "i".into(),
-        },
+        Op::Insert { collection: name(), documents: vec![doc(1)] },
+        Op::Find { collection: name(), find },
+        Op::Count { collection: name(), filter: doc(1) },
+        Op::Update { collection: name(), update },
+        Op::Remove { collection: name(), filter: doc(1), multi: true },
+        Op::CreateIndex { collection: name(), index: index() },
+        Op::DropIndex { collection: name(), name: "i".into() },
         Op::ListIndexes { collection: name() },
         Op::Explain(inner()),
-        Op::Aggregate {
-            collection: name(),
-            pipeline: vec![doc(1)],
-            seed: 2,
-        },
-        Op::SetAccess {
-            collection: name(),
-            access: doc(1),
-        },
+        Op::Aggregate { collection: name(), pipeline: vec![doc(1)], seed: 2 },
+        Op::SetAccess { collection: name(), access: doc(1) },
         Op::GetAccess { collection: name() },
-        Op::Guarded {
-            op: inner(),
-            guard: guard(),
-        },
+        Op::Guarded { op: inner(), guard: guard() },
         Op::Commit(Box::new(transaction())),
         Op::Positioned(inner()),
         Op::CommitChecked(checked()),
-        Op::GuardedJoin {
-            op: inner(),
-            guard: guard(),
-            joined,
-        },
-        Op::CreateIndexWith {
-            collection: name(),
-            index: index(),
-            options: options(),
-        },
-        Op::SetValidator {
-            collection: name(),
-            schema: doc(1),
-            level: ValidationLevel::Warn,
-        },
-        Op::RenameCollection {
-            collection: name(),
-            to: "t".into(),
-        },
-        Op::KeepTotal {
-            collection: name(),
-            path: "p".into(),
-        },
-        Op::DescribeCollections {
-            collections: vec![name()],
-        },
+        Op::GuardedJoin { op: inner(), guard: guard(), joined },
+        Op::CreateIndexWith { collection: name(), index: index(), options: options() },
+        Op::SetValidator { collection: name(), schema: doc(1), level: ValidationLevel::Warn },
+        Op::RenameCollection { collection: name(), to: "t".into() },
+        Op::KeepTotal { collection: name(), path: "p".into() },
+        Op::DescribeCollections { collections: vec![name()] },
     ];
     check(&variants, include_str!("golden/op.txt"));
 }
@@ -407,26 +213,12 @@ fn replies() {
     let variants = [
         OpReply::Done,
         OpReply::Inserted { ids: vec![doc(1)] },
-        OpReply::Found {
-            documents: vec![doc(1)],
-            next: vec![2],
-        },
+        OpReply::Found { documents: vec![doc(1)], next: vec![2] },
         OpReply::Counted { count: 1 },
-        OpReply::Updated {
-            matched: 1,
-            modified: 2,
-            upserted_id: Some(doc(3)),
-            document: Some(doc(4)),
-        },
+        OpReply::Updated { matched: 1, modified: 2, upserted_id: Some(doc(3)), document: Some(doc(4)) },
         OpReply::Removed { removed: 1 },
-        OpReply::Described {
-            documents: vec![doc(1)],
-        },
-        OpReply::Positioned {
-            reply: Box::new(OpReply::Done),
-            as_of: POSITION,
-            now_ms: 9,
-        },
+        OpReply::Described { documents: vec![doc(1)] },
+        OpReply::Positioned { reply: Box::new(OpReply::Done), as_of: POSITION, now_ms: 9 },
     ];
     check(&variants, include_str!("golden/op_reply.txt"));
 }

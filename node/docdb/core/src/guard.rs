@@ -55,9 +55,7 @@ pub struct Joined {
 impl Guard {
     /// Refuses what no guard may be, whatever the database holds.
     pub(crate) fn check(&self) -> Result<()> {
-        if self.keep.len() > GUARD_FIELDS_MAX
-            || self.stamp.iter_elements().count() > GUARD_FIELDS_MAX
-        {
+        if self.keep.len() > GUARD_FIELDS_MAX || self.stamp.iter_elements().count() > GUARD_FIELDS_MAX {
             return Err(Error::invalid(format!(
                 "an access guard protects or sets more than {GUARD_FIELDS_MAX} fields"
             )));
@@ -95,12 +93,7 @@ impl Guard {
     }
 
     /// A replacement of `before` with the fields that it has to keep.
-    pub fn kept(
-        &self,
-        before: &RawDocument,
-        after: RawDocumentBuf,
-        collection: &str,
-    ) -> Result<RawDocumentBuf> {
+    pub fn kept(&self, before: &RawDocument, after: RawDocumentBuf, collection: &str) -> Result<RawDocumentBuf> {
         let mut after = after;
         for name in &self.keep {
             let old = before.get(name).map_err(malformed)?;
@@ -133,20 +126,12 @@ pub(crate) fn check_version(collection: &Collection, version: u64) -> Result<()>
     }
     Err(Error::new(
         ErrorCode::AccessChanged,
-        format!(
-            "the access rules of collection '{}' changed during the request; try again",
-            collection.name
-        ),
+        format!("the access rules of collection '{}' changed during the request; try again", collection.name),
     ))
 }
 
 /// Whether a document has a field that may only have one value; refuses any other value, and the field twice.
-fn check_given(
-    document: &RawDocument,
-    field: &str,
-    only: Option<RawBsonRef<'_>>,
-    collection: &str,
-) -> Result<bool> {
+fn check_given(document: &RawDocument, field: &str, only: Option<RawBsonRef<'_>>, collection: &str) -> Result<bool> {
     let mut is_given = false;
     for element in document.iter() {
         let (name, value) = element.map_err(malformed)?;
@@ -172,9 +157,7 @@ impl Checks {
     /// Parses them. `now_ms` is the time that they see.
     pub fn parse(guard: &Guard, now_ms: i64) -> Result<Self> {
         let parse = |filter: &RawDocument| {
-            (!filter.is_empty())
-                .then(|| Filter::parse(filter, &FilterContext { now_ms }))
-                .transpose()
+            (!filter.is_empty()).then(|| Filter::parse(filter, &FilterContext { now_ms })).transpose()
         };
         Ok(Self {
             visible: parse(&guard.visible)?,
@@ -194,42 +177,22 @@ impl Checks {
 
     /// Refuses a document that the request must not touch.
     pub fn before(&self, document: &RawDocument, collection: &str) -> Result<()> {
-        hold(
-            self.before.as_ref(),
-            document,
-            "this request on a document that it matches",
-            collection,
-        )
+        hold(self.before.as_ref(), document, "this request on a document that it matches", collection)
     }
 
     /// Refuses what a document must not become.
     pub fn after(&self, document: &RawDocument, collection: &str) -> Result<()> {
-        hold(
-            self.after.as_ref(),
-            document,
-            "the document that would result from this update",
-            collection,
-        )
+        hold(self.after.as_ref(), document, "the document that would result from this update", collection)
     }
 
     /// Refuses what must not be created.
     pub fn inserted(&self, document: &RawDocument, collection: &str) -> Result<()> {
-        hold(
-            self.inserted.as_ref(),
-            document,
-            "the document that this request creates",
-            collection,
-        )
+        hold(self.inserted.as_ref(), document, "the document that this request creates", collection)
     }
 }
 
 /// Refuses a document that is not what the condition demands. The message holds nothing of the document.
-fn hold(
-    condition: Option<&Filter>,
-    document: &RawDocument,
-    what: &str,
-    collection: &str,
-) -> Result<()> {
+fn hold(condition: Option<&Filter>, document: &RawDocument, what: &str, collection: &str) -> Result<()> {
     match condition {
         Some(condition) if !condition.matches(document)? => Err(denied(what, collection)),
         _ => Ok(()),
@@ -247,9 +210,7 @@ pub(crate) fn denied(what: &str, collection: &str) -> Error {
 fn fixed(field: &str, collection: &str) -> Error {
     Error::new(
         ErrorCode::PermissionDenied,
-        format!(
-            "field '{field}' of collection '{collection}' is set by the server; remove it from the request"
-        ),
+        format!("field '{field}' of collection '{collection}' is set by the server; remove it from the request"),
     )
 }
 
@@ -270,53 +231,28 @@ mod tests {
 
     #[test]
     fn what_is_visible_comes_before_the_request() {
-        let guard = Guard {
-            visible: rawdoc! { "o": 1 },
-            ..Guard::default()
-        };
-        assert_eq!(
-            guard.narrow(&rawdoc! { "a": 2 }),
-            rawdoc! { "$and": [{ "o": 1 }, { "a": 2 }] }
-        );
+        let guard = Guard { visible: rawdoc! { "o": 1 }, ..Guard::default() };
+        assert_eq!(guard.narrow(&rawdoc! { "a": 2 }), rawdoc! { "$and": [{ "o": 1 }, { "a": 2 }] });
         assert_eq!(guard.narrow(&rawdoc! {}), rawdoc! { "o": 1 });
-        assert_eq!(
-            Guard::default().narrow(&rawdoc! { "a": 2 }),
-            rawdoc! { "a": 2 }
-        );
+        assert_eq!(Guard::default().narrow(&rawdoc! { "a": 2 }), rawdoc! { "a": 2 });
         assert_eq!(guard.forbidden(&rawdoc! {}), None);
     }
 
     #[test]
     fn kept_and_stamped_fields_take_no_other_value() {
-        let guard = Guard {
-            keep: vec!["o".into()],
-            stamp: rawdoc! { "o": "me" },
-            ..Guard::default()
-        };
+        let guard = Guard { keep: vec!["o".into()], stamp: rawdoc! { "o": "me" }, ..Guard::default() };
         let old = rawdoc! { "_id": 1, "o": "you", "a": 1 };
         let kept = |new| guard.kept(&old, new, "c");
-        assert_eq!(
-            kept(rawdoc! { "_id": 1 }),
-            Ok(rawdoc! { "_id": 1, "o": "you" })
-        );
+        assert_eq!(kept(rawdoc! { "_id": 1 }), Ok(rawdoc! { "_id": 1, "o": "you" }));
         assert_eq!(kept(rawdoc! { "o": "you" }), Ok(rawdoc! { "o": "you" }));
         for forged in [rawdoc! { "o": "me" }, rawdoc! { "o": null }] {
             assert_eq!(kept(forged).unwrap_err().code, ErrorCode::PermissionDenied);
         }
         let unowned = rawdoc! { "_id": 1 };
         assert!(guard.kept(&unowned, rawdoc! { "o": "me" }, "c").is_err());
-        assert_eq!(
-            guard.kept(&unowned, rawdoc! { "a": 1 }, "c"),
-            Ok(rawdoc! { "a": 1 })
-        );
-        assert_eq!(
-            guard.stamped(rawdoc! { "a": 1 }, "c"),
-            Ok(rawdoc! { "a": 1, "o": "me" })
-        );
-        assert_eq!(
-            guard.stamped(rawdoc! { "o": "me" }, "c"),
-            Ok(rawdoc! { "o": "me" })
-        );
+        assert_eq!(guard.kept(&unowned, rawdoc! { "a": 1 }, "c"), Ok(rawdoc! { "a": 1 }));
+        assert_eq!(guard.stamped(rawdoc! { "a": 1 }, "c"), Ok(rawdoc! { "a": 1, "o": "me" }));
+        assert_eq!(guard.stamped(rawdoc! { "o": "me" }, "c"), Ok(rawdoc! { "o": "me" }));
         assert!(guard.stamped(rawdoc! { "o": "you" }, "c").is_err());
         let mut twice = rawdoc! { "o": "me" };
         twice.append(bson::cstr!("o"), "you");

@@ -80,11 +80,7 @@ impl Author {
         hasher.update(origin.as_bytes()).update(&[0]).update(name);
         let digest = hasher.finalize();
         let bytes = digest.as_bytes().iter().take(8);
-        Self {
-            operation: bytes.fold(0, |id, byte| (id << 8) | u64::from(*byte)),
-            origin,
-            on_behalf: String::new(),
-        }
+        Self { operation: bytes.fold(0, |id, byte| (id << 8) | u64::from(*byte)), origin, on_behalf: String::new() }
     }
 
     /// The author of work that no request has asked for. That of one hour is one operation.
@@ -194,10 +190,7 @@ impl Request {
     pub fn into_op(self, collection: &str) -> Result<Op> {
         Ok(Op::Find {
             collection: REQUESTS.to_owned(),
-            find: FindOp {
-                filter: packed(&(collection, self))?,
-                ..FindOp::default()
-            },
+            find: FindOp { filter: packed(&(collection, self))?, ..FindOp::default() },
         })
     }
 }
@@ -205,10 +198,7 @@ impl Request {
 impl Step {
     /// The operation that carries the step.
     pub fn into_op(self, collection: &str) -> Result<Op> {
-        Ok(Op::Insert {
-            collection: COMMANDS.to_owned(),
-            documents: vec![packed(&(collection, self))?],
-        })
+        Ok(Op::Insert { collection: COMMANDS.to_owned(), documents: vec![packed(&(collection, self))?] })
     }
 }
 
@@ -230,13 +220,9 @@ pub(crate) fn read(snapshot: &Snapshot<'_>, env: &str, find: &FindOp) -> Result<
     let collection = snapshot.catalog.require(env, &name)?;
     match &request {
         Request::Operations(search) => reply(&list::operations(snapshot, collection, search)?),
-        Request::Document { id, before, limit } => {
-            reply(&list::document(snapshot, collection, id, *before, *limit)?)
-        }
+        Request::Document { id, before, limit } => reply(&list::document(snapshot, collection, id, *before, *limit)?),
         Request::Plan { undo, from } => reply(&plan::page(snapshot, collection, undo, from)?),
-        Request::Traces { person, from } => {
-            reply(&erasure::find(snapshot, collection, person, from)?)
-        }
+        Request::Traces { person, from } => reply(&erasure::find(snapshot, collection, person, from)?),
     }
 }
 
@@ -249,19 +235,9 @@ pub(crate) fn execute(
 ) -> Result<Executed, Failure> {
     let collection = state.catalog.require(env, name)?.clone();
     match step {
-        Step::Undo {
-            author,
-            candidates,
-            fields,
-            resolutions,
-            runs_triggers,
-        } => {
+        Step::Undo { author, candidates, fields, resolutions, runs_triggers } => {
             state.author = Some(author.clone());
-            let how = undo::How {
-                fields,
-                resolutions,
-                runs_triggers: *runs_triggers,
-            };
+            let how = undo::How { fields, resolutions, runs_triggers: *runs_triggers };
             let reverted = undo::apply(state, draft, place, &collection, candidates, &how)?;
             return Ok(reply(&reverted)?.into());
         }

@@ -79,10 +79,7 @@ pub(crate) fn new_index(state: &mut State, spec: &IndexSpec, options: &IndexOpti
         options: options.clone(),
         partial: None,
         automatic: None,
-        noted: Noted {
-            entered: Some(0),
-            ..Noted::default()
-        },
+        noted: Noted { entered: Some(0), ..Noted::default() },
     }
 }
 
@@ -217,11 +214,7 @@ pub(crate) fn next_documents(
     cursor: &[u8],
     documents_max: usize,
 ) -> StorageResult<NextDocuments> {
-    let range = if cursor.is_empty() {
-        keys::documents(collection)
-    } else {
-        keys::documents_after(collection, cursor)
-    };
+    let range = if cursor.is_empty() { keys::documents(collection) } else { keys::documents_after(collection, cursor) };
     let documents = draft.first_entries(Family::Docs, &range, documents_max, STEP_BYTES_MAX)?;
     let cursor = match documents.last() {
         Some((key, _)) => {
@@ -249,10 +242,7 @@ pub(crate) fn drop_index(
         }
         return Err(Failure::Refused(Error::new(
             ErrorCode::IndexConflict,
-            format!(
-                "index '{name}' does not exist in collection '{}'",
-                collection.name
-            ),
+            format!("index '{name}' does not exist in collection '{}'", collection.name),
         )));
     };
     let mut without = Collection::clone(collection);

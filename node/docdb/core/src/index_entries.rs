@@ -13,9 +13,7 @@ use crate::catalog::Index;
 use crate::error::{Error, ErrorCode, Result};
 use crate::geo::{Geometry, cell};
 use crate::keys;
-use crate::limits::{
-    INDEX_ENTRIES_PER_DOCUMENT_MAX, INDEX_ENTRY_BYTES_PER_DOCUMENT_MAX, INDEX_KEY_BYTES_MAX,
-};
+use crate::limits::{INDEX_ENTRIES_PER_DOCUMENT_MAX, INDEX_ENTRY_BYTES_PER_DOCUMENT_MAX, INDEX_KEY_BYTES_MAX};
 use crate::text;
 use crate::value::key::encoded;
 use crate::value::{IndexValues, Path, encode_value, field, index_values, skip_value, type_name};
@@ -36,20 +34,10 @@ pub(crate) struct Entries {
 }
 
 /// The entries of `document`, whose encoded `_id` is `id`.
-pub(crate) fn of_document(
-    index: &Index,
-    paths: &[Path],
-    document: &RawDocument,
-    id: &[u8],
-) -> Result<Entries> {
+pub(crate) fn of_document(index: &Index, paths: &[Path], document: &RawDocument, id: &[u8]) -> Result<Entries> {
     if index.is_automatic() {
         let entries = combine(index, paths, &|at| index_values(document, &paths[at]), id);
-        return Ok(placed(
-            index,
-            entries.map(|(entries, _)| entries),
-            document,
-            id,
-        ));
+        return Ok(placed(index, entries.map(|(entries, _)| entries), document, id));
     }
     if let Some(partial) = &index.partial
         && !partial.matches(document)?
@@ -118,11 +106,7 @@ fn combine<'d>(
         let mut encoded = Vec::with_capacity(found.values.len());
         for value in found.values {
             let mut bytes = Vec::with_capacity(16);
-            encode_value(
-                value.unwrap_or(RawBsonRef::Null),
-                field.descending,
-                &mut bytes,
-            )?;
+            encode_value(value.unwrap_or(RawBsonRef::Null), field.descending, &mut bytes)?;
             encoded.push(bytes);
         }
         if encoded.len() > 1 {
@@ -168,10 +152,7 @@ fn cells(index: &Index, path: &Path, values: &[Option<RawBsonRef<'_>>]) -> Resul
                 let geometry = Geometry::parse(document).map_err(|error| {
                     Error::new(
                         ErrorCode::RequestFailed,
-                        format!(
-                            "field '{path}' of 2dsphere index '{}': {}",
-                            index.spec.name, error.message
-                        ),
+                        format!("field '{path}' of 2dsphere index '{}': {}", index.spec.name, error.message),
                     )
                 })?;
                 cells.extend(cell::of_geometry(&geometry));
@@ -190,10 +171,7 @@ fn cells(index: &Index, path: &Path, values: &[Option<RawBsonRef<'_>>]) -> Resul
     }
     cells.sort_unstable();
     cells.dedup();
-    cells
-        .into_iter()
-        .map(|cell| encoded(RawBsonRef::Int64(cell)))
-        .collect()
+    cells.into_iter().map(|cell| encoded(RawBsonRef::Int64(cell))).collect()
 }
 
 fn longest(parts: &[Vec<u8>]) -> usize {
@@ -203,10 +181,7 @@ fn longest(parts: &[Vec<u8>]) -> usize {
 /// Refuses what would be too much as combinations of `keys` and `values`.
 fn check_bytes(index: &Index, keys: &[Vec<u8>], values: &[Vec<u8>]) -> Result<()> {
     let bytes = |parts: &[Vec<u8>]| parts.iter().map(Vec::len).sum::<usize>();
-    check_size(
-        index,
-        bytes(keys) * values.len() + bytes(values) * keys.len(),
-    )
+    check_size(index, bytes(keys) * values.len() + bytes(values) * keys.len())
 }
 
 fn check_size(index: &Index, bytes: usize) -> Result<()> {
@@ -238,14 +213,7 @@ fn check_count(index: &Index, entries: usize) -> Result<()> {
 fn combinations(index: &Index, keys: &[Vec<u8>], values: &[Vec<u8>]) -> Result<Vec<Vec<u8>>> {
     check_count(index, keys.len().saturating_mul(values.len()))?;
     check_bytes(index, keys, values)?;
-    Ok(keys
-        .iter()
-        .flat_map(|key| {
-            values
-                .iter()
-                .map(move |value| [key.as_slice(), value].concat())
-        })
-        .collect())
+    Ok(keys.iter().flat_map(|key| values.iter().map(move |value| [key.as_slice(), value].concat())).collect())
 }
 
 /// Fields of a compound index may lie in the same array, not in two: the product of two arrays would
@@ -271,11 +239,7 @@ fn check_parallel(index: &Index, paths: &[Path], earlier: &[usize], path: &Path)
 
 /// The value of an entry for the document with this encoded `_id`.
 pub(crate) fn entry_value(index: &Index, id: &[u8]) -> Vec<u8> {
-    if index.spec.unique {
-        id.to_vec()
-    } else {
-        Vec::new()
-    }
+    if index.spec.unique { id.to_vec() } else { Vec::new() }
 }
 
 /// The encoded `_id` of the document that an entry belongs to.
@@ -283,11 +247,7 @@ pub(crate) fn entry_id<'a>(index: &Index, key: &'a [u8], value: &'a [u8]) -> Res
     if index.spec.unique {
         return Ok(value);
     }
-    let fields = if index.is_text() {
-        1
-    } else {
-        index.spec.fields.len()
-    };
+    let fields = if index.is_text() { 1 } else { index.spec.fields.len() };
     let key = match key.get(MARKER_AT).filter(|_| index.is_automatic()) {
         Some(&OVERFLOW) => return Ok(&key[MARKER_AT + 1..]),
         // The values begin one byte later.
@@ -316,25 +276,15 @@ mod tests {
     use crate::op::{IndexField, IndexOptions, IndexSpec};
 
     fn index(fields: &[(&str, bool)], unique: bool) -> (Index, Vec<Path>) {
-        let paths = fields
-            .iter()
-            .map(|(path, _)| Path::parse(path).unwrap())
-            .collect();
+        let paths = fields.iter().map(|(path, _)| Path::parse(path).unwrap()).collect();
         let fields: Vec<_> = fields
             .iter()
-            .map(|(path, descending)| IndexField {
-                path: (*path).into(),
-                descending: *descending,
-            })
+            .map(|(path, descending)| IndexField { path: (*path).into(), descending: *descending })
             .collect();
         let index = Index {
             id: IndexId(3),
             multikey: vec![false; fields.len()],
-            spec: IndexSpec {
-                name: "i".into(),
-                fields,
-                unique,
-            },
+            spec: IndexSpec { name: "i".into(), fields, unique },
             state: IndexState::Ready,
             key_encoding: 1,
             options: IndexOptions::default(),
@@ -361,12 +311,7 @@ mod tests {
         let plain = index(&[("a", false), ("b", true)], false);
         let found = entries(&plain, &doc! { "a": 1 }).unwrap();
         let (one, null) = (RawBsonRef::Int32(1), RawBsonRef::Null);
-        let fields = [
-            keys::index_prefix(IndexId(3)),
-            bytes_of(one, false),
-            bytes_of(null, true),
-        ]
-        .concat();
+        let fields = [keys::index_prefix(IndexId(3)), bytes_of(one, false), bytes_of(null, true)].concat();
         assert_eq!(found.keys, [[fields.as_slice(), b"id"].concat()]);
         assert_eq!(entry_id(&plain.0, &found.keys[0], &[]).unwrap(), b"id");
         let unique = index(&[("a", false), ("b", true)], true);
@@ -387,14 +332,8 @@ mod tests {
     fn entries_are_bounded_in_number_and_length() {
         let plain = index(&[("a", false)], false);
         let many: Vec<_> = (0..=INDEX_ENTRIES_PER_DOCUMENT_MAX as i32).collect();
-        assert_eq!(
-            entries(&plain, &doc! { "a": many }).unwrap_err().code,
-            ErrorCode::ExceedSize
-        );
+        assert_eq!(entries(&plain, &doc! { "a": many }).unwrap_err().code, ErrorCode::ExceedSize);
         let long = "x".repeat(INDEX_KEY_BYTES_MAX);
-        assert_eq!(
-            entries(&plain, &doc! { "a": long }).unwrap_err().code,
-            ErrorCode::ExceedSize
-        );
+        assert_eq!(entries(&plain, &doc! { "a": long }).unwrap_err().code, ErrorCode::ExceedSize);
     }
 }

@@ -34,12 +34,8 @@ pub(crate) fn check(spec: &IndexSpec, options: &IndexOptions) -> Result<()> {
     }
     check_expiry(spec, options)?;
     check_geo(spec, options)?;
-    partial_filter(options).map_err(|error| {
-        Error::new(
-            error.code,
-            format!("index '{}', partial filter: {}", spec.name, error.message),
-        )
-    })?;
+    partial_filter(options)
+        .map_err(|error| Error::new(error.code, format!("index '{}', partial filter: {}", spec.name, error.message)))?;
     Ok(())
 }
 
@@ -51,19 +47,14 @@ fn check_geo(spec: &IndexSpec, options: &IndexOptions) -> Result<()> {
     let field = usize::try_from(at).ok().and_then(|at| spec.fields.get(at));
     let problem = match field {
         None => "the position of the GeoJSON field is out of range",
-        Some(field) if field.descending => {
-            "a GeoJSON field cannot be descending; leave it ascending"
-        }
+        Some(field) if field.descending => "a GeoJSON field cannot be descending; leave it ascending",
         Some(field) if field.path == "_id" => "'_id' cannot be a GeoJSON field",
         _ if spec.unique => "a geospatial index cannot be unique",
         _ if options.expire_after_seconds.is_some() => "a TTL index requires a date field",
         _ if options.sparse => "a geospatial index is always sparse; remove 'sparse'",
         _ => return Ok(()),
     };
-    Err(Error::invalid(format!(
-        "2dsphere index '{}': {problem}",
-        spec.name
-    )))
+    Err(Error::invalid(format!("2dsphere index '{}': {problem}", spec.name)))
 }
 
 /// A time to live counts from one date, and is no use to the field that names the document.
@@ -80,10 +71,7 @@ fn check_expiry(spec: &IndexSpec, options: &IndexOptions) -> Result<()> {
     } else {
         return Ok(());
     };
-    Err(Error::invalid(format!(
-        "index '{}': {problem}; correct 'expireAfterSeconds'",
-        spec.name
-    )))
+    Err(Error::invalid(format!("index '{}': {problem}; correct 'expireAfterSeconds'", spec.name)))
 }
 
 /// The parsed partial filter, where there is one.

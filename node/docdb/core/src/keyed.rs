@@ -22,10 +22,7 @@ const EVICTIONS_PER_WRITE: usize = 2;
 impl SessionSequence {
     /// Names a write by the hash of its idempotency key. The hash must cover the caller, and must not be guessable.
     pub fn of_key(hash: u64) -> Self {
-        Self {
-            session: hash | KEYED_BIT,
-            sequence: u64::MAX,
-        }
+        Self { session: hash | KEYED_BIT, sequence: u64::MAX }
     }
 
     pub(crate) fn is_keyed(self) -> bool {
@@ -44,12 +41,7 @@ impl KeyedWrites {
     }
 
     /// Records a step of a keyed write, before its outcome is stored.
-    pub(crate) fn used(
-        &mut self,
-        draft: &mut Draft<'_>,
-        request: SessionSequence,
-        now_ms: i64,
-    ) -> StorageResult<()> {
+    pub(crate) fn used(&mut self, draft: &mut Draft<'_>, request: SessionSequence, now_ms: i64) -> StorageResult<()> {
         if draft.get(Family::Meta, &slot_key(request))?.is_some() {
             return Ok(());
         }

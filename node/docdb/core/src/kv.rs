@@ -67,10 +67,7 @@ pub enum StorageError {
 impl StorageError {
     /// An operating system failure while doing `action`.
     pub fn io(action: impl Into<String>, source: io::Error) -> Self {
-        Self::Io {
-            action: action.into(),
-            source,
-        }
+        Self::Io { action: action.into(), source }
     }
 
     /// A record that does not parse.
@@ -101,10 +98,7 @@ pub struct KeyRange {
 impl KeyRange {
     /// All keys that begin with `prefix`, which must contain a byte other than 0xff.
     pub fn prefix(prefix: &[u8]) -> Self {
-        Self {
-            start: prefix.to_vec(),
-            end: after_prefix(prefix),
-        }
+        Self { start: prefix.to_vec(), end: after_prefix(prefix) }
     }
 
     /// Whether no key can be inside.
@@ -179,22 +173,12 @@ pub trait View {
     fn get(&self, family: Family, key: &[u8]) -> StorageResult<Option<Vec<u8>>>;
     /// Looks up several keys at once, without reading the disk. Returns one item for each key: its value, or `None` if
     /// that is longer than `bytes_max` or not at hand. `None` does not mean that the key is absent.
-    fn get_cached(
-        &self,
-        _family: Family,
-        keys: &[Vec<u8>],
-        _bytes_max: usize,
-    ) -> Vec<Option<Vec<u8>>> {
+    fn get_cached(&self, _family: Family, keys: &[Vec<u8>], _bytes_max: usize) -> Vec<Option<Vec<u8>>> {
         vec![None; keys.len()]
     }
 
     /// A cursor over `range`.
-    fn scan<'a>(
-        &'a self,
-        family: Family,
-        range: &KeyRange,
-        direction: Direction,
-    ) -> Box<dyn Cursor + 'a>;
+    fn scan<'a>(&'a self, family: Family, range: &KeyRange, direction: Direction) -> Box<dyn Cursor + 'a>;
 }
 
 /// What one atomic write does: first the range deletions, then the single changes.
@@ -255,12 +239,7 @@ pub trait Store: Send + Sync {
 
     /// The value under `key` in a checkpoint that [`checkpoint`](Self::checkpoint) wrote to `folder`. May leave
     /// further plain files there, but does not change what a restore sees.
-    fn checkpoint_get(
-        &self,
-        folder: &Path,
-        family: Family,
-        key: &[u8],
-    ) -> StorageResult<Option<Vec<u8>>>;
+    fn checkpoint_get(&self, folder: &Path, family: Family, key: &[u8]) -> StorageResult<Option<Vec<u8>>>;
 
     /// Replaces the whole state by a checkpoint in `from`, which it may move away. Atomic and durable on return.
     fn restore(&self, from: &Path) -> StorageResult<()>;

@@ -23,10 +23,7 @@ pub(crate) struct Scope {
 
 impl Scope {
     pub(crate) fn of_level(level: u32) -> Self {
-        Self {
-            outer_level: LEVEL.replace(level),
-            thread: PhantomData,
-        }
+        Self { outer_level: LEVEL.replace(level), thread: PhantomData }
     }
 }
 

@@ -54,7 +54,7 @@ pub(crate) fn is_restore_area(name: &str) -> bool {
 
 /// The environment that `area` belongs to; `None` if it is not an area.
 pub fn owner_of(area: &str) -> Option<&str> {
-    (area.strip_prefix(DROPPED_PREFIX)).or_else(|| area.strip_prefix(RESTORE_PREFIX))
+    area.strip_prefix(DROPPED_PREFIX).or_else(|| area.strip_prefix(RESTORE_PREFIX))
 }
 
 /// The parts of a collection's name in the dropped area.
@@ -72,11 +72,7 @@ impl<'a> Dropped<'a> {
     /// Splits a name of the dropped area.
     pub fn parse(stored: &'a str) -> Option<Self> {
         let mut parts = stored.splitn(3, '.');
-        Some(Self {
-            at_ms: parts.next()?.parse().ok()?,
-            id: parts.next()?,
-            name: parts.next()?,
-        })
+        Some(Self { at_ms: parts.next()?.parse().ok()?, id: parts.next()?, name: parts.next()? })
     }
 }
 
@@ -135,10 +131,7 @@ impl Management {
         let mut document = RawDocumentBuf::new();
         let (subtype, bytes) = (BinarySubtype::Generic, &bytes[..]);
         document.append(cstr!("command"), RawBinaryRef { subtype, bytes });
-        Ok(Op::Insert {
-            collection: COMMANDS.to_owned(),
-            documents: vec![document],
-        })
+        Ok(Op::Insert { collection: COMMANDS.to_owned(), documents: vec![document] })
     }
 
     /// Whether `op` carries a command.
@@ -161,25 +154,15 @@ impl Management {
 
 pub(crate) fn command(env: &str, now_ms: i64, op: WriteOp) -> Result<Vec<u8>> {
     let (env, session) = (env.to_owned(), None);
-    let command = Command {
-        env,
-        session,
-        now_ms,
-        op,
-    };
+    let command = Command { env, session, now_ms, op };
     command.encode()
 }
 
 /// Commands that delete the dropped collections whose time is over, at most `count_max`.
-pub(crate) fn pending_purges(
-    catalog: &Catalog,
-    now_ms: i64,
-    count_max: usize,
-) -> Result<Vec<Vec<u8>>> {
+pub(crate) fn pending_purges(catalog: &Catalog, now_ms: i64, count_max: usize) -> Result<Vec<Vec<u8>>> {
     let is_over = |dropped: Dropped<'_>| now_ms.saturating_sub(dropped.at_ms) > DROPPED_LIFE_MS;
     let over = catalog.all().filter(|collection| {
-        collection.env.starts_with(DROPPED_PREFIX)
-            && Dropped::parse(&collection.name).is_some_and(is_over)
+        collection.env.starts_with(DROPPED_PREFIX) && Dropped::parse(&collection.name).is_some_and(is_over)
     });
     let purge = |dropped: &Arc<Collection>| {
         let collection = dropped.name.to_string();
@@ -225,11 +208,7 @@ pub(crate) fn execute(
             state.catalog.check_create(env, to)?;
             introduce(state, draft, place, &dropped, (env, to))?;
         }
-        Management::Adopt {
-            marker,
-            is_whole,
-            keep,
-        } => {
+        Management::Adopt { marker, is_whole, keep } => {
             let marker = state.catalog.require(&restore_area(env), marker)?.clone();
             adopt(state, draft, place, env, &marker, (*is_whole, keep))?;
         }
@@ -300,12 +279,7 @@ pub(crate) fn drop_collection(
     log_drop(state, draft, place, collection)
 }
 
-fn log_drop(
-    state: &mut State,
-    draft: &mut Draft<'_>,
-    place: &Place,
-    collection: &Collection,
-) -> StorageResult<()> {
+fn log_drop(state: &mut State, draft: &mut Draft<'_>, place: &Place, collection: &Collection) -> StorageResult<()> {
     let (env, name) = (&collection.env, &collection.name);
     let change = ChangeRef::new(ChangeKind::DropCollection, env, name, place.now_ms);
     state.log_change_ref(draft, place.log_index, &change)

@@ -8,10 +8,7 @@ use std::sync::Arc;
 
 use parking_lot::RwLock;
 
-use crate::kv::{
-    Cursor, Direction, Family, KeyRange, StorageError, StorageResult, Store, StoreSize, View,
-    WriteBatch,
-};
+use crate::kv::{Cursor, Direction, Family, KeyRange, StorageError, StorageResult, Store, StoreSize, View, WriteBatch};
 
 type Map = BTreeMap<Vec<u8>, Vec<u8>>;
 
@@ -34,36 +31,19 @@ impl MemoryStore {
 struct MemoryView<'a>(&'a [Map; 4]);
 
 impl View for MemoryView<'_> {
-    fn get_cached(
-        &self,
-        family: Family,
-        keys: &[Vec<u8>],
-        bytes_max: usize,
-    ) -> Vec<Option<Vec<u8>>> {
+    fn get_cached(&self, family: Family, keys: &[Vec<u8>], bytes_max: usize) -> Vec<Option<Vec<u8>>> {
         let values = keys.iter().map(|key| self.get(family, key).ok()?);
-        values
-            .map(|value| value.filter(|value| value.len() <= bytes_max))
-            .collect()
+        values.map(|value| value.filter(|value| value.len() <= bytes_max)).collect()
     }
 
     fn get(&self, family: Family, key: &[u8]) -> StorageResult<Option<Vec<u8>>> {
         Ok(self.0[family as usize].get(key).cloned())
     }
 
-    fn scan<'a>(
-        &'a self,
-        family: Family,
-        range: &KeyRange,
-        direction: Direction,
-    ) -> Box<dyn Cursor + 'a> {
+    fn scan<'a>(&'a self, family: Family, range: &KeyRange, direction: Direction) -> Box<dyn Cursor + 'a> {
         // An inverted range would panic in BTreeMap.
-        let entries =
-            (!range.is_empty()).then(|| self.0[family as usize].range::<[u8], _>(range.bounds()));
-        Box::new(MemoryCursor {
-            entries,
-            direction,
-            current: None,
-        })
+        let entries = (!range.is_empty()).then(|| self.0[family as usize].range::<[u8], _>(range.bounds()));
+        Box::new(MemoryCursor { entries, direction, current: None })
     }
 }
 
@@ -130,16 +110,10 @@ impl Store for MemoryStore {
 
     fn checkpoint(&self, into: &Path) -> StorageResult<()> {
         let body = encode(&self.families.read());
-        fs::write(into.join(CHECKPOINT_FILE), body)
-            .map_err(|e| StorageError::io("write memory checkpoint", e))
+        fs::write(into.join(CHECKPOINT_FILE), body).map_err(|e| StorageError::io("write memory checkpoint", e))
     }
 
-    fn checkpoint_get(
-        &self,
-        folder: &Path,
-        family: Family,
-        key: &[u8],
-    ) -> StorageResult<Option<Vec<u8>>> {
+    fn checkpoint_get(&self, folder: &Path, family: Family, key: &[u8]) -> StorageResult<Option<Vec<u8>>> {
         Ok(read_checkpoint(folder)?[family as usize].get(key).cloned())
     }
 
@@ -150,21 +124,13 @@ impl Store for MemoryStore {
 
     fn size_bytes(&self) -> StorageResult<StoreSize> {
         let families = self.families.read();
-        let bytes = families
-            .iter()
-            .flatten()
-            .map(|(key, value)| (key.len() + value.len()) as u64)
-            .sum();
-        Ok(StoreSize {
-            disk_bytes: 0,
-            buffer_bytes: bytes,
-        })
+        let bytes = families.iter().flatten().map(|(key, value)| (key.len() + value.len()) as u64).sum();
+        Ok(StoreSize { disk_bytes: 0, buffer_bytes: bytes })
     }
 }
 
 fn read_checkpoint(folder: &Path) -> StorageResult<[Map; 4]> {
-    let body = fs::read(folder.join(CHECKPOINT_FILE))
-        .map_err(|e| StorageError::io("read memory checkpoint", e))?;
+    let body = fs::read(folder.join(CHECKPOINT_FILE)).map_err(|e| StorageError::io("read memory checkpoint", e))?;
     decode(&body).ok_or_else(|| StorageError::corrupt("memory checkpoint fails its checksum"))
 }
 

@@ -56,15 +56,9 @@ pub fn merge(
     current: &RawDocument,
     resolve: &dyn Fn(&str) -> Resolution,
 ) -> Result<Merged> {
-    let mut merger = Merger {
-        resolve,
-        conflicts: Vec::new(),
-    };
+    let mut merger = Merger { resolve, conflicts: Vec::new() };
     let document = merger.object("", base, wanted, current)?;
-    Ok(Merged {
-        document,
-        conflicts: merger.conflicts,
-    })
+    Ok(Merged { document, conflicts: merger.conflicts })
 }
 
 /// The paths of the fields in which two documents differ.
@@ -74,12 +68,7 @@ pub fn changed_fields(base: &RawDocument, wanted: &RawDocument) -> Result<Vec<St
     Ok(paths)
 }
 
-fn collect_changed(
-    prefix: &str,
-    base: &RawDocument,
-    wanted: &RawDocument,
-    paths: &mut Vec<String>,
-) -> Result<()> {
+fn collect_changed(prefix: &str, base: &RawDocument, wanted: &RawDocument, paths: &mut Vec<String>) -> Result<()> {
     let (base, wanted) = (Fields::of(base)?, Fields::of(wanted)?);
     for name in wanted.names_with(&base) {
         match (base.get(name), wanted.get(name)) {
@@ -148,11 +137,7 @@ impl Merger<'_> {
                         merged.append(name, now);
                     }
                 }
-                (
-                    Some(RawBsonRef::Document(from)),
-                    Some(RawBsonRef::Document(to)),
-                    Some(RawBsonRef::Document(now)),
-                ) => {
+                (Some(RawBsonRef::Document(from)), Some(RawBsonRef::Document(to)), Some(RawBsonRef::Document(now))) => {
                     let prefix = format!("{prefix}{}.", name.as_str());
                     merged.append(name, self.object(&prefix, from, to, now)?);
                 }
@@ -168,13 +153,7 @@ impl Merger<'_> {
     }
 
     /// The merged value of one edited field.
-    fn value(
-        &mut self,
-        field: String,
-        base: Value<'_>,
-        wanted: Value<'_>,
-        current: Value<'_>,
-    ) -> Option<RawBson> {
+    fn value(&mut self, field: String, base: Value<'_>, wanted: Value<'_>, current: Value<'_>) -> Option<RawBson> {
         let owned = |value: Value<'_>| value.map(RawBson::from);
         if is_equal(current, base) {
             return owned(wanted);
@@ -189,12 +168,7 @@ impl Merger<'_> {
             Resolution::Report => {}
         }
         if !is_equal(current, wanted) {
-            self.conflicts.push(Conflict {
-                field,
-                base: owned(base),
-                wanted: owned(wanted),
-                current: owned(current),
-            });
+            self.conflicts.push(Conflict { field, base: owned(base), wanted: owned(wanted), current: owned(current) });
         }
         owned(current)
     }

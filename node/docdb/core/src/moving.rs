@@ -93,15 +93,8 @@ struct Key {
 
 impl Key {
     fn stored(&self, base: u64) -> (Family, Vec<u8>) {
-        let family = if self.is_index {
-            Family::Index
-        } else {
-            Family::Docs
-        };
-        (
-            family,
-            keys::joined(base + u64::from(self.number), &self.rest),
-        )
+        let family = if self.is_index { Family::Index } else { Family::Docs };
+        (family, keys::joined(base + u64::from(self.number), &self.rest))
     }
 }
 
@@ -143,9 +136,7 @@ pub(crate) fn execute(
         (MoveStep::Fence, Status::Serving) if is_first => {
             after.status = Status::Fenced(state.last_change());
         }
-        (MoveStep::Activate(manifest), Status::Arriving { base })
-            if !is_first && manifest.last_id < base =>
-        {
+        (MoveStep::Activate(manifest), Status::Arriving { base }) if !is_first && manifest.last_id < base => {
             activate(state, draft, base, manifest)?;
             state.continue_positions_after(draft, manifest.fence, place.log_index)?;
             log_move(state, draft, place, env)?;
@@ -170,27 +161,14 @@ pub(crate) fn execute(
     Ok(OpReply::Done.into())
 }
 
-fn out_of_order(
-    env: &str,
-    epoch: u64,
-    Residence {
-        epoch: known,
-        status,
-        ..
-    }: Residence,
-) -> Error {
+fn out_of_order(env: &str, epoch: u64, Residence { epoch: known, status, .. }: Residence) -> Error {
     let message = format!(
         "the group refused a step of move {epoch} of environment '{env}', which is {status:?} there after move {known}; start the move again"
     );
     Error::new(ErrorCode::RequestFailed, message)
 }
 
-fn load(
-    state: &mut State,
-    draft: &mut Draft<'_>,
-    base: u64,
-    records: &Records,
-) -> StorageResult<()> {
+fn load(state: &mut State, draft: &mut Draft<'_>, base: u64, records: &Records) -> StorageResult<()> {
     for record in &records.0 {
         match record {
             Record::Set(key, value) => match (key.stored(base), value) {
@@ -203,11 +181,7 @@ fn load(
                 value.extend_from_slice(more);
                 draft.put(family, key, value);
             }
-            Record::Session {
-                id,
-                last_used_ms,
-                outcome,
-            } => {
+            Record::Session { id, last_used_ms, outcome } => {
                 let outcome = outcome.as_ref().map(|record| record.as_slice());
                 state.sessions.adopt(draft, *id, *last_used_ms, outcome)?;
             }
@@ -216,12 +190,7 @@ fn load(
     Ok(())
 }
 
-fn activate(
-    state: &mut State,
-    draft: &mut Draft<'_>,
-    base: u64,
-    manifest: &Manifest,
-) -> StorageResult<()> {
+fn activate(state: &mut State, draft: &mut Draft<'_>, base: u64, manifest: &Manifest) -> StorageResult<()> {
     state.raise_level(draft, manifest.level)?;
     for (number, record, tally) in &manifest.collections {
         let mut collection = Collection::decode(CollectionId(base + u64::from(*number)), record)?;
@@ -255,12 +224,7 @@ fn delete_ids(draft: &mut Draft<'_>, first: u64, count: u64) {
     }
 }
 
-fn log_move(
-    state: &mut State,
-    draft: &mut Draft<'_>,
-    place: &Place,
-    env: &str,
-) -> StorageResult<()> {
+fn log_move(state: &mut State, draft: &mut Draft<'_>, place: &Place, env: &str) -> StorageResult<()> {
     let change = ChangeRef::new(ChangeKind::CreateCollection, env, MOVES, place.now_ms);
     state.log_change_ref(draft, place.log_index, &change)
 }

@@ -54,19 +54,10 @@ impl Scan<'_> {
                     };
                     bytes += id.len() + document.as_bytes().len();
                     if bytes > bytes_max {
-                        let limit = format!(
-                            "the limit of {bytes_max} bytes of memory for sorting by distance"
-                        );
-                        return Err(exceeded(
-                            &limit,
-                            "set a '$maxDistance' or narrow the filter",
-                        ));
+                        let limit = format!("the limit of {bytes_max} bytes of memory for sorting by distance");
+                        return Err(exceeded(&limit, "set a '$maxDistance' or narrow the filter"));
                     }
-                    waiting.push(Reverse((
-                        distance.to_bits(),
-                        id.to_vec(),
-                        document.as_bytes().to_vec(),
-                    )));
+                    waiting.push(Reverse((distance.to_bits(), id.to_vec(), document.as_bytes().to_vec())));
                     Ok(true)
                 })?;
             }

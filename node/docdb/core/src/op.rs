@@ -305,10 +305,7 @@ impl Op {
             | Self::SetValidator { collection, .. }
             | Self::RenameCollection { collection, .. }
             | Self::KeepTotal { collection, .. } => Some(collection),
-            Self::ListCollections
-            | Self::Commit(_)
-            | Self::CommitChecked(_)
-            | Self::DescribeCollections { .. } => None,
+            Self::ListCollections | Self::Commit(_) | Self::CommitChecked(_) | Self::DescribeCollections { .. } => None,
             Self::Explain(inner)
             | Self::Guarded { op: inner, .. }
             | Self::GuardedJoin { op: inner, .. }

@@ -107,8 +107,7 @@ fn parse(stage: Document) -> Result<Output> {
             "invalid '$merge': {problem}; specify 'into', and optionally 'on', 'whenMatched' and 'whenNotMatched'"
         ))
     };
-    let options: MergeOptions =
-        bson::deserialize_from_document(options).map_err(|error| invalid(error.to_string()))?;
+    let options: MergeOptions = bson::deserialize_from_document(options).map_err(|error| invalid(error.to_string()))?;
     let on = match options.on {
         None => vec![Bson::from("_id")],
         Some(Bson::Array(paths)) if !paths.is_empty() => paths,
@@ -116,9 +115,7 @@ fn parse(stage: Document) -> Result<Output> {
     };
     let on = on.iter().map(|path| match path {
         Bson::String(path) => Path::parse(path),
-        other => Err(invalid(format!(
-            "'on' contains {other}, which is not a field name"
-        ))),
+        other => Err(invalid(format!("'on' contains {other}, which is not a field name"))),
     });
     let matched = match options.when_matched.unwrap_or_else(|| "merge".into()) {
         Bson::String(mode) if mode == "replace" => Matched::Replace,
@@ -128,15 +125,8 @@ fn parse(stage: Document) -> Result<Output> {
         Bson::Array(pipeline) => Matched::Update(pipeline),
         other => return Err(invalid(format!("{other} is not a mode of 'whenMatched'"))),
     };
-    let merge = Merge {
-        on: on.collect::<Result<_>>()?,
-        matched,
-        unmatched: options.when_not_matched,
-    };
-    Ok(Output {
-        collection: options.into,
-        merge: Some(merge),
-    })
+    let merge = Merge { on: on.collect::<Result<_>>()?, matched, unmatched: options.when_not_matched };
+    Ok(Output { collection: options.into, merge: Some(merge) })
 }
 
 impl Merge {
@@ -151,8 +141,7 @@ impl Merge {
         let is_on = |op: &Op| match op {
             Op::CreateIndexWith { index, options, .. } => {
                 let is_listed = |on: &Path| index.fields.iter().any(|it| it.path == on.as_str());
-                let has_fields =
-                    index.fields.len() == self.on.len() && self.on.iter().all(is_listed);
+                let has_fields = index.fields.len() == self.on.len() && self.on.iter().all(is_listed);
                 index.unique && options.partial.is_empty() && has_fields
             }
             _ => false,
@@ -160,9 +149,7 @@ impl Merge {
         if self.is_on_id() || ops.transpose()?.is_some_and(|ops| ops.iter().any(is_on)) {
             return Ok(());
         }
-        Err(Error::invalid(
-            "'$merge' needs a unique index on exactly the 'on' fields of the target; create one",
-        ))
+        Err(Error::invalid("'$merge' needs a unique index on exactly the 'on' fields of the target; create one"))
     }
 
     /// Bytes that are equal for documents that match the same document of the target.
@@ -209,10 +196,7 @@ impl Merge {
 
     /// What remains to be done after the reply to [`Self::operation`]; `None` if the document had a match.
     pub fn outcome(&self, reply: &OpReply) -> Result<Option<Unmatched>> {
-        let is_matched = matches!(
-            reply,
-            OpReply::Updated { matched: 1.., .. } | OpReply::Counted { count: 1.. }
-        );
+        let is_matched = matches!(reply, OpReply::Updated { matched: 1.., .. } | OpReply::Counted { count: 1.. });
         match is_matched {
             true if self.matched == Matched::Fail => Err(Error::new(
                 ErrorCode::DuplicateWrite,

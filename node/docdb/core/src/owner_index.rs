@@ -15,19 +15,9 @@ const NAME: &str = "_openid_1";
 const PATH: &str = "_openid";
 
 fn definition() -> (IndexSpec, IndexOptions) {
-    let field = IndexField {
-        path: PATH.to_owned(),
-        descending: false,
-    };
-    let spec = IndexSpec {
-        name: NAME.to_owned(),
-        fields: vec![field],
-        unique: false,
-    };
-    let options = IndexOptions {
-        sparse: true,
-        ..IndexOptions::default()
-    };
+    let field = IndexField { path: PATH.to_owned(), descending: false };
+    let spec = IndexSpec { name: NAME.to_owned(), fields: vec![field], unique: false };
+    let options = IndexOptions { sparse: true, ..IndexOptions::default() };
     (spec, options)
 }
 
@@ -58,11 +48,7 @@ pub(crate) fn is_building(collection: &Collection) -> bool {
 }
 
 /// The position of the built-in index, if a user's index with this definition takes its name.
-pub(crate) fn replaced_by(
-    collection: &Collection,
-    spec: &IndexSpec,
-    options: &IndexOptions,
-) -> Option<usize> {
+pub(crate) fn replaced_by(collection: &Collection, spec: &IndexSpec, options: &IndexOptions) -> Option<usize> {
     let at = collection.index_named(&spec.name)?;
     let replaces = is_built_in(&collection.indexes[at]) && !is_definition(spec, options);
     (replaces && !crate::legacy::is_active()).then_some(at)
@@ -74,19 +60,11 @@ pub(crate) fn add_to_new(state: &mut State, collection: &mut Collection) -> Resu
         return Ok(());
     }
     let (spec, options) = definition();
-    collection.push_index(Index {
-        state: IndexState::Ready,
-        ..new_index(state, &spec, &options)
-    })
+    collection.push_index(Index { state: IndexState::Ready, ..new_index(state, &spec, &options) })
 }
 
 /// Starts to build the index. A document that cannot be indexed fails the build, which then is not repeated.
-pub(crate) fn add_to_existing(
-    state: &mut State,
-    draft: &mut Draft<'_>,
-    env: &str,
-    name: &str,
-) -> Result<(), Failure> {
+pub(crate) fn add_to_existing(state: &mut State, draft: &mut Draft<'_>, env: &str, name: &str) -> Result<(), Failure> {
     let collection = state.catalog.get(env, name);
     let Some(collection) = collection.filter(|collection| is_missing(collection)) else {
         return Ok(());

@@ -22,10 +22,7 @@ pub(crate) struct PartialApply {
 
 impl PartialApply {
     pub(crate) fn up_to(entry: &Entry<'_>) -> Self {
-        Self {
-            log_index: entry.log_index,
-            position: entry.position,
-        }
+        Self { log_index: entry.log_index, position: entry.position }
     }
 
     pub(crate) fn load(view: &dyn View) -> StorageResult<Option<Self>> {

@@ -37,17 +37,9 @@ pub(crate) enum Access {
     /// The entries of an index, one range after the other.
     Index { at: usize, ranges: Vec<KeyRange> },
     /// The entries of an index, merged in the order of what follows the first `fields` fields.
-    Merge {
-        at: usize,
-        ranges: Vec<KeyRange>,
-        fields: usize,
-    },
+    Merge { at: usize, ranges: Vec<KeyRange>, fields: usize },
     /// One entry for each distinct value of the first `fields` fields.
-    Distinct {
-        at: usize,
-        ranges: Vec<KeyRange>,
-        fields: usize,
-    },
+    Distinct { at: usize, ranges: Vec<KeyRange>, fields: usize },
     /// The documents of any of the branches, which are `Ids`, `Collection` or `Index`.
     Union(Vec<Access>),
     /// The entries of a geo index, by distance from the point that the filter names.
@@ -62,10 +54,9 @@ impl Access {
     /// The position of the index that is used; of a union, the first.
     pub(crate) fn index(&self) -> Option<usize> {
         match self {
-            Self::Index { at, .. }
-            | Self::Merge { at, .. }
-            | Self::Distinct { at, .. }
-            | Self::Near { at, .. } => Some(*at),
+            Self::Index { at, .. } | Self::Merge { at, .. } | Self::Distinct { at, .. } | Self::Near { at, .. } => {
+                Some(*at)
+            }
             Self::Union(branches) => branches.iter().find_map(Self::index),
             Self::Nothing | Self::Ids(_) | Self::Collection { .. } => None,
         }
@@ -121,11 +112,7 @@ impl Plan {
 
     /// A plan that fetches the documents of some index entries in `_id` order.
     fn gathering(access: Access, exact: bool, query: &Query) -> Self {
-        Self {
-            gathers: true,
-            exact,
-            ..Self::new(access, query.id_order())
-        }
+        Self { gathers: true, exact, ..Self::new(access, query.id_order()) }
     }
 
     /// Whether documents are produced in the requested order without reading ahead.
@@ -140,11 +127,7 @@ impl Plan {
 }
 
 /// Plans a query and returns its scan, which may already hold the first matches.
-pub(crate) fn choose<'a>(
-    snapshot: &Snapshot<'a>,
-    collection: &'a Collection,
-    query: &Query,
-) -> Result<Scan<'a>> {
+pub(crate) fn choose<'a>(snapshot: &Snapshot<'a>, collection: &'a Collection, query: &Query) -> Result<Scan<'a>> {
     let declared = candidates(snapshot, collection, query)?;
     automatic::choose(snapshot, collection, query, declared)
 }
@@ -162,11 +145,7 @@ fn best<'a>(
 }
 
 /// The plans that may be the best one without automatic indexes; at least one.
-fn candidates(
-    snapshot: &Snapshot<'_>,
-    collection: &Collection,
-    query: &Query,
-) -> Result<Vec<Plan>> {
+fn candidates(snapshot: &Snapshot<'_>, collection: &Collection, query: &Query) -> Result<Vec<Plan>> {
     if let Some(search) = query.filter.text() {
         return Ok(vec![special::text(collection, search, query)?]);
     }
@@ -196,10 +175,7 @@ fn candidates(
         }
     }
     let all = bounded.iter().map(|(_, plan)| plan).chain(&unbounded);
-    if let Some(ideal) = all
-        .filter(|it| it.is_ideal())
-        .max_by_key(|plan| plan.covered)
-    {
+    if let Some(ideal) = all.filter(|it| it.is_ideal()).max_by_key(|plan| plan.covered) {
         return Ok(vec![ideal.clone()]);
     }
     let union = special::union(snapshot, collection, query, false)?;
@@ -224,44 +200,33 @@ fn hinted(collection: &Collection, hint: &Hint, query: &Query) -> Result<Option<
         return Ok(None);
     }
     let mut indexes = collection.indexes.iter();
-    let Some(at) = indexes.position(|index| hint.names(&index.spec) && !index.is_automatic())
-    else {
+    let Some(at) = indexes.position(|index| hint.names(&index.spec) && !index.is_automatic()) else {
         return Err(Error::invalid(format!(
             "the hint {hint} matches no index of collection '{}'; use the name or the fields of an existing index",
             collection.name
         )));
     };
-    let Some((_, index)) = usable(collection, &query.filter).find(|(usable, _)| *usable == at)
-    else {
+    let Some((_, index)) = usable(collection, &query.filter).find(|(usable, _)| *usable == at) else {
         return Err(Error::invalid(format!(
             "the index of the hint {hint} is not ready or omits documents that the filter can match; remove the hint"
         )));
     };
-    Ok(Some(
-        Bounds::of(index, &query.filter).plan(at, index, query),
-    ))
+    Ok(Some(Bounds::of(index, &query.filter).plan(at, index, query)))
 }
 
 /// The ready declared indexes, with their positions, in which every match of `filter` has an entry.
-fn usable<'a>(
-    collection: &'a Collection,
-    filter: &'a Filter,
-) -> impl Iterator<Item = (usize, &'a Index)> {
+fn usable<'a>(collection: &'a Collection, filter: &'a Filter) -> impl Iterator<Item = (usize, &'a Index)> {
     let indexes = collection.indexes.iter().enumerate();
     indexes.filter(|(_, index)| {
-        index.is_ready()
-            && !index.is_text()
-            && !index.is_automatic()
-            && holds_all_matches(index, filter)
+        index.is_ready() && !index.is_text() && !index.is_automatic() && holds_all_matches(index, filter)
     })
 }
 
 /// Decides by what the filter implies, so it may reject an index that would do, but never accepts one that would not.
 pub(crate) fn holds_all_matches(index: &Index, filter: &Filter) -> bool {
     let fields = &index.spec.fields;
-    let in_part = (index.partial.as_ref()).is_none_or(|partial| filter.implies(partial));
-    let is_present =
-        !index.options.sparse || fields.iter().any(|field| filter.requires(&field.path));
+    let in_part = index.partial.as_ref().is_none_or(|partial| filter.implies(partial));
+    let is_present = !index.options.sparse || fields.iter().any(|field| filter.requires(&field.path));
     // A geo index holds only documents with a geometry, and only a geo condition guarantees one.
     let has_geometry = index.geo_field().is_none_or(|field| {
         let constraints = filter.geo_constraints(&fields[field].path);
@@ -292,15 +257,11 @@ fn id_access(collection: &Collection, filter: &Filter) -> Access {
         whole(collection)
     } else {
         let prefix = keys::document(collection.id, &[]);
-        Access::Collection {
-            ranges: ranges(&[prefix], &intervals),
-        }
+        Access::Collection { ranges: ranges(&[prefix], &intervals) }
     }
 }
 
 /// All documents of a collection.
 pub(crate) fn whole(collection: &Collection) -> Access {
-    Access::Collection {
-        ranges: vec![keys::documents(collection.id)],
-    }
+    Access::Collection { ranges: vec![keys::documents(collection.id)] }
 }

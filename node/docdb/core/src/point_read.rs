@@ -24,13 +24,8 @@ pub(crate) fn id_of(find: &FindOp) -> Option<Vec<u8>> {
     }
     let mut elements = find.filter.iter();
     let (name, value) = elements.next()?.ok()?;
-    let is_plain = matches!(
-        value,
-        RawBsonRef::String(_)
-            | RawBsonRef::Int32(_)
-            | RawBsonRef::Int64(_)
-            | RawBsonRef::ObjectId(_)
-    );
+    let is_plain =
+        matches!(value, RawBsonRef::String(_) | RawBsonRef::Int32(_) | RawBsonRef::Int64(_) | RawBsonRef::ObjectId(_));
     let is_only = elements.next().is_none();
     (name.as_str() == "_id" && is_plain && is_only).then(|| encode_id(value).ok())?
 }
@@ -58,29 +53,17 @@ pub(crate) fn read(
             None => document,
         });
     }
-    Ok(OpReply::Found {
-        documents,
-        next: Vec::new(),
-    })
+    Ok(OpReply::Found { documents, next: Vec::new() })
 }
 
 /// The document with this encoded `_id`.
-pub(crate) fn stored(
-    store: &dyn Store,
-    collection: CollectionId,
-    id: &[u8],
-) -> Result<Option<RawDocumentBuf>> {
+pub(crate) fn stored(store: &dyn Store, collection: CollectionId, id: &[u8]) -> Result<Option<RawDocumentBuf>> {
     let bytes = store.get(Family::Docs, &keys::document(collection, id))?;
     Ok(bytes.map(stored_document).transpose()?)
 }
 
 /// Whether the guard shows the document; refuses one that it shows but forbids.
-fn may_see(
-    document: &RawDocument,
-    collection: &str,
-    guard: Option<&Guard>,
-    now_ms: i64,
-) -> Result<bool> {
+fn may_see(document: &RawDocument, collection: &str, guard: Option<&Guard>, now_ms: i64) -> Result<bool> {
     let Some(guard) = guard else {
         return Ok(true);
     };
@@ -96,13 +79,6 @@ fn may_see(
     Ok(true)
 }
 
-fn parse_unless_empty<T>(
-    document: &RawDocument,
-    parse: impl FnOnce(&RawDocument) -> Result<T>,
-) -> Result<Option<T>> {
-    if document.is_empty() {
-        Ok(None)
-    } else {
-        parse(document).map(Some)
-    }
+fn parse_unless_empty<T>(document: &RawDocument, parse: impl FnOnce(&RawDocument) -> Result<T>) -> Result<Option<T>> {
+    if document.is_empty() { Ok(None) } else { parse(document).map(Some) }
 }

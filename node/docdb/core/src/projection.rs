@@ -79,12 +79,8 @@ impl Projection {
         if self.empty {
             return Ok(document.to_owned());
         }
-        let _meter = (self.root.appends).then(|| Meter::start(WorkScope::open()));
-        let mut run = Run {
-            root: document,
-            inclusive: self.inclusive,
-            appended_bytes: 0,
-        };
+        let _meter = self.root.appends.then(|| Meter::start(WorkScope::open()));
+        let mut run = Run { root: document, inclusive: self.inclusive, appended_bytes: 0 };
         let projected = run.document(document, &self.root)?;
         if self.root.appends {
             check_document(&projected)?;
@@ -149,12 +145,7 @@ impl Run<'_> {
     }
 
     /// Appends the fields that follow the stored ones.
-    fn append_fields(
-        &mut self,
-        document: &RawDocument,
-        branch: &Branch,
-        out: &mut RawDocumentBuf,
-    ) -> Result<()> {
+    fn append_fields(&mut self, document: &RawDocument, branch: &Branch, out: &mut RawDocumentBuf) -> Result<()> {
         charge(branch.order.len() as u64, 0)?;
         for key in &branch.order {
             let stored = || document.get(key.as_str()).map_err(malformed);
@@ -231,8 +222,7 @@ impl Branch {
 
     /// Where the field called `name` is, or where it would go.
     fn position(&self, name: &str) -> Result<usize, usize> {
-        self.fields
-            .binary_search_by(|(field, _)| (**field).cmp(name))
+        self.fields.binary_search_by(|(field, _)| (**field).cmp(name))
     }
 }
 
@@ -243,9 +233,7 @@ impl Slice {
         let (start, count) = match self {
             Self::First(count) => (0, count),
             Self::Last(count) => (length.saturating_sub(count), count),
-            Self::From(start, count) if start < 0 => {
-                (length.saturating_sub(start.unsigned_abs()), count)
-            }
+            Self::From(start, count) if start < 0 => (length.saturating_sub(start.unsigned_abs()), count),
             Self::From(start, count) => (start.unsigned_abs(), count),
         };
         let mut out = RawArrayBuf::new();
@@ -259,12 +247,7 @@ impl Slice {
 }
 
 /// Appends an array of the first element that passes an `$elemMatch` test, if there is one.
-fn append_first_match(
-    test: &Test,
-    key: &CStr,
-    value: RawBsonRef<'_>,
-    out: &mut RawDocumentBuf,
-) -> Result<()> {
+fn append_first_match(test: &Test, key: &CStr, value: RawBsonRef<'_>, out: &mut RawDocumentBuf) -> Result<()> {
     if let RawBsonRef::Array(array) = value {
         for element in array {
             let element = element.map_err(malformed)?;

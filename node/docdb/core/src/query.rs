@@ -9,9 +9,8 @@ use crate::filter::{Filter, FilterContext};
 use crate::keys::IndexId;
 use crate::kv::Direction;
 use crate::limits::{
-    AGGREGATE_MEMORY_BYTES_MAX, AGGREGATE_SPILL_BYTES_MAX, DEADLINE_CHECK_ENTRIES,
-    READ_DOCUMENTS_EXAMINED_MAX, READ_MEMORY_BYTES_MAX, READ_RESULT_BYTES_MAX,
-    READ_RESULT_DOCUMENTS_MAX,
+    AGGREGATE_MEMORY_BYTES_MAX, AGGREGATE_SPILL_BYTES_MAX, DEADLINE_CHECK_ENTRIES, READ_DOCUMENTS_EXAMINED_MAX,
+    READ_MEMORY_BYTES_MAX, READ_RESULT_BYTES_MAX, READ_RESULT_DOCUMENTS_MAX,
 };
 use crate::op::FindOp;
 use crate::projection::Projection;
@@ -85,10 +84,7 @@ impl<'a> Budget<'a> {
 
     /// The same with a place to spill to.
     pub fn with_spill(self, spill: &'a dyn Spill) -> Self {
-        Self {
-            spill: Some(spill),
-            ..self
-        }
+        Self { spill: Some(spill), ..self }
     }
 
     /// Notes what a walk has looked at.
@@ -104,10 +100,7 @@ impl<'a> Budget<'a> {
             return Ok(());
         }
         Err(exceeded(
-            &format!(
-                "the limit of {} bytes sorted in memory",
-                self.memory_bytes_max
-            ),
+            &format!("the limit of {} bytes sorted in memory", self.memory_bytes_max),
             "add an index on the sort fields, narrow the filter or set a limit",
         ))
     }
@@ -122,10 +115,7 @@ impl<'a> Budget<'a> {
 
     pub(crate) fn check_time_now(&self) -> Result<()> {
         if (self.expired)() {
-            return Err(exceeded(
-                "the time limit",
-                "add an index, narrow the filter or request fewer documents",
-            ));
+            return Err(exceeded("the time limit", "add an index, narrow the filter or request fewer documents"));
         }
         Ok(())
     }
@@ -133,10 +123,7 @@ impl<'a> Budget<'a> {
 
 /// A read that spent too much.
 pub(crate) fn exceeded(limit: &str, advice: &str) -> Error {
-    Error::new(
-        ErrorCode::ExceedBudget,
-        format!("the query exceeds {limit}; {advice}"),
-    )
+    Error::new(ErrorCode::ExceedBudget, format!("the query exceeds {limit}; {advice}"))
 }
 
 /// A parsed query.
@@ -182,10 +169,7 @@ impl Query {
             ));
         }
         query.skip = find.skip;
-        query.limit = Some(
-            find.limit
-                .map_or(documents_max, |limit| limit.min(documents_max)),
-        );
+        query.limit = Some(find.limit.map_or(documents_max, |limit| limit.min(documents_max)));
         query.after.clone_from(&find.after);
         Ok(query)
     }
@@ -194,9 +178,7 @@ impl Query {
     pub(crate) fn by_filter(filter: Filter) -> Result<Self> {
         Ok(Self {
             filter,
-            projection: Projection::parse(
-                RawDocument::from_bytes(EMPTY_DOCUMENT).map_err(Error::internal)?,
-            )?,
+            projection: Projection::parse(RawDocument::from_bytes(EMPTY_DOCUMENT).map_err(Error::internal)?)?,
             sort: Sort::default(),
             skip: 0,
             limit: None,
@@ -211,10 +193,7 @@ impl Query {
 
     /// A query for the number of matches.
     pub(crate) fn counting(filter: Filter) -> Result<Self> {
-        Ok(Self {
-            is_count: true,
-            ..Self::by_filter(filter)?
-        })
+        Ok(Self { is_count: true, ..Self::by_filter(filter)? })
     }
 
     /// Sets the order, under the filter's collation.
@@ -237,9 +216,7 @@ impl Query {
     pub(crate) fn id_order(&self) -> Option<Direction> {
         match self.sort.fields() {
             [] => Some(Direction::Forward),
-            [only] if only.path.as_str() == "_id" && !self.sort.is_collated() => {
-                Some(Direction::Backward)
-            }
+            [only] if only.path.as_str() == "_id" && !self.sort.is_collated() => Some(Direction::Backward),
             _ => None,
         }
     }

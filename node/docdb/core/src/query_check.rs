@@ -11,8 +11,7 @@ use crate::query::parse_filter;
 impl Op {
     /// Bytes of its filter or pipeline; 0 when it has neither.
     pub fn query_bytes(&self) -> usize {
-        let of_stages =
-            |stages: &[RawDocumentBuf]| stages.iter().map(|stage| stage.as_bytes().len()).sum();
+        let of_stages = |stages: &[RawDocumentBuf]| stages.iter().map(|stage| stage.as_bytes().len()).sum();
         match self {
             Self::Aggregate { pipeline, .. } => of_stages(pipeline),
             _ => self.filter().map_or(0, |filter| filter.as_bytes().len()),
@@ -27,9 +26,7 @@ impl Op {
                 Some((source, _)) if !source.has_output() => source.check_query(),
                 _ => aggregate::check(pipeline, 0),
             },
-            _ => self
-                .filter()
-                .map_or(Ok(()), |filter| parse_filter(filter, 0).map(drop)),
+            _ => self.filter().map_or(Ok(()), |filter| parse_filter(filter, 0).map(drop)),
         }
     }
 
@@ -52,10 +49,7 @@ mod tests {
 
     fn values(count: usize) -> Op {
         let filter = doc! { "n": { "$in": vec![1; count] } };
-        Op::Count {
-            collection: "c".into(),
-            filter: RawDocumentBuf::try_from(&filter).unwrap(),
-        }
+        Op::Count { collection: "c".into(), filter: RawDocumentBuf::try_from(&filter).unwrap() }
     }
 
     #[test]
@@ -64,11 +58,7 @@ mod tests {
         assert!(values(IN_VALUES_MAX).query_bytes() > IN_VALUES_MAX * 5);
         let refusal = values(IN_VALUES_MAX + 1).check_query().unwrap_err();
         assert!(refusal.message.contains("$in"), "{refusal}");
-        let pipeline = |stage| Op::Aggregate {
-            collection: "c".into(),
-            pipeline: vec![stage],
-            seed: 0,
-        };
+        let pipeline = |stage| Op::Aggregate { collection: "c".into(), pipeline: vec![stage], seed: 0 };
         assert!(pipeline(rawdoc! { "$match": {} }).check_query().is_ok());
         assert!(pipeline(rawdoc! { "$nonsense": {} }).check_query().is_err());
         assert!(Op::ListCollections.check_query().is_ok());

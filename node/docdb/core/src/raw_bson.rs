@@ -7,10 +7,7 @@ use serde::de::Error as _;
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
 
 /// Writes the document's bytes.
-pub fn serialize<S: Serializer>(
-    document: &RawDocumentBuf,
-    serializer: S,
-) -> Result<S::Ok, S::Error> {
+pub fn serialize<S: Serializer>(document: &RawDocumentBuf, serializer: S) -> Result<S::Ok, S::Error> {
     serializer.serialize_bytes(document.as_bytes())
 }
 
@@ -33,21 +30,13 @@ pub mod vec {
     use serde::{Deserialize, Deserializer, Serializer};
 
     /// Writes a sequence of byte strings.
-    pub fn serialize<S: Serializer>(
-        documents: &[RawDocumentBuf],
-        serializer: S,
-    ) -> Result<S::Ok, S::Error> {
+    pub fn serialize<S: Serializer>(documents: &[RawDocumentBuf], serializer: S) -> Result<S::Ok, S::Error> {
         serializer.collect_seq(documents.iter().map(CarriedRef))
     }
 
     /// Reads a sequence of byte strings.
-    pub fn deserialize<'de, D: Deserializer<'de>>(
-        deserializer: D,
-    ) -> Result<Vec<RawDocumentBuf>, D::Error> {
-        Ok(Vec::<Carried>::deserialize(deserializer)?
-            .into_iter()
-            .map(|c| c.0)
-            .collect())
+    pub fn deserialize<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Vec<RawDocumentBuf>, D::Error> {
+        Ok(Vec::<Carried>::deserialize(deserializer)?.into_iter().map(|c| c.0).collect())
     }
 }
 
@@ -58,17 +47,12 @@ pub mod option {
     use serde::{Deserialize, Deserializer, Serialize, Serializer};
 
     /// Writes an optional byte string.
-    pub fn serialize<S: Serializer>(
-        document: &Option<RawDocumentBuf>,
-        serializer: S,
-    ) -> Result<S::Ok, S::Error> {
+    pub fn serialize<S: Serializer>(document: &Option<RawDocumentBuf>, serializer: S) -> Result<S::Ok, S::Error> {
         document.as_ref().map(CarriedRef).serialize(serializer)
     }
 
     /// Reads an optional byte string.
-    pub fn deserialize<'de, D: Deserializer<'de>>(
-        deserializer: D,
-    ) -> Result<Option<RawDocumentBuf>, D::Error> {
+    pub fn deserialize<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Option<RawDocumentBuf>, D::Error> {
         Ok(Option::<Carried>::deserialize(deserializer)?.map(|c| c.0))
     }
 }

@@ -34,33 +34,23 @@ impl<'a> Snapshot<'a> {
     pub(crate) fn read(&self, env: &str, op: &Op) -> Result<OpReply> {
         self.catalog.residences.check(env)?;
         match op {
-            Op::Find { collection, find } if collection == history::REQUESTS => {
-                history::read(self, env, find)
-            }
+            Op::Find { collection, find } if collection == history::REQUESTS => history::read(self, env, find),
             Op::Find { collection, find } => {
                 let collection = self.catalog.require(env, collection)?;
                 self.find(collection, &self.query(find)?)
             }
             Op::Count { collection, filter } => {
                 let collection = self.catalog.require(env, collection)?;
-                Ok(OpReply::Counted {
-                    count: self.count(collection, filter)?,
-                })
+                Ok(OpReply::Counted { count: self.count(collection, filter)? })
             }
             Op::ListCollections => self.describe(self.catalog.collections(env)),
             Op::DescribeCollections { collections } => {
                 let named = collections.iter();
                 self.describe(named.filter_map(|name| self.catalog.get(env, name)))
             }
-            Op::ListIndexes { collection } => {
-                self.list_indexes(self.catalog.require(env, collection)?)
-            }
+            Op::ListIndexes { collection } => self.list_indexes(self.catalog.require(env, collection)?),
             Op::Explain(op) => explain::explain(self, env, op),
-            Op::Aggregate {
-                collection,
-                pipeline,
-                seed,
-            } => {
+            Op::Aggregate { collection, pipeline, seed } => {
                 let request = Request {
                     env,
                     collection,
@@ -71,9 +61,7 @@ impl<'a> Snapshot<'a> {
                 };
                 aggregate::aggregate(self, &request)
             }
-            Op::GetAccess { collection } => {
-                access_reply(&self.catalog.require(env, collection)?.access())
-            }
+            Op::GetAccess { collection } => access_reply(&self.catalog.require(env, collection)?.access()),
             Op::Guarded { op, guard } => self.guarded(env, op, guard, &[]),
             Op::GuardedJoin { op, guard, joined } => {
                 if !matches!(**op, Op::Aggregate { .. }) {
@@ -101,30 +89,17 @@ impl<'a> Snapshot<'a> {
 
     /// Carries out a find or count for somebody who may not see everything.
     fn guarded(&self, env: &str, op: &Op, guard: &Guard, joined: &[Joined]) -> Result<OpReply> {
-        if let Op::Aggregate {
-            collection,
-            pipeline,
-            seed,
-        } = op
-        {
+        if let Op::Aggregate { collection, pipeline, seed } = op {
             guard.check_version(self.catalog.require(env, collection)?)?;
-            let request = Request {
-                env,
-                collection,
-                pipeline,
-                visible: &guard.visible,
-                seed: *seed,
-                joined: Some(joined),
-            };
+            let request =
+                Request { env, collection, pipeline, visible: &guard.visible, seed: *seed, joined: Some(joined) };
             return aggregate::aggregate(self, &request);
         }
         let (name, filter) = match op {
             Op::Find { collection, find } => (collection, &find.filter),
             Op::Count { collection, filter } => (collection, filter),
             _ => {
-                return Err(Error::internal(
-                    "this read operation does not accept an access guard",
-                ));
+                return Err(Error::internal("this read operation does not accept an access guard"));
             }
         };
         let collection = self.catalog.require(env, name)?;
@@ -138,17 +113,12 @@ impl<'a> Snapshot<'a> {
         }
         match op {
             Op::Find { find, .. } => {
-                let narrowed = FindOp {
-                    filter: guard.narrow(filter),
-                    ..find.clone()
-                };
+                let narrowed = FindOp { filter: guard.narrow(filter), ..find.clone() };
                 let mut query = self.query(&narrowed)?;
                 query.projection.use_own_filter(filter, self.now_ms)?;
                 self.find(collection, &query)
             }
-            _ => Ok(OpReply::Counted {
-                count: self.count(collection, &guard.narrow(filter))?,
-            }),
+            _ => Ok(OpReply::Counted { count: self.count(collection, &guard.narrow(filter))? }),
         }
     }
 
@@ -158,10 +128,7 @@ impl<'a> Snapshot<'a> {
 
     fn find(&self, collection: &Collection, query: &Query) -> Result<OpReply> {
         let found = executor::find(&mut self.plan(collection, query)?, query)?;
-        Ok(OpReply::Found {
-            documents: found.documents,
-            next: found.next,
-        })
+        Ok(OpReply::Found { documents: found.documents, next: found.next })
     }
 
     fn count(&self, collection: &Collection, filter: &RawDocument) -> Result<u64> {
@@ -173,21 +140,13 @@ impl<'a> Snapshot<'a> {
     }
 
     /// The scan of the best plan for a query.
-    pub(crate) fn plan<'s>(
-        &'s self,
-        collection: &'s Collection,
-        query: &Query,
-    ) -> Result<Scan<'s>> {
+    pub(crate) fn plan<'s>(&'s self, collection: &'s Collection, query: &Query) -> Result<Scan<'s>> {
         planner::choose(self, collection, query)
     }
 
-    fn describe<'c>(
-        &self,
-        collections: impl Iterator<Item = &'c Arc<Collection>>,
-    ) -> Result<OpReply> {
-        let documents = collections
-            .map(|collection| raw(&statistics::describe(self.view, collection)?))
-            .collect::<Result<_>>()?;
+    fn describe<'c>(&self, collections: impl Iterator<Item = &'c Arc<Collection>>) -> Result<OpReply> {
+        let documents =
+            collections.map(|collection| raw(&statistics::describe(self.view, collection)?)).collect::<Result<_>>()?;
         Ok(OpReply::Described { documents })
     }
 
@@ -237,11 +196,7 @@ pub(crate) fn index_document(index: &Index) -> bson::Document {
 /// A collection's access as `GetAccess` answers it.
 fn access_reply(access: &catalog::Access) -> Result<OpReply> {
     let document: bson::Document = access.document.as_ref().try_into().map_err(malformed)?;
-    Ok(OpReply::Described {
-        documents: vec![raw(
-            &doc! { "version": access.version as i64, "access": document },
-        )?],
-    })
+    Ok(OpReply::Described { documents: vec![raw(&doc! { "version": access.version as i64, "access": document })?] })
 }
 
 /// A decoded document as raw bytes.

@@ -34,11 +34,7 @@ impl Reader<'_> {
     pub fn stream(&self, env: &str, op: &Op, emit: &mut Emit<'_>) -> Result<()> {
         match op {
             Op::Find { collection, find } => self.find(env, collection, find, emit),
-            Op::Aggregate {
-                collection,
-                pipeline,
-                seed,
-            } => {
+            Op::Aggregate { collection, pipeline, seed } => {
                 let request = Request {
                     env,
                     collection,

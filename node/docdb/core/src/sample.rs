@@ -73,16 +73,10 @@ pub(crate) fn draw(
         for step in 0..=offset {
             snapshot.budget.check_time(step)?;
             if !cursor.advance()? {
-                return Err(Error::internal(
-                    "a collection has fewer documents than its count",
-                ));
+                return Err(Error::internal("a collection has fewer documents than its count"));
             }
         }
-        snapshot.budget.note(Examined {
-            keys: offset,
-            documents: 1,
-            index: None,
-        });
+        snapshot.budget.note(Examined { keys: offset, documents: 1, index: None });
         if !visit(RawDocument::from_bytes(cursor.value()).map_err(malformed)?)? {
             break;
         }
@@ -115,9 +109,7 @@ fn locate(
     });
     let ends: Vec<u64> = ends.collect();
     let locate = |position: &u64| {
-        let at = ends
-            .partition_point(|end| end <= position)
-            .min(ends.len() - 1);
+        let at = ends.partition_point(|end| end <= position).min(ends.len() - 1);
         let first = ends[at] - directory.counts[at];
         (directory.starts[at].clone(), position - first)
     };
@@ -125,12 +117,7 @@ fn locate(
 }
 
 impl Directory {
-    fn build(
-        snapshot: &Snapshot<'_>,
-        collection: &Collection,
-        documents: u64,
-        as_of: Position,
-    ) -> Result<Self> {
+    fn build(snapshot: &Snapshot<'_>, collection: &Collection, documents: u64, as_of: Position) -> Result<Self> {
         let segment_documents = documents.div_ceil(SEGMENTS_MAX).max(SEGMENT_DOCUMENTS_MIN);
         let mut starts = vec![Box::default()];
         let range = keys::documents(collection.id);
@@ -143,37 +130,23 @@ impl Directory {
             keys += 1;
             snapshot.budget.check_time(keys)?;
         }
-        snapshot.budget.note(Examined {
-            keys,
-            ..Examined::default()
-        });
+        snapshot.budget.note(Examined { keys, ..Examined::default() });
         let mut counts = vec![segment_documents; starts.len() - 1];
         counts.push(keys - counts.len() as u64 * segment_documents);
-        Ok(Self {
-            as_of,
-            starts,
-            counts,
-            segment_documents,
-        })
+        Ok(Self { as_of, starts, counts, segment_documents })
     }
 
     /// The directory as of the snapshot; `None` if it must be built again.
-    fn update(
-        mut self,
-        snapshot: &Snapshot<'_>,
-        collection: &Collection,
-        counters: &Counters,
-    ) -> Result<Option<Self>> {
+    fn update(mut self, snapshot: &Snapshot<'_>, collection: &Collection, counters: &Counters) -> Result<Option<Self>> {
         if self.as_of > counters.last_change {
             return Ok(None);
         }
         let (view, trimmed_to) = (snapshot.view, counters.trimmed_to);
-        let read =
-            match change_log::read(view, self.as_of, trimmed_to, CHANGES_MAX, CHANGE_BYTES_MAX) {
-                Ok(read) if !read.has_more => read,
-                Ok(_) | Err(ChangesError::TooOld { .. }) => return Ok(None),
-                Err(ChangesError::Storage(error)) => return Err(error.into()),
-            };
+        let read = match change_log::read(view, self.as_of, trimmed_to, CHANGES_MAX, CHANGE_BYTES_MAX) {
+            Ok(read) if !read.has_more => read,
+            Ok(_) | Err(ChangesError::TooOld { .. }) => return Ok(None),
+            Err(ChangesError::Storage(error)) => return Err(error.into()),
+        };
         for (_, change) in &read.changes {
             // The changes of a renamed collection cannot be told from those of others.
             if matches!(change.kind, ChangeKind::RenameCollection) {

@@ -81,22 +81,13 @@ pub(crate) struct Scan<'a> {
 }
 
 impl<'a> Scan<'a> {
-    pub(crate) fn new(
-        snapshot: &Snapshot<'a>,
-        collection: &'a Collection,
-        plan: Plan,
-        query: &Query,
-    ) -> Self {
+    pub(crate) fn new(snapshot: &Snapshot<'a>, collection: &'a Collection, plan: Plan, query: &Query) -> Self {
         Self {
             view: snapshot.view,
             collection,
             budget: snapshot.budget,
             now_ms: snapshot.now_ms,
-            to_skip: if plan.ordered && plan.irregular.is_empty() {
-                query.skip
-            } else {
-                0
-            },
+            to_skip: if plan.ordered && plan.irregular.is_empty() { query.skip } else { 0 },
             plan,
             effort: Effort::default(),
             examined_before: 0,
@@ -113,21 +104,14 @@ impl<'a> Scan<'a> {
         let outcome = match query.filter.text().filter(|_| query.needs_score) {
             None if self.plan.irregular.is_empty() => self.drain(query, visit),
             None => self.drain_merged(query, visit),
-            Some(search) => self.drain(query, &mut |id, document| {
-                visit(id, &text::with_score(search, document)?)
-            }),
+            Some(search) => self.drain(query, &mut |id, document| visit(id, &text::with_score(search, document)?)),
         };
         self.report(query, outcome.as_ref().err());
         outcome
     }
 
     /// Like `run`, but reads at most `entries` entries. Returns the `_id` of the last one if that ended the scan.
-    pub(crate) fn run_part(
-        &mut self,
-        query: &Query,
-        entries: u64,
-        visit: &mut Visit<'_>,
-    ) -> Result<Option<Vec<u8>>> {
+    pub(crate) fn run_part(&mut self, query: &Query, entries: u64, visit: &mut Visit<'_>) -> Result<Option<Vec<u8>>> {
         let progress = self.pull(query, entries, visit);
         self.report(query, progress.as_ref().err());
         match (progress?, &self.source) {
@@ -185,10 +169,7 @@ impl<'a> Scan<'a> {
         advice::note_scan(self, query, error);
         let indexes = &self.collection.indexes;
         for at in self.plan.access.branches().iter().filter_map(Access::index) {
-            indexes[at]
-                .noted
-                .uses
-                .fetch_add(error.is_none().into(), Ordering::Relaxed);
+            indexes[at].noted.uses.fetch_add(error.is_none().into(), Ordering::Relaxed);
         }
         self.budget.note(Examined {
             keys: self.effort.keys_examined,
@@ -272,18 +253,13 @@ impl<'a> Scan<'a> {
             return Ok(true);
         }
         if !self.plan.covered {
-            let wanted = query
-                .wanted()
-                .filter(|_| self.plan.ordered)
-                .unwrap_or(u64::MAX);
+            let wanted = query.wanted().filter(|_| self.plan.ordered).unwrap_or(u64::MAX);
             let missing = wanted.saturating_sub(self.effort.documents_matched);
             source.prefetch(self.view, self.collection.id, missing.min(entries))?;
         }
         let id = source.id()?;
         if self.plan.covered
-            && let Some(document) = source
-                .source
-                .covered(query.reads.as_deref().unwrap_or_default())?
+            && let Some(document) = source.source.covered(query.reads.as_deref().unwrap_or_default())?
         {
             self.effort.documents_matched += 1;
             return visit(id, &document);
@@ -337,11 +313,7 @@ impl<'a> Scan<'a> {
     }
 
     /// Charges a document to the budget, and returns it if it matches.
-    pub(crate) fn examine<'d>(
-        &mut self,
-        filter: &Filter,
-        document: &'d [u8],
-    ) -> Result<Option<&'d RawDocument>> {
+    pub(crate) fn examine<'d>(&mut self, filter: &Filter, document: &'d [u8]) -> Result<Option<&'d RawDocument>> {
         self.effort.documents_examined += 1;
         let examined_max = self.budget.documents_examined_max;
         if self.examined_before + self.effort.documents_examined > examined_max {
@@ -362,9 +334,6 @@ impl<'a> Scan<'a> {
 fn fetch(view: &dyn View, collection: &Collection, id: &[u8]) -> Result<Vec<u8>> {
     let key = keys::document(collection.id, id);
     view.get(Family::Docs, &key)?.ok_or_else(|| {
-        Error::internal(format!(
-            "an index of collection '{}' names a document that does not exist",
-            collection.name
-        ))
+        Error::internal(format!("an index of collection '{}' names a document that does not exist", collection.name))
     })
 }

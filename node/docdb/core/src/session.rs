@@ -16,8 +16,8 @@ use crate::error::{Error, ErrorCode, Result};
 use crate::keyed::KeyedWrites;
 use crate::kv::{Direction, Family, StorageError, StorageResult, View};
 use crate::limits::{
-    OUTCOME_BYTES_MAX, SESSION_EVICTIONS_PER_OPEN_MAX, SESSION_IDLE_MS_MAX,
-    SESSION_IDLE_WHEN_FULL_MS_MAX, SESSION_TOUCH_MS, SESSION_WINDOW, SESSIONS_MAX,
+    OUTCOME_BYTES_MAX, SESSION_EVICTIONS_PER_OPEN_MAX, SESSION_IDLE_MS_MAX, SESSION_IDLE_WHEN_FULL_MS_MAX,
+    SESSION_TOUCH_MS, SESSION_WINDOW, SESSIONS_MAX,
 };
 use crate::{keys, manage, mutant};
 
@@ -118,9 +118,8 @@ impl Sessions {
         // The group's clock never goes back. After a leader whose own was far ahead it stands still, and no session would
         // ever look idle: then the oldest makes room, rather than that all new clients are shut out.
         let stands_still = now_ms.saturating_sub(stamped_ms) > SESSION_IDLE_WHEN_FULL_MS_MAX;
-        let has_room = self.len() < SESSIONS_MAX
-            || stands_still
-            || self.has_idle(now_ms, SESSION_IDLE_WHEN_FULL_MS_MAX);
+        let has_room =
+            self.len() < SESSIONS_MAX || stands_still || self.has_idle(now_ms, SESSION_IDLE_WHEN_FULL_MS_MAX);
         if !has_room {
             return Err(Error::new(
                 ErrorCode::RequestFailed,
@@ -131,12 +130,7 @@ impl Sessions {
     }
 
     /// Opens `session`, evicting some that have been idle. The caller has checked that it may.
-    pub(crate) fn open(
-        &mut self,
-        draft: &mut Draft<'_>,
-        session: u64,
-        now_ms: i64,
-    ) -> StorageResult<()> {
+    pub(crate) fn open(&mut self, draft: &mut Draft<'_>, session: u64, now_ms: i64) -> StorageResult<()> {
         for _ in 0..SESSION_EVICTIONS_PER_OPEN_MAX {
             if self.len() < SESSIONS_MAX && !self.has_idle(now_ms, SESSION_IDLE_MS_MAX) {
                 break;
@@ -163,9 +157,7 @@ impl Sessions {
     /// The portable sessions that were used last: time and id.
     pub(crate) fn most_recent(&self) -> impl Iterator<Item = (i64, u64)> {
         let newest_first = self.by_last_use.iter().rev().copied();
-        newest_first
-            .filter(|(_, id)| is_portable(*id))
-            .take(RECENT_MAX)
+        newest_first.filter(|(_, id)| is_portable(*id)).take(RECENT_MAX)
     }
 
     /// Takes over a session of another group, and one of its slots unless a later request has used that slot here.
@@ -176,20 +168,14 @@ impl Sessions {
         last_used_ms: i64,
         slot: Option<&[u8]>,
     ) -> StorageResult<()> {
-        let sequence = slot
-            .map(Slot::decode)
-            .transpose()?
-            .map_or(0, |slot| slot.sequence);
+        let sequence = slot.map(Slot::decode).transpose()?.map_or(0, |slot| slot.sequence);
         let request = SessionSequence { session, sequence };
         if request.is_keyed() {
             self.keyed.used(draft, request, last_used_ms)?;
         } else {
             let known = self.by_id.get(&session);
-            let newest = known
-                .map_or(Some(0), |known| known.newest)
-                .map(|newest| newest.max(sequence));
-            let last_used_ms =
-                known.map_or(last_used_ms, |known| known.last_used_ms.max(last_used_ms));
+            let newest = known.map_or(Some(0), |known| known.newest).map(|newest| newest.max(sequence));
+            let last_used_ms = known.map_or(last_used_ms, |known| known.last_used_ms.max(last_used_ms));
             self.touch(draft, session, last_used_ms, newest)?;
         }
         let Some(slot) = slot else { return Ok(()) };
@@ -202,11 +188,7 @@ impl Sessions {
     }
 
     /// What is known about a request.
-    pub(crate) fn look_up(
-        &self,
-        draft: &Draft<'_>,
-        request: SessionSequence,
-    ) -> StorageResult<Result<Seen>> {
+    pub(crate) fn look_up(&self, draft: &Draft<'_>, request: SessionSequence) -> StorageResult<Result<Seen>> {
         let newest = match self.by_id.get(&request.session) {
             Some(known) => known.newest,
             None if request.is_keyed() => None,
@@ -220,12 +202,7 @@ impl Sessions {
     }
 
     /// Notes a request of the session, its time coarsely.
-    pub(crate) fn used(
-        &mut self,
-        draft: &mut Draft<'_>,
-        request: SessionSequence,
-        now_ms: i64,
-    ) -> StorageResult<()> {
+    pub(crate) fn used(&mut self, draft: &mut Draft<'_>, request: SessionSequence, now_ms: i64) -> StorageResult<()> {
         if request.is_keyed() {
             return self.keyed.used(draft, request, now_ms);
         }
@@ -246,27 +223,14 @@ impl Sessions {
         oldest.is_some_and(|(used, _)| now_ms.saturating_sub(*used) > idle_ms)
     }
 
-    fn touch(
-        &mut self,
-        draft: &mut Draft<'_>,
-        session: u64,
-        now_ms: i64,
-        newest: Option<u64>,
-    ) -> StorageResult<()> {
+    fn touch(&mut self, draft: &mut Draft<'_>, session: u64, now_ms: i64, newest: Option<u64>) -> StorageResult<()> {
         self.note(session, now_ms, newest);
-        draft.put(
-            Family::Meta,
-            keys::session(session),
-            codec::encode_record(Magic::Session, &now_ms)?,
-        );
+        draft.put(Family::Meta, keys::session(session), codec::encode_record(Magic::Session, &now_ms)?);
         Ok(())
     }
 
     fn note(&mut self, session: u64, last_used_ms: i64, newest: Option<u64>) {
-        let known = Known {
-            last_used_ms,
-            newest,
-        };
+        let known = Known { last_used_ms, newest };
         if let Some(before) = self.by_id.insert(session, known) {
             self.by_last_use.remove(&(before.last_used_ms, session));
         }
@@ -293,10 +257,7 @@ pub(crate) fn unknown(session: u64) -> Error {
 }
 
 pub(crate) fn slot_key(request: SessionSequence) -> Vec<u8> {
-    keys::outcome(
-        request.session,
-        (request.sequence % u64::from(SESSION_WINDOW)) as u16,
-    )
+    keys::outcome(request.session, (request.sequence % u64::from(SESSION_WINDOW)) as u16)
 }
 
 fn interpret(record: Option<&[u8]>, request: SessionSequence) -> StorageResult<Result<Seen>> {
@@ -326,10 +287,7 @@ fn interpret(record: Option<&[u8]>, request: SessionSequence) -> StorageResult<R
 
 /// What a view knows about a request, without checking that its session exists.
 pub(crate) fn peek(view: &dyn View, request: SessionSequence) -> StorageResult<Result<Seen>> {
-    interpret(
-        view.get(Family::Meta, &slot_key(request))?.as_deref(),
-        request,
-    )
+    interpret(view.get(Family::Meta, &slot_key(request))?.as_deref(), request)
 }
 
 /// The record of a slot with its error message emptied; `None` if the slot holds no error.
@@ -341,23 +299,14 @@ pub(crate) fn without_error_text(record: &[u8]) -> StorageResult<Option<Vec<u8>>
     let Err(error) = command::decode_reply(reply) else {
         return Ok(None);
     };
-    *reply =
-        command::encode_reply(&Err(Error::new(error.code, ""))).map_err(StorageError::Corrupt)?;
+    *reply = command::encode_reply(&Err(Error::new(error.code, ""))).map_err(StorageError::Corrupt)?;
     codec::encode_record(Magic::Outcome, &slot).map(Some)
 }
 
 /// Keeps the outcome of a finished request.
-pub(crate) fn finish(
-    draft: &mut Draft<'_>,
-    env: &str,
-    request: SessionSequence,
-    reply: &[u8],
-) -> StorageResult<()> {
-    let state = if reply.len() <= OUTCOME_BYTES_MAX {
-        SlotState::Finished(reply.to_vec())
-    } else {
-        SlotState::Forgotten
-    };
+pub(crate) fn finish(draft: &mut Draft<'_>, env: &str, request: SessionSequence, reply: &[u8]) -> StorageResult<()> {
+    let state =
+        if reply.len() <= OUTCOME_BYTES_MAX { SlotState::Finished(reply.to_vec()) } else { SlotState::Forgotten };
     put_slot(draft, env, request, state)
 }
 
@@ -371,16 +320,8 @@ pub(crate) fn advance(
     put_slot(draft, env, request, SlotState::InProgress(progress))
 }
 
-fn put_slot(
-    draft: &mut Draft<'_>,
-    env: &str,
-    request: SessionSequence,
-    state: SlotState,
-) -> StorageResult<()> {
-    let slot = Slot {
-        sequence: request.sequence,
-        state,
-    };
+fn put_slot(draft: &mut Draft<'_>, env: &str, request: SessionSequence, state: SlotState) -> StorageResult<()> {
+    let slot = Slot { sequence: request.sequence, state };
     let record = if is_portable(request.session) {
         let env = manage::owner_of(env).unwrap_or(env);
         codec::encode_record_as(Magic::Outcome, WITH_ENV, &(env, slot))?

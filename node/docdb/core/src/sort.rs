@@ -51,70 +51,38 @@ impl Sort {
                 Some(1) => false,
                 Some(-1) => true,
                 _ => {
-                    return Err(Error::invalid(format!(
-                        "sort field '{path}' has no valid direction; use 1 or -1"
-                    )));
+                    return Err(Error::invalid(format!("sort field '{path}' has no valid direction; use 1 or -1")));
                 }
             };
-            if path
-                .split('.')
-                .any(|part| part.is_empty() || part.starts_with('$'))
-            {
-                return Err(Error::invalid(format!(
-                    "'{path}' is not a valid sort field; use a dotted path"
-                )));
+            if path.split('.').any(|part| part.is_empty() || part.starts_with('$')) {
+                return Err(Error::invalid(format!("'{path}' is not a valid sort field; use a dotted path")));
             }
             if fields.iter().any(|field| field.path.as_str() == path) {
-                return Err(Error::invalid(format!(
-                    "sort field '{path}' is given twice; keep one"
-                )));
+                return Err(Error::invalid(format!("sort field '{path}' is given twice; keep one")));
             }
             if fields.len() >= SORT_FIELDS_MAX {
-                return Err(Error::invalid(format!(
-                    "the sort has more than {SORT_FIELDS_MAX} fields; remove some"
-                )));
+                return Err(Error::invalid(format!("the sort has more than {SORT_FIELDS_MAX} fields; remove some")));
             }
-            fields.push(SortField {
-                path: Path::parse(path)?,
-                descending,
-            });
+            fields.push(SortField { path: Path::parse(path)?, descending });
         }
-        Ok(Self {
-            fields,
-            whole_arrays: false,
-            is_collated: false,
-        })
+        Ok(Self { fields, whole_arrays: false, is_collated: false })
     }
 
     /// The order of an index.
     pub fn of_index(fields: &[IndexField]) -> Result<Self> {
-        let fields = fields.iter().map(|field| {
-            Ok(SortField {
-                path: Path::parse(&field.path)?,
-                descending: field.descending,
-            })
-        });
-        Ok(Self {
-            fields: fields.collect::<Result<_>>()?,
-            whole_arrays: false,
-            is_collated: false,
-        })
+        let fields =
+            fields.iter().map(|field| Ok(SortField { path: Path::parse(&field.path)?, descending: field.descending }));
+        Ok(Self { fields: fields.collect::<Result<_>>()?, whole_arrays: false, is_collated: false })
     }
 
     /// The order that `$push` gives to the elements of an array. It compares arrays in them as whole values.
     pub(crate) fn with_whole_arrays(self) -> Self {
-        Self {
-            whole_arrays: true,
-            ..self
-        }
+        Self { whole_arrays: true, ..self }
     }
 
     /// The same sort with strings in Chinese order.
     pub(crate) fn collated(self) -> Self {
-        Self {
-            is_collated: !self.is_empty(),
-            ..self
-        }
+        Self { is_collated: !self.is_empty(), ..self }
     }
 
     pub(crate) fn is_collated(&self) -> bool {
@@ -158,20 +126,16 @@ impl Sort {
     /// Appends one value of a key. Every part of every key is encoded here.
     fn encode(&self, field: &SortField, value: RawBsonRef<'_>, key: &mut Vec<u8>) -> Result<()> {
         match value {
-            RawBsonRef::String(text) if self.is_collated => encode_value(
-                RawBsonRef::String(&collation::key(text)),
-                field.descending,
-                key,
-            ),
+            RawBsonRef::String(text) if self.is_collated => {
+                encode_value(RawBsonRef::String(&collation::key(text)), field.descending, key)
+            }
             value => encode_value(value, field.descending, key),
         }
     }
 
     /// Whether the order depends on the field at `path`.
     pub fn touches(&self, path: &str) -> bool {
-        self.fields
-            .iter()
-            .any(|field| overlaps(field.path.as_str(), path))
+        self.fields.iter().any(|field| overlaps(field.path.as_str(), path))
     }
 }
 
@@ -184,11 +148,8 @@ impl SortField {
     fn legacy_value<'a>(&self, document: &'a RawDocument) -> Result<RawBsonRef<'a>> {
         let values = index_values(document, &self.path)?.values.into_iter();
         let values = values.map(|value| value.unwrap_or(RawBsonRef::Null));
-        let value = if self.descending {
-            values.max_by(|a, b| compare(*a, *b))
-        } else {
-            values.min_by(|a, b| compare(*a, *b))
-        };
+        let value =
+            if self.descending { values.max_by(|a, b| compare(*a, *b)) } else { values.min_by(|a, b| compare(*a, *b)) };
         Ok(value.unwrap_or(RawBsonRef::Null))
     }
 }

@@ -41,11 +41,7 @@ impl Tally {
             let (documents, bytes) = codec::decode_record(Magic::Tally, record)?;
             (documents, bytes, 0)
         };
-        Ok(Self {
-            documents,
-            bytes,
-            total,
-        })
+        Ok(Self { documents, bytes, total })
     }
 
     pub(crate) fn encode(&self) -> StorageResult<Vec<u8>> {
@@ -79,10 +75,7 @@ impl Counters {
 
     /// The counters in their record; zero when there is none yet.
     pub(crate) fn read(record: Option<Vec<u8>>) -> StorageResult<Self> {
-        record.map_or_else(
-            || Ok(Self::default()),
-            |record| codec::decode_record(Magic::Counters, &record),
-        )
+        record.map_or_else(|| Ok(Self::default()), |record| codec::decode_record(Magic::Counters, &record))
     }
 }
 
@@ -208,10 +201,7 @@ impl State {
     ) -> StorageResult<()> {
         let record = codec::encode_record(Magic::Residence, &(env, residence))?;
         draft.put(Family::Meta, keys::residence(env), record);
-        Arc::make_mut(&mut self.catalog)
-            .residences
-            .0
-            .insert(env.to_owned(), residence);
+        Arc::make_mut(&mut self.catalog).residences.0.insert(env.to_owned(), residence);
         self.catalog_changed = true;
         Ok(())
     }
@@ -250,27 +240,15 @@ impl State {
     }
 
     /// Adds or replaces a collection, in memory and in the draft.
-    pub(crate) fn put_collection(
-        &mut self,
-        draft: &mut Draft<'_>,
-        collection: Collection,
-    ) -> StorageResult<()> {
-        draft.put(
-            Family::Meta,
-            keys::collection(collection.id),
-            collection.encode()?,
-        );
+    pub(crate) fn put_collection(&mut self, draft: &mut Draft<'_>, collection: Collection) -> StorageResult<()> {
+        draft.put(Family::Meta, keys::collection(collection.id), collection.encode()?);
         Arc::make_mut(&mut self.catalog).put(collection);
         self.catalog_changed = true;
         Ok(())
     }
 
     /// Replaces a collection of which only the build of an index has moved on.
-    pub(crate) fn put_building(
-        &mut self,
-        draft: &mut Draft<'_>,
-        collection: Collection,
-    ) -> StorageResult<()> {
+    pub(crate) fn put_building(&mut self, draft: &mut Draft<'_>, collection: Collection) -> StorageResult<()> {
         let catalog_changed = self.catalog_changed;
         self.put_collection(draft, collection)?;
         self.catalog_changed = catalog_changed;
@@ -285,32 +263,18 @@ impl State {
     }
 
     /// Logs one change made by the entry at `log_index`.
-    pub(crate) fn log_change(
-        &mut self,
-        draft: &mut Draft<'_>,
-        log_index: u64,
-        change: Vec<u8>,
-    ) -> StorageResult<()> {
+    pub(crate) fn log_change(&mut self, draft: &mut Draft<'_>, log_index: u64, change: Vec<u8>) -> StorageResult<()> {
         let log_index = log_index + self.position_offset;
         let last = self.counters.last_change;
-        let position = if last.log_index == log_index {
-            last.next()
-        } else {
-            Position { log_index, op: 0 }
-        };
+        let position = if last.log_index == log_index { last.next() } else { Position { log_index, op: 0 } };
         self.counters.last_change = position;
         let now_ms = self.counters.clock_ms;
-        self.log
-            .append(draft, position, now_ms, change, self.retention);
+        self.log.append(draft, position, now_ms, change, self.retention);
         self.trim_changes(draft, None)
     }
 
     /// Deletes the changes that are beyond the retention, and the segments that end at or before `up_to`.
-    pub(crate) fn trim_changes(
-        &mut self,
-        draft: &mut Draft<'_>,
-        up_to: Option<Position>,
-    ) -> StorageResult<()> {
+    pub(crate) fn trim_changes(&mut self, draft: &mut Draft<'_>, up_to: Option<Position>) -> StorageResult<()> {
         let now_ms = self.counters.clock_ms;
         if let Some(trimmed_to) = self.log.trim(draft, now_ms, self.retention, up_to) {
             self.counters.trimmed_to = trimmed_to;
@@ -342,11 +306,7 @@ impl State {
             draft.put(Family::Meta, keys::tally(collection), record);
         }
         if self.counters != self.saved_counters {
-            draft.put(
-                Family::Meta,
-                keys::counters(),
-                codec::encode_record(Magic::Counters, &self.counters)?,
-            );
+            draft.put(Family::Meta, keys::counters(), codec::encode_record(Magic::Counters, &self.counters)?);
             self.saved_counters = self.counters.clone();
         }
         self.log.save(draft)
@@ -365,11 +325,7 @@ mod tests {
             assert_eq!(Tally::decode(&record).unwrap(), *tally);
             record.iter().map(|byte| format!("{byte:02x}")).collect()
         };
-        let mut tally = Tally {
-            documents: 2,
-            bytes: 3,
-            total: 0,
-        };
+        let mut tally = Tally { documents: 2, bytes: 3, total: 0 };
         assert_eq!(hex(&tally), "c40102000000000000000300000000000000");
         tally.total = -1;
         let golden = "c40202000000000000000300000000000000ffffffffffffffffffffffffffffffff";

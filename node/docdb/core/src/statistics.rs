@@ -69,11 +69,7 @@ pub(crate) fn describe_checks(collection: &Collection, described: &mut Document)
 /// An index of a collection of `documents` documents as `ListIndexes` and `ListCollections` describe it: its definition,
 /// its bytes, how often it has served a query here, and how much of its build is done where this replica has seen that
 /// from the beginning. And the bytes by themselves.
-pub(crate) fn describe_index(
-    view: &dyn View,
-    index: &Index,
-    documents: u64,
-) -> Result<(Document, u64)> {
+pub(crate) fn describe_index(view: &dyn View, index: &Index, documents: u64) -> Result<(Document, u64)> {
     let mut described = index_document(index);
     let bytes = bytes_estimate(view, index, documents)?;
     described.insert("sizeEstimate", bytes as i64);

@@ -9,18 +9,14 @@ mod search;
 mod tests;
 mod tokens;
 
-pub(crate) use score::{
-    no_score, project, sort_by_score, split_projection, with_score, with_score_field,
-};
+pub(crate) use score::{no_score, project, sort_by_score, split_projection, with_score, with_score_field};
 pub(crate) use search::Search;
 
 use bson::{RawBsonRef, RawDocument};
 
 use crate::catalog::{Collection, Index};
 use crate::error::{Error, ErrorCode, Result};
-use crate::limits::{
-    INDEX_ENTRY_BYTES_PER_DOCUMENT_MAX, TEXT_BYTES_PER_DOCUMENT_MAX, TEXT_TOKENS_PER_DOCUMENT_MAX,
-};
+use crate::limits::{INDEX_ENTRY_BYTES_PER_DOCUMENT_MAX, TEXT_BYTES_PER_DOCUMENT_MAX, TEXT_TOKENS_PER_DOCUMENT_MAX};
 use crate::op::IndexSpec;
 use crate::value::{Path, encode_value, values_at};
 use crate::{keys, legacy};
@@ -41,7 +37,7 @@ fn tokenizer(index: &Index) -> Tokenizer {
 }
 
 pub(crate) fn is_index(spec: &IndexSpec) -> bool {
-    (spec.fields.first()).is_some_and(|field| field.path.starts_with(PATH_PREFIX))
+    spec.fields.first().is_some_and(|field| field.path.starts_with(PATH_PREFIX))
 }
 
 /// The path in a document that a field of an index reads.
@@ -64,18 +60,11 @@ pub(crate) fn check_index(collection: &Collection, spec: &IndexSpec) -> Result<(
     } else {
         return Ok(());
     };
-    Err(Error::invalid(format!(
-        "text index '{}' {problem}",
-        spec.name
-    )))
+    Err(Error::invalid(format!("text index '{}' {problem}", spec.name)))
 }
 
 /// The strings of a document at some paths, including those in arrays.
-fn strings(
-    document: &RawDocument,
-    paths: &[Path],
-    tokenizer: Tokenizer,
-) -> Result<Vec<Normalized>> {
+fn strings(document: &RawDocument, paths: &[Path], tokenizer: Tokenizer) -> Result<Vec<Normalized>> {
     let mut strings = Vec::new();
     for path in paths {
         let values = values_at(document, path)?.into_iter();
@@ -96,12 +85,7 @@ fn strings(
 }
 
 /// The keys of a document in a text index, ascending.
-pub(crate) fn index_keys(
-    index: &Index,
-    paths: &[Path],
-    document: &RawDocument,
-    id: &[u8],
-) -> Result<Vec<Vec<u8>>> {
+pub(crate) fn index_keys(index: &Index, paths: &[Path], document: &RawDocument, id: &[u8]) -> Result<Vec<Vec<u8>>> {
     let strings = strings(document, paths, tokenizer(index))?;
     let mut tokens: Vec<&str> = strings.iter().flat_map(Normalized::indexed).collect();
     tokens.sort_unstable();

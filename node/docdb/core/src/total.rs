@@ -50,10 +50,7 @@ impl Total {
                 "cannot compute a total for the field path '{path}'; specify a field name"
             )));
         }
-        Ok(Self {
-            path: Path::parse(path)?,
-            state: TotalState::Counting { cursor: Vec::new() },
-        })
+        Ok(Self { path: Path::parse(path)?, state: TotalState::Counting { cursor: Vec::new() } })
     }
 
     /// The total as statistics tell it; `sum` is what it has come to.
@@ -194,9 +191,7 @@ mod tests {
         let mut total = Total::of_field("n").unwrap();
         let document = rawdoc! { "n": 5 };
         assert_eq!(total.share(b"a", &document).unwrap(), 0);
-        total.state = TotalState::Counting {
-            cursor: b"m".to_vec(),
-        };
+        total.state = TotalState::Counting { cursor: b"m".to_vec() };
         assert_eq!(total.share(b"m", &document).unwrap(), 5);
         assert_eq!(total.share(b"n", &document).unwrap(), 0);
         total.state = TotalState::Ready;

@@ -23,8 +23,8 @@ use crate::filter::{Filter, FilterContext};
 use crate::keys::{self, Position};
 use crate::kv::Family;
 use crate::limits::{
-    TRANSACTION_BYTES_MAX, TRANSACTION_CONDITIONS_MAX, TRANSACTION_DOCUMENTS_MAX,
-    TRANSACTION_QUERIES_MAX, TRANSACTION_QUERY_BYTES_MAX,
+    TRANSACTION_BYTES_MAX, TRANSACTION_CONDITIONS_MAX, TRANSACTION_DOCUMENTS_MAX, TRANSACTION_QUERIES_MAX,
+    TRANSACTION_QUERY_BYTES_MAX,
 };
 use crate::mutant;
 use crate::op::OpReply;
@@ -164,9 +164,7 @@ impl CheckedTransaction {
     /// Refuses what is too large, whatever the database holds.
     pub(crate) fn check(&self) -> Result<()> {
         self.transaction.check()?;
-        let bytes: usize = (self.queries.iter())
-            .map(|query| query.filter.as_bytes().len())
-            .sum();
+        let bytes: usize = self.queries.iter().map(|query| query.filter.as_bytes().len()).sum();
         let conditions = self.access.len() + self.required.len();
         if self.queries.len() > TRANSACTION_QUERIES_MAX
             || bytes > TRANSACTION_QUERY_BYTES_MAX
@@ -195,10 +193,7 @@ impl CheckedTransaction {
 
 /// The refusal of a transaction that is not as if it had happened now.
 pub(crate) fn conflict(what: &str) -> Error {
-    Error::new(
-        ErrorCode::TransactionConflict,
-        format!("another write changed {what}; run the transaction again"),
-    )
+    Error::new(ErrorCode::TransactionConflict, format!("another write changed {what}; run the transaction again"))
 }
 
 /// Carries out the commit of a transaction with conditions.
@@ -241,10 +236,7 @@ pub(crate) fn commit_checked(
 /// The database's own encoding of an `_id` given as `{"": _id}`: equal for `_id`s that name the same document.
 pub fn id_key(id: &RawDocument) -> Result<Vec<u8>> {
     let value = id.get("").ok().flatten();
-    encode_id(
-        value
-            .ok_or_else(|| Error::internal("a transaction refers to a document without an _id"))?,
-    )
+    encode_id(value.ok_or_else(|| Error::internal("a transaction refers to a document without an _id"))?)
 }
 
 /// Carries out a commit.
@@ -259,13 +251,9 @@ pub(crate) fn commit(
         let collection = state.catalog.require(env, &read.collection)?;
         let key = keys::document(collection.id, &id_key(&read.id)?);
         let now = draft.get(Family::Docs, &key)?;
-        if now.map(|bytes| *blake3::hash(&bytes).as_bytes()) != read.fingerprint
-            && !mutant::has("skip-read-validation")
+        if now.map(|bytes| *blake3::hash(&bytes).as_bytes()) != read.fingerprint && !mutant::has("skip-read-validation")
         {
-            let what = format!(
-                "a document of collection '{}' that the transaction had read",
-                read.collection
-            );
+            let what = format!("a document of collection '{}' that the transaction had read", read.collection);
             return Err(conflict(&what).into());
         }
     }
@@ -280,9 +268,7 @@ pub(crate) fn commit(
         writer.carry(written_bytes);
         writer.look_ahead(writes.iter().map(|write| id_key(&write.id)))?;
         // A new document may have the value of a unique index that one which is removed gives up.
-        let (removals, others): (Vec<_>, Vec<_>) = writes
-            .into_iter()
-            .partition(|write| write.document.is_none());
+        let (removals, others): (Vec<_>, Vec<_>) = writes.into_iter().partition(|write| write.document.is_none());
         for write in removals.into_iter().chain(others) {
             carry_out(&mut writer, write)?;
         }
@@ -298,18 +284,11 @@ pub(crate) fn commit(
 
 type Group<'t> = (Arc<Collection>, Vec<&'t WrittenDocument>);
 
-fn by_collection<'t>(
-    state: &State,
-    env: &str,
-    writes: &'t [WrittenDocument],
-) -> Result<Vec<Group<'t>>> {
+fn by_collection<'t>(state: &State, env: &str, writes: &'t [WrittenDocument]) -> Result<Vec<Group<'t>>> {
     let mut groups: Vec<Group<'t>> = Vec::new();
     for write in writes {
         let collection = state.catalog.require(env, &write.collection)?;
-        match groups
-            .iter_mut()
-            .find(|(known, _)| known.id == collection.id)
-        {
+        match groups.iter_mut().find(|(known, _)| known.id == collection.id) {
             Some((_, group)) => group.push(write),
             None => groups.push((Arc::clone(collection), vec![write])),
         }
@@ -323,11 +302,7 @@ fn carry_out(writer: &mut Writer<'_, '_>, write: &WrittenDocument) -> Result<(),
         (None, Some(document)) => writer.insert(document),
         (Some(before), Some(after)) if before.as_bytes() == after.as_bytes() => Ok(()),
         (Some(before), Some(after)) => {
-            let kind = if write.is_replacement {
-                ChangeKind::Replace
-            } else {
-                ChangeKind::Update
-            };
+            let kind = if write.is_replacement { ChangeKind::Replace } else { ChangeKind::Update };
             writer.change(kind, &id, &before, after)
         }
         (Some(before), None) => writer.remove(&id, &before),

@@ -112,11 +112,7 @@ impl Update {
 
     /// Parses the update of a request. `filter` is the request's own filter, without the conditions of a guard. It
     /// determines the element that `$` stands for and defines the variables.
-    pub fn parse_for(
-        update: &RawDocument,
-        filter: &RawDocument,
-        context: &UpdateContext,
-    ) -> Result<Self> {
+    pub fn parse_for(update: &RawDocument, filter: &RawDocument, context: &UpdateContext) -> Result<Self> {
         check_document(update)?;
         let mut changes = Vec::new();
         let (mut stages, mut array_filters, mut has_operator) = (None, None, false);
@@ -135,11 +131,7 @@ impl Update {
         let is_positional = |change: &Change| Selector::all_in(&change.path).next().is_some();
         let (mut positional, mut pipeline) = (None, None);
         if stages.is_none() && array_filters.is_empty() && !changes.iter().any(is_positional) {
-            let compare = if legacy::is_active() {
-                legacy_compare_paths
-            } else {
-                positional::compare_paths
-            };
+            let compare = if legacy::is_active() { legacy_compare_paths } else { positional::compare_paths };
             changes.sort_by(|a: &Change, b| compare(&a.path, &b.path));
             for pair in changes.windows(2) {
                 check_disjoint(&pair[0].path, &pair[1].path)?;
@@ -148,11 +140,7 @@ impl Update {
             let now_ms = context.now_ms;
             let filter = Filter::parse(filter, &FilterContext { now_ms })?;
             crate::filter::check_references(filter.variables(), [update])?;
-            let bindings = Bindings {
-                now_ms,
-                variables: filter.variables(),
-                ..Bindings::default()
-            };
+            let bindings = Bindings { now_ms, variables: filter.variables(), ..Bindings::default() };
             match stages {
                 Some(_) if has_operator || !array_filters.is_empty() => {
                     return Err(Error::invalid(
@@ -166,11 +154,7 @@ impl Update {
                 }
             }
         }
-        Ok(Self {
-            changes,
-            positional,
-            pipeline,
-        })
+        Ok(Self { changes, positional, pipeline })
     }
 
     /// The document after the update; `None` when it is the same. `inserting` says that `before` is
@@ -190,17 +174,9 @@ impl Update {
                 return Ok(None.into());
             }
             let after = replace(Some(before), &output)?;
-            return Ok(Effect {
-                after: (after.as_bytes() != before.as_bytes()).then_some(after),
-                modified: true,
-            });
+            return Ok(Effect { after: (after.as_bytes() != before.as_bytes()).then_some(after), modified: true });
         }
-        let mut edit = Edit {
-            before,
-            tree: Tree::new(before)?,
-            inserting,
-            modified: false,
-        };
+        let mut edit = Edit { before, tree: Tree::new(before)?, inserting, modified: false };
         if let Some(positional) = &self.positional {
             for change in positional.expand(&self.changes, before, inserting)? {
                 edit.apply(&change.path, change.operator, Some(change.current))?;
@@ -212,10 +188,7 @@ impl Update {
         }
         let after = edit.tree.into_document()?;
         if after.as_bytes() == before.as_bytes() {
-            return Ok(Effect {
-                after: None,
-                modified: edit.modified,
-            });
+            return Ok(Effect { after: None, modified: edit.modified });
         }
         // Its parts were checked when they came, or with `before`.
         check_size(&after)?;
@@ -307,16 +280,9 @@ impl Edit<'_> {
 }
 
 /// Reads the array of objects under the key `name`, which may occur once.
-fn set_list<'a>(
-    list: &mut Option<Vec<&'a RawDocument>>,
-    name: &str,
-    value: RawBsonRef<'a>,
-) -> Result<()> {
+fn set_list<'a>(list: &mut Option<Vec<&'a RawDocument>>, name: &str, value: RawBsonRef<'a>) -> Result<()> {
     let refused = |found| {
-        Error::invalid(format!(
-            "'{name}' takes an array of objects, but has a value of type {}",
-            type_name(found)
-        ))
+        Error::invalid(format!("'{name}' takes an array of objects, but has a value of type {}", type_name(found)))
     };
     let mut documents = Vec::new();
     for element in value.as_array().ok_or_else(|| refused(value))? {
@@ -324,9 +290,7 @@ fn set_list<'a>(
         documents.push(element.as_document().ok_or_else(|| refused(element))?);
     }
     match list.replace(documents) {
-        Some(_) => Err(Error::invalid(format!(
-            "the update has '{name}' twice; keep one"
-        ))),
+        Some(_) => Err(Error::invalid(format!("the update has '{name}' twice; keep one"))),
         None => Ok(()),
     }
 }
@@ -365,35 +329,19 @@ fn add(
     context: &UpdateContext,
 ) -> Result<()> {
     if changes.len() >= UPDATE_CHANGES_MAX {
-        return Err(Error::invalid(format!(
-            "the update has more than {UPDATE_CHANGES_MAX} changes; split it"
-        )));
+        return Err(Error::invalid(format!("the update has more than {UPDATE_CHANGES_MAX} changes; split it")));
     }
     let path = parse_path(name, path)?;
     if name == "$rename" {
         let RawBsonRef::String(target) = operand else {
-            return Err(Error::invalid(format!(
-                "field '{path}': '$rename' takes the new name as a string"
-            )));
+            return Err(Error::invalid(format!("field '{path}': '$rename' takes the new name as a string")));
         };
         let target = parse_path(name, target)?;
-        changes.push(Change {
-            path: target,
-            operator: Operator::RenameFrom(path.clone()),
-            operand_bytes,
-        });
-        changes.push(Change {
-            path,
-            operator: Operator::Unset,
-            operand_bytes,
-        });
+        changes.push(Change { path: target, operator: Operator::RenameFrom(path.clone()), operand_bytes });
+        changes.push(Change { path, operator: Operator::Unset, operand_bytes });
     } else {
         let operator = Operator::parse(name, path.as_str(), operand, context.now_ms)?;
-        changes.push(Change {
-            path,
-            operator,
-            operand_bytes,
-        });
+        changes.push(Change { path, operator, operand_bytes });
     }
     Ok(())
 }
@@ -416,9 +364,7 @@ fn parse_path(name: &str, path: &str) -> Result<Path> {
             }
             Some(_) => continue,
         };
-        return Err(Error::operator(format!(
-            "'{name}': the component '{part}' of the path '{path}' {problem}"
-        )));
+        return Err(Error::operator(format!("'{name}': the component '{part}' of the path '{path}' {problem}")));
     }
     Path::parse(path)
 }
@@ -463,8 +409,5 @@ fn check_id(before: &RawDocument, after: &RawDocument) -> Result<()> {
 }
 
 fn id_change() -> Error {
-    Error::new(
-        ErrorCode::RequestFailed,
-        "the update changes '_id', which is immutable; insert a new document instead",
-    )
+    Error::new(ErrorCode::RequestFailed, "the update changes '_id', which is immutable; insert a new document instead")
 }

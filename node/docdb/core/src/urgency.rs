@@ -104,10 +104,7 @@ fn of_op(env: &str, op: &WriteOp) -> Urgency {
             history::Step::Undo { .. } => Urgency::Ordinary,
             _ => Urgency::Owner,
         },
-        WriteOp::Automatic {
-            step: Step::Retire { .. },
-            ..
-        } => Urgency::Owner,
+        WriteOp::Automatic { step: Step::Retire { .. }, .. } => Urgency::Owner,
         WriteOp::Automatic { .. }
         | WriteOp::BuildIndex { .. }
         | WriteOp::ContinueBuild { .. }
@@ -184,20 +181,12 @@ mod tests {
     use crate::transaction::WrittenDocument;
 
     fn urgency(env: &str, op: WriteOp) -> Urgency {
-        let command = Command {
-            env: env.into(),
-            session: None,
-            now_ms: 1,
-            op,
-        };
+        let command = Command { env: env.into(), session: None, now_ms: 1, op };
         Urgency::of(&command.encode().unwrap())
     }
 
     fn insert(collection: &str) -> WriteOp {
-        WriteOp::Insert {
-            collection: collection.into(),
-            documents: vec![rawdoc! { "_id": 1 }],
-        }
+        WriteOp::Insert { collection: collection.into(), documents: vec![rawdoc! { "_id": 1 }] }
     }
 
     fn write(collection: &str, change: Change) -> WriteOp {
@@ -223,10 +212,7 @@ mod tests {
             document: stays.then(|| rawdoc! { "_id": 1 }),
             is_replacement: false,
         });
-        WriteOp::Commit(Box::new(Transaction {
-            reads: Vec::new(),
-            writes: writes.collect(),
-        }))
+        WriteOp::Commit(Box::new(Transaction { reads: Vec::new(), writes: writes.collect() }))
     }
 
     #[test]
@@ -248,8 +234,7 @@ mod tests {
 
     #[test]
     fn removing_and_disabling_may_use_the_whole_reserve() {
-        let set =
-            |is_disabled: bool| Change::Update(rawdoc! { "$set": { "disabled": is_disabled } });
+        let set = |is_disabled: bool| Change::Update(rawdoc! { "$set": { "disabled": is_disabled } });
         assert_eq!(urgency("shop", write("orders", Change::Remove)), Owner);
         assert_eq!(urgency("shop", write("orders", set(true))), Ordinary);
         assert_eq!(urgency("shop", write(USERS, set(true))), Owner);
@@ -257,9 +242,7 @@ mod tests {
         assert_eq!(urgency("shop", write(FUNCTION_RUNS, set(true))), Owner);
         let claim = Change::Replace(rawdoc! {});
         assert_eq!(urgency("shop", write(FUNCTION_RUNS, claim)), Ordinary);
-        let erase = Management::Erase {
-            created_until_ms: 1,
-        };
+        let erase = Management::Erase { created_until_ms: 1 };
         assert_eq!(urgency("_restoring/shop", WriteOp::Manage(erase)), Owner);
         let upgrade = WriteOp::Manage(Management::RaiseLevel(3));
         assert_eq!(urgency("shop", upgrade), Owner);

@@ -29,18 +29,12 @@ impl Validator {
         if size > VALIDATOR_BYTES_MAX {
             return Err(Error::new(
                 ErrorCode::ExceedSize,
-                format!(
-                    "the schema is {size} bytes, which exceeds the limit of {VALIDATOR_BYTES_MAX}; simplify it"
-                ),
+                format!("the schema is {size} bytes, which exceeds the limit of {VALIDATOR_BYTES_MAX}; simplify it"),
             ));
         }
         let schema = Arc::new(Schema::parse(&document)?);
         let checks = level != ValidationLevel::Off && !document.is_empty();
-        Ok(checks.then_some(Self {
-            document,
-            level,
-            schema,
-        }))
+        Ok(checks.then_some(Self { document, level, schema }))
     }
 
     /// Refuses a document that breaks the schema, or answers false where it shall only be counted.
@@ -50,9 +44,7 @@ impl Validator {
             Some(_) if self.level == ValidationLevel::Warn => Ok(false),
             Some(violation) => Err(Error::new(
                 ErrorCode::RequestFailed,
-                format!(
-                    "{violation}, according to the schema of collection '{collection}'; correct the document"
-                ),
+                format!("{violation}, according to the schema of collection '{collection}'; correct the document"),
             )),
         }
     }

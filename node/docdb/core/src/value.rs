@@ -23,14 +23,9 @@ pub use path::{IndexValues, Path, index_values, values_at};
 use crate::error::Error;
 
 /// A stored or sent document whose bytes are not BSON.
-#[allow(
-    clippy::needless_pass_by_value,
-    reason = "its shape is that of `map_err`"
-)]
+#[allow(clippy::needless_pass_by_value, reason = "its shape is that of `map_err`")]
 pub(crate) fn malformed(error: bson::error::Error) -> Error {
-    Error::invalid(format!(
-        "malformed bson: {error}; send a well-formed document"
-    ))
+    Error::invalid(format!("malformed bson: {error}; send a well-formed document"))
 }
 
 /// The name of a value's type, as `$type` spells it.

@@ -24,10 +24,7 @@ pub(crate) struct Meter {
 
 impl Meter {
     pub(crate) fn start(scope: WorkScope) -> Self {
-        Self {
-            was_active: ACTIVE.replace(true),
-            _scope: scope,
-        }
+        Self { was_active: ACTIVE.replace(true), _scope: scope }
     }
 }
 

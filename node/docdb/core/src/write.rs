@@ -66,12 +66,7 @@ pub(crate) struct Writer<'a, 's> {
 }
 
 impl<'a, 's> Writer<'a, 's> {
-    pub(crate) fn new(
-        draft: &'a mut Draft<'s>,
-        state: &State,
-        collection: &Arc<Collection>,
-        now_ms: i64,
-    ) -> Self {
+    pub(crate) fn new(draft: &'a mut Draft<'s>, state: &State, collection: &Arc<Collection>, now_ms: i64) -> Self {
         Self {
             draft,
             tally: state.tally(collection.id),
@@ -88,10 +83,7 @@ impl<'a, 's> Writer<'a, 's> {
     }
 
     /// Runs `write`, which changes at most one document. If that is refused, the command can go on without it.
-    pub(crate) fn attempt<T>(
-        &mut self,
-        write: impl FnOnce(&mut Self) -> Result<T, Failure>,
-    ) -> Result<T, Failure> {
+    pub(crate) fn attempt<T>(&mut self, write: impl FnOnce(&mut Self) -> Result<T, Failure>) -> Result<T, Failure> {
         // The change log and the history come last in a change, and only if it is accepted.
         let (mark, tally, warnings) = (self.draft.mark(), self.tally, self.warnings);
         write(self).inspect_err(|_| {
@@ -127,24 +119,17 @@ impl<'a, 's> Writer<'a, 's> {
 
     /// The document under this encoded `_id`.
     pub(crate) fn get(&self, id: &[u8]) -> StorageResult<Option<RawDocumentBuf>> {
-        let bytes = self
-            .draft
-            .get(Family::Docs, &keys::document(self.collection.id, id))?;
+        let bytes = self.draft.get(Family::Docs, &keys::document(self.collection.id, id))?;
         bytes.map(stored_document).transpose()
     }
 
     /// Looks up together the documents with these encoded `_id`s, which are about to be written.
-    pub(crate) fn look_ahead(
-        &mut self,
-        ids: impl ExactSizeIterator<Item = Result<Vec<u8>>>,
-    ) -> StorageResult<()> {
+    pub(crate) fn look_ahead(&mut self, ids: impl ExactSizeIterator<Item = Result<Vec<u8>>>) -> StorageResult<()> {
         if ids.len() < LOOK_AHEAD_DOCUMENTS_MIN {
             return Ok(());
         }
         // A document without a good `_id` is refused in its turn.
-        let keys = ids
-            .flatten()
-            .map(|id| keys::document(self.collection.id, &id));
+        let keys = ids.flatten().map(|id| keys::document(self.collection.id, &id));
         self.draft.look_ahead(Family::Docs, keys.collect())
     }
 
@@ -164,8 +149,7 @@ impl<'a, 's> Writer<'a, 's> {
         }
         self.validate(document)?;
         self.change_entries(&id, None, Some(document))?;
-        self.draft
-            .put(Family::Docs, key, document.as_bytes().to_vec());
+        self.draft.put(Family::Docs, key, document.as_bytes().to_vec());
         self.tally.total += self.share(&id, document)?;
         self.tally.documents += 1;
         self.tally.bytes += document.as_bytes().len() as u64;
@@ -183,23 +167,14 @@ impl<'a, 's> Writer<'a, 's> {
     ) -> Result<(), Failure> {
         check_size(after)?;
         if encoded_id(after)? != id {
-            return Err(Failure::Refused(Error::invalid(
-                "the _id of a document cannot be changed; omit it",
-            )));
+            return Err(Failure::Refused(Error::invalid("the _id of a document cannot be changed; omit it")));
         }
         self.validate(after)?;
         self.change_entries(id, Some(before), Some(after))?;
-        self.draft.put(
-            Family::Docs,
-            keys::document(self.collection.id, id),
-            after.as_bytes().to_vec(),
-        );
+        self.draft.put(Family::Docs, keys::document(self.collection.id, id), after.as_bytes().to_vec());
         self.tally.total += self.share(id, after)? - self.share(id, before)?;
-        self.tally.bytes = self
-            .tally
-            .bytes
-            .saturating_sub(before.as_bytes().len() as u64)
-            + after.as_bytes().len() as u64;
+        self.tally.bytes =
+            self.tally.bytes.saturating_sub(before.as_bytes().len() as u64) + after.as_bytes().len() as u64;
         self.log(kind, id, Some(before), Some(after))?;
         Ok(())
     }
@@ -207,14 +182,10 @@ impl<'a, 's> Writer<'a, 's> {
     /// Removes `before`, which has this encoded `_id`.
     pub(crate) fn remove(&mut self, id: &[u8], before: &RawDocument) -> Result<(), Failure> {
         self.change_entries(id, Some(before), None)?;
-        self.draft
-            .delete(Family::Docs, keys::document(self.collection.id, id));
+        self.draft.delete(Family::Docs, keys::document(self.collection.id, id));
         self.tally.total -= self.share(id, before)?;
         self.tally.documents = self.tally.documents.saturating_sub(1);
-        self.tally.bytes = self
-            .tally
-            .bytes
-            .saturating_sub(before.as_bytes().len() as u64);
+        self.tally.bytes = self.tally.bytes.saturating_sub(before.as_bytes().len() as u64);
         self.log(ChangeKind::Remove, id, Some(before), None)?;
         Ok(())
     }
@@ -226,12 +197,7 @@ impl<'a, 's> Writer<'a, 's> {
     }
 
     /// Enters a document that exists into one index (by its position).
-    pub(crate) fn enter(
-        &mut self,
-        at: usize,
-        id: &[u8],
-        document: &RawDocument,
-    ) -> Result<(), Failure> {
+    pub(crate) fn enter(&mut self, at: usize, id: &[u8], document: &RawDocument) -> Result<(), Failure> {
         let entries = self.entries(at, id, Some(document))?;
         self.count_written(entries.keys.iter().map(Vec::len).sum())?;
         self.replace_entries(at, id, &[], &entries.keys)?;
@@ -241,11 +207,7 @@ impl<'a, 's> Writer<'a, 's> {
 
     /// Fields of one index (by its position) that became multikey.
     pub(crate) fn multikey_of(&self, at: usize) -> Vec<usize> {
-        self.multikey
-            .iter()
-            .filter(|(index, _)| *index == at)
-            .map(|(_, field)| *field)
-            .collect()
+        self.multikey.iter().filter(|(index, _)| *index == at).map(|(_, field)| *field).collect()
     }
 
     /// Carries the gathered effects over to the state; the command can no longer fail.
@@ -317,37 +279,24 @@ impl<'a, 's> Writer<'a, 's> {
 
     fn entries(&self, at: usize, id: &[u8], document: Option<&RawDocument>) -> Result<Entries> {
         match document {
-            Some(document) => index_entries::of_document(
-                &self.collection.indexes[at],
-                &self.collection.index_paths[at],
-                document,
-                id,
-            ),
+            Some(document) => {
+                index_entries::of_document(&self.collection.indexes[at], &self.collection.index_paths[at], document, id)
+            }
             None => Ok(Entries::default()),
         }
     }
 
     /// `old` and `new` are ascending and without duplicates.
-    fn replace_entries(
-        &mut self,
-        at: usize,
-        id: &[u8],
-        old: &[Vec<u8>],
-        new: &[Vec<u8>],
-    ) -> Result<(), Failure> {
+    fn replace_entries(&mut self, at: usize, id: &[u8], old: &[Vec<u8>], new: &[Vec<u8>]) -> Result<(), Failure> {
         let index = &self.collection.indexes[at];
         for key in old.iter().filter(|key| new.binary_search(key).is_err()) {
             // While a unique index is built, an entry may be missing, or be another document's.
-            let is_own =
-                !index.spec.unique || self.draft.get(Family::Index, key)?.as_deref() == Some(id);
+            let is_own = !index.spec.unique || self.draft.get(Family::Index, key)?.as_deref() == Some(id);
             if is_own {
                 self.draft.delete(Family::Index, key.clone());
             }
         }
-        for key in new
-            .iter()
-            .filter(|key| old.binary_search(key).is_err() || index.spec.unique)
-        {
+        for key in new.iter().filter(|key| old.binary_search(key).is_err() || index.spec.unique) {
             if index.spec.unique && !mutant::has("unique-outside-apply") {
                 match self.draft.get(Family::Index, key)? {
                     Some(holder) if holder != id => {
@@ -367,19 +316,14 @@ impl<'a, 's> Writer<'a, 's> {
             if mutant::has("index-forgets-new") && !old.is_empty() && self.now_ms % 8 == 0 {
                 continue;
             }
-            self.draft.put(
-                Family::Index,
-                key.clone(),
-                index_entries::entry_value(index, id),
-            );
+            self.draft.put(Family::Index, key.clone(), index_entries::entry_value(index, id));
         }
         Ok(())
     }
 
     fn note_multikey(&mut self, at: usize, entries: &Entries) {
         for &field in &entries.multikey {
-            if !self.collection.indexes[at].multikey[field] && !self.multikey.contains(&(at, field))
-            {
+            if !self.collection.indexes[at].multikey[field] && !self.multikey.contains(&(at, field)) {
                 self.multikey.push((at, field));
             }
         }
@@ -396,13 +340,8 @@ impl<'a, 's> Writer<'a, 's> {
         if manage::is_restore_area(&self.collection.env) {
             return Ok(self.count_written(after.map_or(0, |after| after.as_bytes().len()))?);
         }
-        let change = ChangeRef::new(
-            kind,
-            &self.collection.env,
-            &self.collection.name,
-            self.now_ms,
-        )
-        .images(before, after);
+        let change =
+            ChangeRef::new(kind, &self.collection.env, &self.collection.name, self.now_ms).images(before, after);
         // The last two digits of the clock stand for a change of leader, which is not known here.
         if !mutant::has("drop-change-event") || self.now_ms % 100 != 0 {
             let change = change.encode_for(self.runs_triggers)?;
@@ -428,12 +367,7 @@ pub(crate) struct Effects {
 
 impl Effects {
     /// Carries them over; the command can no longer fail.
-    pub(crate) fn commit(
-        self,
-        draft: &mut Draft<'_>,
-        state: &mut State,
-        log_index: u64,
-    ) -> StorageResult<()> {
+    pub(crate) fn commit(self, draft: &mut Draft<'_>, state: &mut State, log_index: u64) -> StorageResult<()> {
         if self.tally != state.tally(self.collection.id) {
             state.set_tally(self.collection.id, self.tally);
         }
@@ -457,8 +391,7 @@ impl Effects {
 
 /// A stored value as the document that it is.
 pub(crate) fn stored_document(bytes: Vec<u8>) -> StorageResult<RawDocumentBuf> {
-    RawDocumentBuf::from_bytes(bytes)
-        .map_err(|error| StorageError::corrupt(format!("stored document: {error}")))
+    RawDocumentBuf::from_bytes(bytes).map_err(|error| StorageError::corrupt(format!("stored document: {error}")))
 }
 
 fn check_size(document: &RawDocument) -> Result<()> {
@@ -466,9 +399,7 @@ fn check_size(document: &RawDocument) -> Result<()> {
     if size > DOCUMENT_BYTES_MAX {
         return Err(Error::new(
             ErrorCode::ExceedSize,
-            format!(
-                "the document would be {size} bytes, which exceeds the limit of {DOCUMENT_BYTES_MAX}; split it"
-            ),
+            format!("the document would be {size} bytes, which exceeds the limit of {DOCUMENT_BYTES_MAX}; split it"),
         ));
     }
     Ok(())
@@ -476,10 +407,7 @@ fn check_size(document: &RawDocument) -> Result<()> {
 
 /// The document's `_id`.
 pub(crate) fn id_value(document: &RawDocument) -> Result<RawBsonRef<'_>> {
-    field::get(document, "_id")
-        .ok()
-        .flatten()
-        .ok_or_else(|| Error::invalid("the document has no _id; specify one"))
+    field::get(document, "_id").ok().flatten().ok_or_else(|| Error::invalid("the document has no _id; specify one"))
 }
 
 /// The document's `_id` in the order-preserving encoding.
@@ -490,19 +418,13 @@ pub(crate) fn encoded_id(document: &RawDocument) -> Result<Vec<u8>> {
 /// An `_id` in the order-preserving encoding; refuses types that cannot name a document.
 pub(crate) fn encode_id(id: RawBsonRef<'_>) -> Result<Vec<u8>> {
     let allowed = match id {
-        RawBsonRef::String(_)
-        | RawBsonRef::Int32(_)
-        | RawBsonRef::Int64(_)
-        | RawBsonRef::ObjectId(_) => true,
+        RawBsonRef::String(_) | RawBsonRef::Int32(_) | RawBsonRef::Int64(_) | RawBsonRef::ObjectId(_) => true,
         RawBsonRef::Double(number) => number.is_finite(),
         RawBsonRef::DateTime(_) | RawBsonRef::Binary(_) | RawBsonRef::Boolean(_) => true,
         _ => false,
     };
     if !allowed {
-        return Err(Error::invalid(format!(
-            "an _id cannot be of type {}; use a string or a number",
-            type_name(id)
-        )));
+        return Err(Error::invalid(format!("an _id cannot be of type {}; use a string or a number", type_name(id))));
     }
     let mut encoded = Vec::with_capacity(40);
     encode_value(id, false, &mut encoded)?;
@@ -543,11 +465,7 @@ mod tests {
 
     #[test]
     fn ids_are_wrapped_as_bson_does_it() {
-        for document in [
-            rawdoc! {"_id": "é", "a": 1},
-            rawdoc! {"_id": ""},
-            rawdoc! {"_id": 7},
-        ] {
+        for document in [rawdoc! {"_id": "é", "a": 1}, rawdoc! {"_id": ""}, rawdoc! {"_id": 7}] {
             let mut expected = RawDocumentBuf::new();
             expected.append(bson::cstr!(""), id_value(&document).unwrap());
             assert_eq!(wrapped_id(&document).unwrap(), expected);

@@ -17,8 +17,7 @@ use serde_bytes::ByteBuf;
 use crate::automatic;
 use crate::catalog;
 use crate::command::{
-    Change, Command, CommandReply, SessionSequence, StepCounts, Target, WriteOne, WriteOp,
-    WriteStep, decode_reply,
+    Change, Command, CommandReply, SessionSequence, StepCounts, Target, WriteOne, WriteOp, WriteStep, decode_reply,
 };
 use crate::database::Database;
 use crate::dry_run::{has_patterns, rehearse};
@@ -30,8 +29,8 @@ use crate::history::{self, Author};
 use crate::index_options;
 use crate::legacy;
 use crate::limits::{
-    CANDIDATES_MAX, INSERT_DOCUMENTS_MAX, PLANNED_IDS_MAX, READ_DOCUMENTS_EXAMINED_MAX,
-    REPLANS_MAX, STEP_BYTES_MAX, STEP_DOCUMENTS_MAX, STEP_EXAMINED_MAX,
+    CANDIDATES_MAX, INSERT_DOCUMENTS_MAX, PLANNED_IDS_MAX, READ_DOCUMENTS_EXAMINED_MAX, REPLANS_MAX, STEP_BYTES_MAX,
+    STEP_DOCUMENTS_MAX, STEP_EXAMINED_MAX,
 };
 use crate::op::{Op, OpReply};
 use crate::planner::{self, Access};
@@ -89,18 +88,11 @@ enum Work {
     /// The same, but its patterns are tried before it is proposed.
     Tried(WriteOne),
     /// At most one document, to be found.
-    One {
-        target: Target,
-        sort: RawDocumentBuf,
-        return_document: bool,
-    },
+    One { target: Target, sort: RawDocumentBuf, return_document: bool },
     /// A transaction whose queries are looked at before each proposal.
     Commit(Box<CheckedTransaction>),
     /// Many documents, in steps.
-    Many {
-        target: Target,
-        progress: ManyProgress,
-    },
+    Many { target: Target, progress: ManyProgress },
 }
 
 #[derive(Default)]
@@ -124,13 +116,8 @@ impl WritePlan {
         catalog::check_name("environment", env)?;
         let (op, guard) = match op {
             Op::Guarded { op, guard } => {
-                if !matches!(
-                    &*op,
-                    Op::Insert { .. } | Op::Update { .. } | Op::Remove { .. }
-                ) {
-                    return Err(Error::internal(
-                        "this write operation does not accept an access guard",
-                    ));
+                if !matches!(&*op, Op::Insert { .. } | Op::Update { .. } | Op::Remove { .. }) {
+                    return Err(Error::internal("this write operation does not accept an access guard"));
                 }
                 guard.check()?;
                 (*op, Some(guard))
@@ -217,49 +204,23 @@ impl WritePlan {
 
     /// What to do next. `now_ms` is stamped into the command; `expired` says whether the caller has
     /// stopped waiting.
-    pub fn next(
-        &mut self,
-        database: &Database,
-        now_ms: i64,
-        expired: &dyn Fn() -> bool,
-    ) -> Result<Step> {
+    pub fn next(&mut self, database: &Database, now_ms: i64, expired: &dyn Fn() -> bool) -> Result<Step> {
         if let Some(outcome) = self.outcome.take() {
             return Ok(Step::Done(outcome));
         }
         let _semantics = legacy::Scope::of_level(database.level());
-        let budget = Budget {
-            documents_examined_max: self.documents_examined_max,
-            ..Budget::new(expired)
-        };
+        let budget = Budget { documents_examined_max: self.documents_examined_max, ..Budget::new(expired) };
         let op = self.plan(database, now_ms, &budget);
         self.examined.add(budget.examined.get());
         let op = match &self.guard {
-            Some(guard) => WriteOp::Guarded {
-                guard: guard.clone(),
-                op: Box::new(op?),
-            },
+            Some(guard) => WriteOp::Guarded { guard: guard.clone(), op: Box::new(op?) },
             None => op?,
         };
-        let op = match self
-            .author
-            .as_ref()
-            .filter(|_| database.level() >= history::LEVEL)
-        {
-            Some(author) => WriteOp::Authored {
-                author: author.clone(),
-                op: Box::new(op),
-            },
+        let op = match self.author.as_ref().filter(|_| database.level() >= history::LEVEL) {
+            Some(author) => WriteOp::Authored { author: author.clone(), op: Box::new(op) },
             None => op,
         };
-        Ok(Step::Propose(
-            Command {
-                env: self.env.clone(),
-                session: self.session,
-                now_ms,
-                op,
-            }
-            .encode()?,
-        ))
+        Ok(Step::Propose(Command { env: self.env.clone(), session: self.session, now_ms, op }.encode()?))
     }
 
     /// The next command without its guard, after a look at what is stored.
@@ -278,11 +239,7 @@ impl WritePlan {
                 })?;
                 WriteOp::WriteOne(one.clone())
             }
-            Work::One {
-                target,
-                sort,
-                return_document,
-            } => WriteOp::WriteOne(WriteOne {
+            Work::One { target, sort, return_document } => WriteOp::WriteOne(WriteOne {
                 candidates: database.with_snapshot(budget, now_ms, |snapshot| {
                     find_candidates(snapshot, env, (target, guard), sort, session)
                 })?,
@@ -333,9 +290,7 @@ impl WritePlan {
                 self.replans += 1;
                 if self.replans > REPLANS_MAX {
                     if matches!(self.work, Work::Commit(_)) {
-                        return Err(transaction::conflict(
-                            "too much data to check for conflicts",
-                        ));
+                        return Err(transaction::conflict("too much data to check for conflicts"));
                     }
                     return Err(Error::new(
                         ErrorCode::RequestFailed,
@@ -362,29 +317,13 @@ fn work(op: Op) -> Result<Work> {
         Op::CreateCollection { collection } => WriteOp::CreateCollection { collection },
         Op::DropCollection { collection } => WriteOp::DropCollection { collection },
         Op::CreateIndex { collection, index } => WriteOp::CreateIndex { collection, index },
-        Op::CreateIndexWith {
-            collection,
-            index,
-            options,
-        } => {
+        Op::CreateIndexWith { collection, index, options } => {
             index_options::check(&index, &options)?;
-            WriteOp::CreateIndexWith {
-                collection,
-                index,
-                options,
-            }
+            WriteOp::CreateIndexWith { collection, index, options }
         }
-        Op::SetValidator {
-            collection,
-            schema,
-            level,
-        } => {
+        Op::SetValidator { collection, schema, level } => {
             validator::Validator::new(schema.clone(), level)?;
-            WriteOp::SetValidator {
-                collection,
-                schema,
-                level,
-            }
+            WriteOp::SetValidator { collection, schema, level }
         }
         Op::RenameCollection { collection, to } => {
             catalog::check_name("collection", &to)?;
@@ -399,24 +338,15 @@ fn work(op: Op) -> Result<Work> {
             catalog::check_access(&access)?;
             WriteOp::SetAccess { collection, access }
         }
-        Op::Insert {
-            collection,
-            documents,
-        } if collection == COMMANDS => {
+        Op::Insert { collection, documents } if collection == COMMANDS => {
             match automatic::command_in(&documents).or_else(|| history::command_in(&documents)) {
                 Some(command) => command?,
                 None => WriteOp::Manage(Management::from_documents(&documents)?),
             }
         }
-        Op::Insert {
-            collection,
-            documents,
-        } => {
+        Op::Insert { collection, documents } => {
             check_insert(&documents)?;
-            WriteOp::Insert {
-                collection,
-                documents,
-            }
+            WriteOp::Insert { collection, documents }
         }
         Op::Update { collection, update } => {
             if update.multi && update.replace {
@@ -440,18 +370,8 @@ fn work(op: Op) -> Result<Work> {
             };
             return found_work(target, update.multi, update.sort, update.return_document);
         }
-        Op::Remove {
-            collection,
-            filter,
-            multi,
-        } => {
-            let target = Target {
-                collection,
-                filter,
-                change: Change::Remove,
-                upsert: false,
-                upsert_id: String::new(),
-            };
+        Op::Remove { collection, filter, multi } => {
+            let target = Target { collection, filter, change: Change::Remove, upsert: false, upsert_id: String::new() };
             return found_work(target, multi, RawDocumentBuf::new(), false);
         }
         Op::ListCollections
@@ -472,12 +392,7 @@ fn work(op: Op) -> Result<Work> {
 }
 
 /// A write to documents that a filter names: one command when it fixes `_id`.
-fn found_work(
-    target: Target,
-    multi: bool,
-    sort: RawDocumentBuf,
-    return_document: bool,
-) -> Result<Work> {
+fn found_work(target: Target, multi: bool, sort: RawDocumentBuf, return_document: bool) -> Result<Work> {
     Sort::parse(&sort)?;
     let filter = Filter::parse(&target.filter, &FilterContext::default())?;
     crate::change::check_upsert(&target, &filter)?;
@@ -485,28 +400,16 @@ fn found_work(
     if let Some(id) = filter.id_equality().filter(|_| filter.hint().is_none()) {
         // An _id that no document can have matches nothing.
         let candidates = encode_id(id).map(ByteBuf::from).into_iter().collect();
-        let one = WriteOne {
-            target,
-            candidates,
-            complete: true,
-            return_document,
-        };
+        let one = WriteOne { target, candidates, complete: true, return_document };
         return Ok(match has_patterns(&one.target) {
             true => Work::Tried(one),
             false => Work::Direct(Box::new(WriteOp::WriteOne(one))),
         });
     }
     if multi {
-        return Ok(Work::Many {
-            target,
-            progress: ManyProgress::default(),
-        });
+        return Ok(Work::Many { target, progress: ManyProgress::default() });
     }
-    Ok(Work::One {
-        target,
-        sort,
-        return_document,
-    })
+    Ok(Work::One { target, sort, return_document })
 }
 
 fn check_insert(documents: &[RawDocumentBuf]) -> Result<()> {
@@ -522,10 +425,7 @@ fn check_insert(documents: &[RawDocumentBuf]) -> Result<()> {
         for element in document.iter() {
             let (name, _) = element.map_err(malformed)?;
             if name.as_str().starts_with('$') {
-                return Err(Error::invalid(format!(
-                    "the field name '{}' starts with '$'; rename it",
-                    name.as_str()
-                )));
+                return Err(Error::invalid(format!("the field name '{}' starts with '$'; rename it", name.as_str())));
             }
         }
     }
@@ -605,12 +505,7 @@ fn plan_step(
 
 fn step(target: &Target, progress: &ManyProgress, ids: Vec<Vec<u8>>, last: bool) -> WriteStep {
     let ids = ids.into_iter().map(ByteBuf::from).collect();
-    WriteStep {
-        target: target.clone(),
-        ids,
-        last,
-        earlier: progress.counts,
-    }
+    WriteStep { target: target.clone(), ids, last, earlier: progress.counts }
 }
 
 /// The next documents of a write to many, ascending, and whether they are the last.

@@ -18,10 +18,7 @@ fn batch(key: &[u8], document: Option<&[u8]>) -> WriteBatch {
 }
 
 fn range_deletion() -> WriteBatch {
-    WriteBatch {
-        deleted_ranges: vec![(Family::Docs, KeyRange::prefix(b"a"))],
-        ..WriteBatch::default()
-    }
+    WriteBatch { deleted_ranges: vec![(Family::Docs, KeyRange::prefix(b"a"))], ..WriteBatch::default() }
 }
 
 fn write(cache: &DocumentCache, batch: &WriteBatch) {
@@ -109,15 +106,11 @@ fn a_view_agrees_with_rocksdb_beside_a_writer() {
         });
         while !is_done.load(SeqCst) {
             let mut compare = |view: &dyn crate::kv::View| {
-                let [cached, stored] =
-                    [Family::Docs, Family::Meta].map(|family| view.get(family, b"a"));
+                let [cached, stored] = [Family::Docs, Family::Meta].map(|family| view.get(family, b"a"));
                 assert_eq!(cached.unwrap(), stored.unwrap());
             };
             store.with_view(&mut compare).unwrap();
         }
     });
-    assert_eq!(
-        store.get(Family::Docs, b"a").unwrap().unwrap(),
-        4999_u32.to_be_bytes()
-    );
+    assert_eq!(store.get(Family::Docs, b"a").unwrap().unwrap(), 4999_u32.to_be_bytes());
 }

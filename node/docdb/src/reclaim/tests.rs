@@ -24,10 +24,7 @@ fn write(store: &RocksStore, family: Family, id: u64, numbers: &[u64], bytes: Op
         let value = bytes.map(|bytes| {
             let mut value = vec![0; bytes];
             let mut hasher = blake3::Hasher::new();
-            hasher
-                .update(&key(id, *number))
-                .finalize_xof()
-                .fill(&mut value);
+            hasher.update(&key(id, *number)).finalize_xof().fill(&mut value);
             value
         });
         batch.changes[family as usize].insert(key(id, *number), value);

@@ -11,9 +11,9 @@ use crate::generate::{raw, rng};
 const SEED: u64 = 7_101;
 
 fn inside(key: &[u8], intervals: &[Interval]) -> bool {
-    intervals.iter().any(|interval| {
-        key >= &interval.start[..] && interval.end.as_ref().is_none_or(|end| key < &end[..])
-    })
+    intervals
+        .iter()
+        .any(|interval| key >= &interval.start[..] && interval.end.as_ref().is_none_or(|end| key < &end[..]))
 }
 
 #[test]
@@ -30,11 +30,7 @@ fn matches_have_an_index_entry_inside_the_constraints() {
             continue;
         }
         // Paths of the filter itself, where the constraints say something, and any other.
-        let paths = query
-            .keys()
-            .filter(|key| !key.starts_with('$'))
-            .cloned()
-            .chain([path(&mut rng)]);
+        let paths = query.keys().filter(|key| !key.starts_with('$')).cloned().chain([path(&mut rng)]);
         for path in paths {
             let entries = index_values(&document, &Path::parse(&path).unwrap()).unwrap();
             for multikey in [true, false] {
@@ -43,19 +39,14 @@ fn matches_have_an_index_entry_inside_the_constraints() {
                 }
                 let intervals = parsed.constraints(&path, multikey);
                 narrowed += usize::from(!intervals.iter().any(Interval::is_all));
-                assert!(intervals.windows(2).all(|pair| {
-                    pair[0]
-                        .end
-                        .as_ref()
-                        .is_some_and(|end| *end <= pair[1].start)
-                }));
-                let descending: Vec<Interval> =
-                    intervals.iter().map(Interval::descending).collect();
+                assert!(
+                    intervals.windows(2).all(|pair| { pair[0].end.as_ref().is_some_and(|end| *end <= pair[1].start) })
+                );
+                let descending: Vec<Interval> = intervals.iter().map(Interval::descending).collect();
                 let found = |descending: bool, intervals: &[Interval]| {
                     entries.values.iter().any(|value| {
                         let mut key = Vec::new();
-                        encode_value(value.unwrap_or(RawBsonRef::Null), descending, &mut key)
-                            .unwrap();
+                        encode_value(value.unwrap_or(RawBsonRef::Null), descending, &mut key).unwrap();
                         key.push(0xab);
                         inside(&key, intervals)
                     })

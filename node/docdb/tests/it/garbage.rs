@@ -7,9 +7,7 @@ use yunbase_docdb::filter::{Filter, FilterContext};
 use yunbase_docdb::projection::Projection;
 use yunbase_docdb::sort::Sort;
 use yunbase_docdb::update::{Update, UpdateContext, replace};
-use yunbase_docdb::value::{
-    Path, check_document, compare, decode_value, encode_value, index_values, skip_value,
-};
+use yunbase_docdb::value::{Path, check_document, compare, decode_value, encode_value, index_values, skip_value};
 
 use crate::generate::expressions::expression;
 use crate::generate::requests::{document, filter, projection, sort, update};
@@ -115,13 +113,9 @@ fn deep_nesting_is_refused_without_recursing_into_it() {
         plain = doc! { "a": plain };
         array = Bson::Array(vec![array]);
     }
-    for request in [
-        and.clone(),
-        plain.clone(),
-        doc! { "a": array },
-        doc! { "$set": plain },
-        doc! { "$pull": { "a": and } },
-    ] {
+    for request in
+        [and.clone(), plain.clone(), doc! { "a": array }, doc! { "$set": plain }, doc! { "$pull": { "a": and } }]
+    {
         let request = raw(&request);
         assert!(Filter::parse(&request, &FilterContext::default()).is_err());
         assert!(Update::parse(&request, &UpdateContext::default()).is_err());

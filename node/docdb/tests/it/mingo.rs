@@ -58,17 +58,10 @@ fn filter_case(rng: &mut StdRng) -> Case {
     let documents = [with_id(0, document(rng))];
     let query = filter(rng, 2);
     let ours = Filter::parse(&raw(&query), &FilterContext::default()).and_then(|filter| {
-        let matched = documents
-            .iter()
-            .map(|document| Ok(Bson::Boolean(filter.matches(&raw(document))?)));
-        Ok(Bson::Array(
-            matched.collect::<Result<_, yunbase_docdb::Error>>()?,
-        ))
+        let matched = documents.iter().map(|document| Ok(Bson::Boolean(filter.matches(&raw(document))?)));
+        Ok(Bson::Array(matched.collect::<Result<_, yunbase_docdb::Error>>()?))
     });
-    Case {
-        question: doc! { "kind": "filter", "documents": documents.to_vec(), "filter": query },
-        ours: ours.into(),
-    }
+    Case { question: doc! { "kind": "filter", "documents": documents.to_vec(), "filter": query }, ours: ours.into() }
 }
 
 fn update_case(rng: &mut StdRng) -> Case {
@@ -80,10 +73,7 @@ fn update_case(rng: &mut StdRng) -> Case {
             Some(after) => Bson::Document(Document::try_from(after).unwrap()),
             None => Bson::Document(document.clone()),
         });
-    Case {
-        question: doc! { "kind": "update", "document": document, "change": change },
-        ours: ours.into(),
-    }
+    Case { question: doc! { "kind": "update", "document": document, "change": change }, ours: ours.into() }
 }
 
 fn projection_case(rng: &mut StdRng) -> Case {
@@ -92,10 +82,7 @@ fn projection_case(rng: &mut StdRng) -> Case {
     let ours = Projection::parse(&raw(&projection))
         .and_then(|projection| projection.apply(&raw(&document)))
         .map(|after| Bson::Document(Document::try_from(after).unwrap()));
-    Case {
-        question: doc! { "kind": "projection", "document": document, "projection": projection },
-        ours: ours.into(),
-    }
+    Case { question: doc! { "kind": "projection", "document": document, "projection": projection }, ours: ours.into() }
 }
 
 fn sort_case(rng: &mut StdRng) -> Case {
@@ -104,18 +91,12 @@ fn sort_case(rng: &mut StdRng) -> Case {
     let ours = Sort::parse(&raw(&order)).and_then(|sort| {
         let mut keyed = Vec::new();
         for document in &documents {
-            keyed.push((
-                sort.key(&raw(document))?,
-                document.get("_id").unwrap().clone(),
-            ));
+            keyed.push((sort.key(&raw(document))?, document.get("_id").unwrap().clone()));
         }
         keyed.sort_by(|a, b| a.0.cmp(&b.0));
         Ok(Bson::Array(keyed.into_iter().map(|(_, id)| id).collect()))
     });
-    Case {
-        question: doc! { "kind": "sort", "documents": documents, "sort": order },
-        ours: ours.into(),
-    }
+    Case { question: doc! { "kind": "sort", "documents": documents, "sort": order }, ours: ours.into() }
 }
 
 fn expression_case(rng: &mut StdRng) -> Case {
@@ -124,10 +105,7 @@ fn expression_case(rng: &mut StdRng) -> Case {
     let ours = Expression::parse(raw_value(&expression).as_raw_bson_ref(), 0)
         .and_then(|expression| expression.evaluate(&raw(&document)))
         .map(|value| value.map_or(Bson::Undefined, |value| Bson::try_from(value).unwrap()));
-    Case {
-        question: doc! { "kind": "expression", "document": document, "expression": expression },
-        ours: ours.into(),
-    }
+    Case { question: doc! { "kind": "expression", "document": document, "expression": expression }, ours: ours.into() }
 }
 
 /// A database with collections `main` and `other`, and what is in them.
@@ -151,23 +129,13 @@ fn pipeline_set(rng: &mut StdRng) -> (Db, Vec<Document>, Vec<Document>) {
 }
 
 fn aggregation(pipeline: &[Document]) -> Op {
-    Op::Aggregate {
-        collection: "main".into(),
-        pipeline: pipeline.iter().map(raw).collect(),
-        seed: 1,
-    }
+    Op::Aggregate { collection: "main".into(), pipeline: pipeline.iter().map(raw).collect(), seed: 1 }
 }
 
 fn documents_of(reply: OpReply) -> Bson {
-    let OpReply::Found { documents, .. } = reply else {
-        panic!("{reply:?}")
-    };
+    let OpReply::Found { documents, .. } = reply else { panic!("{reply:?}") };
     let documents = documents.into_iter();
-    Bson::Array(
-        documents
-            .map(|document| Bson::Document(Document::try_from(document).unwrap()))
-            .collect(),
-    )
+    Bson::Array(documents.map(|document| Bson::Document(Document::try_from(document).unwrap())).collect())
 }
 
 fn pipeline_cases(rng: &mut StdRng, cases: &mut Vec<Case>) {
@@ -187,11 +155,7 @@ fn describe(case: &Case, theirs: &Answer) -> String {
     for (name, value) in case.question.iter().filter(|(name, _)| *name != "kind") {
         let _ = writeln!(text, "{name:>10} {}", plain_json(value));
     }
-    format!(
-        "{text}      ours {}\n    theirs {}\n",
-        show(&case.ours),
-        show(theirs)
-    )
+    format!("{text}      ours {}\n    theirs {}\n", show(&case.ours), show(theirs))
 }
 
 fn show(answer: &Answer) -> String {
@@ -241,9 +205,7 @@ fn updates_change_what_mingo_changes() {
 #[test]
 fn projections_keep_what_mingo_keeps() {
     let mut rng = rng(SEED + 2);
-    let cases: Vec<Case> = (0..PROJECTIONS)
-        .map(|_| projection_case(&mut rng))
-        .collect();
+    let cases: Vec<Case> = (0..PROJECTIONS).map(|_| projection_case(&mut rng)).collect();
     compare_with_mingo(&cases);
 }
 
@@ -257,9 +219,7 @@ fn sorts_order_as_mingo_does() {
 #[test]
 fn expressions_compute_what_mingo_computes() {
     let mut rng = rng(SEED + 4);
-    let cases: Vec<Case> = (0..EXPRESSIONS)
-        .map(|_| expression_case(&mut rng))
-        .collect();
+    let cases: Vec<Case> = (0..EXPRESSIONS).map(|_| expression_case(&mut rng)).collect();
     compare_with_mingo(&cases);
 }
 
@@ -280,14 +240,9 @@ fn rearranged_pipelines_give_the_same() {
         let (db, ..) = pipeline_set(&mut rng);
         for _ in 0..PIPELINES_A_SET {
             let pipeline = pipeline(&mut rng);
-            let as_sent = Budget {
-                optimize: false,
-                ..Budget::new(&|| false)
-            };
+            let as_sent = Budget { optimize: false, ..Budget::new(&|| false) };
             let op = aggregation(&pipeline);
-            let plain = db
-                .database
-                .read(crate::engine::harness::ENV, &op, &as_sent, db.now());
+            let plain = db.database.read(crate::engine::harness::ENV, &op, &as_sent, db.now());
             // What only documents that are filtered out would have refused may succeed.
             if let Ok(plain) = plain {
                 assert_eq!(db.read(&op).unwrap(), plain, "seed {SEED}: {pipeline:?}");

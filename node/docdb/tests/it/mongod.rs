@@ -37,10 +37,7 @@ const CASES_PER_FIXTURE: usize = 60;
 /// Runs a case and records the verdict. Returns whether the databases agree.
 fn run(judge: &mut Judge, case: &Case, report: &mut Report) -> bool {
     match judge.verdict(case) {
-        Verdict::Same {
-            is_refused,
-            is_indexed,
-        } => {
+        Verdict::Same { is_refused, is_indexed } => {
             report.add_same(is_refused, is_indexed);
             return true;
         }
@@ -53,18 +50,13 @@ fn run(judge: &mut Judge, case: &Case, report: &mut Report) -> bool {
 }
 
 fn setting(name: &str, default: u64) -> u64 {
-    env::var(name).map_or(default, |text| {
-        text.parse()
-            .unwrap_or_else(|_| panic!("{name} must be a whole number, not {text:?}"))
-    })
+    env::var(name)
+        .map_or(default, |text| text.parse().unwrap_or_else(|_| panic!("{name} must be a whole number, not {text:?}")))
 }
 
 #[test]
 fn random_cases_give_what_mongod_gives() {
-    let (seed, cases) = (
-        setting("YUNBASE_SEED", SEED),
-        setting("YUNBASE_CASES", CASES),
-    );
+    let (seed, cases) = (setting("YUNBASE_SEED", SEED), setting("YUNBASE_CASES", CASES));
     let mut grammar = Grammar::load(seed);
     let mut judge = Judge::start();
     let mut report = Report::default();

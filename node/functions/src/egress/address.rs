@@ -22,15 +22,9 @@ const CLOUD_SERVICES: [Ipv4Net; 2] = [v4(169, 254, 0, 0, 16), v4(100, 64, 0, 0, 
 const SPECIAL_V4: [(Ipv4Net, &str); 16] = [
     (v4(0, 0, 0, 0, 8), "unspecified (this machine)"),
     (v4(10, 0, 0, 0, 8), "private (RFC 1918)"),
-    (
-        v4(100, 64, 0, 0, 10),
-        "in the carrier-grade NAT range (RFC 6598)",
-    ),
+    (v4(100, 64, 0, 0, 10), "in the carrier-grade NAT range (RFC 6598)"),
     (v4(127, 0, 0, 0, 8), "loopback (this machine)"),
-    (
-        v4(169, 254, 0, 0, 16),
-        "link-local (used by cloud metadata services)",
-    ),
+    (v4(169, 254, 0, 0, 16), "link-local (used by cloud metadata services)"),
     (v4(172, 16, 0, 0, 12), "private (RFC 1918)"),
     (v4(192, 0, 0, 0, 24), "reserved for protocols"),
     (v4(192, 0, 2, 0, 24), "reserved for documentation"),
@@ -46,14 +40,8 @@ const SPECIAL_V4: [(Ipv4Net, &str); 16] = [
 
 /// The first that fits decides.
 const SPECIAL_V6: [(Ipv6Net, &str); 13] = [
-    (
-        Ipv6Net::new_assert(Ipv6Addr::LOCALHOST, 128),
-        "loopback (this machine)",
-    ),
-    (
-        Ipv6Net::new_assert(Ipv6Addr::UNSPECIFIED, 128),
-        "unspecified (this machine)",
-    ),
+    (Ipv6Net::new_assert(Ipv6Addr::LOCALHOST, 128), "loopback (this machine)"),
+    (Ipv6Net::new_assert(Ipv6Addr::UNSPECIFIED, 128), "unspecified (this machine)"),
     (v6(0x64, 0xff9b, 1, 48), "private (RFC 8215)"),
     (v6(0xfe80, 0, 0, 10), "link-local"),
     (v6(0xfec0, 0, 0, 10), "private (site-local)"),
@@ -105,10 +93,7 @@ pub(super) fn refusal(address: IpAddr, policy: &Policy) -> Option<&'static str> 
             }
             // Where a gateway sends it on to, it must be allowed as well.
             let within = within(address).into_iter().flatten();
-            within
-                .map(IpAddr::V4)
-                .find_map(|address| refusal(address, policy))
-                .or_else(own)
+            within.map(IpAddr::V4).find_map(|address| refusal(address, policy)).or_else(own)
         }
     }
 }
@@ -116,9 +101,7 @@ pub(super) fn refusal(address: IpAddr, policy: &Policy) -> Option<&'static str> 
 /// Like [`refusal`], for an address that the name of a cloud's storage has resolved to.
 pub(super) fn storage_refusal(address: IpAddr, policy: &Policy) -> Option<&'static str> {
     let address = address.to_canonical();
-    let is_service = CLOUD_SERVICES
-        .iter()
-        .any(|net| IpNet::V4(*net).contains(&address));
+    let is_service = CLOUD_SERVICES.iter().any(|net| IpNet::V4(*net).contains(&address));
     let is_closed = METADATA.contains(&address) || narrowest(&policy.refused, address).is_some();
     if is_service && !is_closed {
         return None;

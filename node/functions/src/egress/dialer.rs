@@ -95,10 +95,7 @@ impl Refusal {
     }
 
     fn not_found(target: &Target, why: impl Display) -> Self {
-        Self {
-            code: "ENOTFOUND",
-            ..Self::unreachable(target, why)
-        }
+        Self { code: "ENOTFOUND", ..Self::unreachable(target, why) }
     }
 
     fn not_listed(target: &Target) -> Self {
@@ -112,18 +109,12 @@ impl Refusal {
     }
 
     fn forbidden(target: &Target, why: impl Display) -> Self {
-        Self::new(
-            StatusCode::FORBIDDEN,
-            format_args!("the function is not allowed to connect to {target}: {why}"),
-        )
+        Self::new(StatusCode::FORBIDDEN, format_args!("the function is not allowed to connect to {target}: {why}"))
     }
 
     /// `why`: what came of it.
     pub(super) fn unreachable(target: &Target, why: impl Display) -> Self {
-        Self::new(
-            StatusCode::BAD_GATEWAY,
-            format_args!("cannot connect to {target}: {why}"),
-        )
+        Self::new(StatusCode::BAD_GATEWAY, format_args!("cannot connect to {target}: {why}"))
     }
 }
 
@@ -150,12 +141,7 @@ impl Dialer {
         look_up: Arc<LookUp>,
         connect: Arc<Connect>,
     ) -> Self {
-        let allowed = || {
-            hosts
-                .iter()
-                .filter_map(|host| Allowed::parse(host))
-                .collect()
-        };
+        let allowed = || hosts.iter().filter_map(|host| Allowed::parse(host)).collect();
         Self {
             policy,
             hosts: (!hosts.is_empty()).then(allowed),
@@ -172,8 +158,7 @@ impl Dialer {
     pub(super) async fn dial(&self, target: &Target) -> Result<TcpStream, Refusal> {
         let is_door = self.policy.doors.contains(&target.to_string());
         if !is_door && !self.has_allowed_name(target) {
-            self.check_host(target)
-                .map_err(|refusal| self.reported(target, refusal))?;
+            self.check_host(target).map_err(|refusal| self.reported(target, refusal))?;
         }
         let deadline = Instant::now() + self.limits.connect_max;
         let late = || self.late(target);
@@ -230,10 +215,7 @@ impl Dialer {
             return false;
         };
         self.resolved.lock().iter().any(|(address, name)| {
-            let named = || Target {
-                host: name.clone(),
-                port: target.port,
-            };
+            let named = || Target { host: name.clone(), port: target.port };
             *address == wanted && self.check_host(&named()).is_ok()
         })
     }
@@ -244,9 +226,7 @@ impl Dialer {
             return storage::is_endpoint(&target.host, target.port);
         };
         let resolved = self.resolved.lock();
-        resolved
-            .iter()
-            .any(|(address, name)| *address == wanted && storage::is_endpoint(name, target.port))
+        resolved.iter().any(|(address, name)| *address == wanted && storage::is_endpoint(name, target.port))
     }
 
     fn reported(&self, target: &Target, refusal: Refusal) -> Refusal {
@@ -264,10 +244,7 @@ impl Dialer {
 
     fn check_host(&self, target: &Target) -> Result<(), Refusal> {
         let hosts = self.hosts.as_deref().unwrap_or_default();
-        let mut matching = hosts
-            .iter()
-            .filter(|allowed| allowed.matches(&target.host, target.port))
-            .peekable();
+        let mut matching = hosts.iter().filter(|allowed| allowed.matches(&target.host, target.port)).peekable();
         if self.hosts.is_some() && matching.peek().is_none() {
             return Err(Refusal::not_listed(target));
         }
@@ -299,11 +276,7 @@ impl Dialer {
     }
 
     /// Those that may be connected to. If there is none, tells why the first may not.
-    fn check_addresses(
-        &self,
-        target: &Target,
-        mut found: Vec<SocketAddr>,
-    ) -> Result<Vec<SocketAddr>, Refusal> {
+    fn check_addresses(&self, target: &Target, mut found: Vec<SocketAddr>) -> Result<Vec<SocketAddr>, Refusal> {
         let mut refused = None;
         let refusal_of = match self.is_storage(target) {
             true => address::storage_refusal,
@@ -319,10 +292,7 @@ impl Dialer {
         found.truncate(self.limits.addresses_max);
         match refused {
             _ if !found.is_empty() => Ok(found),
-            None => Err(Refusal::not_found(
-                target,
-                "the host name does not resolve to any address",
-            )),
+            None => Err(Refusal::not_found(target, "the host name does not resolve to any address")),
             Some((address, rule)) => {
                 tracing::debug!(%target, %address, rule, "blocked an outbound connection from a function");
                 let net = IpNet::from(address);

@@ -26,17 +26,11 @@ impl Allowed {
         let is_address = entry.parse::<IpAddr>().is_ok();
         let (host, port) = match entry.rsplit_once(':') {
             // An IPv6 address has colons of its own; with a port it is in brackets.
-            Some((host, port)) if !is_address && !entry.ends_with(']') => {
-                (host, Some(port.parse().ok()?))
-            }
+            Some((host, port)) if !is_address && !entry.ends_with(']') => (host, Some(port.parse().ok()?)),
             _ => (entry, None),
         };
         let below = host.strip_prefix("*.");
-        Some(Self {
-            name: normal(below.unwrap_or(host))?,
-            is_below: below.is_some(),
-            port,
-        })
+        Some(Self { name: normal(below.unwrap_or(host))?, is_below: below.is_some(), port })
     }
 
     /// Whether it lets through to a host in its [`normal`] form.
@@ -47,8 +41,7 @@ impl Allowed {
     /// Whether it lets through to some port of that host.
     pub(super) fn matches_name(&self, host: &str) -> bool {
         if self.is_below {
-            host.strip_suffix(&self.name)
-                .is_some_and(|above| above.ends_with('.'))
+            host.strip_suffix(&self.name).is_some_and(|above| above.ends_with('.'))
         } else {
             host == self.name
         }
@@ -84,18 +77,14 @@ pub fn covers(entries: &[String], target: &str) -> bool {
 /// A name or address as it is compared and looked up: in small letters, in Punycode, without brackets or the dot at the end. `None` =
 /// it is neither.
 pub(super) fn normal(host: &str) -> Option<String> {
-    let bare = host
-        .strip_prefix('[')
-        .and_then(|host| host.strip_suffix(']'));
+    let bare = host.strip_prefix('[').and_then(|host| host.strip_suffix(']'));
     if let Ok(address) = bare.unwrap_or(host).parse::<IpAddr>() {
         return Some(address.to_string());
     }
     let name = idna::domain_to_ascii_cow(host.as_bytes(), AsciiDenyList::URL).ok()?;
     let name = name.strip_suffix('.').unwrap_or(&name);
     // DNS knows names with `*`, but nobody has one.
-    let is_name = !name.contains('*')
-        && name.len() <= NAME_MAX
-        && name.split('.').all(|label| !label.is_empty());
+    let is_name = !name.contains('*') && name.len() <= NAME_MAX && name.split('.').all(|label| !label.is_empty());
     is_name.then(|| name.to_owned())
 }
 
@@ -127,19 +116,9 @@ mod tests {
 
     #[test]
     fn what_is_no_host_is_told() {
-        for entry in [
-            "",
-            "https://a.com",
-            "a.com/b",
-            "a.com:https",
-            "a..com",
-            "*",
-            "a*.com",
-            "u@a.com",
-            "a%2e.com",
-            "*.",
-            "a b",
-        ] {
+        for entry in
+            ["", "https://a.com", "a.com/b", "a.com:https", "a..com", "*", "a*.com", "u@a.com", "a%2e.com", "*.", "a b"]
+        {
             let error = check_host(entry).expect_err(entry);
             assert!(error.contains("*.example.com"), "{error}");
         }

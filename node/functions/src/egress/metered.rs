@@ -28,11 +28,7 @@ impl Metered {
     pub(super) fn new(stream: TcpStream, bytes_max: u64) -> (Self, Meter) {
         let moved = Arc::new(AtomicU64::new(0));
         let meter = Meter(Arc::clone(&moved));
-        let metered = Self {
-            stream,
-            moved,
-            bytes_max,
-        };
+        let metered = Self { stream, moved, bytes_max };
         (metered, meter)
     }
 
@@ -73,11 +69,7 @@ impl AsyncRead for Metered {
 }
 
 impl AsyncWrite for Metered {
-    fn poll_write(
-        mut self: Pin<&mut Self>,
-        context: &mut Context<'_>,
-        bytes: &[u8],
-    ) -> Poll<Result<usize, Error>> {
+    fn poll_write(mut self: Pin<&mut Self>, context: &mut Context<'_>, bytes: &[u8]) -> Poll<Result<usize, Error>> {
         let written = ready!(Pin::new(&mut self.stream).poll_write(context, bytes))?;
         Poll::Ready(self.count(written).map(|()| written))
     }
@@ -86,10 +78,7 @@ impl AsyncWrite for Metered {
         Pin::new(&mut self.stream).poll_flush(context)
     }
 
-    fn poll_shutdown(
-        mut self: Pin<&mut Self>,
-        context: &mut Context<'_>,
-    ) -> Poll<Result<(), Error>> {
+    fn poll_shutdown(mut self: Pin<&mut Self>, context: &mut Context<'_>) -> Poll<Result<(), Error>> {
         Pin::new(&mut self.stream).poll_shutdown(context)
     }
 }

@@ -98,18 +98,13 @@ pub(super) async fn serve(listener: TcpListener, dialer: Arc<Dialer>, activity: 
 
 async fn connection(mut stream: TcpStream, source: IpAddr, shared: Arc<Shared>) {
     let limits = &shared.dialer.limits;
-    let Ok(Ok(_place)) = tokio::time::timeout(limits.wait_max, shared.places.acquire()).await
-    else {
+    let Ok(Ok(_place)) = tokio::time::timeout(limits.wait_max, shared.places.acquire()).await else {
         let text = format!(
             "the function has reached its limit of {} open connections; close or reuse some\n",
             limits.connections_max
         );
-        let head =
-            "HTTP/1.1 503 Too many connections\r\nconnection: close\r\ncontent-type: text/plain";
-        let answer = format!(
-            "{head}\r\n{ERROR_HEADER}: EMFILE\r\ncontent-length: {}\r\n\r\n{text}",
-            text.len()
-        );
+        let head = "HTTP/1.1 503 Too many connections\r\nconnection: close\r\ncontent-type: text/plain";
+        let answer = format!("{head}\r\n{ERROR_HEADER}: EMFILE\r\ncontent-length: {}\r\n\r\n{text}", text.len());
         // It fits into the buffer of any socket, so nothing waits; nobody there is as good.
         let _ = stream.write_all(answer.as_bytes()).await;
         return;
@@ -131,11 +126,7 @@ async fn connection(mut stream: TcpStream, source: IpAddr, shared: Arc<Shared>) 
 
 /// Answers requests until one of them makes a tunnel, then carries that. If the tunnel is for a second connection, returns that
 /// connection and the one to the remote host instead.
-async fn talk(
-    stream: Metered,
-    source: IpAddr,
-    shared: &Arc<Shared>,
-) -> Option<(TcpStream, TcpStream)> {
+async fn talk(stream: Metered, source: IpAddr, shared: &Arc<Shared>) -> Option<(TcpStream, TcpStream)> {
     let dialer = &shared.dialer;
     let tunnel: Arc<Mutex<Option<Tunnel>>> = Arc::default();
     let service = service_fn(|mut request: Request<Incoming>| {
@@ -148,11 +139,7 @@ async fn talk(
                 connect(dialer, request.uri()).await.map(|upstream| {
                     let response = granted(&upstream);
                     let second = wants_second.then(|| shared.handovers.expect(source));
-                    *tunnel.lock() = Some(Tunnel {
-                        upgrade,
-                        upstream,
-                        second,
-                    });
+                    *tunnel.lock() = Some(Tunnel { upgrade, upstream, second });
                     response
                 })
             } else if let Some(name) = name_to_resolve(request.uri()) {
@@ -210,10 +197,7 @@ async fn addresses(dialer: &Dialer, name: &str) -> Result<Answer, Refusal> {
 
 async fn connect(dialer: &Dialer, uri: &Uri) -> Result<TcpStream, Refusal> {
     let (Some(host), Some(port)) = (uri.host(), uri.port_u16()) else {
-        return Err(Refusal::new(
-            StatusCode::BAD_REQUEST,
-            "CONNECT needs a host and a port",
-        ));
+        return Err(Refusal::new(StatusCode::BAD_REQUEST, "CONNECT needs a host and a port"));
     };
     dialer.dial(&Target::new(host, port)?).await
 }
@@ -230,16 +214,11 @@ async fn forward(dialer: &Dialer, mut request: Request<Incoming>) -> Result<Answ
     let port = uri.port_u16().unwrap_or(80);
     let target = Target::new(host, port)?;
     // Without a name and password, which the authority may have.
-    let named = uri
-        .port()
-        .map_or_else(|| host.to_owned(), |port| format!("{host}:{port}"));
+    let named = uri.port().map_or_else(|| host.to_owned(), |port| format!("{host}:{port}"));
     let failed = |error: hyper::Error| Refusal::unreachable(&target, error);
-    let named = HeaderValue::from_str(&named)
-        .map_err(|error| Refusal::new(StatusCode::BAD_REQUEST, error))?;
+    let named = HeaderValue::from_str(&named).map_err(|error| Refusal::new(StatusCode::BAD_REQUEST, error))?;
     let path = uri.path_and_query().map_or("/", |path| path.as_str());
-    let path = path
-        .parse::<Uri>()
-        .map_err(|error| Refusal::new(StatusCode::BAD_REQUEST, error))?;
+    let path = path.parse::<Uri>().map_err(|error| Refusal::new(StatusCode::BAD_REQUEST, error))?;
 
     let stream = dialer.dial(&target).await?;
     let (mut sender, connection) = hyper::client::conn::http1::Builder::new()
@@ -258,12 +237,7 @@ async fn forward(dialer: &Dialer, mut request: Request<Incoming>) -> Result<Answ
     request.headers_mut().insert(header::HOST, named);
     let mut response = sender.send_request(request).await.map_err(failed)?;
     remove_hop_headers(response.headers_mut());
-    Ok(response.map(|body| {
-        Either::Right(Forwarded {
-            body,
-            _connection: connection,
-        })
-    }))
+    Ok(response.map(|body| Either::Right(Forwarded { body, _connection: connection })))
 }
 
 fn remove_hop_headers(headers: &mut HeaderMap) {

@@ -49,24 +49,14 @@ async fn start(hosts: &[&str], limits: Limits, look_up: Arc<LookUp>) -> Proxy {
         Box::pin(async { Err(ErrorKind::NetworkUnreachable.into()) })
     });
     let dialer = Dialer::new(Arc::new(policy), &hosts, limits, look_up, connect);
-    let serving = tokio::spawn(proxy::serve(
-        listener,
-        Arc::new(dialer),
-        crate::activity::Activity::new(true),
-    ));
-    Proxy {
-        address,
-        dialed,
-        _serving: AbortOnDropHandle::new(serving),
-    }
+    let serving = tokio::spawn(proxy::serve(listener, Arc::new(dialer), crate::activity::Activity::new(true)));
+    Proxy { address, dialed, _serving: AbortOnDropHandle::new(serving) }
 }
 
 /// Every name has these addresses.
 fn all_at(addresses: &'static [&str]) -> Arc<LookUp> {
     Arc::new(|_, port| {
-        let addresses = addresses
-            .iter()
-            .map(|address| SocketAddr::new(address.parse().unwrap(), port));
+        let addresses = addresses.iter().map(|address| SocketAddr::new(address.parse().unwrap(), port));
         Ok(addresses.collect())
     })
 }
@@ -110,10 +100,7 @@ async fn ask(stream: &mut TcpStream, request: &str) -> (String, String) {
     let asked = async {
         stream.write_all(request.as_bytes()).await.unwrap();
         let head = head(stream).await.expect("an answer").to_lowercase();
-        let length = head
-            .split("content-length: ")
-            .nth(1)
-            .and_then(|rest| rest.lines().next());
+        let length = head.split("content-length: ").nth(1).and_then(|rest| rest.lines().next());
         let mut body = vec![0; length.map_or(0, |length| length.parse().unwrap())];
         stream.read_exact(&mut body).await.unwrap();
         (head, String::from_utf8(body).unwrap())
@@ -122,11 +109,7 @@ async fn ask(stream: &mut TcpStream, request: &str) -> (String, String) {
 }
 
 async fn ask_once(proxy: &Proxy, request: &str) -> (String, String) {
-    ask(
-        &mut TcpStream::connect(proxy.address).await.unwrap(),
-        request,
-    )
-    .await
+    ask(&mut TcpStream::connect(proxy.address).await.unwrap(), request).await
 }
 
 /// Waits until the other side closes the connection.
@@ -145,33 +128,19 @@ async fn a_tunnel_leads_to_the_address_that_was_checked() {
     // The second lookup returns a link-local address.
     let look_up: Arc<LookUp> = Arc::new(move |_, port| {
         let addresses = [[127, 0, 0, 1], [169, 254, 255, 1]];
-        Ok(vec![SocketAddr::from((
-            addresses[counted.fetch_add(1, Ordering::SeqCst)],
-            port,
-        ))])
+        Ok(vec![SocketAddr::from((addresses[counted.fetch_add(1, Ordering::SeqCst)], port))])
     });
     let proxy = start(&["*.example.com"], Limits::default(), look_up).await;
     let mut stream = TcpStream::connect(proxy.address).await.unwrap();
-    let (answer, _) = ask(
-        &mut stream,
-        &format!("CONNECT api.example.com:{port} HTTP/1.1\r\n\r\n"),
-    )
-    .await;
+    let (answer, _) = ask(&mut stream, &format!("CONNECT api.example.com:{port} HTTP/1.1\r\n\r\n")).await;
     assert!(answer.starts_with("http/1.1 200"), "{answer}");
     for _ in 0..2 {
         let (_, body) = ask(&mut stream, "anything\r\n\r\n").await;
         assert_eq!(body, "anything\r\n\r\n");
     }
     assert_eq!(lookups.load(Ordering::SeqCst), 1);
-    let (answer, why) = ask_once(
-        &proxy,
-        &format!("CONNECT api.example.com:{port} HTTP/1.1\r\n\r\n"),
-    )
-    .await;
-    assert!(
-        answer.starts_with("http/1.1 403") && why.contains("169.254.255.1"),
-        "{answer}{why}"
-    );
+    let (answer, why) = ask_once(&proxy, &format!("CONNECT api.example.com:{port} HTTP/1.1\r\n\r\n")).await;
+    assert!(answer.starts_with("http/1.1 403") && why.contains("169.254.255.1"), "{answer}{why}");
     assert_eq!(*proxy.dialed.lock(), [local(port)]);
 }
 
@@ -197,19 +166,10 @@ async fn plain_requests_are_forwarded_one_after_the_other() {
              Connection: x-mine\r\nX-Mine: 1\r\nX-Theirs: 2\r\n\r\n"
         );
         let (answer, seen) = ask(&mut stream, &request).await;
-        assert!(
-            answer.starts_with("http/1.1 200") && !answer.contains("x-hop"),
-            "{answer}"
-        );
-        assert!(
-            seen.starts_with(&format!("GET {path} HTTP/1.1\r\n")),
-            "{seen}"
-        );
+        assert!(answer.starts_with("http/1.1 200") && !answer.contains("x-hop"), "{answer}");
+        assert!(seen.starts_with(&format!("GET {path} HTTP/1.1\r\n")), "{seen}");
         let seen = seen.to_lowercase();
-        assert!(
-            seen.contains(&format!("host: api.test:{port}\r\n")),
-            "{seen}"
-        );
+        assert!(seen.contains(&format!("host: api.test:{port}\r\n")), "{seen}");
         assert!(seen.contains("x-theirs: 2"), "{seen}");
         for gone in ["other.test", "x-mine", "secret", "authorization"] {
             assert!(!seen.contains(gone), "{gone}: {seen}");
@@ -220,57 +180,22 @@ async fn plain_requests_are_forwarded_one_after_the_other() {
 
 #[tokio::test]
 async fn a_refusal_names_the_host_the_rule_and_the_way_out() {
-    let hosts = [
-        "good.test",
-        "mail.test",
-        "post.test:25",
-        "169.254.255.1",
-        "::1",
-    ];
+    let hosts = ["good.test", "mail.test", "post.test:25", "169.254.255.1", "::1"];
     let proxy = start(&hosts, Limits::default(), all_at(&["8.8.8.8"])).await;
     for (request, status, parts) in [
-        (
-            "CONNECT bad.test:443",
-            403,
-            ["bad.test:443", "add \"bad.test\""],
-        ),
-        (
-            "CONNECT good.test:443",
-            403,
-            [
-                "8.8.8.8, which is an address of the cluster",
-                "adding 8.8.8.8/32 to",
-            ],
-        ),
-        (
-            "CONNECT mail.test:25",
-            403,
-            ["port 25", "add \"mail.test:25\""],
-        ),
-        (
-            "CONNECT post.test:25",
-            403,
-            ["post.test:25", "of the cluster"],
-        ),
-        (
-            "GET http://169.254.255.1/",
-            403,
-            ["169.254.255.1:80", "link-local"],
-        ),
+        ("CONNECT bad.test:443", 403, ["bad.test:443", "add \"bad.test\""]),
+        ("CONNECT good.test:443", 403, ["8.8.8.8, which is an address of the cluster", "adding 8.8.8.8/32 to"]),
+        ("CONNECT mail.test:25", 403, ["port 25", "add \"mail.test:25\""]),
+        ("CONNECT post.test:25", 403, ["post.test:25", "of the cluster"]),
+        ("GET http://169.254.255.1/", 403, ["169.254.255.1:80", "link-local"]),
         ("GET http://[::1]:8080/", 403, ["[::1]:8080", "loopback"]),
         ("CONNECT good.test", 400, ["host", "port"]),
         ("GET /", 400, ["proxy", "http://"]),
         ("GET https://good.test/", 400, ["proxy", "CONNECT"]),
     ] {
         let (head, why) = ask_once(&proxy, &format!("{request} HTTP/1.1\r\nHost: a\r\n\r\n")).await;
-        assert!(
-            head.starts_with(&format!("http/1.1 {status} ")),
-            "{request}: {head}"
-        );
-        assert!(
-            parts.iter().all(|part| why.contains(part)),
-            "{request}: {why}"
-        );
+        assert!(head.starts_with(&format!("http/1.1 {status} ")), "{request}: {head}");
+        assert!(parts.iter().all(|part| why.contains(part)), "{request}: {why}");
         assert!(head.contains(&why.trim().to_lowercase()), "{head}");
         assert!(proxy.dialed.lock().is_empty(), "{request}");
     }
@@ -280,14 +205,8 @@ async fn a_refusal_names_the_host_the_rule_and_the_way_out() {
 async fn a_connection_ends_when_idle_when_it_carried_too_much_and_with_its_worker() {
     let port = mirror().await;
     let connect = format!("CONNECT a.test:{port} HTTP/1.1\r\n\r\n");
-    let short = Limits {
-        idle_max: Duration::from_millis(50),
-        ..Limits::default()
-    };
-    let small = Limits {
-        bytes_max: 2000,
-        ..Limits::default()
-    };
+    let short = Limits { idle_max: Duration::from_millis(50), ..Limits::default() };
+    let small = Limits { bytes_max: 2000, ..Limits::default() };
     for limits in [short, small] {
         let proxy = start(&[], limits, all_at(&["127.0.0.1"])).await;
         let mut stream = TcpStream::connect(proxy.address).await.unwrap();
@@ -306,28 +225,17 @@ async fn a_connection_ends_when_idle_when_it_carried_too_much_and_with_its_worke
 #[tokio::test]
 async fn a_connection_too_many_waits_and_is_then_told_why() {
     let port = mirror().await;
-    let limits = Limits {
-        connections_max: 1,
-        wait_max: Duration::from_millis(200),
-        ..Limits::default()
-    };
+    let limits = Limits { connections_max: 1, wait_max: Duration::from_millis(200), ..Limits::default() };
     let proxy = start(&[], limits, all_at(&["127.0.0.1"])).await;
     let connect = format!("CONNECT a.test:{port} HTTP/1.1\r\n\r\n");
     let mut first = TcpStream::connect(proxy.address).await.unwrap();
     ask(&mut first, &connect).await;
     let (answer, why) = ask_once(&proxy, &connect).await;
-    assert!(
-        answer.starts_with("http/1.1 503") && why.contains("limit of 1 open connections"),
-        "{answer}{why}"
-    );
+    assert!(answer.starts_with("http/1.1 503") && why.contains("limit of 1 open connections"), "{answer}{why}");
     drop(first);
     // When the proxy has seen that there is room again.
     for _ in 0..50 {
-        if ask_once(&proxy, &connect)
-            .await
-            .0
-            .starts_with("http/1.1 200")
-        {
+        if ask_once(&proxy, &connect).await.0.starts_with("http/1.1 200") {
             return;
         }
     }
@@ -346,11 +254,7 @@ async fn slow_lookups_keep_few_threads_and_end_in_an_answer() {
         let _ = held.lock().recv();
         Ok(Vec::new())
     });
-    let limits = Limits {
-        lookups_max: 1,
-        connect_max: Duration::from_millis(100),
-        ..Limits::default()
-    };
+    let limits = Limits { lookups_max: 1, connect_max: Duration::from_millis(100), ..Limits::default() };
     let proxy = start(&[], limits, slow).await;
     let requests = (0..3).map(|_| ask_once(&proxy, "CONNECT a.test:443 HTTP/1.1\r\n\r\n"));
     for (answer, _) in futures::future::join_all(requests).await {
@@ -384,13 +288,9 @@ async fn a_resolved_address_is_allowed_where_its_name_is() {
 #[tokio::test]
 async fn a_second_connection_carries_a_tunnel_within_the_same_limit() {
     let port = mirror().await;
-    let limits = Limits {
-        connections_max: 1,
-        ..Limits::default()
-    };
+    let limits = Limits { connections_max: 1, ..Limits::default() };
     let proxy = start(&[], limits, all_at(&["127.0.0.1"])).await;
-    let request =
-        format!("CONNECT db.test:{port} HTTP/1.1\r\nyunbase-tunnel: next-connection\r\n\r\n");
+    let request = format!("CONNECT db.test:{port} HTTP/1.1\r\nyunbase-tunnel: next-connection\r\n\r\n");
     // A tunnel that is cancelled frees its place.
     ask_once(&proxy, &request).await;
     let source = async || {

@@ -36,14 +36,8 @@ mod tests {
     const COS: &str = "photos-1250000000.cos.ap-guangzhou.myqcloud.com";
     const OSS: &str = "photos.oss-cn-hangzhou-internal.aliyuncs.com";
     const COS_ADDRESS: &str = "169.254.0.47";
-    const METADATA: [&str; 6] = [
-        "169.254.0.23",
-        "169.254.10.10",
-        "169.254.169.254",
-        "100.100.100.200",
-        "::ffff:169.254.0.23",
-        "fd00:ec2::254",
-    ];
+    const METADATA: [&str; 6] =
+        ["169.254.0.23", "169.254.10.10", "169.254.169.254", "100.100.100.200", "::ffff:169.254.0.23", "fd00:ec2::254"];
 
     /// A dialer with a resolver and a network that are only imitated: nothing is ever connected to.
     struct Imitated {
@@ -80,10 +74,7 @@ mod tests {
     }
 
     fn allowing(nets: &[&str]) -> Policy {
-        Policy {
-            allowed: nets.iter().map(|net| net.parse().unwrap()).collect(),
-            ..Policy::default()
-        }
+        Policy { allowed: nets.iter().map(|net| net.parse().unwrap()).collect(), ..Policy::default() }
     }
 
     #[tokio::test]
@@ -129,10 +120,7 @@ mod tests {
                 assert!(!network.is_dialed(address, 80).await, "{address}");
             }
         }
-        let cluster = Policy {
-            refused: vec!["100.64.0.1/32".parse().unwrap()],
-            ..Policy::default()
-        };
+        let cluster = Policy { refused: vec!["100.64.0.1/32".parse().unwrap()], ..Policy::default() };
         let network = Imitated::new("100.64.0.1", cluster, &[]);
         assert!(!network.is_dialed(OSS, 443).await);
     }

@@ -20,9 +20,7 @@ pub fn has_runtime(directory: &Path) -> bool {
 
 fn choose(data_dir: &Path, program: Option<&Path>) -> PathBuf {
     let own = data_dir.join(IN_DATA_DIR);
-    let packaged = program
-        .and_then(|program| program.ancestors().nth(2))
-        .map(|prefix| prefix.join(IN_INSTALLATION));
+    let packaged = program.and_then(|program| program.ancestors().nth(2)).map(|prefix| prefix.join(IN_INSTALLATION));
     match packaged {
         Some(packaged) if !has_runtime(&own) && has_runtime(&packaged) => packaged,
         _ => own,

@@ -30,10 +30,7 @@ impl Machine {
         let is = |name: &str, value: &str| text(&format!("proc/sys/{name}")).trim() == value;
         let switches = [
             ("user/max_user_namespaces", "user.max_user_namespaces=10000"),
-            (
-                "kernel/unprivileged_userns_clone",
-                "kernel.unprivileged_userns_clone=1",
-            ),
+            ("kernel/unprivileged_userns_clone", "kernel.unprivileged_userns_clone=1"),
         ];
         let off = switches.into_iter().find(|(name, _)| is(name, "0"));
         // The restriction applies only to programs without a profile.
@@ -41,12 +38,10 @@ impl Machine {
         let markers = [".dockerenv", "run/.containerenv"];
         Self {
             namespaces_switch: off.map(|(_, switch)| switch),
-            is_restricted_by_apparmor: is_unconfined
-                && is("kernel/apparmor_restrict_unprivileged_userns", "1"),
+            is_restricted_by_apparmor: is_unconfined && is("kernel/apparmor_restrict_unprivileged_userns", "1"),
             is_filtered: text("proc/self/status").contains("Seccomp:\t2"),
             is_service: is_set("INVOCATION_ID"),
-            is_container: is_set("KUBERNETES_SERVICE_HOST")
-                || markers.iter().any(|name| root.join(name).exists()),
+            is_container: is_set("KUBERNETES_SERVICE_HOST") || markers.iter().any(|name| root.join(name).exists()),
         }
     }
 
@@ -100,10 +95,7 @@ impl Machine {
                 )
             }
         });
-        let why = format!(
-            "the function sandbox cannot start, because {} ({refused})",
-            lack.why
-        );
+        let why = format!("the function sandbox cannot start, because {} ({refused})", lack.why);
         Lack { why, ..lack }
     }
 }
@@ -117,10 +109,7 @@ fn persist(setting: &str) -> String {
 mod tests {
     use super::*;
 
-    const APPARMOR: (&str, &str) = (
-        "proc/sys/kernel/apparmor_restrict_unprivileged_userns",
-        "1\n",
-    );
+    const APPARMOR: (&str, &str) = ("proc/sys/kernel/apparmor_restrict_unprivileged_userns", "1\n");
     const NO_NAMESPACES: (&str, &str) = ("proc/sys/user/max_user_namespaces", "0\n");
     const NO_CLONE: (&str, &str) = ("proc/sys/kernel/unprivileged_userns_clone", "0\n");
     const FILTER: (&str, &str) = ("proc/self/status", "NoNewPrivs:\t1\nSeccomp:\t2\n");
@@ -162,10 +151,7 @@ mod tests {
     #[test]
     fn remedies_are_written_to_files() {
         for (files, expected) in [
-            (
-                vec![NO_CLONE],
-                "echo kernel.unprivileged_userns_clone=1 >> /etc/sysctl.d/",
-            ),
+            (vec![NO_CLONE], "echo kernel.unprivileged_userns_clone=1 >> /etc/sysctl.d/"),
             (vec![APPARMOR], "/etc/apparmor.d/yunbase"),
             (vec![APPARMOR, DOCKER], "on the host"),
             (vec![FILTER], "systemctl edit yunbase"),

@@ -36,9 +36,7 @@ pub(super) async fn check_node(node: &Path) -> Result<Option<Lack>, Lack> {
     if major_of(&version).is_none_or(|major| major >= NODE_MAJOR_MIN) {
         return Ok(None);
     }
-    let why = format!(
-        "{shown} is Node.js {version}, but functions need version {NODE_MAJOR_MIN} or later"
-    );
+    let why = format!("{shown} is Node.js {version}, but functions need version {NODE_MAJOR_MIN} or later");
     let lack = Lack::new("host_old_node", why, NODE_FIX);
     // A version that accepts the options of a worker may run some functions.
     let arguments = [&NODE_OPTIONS[..], &["--eval", "0"]].concat();
@@ -50,11 +48,7 @@ pub(super) async fn check_node(node: &Path) -> Result<Option<Lack>, Lack> {
 
 async fn run(node: &Path, arguments: &[&str]) -> io::Result<Output> {
     let mut command = Command::new(node);
-    command
-        .args(arguments)
-        .env_remove("NODE_OPTIONS")
-        .stdin(Stdio::null())
-        .kill_on_drop(true);
+    command.args(arguments).env_remove("NODE_OPTIONS").stdin(Stdio::null()).kill_on_drop(true);
     tokio::time::timeout(START_MAX, command.output()).await?
 }
 
@@ -78,9 +72,7 @@ pub(super) fn check_packages(runtime: &Path) -> Option<Lack> {
     (!lacking.is_empty()).then(|| {
         Lack::new(
             "host_no_runtime",
-            format!(
-                "the function runtime in {runtime} is missing or outdated, so functions that use {names} can fail"
-            ),
+            format!("the function runtime in {runtime} is missing or outdated, so functions that use {names} can fail"),
             format!("run `yunbase fn setup --dir {runtime}` as the node's user, and restart the node"),
         )
     })

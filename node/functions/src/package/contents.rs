@@ -27,22 +27,15 @@ impl Kind {
     /// A file with the mode that it has where it comes from; only whether it can be run stays of that.
     pub(super) fn file(path: &str, mode: u32) -> Result<Self, PackageError> {
         if mode & SET_ID_BITS != 0 {
-            return Err(refused(
-                path,
-                "is setuid or setgid; clear the bit (`chmod ug-s`)",
-            ));
+            return Err(refused(path, "is setuid or setgid; clear the bit (`chmod ug-s`)"));
         }
-        Ok(Self::File {
-            is_executable: mode & EXECUTABLE_BIT != 0,
-        })
+        Ok(Self::File { is_executable: mode & EXECUTABLE_BIT != 0 })
     }
 
     /// The mode that it has in every package.
     pub(super) fn mode(&self) -> u32 {
         match self {
-            Self::File {
-                is_executable: false,
-            } => 0o644,
+            Self::File { is_executable: false } => 0o644,
             Self::File { .. } | Self::Folder => 0o755,
             Self::Link { .. } => 0o777,
         }
@@ -73,13 +66,7 @@ pub(super) struct Contents {
 
 impl Contents {
     pub(super) fn new(limits: &PackageLimits) -> Self {
-        Self {
-            limits: *limits,
-            entries: Vec::new(),
-            places: HashMap::new(),
-            paths_bytes: 0,
-            bytes: 0,
-        }
+        Self { limits: *limits, entries: Vec::new(), places: HashMap::new(), paths_bytes: 0, bytes: 0 }
     }
 
     /// In the order in which they came; each folder before what is in it.
@@ -111,28 +98,18 @@ impl Contents {
         }
         if self.entries.len() as u64 >= self.limits.entries_max {
             let most = self.limits.entries_max;
-            return Err(refused(
-                &path,
-                format_args!("exceeds the limit of {most} files and folders in a package"),
-            ));
+            return Err(refused(&path, format_args!("exceeds the limit of {most} files and folders in a package")));
         }
         self.paths_bytes += path.len();
         if self.paths_bytes > PATHS_BYTES_MAX {
             return Err(refused(
                 &path,
-                format_args!(
-                    "exceeds the limit of {PATHS_BYTES_MAX} bytes for all paths in a package"
-                ),
+                format_args!("exceeds the limit of {PATHS_BYTES_MAX} bytes for all paths in a package"),
             ));
         }
         let index = self.entries.len();
         self.places.insert(key, index);
-        self.entries.push(Entry {
-            path,
-            kind,
-            hash: None,
-            bytes: 0,
-        });
+        self.entries.push(Entry { path, kind, hash: None, bytes: 0 });
         Ok(index)
     }
 
@@ -197,9 +174,7 @@ impl Contents {
             hasher.update(entry.path.as_bytes());
             match &entry.kind {
                 Kind::Folder => hasher.update(b"d"),
-                Kind::Link { target } => hasher
-                    .update(b"l")
-                    .update(blake3::hash(target.as_bytes()).as_bytes()),
+                Kind::Link { target } => hasher.update(b"l").update(blake3::hash(target.as_bytes()).as_bytes()),
                 Kind::File { .. } => {
                     files += 1;
                     let hash = entry.hash.unwrap_or_else(|| blake3::hash(&[]));
@@ -207,11 +182,7 @@ impl Contents {
                 }
             };
         }
-        Summary {
-            digest: hasher.finalize().to_hex().to_string(),
-            bytes: self.bytes,
-            files,
-        }
+        Summary { digest: hasher.finalize().to_hex().to_string(), bytes: self.bytes, files }
     }
 
     fn find(&self, key: &str) -> Option<(usize, &Entry)> {
@@ -224,15 +195,10 @@ impl Contents {
         match self.find(&folded(parent)) {
             Some((_, there)) if there.path == parent => match there.kind {
                 Kind::Folder => Ok(()),
-                Kind::File { .. } => Err(refused(
-                    path,
-                    format_args!("is inside {parent:?}, which is a file"),
-                )),
+                Kind::File { .. } => Err(refused(path, format_args!("is inside {parent:?}, which is a file"))),
                 Kind::Link { .. } => Err(refused(
                     path,
-                    format_args!(
-                        "is under the symbolic link {parent:?}; entries must be inside folders"
-                    ),
+                    format_args!("is under the symbolic link {parent:?}; entries must be inside folders"),
                 )),
             },
             // Refuses names that differ in their form only. Paths have few names, so this ends soon.
@@ -248,7 +214,5 @@ fn folded(path: &str) -> String {
     }
     // By way of capitals, since letters such as the final sigma have two small forms.
     let folded = path.to_uppercase().to_lowercase();
-    ComposingNormalizerBorrowed::new_nfc()
-        .normalize(&folded)
-        .into_owned()
+    ComposingNormalizerBorrowed::new_nfc().normalize(&folded).into_owned()
 }

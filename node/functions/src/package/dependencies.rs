@@ -63,9 +63,8 @@ mod tests {
 
     #[test]
     fn what_nodes_have_loaded_is_not_needed() {
-        let needed = |version: &str| {
-            needed_dependencies(&json!({"dependencies": {"wx-server-sdk": version, "dayjs": "1"}}))
-        };
+        let needed =
+            |version: &str| needed_dependencies(&json!({"dependencies": {"wx-server-sdk": version, "dayjs": "1"}}));
         for had in ["latest", "^4.0.2", "~4.0", "4", "*", ""] {
             assert_eq!(needed(had), ["dayjs"], "{had}");
         }

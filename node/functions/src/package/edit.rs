@@ -73,26 +73,19 @@ pub fn pack_edited<R: Read + Seek>(
     for (path, content) in written {
         origins.insert(contents.add(path, WRITTEN)?, Origin::Written(content));
     }
-    write(contents, out, |entry, index, give| {
-        match (origins.get(&index), &mut base) {
-            (Some(Origin::Written(content)), _) => {
-                give(content.len() as u64, &mut content.as_slice())
-            }
-            (Some(Origin::Kept { position, bytes }), Some(base)) => {
-                base.seek(SeekFrom::Start(*position))
-                    .map_err(io(format_args!("read {}", entry.path)))?;
-                give(*bytes, &mut base.take(*bytes))
-            }
-            _ => Ok(()),
+    write(contents, out, |entry, index, give| match (origins.get(&index), &mut base) {
+        (Some(Origin::Written(content)), _) => give(content.len() as u64, &mut content.as_slice()),
+        (Some(Origin::Kept { position, bytes }), Some(base)) => {
+            base.seek(SeekFrom::Start(*position)).map_err(io(format_args!("read {}", entry.path)))?;
+            give(*bytes, &mut base.take(*bytes))
         }
+        _ => Ok(()),
     })
     .map(|contents| contents.summary())
 }
 
 /// A file that was not there before.
-const WRITTEN: Kind = Kind::File {
-    is_executable: false,
-};
+const WRITTEN: Kind = Kind::File { is_executable: false };
 
 /// The path of something in a package, as a caller spells it.
 fn named(path: &str) -> Result<String, PackageError> {
@@ -122,10 +115,7 @@ mod tests {
     use super::super::{pack, read_source};
     use super::*;
 
-    const LIMITS: PackageLimits = PackageLimits {
-        entries_max: 20,
-        bytes_max: 1 << 20,
-    };
+    const LIMITS: PackageLimits = PackageLimits { entries_max: 20, bytes_max: 1 << 20 };
 
     fn put(folder: &Path, path: &str, text: &str) {
         let path = folder.join(path);
@@ -154,13 +144,8 @@ mod tests {
     }
 
     fn edits(written: &[(&str, &str)], removed: &[&str]) -> Edits {
-        let written = written
-            .iter()
-            .map(|(path, text)| ((*path).to_owned(), text.as_bytes().to_vec()));
-        Edits {
-            written: written.collect(),
-            removed: removed.iter().map(|path| (*path).to_owned()).collect(),
-        }
+        let written = written.iter().map(|(path, text)| ((*path).to_owned(), text.as_bytes().to_vec()));
+        Edits { written: written.collect(), removed: removed.iter().map(|path| (*path).to_owned()).collect() }
     }
 
     fn edited(base: Option<&[u8]>, edits: Edits) -> Result<(Vec<u8>, Summary), PackageError> {
@@ -178,12 +163,7 @@ mod tests {
 
         let at = function.path();
         let changes = edits(
-            &[
-                ("index.js", "two"),
-                ("run.sh", "#!/bin/bash"),
-                ("new/c.js", "c"),
-                ("link", "no link any more"),
-            ],
+            &[("index.js", "two"), ("run.sh", "#!/bin/bash"), ("new/c.js", "c"), ("link", "no link any more")],
             &["lib", "never/there"],
         );
         std::fs::remove_dir_all(at.join("lib")).unwrap();
@@ -198,10 +178,8 @@ mod tests {
     #[test]
     fn a_name_becomes_free_with_what_had_it() {
         let (base, _) = packed(function().path());
-        let changes = edits(
-            &[("lib", "a file"), ("Index.js", "two")],
-            &["lib/a.js", "lib/b.js", "index.js", "node_modules"],
-        );
+        let changes =
+            edits(&[("lib", "a file"), ("Index.js", "two")], &["lib/a.js", "lib/b.js", "index.js", "node_modules"]);
         let (package, _) = edited(Some(&base), changes).unwrap();
         let source = read_source(&mut package.as_slice()).unwrap();
         let paths: Vec<&str> = source.files.iter().map(|file| &*file.path).collect();
@@ -235,26 +213,15 @@ mod tests {
             (&[("Index.js", "")], &[], ["Index.js", "only in case"]),
             (&[("lib", "")], &[], ["\"lib\"", "twice"]),
             (&[("index.js/a", "")], &[], ["index.js/a", "a file"]),
-            (
-                &[("link/a", "")],
-                &[],
-                ["link/a", "under the symbolic link"],
-            ),
-            (
-                &[("large", &*long)],
-                &[],
-                ["\"large\"", "bytes for all files"],
-            ),
+            (&[("link/a", "")], &[], ["link/a", "under the symbolic link"]),
+            (&[("large", &*long)], &[], ["\"large\"", "bytes for all files"]),
             (&many, &[], ["exceeds the limit", "20 files and folders"]),
             (&[], &["../lib"], ["\"../lib\"", "`..`"]),
             (&[], &["."], ["\".\"", "does not exist"]),
         ] {
             let why = edited(Some(&base), edits(written, removed)).unwrap_err();
             let why = why.to_string();
-            assert!(
-                parts.iter().all(|part| why.contains(part)),
-                "{parts:?}: {why}"
-            );
+            assert!(parts.iter().all(|part| why.contains(part)), "{parts:?}: {why}");
         }
     }
 }

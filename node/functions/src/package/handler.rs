@@ -21,10 +21,7 @@ pub fn check_function(folder: &Path, module: &str) -> Result<(), PackageError> {
         return found.ok_or_else(|| PackageError::Refused(missing.to_owned()));
     }
     let module = names::path(module.as_bytes())?;
-    let mut looked_for: Vec<String> = ENDINGS
-        .iter()
-        .map(|ending| format!("{module}.{ending}"))
-        .collect();
+    let mut looked_for: Vec<String> = ENDINGS.iter().map(|ending| format!("{module}.{ending}")).collect();
     let is_file = |path: &String| folder.join(path).is_file();
     let main = main_of(folder)?;
     if looked_for.iter().any(is_file) {
@@ -34,11 +31,7 @@ pub fn check_function(folder: &Path, module: &str) -> Result<(), PackageError> {
         let main = names::path(main.as_bytes())
             .map_err(|error| PackageError::Refused(format!("`main` in package.json: {error}")))?;
         // As in Node.js, it may omit the extension or name a directory.
-        let forms = [
-            main.clone(),
-            format!("{main}.js"),
-            format!("./{main}/index.js"),
-        ];
+        let forms = [main.clone(), format!("{main}.js"), format!("./{main}/index.js")];
         if forms.iter().any(is_file) {
             return Ok(());
         }
@@ -72,9 +65,7 @@ pub(super) fn manifest_of(folder: &Path) -> Result<Value, PackageError> {
         Err(error) => return Err(io("open package.json")(error)),
     };
     let mut text = Vec::new();
-    file.take(MANIFEST_BYTES_MAX)
-        .read_to_end(&mut text)
-        .map_err(io("read package.json"))?;
+    file.take(MANIFEST_BYTES_MAX).read_to_end(&mut text).map_err(io("read package.json"))?;
     // Windows editors write a byte order mark, which Node.js accepts.
     serde_json::from_slice(text.strip_prefix("\u{feff}".as_bytes()).unwrap_or(&text))
         .map_err(|error| refused("package.json", format_args!("is not JSON: {error}")))
@@ -98,24 +89,9 @@ mod tests {
             (&[("index.js", "")][..], "index"),
             (&[("index.mjs", "")], "index"),
             (&[("app.cjs", ""), ("package.json", "\u{feff}{}")], "app"),
-            (
-                &[("app.js", ""), ("package.json", r#"{"main":"app"}"#)],
-                "index",
-            ),
-            (
-                &[
-                    ("index.js", ""),
-                    ("package.json", r#"{"main":"/index.js"}"#),
-                ],
-                "index",
-            ),
-            (
-                &[
-                    ("start.js", ""),
-                    ("package.json", r#"{"main":"./start.js"}"#),
-                ],
-                "index",
-            ),
+            (&[("app.js", ""), ("package.json", r#"{"main":"app"}"#)], "index"),
+            (&[("index.js", ""), ("package.json", r#"{"main":"/index.js"}"#)], "index"),
+            (&[("start.js", ""), ("package.json", r#"{"main":"./start.js"}"#)], "index"),
         ] {
             check_function(folder(files).path(), module).unwrap();
         }
@@ -124,9 +100,7 @@ mod tests {
     #[test]
     fn a_missing_module_is_told_with_what_was_looked_for() {
         let folder = folder(&[("index.ts", ""), ("package.json", r#"{"main":"lib/a.js"}"#)]);
-        let error = check_function(folder.path(), "index")
-            .unwrap_err()
-            .to_string();
+        let error = check_function(folder.path(), "index").unwrap_err().to_string();
         for part in ["index.js, index.cjs, index.mjs, lib/a.js", "compile it"] {
             assert!(error.contains(part), "{error}");
         }
@@ -140,9 +114,6 @@ mod tests {
         assert!(check_function(&inside, "../index").is_err());
         std::fs::write(inside.join("package.json"), r#"{"main":"../index.js"}"#).unwrap();
         let error = check_function(&inside, "index").unwrap_err().to_string();
-        assert!(
-            error.contains("`main` in package.json") && error.contains(".."),
-            "{error}"
-        );
+        assert!(error.contains("`main` in package.json") && error.contains(".."), "{error}");
     }
 }

@@ -12,10 +12,7 @@ use zip::write::SimpleFileOptions;
 use super::unpack::fill;
 use super::*;
 
-const LIMITS: PackageLimits = PackageLimits {
-    entries_max: 100,
-    bytes_max: 20 << 20,
-};
+const LIMITS: PackageLimits = PackageLimits { entries_max: 100, bytes_max: 20 << 20 };
 
 /// An entry as no tool would write it.
 fn entry(kind: EntryType, path: &[u8], link: &[u8], mode: u32, content: &[u8]) -> Vec<u8> {
@@ -38,13 +35,7 @@ fn file(path: &str) -> Vec<u8> {
 }
 
 fn link(path: &str, target: &str) -> Vec<u8> {
-    entry(
-        EntryType::Symlink,
-        path.as_bytes(),
-        target.as_bytes(),
-        0o777,
-        b"",
-    )
+    entry(EntryType::Symlink, path.as_bytes(), target.as_bytes(), 0o777, b"")
 }
 
 fn other(kind: EntryType) -> Vec<u8> {
@@ -80,95 +71,40 @@ fn each_trick_is_refused_with_the_entry_and_the_rule() {
         (vec![file("a/../../b")], ["\"a/../../b\"", "`..`"]),
         (vec![file("a\\..\\b")], ["a\\\\..", "backslash"]),
         (vec![file("a\nb")], ["\"a\\nb\"", "control character"]),
-        (
-            vec![long(EntryType::GNULongName, b"a\0b\0")],
-            ["\"a\\0b\"", "control character"],
-        ),
-        (
-            vec![long(EntryType::GNULongName, &[b'a'; 300])],
-            ["aaa", "255 bytes"],
-        ),
-        (
-            vec![long(EntryType::GNULongName, &b"ab/".repeat(400))],
-            ["ab/", "1024 bytes"],
-        ),
-        (
-            vec![long(EntryType::GNULongName, &vec![b'a'; 70_000])],
-            ["extension", "70000"],
-        ),
-        (
-            vec![long(EntryType::GNULongName, deeper.as_bytes())],
-            ["d/d", "64 folders"],
-        ),
-        (
-            vec![long(EntryType::XHeader, b"16 path=../evil\n")],
-            ["\"../evil\"", "`..`"],
-        ),
-        (
-            vec![entry(EntryType::Regular, b"\xff", b"", 0o644, b"")],
-            ["\u{fffd}", "UTF-8"],
-        ),
-        (
-            vec![file("Index.js"), file("index.js")],
-            ["Index.js", "only in case"],
-        ),
+        (vec![long(EntryType::GNULongName, b"a\0b\0")], ["\"a\\0b\"", "control character"]),
+        (vec![long(EntryType::GNULongName, &[b'a'; 300])], ["aaa", "255 bytes"]),
+        (vec![long(EntryType::GNULongName, &b"ab/".repeat(400))], ["ab/", "1024 bytes"]),
+        (vec![long(EntryType::GNULongName, &vec![b'a'; 70_000])], ["extension", "70000"]),
+        (vec![long(EntryType::GNULongName, deeper.as_bytes())], ["d/d", "64 folders"]),
+        (vec![long(EntryType::XHeader, b"16 path=../evil\n")], ["\"../evil\"", "`..`"]),
+        (vec![entry(EntryType::Regular, b"\xff", b"", 0o644, b"")], ["\u{fffd}", "UTF-8"]),
+        (vec![file("Index.js"), file("index.js")], ["Index.js", "only in case"]),
         (vec![file("LIB/a"), file("lib/b")], ["LIB", "only in case"]),
-        (
-            vec![file("\u{e9}"), file("e\u{301}")],
-            ["\u{e9}", "Unicode normalization"],
-        ),
+        (vec![file("\u{e9}"), file("e\u{301}")], ["\u{e9}", "Unicode normalization"]),
         (vec![file("./.")], ["\"\"", "package root"]),
         (vec![file("a"), file("./a")], ["\"a\"", "twice"]),
         (vec![file("a"), file("a/b")], ["\"a/b\"", "a file"]),
         (vec![file("a/b"), link("a", "c")], ["\"a\"", "twice"]),
-        (
-            vec![link("a", "b"), file("a/c")],
-            ["\"a/c\"", "under the symbolic link"],
-        ),
+        (vec![link("a", "b"), file("a/c")], ["\"a/c\"", "under the symbolic link"]),
         (vec![link("a", &absolute)], [absolute.as_str(), "absolute"]),
-        (
-            vec![link("a/b", "../../c")],
-            ["\"a/b\"", "outside the package"],
-        ),
-        (
-            vec![link("a/b", "c/../../d")],
-            ["\"a/b\"", "only at the beginning"],
-        ),
+        (vec![link("a/b", "../../c")], ["\"a/b\"", "outside the package"]),
+        (vec![link("a/b", "c/../../d")], ["\"a/b\"", "only at the beginning"]),
         (vec![other(EntryType::Link)], ["\"a\"", "hard link"]),
         (vec![other(EntryType::Fifo)], ["\"a\"", "FIFO"]),
         (vec![other(EntryType::Block)], ["\"a\"", "device"]),
-        (
-            vec![entry(EntryType::Regular, b"a", b"", 0o4755, b"")],
-            ["\"a\"", "setuid"],
-        ),
+        (vec![entry(EntryType::Regular, b"a", b"", 0o4755, b"")], ["\"a\"", "setuid"]),
         (many, ["\"100\"", "100 files and folders"]),
-        (
-            vec![entry(
-                EntryType::Regular,
-                b"a",
-                b"",
-                0o644,
-                &vec![0; 21 << 20],
-            )],
-            ["\"a\"", "bytes for all files"],
-        ),
-        (
-            vec![b"not a header".repeat(100)],
-            ["not a tar file", "corrupt"],
-        ),
+        (vec![entry(EntryType::Regular, b"a", b"", 0o644, &vec![0; 21 << 20])], ["\"a\"", "bytes for all files"]),
+        (vec![b"not a header".repeat(100)], ["not a tar file", "corrupt"]),
     ] {
         let why = refusal(&entries);
-        assert!(
-            parts.iter().all(|part| why.contains(part)),
-            "{parts:?}: {why}"
-        );
+        assert!(parts.iter().all(|part| why.contains(part)), "{parts:?}: {why}");
     }
 }
 
 fn zip_refusal(name: &str, content: &[u8], change: impl Fn(&mut Vec<u8>)) -> String {
     let mut zip = zip::ZipWriter::new(Cursor::new(Vec::new()));
-    zip.start_file("first", SimpleFileOptions::default())
-        .unwrap();
+    zip.start_file("first", SimpleFileOptions::default()).unwrap();
     zip.start_file(name, SimpleFileOptions::default()).unwrap();
     zip.write_all(content).unwrap();
     let mut bytes = zip.finish().unwrap().into_inner();
@@ -189,39 +125,15 @@ fn zip_files_are_not_believed() {
     let size = |size: u32| move |zip: &mut Vec<u8>| patch(zip, listed, 24, &size.to_le_bytes());
     for (why, part) in [
         (zip_refusal("../a", b"", |_| ()), "`..`"),
-        (
-            zip_refusal("a", b"harm", size(17 << 20)),
-            "100 times its own size",
-        ),
-        (
-            zip_refusal("a", b"harm", size(3)),
-            "longer than its declared size",
-        ),
-        (
-            zip_refusal("a", b"harm", size(5)),
-            "shorter than its declared size",
-        ),
+        (zip_refusal("a", b"harm", size(17 << 20)), "100 times its own size"),
+        (zip_refusal("a", b"harm", size(3)), "longer than its declared size"),
+        (zip_refusal("a", b"harm", size(5)), "shorter than its declared size"),
         (zip_refusal("a", b"harm", size(u32::MAX)), "exceeds the"),
-        (
-            zip_refusal("a", b"harm", |zip| patch(zip, listed, 16, b"1234")),
-            "checksum",
-        ),
-        (
-            zip_refusal("a", b"harm", |zip| patch(zip, listed, 8, &[1])),
-            "encrypted",
-        ),
-        (
-            zip_refusal("a", b"harm", |zip| patch(zip, end, 10, &[101])),
-            "101 entries",
-        ),
-        (
-            zip_refusal("a", b"harm", |zip| patch(zip, end, 10, &[3])),
-            "not a zip file",
-        ),
-        (
-            zip_refusal("a", b"harm", |zip| zip.truncate(zip.len() - 1)),
-            "not a zip file",
-        ),
+        (zip_refusal("a", b"harm", |zip| patch(zip, listed, 16, b"1234")), "checksum"),
+        (zip_refusal("a", b"harm", |zip| patch(zip, listed, 8, &[1])), "encrypted"),
+        (zip_refusal("a", b"harm", |zip| patch(zip, end, 10, &[101])), "101 entries"),
+        (zip_refusal("a", b"harm", |zip| patch(zip, end, 10, &[3])), "not a zip file"),
+        (zip_refusal("a", b"harm", |zip| zip.truncate(zip.len() - 1)), "not a zip file"),
     ] {
         assert!(why.contains(part), "{part}: {why}");
     }
@@ -235,11 +147,7 @@ fn stays_inside(folder: &Path) {
         for entry in list.read_dir().unwrap() {
             let entry = entry.unwrap();
             if let Ok(real) = entry.path().canonicalize() {
-                assert!(
-                    real.starts_with(&root),
-                    "{:?} leads to {real:?}",
-                    entry.path()
-                );
+                assert!(real.starts_with(&root), "{:?} leads to {real:?}", entry.path());
             }
             if entry.file_type().unwrap().is_dir() {
                 folders.push(entry.path());
@@ -265,9 +173,7 @@ fn no_random_mix_of_entries_gets_out_of_the_folder() {
         for _ in 0..random.random_range(1..6) {
             let mut path = || {
                 let length = random.random_range(1..4);
-                let names: Vec<&str> = (0..length)
-                    .filter_map(|_| names.choose(&mut random).copied())
-                    .collect();
+                let names: Vec<&str> = (0..length).filter_map(|_| names.choose(&mut random).copied()).collect();
                 match names.join("/") {
                     path if path.starts_with('/') => format!("{}{path}", outside.path().display()),
                     path => path,
@@ -292,15 +198,10 @@ fn no_random_mix_of_entries_gets_out_of_the_folder() {
 fn damaged_zip_files_end_in_a_package_or_an_error() {
     let mut zip = zip::ZipWriter::new(Cursor::new(Vec::new()));
     for name in ["index.js", "lib/a.js", "lib/b.js"] {
-        zip.start_file(
-            name,
-            SimpleFileOptions::default().large_file(name == "lib/a.js"),
-        )
-        .unwrap();
+        zip.start_file(name, SimpleFileOptions::default().large_file(name == "lib/a.js")).unwrap();
         zip.write_all(&name.as_bytes().repeat(50)).unwrap();
     }
-    zip.add_symlink("lib/c", "a.js", SimpleFileOptions::default())
-        .unwrap();
+    zip.add_symlink("lib/c", "a.js", SimpleFileOptions::default()).unwrap();
     let good = zip.finish().unwrap().into_inner();
     pack_zip(Cursor::new(&good), &LIMITS, &mut std::io::sink()).unwrap();
     let mut random = StdRng::seed_from_u64(7);
@@ -309,12 +210,9 @@ fn damaged_zip_files_end_in_a_package_or_an_error() {
         let mut bytes = good.clone();
         for _ in 0..random.random_range(1..4) {
             let at = random.random_range(0..bytes.len());
-            bytes[at] = *[0, 1, 0x7f, 0xff, random.random()]
-                .choose(&mut random)
-                .unwrap();
+            bytes[at] = *[0, 1, 0x7f, 0xff, random.random()].choose(&mut random).unwrap();
         }
-        refused +=
-            usize::from(pack_zip(Cursor::new(bytes), &LIMITS, &mut std::io::sink()).is_err());
+        refused += usize::from(pack_zip(Cursor::new(bytes), &LIMITS, &mut std::io::sink()).is_err());
     }
     assert!(refused > 300, "only {refused} were refused");
 }

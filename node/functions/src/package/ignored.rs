@@ -41,9 +41,7 @@ impl Ignored {
                 .map_err(|error| refused(line, format_args!("is not a valid pattern: {error}")))?;
         }
         let built = builder.build();
-        built
-            .map(Self)
-            .map_err(|error| PackageError::Refused(format!("invalid ignore patterns: {error}")))
+        built.map(Self).map_err(|error| PackageError::Refused(format!("invalid ignore patterns: {error}")))
     }
 
     /// Whether a path stays out, for itself or for a folder above it. As in git, what is in an ignored folder cannot be had back.
@@ -53,9 +51,7 @@ impl Ignored {
         }
         let above = path.match_indices('/').filter_map(|(at, _)| path.get(..at));
         is_never_packed(path)
-            || above
-                .into_iter()
-                .any(|folder| self.matches_itself(folder, true))
+            || above.into_iter().any(|folder| self.matches_itself(folder, true))
             || self.matches_itself(path, is_folder)
     }
 

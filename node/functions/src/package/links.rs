@@ -19,17 +19,10 @@ pub(super) fn is_candidate(path: &str, bytes: u64) -> bool {
 }
 
 /// Creates `target` as a link to the file `path` of one of `others`, if that has this kind and content.
-pub(super) fn link(
-    others: &[PathBuf],
-    path: &str,
-    kind: &Kind,
-    content: &[u8],
-    target: &Path,
-) -> bool {
+pub(super) fn link(others: &[PathBuf], path: &str, kind: &Kind, content: &[u8], target: &Path) -> bool {
     others.iter().any(|other| {
         let source = other.join(path);
-        is_equal(&source, kind, content).unwrap_or(false)
-            && std::fs::hard_link(&source, target).is_ok()
+        is_equal(&source, kind, content).unwrap_or(false) && std::fs::hard_link(&source, target).is_ok()
     })
 }
 

@@ -13,26 +13,17 @@ const DEPTH_MAX: usize = 64;
 pub(super) fn path(raw: &[u8]) -> Result<String, PackageError> {
     let text = text(raw)?;
     if text.starts_with('/') {
-        return Err(refused(
-            text,
-            "is an absolute path; only relative ones are allowed",
-        ));
+        return Err(refused(text, "is an absolute path; only relative ones are allowed"));
     }
     let names: Vec<&str> = names(text).collect();
     if names.contains(&"..") {
         return Err(refused(text, "has `..` in its path"));
     }
     if names.len() > DEPTH_MAX {
-        return Err(refused(
-            text,
-            format_args!("is nested deeper than {DEPTH_MAX} folders"),
-        ));
+        return Err(refused(text, format_args!("is nested deeper than {DEPTH_MAX} folders")));
     }
     if names.iter().any(|name| name.len() > NAME_BYTES_MAX) {
-        return Err(refused(
-            text,
-            format_args!("has a name of more than {NAME_BYTES_MAX} bytes"),
-        ));
+        return Err(refused(text, format_args!("has a name of more than {NAME_BYTES_MAX} bytes")));
     }
     Ok(names.join("/"))
 }
@@ -44,17 +35,12 @@ pub(super) fn path(raw: &[u8]) -> Result<String, PackageError> {
 pub(super) fn link_target(path: &str, raw: &[u8]) -> Result<String, PackageError> {
     let target = text(raw).map_err(|_| {
         let shown = String::from_utf8_lossy(raw.get(..PATH_BYTES_MAX).unwrap_or(raw));
-        refused(
-            path,
-            format_args!("links to {shown:?}, which is not a valid name in a package"),
-        )
+        refused(path, format_args!("links to {shown:?}, which is not a valid name in a package"))
     })?;
     if target.is_empty() || target.starts_with('/') {
         return Err(refused(
             path,
-            format_args!(
-                "links to the absolute path {target:?}; only relative links within the package are allowed"
-            ),
+            format_args!("links to the absolute path {target:?}; only relative links within the package are allowed"),
         ));
     }
     let names: Vec<&str> = names(target).collect();
@@ -62,9 +48,7 @@ pub(super) fn link_target(path: &str, raw: &[u8]) -> Result<String, PackageError
     if names.iter().skip(ups).any(|name| *name == "..") {
         return Err(refused(
             path,
-            format_args!(
-                "links to {target:?}; `..` is allowed only at the beginning of a link target"
-            ),
+            format_args!("links to {target:?}; `..` is allowed only at the beginning of a link target"),
         ));
     }
     if ups > path.matches('/').count() {
@@ -76,33 +60,21 @@ pub(super) fn link_target(path: &str, raw: &[u8]) -> Result<String, PackageError
             ),
         ));
     }
-    Ok(if names.is_empty() {
-        ".".to_owned()
-    } else {
-        names.join("/")
-    })
+    Ok(if names.is_empty() { ".".to_owned() } else { names.join("/") })
 }
 
 fn names(path: &str) -> impl Iterator<Item = &str> {
-    path.split('/')
-        .filter(|name| !name.is_empty() && *name != ".")
+    path.split('/').filter(|name| !name.is_empty() && *name != ".")
 }
 
 /// What holds for paths and targets alike.
 fn text(raw: &[u8]) -> Result<&str, PackageError> {
     let shown = || String::from_utf8_lossy(raw.get(..PATH_BYTES_MAX).unwrap_or(raw)).into_owned();
     if raw.len() > PATH_BYTES_MAX {
-        return Err(refused(
-            &shown(),
-            format_args!("has a path of more than {PATH_BYTES_MAX} bytes"),
-        ));
+        return Err(refused(&shown(), format_args!("has a path of more than {PATH_BYTES_MAX} bytes")));
     }
-    let text = std::str::from_utf8(raw).map_err(|_| {
-        refused(
-            &shown(),
-            "has a name that is not UTF-8: pack it with a tool that writes UTF-8 names",
-        )
-    })?;
+    let text = std::str::from_utf8(raw)
+        .map_err(|_| refused(&shown(), "has a name that is not UTF-8: pack it with a tool that writes UTF-8 names"))?;
     if text.contains('\\') {
         return Err(refused(
             text,

@@ -36,18 +36,13 @@ pub(super) fn pack_contents(
     out: &mut dyn Write,
 ) -> Result<Contents, PackageError> {
     let ignored = Ignored::of_folder(folder, ignored)?;
-    let contents = list(folder, limits, |path, is_folder| {
-        ignored.matches(path, is_folder)
-    })?;
+    let contents = list(folder, limits, |path, is_folder| ignored.matches(path, is_folder))?;
     write(contents, out, |entry, _, give| {
         let failed = |error| io(format_args!("read {}", entry.path))(error);
         let file = open(&folder.join(&entry.path)).map_err(failed)?;
         let facts = file.metadata().map_err(failed)?;
         if !facts.is_file() {
-            return Err(refused(
-                &entry.path,
-                "changed while it was being packed; pack again",
-            ));
+            return Err(refused(&entry.path, "changed while it was being packed; pack again"));
         }
         give(facts.len(), &mut &file)
     })
@@ -82,9 +77,7 @@ pub(super) fn list(
                 #[cfg(windows)]
                 let target = windows::relative_target(folder, &path, target)?;
                 let mut target = target.into_os_string().into_encoded_bytes();
-                let separators = target
-                    .iter_mut()
-                    .filter(|byte| std::path::is_separator(char::from(**byte)));
+                let separators = target.iter_mut().filter(|byte| std::path::is_separator(char::from(**byte)));
                 separators.for_each(|byte| *byte = b'/');
                 let target = names::link_target(&path, &target)?;
                 Kind::Link { target }
@@ -122,8 +115,7 @@ pub(super) fn ignore_file(folder: &Path) -> Result<String, PackageError> {
 
 /// Reads an [`IGNORE_FILE`].
 pub(super) fn read_patterns(file: impl Read) -> Result<String, PackageError> {
-    let text = yunbase_base::text::read(file, IGNORE_BYTES_MAX + 1)
-        .map_err(io(format_args!("read {IGNORE_FILE}")))?;
+    let text = yunbase_base::text::read(file, IGNORE_BYTES_MAX + 1).map_err(io(format_args!("read {IGNORE_FILE}")))?;
     if text.len() as u64 > IGNORE_BYTES_MAX {
         let rule = format!("has more than {IGNORE_BYTES_MAX} bytes");
         return Err(refused(IGNORE_FILE, rule));
@@ -157,15 +149,11 @@ pub(super) fn write(
         match &entry.kind {
             Kind::Folder => {
                 header.set_entry_type(EntryType::Directory);
-                builder
-                    .append_data(&mut header, &entry.path, std::io::empty())
-                    .map_err(failed)?;
+                builder.append_data(&mut header, &entry.path, std::io::empty()).map_err(failed)?;
             }
             Kind::Link { target } => {
                 header.set_entry_type(EntryType::Symlink);
-                builder
-                    .append_link(&mut header, &entry.path, target)
-                    .map_err(failed)?;
+                builder.append_link(&mut header, &entry.path, target).map_err(failed)?;
             }
             Kind::File { .. } => content(entry, index, &mut |size, input| {
                 if size > contents.bytes_left() {
@@ -174,9 +162,7 @@ pub(super) fn write(
                 header.set_entry_type(EntryType::Regular);
                 header.set_size(size);
                 let mut exact = Exact::new(input, size);
-                builder
-                    .append_data(&mut header, &entry.path, &mut exact)
-                    .map_err(failed)?;
+                builder.append_data(&mut header, &entry.path, &mut exact).map_err(failed)?;
                 written = Some((size, exact.end().map_err(failed)?));
                 Ok(())
             })?,
@@ -185,10 +171,7 @@ pub(super) fn write(
             contents.set_content(index, size, hash);
         }
     }
-    builder
-        .into_inner()
-        .and_then(Write::flush)
-        .map_err(io("write the package"))?;
+    builder.into_inner().and_then(Write::flush).map_err(io("write the package"))?;
     Ok(contents)
 }
 
@@ -201,20 +184,13 @@ struct Exact<'r> {
 
 impl<'r> Exact<'r> {
     fn new(input: &'r mut dyn Read, size: u64) -> Self {
-        Self {
-            input,
-            left: size,
-            hasher: blake3::Hasher::new(),
-        }
+        Self { input, left: size, hasher: blake3::Hasher::new() }
     }
 
     /// The hash, once all is read. Fails if there is more.
     fn end(self) -> std::io::Result<blake3::Hash> {
         if self.input.read(&mut [0])? > 0 {
-            return Err(std::io::Error::new(
-                ErrorKind::InvalidData,
-                "it is longer than its declared size; pack again",
-            ));
+            return Err(std::io::Error::new(ErrorKind::InvalidData, "it is longer than its declared size; pack again"));
         }
         Ok(self.hasher.finalize())
     }

@@ -36,9 +36,8 @@ impl Rechecks {
             if !matches!(entry.kind, Kind::File { .. }) {
                 continue;
             }
-            let (bytes, hash) = self
-                .content_of(&folder.join(&entry.path))
-                .map_err(io(format_args!("read {}", entry.path)))?;
+            let (bytes, hash) =
+                self.content_of(&folder.join(&entry.path)).map_err(io(format_args!("read {}", entry.path)))?;
             contents.set_content(index, bytes, hash);
         }
         Ok(contents.summary().digest)
@@ -93,10 +92,7 @@ mod tests {
             std::fs::create_dir(&folder).unwrap();
             std::fs::write(folder.join("index.js"), name).unwrap();
             std::fs::hard_link(root.path().join("shared"), folder.join("sdk.js")).unwrap();
-            assert_eq!(
-                rechecks.digest_of(&folder, &limits).unwrap(),
-                digest_of(&folder, &limits).unwrap()
-            );
+            assert_eq!(rechecks.digest_of(&folder, &limits).unwrap(), digest_of(&folder, &limits).unwrap());
         }
         assert_eq!(rechecks.0.lock().len(), 1);
     }

@@ -10,10 +10,7 @@ use zip::write::SimpleFileOptions;
 
 use super::*;
 
-const LIMITS: PackageLimits = PackageLimits {
-    entries_max: 1000,
-    bytes_max: 32 << 20,
-};
+const LIMITS: PackageLimits = PackageLimits { entries_max: 1000, bytes_max: 32 << 20 };
 
 fn put(folder: &Path, path: &str, text: &str) -> PathBuf {
     let path = folder.join(path);
@@ -29,11 +26,7 @@ fn function() -> TempDir {
     put(at, "index.js", "exports.main = () => 1");
     put(at, "lib/ours/package.json", "{}");
     put(at, "云/函数.txt", "names are UTF-8");
-    put(
-        at,
-        &format!("{0}/{0}/end", "long".repeat(30)),
-        "more than a header holds",
-    );
+    put(at, &format!("{0}/{0}/end", "long".repeat(30)), "more than a header holds");
     let tool = put(at, "node_modules/tool/cli.js", "#!/usr/bin/env node");
     std::fs::set_permissions(tool, Permissions::from_mode(0o775)).unwrap();
     std::fs::create_dir_all(at.join("node_modules/.bin")).unwrap();
@@ -58,18 +51,14 @@ fn zipped(folder: &Path, top: &str) -> Vec<u8> {
             let entry = entry.unwrap();
             let facts = entry.metadata().unwrap();
             let path = entry.path();
-            let name = format!(
-                "{top}{}",
-                path.strip_prefix(folder).unwrap().to_str().unwrap()
-            );
+            let name = format!("{top}{}", path.strip_prefix(folder).unwrap().to_str().unwrap());
             let options = SimpleFileOptions::default().unix_permissions(facts.permissions().mode());
             if facts.is_dir() {
                 zip.add_directory(name, options).unwrap();
                 folders.push(path);
             } else if facts.is_symlink() {
                 let target = std::fs::read_link(path).unwrap();
-                zip.add_symlink(name, target.to_str().unwrap(), options)
-                    .unwrap();
+                zip.add_symlink(name, target.to_str().unwrap(), options).unwrap();
             } else {
                 zip.start_file(name, options).unwrap();
                 zip.write_all(&std::fs::read(path).unwrap()).unwrap();
@@ -114,11 +103,7 @@ fn what_the_disk_does_to_an_unpacked_package_shows_in_its_digest() {
         let into = nodes.path().join(number.to_string());
         unpack(&mut package.as_slice(), &into, &LIMITS).unwrap();
         damage(&into).unwrap();
-        assert_ne!(
-            digest_of(&into, &LIMITS).unwrap(),
-            summary.digest,
-            "{number}"
-        );
+        assert_ne!(digest_of(&into, &LIMITS).unwrap(), summary.digest, "{number}");
     }
 }
 
@@ -154,11 +139,7 @@ fn only_equal_files_of_dependencies_are_linked() {
     let nodes = tempfile::tempdir().unwrap();
     let [absent, first, second] = ["absent", "first", "second"].map(|name| nodes.path().join(name));
     unpack(&mut package.as_slice(), &first, &LIMITS).unwrap();
-    put(
-        &first,
-        "node_modules/a/damaged",
-        &format!("{}y", &long[1..]),
-    );
+    put(&first, "node_modules/a/damaged", &format!("{}y", &long[1..]));
     put(&first, "node_modules/a/longer", &format!("{long}x"));
     let executable = Permissions::from_mode(0o755);
     std::fs::set_permissions(first.join("node_modules/a/mode"), executable).unwrap();
@@ -193,18 +174,11 @@ fn two_parts_make_the_package_of_one_folder() {
     let (package, summary) = joined(&LIMITS).unwrap();
     assert_eq!(summary, whole);
     let into = modules.path().join("unpacked");
-    assert_eq!(
-        unpack(&mut package.as_slice(), &into, &LIMITS).unwrap(),
-        whole
-    );
+    assert_eq!(unpack(&mut package.as_slice(), &into, &LIMITS).unwrap(), whole);
     std::fs::remove_dir_all(into).unwrap();
 
     let bytes_max = whole.bytes - 1;
-    let error = joined(&PackageLimits {
-        bytes_max,
-        ..LIMITS
-    })
-    .unwrap_err();
+    let error = joined(&PackageLimits { bytes_max, ..LIMITS }).unwrap_err();
     assert!(error.to_string().contains("exceeds the limit"), "{error}");
 }
 
@@ -236,11 +210,7 @@ fn what_is_ignored_stays_out_of_folders_and_zip_files_alike() {
     put(function.path(), "lib/.DS_Store", "");
     put(function.path(), "lib/ours/a.map", "");
     put(function.path(), "lib/ours/keep.map", "");
-    put(
-        function.path(),
-        ".yunbaseignore",
-        "# maps\n*.map\n!keep.map\n/node_modules/\n",
-    );
+    put(function.path(), ".yunbaseignore", "# maps\n*.map\n!keep.map\n/node_modules/\n");
     let (package, summary) = packed(function.path(), &[]).unwrap();
     let into = function.path().join("unpacked");
     unpack(&mut package.as_slice(), &into, &LIMITS).unwrap();
@@ -250,10 +220,7 @@ fn what_is_ignored_stays_out_of_folders_and_zip_files_alike() {
     assert!(into.join("lib/ours/keep.map").exists());
     std::fs::remove_dir_all(into).unwrap();
     let zip = Cursor::new(zipped(function.path(), ""));
-    assert_eq!(
-        pack_zip(zip, &LIMITS, &mut std::io::sink()).unwrap(),
-        summary
-    );
+    assert_eq!(pack_zip(zip, &LIMITS, &mut std::io::sink()).unwrap(), summary);
     let (_, fewer) = packed(function.path(), &["lib"]).unwrap();
     assert_eq!(fewer.files, summary.files - 2);
 }
@@ -263,10 +230,7 @@ fn a_link_out_of_the_folder_is_refused_with_what_to_do() {
     let function = function();
     symlink("../../shared", function.path().join("node_modules/shared")).unwrap();
     let error = packed(function.path(), &[]).unwrap_err().to_string();
-    assert!(
-        error.contains("node_modules/shared") && error.contains("--install-links"),
-        "{error}"
-    );
+    assert!(error.contains("node_modules/shared") && error.contains("--install-links"), "{error}");
 }
 
 #[test]

@@ -14,6 +14,5 @@ pub fn shared_worker(settings: &Value) -> Result<Option<bool>, String> {
         Value::String(text) => text.trim().parse().ok(),
         other => other.as_bool(),
     };
-    flag.map(Some)
-        .ok_or_else(|| format!("`{SHARED_WORKER}` must be true or false"))
+    flag.map(Some).ok_or_else(|| format!("`{SHARED_WORKER}` must be true or false"))
 }

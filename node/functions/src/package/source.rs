@@ -65,11 +65,7 @@ pub fn read_source(package: &mut dyn Read) -> Result<SourceFiles, PackageError> 
             _ => None,
         };
         texts_bytes += text.as_ref().map_or(0, String::len);
-        source.files.push(SourceFile {
-            path,
-            bytes: raw.size,
-            text,
-        });
+        source.files.push(SourceFile { path, bytes: raw.size, text });
         while texts_bytes > TEXTS_BYTES_MAX {
             texts_bytes -= leave_out_longest(&mut source.files);
         }
@@ -82,8 +78,7 @@ pub fn read_source(package: &mut dyn Read) -> Result<SourceFiles, PackageError> 
 /// The content of the current entry, if it is text. A zero is in none, though UTF-8 has one.
 fn text_of(tar: &mut TarReader<'_>, path: &str) -> Result<Option<String>, PackageError> {
     let mut content = Vec::new();
-    tar.read_to_end(&mut content)
-        .map_err(io(format_args!("read {path}")))?;
+    tar.read_to_end(&mut content).map_err(io(format_args!("read {path}")))?;
     let text = String::from_utf8(content).ok();
     Ok(text.filter(|text| !text.contains('\0')))
 }
@@ -103,10 +98,7 @@ mod tests {
 
     /// What is told of a package with these files.
     fn source(files: Vec<(String, Vec<u8>)>) -> SourceFiles {
-        let edits = Edits {
-            written: files,
-            removed: Vec::new(),
-        };
+        let edits = Edits { written: files, removed: Vec::new() };
         let mut package = Vec::new();
         let base = None::<std::io::Empty>;
         pack_edited(base, edits, &PackageLimits::default(), &mut package).unwrap();

@@ -47,12 +47,7 @@ struct Extended {
 
 impl<'r> TarReader<'r> {
     pub(super) fn new(input: &'r mut dyn Read) -> Self {
-        Self {
-            input,
-            left: 0,
-            padding: 0,
-            position: 0,
-        }
+        Self { input, left: 0, padding: 0, position: 0 }
     }
 
     /// Where the next byte stands in the file. Behind [`TarReader::next`] that is the first one of the entry's content.
@@ -100,11 +95,7 @@ impl<'r> TarReader<'r> {
             .map_err(io("read the package"))?;
         let mut header = Header::new_old();
         let read = self.input.read_exact(header.as_mut_bytes());
-        if skipped < passed
-            || read
-                .as_ref()
-                .is_err_and(|error| error.kind() == ErrorKind::UnexpectedEof)
-        {
+        if skipped < passed || read.as_ref().is_err_and(|error| error.kind() == ErrorKind::UnexpectedEof) {
             return Err(cut_short());
         }
         read.map_err(io("read the package"))?;
@@ -134,8 +125,7 @@ impl<'r> TarReader<'r> {
             )));
         }
         let mut bytes = Vec::new();
-        self.read_to_end(&mut bytes)
-            .map_err(io("read the package"))?;
+        self.read_to_end(&mut bytes).map_err(io("read the package"))?;
         Ok(bytes)
     }
 
@@ -160,12 +150,8 @@ impl<'r> TarReader<'r> {
                 }
                 key if key.starts_with(b"GNU.sparse.") => {
                     let path = extended.path.clone().unwrap_or_default();
-                    let path = String::from_utf8_lossy(path.get(..PATH_BYTES_MAX).unwrap_or(&path))
-                        .into_owned();
-                    return Err(refused(
-                        &path,
-                        "is a sparse file; pack it without `--sparse`",
-                    ));
+                    let path = String::from_utf8_lossy(path.get(..PATH_BYTES_MAX).unwrap_or(&path)).into_owned();
+                    return Err(refused(&path, "is a sparse file; pack it without `--sparse`"));
                 }
                 _ => {}
             }
@@ -181,10 +167,7 @@ impl Read for TarReader<'_> {
         }
         let read = (&mut *self.input).take(self.left).read(buffer)?;
         if read == 0 {
-            return Err(Error::new(
-                ErrorKind::UnexpectedEof,
-                "the package is truncated",
-            ));
+            return Err(Error::new(ErrorKind::UnexpectedEof, "the package is truncated"));
         }
         self.left -= read as u64;
         self.position += read as u64;

@@ -25,11 +25,7 @@ const BUFFER_BYTES: usize = 64 << 10;
 /// The folder appears under its name at once, when it is complete. Nothing is synced, so after a crash of the machine it must be
 /// checked with [`digest_of`](super::digest_of) before it is used. Symbolic links are made last, so that nothing is ever written
 /// through one. On Windows they become copies.
-pub fn unpack(
-    package: &mut dyn Read,
-    into: &Path,
-    limits: &PackageLimits,
-) -> Result<Summary, PackageError> {
+pub fn unpack(package: &mut dyn Read, into: &Path, limits: &PackageLimits) -> Result<Summary, PackageError> {
     unpack_beside(package, into, &[], limits)
 }
 
@@ -46,14 +42,9 @@ pub fn unpack_beside(
     if into.symlink_metadata().is_ok() {
         return Err(failed(ErrorKind::AlreadyExists.into()));
     }
-    let parent = into
-        .parent()
-        .filter(|parent| !parent.as_os_str().is_empty());
+    let parent = into.parent().filter(|parent| !parent.as_os_str().is_empty());
     let parent = parent.unwrap_or(Path::new("."));
-    let unfinished = tempfile::Builder::new()
-        .prefix(UNFINISHED_PREFIX)
-        .tempdir_in(parent)
-        .map_err(failed)?;
+    let unfinished = tempfile::Builder::new().prefix(UNFINISHED_PREFIX).tempdir_in(parent).map_err(failed)?;
     let summary = fill(package, unfinished.path(), others, limits)?;
     set_mode(unfinished.path(), Kind::Folder.mode()).map_err(failed)?;
     rename_folder(unfinished.path(), into).map_err(failed)?;
@@ -93,10 +84,7 @@ pub(super) fn fill(
             if raw.entry_type == EntryType::Directory {
                 continue;
             }
-            return Err(refused(
-                &path,
-                "is the package root, not an entry inside it",
-            ));
+            return Err(refused(&path, "is the package root, not an entry inside it"));
         }
         #[cfg(windows)]
         super::windows::check_name(&path)?;
@@ -126,8 +114,7 @@ pub(super) fn fill(
                 tar.read_to_end(&mut content).map_err(failed)?;
                 match links::link(others, &path, &kind, &content, &target) {
                     true => blake3::hash(&content),
-                    false => write_file(&mut content.as_slice(), &target, mode, &mut buffer)
-                        .map_err(failed)?,
+                    false => write_file(&mut content.as_slice(), &target, mode, &mut buffer).map_err(failed)?,
                 }
             };
             contents.set_content(index, raw.size, hash);
@@ -138,8 +125,7 @@ pub(super) fn fill(
     #[cfg(unix)]
     for entry in contents.entries() {
         if let Kind::Link { target } = &entry.kind {
-            symlink(target, folder.join(&entry.path))
-                .map_err(io(format_args!("create the link {}", entry.path)))?;
+            symlink(target, folder.join(&entry.path)).map_err(io(format_args!("create the link {}", entry.path)))?;
         }
     }
     Ok(contents.summary())
@@ -162,18 +148,10 @@ pub(super) fn kind(path: &str, raw: &RawEntry) -> Result<Kind, PackageError> {
         EntryType::GNUSparse => "a sparse file; pack it without `--sparse`",
         _ => "of an unknown type",
     };
-    Err(refused(
-        path,
-        format_args!("is {what}: a package may contain only files, folders and symbolic links"),
-    ))
+    Err(refused(path, format_args!("is {what}: a package may contain only files, folders and symbolic links")))
 }
 
-fn write_file(
-    content: &mut dyn Read,
-    path: &Path,
-    mode: u32,
-    buffer: &mut [u8],
-) -> std::io::Result<blake3::Hash> {
+fn write_file(content: &mut dyn Read, path: &Path, mode: u32, buffer: &mut [u8]) -> std::io::Result<blake3::Hash> {
     let mut file = OpenOptions::new().write(true).create_new(true).open(path)?;
     let mut hasher = blake3::Hasher::new();
     loop {

@@ -12,34 +12,22 @@ pub(super) fn check_name(path: &str) -> Result<(), PackageError> {
     let is_reserved = |name: &str| {
         let stem = name.split('.').next().unwrap_or_default();
         let stem = stem.trim_end().to_ascii_uppercase();
-        let is_port = matches!(
-            stem.as_bytes(),
-            [b'C', b'O', b'M', b'1'..=b'9'] | [b'L', b'P', b'T', b'1'..=b'9']
-        );
+        let is_port = matches!(stem.as_bytes(), [b'C', b'O', b'M', b'1'..=b'9'] | [b'L', b'P', b'T', b'1'..=b'9']);
         is_port
             || matches!(stem.as_str(), "CON" | "PRN" | "AUX" | "NUL")
             || name.ends_with(['.', ' '])
             || name.contains(['<', '>', ':', '"', '|', '?', '*'])
     };
     match path.split('/').any(is_reserved) {
-        true => Err(refused(
-            path,
-            "has a name that Windows does not allow; rename it or leave it out",
-        )),
+        true => Err(refused(path, "has a name that Windows does not allow; rename it or leave it out")),
         false => Ok(()),
     }
 }
 
 /// Puts a copy of its target in the place of each link. A link to nothing is left out. The copies count against the limits.
-pub(super) fn copy_links(
-    folder: &Path,
-    contents: &Contents,
-    limits: &PackageLimits,
-) -> Result<(), PackageError> {
+pub(super) fn copy_links(folder: &Path, contents: &Contents, limits: &PackageLimits) -> Result<(), PackageError> {
     let mut left = PackageLimits {
-        entries_max: limits
-            .entries_max
-            .saturating_sub(contents.entries().len() as u64),
+        entries_max: limits.entries_max.saturating_sub(contents.entries().len() as u64),
         bytes_max: contents.bytes_left(),
     };
     let mut links: Vec<(&str, String)> = Vec::new();
@@ -51,17 +39,15 @@ pub(super) fn copy_links(
         }
     }
     // A target may be another link, or hold one. That one is copied first.
-    while let Some(ready) = links.iter().position(|(_, source)| {
-        folder.join(source).exists() && !links.iter().any(|(path, _)| is_below(path, source))
-    }) {
+    while let Some(ready) = links
+        .iter()
+        .position(|(_, source)| folder.join(source).exists() && !links.iter().any(|(path, _)| is_below(path, source)))
+    {
         let (path, source) = links.swap_remove(ready);
         copy(&folder.join(source), &folder.join(path), &mut left)
             .map_err(io(format_args!("copy the target of the link {path}")))?;
     }
-    match links
-        .iter()
-        .find(|(_, source)| folder.join(source).exists())
-    {
+    match links.iter().find(|(_, source)| folder.join(source).exists()) {
         Some((path, _)) => Err(refused(
             path,
             "links to a folder with a circular or broken link, which Windows cannot copy; remove that link",
@@ -127,37 +113,22 @@ mod tests {
         let folder = tempfile::tempdir().unwrap();
         fs::create_dir(folder.path().join("lib")).unwrap();
         fs::write(folder.path().join("lib/a.js"), "a").unwrap();
-        let limits = PackageLimits {
-            entries_max: 100,
-            bytes_max,
-        };
+        let limits = PackageLimits { entries_max: 100, bytes_max };
         let mut contents = Contents::new(&limits);
         for (path, target) in links {
             let target = (*target).to_owned();
-            contents
-                .add((*path).to_owned(), Kind::Link { target })
-                .unwrap();
+            contents.add((*path).to_owned(), Kind::Link { target }).unwrap();
         }
         copy_links(folder.path(), &contents, &limits).map(|()| folder)
     }
 
     #[test]
     fn links_become_copies_within_the_limits() {
-        let links = [
-            ("c.js", "ours/b.js"),
-            ("ours", "lib"),
-            ("lib/b.js", "../lib/a.js"),
-            ("broken", "nothing"),
-        ];
+        let links = [("c.js", "ours/b.js"), ("ours", "lib"), ("lib/b.js", "../lib/a.js"), ("broken", "nothing")];
         let folder = copied(&links, 4).unwrap();
         assert_eq!(fs::read(folder.path().join("c.js")).unwrap(), b"a");
         assert!(!folder.path().join("ours").is_symlink());
-        assert!(
-            copied(&links, 3)
-                .unwrap_err()
-                .to_string()
-                .contains("exceed")
-        );
+        assert!(copied(&links, 3).unwrap_err().to_string().contains("exceed"));
         let circle = copied(&[("lib/up", "..")], 100).unwrap_err();
         assert!(circle.to_string().contains("circular"));
     }

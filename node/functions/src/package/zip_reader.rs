@@ -44,14 +44,9 @@ pub(super) struct ZipReader<R> {
 
 impl<R: Read + Seek> ZipReader<R> {
     /// Reads the list of entries.
-    pub(super) fn open(
-        input: R,
-        limits: &PackageLimits,
-    ) -> Result<(Self, Vec<ZipEntry>), PackageError> {
+    pub(super) fn open(input: R, limits: &PackageLimits) -> Result<(Self, Vec<ZipEntry>), PackageError> {
         let mut input = BufReader::new(input);
-        let length = input
-            .seek(SeekFrom::End(0))
-            .map_err(io("read the zip file"))?;
+        let length = input.seek(SeekFrom::End(0)).map_err(io("read the zip file"))?;
         let mut reader = Self { input, length };
         let (count, at) = reader.end()?;
         let most = limits.entries_max;
@@ -83,24 +78,17 @@ impl<R: Read + Seek> ZipReader<R> {
             0 => Box::new(packed),
             8 => Box::new(DeflateDecoder::new(packed)),
             other => {
-                let rule = format!(
-                    "uses unsupported compression method {other}; use `deflate`, the default of most tools"
-                );
+                let rule =
+                    format!("uses unsupported compression method {other}; use `deflate`, the default of most tools");
                 return Err(refused(&name, rule));
             }
         };
-        Ok(Checked {
-            inner,
-            crc: Crc::new(),
-            expected: entry.crc,
-        })
+        Ok(Checked { inner, crc: Crc::new(), expected: entry.crc })
     }
 
     /// How many entries there are, and where their list begins.
     fn end(&mut self) -> Result<(u64, u64), PackageError> {
-        let from = self
-            .length
-            .saturating_sub(COMMENT_BYTES_MAX + END_BYTES as u64);
+        let from = self.length.saturating_sub(COMMENT_BYTES_MAX + END_BYTES as u64);
         self.seek(from)?;
         let mut tail = Vec::new();
         (&mut self.input)
@@ -110,13 +98,9 @@ impl<R: Read + Seek> ZipReader<R> {
         // The comment reaches to the end of the file: so a record inside of a comment is not taken for the real one.
         let is_end = |at: &usize| {
             let rest = tail.get(*at..).unwrap_or_default();
-            rest.starts_with(b"PK\x05\x06")
-                && number(rest, 20, 2) + END_BYTES as u64 == rest.len() as u64
+            rest.starts_with(b"PK\x05\x06") && number(rest, 20, 2) + END_BYTES as u64 == rest.len() as u64
         };
-        let at = (0..=tail.len().saturating_sub(END_BYTES))
-            .rev()
-            .find(is_end)
-            .ok_or_else(damaged)?;
+        let at = (0..=tail.len().saturating_sub(END_BYTES)).rev().find(is_end).ok_or_else(damaged)?;
         let end = tail.get(at..).unwrap_or_default();
         let (count, list) = (number(end, 10, 2), number(end, 16, 4));
         if count != 0xffff && list != ELSEWHERE {
@@ -152,11 +136,7 @@ impl<R: Read + Seek> ZipReader<R> {
         let mut larger = Larger::new(&extra);
         Ok(ZipEntry {
             name,
-            mode: if has_mode {
-                number(&fixed, 40, 2) as u32
-            } else {
-                0
-            },
+            mode: if has_mode { number(&fixed, 40, 2) as u32 } else { 0 },
             size: larger.number(number(&fixed, 24, 4)),
             packed: larger.number(number(&fixed, 20, 4)),
             at: larger.number(number(&fixed, 42, 4)),
@@ -170,20 +150,13 @@ impl<R: Read + Seek> ZipReader<R> {
         if to > self.length {
             return Err(damaged());
         }
-        self.input
-            .seek(SeekFrom::Start(to))
-            .map(drop)
-            .map_err(io("read the zip file"))
+        self.input.seek(SeekFrom::Start(to)).map(drop).map_err(io("read the zip file"))
     }
 
     fn record<const N: usize>(&mut self, begin: &[u8]) -> Result<[u8; N], PackageError> {
         let mut bytes = [0; N];
         self.input.read_exact(&mut bytes).map_err(unreadable)?;
-        if bytes.starts_with(begin) {
-            Ok(bytes)
-        } else {
-            Err(damaged())
-        }
+        if bytes.starts_with(begin) { Ok(bytes) } else { Err(damaged()) }
     }
 
     /// At most 65,535 of them, as two bytes count them.
@@ -234,10 +207,7 @@ impl Read for Checked<'_> {
         let read = self.inner.read(buffer)?;
         self.crc.update(buffer.get(..read).unwrap_or_default());
         if read == 0 && !buffer.is_empty() && u64::from(self.crc.sum()) != self.expected {
-            return Err(Error::new(
-                ErrorKind::InvalidData,
-                "checksum mismatch; pack it again",
-            ));
+            return Err(Error::new(ErrorKind::InvalidData, "checksum mismatch; pack it again"));
         }
         Ok(read)
     }
@@ -246,10 +216,7 @@ impl Read for Checked<'_> {
 /// A number of `length` bytes, the smallest first. What is not there counts as 0.
 fn number(bytes: &[u8], at: usize, length: usize) -> u64 {
     let bytes = bytes.get(at..at + length).unwrap_or_default();
-    bytes
-        .iter()
-        .rev()
-        .fold(0, |number, byte| number << 8 | u64::from(*byte))
+    bytes.iter().rev().fold(0, |number, byte| number << 8 | u64::from(*byte))
 }
 
 fn damaged() -> PackageError {
@@ -257,9 +224,5 @@ fn damaged() -> PackageError {
 }
 
 fn unreadable(error: Error) -> PackageError {
-    if error.kind() == ErrorKind::UnexpectedEof {
-        damaged()
-    } else {
-        io("read the zip file")(error)
-    }
+    if error.kind() == ErrorKind::UnexpectedEof { damaged() } else { io("read the zip file")(error) }
 }

@@ -23,11 +23,7 @@ const TYPE_LINK: u32 = 0o120_000;
 
 /// Packs what a zip file holds: the same bytes as [`pack`](super::pack()) of the same files. Where one folder at the top holds
 /// everything, as when a folder was zipped from outside, its content is packed, not itself.
-pub fn pack_zip<R: Read + Seek>(
-    zip: R,
-    limits: &PackageLimits,
-    out: &mut dyn Write,
-) -> Result<Summary, PackageError> {
+pub fn pack_zip<R: Read + Seek>(zip: R, limits: &PackageLimits, out: &mut dyn Write) -> Result<Summary, PackageError> {
     let (mut zip, listed) = ZipReader::open(zip, limits)?;
     let mut entries = Vec::new();
     for entry in listed {
@@ -53,9 +49,7 @@ pub fn pack_zip<R: Read + Seek>(
         let kind = match entry.mode & TYPE_BITS {
             _ if is_folder => Kind::Folder,
             0 | TYPE_FILE => Kind::file(&path, entry.mode)?,
-            TYPE_LINK => Kind::Link {
-                target: link_target(&mut zip, &path, &entry)?,
-            },
+            TYPE_LINK => Kind::Link { target: link_target(&mut zip, &path, &entry)? },
             _ => return Err(refused(&path, "is not a file, folder or symbolic link")),
         };
         files.insert(contents.add(path, kind)?, entry);
@@ -88,13 +82,8 @@ fn strip_top(entries: &mut Vec<(String, ZipEntry)>) {
         return;
     };
     let top = format!("{}/", first.split('/').next().unwrap_or_default());
-    let is_top = |path: &str, entry: &ZipEntry| {
-        top.strip_suffix('/') == Some(path) && entry.name.ends_with(b"/")
-    };
-    if !entries
-        .iter()
-        .all(|(path, entry)| path.starts_with(&top) || is_top(path, entry))
-    {
+    let is_top = |path: &str, entry: &ZipEntry| top.strip_suffix('/') == Some(path) && entry.name.ends_with(b"/");
+    if !entries.iter().all(|(path, entry)| path.starts_with(&top) || is_top(path, entry)) {
         return;
     }
     entries.retain_mut(|(path, _)| match path.strip_prefix(&top) {
@@ -106,11 +95,7 @@ fn strip_top(entries: &mut Vec<(String, ZipEntry)>) {
     });
 }
 
-fn link_target<R: Read + Seek>(
-    zip: &mut ZipReader<R>,
-    path: &str,
-    entry: &ZipEntry,
-) -> Result<String, PackageError> {
+fn link_target<R: Read + Seek>(zip: &mut ZipReader<R>, path: &str, entry: &ZipEntry) -> Result<String, PackageError> {
     let mut target = Vec::new();
     zip.content(entry)?
         .take(PATH_BYTES_MAX as u64 + 1)

@@ -38,9 +38,7 @@ pub(crate) struct Charge {
 
 impl State {
     fn total_kib(&self) -> u64 {
-        self.limit_kib.map_or(u64::MAX, |limit| {
-            limit.saturating_sub(self.node_kib).max(WORKERS_KIB_MIN)
-        })
+        self.limit_kib.map_or(u64::MAX, |limit| limit.saturating_sub(self.node_kib).max(WORKERS_KIB_MIN))
     }
 
     /// Leaves a margin, so that a worker that grows a little does not cost another its place.
@@ -92,10 +90,7 @@ impl Budget {
 
     fn charge(self: &Arc<Self>, state: &mut State, kib: u64) -> Charge {
         state.charged_kib += kib;
-        Charge {
-            budget: self.clone(),
-            kib: Mutex::new(kib),
-        }
+        Charge { budget: self.clone(), kib: Mutex::new(kib) }
     }
 
     /// By how much the workers are over the budget.
@@ -116,8 +111,7 @@ impl Runner {
     #[doc(hidden)]
     pub fn has_room_for(&self, workers: usize) -> bool {
         let kib = workers as u64 * WORKER_KIB;
-        self.facts().assigned + workers <= self.pool.limits().workers_max
-            && self.pool.budget().0.lock().has_room(kib)
+        self.facts().assigned + workers <= self.pool.limits().workers_max && self.pool.budget().0.lock().has_room(kib)
     }
 }
 
@@ -168,8 +162,7 @@ mod tests {
         let budget = budget(1536);
         let charge = budget.force();
         charge.set_kib(1000 << 10);
-        for (node_mib, total_mib, excess_mib) in [(200, 1336, 0), (600, 936, 64), (2000, 256, 744)]
-        {
+        for (node_mib, total_mib, excess_mib) in [(200, 1336, 0), (600, 936, 64), (2000, 256, 744)] {
             budget.set_node_kib(node_mib << 10);
             assert_eq!(budget.total_mib(), total_mib);
             assert_eq!(budget.excess_kib(), excess_mib << 10);

@@ -20,15 +20,8 @@ pub(crate) struct Compiled {
 
 impl CompiledCode {
     pub(crate) fn new() -> Self {
-        let bytes = |name: &String, code: &Bytes| {
-            u32::try_from(name.len() + code.len()).unwrap_or(u32::MAX)
-        };
-        Self(
-            Cache::builder()
-                .max_capacity(COMPILED_BYTES_MAX)
-                .weigher(bytes)
-                .build(),
-        )
+        let bytes = |name: &String, code: &Bytes| u32::try_from(name.len() + code.len()).unwrap_or(u32::MAX);
+        Self(Cache::builder().max_capacity(COMPILED_BYTES_MAX).weigher(bytes).build())
     }
 
     /// Only for a worker that has no function yet.
@@ -37,10 +30,7 @@ impl CompiledCode {
     }
 
     pub(crate) fn of_version(&self, id: &str) -> Compiled {
-        Compiled {
-            all: self.clone(),
-            name: id.to_owned(),
-        }
+        Compiled { all: self.clone(), name: id.to_owned() }
     }
 }
 

@@ -109,10 +109,7 @@ async fn an_idle_connection_holds_nothing_if_its_protocol_is_known_or_the_functi
         "await fetch(JSON.parse(process.env.TCB_CONTEXT_CNFG).URL)",
     ];
     with_ann_then_bob(Setup::Redis { holds: true }, LONG / 4, &known, check).await;
-    let declared = [
-        "context.callbackWaitsForEmptyEventLoop = false",
-        "socket.unref(); connect().unref().write('a')",
-    ];
+    let declared = ["context.callbackWaitsForEmptyEventLoop = false", "socket.unref(); connect().unref().write('a')"];
     with_ann_then_bob(Setup::Held, LONG / 4, &declared, check).await;
 }
 
@@ -124,27 +121,17 @@ async fn a_connection_that_is_held_at_the_time_limit_ends_with_its_instance() {
         // A driver gives up its connection, and tries again after the time limit.
         "await query(0); socket.destroy(); socket = undefined; setTimeout(report, 60_000)",
     ];
-    let known = with_ann_then_bob(
-        Setup::Redis { holds: false },
-        timeout,
-        &pending,
-        async |work, result, mut lines| {
-            assert_eq!(result, "bob 1", "{work}");
-            assert!(lines.try_recv().is_err());
-        },
-    );
+    let known = with_ann_then_bob(Setup::Redis { holds: false }, timeout, &pending, async |work, result, mut lines| {
+        assert_eq!(result, "bob 1", "{work}");
+        assert!(lines.try_recv().is_err());
+    });
     let works = ["send(3500, report)", ""];
-    let unknown = with_ann_then_bob(
-        Setup::Held,
-        timeout,
-        &works,
-        async |work, result, mut lines| {
-            assert_eq!(result, "bob 1", "{work}");
-            let warning = lines.recv().await.unwrap();
-            assert!(warning.contains("time limit of 2000 ms"), "{warning}");
-            assert!(lines.try_recv().is_err(), "{work}");
-        },
-    );
+    let unknown = with_ann_then_bob(Setup::Held, timeout, &works, async |work, result, mut lines| {
+        assert_eq!(result, "bob 1", "{work}");
+        let warning = lines.recv().await.unwrap();
+        assert!(warning.contains("time limit of 2000 ms"), "{warning}");
+        assert!(lines.try_recv().is_err(), "{work}");
+    });
     tokio::join!(known, unknown);
 }
 
@@ -199,10 +186,9 @@ async fn a_message_on_a_connection_that_no_call_has_used_has_no_user() {
 #[tokio::test]
 async fn without_the_setting_an_unknown_protocol_is_estimated() {
     let kit = Kit::new(|_| {}).await;
-    for (name, work) in [
-        ("left", "send(-1000, finish); await sleep(100)"),
-        ("awaited", "await query(-20); await sleep(1)"),
-    ] {
+    for (name, work) in
+        [("left", "send(-1000, finish); await sleep(100)"), ("awaited", "await query(-20); await sleep(1)")]
+    {
         let function = kit.function(name, &source(false, work));
         let (_, mut lines) = call_as(&kit, &function, "ann").await;
         let bob = invocation(&json!(0), "bob");
@@ -223,12 +209,7 @@ async fn the_runner_tells_an_open_connection_from_work_that_was_not_awaited() {
         kit.runner = kit.runner.clone().holding_connections(true);
         for (name, is_redis, work, expected) in [
             ("open", false, "", Some(Holder::Connection)),
-            (
-                "unawaited",
-                true,
-                "send(600000, report)",
-                Some(Holder::Work),
-            ),
+            ("unawaited", true, "send(600000, report)", Some(Holder::Work)),
             ("idle", true, "", None),
         ] {
             call_as(&kit, &kit.function(name, &source(is_redis, work)), "ann").await;

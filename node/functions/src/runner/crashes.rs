@@ -24,8 +24,7 @@ impl Crashes {
     }
 
     pub(super) fn are_recent(&self, now: Instant) -> bool {
-        self.last
-            .is_some_and(|last| now.duration_since(last) < CRASHES_COUNT_FOR)
+        self.last.is_some_and(|last| now.duration_since(last) < CRASHES_COUNT_FOR)
     }
 
     pub(super) fn are_a_loop(&self, now: Instant) -> bool {

@@ -33,14 +33,7 @@ async fn a_function_gets_its_event_and_its_lines_are_kept() {
     );
     let lines = cold.ended.lines.iter();
     let lines: Vec<_> = lines.map(|line| (line.level, line.text.as_str())).collect();
-    assert_eq!(
-        lines,
-        [
-            (Level::Info, "loading"),
-            (Level::Warn, "it has { a: 1 }"),
-            (Level::Info, "plain")
-        ]
-    );
+    assert_eq!(lines, [(Level::Info, "loading"), (Level::Warn, "it has { a: 1 }"), (Level::Info, "plain")]);
     assert!(cold.ended.is_cold && cold.ended.memory_kib > 10_000);
     let warm = kit.call(&function, json!({})).await.unwrap();
     assert!(!warm.ended.is_cold);
@@ -82,16 +75,12 @@ async fn every_form_of_handler_answers() {
         assert_eq!(stack.contains("E_BAD"), event == "error", "{stack}");
     }
 
-    let module =
-        "import { join } from 'node:path'; export const main = async () => join('a', 'b');";
+    let module = "import { join } from 'node:path'; export const main = async () => join('a', 'b');";
     let files = [("index.mjs", module)];
     let module = Arc::new(kit.package("module", &files));
     assert_eq!(kit.value(&module, json!({})).await, json!("a/b"));
     let files = [
-        (
-            "package.json",
-            r#"{"main": "lib/entry.js", "type": "module"}"#,
-        ),
+        ("package.json", r#"{"main": "lib/entry.js", "type": "module"}"#),
         ("lib/entry.js", "export default { main: () => 'entry' };"),
     ];
     let entry = Arc::new(kit.package("entry", &files));
@@ -119,46 +108,24 @@ async fn a_result_that_is_not_json_is_told_from_a_failed_function() {
         ("large", "104857602 bytes"),
     ] {
         let reason = kit.call(&function, json!(event)).await.unwrap_err().reason;
-        assert!(
-            matches!(&reason, Reason::BadResult(why) if why.contains(part)),
-            "{reason}"
-        );
+        assert!(matches!(&reason, Reason::BadResult(why) if why.contains(part)), "{reason}");
     }
     assert_eq!(kit.value(&function, json!("nothing")).await, json!(null));
     let facts = kit.runner.facts();
-    assert_eq!(
-        (facts.assigned, facts.running),
-        (1, 0),
-        "the same worker served all"
-    );
+    assert_eq!((facts.assigned, facts.running), (1, 0), "the same worker served all");
 }
 
 #[tokio::test]
 async fn what_is_wrong_with_a_package_is_said_in_a_sentence() {
     let kit = Kit::new(|_| {}).await;
     for (name, text, part) in [
-        (
-            "syntax",
-            "exports.main = async () => {\n  retrun 1;\n};",
-            "index.js:2",
-        ),
-        (
-            "missing",
-            "require('left-pad');",
-            r#""npm install left-pad""#,
-        ),
-        (
-            "member",
-            "exports.handler = () => 1;",
-            r#"no function "main" (it exports handler)"#,
-        ),
+        ("syntax", "exports.main = async () => {\n  retrun 1;\n};", "index.js:2"),
+        ("missing", "require('left-pad');", r#""npm install left-pad""#),
+        ("member", "exports.handler = () => 1;", r#"no function "main" (it exports handler)"#),
         ("throws", "throw new Error('no settings');", "no settings"),
         ("exits", "process.exit(3);", "exit status: 3"),
     ] {
-        let error = kit
-            .call(&kit.function(name, text), json!({}))
-            .await
-            .unwrap_err();
+        let error = kit.call(&kit.function(name, text), json!({})).await.unwrap_err();
         let Reason::NotLoaded(why) = &error.reason else {
             panic!("{name}: {error}");
         };
@@ -195,10 +162,7 @@ async fn a_late_call_is_killed_with_its_children() {
     for event in ["blocked", "waiting"] {
         // The time limit grows until it lets the function start its child.
         let lines = loop {
-            let error = kit
-                .call(&Arc::new(version.clone()), json!(event))
-                .await
-                .unwrap_err();
+            let error = kit.call(&Arc::new(version.clone()), json!(event)).await.unwrap_err();
             assert_eq!(error.reason, Reason::TimedOut(version.timeout));
             let lines = error.ended.unwrap().lines;
             if !lines.is_empty() || version.timeout > LONG / 4 {
@@ -269,10 +233,7 @@ async fn whatever_a_function_does_to_its_process_harms_only_its_own_call() {
                 break kit.call(&patient, json!(event)).await.unwrap_err();
             }
             // The time limit grows until it lets the function fill its log.
-            let error = kit
-                .call(&Arc::new(version.clone()), json!(event))
-                .await
-                .unwrap_err();
+            let error = kit.call(&Arc::new(version.clone()), json!(event)).await.unwrap_err();
             if error.ended.as_ref().unwrap().cut_bytes > 0 || version.timeout > LONG / 4 {
                 break error;
             }
@@ -286,11 +247,7 @@ async fn whatever_a_function_does_to_its_process_harms_only_its_own_call() {
         if event == "floods" || event == "prints" {
             assert!(ended.cut_bytes > 0 && bytes > 200 << 10, "{event}: {bytes}");
         }
-        assert_eq!(
-            kit.value(&patient, json!("fine")).await,
-            "fine",
-            "after {event}"
-        );
+        assert_eq!(kit.value(&patient, json!("fine")).await, "fine", "after {event}");
     }
 }
 
@@ -360,10 +317,7 @@ async fn a_function_gets_the_loaded_package_unless_it_brings_another_version() {
         let mut files = vec![("index.js", index)];
         if let Some(own) = own {
             files.push(("node_modules/wx-server-sdk/package.json", own));
-            files.push((
-                "node_modules/wx-server-sdk/index.js",
-                "exports.from = 'own';",
-            ));
+            files.push(("node_modules/wx-server-sdk/index.js", "exports.from = 'own';"));
         }
         let version: Arc<Version> = Arc::new(kit.package(name, &files));
         kit.value(&version, json!({})).await

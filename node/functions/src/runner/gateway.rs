@@ -14,11 +14,7 @@ use crate::limits::{GATEWAY_CONNECTIONS_MAX, START_PAUSE};
 pub(super) const PORT: u16 = 7600;
 
 /// Hands on the connections of a listener until it is dropped. Those that are open then end with their other end.
-pub(super) async fn accept(
-    listener: TcpListener,
-    gateway: Arc<dyn Gateway>,
-    activity: Arc<Activity>,
-) {
+pub(super) async fn accept(listener: TcpListener, gateway: Arc<dyn Gateway>, activity: Arc<Activity>) {
     let places = Arc::new(Semaphore::new(GATEWAY_CONNECTIONS_MAX));
     while let Ok(place) = places.clone().acquire_owned().await {
         match listener.accept().await {

@@ -47,11 +47,7 @@ pub(super) struct Cores {
 }
 
 /// How many workers may be starting beside these, the newest of which has had its function for `youngest`.
-pub(super) fn starts_max(
-    workers: impl Iterator<Item = Busy>,
-    youngest: Duration,
-    cores: Cores,
-) -> usize {
+pub(super) fn starts_max(workers: impl Iterator<Item = Busy>, youngest: Duration, cores: Cores) -> usize {
     let mut counts = [0; 5];
     workers.for_each(|busy| counts[busy as usize] += 1);
     let [computing, querying, waiting, stuck, idle] = counts;
@@ -90,20 +86,10 @@ mod tests {
             (&[Idle; 3], 0, 4),
         ];
         for (workers, idle, expected) in cases {
-            let starts = starts_max(
-                workers.iter().copied(),
-                BUSY_GROWTH_PAUSE,
-                Cores { all: 4, idle },
-            );
+            let starts = starts_max(workers.iter().copied(), BUSY_GROWTH_PAUSE, Cores { all: 4, idle });
             assert_eq!(starts, expected, "{workers:?}, {idle} idle");
         }
-        let just_started = |busy| {
-            starts_max(
-                [busy].into_iter(),
-                Duration::ZERO,
-                Cores { all: 4, idle: 0 },
-            )
-        };
+        let just_started = |busy| starts_max([busy].into_iter(), Duration::ZERO, Cores { all: 4, idle: 0 });
         assert_eq!([Waiting, Stuck, Idle].map(just_started), [0, 0, 2]);
     }
 
@@ -120,10 +106,7 @@ mod tests {
             (Doing::AwaitingOutside(since), short, false, Waiting),
             (Doing::AwaitingOutside(since), STUCK_CALL, false, Idle),
         ] {
-            assert_eq!(
-                Busy::of(doing, running, is_first, since + running),
-                expected
-            );
+            assert_eq!(Busy::of(doing, running, is_first, since + running), expected);
         }
     }
 }

@@ -43,9 +43,6 @@ mod tests {
     fn a_few_held_instances_do_not_explain_a_shortage() {
         let found = [(0, 0, 0), (1, 1, 5), (2, 1, 5), (1, 2, 5)]
             .map(|(work, connections, busy)| HeldCounts { work, connections }.main_holder(busy));
-        assert_eq!(
-            found,
-            [None, None, Some(Holder::Work), Some(Holder::Connection)]
-        );
+        assert_eq!(found, [None, None, Some(Holder::Work), Some(Holder::Connection)]);
     }
 }

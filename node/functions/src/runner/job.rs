@@ -79,11 +79,7 @@ impl Job {
 
     /// Whether it is well within its time if it gets a worker at `then`.
     pub(crate) fn can_wait_until(&self, then: Instant) -> bool {
-        let wait_max = if self.is_nested {
-            NESTED_WAIT_MAX
-        } else {
-            WAIT_MAX
-        };
+        let wait_max = if self.is_nested { NESTED_WAIT_MAX } else { WAIT_MAX };
         then - self.queued < wait_max.min((self.deadline - self.queued) / 2)
     }
 
@@ -98,11 +94,8 @@ impl Job {
     }
 
     pub(super) fn is_wanted(&self, now: Instant) -> bool {
-        let is_abandoned = self
-            .caller
-            .as_ref()
-            .is_some_and(|caller| caller.strong_count() == 0)
-            && now > self.queued + UNAWAITED_MAX;
+        let is_abandoned =
+            self.caller.as_ref().is_some_and(|caller| caller.strong_count() == 0) && now > self.queued + UNAWAITED_MAX;
         !self.reply.is_closed() && self.deadline > now && !is_abandoned
     }
 }

@@ -59,9 +59,7 @@ fn node() -> PathBuf {
     let path = std::env::var_os("PATH").unwrap_or_default();
     let found = std::env::split_paths(&path).map(|folder| folder.join("node"));
     let mut found = found.filter(|node| node.is_file());
-    found
-        .next()
-        .expect("these tests need Node.js 20 or later in the PATH")
+    found.next().expect("these tests need Node.js 20 or later in the PATH")
 }
 
 /// Writes files below a folder.
@@ -87,19 +85,13 @@ impl Kit {
         });
         let mut options = RunnerOptions {
             launcher: launcher.await.unwrap(),
-            limits: RunnerLimits {
-                prewarmed: 1,
-                ..RunnerLimits::default()
-            },
+            limits: RunnerLimits { prewarmed: 1, ..RunnerLimits::default() },
             policy: Policy::default(),
             gateway: Arc::new(Greeter),
             preload: None,
         };
         change(&mut options);
-        Self {
-            runner: Runner::start(options).await.unwrap(),
-            folder,
-        }
+        Self { runner: Runner::start(options).await.unwrap(), folder }
     }
 
     /// The same, with or without shared workers.
@@ -131,11 +123,7 @@ impl Kit {
         Arc::new(self.package(name, &[("index.js", text)]))
     }
 
-    pub(super) async fn call(
-        &self,
-        version: &Arc<Version>,
-        event: Value,
-    ) -> Result<Completion, CallError> {
+    pub(super) async fn call(&self, version: &Arc<Version>, event: Value) -> Result<Completion, CallError> {
         self.runner.call(version, invocation(&event, "")).await
     }
 

@@ -20,10 +20,7 @@ fn harm(kit: &Kit, version: &Version) -> String {
 
 #[tokio::test]
 async fn the_first_stall_names_its_function_for_good_and_times_out_no_other() {
-    let (folder, kit) = (
-        tempfile::tempdir().unwrap(),
-        Kit::sharing(true, |_| {}).await,
-    );
+    let (folder, kit) = (tempfile::tempdir().unwrap(), Kit::sharing(true, |_| {}).await);
     let file = folder.path().join("findings");
     kit.runner.keep_findings_in(file.clone());
     // Other calls get back at most ten seconds, so a stall that gets little of a core ends early, and is repeated below.
@@ -57,19 +54,13 @@ async fn the_first_stall_names_its_function_for_good_and_times_out_no_other() {
     assert!(harm(&restarted, &export).contains("computes"));
     let text = "exports.main = async () => process.pid;";
     let [export, small] = ["export", "small"].map(|name| restarted.function(name, text));
-    assert_ne!(
-        restarted.value(&export, json!(0)).await,
-        restarted.value(&small, json!(0)).await
-    );
+    assert_ne!(restarted.value(&export, json!(0)).await, restarted.value(&small, json!(0)).await);
 }
 
 #[tokio::test]
 async fn many_short_computations_name_their_function() {
     let kit = Kit::sharing(true, |_| {}).await;
-    let login = kit.function(
-        "login",
-        &format!("{COMPUTE} exports.main = async () => compute(200);"),
-    );
+    let login = kit.function("login", &format!("{COMPUTE} exports.main = async () => compute(200);"));
     let small = kit.function("small", "exports.main = async () => 1;");
     for _ in 0..100 {
         tokio::join!(kit.value(&login, json!(0)), kit.value(&small, json!(0)));
@@ -89,21 +80,14 @@ async fn a_burst_that_allocates_fails_only_calls_of_its_own() {
     let text = "
         const pause = (ms) => new Promise((done) => setTimeout(done, ms));
         exports.main = async () => { await pause(500); const photo = Buffer.alloc(30 << 20, 1); await pause(1500); return photo[0]; };";
-    let (photo, neighbour) = (
-        kit.function("photo", text),
-        kit.function("neighbour", SLEEPS),
-    );
+    let (photo, neighbour) = (kit.function("photo", text), kit.function("neighbour", SLEEPS));
     let hold = Hold::new().unwrap();
     let held = json!(hold.path());
     let burst = async {
         let outcomes = join_all((0..10).map(|_| kit.call(&photo, json!(0)))).await;
         let errors: Vec<_> = outcomes.into_iter().filter_map(Result::err).collect();
         assert!((1..=6).contains(&errors.len()), "{errors:?}");
-        assert!(
-            errors
-                .iter()
-                .all(|error| matches!(error.reason, Reason::OutOfMemory(_)))
-        );
+        assert!(errors.iter().all(|error| matches!(error.reason, Reason::OutOfMemory(_))));
         drop(hold);
     };
     tokio::join!(kit.value(&neighbour, held), burst);
@@ -115,15 +99,9 @@ async fn a_burst_that_allocates_fails_only_calls_of_its_own() {
 async fn a_package_that_changes_a_built_in_object_during_a_call_names_its_function() {
     let kit = Kit::sharing(true, |_| {}).await;
     let patch = "exports.main = async () => { Date.prototype.week = () => 7; };";
-    let files = [
-        ("index.js", "module.exports = require('patch');"),
-        ("node_modules/patch/index.js", patch),
-    ];
+    let files = [("index.js", "module.exports = require('patch');"), ("node_modules/patch/index.js", patch)];
     let patching = Arc::new(kit.package("patching", &files));
-    let plain = kit.function(
-        "plain",
-        "exports.main = async () => typeof new Date().week;",
-    );
+    let plain = kit.function("plain", "exports.main = async () => typeof new Date().week;");
     kit.value(&plain, json!(0)).await;
     kit.value(&patching, json!(0)).await;
     until(|| harm(&kit, &patching).contains("built-in")).await;
@@ -170,56 +148,16 @@ async fn a_function_behaves_as_in_its_own_process_and_shares_where_it_can() {
         });";
     let in_package = "module.exports = require('other');";
     let cases = [
-        (
-            deleting("global.user"),
-            "unused.js",
-            String::new(),
-            "deletes a global",
-        ),
-        (
-            deleting("g.user"),
-            "unused.js",
-            String::new(),
-            "deletes the global user",
-        ),
-        (
-            deleting("user"),
-            "unused.js",
-            String::new(),
-            "deletes the global user",
-        ),
-        (
-            format!("if (!Date.prototype.hasOwnProperty('ymd')) {ymd}"),
-            "unused.js",
-            String::new(),
-            "after testing",
-        ),
-        (
-            in_package.into(),
-            "node_modules/other.js",
-            format!("if (!('ymd' in Date.prototype)) {ymd}"),
-            "after testing",
-        ),
-        (
-            format!("if (!Date.prototype.ymd) {ymd}"),
-            "unused.js",
-            String::new(),
-            "",
-        ),
+        (deleting("global.user"), "unused.js", String::new(), "deletes a global"),
+        (deleting("g.user"), "unused.js", String::new(), "deletes the global user"),
+        (deleting("user"), "unused.js", String::new(), "deletes the global user"),
+        (format!("if (!Date.prototype.hasOwnProperty('ymd')) {ymd}"), "unused.js", String::new(), "after testing"),
+        (in_package.into(), "node_modules/other.js", format!("if (!('ymd' in Date.prototype)) {ymd}"), "after testing"),
+        (format!("if (!Date.prototype.ymd) {ymd}"), "unused.js", String::new(), ""),
         (replacing.into(), "unused.js", String::new(), ""),
-        (
-            format!("{replacing} require('cluster');"),
-            "unused.js",
-            String::new(),
-            "module cluster",
-        ),
+        (format!("{replacing} require('cluster');"), "unused.js", String::new(), "module cluster"),
         (echo.into(), "test/a.js", "require('module');".into(), ""),
-        (
-            format!("{echo} () => require('./test/a');"),
-            "test/a.js",
-            "require('module');".into(),
-            "module module",
-        ),
+        (format!("{echo} () => require('./test/a');"), "test/a.js", "require('module');".into(), "module module"),
         (
             in_package.into(),
             "node_modules/other.js",
@@ -240,9 +178,6 @@ async fn a_function_behaves_as_in_its_own_process_and_shares_where_it_can() {
             assert_eq!(kit.value(&version, event.clone()).await, event, "{index}");
         }
         let found = kit.runner.why_alone(&version.id).unwrap_or_default();
-        assert!(
-            found.contains(why) && found.is_empty() == why.is_empty(),
-            "{index}: {found}"
-        );
+        assert!(found.contains(why) && found.is_empty() == why.is_empty(), "{index}: {found}");
     }
 }

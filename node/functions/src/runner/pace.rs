@@ -54,20 +54,13 @@ impl Pace {
     }
 
     /// The wait behind `waiting` calls, the first of which came at `oldest`.
-    pub(crate) fn expected(
-        &self,
-        waiting: usize,
-        oldest: Option<Instant>,
-        now: Instant,
-    ) -> Duration {
+    pub(crate) fn expected(&self, waiting: usize, oldest: Option<Instant>, now: Instant) -> Duration {
         let Some(oldest) = oldest else {
             return Duration::ZERO;
         };
         let waited = now.saturating_duration_since(oldest);
         // The queue may have been emptied by its callers since `last`.
-        let pause = self.last.map_or(Duration::ZERO, |last| {
-            now.saturating_duration_since(last).min(waited)
-        });
+        let pause = self.last.map_or(Duration::ZERO, |last| now.saturating_duration_since(last).min(waited));
         let time = self.time + pause;
         if waited < BURST || time < MEASURED_MIN || self.calls < 1.0 || self.is_cold(now) {
             return waited;

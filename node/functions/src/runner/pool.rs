@@ -112,12 +112,7 @@ impl Pool {
     pub(super) fn start(prewarmed: Prewarmed, limits: Arc<RunnerLimits>) -> Arc<Self> {
         let pool = Arc::new(Self {
             state: Mutex::default(),
-            draining: Semaphore::new(
-                limits
-                    .workers_max
-                    .div_ceil(WORKERS_PER_DRAINING)
-                    .min(Semaphore::MAX_PERMITS),
-            ),
+            draining: Semaphore::new(limits.workers_max.div_ceil(WORKERS_PER_DRAINING).min(Semaphore::MAX_PERMITS)),
             queue_room: [(); 2].map(|()| Arc::new(Semaphore::new(WAITING_BYTES_MAX))),
             queued: Arc::default(),
             findings: Arc::default(),
@@ -162,11 +157,7 @@ impl Pool {
     }
 
     /// Gives a call to a free worker, or lets it wait for one.
-    pub(super) fn submit(
-        self: &Arc<Self>,
-        version: &Arc<Version>,
-        mut job: Job,
-    ) -> Result<Placed, Reason> {
+    pub(super) fn submit(self: &Arc<Self>, version: &Arc<Version>, mut job: Job) -> Result<Placed, Reason> {
         let now = job.queued;
         let mut state = self.state.lock();
         if state.is_closed {
@@ -224,12 +215,7 @@ impl Pool {
     }
 
     /// Decides whether a call may wait. A nested or urgent one meets only the bound on the node's memory.
-    fn admit(
-        &self,
-        state: &State,
-        group: &Group,
-        job: &Job,
-    ) -> Result<Option<OwnedSemaphorePermit>, Reason> {
+    fn admit(&self, state: &State, group: &Group, job: &Job) -> Result<Option<OwnedSemaphorePermit>, Reason> {
         let refuse = |why: &str| {
             let text = format!("{}; {why}; try again later", group.describe());
             Err(Reason::Overloaded(text))
@@ -265,7 +251,7 @@ impl Pool {
     pub(super) fn withdraw(&self, version: &Version, number: u64) -> Option<String> {
         let mut state = self.state.lock();
         let group = state.groups.get_mut(&version.id)?;
-        let at = (group.waiting.iter()).position(|it| it.job.number == number)?;
+        let at = group.waiting.iter().position(|it| it.job.number == number)?;
         let why = group.describe();
         group.waiting.remove(at);
         Some(match group.starting {
@@ -288,14 +274,8 @@ impl Pool {
                 let is_idle = now.duration_since(slot.used) >= limits.idle_max;
                 !slot.running.is_empty() || !(is_idle || slot.is_worn(limits, now))
             });
-            let is_paused = group
-                .failure
-                .as_ref()
-                .is_some_and(|(_, until)| *until > now);
-            group.workers() > 0
-                || !group.waiting.is_empty()
-                || is_paused
-                || group.crashes.are_recent(now)
+            let is_paused = group.failure.as_ref().is_some_and(|(_, until)| *until > now);
+            group.workers() > 0 || !group.waiting.is_empty() || is_paused || group.crashes.are_recent(now)
         });
         if state.cold_line().next().is_none() {
             state.cold_pace = Pace::default();
@@ -318,35 +298,24 @@ impl Pool {
 
     pub(super) fn queue_delay(&self, is_meant: impl Fn(&Version) -> bool) -> Duration {
         let state = self.state.lock();
-        let groups = state
-            .groups
-            .values()
-            .filter(|group| is_meant(&group.version));
+        let groups = state.groups.values().filter(|group| is_meant(&group.version));
         let oldest = groups.filter_map(|group| group.outer_queue().1).min();
         oldest.map_or(Duration::ZERO, |queued| queued.elapsed())
     }
 
-    pub(super) fn shed(
-        &self,
-        is_meant: impl Fn(&Version) -> bool,
-        forecast: Forecast,
-    ) -> Option<Bottleneck> {
+    pub(super) fn shed(&self, is_meant: impl Fn(&Version) -> bool, forecast: Forecast) -> Option<Bottleneck> {
         let mut state = self.state.lock();
         let groups = state.groups.values_mut();
-        groups
-            .filter(|group| !group.is_retired && is_meant(&group.version))
-            .find_map(|group| {
-                let waiting = group.outer_queue().0;
-                forecast.judge(&mut group.shedder, waiting, Instant::now())
-            })
+        groups.filter(|group| !group.is_retired && is_meant(&group.version)).find_map(|group| {
+            let waiting = group.outer_queue().0;
+            forecast.judge(&mut group.shedder, waiting, Instant::now())
+        })
     }
 
     pub(super) fn holder(&self, is_meant: impl Fn(&Version) -> bool) -> Option<Holder> {
         let state = self.state.lock();
         let groups = state.groups.values();
-        groups
-            .filter(|group| is_meant(&group.version))
-            .find_map(Group::holder)
+        groups.filter(|group| is_meant(&group.version)).find_map(Group::holder)
     }
 
     pub(super) fn facts(&self) -> RunnerFacts {

@@ -20,18 +20,11 @@ async fn until(kit: &Kit, is_so: impl Fn(super::RunnerFacts) -> bool) {
 async fn a_function_gets_more_workers_when_its_calls_take_long() {
     let kit = Kit::new(|options| options.limits.workers_per_version_max = 3).await;
     let function = kit.function("sleeps", SLEEPS);
-    kit.runner
-        .prepare(&function, Instant::now() + LONG)
-        .await
-        .unwrap();
+    kit.runner.prepare(&function, Instant::now() + LONG).await.unwrap();
     for _ in 0..20 {
         kit.value(&function, json!(0)).await;
     }
-    assert_eq!(
-        kit.runner.facts().assigned,
-        1,
-        "one is enough for one caller"
-    );
+    assert_eq!(kit.runner.facts().assigned, 1, "one is enough for one caller");
     let hold = Hold::new().unwrap();
     let held = json!(hold.path());
     let calls = (0..8).map(|_| kit.value(&function, held.clone()));
@@ -74,9 +67,7 @@ async fn a_full_queue_and_a_passed_deadline_are_told_apart() {
     let (answers, ()) = tokio::join!(join_all(calls), release);
     let refused: Vec<&CallError> = answers.iter().filter_map(|it| it.as_ref().err()).collect();
     assert_eq!(refused.len(), 2);
-    assert!(
-        matches!(&refused[0].reason, Reason::Overloaded(why) if why.contains("queue limit is 2;"))
-    );
+    assert!(matches!(&refused[0].reason, Reason::Overloaded(why) if why.contains("queue limit is 2;")));
     busy.await.unwrap().unwrap();
 }
 
@@ -141,10 +132,7 @@ async fn a_function_that_cannot_be_loaded_is_left_alone_for_a_while() {
     let error = kit.call(&function, json!(0)).await.unwrap_err();
     assert_eq!(error.ended, None, "no worker was asked");
     let text = error.to_string();
-    assert!(
-        text.contains("no settings") && text.contains("next attempt in"),
-        "{text}"
-    );
+    assert!(text.contains("no settings") && text.contains("next attempt in"), "{text}");
 }
 
 #[tokio::test]
@@ -253,10 +241,7 @@ async fn nested_calls_exceed_the_limits_only_where_they_could_wait_for_their_anc
     let outer = call(0, 0);
     until(&kit, |facts| facts.waiting == 1).await;
     call(2, 0).await.unwrap().unwrap();
-    assert!(
-        !outer.is_finished(),
-        "the free worker is kept for nested calls"
-    );
+    assert!(!outer.is_finished(), "the free worker is kept for nested calls");
     assert!(!ancestor.is_finished() && !parent.is_finished());
     kit.runner.stop(Instant::now()).await;
 }
@@ -268,10 +253,7 @@ async fn a_call_does_not_start_without_time_to_finish() {
     let process = kit.value(&function, json!(0)).await;
     let mut late = invocation(&json!(60_000), "");
     late.deadline = Instant::now() + Duration::from_millis(1200);
-    let (first, late) = tokio::join!(
-        kit.value(&function, json!(1000)),
-        kit.runner.call(&function, late)
-    );
+    let (first, late) = tokio::join!(kit.value(&function, json!(1000)), kit.runner.call(&function, late));
     assert!(matches!(late.unwrap_err().reason, Reason::NotStarted(_)));
     assert_eq!(first, process);
     assert_eq!(kit.value(&function, json!(0)).await, process);
@@ -292,32 +274,21 @@ async fn a_function_at_its_capacity_sheds_only_its_own_calls_and_serves_an_urgen
             options.limits.queue_max = 8;
         })
         .await;
-        let slow = Arc::new(Version {
-            concurrency: 200,
-            ..kit.package("slow", &[("index.js", COUNTS)])
-        });
+        let slow = Arc::new(Version { concurrency: 200, ..kit.package("slow", &[("index.js", COUNTS)]) });
         let quick = kit.function("quick", SLEEPS);
         let start = |runner: super::Runner, ms: u32| {
             let version = slow.clone();
             tokio::spawn(async move { runner.call(&version, invocation(&json!(ms), "")).await })
         };
-        let shed = |name: &str| {
-            kit.runner
-                .shed(name, |version| version.id == name, Forecast::new(0.0))
-        };
+        let shed = |name: &str| kit.runner.shed(name, |version| version.id == name, Forecast::new(0.0));
         kit.value(&quick, json!(0)).await;
         for running in 1..=200 {
-            start(
-                kit.runner.clone(),
-                if running == 200 { 4500 } else { 100_000 },
-            );
+            start(kit.runner.clone(), if running == 200 { 4500 } else { 100_000 });
             until(&kit, |facts| facts.waiting == 0).await;
             tokio::time::sleep(Duration::from_millis(2)).await;
         }
         let abandoned = start(kit.runner.clone().awaited_by(Some(Weak::new())), 0);
-        let queued: Vec<_> = (2..queue_max)
-            .map(|_| start(kit.runner.clone(), 0))
-            .collect();
+        let queued: Vec<_> = (2..queue_max).map(|_| start(kit.runner.clone(), 0)).collect();
         until(&kit, |facts| facts.waiting == queue_max - 1).await;
         kit.value(&quick, json!(0)).await;
         start(kit.runner.clone(), 0);
@@ -325,16 +296,10 @@ async fn a_function_at_its_capacity_sheds_only_its_own_calls_and_serves_an_urgen
         assert_eq!(shed("slow"), None, "a burst is queued");
 
         kit.call(&slow, json!(0)).await.unwrap_err();
-        assert_eq!(
-            ["slow", "quick"].map(shed),
-            [Some(Bottleneck::Function), None]
-        );
+        assert_eq!(["slow", "quick"].map(shed), [Some(Bottleneck::Function), None]);
         let urgent = start(kit.runner.clone().urgent(true), 0);
         assert_eq!(urgent.await.unwrap().unwrap().result, "201");
-        assert!(matches!(
-            abandoned.await.unwrap().unwrap_err().reason,
-            Reason::NotStarted(_)
-        ));
+        assert!(matches!(abandoned.await.unwrap().unwrap_err().reason, Reason::NotStarted(_)));
         for call in queued {
             call.await.unwrap().unwrap();
         }

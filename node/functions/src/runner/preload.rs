@@ -9,12 +9,7 @@ use serde_json::Value;
 /// What is offered when the folder does not say.
 const USUAL: &str = "wx-server-sdk";
 /// How the names of the packages with a Node.js binary begin.
-const NODE_PACKAGES: [&str; 4] = [
-    "node-linux-",
-    "node-win-",
-    "node-darwin-",
-    "node-bin-darwin-",
-];
+const NODE_PACKAGES: [&str; 4] = ["node-linux-", "node-win-", "node-darwin-", "node-bin-darwin-"];
 /// So much of a function's file is looked at: it may be as large as its package, and this process has to hold what it reads.
 const LOOKED_AT_BYTES: u64 = 1 << 20;
 
@@ -63,11 +58,7 @@ impl Preload {
         });
         let versions = names.iter().map(|name| version(folder, name)).collect();
         let folder = seen.to_owned();
-        (!names.is_empty()).then_some(Self {
-            folder,
-            names,
-            versions,
-        })
+        (!names.is_empty()).then_some(Self { folder, names, versions })
     }
 
     /// Whether the function in `package` is likely to load one of these. A wrong guess costs time or memory, nothing else: every
@@ -78,9 +69,7 @@ impl Preload {
             .names
             .iter()
             .zip(&self.versions)
-            .filter(|(name, ours)| {
-                version(package, name).is_none_or(|own| Some(&own) == ours.as_ref())
-            });
+            .filter(|(name, ours)| version(package, name).is_none_or(|own| Some(&own) == ours.as_ref()));
         let names: Vec<&String> = usable.map(|(name, _)| name).collect();
         let depends_on = dependencies(package).unwrap_or_default();
         if names.iter().any(|name| depends_on.contains(name)) {
@@ -105,23 +94,16 @@ mod tests {
             names: vec![USUAL.to_owned()],
             versions: vec![Some("4.0.2".to_owned())],
         };
-        let write =
-            |name: &str, text: &str| std::fs::write(folder.path().join(name), text).unwrap();
+        let write = |name: &str, text: &str| std::fs::write(folder.path().join(name), text).unwrap();
         let is_wanted = || preload.is_wanted(folder.path(), "index");
         assert!(!is_wanted());
         write("index.js", "require('wx-server-sdk')");
         assert!(is_wanted());
         let padding = "订".repeat(LOOKED_AT_BYTES as usize / 3 + 1);
-        write(
-            "index.js",
-            &format!("require('wx-server-sdk') // {padding}"),
-        );
+        write("index.js", &format!("require('wx-server-sdk') // {padding}"));
         assert!(is_wanted());
         // Not read so far.
-        write(
-            "index.js",
-            &format!("// {padding}\nrequire('wx-server-sdk')"),
-        );
+        write("index.js", &format!("// {padding}\nrequire('wx-server-sdk')"));
         assert!(!is_wanted());
         write("package.json", r#"{"dependencies":{"wx-server-sdk":"3"}}"#);
         assert!(is_wanted());

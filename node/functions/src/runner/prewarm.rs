@@ -117,20 +117,14 @@ impl Maker {
             ("PATH", "/usr/local/bin:/usr/bin:/bin".to_owned()),
             ("HOME", "/tmp".to_owned()),
             // Where client packages look for the cluster.
-            (
-                "TCB_CONTEXT_CNFG",
-                format!(r#"{{"URL":"http://127.0.0.1:{port}/admin"}}"#),
-            ),
+            ("TCB_CONTEXT_CNFG", format!(r#"{{"URL":"http://127.0.0.1:{port}/admin"}}"#)),
         ]);
         let proxy_port = sandbox.egress.as_ref().map(|_| PROXY_PORT);
         // A worker in the machine's network reaches the nodes by itself.
         let nodes = self.policy.doors.iter().filter(|_| proxy_port.is_some());
         let origins = nodes.map(|node| format!("http://{node}"));
-        let network = Network {
-            gateway_port: port,
-            origins: origins.chain(self.gateway.public_url()).collect(),
-            proxy_port,
-        };
+        let network =
+            Network { gateway_port: port, origins: origins.chain(self.gateway.public_url()).collect(), proxy_port };
         let start = Start {
             environment,
             network,
@@ -144,10 +138,7 @@ impl Maker {
             log_bytes_max: self.limits.log_bytes_max,
             result_bytes_max: self.limits.result_bytes_max,
         };
-        let (to, compiled) = (
-            self.gateway.clone(),
-            is_ahead.then(|| self.compiled.of_packages()),
-        );
+        let (to, compiled) = (self.gateway.clone(), is_ahead.then(|| self.compiled.of_packages()));
         let mut worker = Worker::start(sandbox, &start, &self.limits, to.clone(), compiled).await?;
         let activity = worker.activity().clone();
         worker.open_gateway(|listener| Box::pin(gateway::accept(listener, to, activity)));
@@ -156,19 +147,11 @@ impl Maker {
 }
 
 impl Shelf {
-    fn fill(
-        maker: &Arc<Maker>,
-        is_ahead: bool,
-        mut first: Option<Worker>,
-        tasks: &mut JoinSet<()>,
-    ) -> Self {
+    fn fill(maker: &Arc<Maker>, is_ahead: bool, mut first: Option<Worker>, tasks: &mut JoinSet<()>) -> Self {
         let places = maker.limits.prewarmed.max(1);
         let (put, ready) = mpsc::channel(places);
         let count = Arc::new(AtomicUsize::new(0));
-        let stock = Arc::new(Stock {
-            state: Mutex::new((0, None)),
-            changed: Notify::new(),
-        });
+        let stock = Arc::new(Stock { state: Mutex::new((0, None)), changed: Notify::new() });
         for _ in 0..places.min(maker.cores) {
             let (put, maker, count) = (put.clone(), maker.clone(), count.clone());
             let (mut first, stock) = (first.take(), stock.clone());
@@ -192,11 +175,7 @@ impl Shelf {
                 }
             });
         }
-        Self {
-            ready: AsyncMutex::new(ready),
-            count,
-            stock,
-        }
+        Self { ready: AsyncMutex::new(ready), count, stock }
     }
 
     /// Takes a worker, and expects that more will be needed.
@@ -242,10 +221,7 @@ impl Runner {
 
 impl Prewarmed {
     /// Begins to start workers; fails if the first one cannot be started.
-    pub(super) async fn start(
-        options: RunnerOptions,
-        limits: &Arc<RunnerLimits>,
-    ) -> Result<Self, SandboxError> {
+    pub(super) async fn start(options: RunnerOptions, limits: &Arc<RunnerLimits>) -> Result<Self, SandboxError> {
         let folder = &options.launcher.options().scripts;
         scripts::write(folder).map_err(io("write the worker's scripts"))?;
         let preload = options.preload.as_deref();
@@ -257,8 +233,7 @@ impl Prewarmed {
             tracing::warn!(?folder, "no packages found to preload for functions");
         }
         let listening = gateway::listen().await;
-        let (listener, gateway_port) =
-            listening.map_err(io("listen for connections from functions"))?;
+        let (listener, gateway_port) = listening.map_err(io("listen for connections from functions"))?;
         let cores = yunbase_load::cores();
         let policy = Arc::new(options.policy);
         let maker = Arc::new(Maker {
@@ -277,21 +252,11 @@ impl Prewarmed {
         let first = maker.make(false).await?;
 
         let mut tasks = JoinSet::new();
-        tasks.spawn(gateway::accept(
-            listener,
-            options.gateway,
-            Activity::new(false),
-        ));
+        tasks.spawn(gateway::accept(listener, options.gateway, Activity::new(false)));
         let plain = Shelf::fill(&maker, false, Some(first), &mut tasks);
         let laden = maker.preload.is_some();
         let laden = laden.then(|| Shelf::fill(&maker, true, None, &mut tasks));
-        Ok(Self {
-            maker,
-            egress: Egress::new(policy),
-            plain,
-            laden,
-            tasks: Mutex::new(tasks),
-        })
+        Ok(Self { maker, egress: Egress::new(policy), plain, laden, tasks: Mutex::new(tasks) })
     }
 
     async fn shelf_for(&self, version: &Arc<Version>) -> &Shelf {
@@ -366,9 +331,7 @@ impl Prewarmed {
 
     pub(super) fn len(&self) -> usize {
         let shelves = std::iter::once(&self.plain).chain(&self.laden);
-        shelves
-            .map(|shelf| shelf.count.load(Ordering::Relaxed))
-            .sum()
+        shelves.map(|shelf| shelf.count.load(Ordering::Relaxed)).sum()
     }
 
     /// Starts no more, and ends those that are ready.

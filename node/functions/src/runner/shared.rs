@@ -26,8 +26,7 @@ use super::{Group, Holder, Job, RunnerFacts, refused};
 use crate::call::{Reason, Version};
 
 /// Variables that Node.js applies to a whole process. Only functions with equal values share one.
-pub(crate) const PROCESS_VARIABLES: [&str; 4] =
-    ["LANG", "LC_ALL", "NODE_TLS_REJECT_UNAUTHORIZED", "TZ"];
+pub(crate) const PROCESS_VARIABLES: [&str; 4] = ["LANG", "LC_ALL", "NODE_TLS_REJECT_UNAUTHORIZED", "TZ"];
 /// A function whose memory limit is higher keeps its own processes: a shared worker could not give it that much.
 const FUNCTION_MIB_MAX: u32 = 512;
 /// Bounds of one lane's queue, nested calls included. Its expected wait or `queue_max` usually ends admission earlier.
@@ -192,8 +191,7 @@ impl State {
         if !self.excluded.contains_key(&version.id) {
             let function = version.function.as_str();
             tracing::info!(function, why, "a function runs in processes of its own");
-            self.excluded
-                .insert(version.id.clone(), (version.clone(), why));
+            self.excluded.insert(version.id.clone(), (version.clone(), why));
         }
     }
 
@@ -227,12 +225,7 @@ impl Shared {
     }
 
     /// Has a shared worker answer `job`, or returns it if its version cannot share.
-    pub(super) async fn offer(
-        self: &Arc<Self>,
-        group: &Group,
-        version: &Arc<Version>,
-        job: Job,
-    ) -> Option<Job> {
+    pub(super) async fn offer(self: &Arc<Self>, group: &Group, version: &Arc<Version>, job: Job) -> Option<Job> {
         let (back, returned) = oneshot::channel();
         let (family, version) = (Family::of(group, version), version.clone());
         {
@@ -315,12 +308,8 @@ impl Shared {
         // The processes of a function that has harmed a worker must not take the memory for that worker's successor.
         let versions = state.workers.values().flat_map(|worker| &worker.versions);
         let is_successor = versions.filter(|one| one.id == first.version.id).count() == 1;
-        let is_needed = lane.open.is_empty()
-            && (first.job.is_nested || is_successor || state.workers.is_empty());
-        let Some(charge) = budget
-            .reserve()
-            .or_else(|| is_needed.then(|| budget.force()))
-        else {
+        let is_needed = lane.open.is_empty() && (first.job.is_nested || is_successor || state.workers.is_empty());
+        let Some(charge) = budget.reserve().or_else(|| is_needed.then(|| budget.force())) else {
             return;
         };
         state.last_number += 1;
@@ -369,10 +358,7 @@ impl Shared {
             let would_help = is_warm
                 && waited >= GROW_AFTER
                 && workers < yunbase_load::cores()
-                && state
-                    .processors
-                    .idle_cores()
-                    .is_some_and(|idle| idle >= 1.0);
+                && state.processors.idle_cores().is_some_and(|idle| idle >= 1.0);
             if workers == 0 || would_help {
                 self.add_worker(&mut state, &id);
             }
@@ -384,9 +370,7 @@ impl Shared {
         state.excluded.retain(|_, (version, _)| !is_over(version));
         for worker in state.workers.values_mut() {
             let over = worker.versions.extract_if(.., |version| is_over(version));
-            worker
-                .retired
-                .extend(over.map(|version| version.id.clone()));
+            worker.retired.extend(over.map(|version| version.id.clone()));
             worker.wake.notify_one();
         }
     }
@@ -405,16 +389,13 @@ impl Shared {
     /// The wait in the lane whose workers know such a version.
     pub(super) fn queue_delay(&self, is_meant: impl Fn(&Version) -> bool) -> Duration {
         let (now, state) = (Instant::now(), self.state.lock());
-        let is_served =
-            |version: &Arc<Version>| is_meant(version) && !state.excluded.contains_key(&version.id);
+        let is_served = |version: &Arc<Version>| is_meant(version) && !state.excluded.contains_key(&version.id);
         let serves = |lane: &&Lane| {
             let mut workers = lane.open.iter().filter_map(|id| state.workers.get(id));
             !lane.waiting.is_empty() && workers.any(|worker| worker.versions.iter().any(is_served))
         };
         let oldest = state.lanes.values().find(serves).and_then(Lane::oldest);
-        oldest.map_or(Duration::ZERO, |queued| {
-            now.saturating_duration_since(queued)
-        })
+        oldest.map_or(Duration::ZERO, |queued| now.saturating_duration_since(queued))
     }
 
     pub(super) fn shed(
@@ -424,15 +405,9 @@ impl Shared {
         forecast: Forecast,
     ) -> Option<Bottleneck> {
         let mut state = self.state.lock();
-        let State {
-            lanes, excluded, ..
-        } = &mut *state;
-        let is_served =
-            |version: &Version| is_meant(version) && !excluded.contains_key(&version.id);
-        lanes.values_mut().find_map(|lane| {
-            lane.backlog
-                .shed(&lane.waiting, function, is_served, forecast)
-        })
+        let State { lanes, excluded, .. } = &mut *state;
+        let is_served = |version: &Version| is_meant(version) && !excluded.contains_key(&version.id);
+        lanes.values_mut().find_map(|lane| lane.backlog.shed(&lane.waiting, function, is_served, forecast))
     }
 
     pub(super) fn holder(&self, is_meant: impl Fn(&Version) -> bool) -> Option<Holder> {
@@ -446,17 +421,13 @@ impl Shared {
         let state = self.state.lock();
         facts.assigned += state.workers.len();
         facts.running += state.workers.values().map(|one| one.running).sum::<usize>();
-        facts.waiting += state
-            .lanes
-            .values()
-            .map(|one| one.waiting.len())
-            .sum::<usize>();
+        facts.waiting += state.lanes.values().map(|one| one.waiting.len()).sum::<usize>();
         facts
     }
 
     pub(super) fn has_unawaited_work(&self, deadline: Instant) -> bool {
         let state = self.state.lock();
-        (state.workers.values()).any(|one| one.work_due.is_some_and(|due| due < deadline))
+        state.workers.values().any(|one| one.work_due.is_some_and(|due| due < deadline))
     }
 
     /// Takes no more calls, and lets all workers end after those they have. Returns the tasks of the workers.

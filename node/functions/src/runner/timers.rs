@@ -21,11 +21,7 @@ pub(crate) struct Timers {
 }
 
 impl Timers {
-    pub(crate) const FORGOTTEN: Self = Self {
-        are_forgotten: true,
-        needed_ms: None,
-        was_late: false,
-    };
+    pub(crate) const FORGOTTEN: Self = Self { are_forgotten: true, needed_ms: None, was_late: false };
 
     pub(super) fn and(self, other: Self) -> Self {
         Self {
@@ -48,11 +44,7 @@ mod tests {
 
     #[test]
     fn a_short_timer_that_is_needed_does_not_make_long_or_endless_waits_needed() {
-        let waits = [
-            Duration::from_millis(900),
-            Duration::from_secs(3),
-            OPEN_ENDED,
-        ];
+        let waits = [Duration::from_millis(900), Duration::from_secs(3), OPEN_ENDED];
         for (found, expected) in [
             ("{}", [false, false, false]),
             (r#"{"neededMs": 100}"#, [true, false, false]),

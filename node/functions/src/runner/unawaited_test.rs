@@ -136,13 +136,7 @@ async fn a_forgotten_timer_gives_way_at_capacity_until_one_sends_a_request() {
         assert!(!is_reported());
         let (_, mut lines) = call_as(&kit, &function, "late").await;
         call_as(&kit, &function, "resumes").await;
-        assert!(
-            lines
-                .recv()
-                .await
-                .unwrap()
-                .contains("after a later call had begun")
-        );
+        assert!(lines.recv().await.unwrap().contains("after a later call had begun"));
         assert_eq!(lines.recv().await.unwrap(), "late");
         until(is_reported).await;
 
@@ -238,10 +232,8 @@ async fn a_callback_that_an_earlier_call_runs_does_not_get_its_identity() {
 #[tokio::test]
 async fn it_finishes_before_its_worker_is_ended() {
     let kit = Kit::new(|options| options.limits.calls_max = 1).await;
-    let function = kit.function(
-        "worn",
-        "exports.main = async () => { setTimeout(() => console.log(process.env.WX_OPENID), 700); };",
-    );
+    let function = kit
+        .function("worn", "exports.main = async () => { setTimeout(() => console.log(process.env.WX_OPENID), 700); };");
     let (_, mut lines) = call_as(&kit, &function, "first").await;
     kit.runner.stop(Instant::now() + LONG).await;
     assert_eq!(lines.recv().await.unwrap(), "first");

@@ -31,10 +31,7 @@ impl Sandbox {
     pub(crate) fn connector(&self) -> io::Result<Connector> {
         #[cfg(target_os = "linux")]
         if let Some(control) = control::Control::of(self)? {
-            return Ok(Connector {
-                port: PORT,
-                control: Some(control.into()),
-            });
+            return Ok(Connector { port: PORT, control: Some(control.into()) });
         }
         // Workers in the machine's network cannot all have the same port.
         let free = std::net::TcpListener::bind((Ipv4Addr::LOCALHOST, 0))?;

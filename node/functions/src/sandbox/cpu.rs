@@ -14,9 +14,7 @@ pub(super) fn time(root: u32) -> Duration {
         let stat = fs::read_to_string(format!("/proc/{process}/task/{process}/stat")).ok()?;
         // User and system time are fields 14 and 15. Field 2, the name, may contain spaces.
         let fields = stat.rsplit_once(')')?.1.split_whitespace().skip(11).take(2);
-        fields
-            .map(|ticks| ticks.parse::<u64>().ok())
-            .sum::<Option<u64>>()
+        fields.map(|ticks| ticks.parse::<u64>().ok()).sum::<Option<u64>>()
     });
     TICK.mul_f64(ticks.sum::<u64>() as f64)
 }

@@ -23,14 +23,7 @@ struct Usage {
 
 impl Launcher {
     pub(super) async fn find_isolation(&mut self) -> Result<(), SandboxError> {
-        let names = [
-            "files",
-            "network",
-            "processes",
-            "memory",
-            "processor",
-            "system calls",
-        ];
+        let names = ["files", "network", "processes", "memory", "processor", "system calls"];
         let absent = |name: &str| Protection {
             name: name.to_owned(),
             state: ProtectionState::Absent {

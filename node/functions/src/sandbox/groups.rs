@@ -70,10 +70,9 @@ pub(super) struct Group {
 impl Groups {
     /// Makes the group of all workers with whatever controllers this process may use; and why it may not use the others.
     pub(super) fn find() -> (Self, Option<String>) {
-        let (Ok(mounts), Ok(own)) = (
-            fs::read_to_string("/proc/self/mountinfo"),
-            fs::read_to_string("/proc/self/cgroup"),
-        ) else {
+        let (Ok(mounts), Ok(own)) =
+            (fs::read_to_string("/proc/self/mountinfo"), fs::read_to_string("/proc/self/cgroup"))
+        else {
             return (Self::default(), Some("/proc cannot be read".to_owned()));
         };
         let mut groups = Self::default();
@@ -101,8 +100,7 @@ impl Groups {
                 Err(error) => why = Some(format!("{}: {error}", folder.display())),
             }
         }
-        let why = why
-            .or_else(|| Some("the cgroup controller is not available on this machine".to_owned()));
+        let why = why.or_else(|| Some("the cgroup controller is not available on this machine".to_owned()));
         let is_complete = groups.folders.len() == Controller::ALL.len();
         (groups, why.filter(|_| !is_complete))
     }
@@ -115,12 +113,7 @@ impl Groups {
     pub(super) fn create(self: &Arc<Self>, priority: Priority) -> io::Result<Group> {
         self.sweep();
         let name = self.made.fetch_add(1, Ordering::Relaxed).to_string();
-        let mut group = Group {
-            folders: Vec::new(),
-            is_unified: self.is_unified,
-            priority,
-            parent: Arc::clone(self),
-        };
+        let mut group = Group { folders: Vec::new(), is_unified: self.is_unified, priority, parent: Arc::clone(self) };
         for (controller, folder) in &self.folders {
             let folder = match priority {
                 Priority::Normal => folder.join(&name),
@@ -148,9 +141,9 @@ impl Groups {
         match priority {
             Priority::Normal => group.weigh(bounds::PROCESSOR_SHARES)?,
             // Linux has the file from 5.15 on.
-            Priority::Idle => group
-                .write(Controller::Cpu, "cpu.idle", "1")
-                .or_else(|_| group.weigh(bounds::PROCESSOR_SHARES_BACK))?,
+            Priority::Idle => {
+                group.write(Controller::Cpu, "cpu.idle", "1").or_else(|_| group.weigh(bounds::PROCESSOR_SHARES_BACK))?
+            }
         }
         Ok(group)
     }
@@ -174,9 +167,7 @@ impl Drop for Groups {
 fn remove_orphans(own: &Path) {
     let below = |folder: &Path| {
         let entries = fs::read_dir(folder).into_iter().flatten().flatten();
-        entries
-            .map(|entry| entry.path())
-            .filter(|path| path.is_dir())
+        entries.map(|entry| entry.path()).filter(|path| path.is_dir())
     };
     let is_orphan = |group: &PathBuf| {
         let name = group.file_stem().and_then(|name| name.to_str());
@@ -246,17 +237,11 @@ impl Group {
 
     /// Whether the kernel has killed a process of it for its memory.
     pub(super) fn is_out_of_memory(&self) -> bool {
-        let file = if self.is_unified {
-            "memory.events"
-        } else {
-            "memory.oom_control"
-        };
+        let file = if self.is_unified { "memory.events" } else { "memory.oom_control" };
         let folder = self.folder(Controller::Memory);
         let events = folder.and_then(|folder| fs::read_to_string(folder.join(file)).ok());
         let events = events.unwrap_or_default();
-        let killed = events
-            .lines()
-            .find_map(|line| line.strip_prefix("oom_kill "));
+        let killed = events.lines().find_map(|line| line.strip_prefix("oom_kill "));
         killed.is_some_and(|count| count.trim() != "0")
     }
 
@@ -311,19 +296,12 @@ fn own_folder(mounts: &str, own: &str, controller: Option<&str>) -> Option<PathB
 /// Hands the controllers of the new layout down to a group for all workers.
 fn delegate(own: &Path) -> io::Result<Vec<(Controller, PathBuf)>> {
     let offered = fs::read_to_string(own.join("cgroup.controllers"))?;
-    let wanted = |controller: &Controller| {
-        offered
-            .split_whitespace()
-            .any(|name| name == controller.name())
-    };
+    let wanted = |controller: &Controller| offered.split_whitespace().any(|name| name == controller.name());
     let wanted: Vec<_> = Controller::ALL.into_iter().filter(wanted).collect();
     if wanted.is_empty() {
         return Err(io::Error::other("the cgroup has no controllers"));
     }
-    let names: Vec<_> = wanted
-        .iter()
-        .map(|controller| format!("+{}", controller.name()))
-        .collect();
+    let names: Vec<_> = wanted.iter().map(|controller| format!("+{}", controller.name())).collect();
     let names = names.join(" ");
     let hand_down = |folder: &Path| fs::write(folder.join("cgroup.subtree_control"), &names);
     let workers = own.join(format!("{}{}", prefix(), std::process::id()));
@@ -341,10 +319,7 @@ fn delegate(own: &Path) -> io::Result<Vec<(Controller, PathBuf)>> {
         }
     }
     hand_down(&workers)?;
-    Ok(wanted
-        .into_iter()
-        .map(|controller| (controller, workers.clone()))
-        .collect())
+    Ok(wanted.into_iter().map(|controller| (controller, workers.clone())).collect())
 }
 
 #[cfg(test)]
@@ -355,11 +330,7 @@ mod tests {
     fn only_the_groups_of_dead_nodes_of_this_namespace_are_removed() {
         let own = tempfile::tempdir().unwrap();
         let (prefix, living, dead) = (prefix(), std::process::id(), u32::MAX);
-        let groups = [
-            format!("{prefix}{living}"),
-            format!("{prefix}{dead}"),
-            format!("yunbase-1-{dead}"),
-        ];
+        let groups = [format!("{prefix}{living}"), format!("{prefix}{dead}"), format!("yunbase-1-{dead}")];
         let groups = groups.map(|name| own.path().join(name));
         for group in &groups {
             fs::create_dir_all(group.join("0")).unwrap();
@@ -377,10 +348,7 @@ mod tests {
         let find = |controller| own_folder(mounts, own, controller);
         assert_eq!(find(Some("memory")), Some("/sys/fs/cgroup/memory/b".into()));
         assert_eq!(find(Some("cpu")), Some("/sys/fs/cgroup/cpu/".into()));
-        assert_eq!(
-            find(None),
-            Some("/sys/fs/cgroup/unified/system.slice/yunbase.service".into())
-        );
+        assert_eq!(find(None), Some("/sys/fs/cgroup/unified/system.slice/yunbase.service".into()));
         assert_eq!(find(Some("pids")), None);
     }
 }

@@ -22,8 +22,8 @@ use std::sync::mpsc;
 
 use nix::sched::CloneFlags;
 use rustix::process::{
-    DumpableBehavior, Pid, PidfdFlags, Signal, WaitOptions, WaitStatus, getuid, pidfd_open,
-    pidfd_send_signal, set_dumpable_behavior, set_parent_process_death_signal,
+    DumpableBehavior, Pid, PidfdFlags, Signal, WaitOptions, WaitStatus, getuid, pidfd_open, pidfd_send_signal,
+    set_dumpable_behavior, set_parent_process_death_signal,
 };
 
 use super::wire::{Found, Inbox, Order, Said, Setup, send};
@@ -83,8 +83,7 @@ fn keep(control: &OwnedFd) -> Result<i32, Refusal> {
     let mut channel = Some(inbox.take_file().map_err(lost)?);
     clone::close_on_exec().map_err(|error| Refusal::new("close files", error))?;
     for group in &setup.groups {
-        std::fs::write(group, "0")
-            .map_err(|error| Refusal::new(format!("enter {}", group.display()), error))?;
+        std::fs::write(group, "0").map_err(|error| Refusal::new(format!("enter {}", group.display()), error))?;
     }
     if !setup.namespaces {
         // What loses its parent becomes a child of this process, so that it is found when memory is counted.
@@ -94,8 +93,7 @@ fn keep(control: &OwnedFd) -> Result<i32, Refusal> {
         return Err(refusal);
     }
 
-    let (mut go, mut wait) =
-        UnixStream::pair().map_err(|error| Refusal::new("create a socket", error))?;
+    let (mut go, mut wait) = UnixStream::pair().map_err(|error| Refusal::new("create a socket", error))?;
     let namespaces = CloneFlags::CLONE_NEWUSER
         | CloneFlags::CLONE_NEWNS
         | CloneFlags::CLONE_NEWPID
@@ -111,8 +109,7 @@ fn keep(control: &OwnedFd) -> Result<i32, Refusal> {
     // As long as somebody else has the worker's standard input, the host does not see that it was closed.
     drop(channel.take());
 
-    let refuse =
-        |error: rustix::io::Errno| Refusal::new("open a pidfd for the init process", error.into());
+    let refuse = |error: rustix::io::Errno| Refusal::new("open a pidfd for the init process", error.into());
     let child = Pid::from_raw(child.as_raw()).ok_or_else(|| refuse(rustix::io::Errno::SRCH))?;
     let handle = pidfd_open(child, PidfdFlags::empty()).map_err(refuse)?;
     // The host kills the worker with this call, and could not report a filter that refuses it.
@@ -120,8 +117,7 @@ fn keep(control: &OwnedFd) -> Result<i32, Refusal> {
         .map_err(|error| Refusal::new("signal the init process through its pidfd", error.into()))?;
     send(control, &Said::Born, &[handle.as_fd()]).map_err(lost)?;
     let is_nobody = map_users(child).map_err(|error| Refusal::new("map users", error))?;
-    go.write_all(&[u8::from(is_nobody)])
-        .map_err(|error| Refusal::new("start the init process", error))?;
+    go.write_all(&[u8::from(is_nobody)]).map_err(|error| Refusal::new("start the init process", error))?;
     loop {
         match rustix::process::waitpid(Some(child), WaitOptions::empty()) {
             Ok(Some((_, status))) => return Ok(code(status)),
@@ -136,8 +132,7 @@ fn map_users(child: Pid) -> io::Result<bool> {
     let of_child = |file| format!("/proc/{}/{file}", child.as_raw_nonzero());
     if getuid().is_root() {
         let all = "0 0 4294967295";
-        let mapped = std::fs::write(of_child("uid_map"), all)
-            .and_then(|()| std::fs::write(of_child("gid_map"), all));
+        let mapped = std::fs::write(of_child("uid_map"), all).and_then(|()| std::fs::write(of_child("gid_map"), all));
         if mapped.is_ok() {
             return Ok(true);
         }
@@ -161,30 +156,22 @@ fn init(
     // First of all, since nobody would end this process if the keeper ended before it writes.
     let _ = set_parent_process_death_signal(Some(Signal::KILL));
     let mut is_nobody = [0];
-    wait.read_exact(&mut is_nobody)
-        .map_err(|error| Refusal::new("wait for the supervisor process", error))?;
+    wait.read_exact(&mut is_nobody).map_err(|error| Refusal::new("wait for the supervisor process", error))?;
     die_with_keeper()?;
     let (user, change) = match is_nobody {
         [0] => (SOMEBODY, None),
         _ => (NOBODY, Some(NOBODY)),
     };
-    nix::unistd::sethostname("function")
-        .map_err(|error| Refusal::new("set the host name", error.into()))?;
-    let listeners =
-        network::listen().map_err(|error| Refusal::new("set up the network namespace", error))?;
+    nix::unistd::sethostname("function").map_err(|error| Refusal::new("set the host name", error.into()))?;
+    let listeners = network::listen().map_err(|error| Refusal::new("set up the network namespace", error))?;
     let root = root::build(setup, user)?;
-    let place = Place {
-        root,
-        listeners,
-        user: change,
-    };
+    let place = Place { root, listeners, user: change };
     serve(control, inbox, setup, channel, Some(place))
 }
 
 /// The kernel forgets this when a process changes its user.
 fn die_with_keeper() -> Result<(), Refusal> {
-    let refuse =
-        |error: rustix::io::Errno| Refusal::new("set the parent-death signal", error.into());
+    let refuse = |error: rustix::io::Errno| Refusal::new("set the parent-death signal", error.into());
     set_parent_process_death_signal(Some(Signal::KILL)).map_err(refuse)?;
     // The worker may be the same user; this keeps it away from this process's memory and files.
     set_dumpable_behavior(DumpableBehavior::NotDumpable).map_err(refuse)
@@ -207,21 +194,16 @@ fn serve(
     place: Option<Place>,
 ) -> Result<Infallible, Refusal> {
     confine::limit(setup)?;
-    let channel = channel
-        .ok_or_else(|| Refusal::new("find the worker's input", io::ErrorKind::NotFound.into()))?;
+    let channel = channel.ok_or_else(|| Refusal::new("find the worker's input", io::ErrorKind::NotFound.into()))?;
     let worker = Worker::new(setup, place.as_ref(), channel);
     let user = worker.user;
     let found = start(setup.clone(), worker)?;
     let lost = |error| Refusal::new("send status to the host process", error);
     match place {
         Some(place) => {
-            let found = Found {
-                proc: place.root.proc,
-                ..found
-            };
+            let found = Found { proc: place.root.proc, ..found };
             let (egress, gateway) = &place.listeners;
-            let tmp =
-                std::fs::File::open("/tmp").map_err(|error| Refusal::new("open /tmp", error))?;
+            let tmp = std::fs::File::open("/tmp").map_err(|error| Refusal::new("open /tmp", error))?;
             let files = [egress.as_fd(), gateway.as_fd(), tmp.as_fd()];
             send(control, &Said::Ready(found), &files).map_err(lost)?;
         }
@@ -247,8 +229,7 @@ fn serve(
             }
             Ok(Order::Add(package, place)) => {
                 let added = root::add(&package, place);
-                let said =
-                    added.map_or_else(|why| Said::Failed(why.to_string()), |()| Said::Assigned);
+                let said = added.map_or_else(|why| Said::Failed(why.to_string()), |()| Said::Assigned);
                 send(control, &said, &[]).map_err(lost)?;
             }
             Ok(Order::Socket) => {
@@ -336,13 +317,8 @@ fn start(setup: Setup, worker: Worker) -> Result<Found, Refusal> {
             std::process::exit(reap(pid));
         }
     };
-    std::thread::Builder::new()
-        .stack_size(STACK)
-        .spawn(run)
-        .map_err(|error| Refusal::new("start a thread", error))?;
-    receiver
-        .recv()
-        .unwrap_or_else(|error| Err(Refusal::new("start Node.js", io::Error::other(error))))
+    std::thread::Builder::new().stack_size(STACK).spawn(run).map_err(|error| Refusal::new("start a thread", error))?;
+    receiver.recv().unwrap_or_else(|error| Err(Refusal::new("start Node.js", io::Error::other(error))))
 }
 
 /// Waits for all children, since orphans become ours, until the worker has ended.

@@ -5,25 +5,22 @@ use std::sync::Arc;
 use super::groups::{Controller, Groups};
 use super::protections::{self, Facts};
 use super::wire::Found;
-use super::{
-    Isolation, Launcher, Priority, Sandbox, SandboxError, io_error, locked, open, open_to_workers,
-};
+use super::{Isolation, Launcher, Priority, Sandbox, SandboxError, io_error, locked, open, open_to_workers};
 
 impl Launcher {
     /// Sets the isolation and the protections.
     pub(super) async fn find_isolation(&mut self) -> Result<(), SandboxError> {
         let (groups, no_group) = match self.options.isolation {
-            Isolation::Full => locked::blocking(|| Ok(Groups::find()))
-                .await
-                .map_err(io_error("find control groups"))?,
+            Isolation::Full => {
+                locked::blocking(|| Ok(Groups::find())).await.map_err(io_error("find control groups"))?
+            }
             _ => (Groups::default(), None),
         };
         self.groups = Arc::new(groups);
         let mut refused = None;
         let mut found = Found::default();
         if self.options.isolation > Isolation::None {
-            open_to_workers(&self.options.scripts)
-                .map_err(io_error("create the script and package directories"))?;
+            open_to_workers(&self.options.scripts).map_err(io_error("create the script and package directories"))?;
             found = self.try_out(&mut refused).await?;
         }
         self.protections = protections::protections(Facts {

@@ -83,17 +83,10 @@ async fn start(
     let (control, inside) = std::os::unix::net::UnixStream::pair().map_err(socket)?;
     let (channel, input) = std::os::unix::net::UnixStream::pair().map_err(socket)?;
     let control = into_tokio(control).map_err(socket)?;
-    let refuse =
-        |error: io::Error| SandboxError::Refused(format!("create a control group: {error}"));
+    let refuse = |error: io::Error| SandboxError::Refused(format!("create a control group: {error}"));
     let parent = Arc::clone(groups);
-    let group = blocking(move || parent.create(priority))
-        .await
-        .map_err(refuse)?;
-    let tmp = if namespaces {
-        None
-    } else {
-        Some(TempDir::new().map_err(io_error("create a temporary directory"))?)
-    };
+    let group = blocking(move || parent.create(priority)).await.map_err(refuse)?;
+    let tmp = if namespaces { None } else { Some(TempDir::new().map_err(io_error("create a temporary directory"))?) };
     let setup = Setup {
         namespaces,
         node: options.node.clone(),
@@ -103,16 +96,16 @@ async fn start(
         interpreters: launcher.python_folders.clone(),
         tmp: tmp.as_ref().map(|tmp| tmp.path().to_owned()),
         groups: group.entrances(),
-        processes: (namespaces && super::protections::counts_processes_by_namespace())
-            .then_some(bounds::PROCESSES),
+        processes: (namespaces && super::protections::counts_processes_by_namespace()).then_some(bounds::PROCESSES),
         nice: (!groups.has(Controller::Cpu)).then_some(match priority {
             Priority::Normal => bounds::NICE,
             Priority::Idle => bounds::NICE_IDLE,
         }),
     };
-    let (program, arguments) = options.launcher.split_first().ok_or_else(|| {
-        io_error("start a sandbox")(io::Error::other("no launcher program is configured"))
-    })?;
+    let (program, arguments) = options
+        .launcher
+        .split_first()
+        .ok_or_else(|| io_error("start a sandbox")(io::Error::other("no launcher program is configured")))?;
     let mut launcher = Command::new(program);
     launcher
         .args(arguments)
@@ -122,9 +115,7 @@ async fn start(
         .stderr(Stdio::piped())
         .process_group(0)
         .kill_on_drop(true);
-    let child = blocking(move || launcher.spawn())
-        .await
-        .map_err(io_error("start the sandbox's launcher"))?;
+    let child = blocking(move || launcher.spawn()).await.map_err(io_error("start the sandbox's launcher"))?;
     let number = child.id().and_then(|id| Pid::from_raw(id.cast_signed()));
     let keeper = number.ok_or_else(|| io_error("start a sandbox")(ErrorKind::NotFound.into()))?;
     // It forks only after the setup, so all of its processes inherit this.
@@ -154,10 +145,7 @@ async fn start(
         inbox,
         child,
     };
-    let found = match hear(&locked.control, &mut locked.inbox)
-        .await
-        .map_err(killed)?
-    {
+    let found = match hear(&locked.control, &mut locked.inbox).await.map_err(killed)? {
         Said::Ready(found) => found,
         said => return Err(unexpected(said)),
     };
@@ -173,10 +161,7 @@ async fn start(
         (None, None)
     };
     if namespaces {
-        let tmp = locked
-            .inbox
-            .take_file()
-            .map_err(io_error("open the worker's /tmp"))?;
+        let tmp = locked.inbox.take_file().map_err(io_error("open the worker's /tmp"))?;
         locked.own_tmp = Some(Arc::new(tmp));
     }
     let sandbox = Sandbox {
@@ -203,10 +188,7 @@ pub(super) fn into_tokio(socket: std::os::unix::net::UnixStream) -> io::Result<U
 }
 
 /// Waits for the next message of the inside.
-pub(super) async fn hear<T: DeserializeOwned>(
-    control: &UnixStream,
-    inbox: &mut Inbox,
-) -> Result<T, SandboxError> {
+pub(super) async fn hear<T: DeserializeOwned>(control: &UnixStream, inbox: &mut Inbox) -> Result<T, SandboxError> {
     let lost = io_error("receive a message from the sandbox");
     loop {
         if let Some(message) = inbox.take().map_err(lost)? {
@@ -221,10 +203,7 @@ pub(super) async fn hear<T: DeserializeOwned>(
 fn killed(error: SandboxError) -> SandboxError {
     match &error {
         SandboxError::Io { error, .. }
-            if matches!(
-                error.kind(),
-                ErrorKind::UnexpectedEof | ErrorKind::ConnectionReset
-            ) =>
+            if matches!(error.kind(), ErrorKind::UnexpectedEof | ErrorKind::ConnectionReset) =>
         {
             let why = "the sandbox was killed while it started, probably by a system call filter such as systemd's `SystemCallFilter=`";
             SandboxError::Refused(why.to_owned())
@@ -254,11 +233,7 @@ pub(crate) fn open_to_workers(folder: &Path) -> io::Result<()> {
 }
 
 impl Locked {
-    pub(super) async fn assign(
-        &mut self,
-        package: &str,
-        memory_mib: u32,
-    ) -> Result<(), SandboxError> {
+    pub(super) async fn assign(&mut self, package: &str, memory_mib: u32) -> Result<(), SandboxError> {
         let folder = self.packages.join(package);
         open_to_workers(&folder).map_err(io_error("open the package"))?;
         self.limit_memory(memory_mib)?;
@@ -274,19 +249,13 @@ impl Locked {
         self.order(&Order::Share).await
     }
 
-    pub(super) async fn add(
-        &mut self,
-        package: &str,
-        number: usize,
-    ) -> Result<PathBuf, SandboxError> {
+    pub(super) async fn add(&mut self, package: &str, number: usize) -> Result<PathBuf, SandboxError> {
         let folder = self.packages.join(package);
         open_to_workers(&folder).map_err(io_error("open the package"))?;
         if !self.has_namespaces() {
             return Ok(folder);
         }
-        let added = self
-            .order(&Order::Add(PathBuf::from(package), number))
-            .await;
+        let added = self.order(&Order::Add(PathBuf::from(package), number)).await;
         if matches!(added, Err(SandboxError::Io { .. })) {
             // A late answer would be taken for that of the next order.
             self.kill();
@@ -309,10 +278,7 @@ impl Locked {
     }
 
     fn limit_memory(&mut self, memory_mib: u32) -> Result<(), SandboxError> {
-        let limited = self
-            .group
-            .as_ref()
-            .map(|group| group.limit_memory(memory_mib));
+        let limited = self.group.as_ref().map(|group| group.limit_memory(memory_mib));
         let limited = limited.transpose().map_err(io_error("limit memory"))?;
         self.watch = self.watch_memory(memory_mib, limited == Some(true));
         Ok(())
@@ -347,10 +313,7 @@ impl Locked {
     }
 
     pub(super) fn stand_back(&self, stands_back: bool) {
-        let weighed = self
-            .group
-            .as_ref()
-            .map(|group| group.stand_back(stands_back));
+        let weighed = self.group.as_ref().map(|group| group.stand_back(stands_back));
         if let Some(Err(error)) = weighed {
             tracing::debug!(%error, "cannot set a worker's CPU weight");
         }
@@ -381,10 +344,7 @@ impl Locked {
     }
 
     pub(super) fn memory_kib(&self) -> u64 {
-        let now = self
-            .child
-            .id()
-            .map_or(0, |keeper| tree::memory(keeper).peak);
+        let now = self.child.id().map_or(0, |keeper| tree::memory(keeper).peak);
         now.max(self.memory.peak_kib.fetch_max(now, Ordering::Relaxed))
     }
 

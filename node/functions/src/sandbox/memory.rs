@@ -45,12 +45,10 @@ impl Loan<'_> {
     /// Borrows or returns until it has `wanted` MiB, or all that is available.
     fn resize(&mut self, wanted: u64) {
         let had = self.mib;
-        let _ = self
-            .unused_mib
-            .fetch_update(Ordering::Relaxed, Ordering::Relaxed, |unused| {
-                self.mib = wanted.min(unused + had);
-                Some(unused + had - self.mib)
-            });
+        let _ = self.unused_mib.fetch_update(Ordering::Relaxed, Ordering::Relaxed, |unused| {
+            self.mib = wanted.min(unused + had);
+            Some(unused + had - self.mib)
+        });
     }
 }
 
@@ -71,12 +69,8 @@ pub(super) struct Watched {
 pub(super) type Tmp = Weak<OwnedFd>;
 
 fn used_kib(tmp: &Tmp) -> u64 {
-    let usage = tmp
-        .upgrade()
-        .and_then(|tmp| rustix::fs::fstatvfs(&*tmp).ok());
-    usage.map_or(0, |usage| {
-        (usage.f_blocks.saturating_sub(usage.f_bfree) * usage.f_frsize) >> 10
-    })
+    let usage = tmp.upgrade().and_then(|tmp| rustix::fs::fstatvfs(&*tmp).ok());
+    usage.map_or(0, |usage| (usage.f_blocks.saturating_sub(usage.f_bfree) * usage.f_frsize) >> 10)
 }
 
 /// Measures the memory of a worker.
@@ -121,10 +115,7 @@ pub(super) fn kill_first(process: Option<u32>) {
 }
 
 fn loan() -> Loan<'static> {
-    Loan {
-        unused_mib: &UNUSED_MIB,
-        mib: 0,
-    }
+    Loan { unused_mib: &UNUSED_MIB, mib: 0 }
 }
 
 /// Waits for as long as a worker needs to use up `left_kib`.

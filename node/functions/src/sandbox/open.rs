@@ -9,9 +9,7 @@ use tokio::process::{Child, Command};
 
 use super::family::Family;
 use super::rendezvous::{self, Rendezvous};
-use super::{
-    Gauge, Inner, NODE_OPTIONS, Sandbox, SandboxError, SandboxOptions, WORKER_SCRIPT, io_error,
-};
+use super::{Gauge, Inner, NODE_OPTIONS, Sandbox, SandboxError, SandboxOptions, WORKER_SCRIPT, io_error};
 
 #[derive(Debug)]
 pub(super) struct Open {
@@ -28,10 +26,7 @@ pub(super) struct Open {
 pub(super) fn launch(options: &SandboxOptions) -> Result<Sandbox, SandboxError> {
     let (rendezvous, value) = Rendezvous::open().map_err(io_error("listen for a worker"))?;
     let mut command = Command::new(&options.node);
-    command
-        .env_clear()
-        .env(rendezvous::VARIABLE, value)
-        .stdin(Stdio::null());
+    command.env_clear().env(rendezvous::VARIABLE, value).stdin(Stdio::null());
     spawn(options, &mut command, Some(rendezvous))
 }
 
@@ -42,9 +37,7 @@ pub(super) fn launch_with_socket(options: &SandboxOptions) -> Result<Sandbox, Sa
     let (ours, theirs) = std::os::unix::net::UnixStream::pair().map_err(socket)?;
     let channel = super::locked::into_tokio(ours).map_err(socket)?;
     let mut command = Command::new(&options.node);
-    command
-        .env_clear()
-        .stdin(std::os::fd::OwnedFd::from(theirs));
+    command.env_clear().stdin(std::os::fd::OwnedFd::from(theirs));
     let mut sandbox = spawn(options, &mut command, None)?;
     sandbox.channel = Some(channel);
     Ok(sandbox)

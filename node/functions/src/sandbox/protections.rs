@@ -25,27 +25,10 @@ pub(super) fn protections(facts: Facts<'_>) -> Vec<Protection> {
         let fix = remedy(facts);
         [(); 6].map(|()| absent(why_less(facts), &fix))
     } else {
-        [
-            files(facts),
-            network(facts),
-            processes(facts),
-            memory(facts),
-            processor(facts),
-            system_calls(facts),
-        ]
+        [files(facts), network(facts), processes(facts), memory(facts), processor(facts), system_calls(facts)]
     };
-    let names = [
-        "files",
-        "network",
-        "processes",
-        "memory",
-        "processor",
-        "system calls",
-    ];
-    let name = |(name, state): (&str, _)| Protection {
-        name: name.to_owned(),
-        state,
-    };
+    let names = ["files", "network", "processes", "memory", "processor", "system calls"];
+    let name = |(name, state): (&str, _)| Protection { name: name.to_owned(), state };
     names.into_iter().zip(states).map(name).collect()
 }
 
@@ -58,9 +41,7 @@ pub(super) fn counts_processes_by_namespace() -> bool {
 
 fn is_at_least(release: &str, version: (u32, u32)) -> bool {
     let digits = |part: &str| part.parse().ok();
-    let mut parts = release
-        .split(|c: char| !c.is_ascii_digit())
-        .map_while(digits);
+    let mut parts = release.split(|c: char| !c.is_ascii_digit()).map_while(digits);
     parts.next().zip(parts.next()) >= Some(version)
 }
 
@@ -69,9 +50,7 @@ fn has_namespaces(facts: Facts<'_>) -> bool {
 }
 
 fn why_less(facts: Facts<'_>) -> String {
-    let why = facts
-        .refused
-        .unwrap_or("a lower isolation level is configured");
+    let why = facts.refused.unwrap_or("a lower isolation level is configured");
     why.to_owned()
 }
 
@@ -84,10 +63,7 @@ fn remedy(facts: Facts<'_>) -> String {
 }
 
 fn absent(why: impl Into<String>, fix: impl Into<String>) -> ProtectionState {
-    ProtectionState::Absent {
-        why: why.into(),
-        fix: fix.into(),
-    }
+    ProtectionState::Absent { why: why.into(), fix: fix.into() }
 }
 
 fn degraded(how: impl Into<String>) -> ProtectionState {
@@ -110,11 +86,7 @@ fn files(facts: Facts<'_>) -> ProtectionState {
 }
 
 fn network(facts: Facts<'_>) -> ProtectionState {
-    if has_namespaces(facts) {
-        ProtectionState::Enforced
-    } else {
-        absent(why_less(facts), remedy(facts))
-    }
+    if has_namespaces(facts) { ProtectionState::Enforced } else { absent(why_less(facts), remedy(facts)) }
 }
 
 fn processes(facts: Facts<'_>) -> ProtectionState {
@@ -124,17 +96,14 @@ fn processes(facts: Facts<'_>) -> ProtectionState {
         (true, false) => degraded(
             "a function sees only its own processes, but can start any number of them; Linux 5.14 or a control group is required to limit them",
         ),
-        (false, _) => degraded(format!(
-            "functions see the machine's processes, but cannot signal them: {}",
-            why_less(facts)
-        )),
+        (false, _) => {
+            degraded(format!("functions see the machine's processes, but cannot signal them: {}", why_less(facts)))
+        }
     }
 }
 
 fn group_missing(facts: Facts<'_>) -> String {
-    let why = facts
-        .no_group
-        .map_or_else(|| why_less(facts), str::to_owned);
+    let why = facts.no_group.map_or_else(|| why_less(facts), str::to_owned);
     format!("{why}; to use control groups, run as root or as a systemd service with `Delegate=yes`")
 }
 
@@ -142,10 +111,7 @@ fn memory(facts: Facts<'_>) -> ProtectionState {
     if facts.groups.has(Controller::Memory) {
         ProtectionState::Enforced
     } else {
-        degraded(format!(
-            "checked every 20 to 250 ms and not limited between checks: {}",
-            group_missing(facts)
-        ))
+        degraded(format!("checked every 20 to 250 ms and not limited between checks: {}", group_missing(facts)))
     }
 }
 
@@ -153,20 +119,14 @@ fn processor(facts: Facts<'_>) -> ProtectionState {
     if facts.groups.has(Controller::Cpu) {
         ProtectionState::Enforced
     } else {
-        degraded(format!(
-            "limited only by a lower scheduling priority: {}",
-            group_missing(facts)
-        ))
+        degraded(format!("limited only by a lower scheduling priority: {}", group_missing(facts)))
     }
 }
 
 fn system_calls(facts: Facts<'_>) -> ProtectionState {
     match &facts.found.seccomp {
         None => ProtectionState::Enforced,
-        Some(why) => absent(
-            why,
-            "use a kernel with CONFIG_SECCOMP_FILTER, on x86-64 or ARM64",
-        ),
+        Some(why) => absent(why, "use a kernel with CONFIG_SECCOMP_FILTER, on x86-64 or ARM64"),
     }
 }
 
@@ -195,18 +155,9 @@ mod tests {
             (Isolation::Process, true, false),
             (Isolation::Namespaces, false, false),
         ] {
-            let found = Found {
-                landlock: Some("incomplete".to_owned()),
-                confines_files,
-                ..Found::default()
-            };
-            let state = files(Facts {
-                isolation,
-                found: &found,
-                refused: None,
-                groups: &Groups::default(),
-                no_group: None,
-            });
+            let found = Found { landlock: Some("incomplete".to_owned()), confines_files, ..Found::default() };
+            let state =
+                files(Facts { isolation, found: &found, refused: None, groups: &Groups::default(), no_group: None });
             assert_eq!(matches!(state, ProtectionState::Absent { .. }), is_open);
         }
     }

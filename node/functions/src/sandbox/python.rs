@@ -11,11 +11,7 @@ impl Launcher {
     pub fn with_python(mut self, python: &Path) -> Self {
         // A virtual environment links to the installation that it was made from.
         let programs = [Some(python.to_owned()), python.canonicalize().ok()];
-        self.python_folders = programs
-            .iter()
-            .flatten()
-            .filter_map(|program| prefix_of(program))
-            .collect();
+        self.python_folders = programs.iter().flatten().filter_map(|program| prefix_of(program)).collect();
         self.python_folders.dedup();
         self.python = Some(python.to_owned());
         self
@@ -30,9 +26,7 @@ impl Launcher {
 fn prefix_of(program: &Path) -> Option<PathBuf> {
     let prefix = program.parent()?.parent()?;
     let libraries = std::fs::read_dir(prefix.join("lib")).ok()?;
-    let is_installation = libraries
-        .flatten()
-        .any(|entry| entry.file_name().to_string_lossy().starts_with("python3"));
+    let is_installation = libraries.flatten().any(|entry| entry.file_name().to_string_lossy().starts_with("python3"));
     let is_visible = prefix == Path::new("/") || prefix.starts_with("/usr");
     (is_installation && !is_visible).then(|| prefix.to_owned())
 }

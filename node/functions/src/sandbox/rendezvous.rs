@@ -29,10 +29,7 @@ impl Rendezvous {
         listener.set_nonblocking(true)?;
         let secret = format!("{:032x}", rand::random::<u128>());
         let value = format!("{}:{secret}", listener.local_addr()?.port());
-        let rendezvous = Self {
-            listener: TcpListener::from_std(listener)?,
-            secret: blake3::hash(secret.as_bytes()),
-        };
+        let rendezvous = Self { listener: TcpListener::from_std(listener)?, secret: blake3::hash(secret.as_bytes()) };
         Ok((rendezvous, value))
     }
 
@@ -75,9 +72,7 @@ mod tests {
         let (port, secret) = value.split_once(':').unwrap();
         let mut connections = Vec::new();
         for sent in [String::new(), "0".repeat(33), format!("{secret}!")] {
-            let mut stream = TcpStream::connect(format!("127.0.0.1:{port}"))
-                .await
-                .unwrap();
+            let mut stream = TcpStream::connect(format!("127.0.0.1:{port}")).await.unwrap();
             stream.write_all(sent.as_bytes()).await.unwrap();
             connections.push(stream);
         }

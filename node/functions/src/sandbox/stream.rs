@@ -29,10 +29,7 @@ pub(crate) enum Writer {
 impl From<TcpStream> for Stream {
     fn from(socket: TcpStream) -> Self {
         let (reader, writer) = socket.into_split();
-        Self {
-            reader: Box::new(reader),
-            writer: Writer::Tcp(writer),
-        }
+        Self { reader: Box::new(reader), writer: Writer::Tcp(writer) }
     }
 }
 
@@ -40,10 +37,7 @@ impl From<TcpStream> for Stream {
 impl From<UnixStream> for Stream {
     fn from(socket: UnixStream) -> Self {
         let (reader, writer) = socket.into_split();
-        Self {
-            reader: Box::new(reader),
-            writer: Writer::Unix(writer),
-        }
+        Self { reader: Box::new(reader), writer: Writer::Unix(writer) }
     }
 }
 

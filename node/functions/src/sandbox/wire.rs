@@ -7,8 +7,8 @@ use std::os::fd::{AsFd, BorrowedFd, OwnedFd};
 use std::path::PathBuf;
 
 use rustix::net::{
-    RecvAncillaryBuffer, RecvAncillaryMessage, RecvFlags, SendAncillaryBuffer,
-    SendAncillaryMessage, SendFlags, recvmsg, sendmsg,
+    RecvAncillaryBuffer, RecvAncillaryMessage, RecvFlags, SendAncillaryBuffer, SendAncillaryMessage, SendFlags,
+    recvmsg, sendmsg,
 };
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
@@ -78,11 +78,7 @@ pub(super) struct Found {
 }
 
 /// Sends a message, and up to three open files with it.
-pub(super) fn send(
-    socket: impl AsFd,
-    message: &impl Serialize,
-    files: &[BorrowedFd<'_>],
-) -> io::Result<()> {
+pub(super) fn send(socket: impl AsFd, message: &impl Serialize, files: &[BorrowedFd<'_>]) -> io::Result<()> {
     let mut line = serde_json::to_vec(message)?;
     line.push(b'\n');
     let mut space = [MaybeUninit::uninit(); rustix::cmsg_space!(ScmRights(3))];
@@ -90,17 +86,8 @@ pub(super) fn send(
     if !files.is_empty() && !control.push(SendAncillaryMessage::ScmRights(files)) {
         return Err(io::Error::other("too many files in one message"));
     }
-    let sent = sendmsg(
-        socket,
-        &[IoSlice::new(&line)],
-        &mut control,
-        SendFlags::NOSIGNAL,
-    )?;
-    if sent == line.len() {
-        Ok(())
-    } else {
-        Err(io::Error::other("the message was truncated"))
-    }
+    let sent = sendmsg(socket, &[IoSlice::new(&line)], &mut control, SendFlags::NOSIGNAL)?;
+    if sent == line.len() { Ok(()) } else { Err(io::Error::other("the message was truncated")) }
 }
 
 /// Messages and files that have arrived.
@@ -116,12 +103,7 @@ impl Inbox {
         let mut bytes = [0; 4096];
         let mut space = [MaybeUninit::uninit(); rustix::cmsg_space!(ScmRights(3))];
         let mut control = RecvAncillaryBuffer::new(&mut space);
-        let received = recvmsg(
-            socket,
-            &mut [IoSliceMut::new(&mut bytes)],
-            &mut control,
-            RecvFlags::CMSG_CLOEXEC,
-        )?;
+        let received = recvmsg(socket, &mut [IoSliceMut::new(&mut bytes)], &mut control, RecvFlags::CMSG_CLOEXEC)?;
         for message in control.drain() {
             if let RecvAncillaryMessage::ScmRights(files) = message {
                 self.files.extend(files);
@@ -130,8 +112,7 @@ impl Inbox {
         if received.bytes == 0 {
             return Err(io::ErrorKind::UnexpectedEof.into());
         }
-        self.bytes
-            .extend(bytes.iter().take(received.bytes).copied());
+        self.bytes.extend(bytes.iter().take(received.bytes).copied());
         if self.bytes.len() > MESSAGE_BYTES {
             return Err(io::Error::other("a message is too long"));
         }
@@ -149,9 +130,7 @@ impl Inbox {
 
     /// The next file that came with a message.
     pub(super) fn take_file(&mut self) -> io::Result<OwnedFd> {
-        self.files
-            .pop_front()
-            .ok_or_else(|| io::Error::other("an expected file descriptor is missing"))
+        self.files.pop_front().ok_or_else(|| io::Error::other("an expected file descriptor is missing"))
     }
 
     /// Waits for the next message on a blocking socket.

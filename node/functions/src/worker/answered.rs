@@ -26,11 +26,7 @@ impl Call {
             return;
         }
         let output = self.output.take();
-        let ended = Ended {
-            lines: output.lines,
-            cut_bytes: output.cut_bytes,
-            ..self.ended
-        };
+        let ended = Ended { lines: output.lines, cut_bytes: output.cut_bytes, ..self.ended };
         self.report.send(self.has_failed, ended);
     }
 }
@@ -72,8 +68,7 @@ impl Answered {
     /// Where the output of a call goes, if it is still known.
     pub(super) fn output(&mut self, id: u32) -> Option<&mut Output> {
         let call = self.calls.iter_mut().rfind(|call| call.id == id)?;
-        self.flush_at
-            .get_or_insert_with(|| Instant::now() + LATE_OUTPUT_DELAY);
+        self.flush_at.get_or_insert_with(|| Instant::now() + LATE_OUTPUT_DELAY);
         Some(&mut call.output)
     }
 

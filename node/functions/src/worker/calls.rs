@@ -156,25 +156,13 @@ impl Memory {
 
 /// What is known of a call.
 pub(super) fn ended(output: Output, took: Duration, is_cold: bool, memory_kib: u64) -> Ended {
-    Ended {
-        lines: output.lines,
-        cut_bytes: output.cut_bytes,
-        took,
-        is_cold,
-        memory_kib,
-    }
+    Ended { lines: output.lines, cut_bytes: output.cut_bytes, took, is_cold, memory_kib }
 }
 
 /// What the caller is told.
-pub(super) fn outcome(
-    result: Result<Bytes, Reason>,
-    ended: Ended,
-) -> Result<Completion, CallError> {
+pub(super) fn outcome(result: Result<Bytes, Reason>, ended: Ended) -> Result<Completion, CallError> {
     match result {
         Ok(result) => Ok(Completion { result, ended }),
-        Err(reason) => Err(CallError {
-            reason,
-            ended: Some(Box::new(ended)),
-        }),
+        Err(reason) => Err(CallError { reason, ended: Some(Box::new(ended)) }),
     }
 }

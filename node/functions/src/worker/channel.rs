@@ -152,13 +152,7 @@ pub(super) struct Channel {
 impl Channel {
     pub(super) fn new(socket: impl Into<Stream>, payload_max: usize) -> Self {
         let Stream { reader, writer } = socket.into();
-        Self {
-            reader,
-            writer,
-            incoming: BytesMut::with_capacity(READ_BYTES),
-            outgoing: BytesMut::new(),
-            payload_max,
-        }
+        Self { reader, writer, incoming: BytesMut::with_capacity(READ_BYTES), outgoing: BytesMut::new(), payload_max }
     }
 
     /// Sends a frame whose payload is `head` and `tail`. What does not fit now is sent by [`Channel::advance`].
@@ -173,8 +167,7 @@ impl Channel {
         let written = self.writer.try_write(&slices).unwrap_or(0);
         let of_tail = written.saturating_sub(self.outgoing.len());
         self.outgoing.advance(written - of_tail);
-        self.outgoing
-            .extend_from_slice(tail.get(of_tail..).unwrap_or_default());
+        self.outgoing.extend_from_slice(tail.get(of_tail..).unwrap_or_default());
     }
 
     /// Bytes that the socket has had no room for.
@@ -226,8 +219,7 @@ impl Channel {
     }
 
     fn parse(&mut self) -> Result<Option<(u32, Message)>, Closed> {
-        let Some((&[a, b, c, d, kind, e, f, g, h], rest)) = self.incoming.split_first_chunk()
-        else {
+        let Some((&[a, b, c, d, kind, e, f, g, h], rest)) = self.incoming.split_first_chunk() else {
             self.incoming.reserve(READ_BYTES);
             return Ok(None);
         };
@@ -236,8 +228,7 @@ impl Channel {
             return Err(Closed::Garbled);
         }
         let Some(payload) = rest.get(..length) else {
-            self.incoming
-                .reserve((HEADER + length - self.incoming.len()).max(READ_BYTES));
+            self.incoming.reserve((HEADER + length - self.incoming.len()).max(READ_BYTES));
             return Ok(None);
         };
         let payload = if length < LARGE {
@@ -264,10 +255,7 @@ fn message(kind: u8, payload: Bytes) -> Result<Message, Closed> {
         16 => Message::Ready,
         17 => Message::Loaded,
         18 => Message::NotLoaded(text(&payload)),
-        19 | 25 => Message::Result {
-            json: payload,
-            is_settled: kind == 25,
-        },
+        19 | 25 => Message::Result { json: payload, is_settled: kind == 25 },
         20 => Message::BadResult(text(&payload)),
         21 => Message::Threw(serde_json::from_slice(&payload).map_err(|_| Closed::Garbled)?),
         22 => Message::Spoiled(clause(&payload)),
@@ -278,14 +266,9 @@ fn message(kind: u8, payload: Bytes) -> Result<Message, Closed> {
         28 => Message::Compiled(payload),
         29 if payload.is_empty() => Message::Hold(HoldMessage::Held(Holder::Work, None)),
         29 if payload == "connection" => Message::Hold(HoldMessage::Held(Holder::Connection, None)),
-        29 => Message::Hold(HoldMessage::Held(
-            Holder::Work,
-            Some(millis(&text(&payload))?),
-        )),
+        29 => Message::Hold(HoldMessage::Held(Holder::Work, Some(millis(&text(&payload))?))),
         30 => Message::Hold(HoldMessage::Released),
-        31 => Message::Hold(HoldMessage::Timers(
-            serde_json::from_slice(&payload).map_err(|_| Closed::Garbled)?,
-        )),
+        31 => Message::Hold(HoldMessage::Timers(serde_json::from_slice(&payload).map_err(|_| Closed::Garbled)?)),
         32 => Message::Line(Level::Debug, payload),
         33 => Message::Line(Level::Info, payload),
         34 => Message::Line(Level::Warn, payload),
@@ -338,12 +321,7 @@ mod tests {
         let (ours, mut theirs) = UnixStream::pair().unwrap();
         let mut channel = Channel::new(ours, 1 << 20);
         let large = vec![b'7'; 300_000];
-        let bytes = [
-            frame(33, 7, b"hello"),
-            frame(19, 8, &large),
-            frame(22, 0, b""),
-        ]
-        .concat();
+        let bytes = [frame(33, 7, b"hello"), frame(19, 8, &large), frame(22, 0, b"")].concat();
         tokio::spawn(async move {
             for part in bytes.chunks(7_001) {
                 theirs.write_all(part).await.unwrap();
@@ -351,24 +329,9 @@ mod tests {
         });
         let line = Message::Line(Level::Info, Bytes::from_static(b"hello"));
         assert_eq!(channel.receive().await, Ok((7, line)));
-        assert_eq!(
-            channel.receive().await,
-            Ok((
-                8,
-                Message::Result {
-                    json: large.into(),
-                    is_settled: false
-                }
-            ))
-        );
-        assert_eq!(
-            channel.receive().await,
-            Ok((0, Message::Spoiled(String::new())))
-        );
-        assert_eq!(
-            channel.receive().await,
-            Err(Closed::Gone { is_unread: false })
-        );
+        assert_eq!(channel.receive().await, Ok((8, Message::Result { json: large.into(), is_settled: false })));
+        assert_eq!(channel.receive().await, Ok((0, Message::Spoiled(String::new()))));
+        assert_eq!(channel.receive().await, Err(Closed::Gone { is_unread: false }));
     }
 
     #[tokio::test]
@@ -387,9 +350,6 @@ mod tests {
         let mut channel = Channel::new(ours, 1000);
         channel.send(Request::Invoke, 1, b"{}", b"{}");
         drop(theirs);
-        assert_eq!(
-            channel.receive().await,
-            Err(Closed::Gone { is_unread: true })
-        );
+        assert_eq!(channel.receive().await, Err(Closed::Gone { is_unread: true }));
     }
 }

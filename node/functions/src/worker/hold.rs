@@ -22,25 +22,14 @@ pub(super) struct Hold {
 
 impl Worker {
     /// Returns the next call if the process has become free and one waits.
-    pub(super) fn hear_of_hold(
-        &mut self,
-        id: u32,
-        message: HoldMessage,
-        calls: &Calls,
-        place: &Place,
-    ) -> Option<Job> {
+    pub(super) fn hear_of_hold(&mut self, id: u32, message: HoldMessage, calls: &Calls, place: &Place) -> Option<Job> {
         let is_held = calls.len() == 0 && self.hold.is_some_and(|hold| hold.id == id);
         match message {
             HoldMessage::Held(holder, timer) if is_held || calls.is_only(id) => {
                 let timer = timer.filter(|left| !place.timers().needs(*left));
                 let timer = timer.map(|left| Instant::now() + left);
                 let until = self.answered.until? + RELEASE_GRACE;
-                self.hold = Some(Hold {
-                    id,
-                    holder,
-                    timer,
-                    until,
-                });
+                self.hold = Some(Hold { id, holder, timer, until });
                 if is_held {
                     place.hold(holder, timer);
                 }

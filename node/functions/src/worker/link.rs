@@ -43,11 +43,7 @@ impl std::fmt::Debug for Link {
 }
 
 impl Link {
-    pub(super) fn new(
-        channel: Channel,
-        gateway: Arc<dyn Gateway>,
-        activity: Arc<Activity>,
-    ) -> Self {
+    pub(super) fn new(channel: Channel, gateway: Arc<dyn Gateway>, activity: Arc<Activity>) -> Self {
         Self {
             channel,
             gateway,
@@ -61,10 +57,8 @@ impl Link {
     }
 
     pub(super) fn send(&mut self, request: Request, call: u32, head: &[u8], tail: &[u8]) {
-        self.has_replied_last = matches!(
-            request,
-            Request::Reply | Request::ReplyAfterEffect | Request::Declined | Request::Lost
-        );
+        self.has_replied_last =
+            matches!(request, Request::Reply | Request::ReplyAfterEffect | Request::Declined | Request::Lost);
         self.channel.send(request, call, head, tail);
     }
 
@@ -113,7 +107,7 @@ impl Link {
 
     /// How many of the requests in progress are recent.
     pub(super) fn recent_requests(&mut self) -> usize {
-        while (self.recent.front()).is_some_and(|(_, since)| since.elapsed() >= RECENT) {
+        while self.recent.front().is_some_and(|(_, since)| since.elapsed() >= RECENT) {
             self.recent.pop_front();
         }
         self.recent.len()
@@ -121,9 +115,7 @@ impl Link {
 
     fn start(&mut self, number: u32, frame: &[u8]) -> Result<(), Closed> {
         let mut parts = frame.splitn(3, |byte| *byte == b'\n').map(<[u8]>::to_vec);
-        let (Some(request_id), Some(authorization), Some(body)) =
-            (parts.next(), parts.next(), parts.next())
-        else {
+        let (Some(request_id), Some(authorization), Some(body)) = (parts.next(), parts.next(), parts.next()) else {
             return Err(Closed::Garbled);
         };
         if self.requests.len() >= self.requests_max {
@@ -131,12 +123,8 @@ impl Link {
         }
         self.recent.push_back((number, Instant::now()));
         let is_nested_call = body.starts_with(NESTED_CALL);
-        let mut served = self.gateway.execute(Action {
-            request_id,
-            authorization,
-            body,
-            since: self.activity.requested(),
-        });
+        let mut served =
+            self.gateway.execute(Action { request_id, authorization, body, since: self.activity.requested() });
         if is_nested_call && let Some(call) = served.take() {
             // A task of its own outlives the worker, which may end right after a call that it does not await.
             let nested = self.activity.nested_call();
@@ -169,11 +157,7 @@ impl Link {
 
 /// The reply to a request whose outcome is unknown.
 fn lost() -> Reply {
-    Reply {
-        body: Box::new(|| None),
-        is_read_only: false,
-        is_local: false,
-    }
+    Reply { body: Box::new(|| None), is_read_only: false, is_local: false }
 }
 
 #[cfg(test)]
@@ -205,22 +189,11 @@ mod tests {
 
     fn link() -> (Link, UnixStream) {
         let (ours, theirs) = UnixStream::pair().unwrap();
-        (
-            Link::new(
-                Channel::new(ours, 1000),
-                Arc::new(Zeros),
-                Activity::new(true),
-            ),
-            theirs,
-        )
+        (Link::new(Channel::new(ours, 1000), Arc::new(Zeros), Activity::new(true)), theirs)
     }
 
     fn action(payload: &str) -> Vec<u8> {
-        [
-            &[payload.len() as u8, 0, 0, 0, 26, 1, 0, 0, 0],
-            payload.as_bytes(),
-        ]
-        .concat()
+        [&[payload.len() as u8, 0, 0, 0, 26, 1, 0, 0, 0], payload.as_bytes()].concat()
     }
 
     #[tokio::test]

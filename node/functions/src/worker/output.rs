@@ -30,9 +30,7 @@ pub(super) struct Output {
 }
 
 fn now_ms() -> i64 {
-    let since = SystemTime::now()
-        .duration_since(UNIX_EPOCH)
-        .unwrap_or_default();
+    let since = SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default();
     i64::try_from(since.as_millis()).unwrap_or(i64::MAX)
 }
 
@@ -42,8 +40,7 @@ fn plain(text: &str) -> String {
     let mut plain = pieces.next().unwrap_or_default().to_owned();
     plain.extend(pieces.map(|piece| {
         let end = piece.trim_start_matches(|c| matches!(c, '0'..='?'));
-        end.strip_prefix(|c| matches!(c, '@'..='~'))
-            .unwrap_or(piece)
+        end.strip_prefix(|c| matches!(c, '@'..='~')).unwrap_or(piece)
     }));
     plain
 }
@@ -62,11 +59,7 @@ impl Output {
         }
         // Each line counts one more, so that empty ones have an end too.
         self.bytes += kept.len() + 1;
-        self.lines.push(LogLine {
-            at_ms: now_ms(),
-            level,
-            text: plain(&String::from_utf8_lossy(kept)),
-        });
+        self.lines.push(LogLine { at_ms: now_ms(), level, text: plain(&String::from_utf8_lossy(kept)) });
     }
 
     /// Removes what it has. That still counts against the bounds.
@@ -106,11 +99,7 @@ pub(super) struct Pipes {
 }
 
 impl Pipes {
-    pub(super) fn new(
-        stdout: Option<ChildStdout>,
-        stderr: Option<ChildStderr>,
-        limits: &Arc<RunnerLimits>,
-    ) -> Self {
+    pub(super) fn new(stdout: Option<ChildStdout>, stderr: Option<ChildStderr>, limits: &Arc<RunnerLimits>) -> Self {
         let output = Arc::new(Mutex::new(Output::default()));
         let mut readers = JoinSet::new();
         if let Some(pipe) = stdout {
@@ -136,12 +125,7 @@ impl Pipes {
     }
 }
 
-async fn read(
-    mut pipe: impl AsyncRead + Unpin,
-    level: Level,
-    output: Arc<Mutex<Output>>,
-    limits: Arc<RunnerLimits>,
-) {
+async fn read(mut pipe: impl AsyncRead + Unpin, level: Level, output: Arc<Mutex<Output>>, limits: Arc<RunnerLimits>) {
     let mut buffer = BytesMut::new();
     loop {
         buffer.reserve(READ_BYTES);
@@ -172,11 +156,7 @@ mod tests {
 
     #[test]
     fn output_beyond_its_bounds_is_counted_and_left_out() {
-        let limits = RunnerLimits {
-            line_bytes_max: 4,
-            log_bytes_max: 10,
-            ..RunnerLimits::default()
-        };
+        let limits = RunnerLimits { line_bytes_max: 4, log_bytes_max: 10, ..RunnerLimits::default() };
         let mut output = Output::default();
         for line in ["123456", "abcdef", "", "more", ""] {
             output.push(Level::Info, line.as_bytes(), &limits);

@@ -12,8 +12,7 @@ use super::Worker;
 use super::calls::{self, Calls};
 use crate::call::{Completion, Reason, Version};
 use crate::limits::{
-    SERVER_AGE_MAX, SERVER_DRAIN_MAX, SERVER_LAST_LINES, SERVER_OUTPUT_EVERY, SERVER_SHORT_DRAIN,
-    START_MAX,
+    SERVER_AGE_MAX, SERVER_DRAIN_MAX, SERVER_LAST_LINES, SERVER_OUTPUT_EVERY, SERVER_SHORT_DRAIN, START_MAX,
 };
 use crate::runner::{Job, Place};
 use crate::sandbox::Connector;
@@ -28,10 +27,7 @@ pub(super) struct Settings {
 
 impl Settings {
     pub(super) fn of((host, connector): (&dyn Host, &Connector)) -> Self {
-        Self {
-            port: connector.port,
-            variables: host.variables(START_MAX + SERVER_AGE_MAX + SERVER_DRAIN_MAX),
-        }
+        Self { port: connector.port, variables: host.variables(START_MAX + SERVER_AGE_MAX + SERVER_DRAIN_MAX) }
     }
 }
 
@@ -86,10 +82,7 @@ impl Worker {
             };
             if let Some(mut job) = next {
                 leases += 1;
-                let lease = Lease {
-                    endpoint: endpoint.clone(),
-                    is_cold: job.queued < started,
-                };
+                let lease = Lease { endpoint: endpoint.clone(), is_cold: job.queued < started };
                 // If nobody waits for it, the lease is dropped and so released.
                 if let Some((_, caller)) = job.request.take() {
                     drop(caller.send(lease));

@@ -114,12 +114,7 @@ impl Worker {
         egress: &Arc<Egress>,
         memory_mib: u32,
     ) -> Result<(), SandboxError> {
-        self.open_egress(
-            egress,
-            family.group(),
-            &family.allowed_hosts,
-            Some(CONNECTIONS_MAX),
-        );
+        self.open_egress(egress, family.group(), &family.allowed_hosts, Some(CONNECTIONS_MAX));
         self.sandbox.share(memory_mib).await?;
         self.link.requests_max = SHARED_REQUESTS_MAX;
         let share = Share {
@@ -182,8 +177,7 @@ impl Session<'_> {
             // A process that only computes for a while still owes other functions their work.
             let is_owed = self.is_blocked
                 && self.holds.len() > 0
-                && (self.worker.answered.until)
-                    .is_some_and(|until| until.elapsed() < DRAIN_EXTENSION_MAX);
+                && self.worker.answered.until.is_some_and(|until| until.elapsed() < DRAIN_EXTENSION_MAX);
             if !self.is_open && is_done && !is_owed {
                 return None;
             }
@@ -275,8 +269,7 @@ impl Session<'_> {
             timeout_ms: version.timeout.as_millis(),
         };
         let number = self.versions.len();
-        self.worker
-            .send_json(Request::Define, number as u32, &define);
+        self.worker.send_json(Request::Define, number as u32, &define);
         self.seat.defined(version);
         self.folders.insert(version.package.clone(), folder);
         self.numbers.insert(version.id.clone(), number);
@@ -362,9 +355,7 @@ impl Session<'_> {
     fn hear(&mut self, id: u32, message: Message) {
         let (result, is_settled) = match message {
             Message::Shared(SharedMessage::Exited(how)) => (Err(Reason::Exited(how)), false),
-            Message::Shared(SharedMessage::OutOfMemory) => {
-                (Err(Reason::OutOfMemory(self.memory_mib)), false)
-            }
+            Message::Shared(SharedMessage::OutOfMemory) => (Err(Reason::OutOfMemory(self.memory_mib)), false),
             Message::Hold(message) => {
                 self.hear_of_hold(id, message);
                 return self.report_work();
@@ -403,8 +394,7 @@ impl Session<'_> {
             let known = self.versions.get(number)?;
             Some((known.version.clone(), counts.main_holder(known.calls)?))
         });
-        self.seat
-            .report_work(self.holds.next_due(), holders.collect());
+        self.seat.report_work(self.holds.next_due(), holders.collect());
     }
 
     fn hear_of_hold(&mut self, id: u32, message: HoldMessage) {
@@ -509,10 +499,7 @@ impl Session<'_> {
             return;
         }
         let sandbox = &self.worker.sandbox;
-        match self
-            .watchdog
-            .check(now, self.loading.is_some(), || sandbox.cpu_time())
-        {
+        match self.watchdog.check(now, self.loading.is_some(), || sandbox.cpu_time()) {
             Verdict::Fine => {}
             Verdict::Ping => self.worker.link.send(Request::Ping, 0, b"", b""),
             Verdict::Blocked => {

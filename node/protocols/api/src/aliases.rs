@@ -6,9 +6,7 @@ use yunbase_auth::grpc::Authenticator;
 use yunbase_base::audit::record::Act;
 use yunbase_base::call::{Failure, Retry};
 use yunbase_base::clock::now_ms;
-use yunbase_base::cluster::aliases::{
-    ALIASES, ALIASES_MAX, AliasRecord, Aliases, PINNED_ALIASES, PinnedAlias,
-};
+use yunbase_base::cluster::aliases::{ALIASES, ALIASES_MAX, AliasRecord, Aliases, PINNED_ALIASES, PinnedAlias};
 use yunbase_base::cluster::store::ClusterStore;
 use yunbase_base::collections::check_env_name;
 use yunbase_base::error_code::ErrorCode;
@@ -29,10 +27,7 @@ pub struct AliasesService {
 impl AliasesService {
     /// A service over the cluster's documents.
     pub fn new(store: ClusterStore, authenticator: Authenticator) -> Self {
-        Self {
-            store,
-            authenticator,
-        }
+        Self { store, authenticator }
     }
 
     /// The service as tonic mounts it.
@@ -47,21 +42,12 @@ impl AliasesService {
     }
 
     /// Pins `alias` to `env` if a purge left it dangling. Returns whether it added that to `changes`.
-    async fn take_over(
-        &self,
-        env: &str,
-        alias: &str,
-        changes: &mut Changes,
-    ) -> Result<bool, Failure> {
+    async fn take_over(&self, env: &str, alias: &str, changes: &mut Changes) -> Result<bool, Failure> {
         let pin = self.store.kept_one::<PinnedAlias>(PINNED_ALIASES, alias);
         let Some(mut pin) = pin.await? else {
             return Ok(false);
         };
-        if self
-            .aliases(&pin.record.env)
-            .await?
-            .contains(&pin.record.alias)
-        {
+        if self.aliases(&pin.record.env).await?.contains(&pin.record.alias) {
             return Ok(false);
         }
         changes.expect_id(PINNED_ALIASES, alias, &pin);
@@ -83,9 +69,8 @@ impl AliasesService {
             return Ok(takes_over && self.store.commit(changes).await?);
         }
         if aliases.len() >= ALIASES_MAX {
-            let message = format!(
-                "environment `{env}` already has {ALIASES_MAX} aliases, which is the limit; remove one first"
-            );
+            let message =
+                format!("environment `{env}` already has {ALIASES_MAX} aliases, which is the limit; remove one first");
             return Err(Failure::new(ErrorCode::InvalidParam, message, Retry::Never));
         }
         let record = AliasRecord {
@@ -101,11 +86,7 @@ impl AliasesService {
     /// Whether there was such an alias.
     async fn remove(&self, env: &str, alias: &str) -> Result<bool, Failure> {
         let exists = self.aliases(env).await?.iter().any(|known| known == alias);
-        Ok(exists
-            && self
-                .store
-                .remove(ALIASES, &format!("{env}/{alias}"))
-                .await?)
+        Ok(exists && self.store.remove(ALIASES, &format!("{env}/{alias}")).await?)
     }
 }
 
@@ -116,10 +97,7 @@ impl AliasesRpc for AliasesService {
         request: Request<proto::ListAliasesRequest>,
     ) -> Result<Response<proto::ListAliasesResponse>, Status> {
         let env = &request.get_ref().env;
-        let call = self
-            .authenticator
-            .begin(&request, "Aliases/ListAliases", Action::SchemaView, env)
-            .await?;
+        let call = self.authenticator.begin(&request, "Aliases/ListAliases", Action::SchemaView, env).await?;
         let aliases = self.aliases(env).await;
         let aliases = aliases.map_err(|failure| call.status(failure))?;
         Ok(Response::new(proto::ListAliasesResponse { aliases }))
@@ -130,10 +108,7 @@ impl AliasesRpc for AliasesService {
         request: Request<proto::AddAliasRequest>,
     ) -> Result<Response<proto::AddAliasResponse>, Status> {
         let proto::AddAliasRequest { env, alias } = request.get_ref();
-        let call = self
-            .authenticator
-            .begin(&request, "Aliases/AddAlias", Action::SchemaChange, env)
-            .await?;
+        let call = self.authenticator.begin(&request, "Aliases/AddAlias", Action::SchemaChange, env).await?;
         let added = self.add(env, alias).await;
         let act = (added != Ok(false)).then(|| Act::new("alias.add", alias));
         let added = call.finish(act, added).await?;
@@ -145,16 +120,11 @@ impl AliasesRpc for AliasesService {
         request: Request<proto::RemoveAliasRequest>,
     ) -> Result<Response<proto::RemoveAliasResponse>, Status> {
         let proto::RemoveAliasRequest { env, alias } = request.get_ref();
-        let call = self
-            .authenticator
-            .begin(&request, "Aliases/RemoveAlias", Action::SchemaChange, env)
-            .await?;
+        let call = self.authenticator.begin(&request, "Aliases/RemoveAlias", Action::SchemaChange, env).await?;
         let removed = self.remove(env, alias).await;
         let act = (removed != Ok(false)).then(|| Act::new("alias.remove", alias));
         if !call.finish(act, removed).await? {
-            return Err(Status::not_found(format!(
-                "environment `{env}` has no alias `{alias}`"
-            )));
+            return Err(Status::not_found(format!("environment `{env}` has no alias `{alias}`")));
         }
         Ok(Response::new(proto::RemoveAliasResponse {}))
     }

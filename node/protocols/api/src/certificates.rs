@@ -26,16 +26,8 @@ pub struct CertificateService {
 
 impl CertificateService {
     /// `https` is `None` on a node that serves plain HTTP.
-    pub fn new(
-        https: Option<Arc<Https>>,
-        store: ClusterStore,
-        authenticator: Authenticator,
-    ) -> Self {
-        Self {
-            https,
-            store,
-            authenticator,
-        }
+    pub fn new(https: Option<Arc<Https>>, store: ClusterStore, authenticator: Authenticator) -> Self {
+        Self { https, store, authenticator }
     }
 
     pub(crate) fn into_server(self) -> CertificatesServer<Self> {
@@ -64,11 +56,7 @@ impl CertificateService {
             let message = format!(
                 "the authority has asked to wait until {until} ({error}); wait for the next attempt, or use --force"
             );
-            return Err(Failure::new(
-                ErrorCode::ExceedRatelimit,
-                message,
-                Retry::Never,
-            ));
+            return Err(Failure::new(ErrorCode::ExceedRatelimit, message, Retry::Never));
         }
         if !request.dry_run {
             let mut changes = Changes::default();
@@ -92,10 +80,7 @@ fn describe(source: &str, certificate: Option<&Details>) -> CertificateStatus {
         expires_at_ms: certificate.validity.until_s * 1000,
         ..CertificateStatus::default()
     });
-    CertificateStatus {
-        source: source.to_owned(),
-        ..status.unwrap_or_default()
-    }
+    CertificateStatus { source: source.to_owned(), ..status.unwrap_or_default() }
 }
 
 fn describe_acme(state: &State) -> CertificateStatus {
@@ -118,10 +103,7 @@ impl Certificates for CertificateService {
         request: Request<GetCertificateStatusRequest>,
     ) -> Result<Response<CertificateStatus>, Status> {
         let method = "Certificates/GetCertificateStatus";
-        let origin = self
-            .authenticator
-            .authorize_on_cluster(&request, method, Action::ClusterView)
-            .await?;
+        let origin = self.authenticator.authorize_on_cluster(&request, method, Action::ClusterView).await?;
         let status = self.status().await.map(Response::new);
         status.map_err(|failure| status_of(failure, &origin.request_id))
     }
@@ -131,19 +113,13 @@ impl Certificates for CertificateService {
         request: Request<RenewCertificateRequest>,
     ) -> Result<Response<CertificateStatus>, Status> {
         let method = "Certificates/RenewCertificate";
-        let origin = self
-            .authenticator
-            .authorize_on_cluster(&request, method, Action::ClusterChange)
-            .await?;
+        let origin = self.authenticator.authorize_on_cluster(&request, method, Action::ClusterChange).await?;
         let Some(records) = self.https.as_deref().and_then(Https::acme) else {
             return Err(Status::failed_precondition(
                 "this node does not use ACME; set acme_domains, or replace tls_cert_file and tls_key_file",
             ));
         };
-        let status = self
-            .renew(records, &origin, request.into_inner())
-            .await
-            .map(Response::new);
+        let status = self.renew(records, &origin, request.into_inner()).await.map(Response::new);
         status.map_err(|failure| status_of(failure, &origin.request_id))
     }
 }
@@ -181,9 +157,7 @@ mod tests {
             (Role::Developer, Some(ENV), Some(denied), denied),
         ] {
             let name = format!("{}-{}", role.as_str(), env.unwrap_or("all"));
-            operators
-                .newcomer(&fixture, &name, vec![grant(role, env)])
-                .await;
+            operators.newcomer(&fixture, &name, vec![grant(role, env)]).await;
             let token = operators.enter(&name).await.access_token;
             let status = service.get_certificate_status(signed(&token)).await;
             assert_eq!(status.err().map(|error| error.code()), viewing, "{name}");

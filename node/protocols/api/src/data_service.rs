@@ -67,11 +67,7 @@ impl DataService {
             sessions,
             leaders,
             transactions,
-            watches: watches::Watches {
-                authenticator: authenticator.clone(),
-                realtime,
-                stopping: stopping.clone(),
-            },
+            watches: watches::Watches { authenticator: authenticator.clone(), realtime, stopping: stopping.clone() },
             authenticator,
             timeout_max,
             limits: StreamLimits::default(),
@@ -82,33 +78,21 @@ impl DataService {
 
     /// The service as tonic mounts it.
     pub fn into_server(self) -> DataServer<Self> {
-        DataServer::new(self)
-            .max_decoding_message_size(MESSAGE_BYTES_MAX)
-            .max_encoding_message_size(MESSAGE_BYTES_MAX)
+        DataServer::new(self).max_decoding_message_size(MESSAGE_BYTES_MAX).max_encoding_message_size(MESSAGE_BYTES_MAX)
     }
 
     async fn answer(self, admitted: Admitted, request: proto::Request) -> proto::Response {
         let (id, began) = (request.id, Instant::now());
         let meter = self.recorder.meter(&request.env);
-        let request_id = if request.request_id.is_empty() {
-            random_id()
-        } else {
-            request.request_id.clone()
-        };
+        let request_id = if request.request_id.is_empty() { random_id() } else { request.request_id.clone() };
         // Only writes need the leader; reads are better spread over all nodes.
         let written = (request.sequence != 0).then(|| request.env.clone());
         let outcome = self.carry_out(admitted, request, request_id.clone()).await;
         meter.request_ended(began.elapsed(), outcome.is_err());
         let result = outcome.unwrap_or_else(|failure| wire::failed(failure, request_id));
         // Look up the leader now: the one at the start may be the node that delayed the request.
-        let leader = written
-            .and_then(|env| self.leaders.leader_elsewhere(&env))
-            .unwrap_or_default();
-        proto::Response {
-            id,
-            result: Some(result),
-            leader,
-        }
+        let leader = written.and_then(|env| self.leaders.leader_elsewhere(&env)).unwrap_or_default();
+        proto::Response { id, result: Some(result), leader }
     }
 
     async fn carry_out(
@@ -118,11 +102,7 @@ impl DataService {
         request_id: String,
     ) -> Result<proto::response::Result, Failure> {
         let wanted = Duration::from_millis(u64::from(request.deadline_ms));
-        let timeout = if wanted.is_zero() {
-            self.timeout_max
-        } else {
-            wanted.min(self.timeout_max)
-        };
+        let timeout = if wanted.is_zero() { self.timeout_max } else { wanted.min(self.timeout_max) };
         let deadline = Instant::now() + timeout;
         let keys = self.authenticator.keys();
         if !keys.has_env(&request.env) {
@@ -151,32 +131,22 @@ impl DataService {
                     Some(contact) => contact.unless_lost(Retry::Safe, open).await?,
                     None => open().await?,
                 };
-                Ok(proto::response::Result::SessionOpened(
-                    proto::SessionOpened { session, window },
-                ))
+                Ok(proto::response::Result::SessionOpened(proto::SessionOpened { session, window }))
             }
             wire::DecodedOp::Op(mut op) => {
                 let page = SortedPage::prepare(&mut op);
-                let session =
-                    (request.session != 0).then_some(yunbase_base::call::SessionSequence {
-                        session: request.session,
-                        sequence: request.sequence,
-                    });
+                let session = (request.session != 0).then_some(yunbase_base::call::SessionSequence {
+                    session: request.session,
+                    sequence: request.sequence,
+                });
                 // Stale reads must work while the node is partitioned.
                 let needs_majority = !op.is_read() || read_level != ReadLevel::Stale;
                 let if_broken_off = match op.is_read() {
                     true => Retry::Safe,
                     false => Retry::SameSequence,
                 };
-                let call = Call {
-                    caller: admitted.caller,
-                    env: request.env,
-                    op,
-                    session,
-                    read_level,
-                    deadline,
-                    request_id,
-                };
+                let call =
+                    Call { caller: admitted.caller, env: request.env, op, session, read_level, deadline, request_id };
                 let gate = Gate::new(
                     self.execute.clone(),
                     self.transactions.clone(),
@@ -202,10 +172,7 @@ impl DataService {
 impl Data for DataService {
     type CallStream = Pin<Box<dyn Stream<Item = Result<ResponseFrame, Status>> + Send>>;
 
-    async fn call(
-        &self,
-        request: Request<Streaming<RequestFrame>>,
-    ) -> Result<Response<Self::CallStream>, Status> {
+    async fn call(&self, request: Request<Streaming<RequestFrame>>) -> Result<Response<Self::CallStream>, Status> {
         let admitted = self.authenticator.admit(&request, CALL).await?;
         let frames = request
             .into_inner()
@@ -222,27 +189,17 @@ impl Data for DataService {
         });
         // Clients wait for the response headers before they send anything, and nginx holds headers back until a frame follows.
         let frames = futures::stream::iter([Vec::new()]).chain(answers);
-        Ok(Response::new(Box::pin(
-            frames.map(|responses| Ok(ResponseFrame { responses })),
-        )))
+        Ok(Response::new(Box::pin(frames.map(|responses| Ok(ResponseFrame { responses })))))
     }
 
-    async fn execute(
-        &self,
-        request: Request<proto::Request>,
-    ) -> Result<Response<proto::Response>, Status> {
+    async fn execute(&self, request: Request<proto::Request>) -> Result<Response<proto::Response>, Status> {
         let admitted = self.authenticator.admit(&request, EXECUTE).await?;
-        Ok(Response::new(
-            self.clone().answer(admitted, request.into_inner()).await,
-        ))
+        Ok(Response::new(self.clone().answer(admitted, request.into_inner()).await))
     }
 
     type WatchStream = watches::Events;
 
-    async fn watch(
-        &self,
-        request: Request<proto::WatchRequest>,
-    ) -> Result<Response<Self::WatchStream>, Status> {
+    async fn watch(&self, request: Request<proto::WatchRequest>) -> Result<Response<Self::WatchStream>, Status> {
         self.watches.open(request).await
     }
 }

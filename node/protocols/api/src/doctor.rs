@@ -113,23 +113,16 @@ impl DoctorService {
             let reports = reports_of(&self.cluster, map.nodes.keys()).await?;
             let issues = cluster::of_secrets(&self.cluster, &self.map, &reports).await?;
             let upgrade = cluster::of_levels(&self.map, &reports);
-            let issues = issues
-                .into_iter()
-                .chain(upgrade)
-                .chain((self.certificate)());
+            let issues = issues.into_iter().chain(upgrade).chain((self.certificate)());
             findings.extend(issues.map(|issue| finding(issue, 0, "")));
             for (node, report) in reports {
-                findings.extend((report.issues.into_iter()).map(|issue| finding(issue, node, "")));
+                findings.extend(report.issues.into_iter().map(|issue| finding(issue, node, "")));
             }
         }
         // Like the schedule itself, the repository is shown to owners only.
         if access.allows(Action::ClusterChange, Place::Cluster) {
             for (env, issue) in self.backups.diagnose().await? {
-                findings.push(finding(
-                    issue,
-                    0,
-                    if env == CLUSTER_ENV { "" } else { &env },
-                ));
+                findings.push(finding(issue, 0, if env == CLUSTER_ENV { "" } else { &env }));
             }
         }
         findings.extend(overload::check(self, access).await);
@@ -138,9 +131,7 @@ impl DoctorService {
                 let policy = self.map.policy(env).unwrap_or_default();
                 let mut issues = environment::of_policy(env, &policy);
                 issues.extend(environment::of_rules(&self.environments, env, &policy).await?);
-                issues.extend(
-                    environment::of_browser_keys(&self.environments, &self.map, env).await?,
-                );
+                issues.extend(environment::of_browser_keys(&self.environments, &self.map, env).await?);
                 if access.allows(Action::UserView, Place::Environment(env)) {
                     issues.extend(environment::of_erasures(&self.environments, env).await?);
                 }
@@ -161,20 +152,15 @@ impl DoctorService {
 
 #[tonic::async_trait]
 impl Doctor for DoctorService {
-    async fn diagnose(
-        &self,
-        request: Request<DiagnoseRequest>,
-    ) -> Result<Response<DiagnoseResponse>, Status> {
+    async fn diagnose(&self, request: Request<DiagnoseRequest>) -> Result<Response<DiagnoseResponse>, Status> {
         let (method, action) = ("/yunbase.v1.Doctor/Diagnose", Action::ClusterView);
-        let authorized = (self.authenticator).authorize(&request, method, action, Place::Anywhere);
+        let authorized = self.authenticator.authorize(&request, method, action, Place::Anywhere);
         let (admitted, origin) = authorized.await?;
         self.authenticator.catch_up().await;
         let may_view = admitted.access.allows(Action::ClusterView, Place::Cluster);
         let url = self.public_url.as_deref().filter(|_| may_view);
-        let (findings, issues) = tokio::join!(
-            self.findings(&admitted.access),
-            Box::pin(public_url::check(url, self.has_certificate)),
-        );
+        let (findings, issues) =
+            tokio::join!(self.findings(&admitted.access), Box::pin(public_url::check(url, self.has_certificate)),);
         let mut findings = findings.map_err(|failure| status_of(failure, &origin.request_id))?;
         findings.extend(issues.into_iter().map(|issue| finding(issue, 0, "")));
         Ok(Response::new(DiagnoseResponse { findings }))

@@ -21,16 +21,12 @@ impl Collection {
     /// The name of each failed index, and the reason.
     pub fn failed_indexes(&self) -> impl Iterator<Item = (&str, &str)> {
         let indexes = self.indexes.iter();
-        indexes
-            .filter_map(|index| Some((index.get_str("name").ok()?, index.get_str("error").ok()?)))
+        indexes.filter_map(|index| Some((index.get_str("name").ok()?, index.get_str("error").ok()?)))
     }
 }
 
 /// The collections of an environment, without those of the system.
-pub fn collections<'a>(
-    store: &'a SystemStore,
-    scope: &'a Scope,
-) -> BoxFuture<'a, Result<Vec<Collection>, Failure>> {
+pub fn collections<'a>(store: &'a SystemStore, scope: &'a Scope) -> BoxFuture<'a, Result<Vec<Collection>, Failure>> {
     Box::pin(async move {
         let OpReply::Described { documents } = store.run(scope, Op::ListCollections).await? else {
             return Err(unexpected());

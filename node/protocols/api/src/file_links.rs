@@ -27,10 +27,7 @@ pub struct FileLinkService {
 impl FileLinkService {
     /// Serves `files`, checking callers with `authenticator`.
     pub fn new(files: Arc<FileService>, authenticator: Authenticator) -> Self {
-        Self {
-            files,
-            authenticator,
-        }
+        Self { files, authenticator }
     }
 
     pub(crate) fn into_server(self) -> FileLinksServer<Self> {
@@ -67,10 +64,8 @@ impl FileLinks for FileLinkService {
         request: Request<GetLastingLinksRequest>,
     ) -> Result<Response<GetLastingLinksResponse>, Status> {
         let env = &request.get_ref().env;
-        let Call { scope, .. } = self
-            .authenticator
-            .begin(&request, "FileLinks/GetLastingLinks", Action::DataRead, env)
-            .await?;
+        let Call { scope, .. } =
+            self.authenticator.begin(&request, "FileLinks/GetLastingLinks", Action::DataRead, env).await?;
         match self.links(&scope, request.into_inner().paths).await {
             Ok(links) => Ok(Response::new(GetLastingLinksResponse { links })),
             Err(error) => Err(wire::status_of(error, &scope.request_id)),

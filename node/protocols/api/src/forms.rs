@@ -86,9 +86,7 @@ impl FormService {
     /// The routes of the service.
     pub fn into_routes(self) -> axum::Router {
         let server = FormsServer::new(self).max_decoding_message_size(MESSAGE_BYTES_MAX);
-        tonic::service::Routes::new(server)
-            .into_axum_router()
-            .reset_fallback()
+        tonic::service::Routes::new(server).into_axum_router().reset_fallback()
     }
 
     /// The matching forms, except those of environments that are deleted or have been created anew.
@@ -98,27 +96,19 @@ impl FormService {
             self.authenticator.catch_up().await;
         }
         let forms = kept.into_iter().map(|kept| kept.record);
-        Ok(forms
-            .filter(|form| form.env_identity == self.map.env_identity(&form.env))
-            .collect())
+        Ok(forms.filter(|form| form.env_identity == self.map.env_identity(&form.env)).collect())
     }
 
     async fn editor(&self, name: &str) -> Result<Editor, Status> {
         match self.authenticator.operators().get(name).await {
-            Ok(operator) => Ok(Editor {
-                name: operator.name,
-                created_at_ms: operator.created_at_ms,
-            }),
+            Ok(operator) => Ok(Editor { name: operator.name, created_at_ms: operator.created_at_ms }),
             Err(error) if error.reason == Reason::NotFound => Err(Status::not_found(error.message)),
             Err(error) => Err(failed(error.into())),
         }
     }
 
     /// Returns the test of whether the caller may use a form.
-    async fn usable_by(
-        &self,
-        admitted: &Admitted,
-    ) -> Result<impl Fn(&Form) -> bool + use<>, Status> {
+    async fn usable_by(&self, admitted: &Admitted) -> Result<impl Fn(&Form) -> bool + use<>, Status> {
         let editor = match admitted.access.operator() {
             Some(operator) => Some(self.editor(&operator.name).await?),
             None => None,
@@ -126,9 +116,7 @@ impl FormService {
         let access = admitted.access.clone();
         Ok(move |form: &Form| {
             access.allows(Action::DataWrite, Place::Environment(&form.env))
-                || editor
-                    .as_ref()
-                    .is_some_and(|editor| form.editors.contains(editor))
+                || editor.as_ref().is_some_and(|editor| form.editors.contains(editor))
         })
     }
 
@@ -141,26 +129,16 @@ impl FormService {
     ) -> Result<Rows<'_>, Status> {
         let admitted = self.authenticator.admit(request, &full(method)).await?;
         let is_usable = self.usable_by(&admitted).await?;
-        let form = self
-            .current(doc! { "env": env, "collection": collection })
-            .await?
-            .pop();
+        let form = self.current(doc! { "env": env, "collection": collection }).await?.pop();
         match form.filter(is_usable) {
             Some(form) => Ok(Rows {
                 service: self,
                 form,
                 origin: admitted.origin(&yunbase_base::ids::request_id()),
                 caller: admitted.caller,
-                reads_all_files: admitted
-                    .access
-                    .allows(Action::DataRead, Place::Environment(env)),
+                reads_all_files: admitted.access.allows(Action::DataRead, Place::Environment(env)),
             }),
-            None if admitted
-                .access
-                .allows(Action::DataWrite, Place::Environment(env)) =>
-            {
-                Err(no_form(env, collection))
-            }
+            None if admitted.access.allows(Action::DataWrite, Place::Environment(env)) => Err(no_form(env, collection)),
             None => Err(Status::permission_denied(
                 "you are not an editor of this form, or it no longer exists; ask a developer",
             )),
@@ -173,9 +151,7 @@ impl FormService {
                 "forms need feature level {FEATURE_LEVEL}; finalize the upgrade first"
             )));
         }
-        let others = self
-            .current(doc! { "env": &form.env, "_id": { "$ne": &form.id } })
-            .await?;
+        let others = self.current(doc! { "env": &form.env, "_id": { "$ne": &form.id } }).await?;
         if others.len() >= FORMS_PER_ENV_MAX {
             return Err(Status::resource_exhausted(format!(
                 "an environment may have at most {FORMS_PER_ENV_MAX} forms; remove one first"
@@ -198,13 +174,9 @@ impl FormService {
 impl Forms for FormService {
     async fn set_form(&self, request: Request<proto::SetFormRequest>) -> Reply<proto::Form> {
         let given = request.get_ref().form.clone().unwrap_or_default();
-        let call = self
-            .authenticator
-            .begin(&request, "Forms/SetForm", Action::RulesChange, &given.env)
-            .await?;
+        let call = self.authenticator.begin(&request, "Forms/SetForm", Action::RulesChange, &given.env).await?;
         let origin = call.origin.clone();
-        let mut form = Form::checked(&given, self.map.env_identity(&given.env))
-            .map_err(Status::invalid_argument)?;
+        let mut form = Form::checked(&given, self.map.env_identity(&given.env)).map_err(Status::invalid_argument)?;
         for name in &given.editors {
             let editor = self.editor(name).await?;
             if !form.editors.contains(&editor) {
@@ -212,35 +184,20 @@ impl Forms for FormService {
             }
         }
         self.check_room(&form).await?;
-        let caller = yunbase_base::call::Caller::Administrator {
-            key_id: origin.by.clone(),
-        };
-        let rows = Rows {
-            service: self,
-            form,
-            origin,
-            caller,
-            reads_all_files: false,
-        };
+        let caller = yunbase_base::call::Caller::Administrator { key_id: origin.by.clone() };
+        let rows = Rows { service: self, form, origin, caller, reads_all_files: false };
         // Fails if the collection does not exist.
         rows.indexes().await?;
         let (form, shown) = (&rows.form, rows.with_mismatches().await?);
         if !request.get_ref().dry_run {
-            let act = Act::new("form.set", &form.collection)
-                .with(format!("editors: {}", shown.editors.join(", ")));
+            let act = Act::new("form.set", &form.collection).with(format!("editors: {}", shown.editors.join(", ")));
             call.finish(act, self.store_form(form).await).await?;
         }
         Ok(Response::new(shown))
     }
 
-    async fn list_forms(
-        &self,
-        request: Request<proto::ListFormsRequest>,
-    ) -> Reply<proto::ListFormsResponse> {
-        let admitted = self
-            .authenticator
-            .admit(&request, &full("ListForms"))
-            .await?;
+    async fn list_forms(&self, request: Request<proto::ListFormsRequest>) -> Reply<proto::ListFormsResponse> {
+        let admitted = self.authenticator.admit(&request, &full("ListForms")).await?;
         let is_usable = self.usable_by(&admitted).await?;
         let env = request.get_ref().env.as_str();
         let mut forms = self
@@ -251,92 +208,51 @@ impl Forms for FormService {
             })
             .await?;
         forms.retain(is_usable);
-        let operators = self
-            .authenticator
-            .operators()
-            .list()
-            .await
-            .map_err(|error| failed(error.into()))?;
+        let operators = self.authenticator.operators().list().await.map_err(|error| failed(error.into()))?;
         for form in &mut forms {
-            let manages = admitted
-                .access
-                .allows(Action::RulesChange, Place::Environment(&form.env));
+            let manages = admitted.access.allows(Action::RulesChange, Place::Environment(&form.env));
             // Saving a listed form again must not give access to a later operator of the same name.
             form.editors.retain(|editor| {
                 manages
-                    && operators.iter().any(|one| {
-                        one.name == editor.name && one.created_at_ms == editor.created_at_ms
-                    })
+                    && operators.iter().any(|one| one.name == editor.name && one.created_at_ms == editor.created_at_ms)
             });
         }
-        Ok(Response::new(proto::ListFormsResponse {
-            forms: forms.iter().map(Form::shown).collect(),
-        }))
+        Ok(Response::new(proto::ListFormsResponse { forms: forms.iter().map(Form::shown).collect() }))
     }
 
-    async fn remove_form(
-        &self,
-        request: Request<proto::RemoveFormRequest>,
-    ) -> Reply<proto::FormResponse> {
+    async fn remove_form(&self, request: Request<proto::RemoveFormRequest>) -> Reply<proto::FormResponse> {
         let proto::RemoveFormRequest { env, collection } = request.get_ref();
-        let call = self
-            .authenticator
-            .begin(&request, "Forms/RemoveForm", Action::RulesChange, env)
-            .await?;
-        let form = self
-            .current(doc! { "env": env, "collection": collection })
-            .await?
-            .pop();
+        let call = self.authenticator.begin(&request, "Forms/RemoveForm", Action::RulesChange, env).await?;
+        let form = self.current(doc! { "env": env, "collection": collection }).await?.pop();
         let form = form.ok_or_else(|| no_form(env, collection))?;
         let removed = self.store.remove(FORMS, &form.id).await;
-        call.finish(Act::new("form.remove", collection), removed)
-            .await?;
+        call.finish(Act::new("form.remove", collection), removed).await?;
         Ok(Response::new(proto::FormResponse {}))
     }
 
-    async fn list_form_rows(
-        &self,
-        request: Request<proto::ListFormRowsRequest>,
-    ) -> Reply<proto::ListFormRowsResponse> {
+    async fn list_form_rows(&self, request: Request<proto::ListFormRowsRequest>) -> Reply<proto::ListFormRowsResponse> {
         let message = request.get_ref();
-        let rows = self
-            .open(&request, "ListFormRows", &message.env, &message.collection)
-            .await?;
+        let rows = self.open(&request, "ListFormRows", &message.env, &message.collection).await?;
         rows.list(message).await.map(Response::new)
     }
 
-    async fn save_form_row(
-        &self,
-        request: Request<proto::SaveFormRowRequest>,
-    ) -> Reply<proto::SaveFormRowResponse> {
+    async fn save_form_row(&self, request: Request<proto::SaveFormRowRequest>) -> Reply<proto::SaveFormRowResponse> {
         let message = request.get_ref();
-        let rows = self
-            .open(&request, "SaveFormRow", &message.env, &message.collection)
-            .await?;
+        let rows = self.open(&request, "SaveFormRow", &message.env, &message.collection).await?;
         let row = Box::pin(rows.save(message)).await?;
         Ok(Response::new(proto::SaveFormRowResponse { row }))
     }
 
-    async fn remove_form_row(
-        &self,
-        request: Request<proto::FormRowRequest>,
-    ) -> Reply<proto::FormResponse> {
+    async fn remove_form_row(&self, request: Request<proto::FormRowRequest>) -> Reply<proto::FormResponse> {
         let message = request.get_ref();
-        let rows = self
-            .open(&request, "RemoveFormRow", &message.env, &message.collection)
-            .await?;
+        let rows = self.open(&request, "RemoveFormRow", &message.env, &message.collection).await?;
         rows.remove(&message.row).await?;
         Ok(Response::new(proto::FormResponse {}))
     }
 
-    async fn read_form_image(
-        &self,
-        request: Request<proto::FormRowRequest>,
-    ) -> Reply<proto::FormImage> {
+    async fn read_form_image(&self, request: Request<proto::FormRowRequest>) -> Reply<proto::FormImage> {
         let message = request.get_ref();
-        let rows = self
-            .open(&request, "ReadFormImage", &message.env, &message.collection)
-            .await?;
+        let rows = self.open(&request, "ReadFormImage", &message.env, &message.collection).await?;
         Box::pin(rows.image(message)).await.map(Response::new)
     }
 }

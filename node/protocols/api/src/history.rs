@@ -44,9 +44,9 @@ fn limit_of(limit: u32) -> Result<u32, Failure> {
     match limit {
         0 => Ok(LIMIT_DEFAULT),
         1..=LIMIT_MAX => Ok(limit),
-        _ => Err(invalid(format!(
-            "the limit is {limit}, but at most {LIMIT_MAX} entries are listed at once; lower it"
-        ))),
+        _ => {
+            Err(invalid(format!("the limit is {limit}, but at most {LIMIT_MAX} entries are listed at once; lower it")))
+        }
     }
 }
 
@@ -66,9 +66,7 @@ impl HistoryService {
     /// The routes of the service.
     pub fn into_routes(self) -> axum::Router {
         let server = HistoryServer::new(self).max_decoding_message_size(MESSAGE_BYTES_MAX);
-        tonic::service::Routes::new(server)
-            .into_axum_router()
-            .reset_fallback()
+        tonic::service::Routes::new(server).into_axum_router().reset_fallback()
     }
 
     async fn begin<T>(
@@ -77,13 +75,12 @@ impl HistoryService {
         method: &str,
         (env, collection): (&str, &str),
     ) -> Result<Call, Status> {
-        let call = (self.authenticator).begin(request, method, Action::DataWrite, env);
+        let call = self.authenticator.begin(request, method, Action::DataWrite, env);
         let call = call.await?;
-        let may_read = (call.admitted.access).check(Action::DataRead, Place::Environment(env));
+        let may_read = call.admitted.access.check(Action::DataRead, Place::Environment(env));
         may_read.map_err(|failure| call.status(failure))?;
         if is_system(collection) {
-            let message =
-                format!("`{collection:.100}` is a system collection, which has no history");
+            let message = format!("`{collection:.100}` is a system collection, which has no history");
             return Err(call.status(invalid(message)));
         }
         if self.map.lifecycle().level() < history::LEVEL {
@@ -101,11 +98,7 @@ impl HistoryService {
         collection: &str,
         request: history::Request,
     ) -> Result<T, Failure> {
-        match self
-            .documents
-            .run(scope, request.into_op(collection)?)
-            .await
-        {
+        match self.documents.run(scope, request.into_op(collection)?).await {
             Ok(reply) => Ok(history::answer(&reply)?),
             Err(failure) if failure.code == ErrorCode::DatabaseCollectionNotExist => Err(Failure {
                 message: format!(
@@ -114,10 +107,7 @@ impl HistoryService {
                 ..failure
             }),
             // A page is bounded, so only the wait for other work can use up its time.
-            Err(failure)
-                if failure.code == ErrorCode::ExceedRequestLimit
-                    && failure.message.contains("time limit") =>
-            {
+            Err(failure) if failure.code == ErrorCode::ExceedRequestLimit && failure.message.contains("time limit") => {
                 Err(Failure {
                     message: format!(
                         "the node was too busy to read the history in time ({}); run the command again, which repeats no finished part of an undo",
@@ -171,10 +161,7 @@ impl HistoryService {
             fields: one.fields,
             is_partial: one.is_partial,
         });
-        Ok(proto::ListOperationsResponse {
-            operations: operations.collect(),
-            reach_ms,
-        })
+        Ok(proto::ListOperationsResponse { operations: operations.collect(), reach_ms })
     }
 
     async fn changes(
@@ -188,14 +175,9 @@ impl HistoryService {
         let wrapped: bson::RawDocumentBuf = [(bson::cstr!(""), id)].into_iter().collect();
         let before = match request.after.as_str() {
             "" => u64::MAX,
-            after => (after.parse())
-                .map_err(|_| invalid("`after` is not the `next` of an earlier page"))?,
+            after => after.parse().map_err(|_| invalid("`after` is not the `next` of an earlier page"))?,
         };
-        let read = history::Request::Document {
-            id: id_key(&wrapped)?.into(),
-            before,
-            limit: limit_of(request.limit)?,
-        };
+        let read = history::Request::Document { id: id_key(&wrapped)?.into(), before, limit: limit_of(request.limit)? };
         let page: DocumentChanges = self.read(scope, &request.collection, read).await?;
         let last = page.changes.last().filter(|_| page.has_more);
         let next = last.map(|last| last.number.to_string());
@@ -230,9 +212,7 @@ impl History for HistoryService {
     ) -> Result<Response<proto::ListOperationsResponse>, Status> {
         let asked = request.get_ref();
         let place = (&*asked.env, &*asked.collection);
-        let call = self
-            .begin(&request, "History/ListOperations", place)
-            .await?;
+        let call = self.begin(&request, "History/ListOperations", place).await?;
         call.reply(self.operations(&call.scope, asked).await)
     }
 
@@ -242,14 +222,11 @@ impl History for HistoryService {
     ) -> Result<Response<proto::ListDocumentChangesResponse>, Status> {
         let asked = request.get_ref();
         let place = (&*asked.env, &*asked.collection);
-        let call = (self.begin(&request, "History/ListDocumentChanges", place)).await?;
+        let call = self.begin(&request, "History/ListDocumentChanges", place).await?;
         call.reply(self.changes(&call.scope, asked).await)
     }
 
-    async fn undo(
-        &self,
-        request: Request<proto::UndoRequest>,
-    ) -> Result<Response<proto::UndoResponse>, Status> {
+    async fn undo(&self, request: Request<proto::UndoRequest>) -> Result<Response<proto::UndoResponse>, Status> {
         let asked = request.get_ref();
         let place = (&*asked.env, &*asked.collection);
         let call = self.begin(&request, "History/Undo", place).await?;

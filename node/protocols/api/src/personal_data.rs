@@ -77,9 +77,7 @@ fn refusal(code: ErrorCode, message: String) -> Failure {
 fn exported(collection: &str, mut document: Document) -> String {
     if is_system(collection) {
         let is_shown = |(name, value): &(String, Bson)| {
-            !UNEXPORTED.contains(&name.as_str())
-                && !name.ends_with("_hash")
-                && !matches!(value, Bson::Binary(_))
+            !UNEXPORTED.contains(&name.as_str()) && !name.ends_with("_hash") && !matches!(value, Bson::Binary(_))
         };
         document = document.into_iter().filter(is_shown).collect();
     }
@@ -90,13 +88,11 @@ impl PersonalDataService {
     /// The routes of the service.
     pub fn into_routes(self) -> axum::Router {
         let server = PersonalDataServer::new(self).max_decoding_message_size(MESSAGE_BYTES_MAX);
-        tonic::service::Routes::new(server)
-            .into_axum_router()
-            .reset_fallback()
+        tonic::service::Routes::new(server).into_axum_router().reset_fallback()
     }
 
     fn auth_scope(&self, scope: &Scope) -> Result<yunbase_auth::Scope, Failure> {
-        Ok((self.auth).scope(&scope.env, &scope.request_id, self.timeout, None)?)
+        Ok(self.auth.scope(&scope.env, &scope.request_id, self.timeout, None)?)
     }
 
     /// Documents outlive their user, and migrated ones may never have had one, so `id` need not be that of an account.
@@ -109,10 +105,7 @@ impl PersonalDataService {
         let resolved = auth.resolve_user(&within, id).await;
         let is_disabled = resolved.as_ref().is_ok_and(|user| user.disabled);
         let (uid, subject) = match resolved {
-            Ok(user) => (
-                Some(user.uid.clone()),
-                auth.subject_of(&within, &user).await?,
-            ),
+            Ok(user) => (Some(user.uid.clone()), auth.subject_of(&within, &user).await?),
             Err(error) if error.reason == Reason::UserNotFound => {
                 let named = Subject::new(Vec::new(), vec![id.to_owned()]);
                 let subject = auth.with_removed(&within, named).await?;
@@ -135,23 +128,16 @@ impl PersonalDataService {
         };
         let mut unfinished = subject.by_owner("subject.owners");
         unfinished.insert("is_done", false);
-        let earlier =
-            (self.documents).page::<Erasure>(scope, ERASURES, unfinished, &[], Vec::new(), 1);
+        let earlier = self.documents.page::<Erasure>(scope, ERASURES, unfinished, &[], Vec::new(), 1);
         let mut erasure = earlier.await?.records.pop().unwrap_or_default();
         // An unfinished erasure has ids whose records it has already removed.
-        for (known, found) in [
-            (&mut erasure.subject.uids, subject.uids),
-            (&mut erasure.subject.owners, subject.owners),
-        ] {
+        for (known, found) in [(&mut erasure.subject.uids, subject.uids), (&mut erasure.subject.owners, subject.owners)]
+        {
             known.extend(found);
             known.sort_unstable();
             known.dedup();
         }
-        Ok(Person {
-            uid,
-            is_disabled,
-            erasure,
-        })
+        Ok(Person { uid, is_disabled, erasure })
     }
 
     /// The collections that have documents of the person, with their number, and the other documents that name the
@@ -165,15 +151,8 @@ impl PersonalDataService {
     ) -> Result<(Vec<(Holding, u64)>, Vec<proto::UserMentions>), Status> {
         let failed = |failure| status_of(failure, &scope.request_id);
         let (erasure, mut found) = (&person.erasure, Vec::new());
-        let holdings = erasure
-            .holdings(&self.documents, scope)
-            .await
-            .map_err(failed)?;
-        let is_known = |name: &&String| {
-            holdings
-                .iter()
-                .any(|one| one.name == **name && !is_system(name))
-        };
+        let holdings = erasure.holdings(&self.documents, scope).await.map_err(failed)?;
+        let is_known = |name: &&String| holdings.iter().any(|one| one.name == **name && !is_system(name));
         if let Some(name) = erasure.keep.iter().find(|name| !is_known(name)) {
             return Err(Status::invalid_argument(format!(
                 "there is no collection `{name:.100}` to keep; see `yunbase db collection list`"
@@ -185,8 +164,7 @@ impl PersonalDataService {
             let count = holding.count(&self.documents).await.map_err(failed)?;
             found.extend((count > 0).then(|| (holding.clone(), count)));
         }
-        let is_retained =
-            |(holding, _): &(Holding, u64)| matches!(holding.treatment, Treatment::Retain(_));
+        let is_retained = |(holding, _): &(Holding, u64)| matches!(holding.treatment, Treatment::Retain(_));
         let is_mentioned = mentions.iter().any(|one| one.documents > 0);
         if erasure.id.is_empty() && found.iter().all(is_retained) && !is_mentioned {
             let has_history = counts_history && self.map.lifecycle().level() >= history::LEVEL;
@@ -215,30 +193,16 @@ impl PersonalDataService {
             one.is_exported && (one.name > cursor.collection || is_continued)
         });
         holdings.sort_by(|a, b| a.name.cmp(&b.name));
-        let mut response = proto::ExportUserResponse {
-            uid: person.uid.unwrap_or_default(),
-            ..Default::default()
-        };
+        let mut response = proto::ExportUserResponse { uid: person.uid.unwrap_or_default(), ..Default::default() };
         for holding in holdings {
-            let after = cursor
-                .after
-                .as_ref()
-                .filter(|_| holding.name == cursor.collection);
-            let after = after
-                .and_then(|after| hex::decode(after).ok())
-                .unwrap_or_default();
+            let after = cursor.after.as_ref().filter(|_| holding.name == cursor.collection);
+            let after = after.and_then(|after| hex::decode(after).ok()).unwrap_or_default();
             let (documents, next) = holding.page(&self.documents, &doc! {}, after).await?;
             if documents.is_empty() && next.is_empty() {
                 continue;
             }
-            let cursor = Cursor {
-                collection: holding.name,
-                after: (!next.is_empty()).then(|| hex::encode(next)),
-            };
-            response.documents = documents
-                .into_iter()
-                .map(|one| exported(&cursor.collection, one))
-                .collect();
+            let cursor = Cursor { collection: holding.name, after: (!next.is_empty()).then(|| hex::encode(next)) };
+            response.documents = documents.into_iter().map(|one| exported(&cursor.collection, one)).collect();
             response.next = raw(&cursor)?.into_bytes().into();
             response.collection = cursor.collection;
             break;
@@ -247,13 +211,7 @@ impl PersonalDataService {
     }
 
     /// Returns the nodes that may still have traces.
-    async fn erase(
-        &self,
-        scope: &Scope,
-        Person {
-            uid, mut erasure, ..
-        }: Person,
-    ) -> Result<Vec<u64>, Failure> {
+    async fn erase(&self, scope: &Scope, Person { uid, mut erasure, .. }: Person) -> Result<Vec<u64>, Failure> {
         let store = &self.documents;
         if erasure.id.is_empty() {
             erasure.erased_at_ms = now_ms();
@@ -261,29 +219,21 @@ impl PersonalDataService {
         }
         if !erasure.keep.is_empty() {
             let others = erasure.holdings(store, scope).await?.into_iter();
-            let others =
-                others.filter(|one| one.treatment == Treatment::Remove && !is_system(&one.name));
+            let others = others.filter(|one| one.treatment == Treatment::Remove && !is_system(&one.name));
             erasure.others = others.map(|one| one.name).collect();
         }
         // From here on, a restore completes the erasure.
         let save = async |erasure: &Erasure| {
             let filter = doc! { "_id": &erasure.id };
-            store
-                .replace(scope, ERASURES, &erasure.id, filter, erasure, true)
-                .await
+            store.replace(scope, ERASURES, &erasure.id, filter, erasure, true).await
         };
         save(&erasure).await?;
         if let Some(uid) = &uid {
-            self.auth
-                .set_disabled(&self.auth_scope(scope)?, uid, true)
-                .await?;
+            self.auth.set_disabled(&self.auth_scope(scope)?, uid, true).await?;
         }
         let has_history = self.map.lifecycle().level() >= history::LEVEL;
         // The history names the origin of these writes by the start of the id.
-        let named = Scope {
-            request_id: format!("erasure:{}#{}", erasure.id, scope.request_id),
-            ..scope.clone()
-        };
+        let named = Scope { request_id: format!("erasure:{}#{}", erasure.id, scope.request_id), ..scope.clone() };
         for holding in erasure.holdings(store, &named).await? {
             match has_history {
                 true => erasure.apply_with_history(store, &holding).await?,
@@ -303,20 +253,8 @@ impl PersonalDataService {
 
     async fn notified_functions(&self, scope: &Scope) -> Result<Vec<String>, Failure> {
         let filter = doc! { "trigger.collection": ERASURES };
-        let found = (self.documents).page::<ChangeRecord>(
-            scope,
-            CHANGES,
-            filter,
-            &[],
-            Vec::new(),
-            TRIGGERS_MAX,
-        );
-        Ok(found
-            .await?
-            .records
-            .into_iter()
-            .map(|one| one.function)
-            .collect())
+        let found = self.documents.page::<ChangeRecord>(scope, CHANGES, filter, &[], Vec::new(), TRIGGERS_MAX);
+        Ok(found.await?.records.into_iter().map(|one| one.function).collect())
     }
 }
 
@@ -351,10 +289,7 @@ impl PersonalData for PersonalDataService {
     ) -> Result<Response<proto::ExportUserResponse>, Status> {
         let proto::ExportUserRequest { env, user, after } = request.get_ref();
         // The roles with this permission also have it on documents.
-        let call = self
-            .authenticator
-            .begin(&request, "PersonalData/ExportUser", Action::UserView, env)
-            .await?;
+        let call = self.authenticator.begin(&request, "PersonalData/ExportUser", Action::UserView, env).await?;
         let failed = |failure| call.status(failure);
         let mut person = self.person(&call.scope, user).await.map_err(failed)?;
         let (mut cursor, mut mentions) = (Cursor::default(), Vec::new());
@@ -364,9 +299,8 @@ impl PersonalData for PersonalDataService {
             (_, mentions) = self.survey(&call.scope, user, &person, false).await?;
             call.audit(person.act("user.export")).await;
         } else {
-            cursor = bson::deserialize_from_slice(after).map_err(|_| {
-                Status::invalid_argument("`after` is not the `next` of an earlier page")
-            })?;
+            cursor = bson::deserialize_from_slice(after)
+                .map_err(|_| Status::invalid_argument("`after` is not the `next` of an earlier page"))?;
         }
         self.export(&call.scope, person, cursor)
             .await
@@ -378,17 +312,9 @@ impl PersonalData for PersonalDataService {
         &self,
         request: Request<proto::EraseUserRequest>,
     ) -> Result<Response<proto::EraseUserResponse>, Status> {
-        let proto::EraseUserRequest {
-            env,
-            user,
-            keep,
-            dry_run,
-        } = request.get_ref();
+        let proto::EraseUserRequest { env, user, keep, dry_run } = request.get_ref();
         // The roles with this permission also have it on documents.
-        let call = self
-            .authenticator
-            .begin(&request, "PersonalData/EraseUser", Action::UserChange, env)
-            .await?;
+        let call = self.authenticator.begin(&request, "PersonalData/EraseUser", Action::UserChange, env).await?;
         if self.map.lifecycle().level() < FEATURE_LEVEL {
             return Err(Status::failed_precondition(format!(
                 "erasing a user needs feature level {FEATURE_LEVEL}; finalize the upgrade first"
@@ -415,9 +341,7 @@ impl PersonalData for PersonalDataService {
                 let outcome = service.erase(&call.scope, person).await;
                 call.finish(act, outcome).await
             });
-            response.silent_nodes = erased
-                .await
-                .map_err(|error| Status::internal(error.to_string()))??;
+            response.silent_nodes = erased.await.map_err(|error| Status::internal(error.to_string()))??;
         }
         Ok(Response::new(response))
     }

@@ -25,8 +25,8 @@ use yunbase_protocol::proto::functions_server::Functions as _;
 use yunbase_protocol::proto::insight_server::Insight as _;
 use yunbase_protocol::proto::rules_server::Rules as _;
 use yunbase_protocol::proto::{
-    DeploySourceRequest, EventsRequest, FunctionFiguresRequest, FunctionSourceRequest,
-    SeriesRequest, SlowQueriesRequest, SourceFile, TryRulesRequest,
+    DeploySourceRequest, EventsRequest, FunctionFiguresRequest, FunctionSourceRequest, SeriesRequest,
+    SlowQueriesRequest, SourceFile, TryRulesRequest,
 };
 
 use crate::insight::service::InsightService;
@@ -67,11 +67,7 @@ fn expected(action: Action, role: Role) -> bool {
 }
 
 fn access(role: Role, env: Option<&str>) -> Access {
-    Access::Operator(Arc::new(Operator {
-        name: "ann".into(),
-        grants: vec![grant(role, env)],
-        session: "s".into(),
-    }))
+    Access::Operator(Arc::new(Operator { name: "ann".into(), grants: vec![grant(role, env)], session: "s".into() }))
 }
 
 #[test]
@@ -90,11 +86,7 @@ fn every_role_may_do_what_the_table_says_where_it_holds() {
                 ] {
                     let grants = [grant(role, own)];
                     let allowed = permits(&grants, action, place);
-                    assert_eq!(
-                        allowed,
-                        may && holds,
-                        "{role:?} {own:?} {action:?} {place:?}"
-                    );
+                    assert_eq!(allowed, may && holds, "{role:?} {own:?} {action:?} {place:?}");
                     assert_eq!(access(role, own).allows(action, place), allowed);
                     asked += 1;
                 }
@@ -103,10 +95,7 @@ fn every_role_may_do_what_the_table_says_where_it_holds() {
     }
     assert_eq!(asked, 3 * 2 * 18 * 4);
     for action in Action::ALL {
-        assert!(
-            !permits(&[], action, Place::Anywhere),
-            "nobody without a role"
-        );
+        assert!(!permits(&[], action, Place::Anywhere), "nobody without a role");
     }
 }
 
@@ -117,25 +106,15 @@ fn several_roles_add_up_and_keys_open_what_they_are_for() {
     assert!(may(Action::DataWrite, ENV) && !may(Action::DataWrite, OTHER_ENV));
     assert!(may(Action::SchemaView, OTHER_ENV));
 
-    let key = |env: Option<&str>| Access::Key {
-        id: "k".into(),
-        env: env.map(str::to_owned),
-    };
+    let key = |env: Option<&str>| Access::Key { id: "k".into(), env: env.map(str::to_owned) };
     for action in Action::ALL {
         for place in [Place::Cluster, Place::Environment(ENV), Place::Anywhere] {
             assert!(key(None).allows(action, place));
             assert!(!Access::User.allows(action, place));
         }
         assert!(key(Some(ENV)).allows(action, Place::Environment(ENV)));
-        for place in [
-            Place::Cluster,
-            Place::Environment(OTHER_ENV),
-            Place::Anywhere,
-        ] {
-            assert!(
-                !key(Some(ENV)).allows(action, place),
-                "{action:?} {place:?}"
-            );
+        for place in [Place::Cluster, Place::Environment(OTHER_ENV), Place::Anywhere] {
+            assert!(!key(Some(ENV)).allows(action, place), "{action:?} {place:?}");
         }
     }
 }
@@ -150,11 +129,7 @@ fn the_documented_table_is_the_one_in_force() {
         .map(|line| line.split('|').map(str::trim).collect())
         .collect();
     // A row may stand for seeing and changing at once, and a line of the doc for two actions.
-    let count = |column: usize| {
-        rows.iter()
-            .filter(|row| row.get(column).is_some_and(|cell| *cell == "yes"))
-            .count()
-    };
+    let count = |column: usize| rows.iter().filter(|row| row.get(column).is_some_and(|cell| *cell == "yes")).count();
     let roles = |role| Action::ALL.iter().filter(|a| a.is_for(role)).count();
     // "see and change operators" is one row for two actions of owners.
     assert_eq!(count(2) + 1, roles(Role::Owner));
@@ -164,120 +139,41 @@ fn the_documented_table_is_the_one_in_force() {
 
 fn every_kind_of_operation() -> Vec<(&'static str, Op)> {
     let collection = || "c".to_owned();
-    let find = Op::Find {
-        collection: collection(),
-        find: FindOp::default(),
-    };
+    let find = Op::Find { collection: collection(), find: FindOp::default() };
     vec![
-        (
-            "schema.change",
-            Op::CreateCollection {
-                collection: collection(),
-            },
-        ),
+        ("schema.change", Op::CreateCollection { collection: collection() }),
         (
             "schema.change",
             Op::CreateIndex {
                 collection: collection(),
                 index: IndexSpec {
                     name: "a_1".into(),
-                    fields: vec![IndexField {
-                        path: "a".into(),
-                        descending: false,
-                    }],
+                    fields: vec![IndexField { path: "a".into(), descending: false }],
                     unique: false,
                 },
             },
         ),
-        (
-            "rules.change",
-            Op::SetAccess {
-                collection: collection(),
-                access: rawdoc! { "mode": "READONLY" },
-            },
-        ),
-        (
-            "data.write",
-            Op::Insert {
-                collection: collection(),
-                documents: vec![rawdoc! { "_id": "x", "a": 1 }],
-            },
-        ),
+        ("rules.change", Op::SetAccess { collection: collection(), access: rawdoc! { "mode": "READONLY" } }),
+        ("data.write", Op::Insert { collection: collection(), documents: vec![rawdoc! { "_id": "x", "a": 1 }] }),
         (
             "data.write",
             Op::Update {
                 collection: collection(),
-                update: UpdateOp {
-                    update: rawdoc! { "$set": { "a": 2 } },
-                    multi: true,
-                    ..UpdateOp::default()
-                },
+                update: UpdateOp { update: rawdoc! { "$set": { "a": 2 } }, multi: true, ..UpdateOp::default() },
             },
         ),
         ("schema.view", Op::ListCollections),
-        (
-            "schema.view",
-            Op::DescribeCollections {
-                collections: vec![collection()],
-            },
-        ),
-        (
-            "schema.view",
-            Op::ListIndexes {
-                collection: collection(),
-            },
-        ),
-        (
-            "schema.view",
-            Op::GetAccess {
-                collection: collection(),
-            },
-        ),
-        (
-            "schema.view",
-            Op::Count {
-                collection: collection(),
-                filter: RawDocumentBuf::new(),
-            },
-        ),
-        (
-            "data.read",
-            Op::Count {
-                collection: collection(),
-                filter: rawdoc! { "a": { "$gt": 1 } },
-            },
-        ),
+        ("schema.view", Op::DescribeCollections { collections: vec![collection()] }),
+        ("schema.view", Op::ListIndexes { collection: collection() }),
+        ("schema.view", Op::GetAccess { collection: collection() }),
+        ("schema.view", Op::Count { collection: collection(), filter: RawDocumentBuf::new() }),
+        ("data.read", Op::Count { collection: collection(), filter: rawdoc! { "a": { "$gt": 1 } } }),
         ("data.read", find.clone()),
         ("data.read", Op::Explain(Box::new(find))),
-        (
-            "data.read",
-            Op::Aggregate {
-                collection: collection(),
-                pipeline: vec![],
-                seed: 1,
-            },
-        ),
-        (
-            "data.write",
-            Op::Remove {
-                collection: collection(),
-                filter: RawDocumentBuf::new(),
-                multi: true,
-            },
-        ),
-        (
-            "schema.change",
-            Op::DropIndex {
-                collection: collection(),
-                name: "a_1".into(),
-            },
-        ),
-        (
-            "schema.change",
-            Op::DropCollection {
-                collection: collection(),
-            },
-        ),
+        ("data.read", Op::Aggregate { collection: collection(), pipeline: vec![], seed: 1 }),
+        ("data.write", Op::Remove { collection: collection(), filter: RawDocumentBuf::new(), multi: true }),
+        ("schema.change", Op::DropIndex { collection: collection(), name: "a_1".into() }),
+        ("schema.change", Op::DropCollection { collection: collection() }),
     ]
 }
 
@@ -299,9 +195,7 @@ impl Transact for AtOnce {
 
 /// The caller that an operator becomes after authentication.
 fn administrator_ann() -> Caller {
-    Caller::Administrator {
-        key_id: "operator:ann".into(),
-    }
+    Caller::Administrator { key_id: "operator:ann".into() }
 }
 
 fn request(env: &str, op: Op) -> Call {
@@ -328,19 +222,11 @@ async fn the_gate_holds_every_operation_to_the_role() {
                 let transactions = Arc::new(AtOnce(bed.clone()));
                 Gate::new(bed.clone(), transactions, Some(node(&bed)), access, None)
             };
-            let (under_test, administrator) = (
-                gate(access(role, own)),
-                gate(Access::Key {
-                    id: "k".into(),
-                    env: None,
-                }),
-            );
+            let (under_test, administrator) =
+                (gate(access(role, own)), gate(Access::Key { id: "k".into(), env: None }));
             let holds = own.is_none_or(|own| own == env);
             for (action, op) in every_kind_of_operation() {
-                let action = Action::ALL
-                    .into_iter()
-                    .find(|known| known.name() == action)
-                    .unwrap();
+                let action = Action::ALL.into_iter().find(|known| known.name() == action).unwrap();
                 let may = holds && expected(action, role);
                 let in_transaction = under_test
                     .step(TransactionCall {
@@ -356,9 +242,7 @@ async fn the_gate_holds_every_operation_to_the_role() {
                     })
                     .await;
                 let denied = |outcome: &Result<_, Failure>| {
-                    outcome
-                        .as_ref()
-                        .is_err_and(|failure: &Failure| failure.code == "PERMISSION_DENIED")
+                    outcome.as_ref().is_err_and(|failure: &Failure| failure.code == "PERMISSION_DENIED")
                 };
                 let may_read = holds && expected(Action::DataRead, role);
                 assert_eq!(denied(&in_transaction), !may_read);
@@ -372,10 +256,7 @@ async fn the_gate_holds_every_operation_to_the_role() {
                 }
             }
             let may_write = holds && expected(Action::DataWrite, role);
-            assert_eq!(
-                under_test.begin(env, &administrator_ann()).is_ok(),
-                may_write
-            );
+            assert_eq!(under_test.begin(env, &administrator_ann()).is_ok(), may_write);
         }
     }
 }
@@ -407,18 +288,12 @@ async fn code_is_read_and_changed_by_whom_the_table_lets() {
                 force: true,
                 ..DeploySourceRequest::default()
             });
-            let mut read = Request::new(FunctionSourceRequest {
-                env: ENV.to_owned(),
-                name: "pay".to_owned(),
-                number: 0,
-            });
+            let mut read =
+                Request::new(FunctionSourceRequest { env: ENV.to_owned(), name: "pay".to_owned(), number: 0 });
             for metadata in [save.metadata_mut(), read.metadata_mut()] {
                 metadata.insert("authorization", bearer.parse().unwrap());
             }
-            let outcomes = [
-                service.deploy_source(save).await.err(),
-                service.source(read).await.err(),
-            ];
+            let outcomes = [service.deploy_source(save).await.err(), service.source(read).await.err()];
             let holds = own.is_none_or(|own| own == ENV);
             let expected = [Action::FunctionChange, Action::DataRead].map(|action| {
                 let may = holds && expected(action, role);
@@ -437,9 +312,7 @@ async fn what_the_cluster_does_is_told_to_whom_the_table_lets() {
     let others = InsightPeers::new(1, bed.map(), Arc::new(|_| Err("there is one node".into())));
     let authenticator = Authenticator::new(Arc::new(bed.map()), operators.clone());
     let recorder = Arc::new(Recorder::new(1));
-    let service = InsightService::new(recorder, others, bed.map(), authenticator, || {
-        1_700_000_000_000
-    });
+    let service = InsightService::new(recorder, others, bed.map(), authenticator, || 1_700_000_000_000);
     for role in Role::ALL {
         for own in [None, Some(ENV), Some(OTHER_ENV)] {
             if role == Role::Owner && own.is_some() {
@@ -450,37 +323,20 @@ async fn what_the_cluster_does_is_told_to_whom_the_table_lets() {
             operators.newcomer(&bed, &name, grants).await;
             let token = operators.enter(&name).await.access_token;
             for (env, holds) in [("", own.is_none()), (ENV, own.is_none_or(|own| own == ENV))] {
-                let seen = if env.is_empty() {
-                    Action::ClusterView
-                } else {
-                    Action::SchemaView
-                };
+                let seen = if env.is_empty() { Action::ClusterView } else { Action::SchemaView };
                 let env = || env.to_owned();
-                let series = SeriesRequest {
-                    env: env(),
-                    ..SeriesRequest::default()
-                };
-                let queries = SlowQueriesRequest {
-                    env: env(),
-                    limit: 0,
-                };
-                let functions = FunctionFiguresRequest {
-                    env: env(),
-                    since_ms: 0,
-                };
+                let series = SeriesRequest { env: env(), ..SeriesRequest::default() };
+                let queries = SlowQueriesRequest { env: env(), limit: 0 };
+                let functions = FunctionFiguresRequest { env: env(), since_ms: 0 };
                 let refusals = [
                     service.series(bearing(&token, series)).await.err(),
                     service.slow_queries(bearing(&token, queries)).await.err(),
-                    service
-                        .function_figures(bearing(&token, functions))
-                        .await
-                        .err(),
+                    service.function_figures(bearing(&token, functions)).await.err(),
                 ];
-                let denied = refusals.map(|refusal| {
-                    refusal.is_some_and(|status| status.code() == Code::PermissionDenied)
-                });
-                let expected = [seen, Action::DataRead, Action::DataRead]
-                    .map(|action| !(holds && expected(action, role)));
+                let denied =
+                    refusals.map(|refusal| refusal.is_some_and(|status| status.code() == Code::PermissionDenied));
+                let expected =
+                    [seen, Action::DataRead, Action::DataRead].map(|action| !(holds && expected(action, role)));
                 assert_eq!(denied, expected, "{name} {}", env());
             }
             let events = service.events(bearing(&token, EventsRequest::default()));
@@ -504,30 +360,17 @@ async fn the_gate_tells_the_log_of_the_environment_and_of_refusals_that_of_the_c
     let gate = |access| {
         let transactions = Arc::new(AtOnce(bed.clone()));
         let address = "192.0.2.8".parse().ok();
-        Gate::new(
-            bed.clone(),
-            transactions,
-            Some(operators.clone()),
-            access,
-            address,
-        )
+        Gate::new(bed.clone(), transactions, Some(operators.clone()), access, address)
     };
-    let (developer, viewer) = (
-        gate(access(Role::Developer, None)),
-        gate(access(Role::Viewer, None)),
-    );
+    let (developer, viewer) = (gate(access(Role::Developer, None)), gate(access(Role::Viewer, None)));
     for (_, op) in every_kind_of_operation() {
         developer.execute(request(ENV, op)).await.unwrap();
     }
     for _ in 0..2 {
-        let again = Op::CreateCollection {
-            collection: "twice".into(),
-        };
+        let again = Op::CreateCollection { collection: "twice".into() };
         let _ = developer.execute(request(ENV, again)).await;
     }
-    let drop_absent = || Op::DropCollection {
-        collection: "absent".into(),
-    };
+    let drop_absent = || Op::DropCollection { collection: "absent".into() };
     let failed = developer.execute(request(ENV, drop_absent())).await;
     assert!(failed.is_err());
     for _ in 0..3 {
@@ -536,11 +379,7 @@ async fn the_gate_tells_the_log_of_the_environment_and_of_refusals_that_of_the_c
     }
     let in_transaction = TransactionCall {
         id: "t".into(),
-        step: Step::Run(Op::Remove {
-            collection: "twice".into(),
-            filter: RawDocumentBuf::new(),
-            multi: true,
-        }),
+        step: Step::Run(Op::Remove { collection: "twice".into(), filter: RawDocumentBuf::new(), multi: true }),
         caller: administrator_ann(),
         env: ENV.to_owned(),
         deadline: Instant::now() + Duration::from_secs(5),
@@ -549,10 +388,8 @@ async fn the_gate_tells_the_log_of_the_environment_and_of_refusals_that_of_the_c
     developer.step(in_transaction).await.unwrap();
     let query = AuditQuery::default();
     let log = operators.audit().read(ENV, &query).await.unwrap();
-    let told: Vec<String> = log
-        .iter()
-        .map(|entry| format!("{} {} {}", entry.action, entry.target, entry.outcome))
-        .collect();
+    let told: Vec<String> =
+        log.iter().map(|entry| format!("{} {} {}", entry.action, entry.target, entry.outcome)).collect();
     assert_eq!(
         told,
         [
@@ -569,16 +406,10 @@ async fn the_gate_tells_the_log_of_the_environment_and_of_refusals_that_of_the_c
         ]
     );
     assert_eq!(log[4].detail, "1 documents");
-    assert!(
-        log.iter()
-            .all(|entry| entry.by == "operator:ann" && entry.from == "192.0.2.8")
-    );
+    assert!(log.iter().all(|entry| entry.by == "operator:ann" && entry.from == "192.0.2.8"));
     let of_cluster = operators.audit().read(CLUSTER_ENV, &query).await.unwrap();
     assert_eq!(of_cluster.len(), 1, "the same refusal once in a while");
-    assert_eq!(
-        (of_cluster[0].action.as_str(), of_cluster[0].target.as_str()),
-        ("operator.refused", "schema.change")
-    );
+    assert_eq!((of_cluster[0].action.as_str(), of_cluster[0].target.as_str()), ("operator.refused", "schema.change"));
 
     // No caller can modify the audit log.
     let attempts = |collection: &str| {
@@ -592,24 +423,15 @@ async fn the_gate_tells_the_log_of_the_environment_and_of_refusals_that_of_the_c
                     ..UpdateOp::default()
                 },
             },
-            Op::Remove {
-                collection: collection(),
-                filter: RawDocumentBuf::new(),
-                multi: true,
-            },
-            Op::DropCollection {
-                collection: collection(),
-            },
+            Op::Remove { collection: collection(), filter: RawDocumentBuf::new(), multi: true },
+            Op::DropCollection { collection: collection() },
         ]
     };
     let owner = gate(access(Role::Owner, None));
     for (env, collection) in [(ENV, "_sys.audit"), (CLUSTER_ENV, "audit")] {
         for op in attempts(collection) {
             assert!(owner.execute(request(env, op.clone())).await.is_err());
-            let system = Call {
-                caller: Caller::System,
-                ..request(env, op)
-            };
+            let system = Call { caller: Caller::System, ..request(env, op) };
             let refused = bed.execute(system).await.unwrap_err();
             assert_eq!(refused.code, "DATABASE_PERMISSION_DENIED");
         }
@@ -632,9 +454,7 @@ async fn rules_are_tried_by_whoever_reads_documents_and_sees_users() {
                 continue;
             }
             let name = format!("{}-{}", role.as_str(), own.unwrap_or("all"));
-            operators
-                .newcomer(&bed, &name, vec![grant(role, own)])
-                .await;
+            operators.newcomer(&bed, &name, vec![grant(role, own)]).await;
             let token = operators.enter(&name).await.access_token;
             let mut request = Request::new(TryRulesRequest {
                 env: ENV.into(),
@@ -645,9 +465,7 @@ async fn rules_are_tried_by_whoever_reads_documents_and_sees_users() {
                 ..TryRulesRequest::default()
             });
             let authorization = format!("Bearer {token}").parse().unwrap();
-            request
-                .metadata_mut()
-                .insert("authorization", authorization);
+            request.metadata_mut().insert("authorization", authorization);
             let may = own.is_none_or(|own| own == ENV)
                 && expected(Action::DataRead, role)
                 && expected(Action::UserView, role);
@@ -661,23 +479,15 @@ async fn rules_are_tried_by_whoever_reads_documents_and_sees_users() {
 #[tokio::test]
 async fn a_log_that_was_left_without_its_index_gets_it() {
     let bed = Fixture::new();
-    let by_system = |op| Call {
-        caller: Caller::System,
-        ..request(ENV, op)
-    };
+    let by_system = |op| Call { caller: Caller::System, ..request(ENV, op) };
     let collection = collection_of(ENV).to_owned();
-    let create = Op::CreateCollection {
-        collection: collection.clone(),
-    };
+    let create = Op::CreateCollection { collection: collection.clone() };
     bed.execute(by_system(create)).await.unwrap();
     assert_eq!(node(&bed).audit().remove_older(ENV, 30).await, Ok(0));
     let list = by_system(Op::ListIndexes { collection });
     let OpReply::Described { documents } = bed.execute(list).await.unwrap() else {
         panic!("no indexes");
     };
-    let names: Vec<&str> = documents
-        .iter()
-        .map(|index| index.get_str("name").unwrap())
-        .collect();
+    let names: Vec<&str> = documents.iter().map(|index| index.get_str("name").unwrap()).collect();
     assert_eq!(names, [index_by_time().name]);
 }

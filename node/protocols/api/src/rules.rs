@@ -52,13 +52,7 @@ impl RulesService {
         scan_threads: ScanThreads,
         timeout: Duration,
     ) -> Self {
-        Self {
-            execute,
-            authenticator,
-            scan_threads,
-            trials: Arc::new(Semaphore::new(TRIALS_MAX)),
-            timeout,
-        }
+        Self { execute, authenticator, scan_threads, trials: Arc::new(Semaphore::new(TRIALS_MAX)), timeout }
     }
 
     /// The service as tonic mounts it.
@@ -66,18 +60,10 @@ impl RulesService {
         RulesServer::new(self).max_decoding_message_size(MESSAGE_BYTES_MAX)
     }
 
-    async fn tried(
-        &self,
-        args: TryRulesRequest,
-        reader: Reader,
-    ) -> Result<TryRulesResponse, Failure> {
+    async fn tried(&self, args: TryRulesRequest, reader: Reader) -> Result<TryRulesResponse, Failure> {
         let place = self.trials.clone().try_acquire_owned().map_err(|_| {
             let message = "too many concurrent rule tests on this node; retry later";
-            Failure::new(
-                ErrorCode::ExceedConcurrentRequestLimit,
-                message,
-                Retry::Safe,
-            )
+            Failure::new(ErrorCode::ExceedConcurrentRequestLimit, message, Retry::Safe)
         })?;
         if is_system(&args.collection) && args.collection != FILES {
             return Ok(refused("the collection is reserved for the system"));
@@ -108,16 +94,8 @@ impl RulesService {
         let trying = self.scan_threads.run(move || {
             // The thread keeps running, and keeps its slot, if the caller stops waiting.
             let _place = place;
-            let asker = Principal {
-                user: &user,
-                now_ms: now_ms(),
-            };
-            let trial = Trial {
-                action,
-                before: before.as_deref(),
-                after: after.as_deref(),
-                data: data.as_deref(),
-            };
+            let asker = Principal { user: &user, now_ms: now_ms() };
+            let trial = Trial { action, before: before.as_deref(), after: after.as_deref(), data: data.as_deref() };
             let judging = judged(&rules, asker, trial, &reader);
             runtime.block_on(async {
                 let judged = timeout_at(reader.deadline.into(), judging).await;
@@ -147,19 +125,11 @@ async fn judged(
         }
     }
     let Verdict { allowed, reason } = verdict;
-    Ok(TryRulesResponse {
-        allowed,
-        reason,
-        parts,
-    })
+    Ok(TryRulesResponse { allowed, reason, parts })
 }
 
 fn refused(reason: &str) -> TryRulesResponse {
-    TryRulesResponse {
-        allowed: false,
-        reason: reason.to_owned(),
-        parts: Vec::new(),
-    }
+    TryRulesResponse { allowed: false, reason: reason.to_owned(), parts: Vec::new() }
 }
 
 fn shown(subject: &str, part: Part) -> RulePart {
@@ -191,11 +161,7 @@ fn invalid(message: impl Into<String>) -> Failure {
 
 /// The simulated end user; `None` if not signed in.
 fn user_of(args: TrialUser) -> Result<Option<EndUser>, Failure> {
-    let TrialUser {
-        uid,
-        openid,
-        login_type,
-    } = args;
+    let TrialUser { uid, openid, login_type } = args;
     if uid.is_empty() && openid.is_empty() && login_type.is_empty() {
         return Ok(None);
     }
@@ -204,17 +170,10 @@ fn user_of(args: TrialUser) -> Result<Option<EndUser>, Failure> {
         name => LoginType::ALL
             .into_iter()
             .find(|known| known.as_str() == name)
-            .ok_or_else(|| {
-                invalid("`login_type` must be ANONYMOUS, USERNAME, EMAIL, PHONE, CUSTOM or WECHAT")
-            })?,
+            .ok_or_else(|| invalid("`login_type` must be ANONYMOUS, USERNAME, EMAIL, PHONE, CUSTOM or WECHAT"))?,
     };
     let or = |one: &String, other: &String| if one.is_empty() { other } else { one }.clone();
-    Ok(Some(EndUser {
-        uid: or(&uid, &openid),
-        openid: or(&openid, &uid),
-        login_type,
-        session: String::new(),
-    }))
+    Ok(Some(EndUser { uid: or(&uid, &openid), openid: or(&openid, &uid), login_type, session: String::new() }))
 }
 
 /// A document of the request; `None` where it was left out.
@@ -230,9 +189,7 @@ fn checked(name: &str, document: RawDocumentBuf) -> Result<RawDocumentBuf, Failu
     if document.as_bytes().len() > TRIED_DOCUMENT_BYTES_MAX {
         return Err(Failure::new(
             ErrorCode::ExceedRequestSizeLimit,
-            format!(
-                "`{name}` is larger than {TRIED_DOCUMENT_BYTES_MAX} bytes; test rules with smaller documents"
-            ),
+            format!("`{name}` is larger than {TRIED_DOCUMENT_BYTES_MAX} bytes; test rules with smaller documents"),
             Retry::Never,
         ));
     }
@@ -266,23 +223,15 @@ impl Reader {
 
     /// The current access document.
     async fn access(&self, collection: &str) -> Result<RawDocumentBuf, Failure> {
-        let op = Op::GetAccess {
-            collection: collection.to_owned(),
-        };
+        let op = Op::GetAccess { collection: collection.to_owned() };
         let described = match self.run(op).await {
             Ok(OpReply::Described { documents }) => documents.into_iter().next(),
             // Files have rules even before the first upload creates their collection.
-            Err(failure)
-                if collection == FILES && failure.code == ErrorCode::DatabaseCollectionNotExist =>
-            {
-                None
-            }
+            Err(failure) if collection == FILES && failure.code == ErrorCode::DatabaseCollectionNotExist => None,
             Err(failure) => return Err(failure),
             Ok(_) => None,
         };
-        let access = described
-            .as_ref()
-            .and_then(|one| one.get_document("access").ok());
+        let access = described.as_ref().and_then(|one| one.get_document("access").ok());
         Ok(match access {
             Some(access) if !access.is_empty() => access.to_owned(),
             _ if collection == FILES => rawdoc! { "mode": "READONLY" },
@@ -299,30 +248,15 @@ impl Reader {
         found.ok_or_else(|| invalid("there is no document with the `_id` of `before_id`"))
     }
 
-    async fn find(
-        &self,
-        collection: &str,
-        filter: RawDocumentBuf,
-    ) -> Result<Option<RawDocumentBuf>, Failure> {
-        let find = FindOp {
-            filter,
-            limit: Some(1),
-            ..FindOp::default()
-        };
-        let op = Op::Find {
-            collection: collection.to_owned(),
-            find,
-        };
+    async fn find(&self, collection: &str, filter: RawDocumentBuf) -> Result<Option<RawDocumentBuf>, Failure> {
+        let find = FindOp { filter, limit: Some(1), ..FindOp::default() };
+        let op = Op::Find { collection: collection.to_owned(), find };
         match self.run(op).await? {
             OpReply::Found { documents, .. } => {
                 let found = documents.into_iter().next();
                 found.map(|found| checked("document", found)).transpose()
             }
-            _ => Err(Failure::new(
-                ErrorCode::SysErr,
-                "unexpected reply type from the database",
-                Retry::Never,
-            )),
+            _ => Err(Failure::new(ErrorCode::SysErr, "unexpected reply type from the database", Retry::Never)),
         }
     }
 }
@@ -354,26 +288,15 @@ impl Documents for Reader {
 
 #[tonic::async_trait]
 impl RulesRpc for RulesService {
-    async fn r#try(
-        &self,
-        request: Request<TryRulesRequest>,
-    ) -> Result<Response<TryRulesResponse>, Status> {
+    async fn r#try(&self, request: Request<TryRulesRequest>) -> Result<Response<TryRulesResponse>, Status> {
         let place = Place::Environment(&request.get_ref().env);
         let reads = roles::Action::DataRead;
-        let (admitted, origin) = self
-            .authenticator
-            .authorize(&request, TRY, reads, place)
-            .await?;
+        let (admitted, origin) = self.authenticator.authorize(&request, TRY, reads, place).await?;
         let request_id = origin.request_id;
         let status = |failure| status_of(failure, &request_id);
-        admitted
-            .access
-            .check(roles::Action::UserView, place)
-            .map_err(status)?;
+        admitted.access.check(roles::Action::UserView, place).map_err(status)?;
         let args = request.into_inner();
-        admitted
-            .check_env(&**self.authenticator.keys(), &args.env)
-            .map_err(status)?;
+        admitted.check_env(&**self.authenticator.keys(), &args.env).map_err(status)?;
         let reader = Reader {
             execute: self.execute.clone(),
             caller: admitted.caller,

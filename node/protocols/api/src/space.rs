@@ -38,16 +38,12 @@ impl SpaceService {
 
 #[tonic::async_trait]
 impl Space for SpaceService {
-    async fn get_space(
-        &self,
-        request: Request<GetSpaceRequest>,
-    ) -> Result<Response<GetSpaceResponse>, Status> {
+    async fn get_space(&self, request: Request<GetSpaceRequest>) -> Result<Response<GetSpaceResponse>, Status> {
         let (method, action) = ("/yunbase.v1.Space/GetSpace", Action::ClusterView);
-        let authorized = (self.authenticator).authorize(&request, method, action, Place::Anywhere);
+        let authorized = self.authenticator.authorize(&request, method, action, Place::Anywhere);
         let (admitted, _) = authorized.await?;
         let mut nodes = space::of_cluster(&self.recorder, &self.others).await;
-        let may_view =
-            |env: &str| (admitted.access).allows(Action::SchemaView, Place::Environment(env));
+        let may_view = |env: &str| admitted.access.allows(Action::SchemaView, Place::Environment(env));
         for node in &mut nodes {
             node.environments.retain(|size| may_view(&size.env));
             node.collections.retain(|size| may_view(&size.env));
@@ -55,18 +51,10 @@ impl Space for SpaceService {
         Ok(Response::new(GetSpaceResponse { nodes }))
     }
 
-    async fn check_room(
-        &self,
-        request: Request<CheckRoomRequest>,
-    ) -> Result<Response<CheckRoomResponse>, Status> {
+    async fn check_room(&self, request: Request<CheckRoomRequest>) -> Result<Response<CheckRoomResponse>, Status> {
         let (method, action) = ("/yunbase.v1.Space/CheckRoom", Action::DataWrite);
-        let CheckRoomRequest {
-            env,
-            import_bytes,
-            sent_bytes,
-        } = request.get_ref();
-        let authorized =
-            (self.authenticator).authorize_in(&request, method, action, env, status_of);
+        let CheckRoomRequest { env, import_bytes, sent_bytes } = request.get_ref();
+        let authorized = self.authenticator.authorize_in(&request, method, action, env, status_of);
         let (_, origin) = authorized.await?;
         let nodes = space::of_cluster(&self.recorder, &self.others).await;
         let map = self.map.get();

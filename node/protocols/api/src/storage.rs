@@ -27,8 +27,7 @@ use yunbase_files::limits::{INLINE_CHUNKS_MAX, LIST_CHUNKS_MAX, LIST_FILES_MAX};
 use yunbase_files::links::Links;
 use yunbase_files::record::DeletedRecord;
 use yunbase_files::{
-    ChunkUpload, Condition, FilePath, FileRecord, Files, ListQuery, NewFile, Reader, StorageError,
-    address,
+    ChunkUpload, Condition, FilePath, FileRecord, Files, ListQuery, NewFile, Reader, StorageError, address,
 };
 use yunbase_net::head::PublicUrl;
 use yunbase_protocol::PUBLIC_URL;
@@ -37,8 +36,8 @@ use yunbase_protocol::proto::storage_server::{Storage, StorageServer};
 use yunbase_protocol::status::advised;
 
 use limits::{
-    COMMIT_PAUSE_MAX, COMMIT_UNIT_PIECES, COMMIT_UNITS_MAX, MESSAGE_BYTES_MAX, REPORT_INTERVAL,
-    SMALL_FILE_BYTES_MAX, VERIFICATIONS_MAX, WRITE_WAIT, WRITES_MAX,
+    COMMIT_PAUSE_MAX, COMMIT_UNIT_PIECES, COMMIT_UNITS_MAX, MESSAGE_BYTES_MAX, REPORT_INTERVAL, SMALL_FILE_BYTES_MAX,
+    VERIFICATIONS_MAX, WRITE_WAIT, WRITES_MAX,
 };
 use wire::status_of;
 
@@ -56,12 +55,7 @@ pub struct StorageService {
 
 impl StorageService {
     /// Serves `files`, checking callers with `authenticator`.
-    pub fn new(
-        files: Files,
-        links: Links,
-        authenticator: Authenticator,
-        now_ms: fn() -> i64,
-    ) -> Self {
+    pub fn new(files: Files, links: Links, authenticator: Authenticator, now_ms: fn() -> i64) -> Self {
         let downloads_max = files.limits().downloads_max;
         Self {
             files,
@@ -81,36 +75,18 @@ impl StorageService {
     }
 
     /// Authorizes `action` in `env`.
-    async fn admit<T>(
-        &self,
-        request: &Request<T>,
-        method: &str,
-        action: Action,
-        env: &str,
-    ) -> Result<Scope, Status> {
+    async fn admit<T>(&self, request: &Request<T>, method: &str, action: Action, env: &str) -> Result<Scope, Status> {
         let method = format!("/yunbase.v1.Storage/{method}");
         let refused = |failure: Failure, request_id: &str| status_of(failure.into(), request_id);
-        let authorized = self
-            .authenticator
-            .authorize_in(request, &method, action, env, refused);
+        let authorized = self.authenticator.authorize_in(request, &method, action, env, refused);
         let (_, Origin { request_id, .. }) = authorized.await.map_err(with_retry_advice)?;
-        Ok(Scope {
-            env: env.to_owned(),
-            request_id,
-        })
+        Ok(Scope { env: env.to_owned(), request_id })
     }
 
     /// The file at `path`, of this version where one is named.
-    async fn find(
-        &self,
-        scope: &Scope,
-        path: &str,
-        version: &str,
-    ) -> Result<FileRecord, StorageError> {
+    async fn find(&self, scope: &Scope, path: &str, version: &str) -> Result<FileRecord, StorageError> {
         let path = FilePath::parse(path)?;
-        let record = Reader::Administrator
-            .open(&self.files, scope, &path)
-            .await?;
+        let record = Reader::Administrator.open(&self.files, scope, &path).await?;
         if !version.is_empty() && record.version != version {
             return Err(StorageError::ConditionFailed(path.to_string()));
         }
@@ -122,9 +98,7 @@ impl StorageService {
         let turn = self.writes.clone().acquire_owned();
         match tokio::time::timeout(WRITE_WAIT, turn).await {
             Ok(Ok(turn)) => Ok(turn),
-            _ => Err(StorageError::TooMany(
-                "too many concurrent uploads on this node; retry later".to_owned(),
-            )),
+            _ => Err(StorageError::TooMany("too many concurrent uploads on this node; retry later".to_owned())),
         }
     }
 
@@ -139,18 +113,11 @@ impl StorageService {
         let mut room = Vec::new();
         loop {
             while room.len() * COMMIT_UNIT_PIECES < upload.piece_count() {
-                room.push(try_permit(
-                    &self.commits,
-                    "too many large uploads are being committed; retry later",
-                )?);
+                room.push(try_permit(&self.commits, "too many large uploads are being committed; retry later")?);
             }
             let message = tokio::time::timeout(COMMIT_PAUSE_MAX, messages.message()).await;
             let message = message
-                .map_err(|_| {
-                    StorageError::Aborted(
-                        "timed out waiting for the next commit message".to_owned(),
-                    )
-                })?
+                .map_err(|_| StorageError::Aborted("timed out waiting for the next commit message".to_owned()))?
                 .map_err(|status| StorageError::Aborted(status.message().to_owned()))?;
             match message {
                 Some(message) => upload.add(wire::pieces(&message.pieces)?).await?,
@@ -161,10 +128,7 @@ impl StorageService {
 }
 
 /// Takes a permit, or fails immediately.
-fn try_permit(
-    semaphore: &Arc<Semaphore>,
-    too_many: &str,
-) -> Result<OwnedSemaphorePermit, StorageError> {
+fn try_permit(semaphore: &Arc<Semaphore>, too_many: &str) -> Result<OwnedSemaphorePermit, StorageError> {
     let taken: Result<_, TryAcquireError> = semaphore.clone().try_acquire_owned();
     taken.map_err(|_| StorageError::TooMany(too_many.to_owned()))
 }
@@ -202,8 +166,7 @@ impl Storage for StorageService {
         request: Request<proto::StorageParametersRequest>,
     ) -> Result<Response<proto::StorageParametersResponse>, Status> {
         let env = &request.get_ref().env;
-        self.admit(&request, "Parameters", Action::DataRead, env)
-            .await?;
+        self.admit(&request, "Parameters", Action::DataRead, env).await?;
         Ok(Response::new(proto::StorageParametersResponse {
             algorithm: "fastcdc-2020".to_owned(),
             chunk_bytes_min: SPLIT.chunk_bytes_min,
@@ -221,9 +184,7 @@ impl Storage for StorageService {
         request: Request<proto::StatFileRequest>,
     ) -> Result<Response<proto::StatFileResponse>, Status> {
         let args = request.get_ref();
-        let scope = self
-            .admit(&request, "Stat", Action::DataRead, &args.env)
-            .await?;
+        let scope = self.admit(&request, "Stat", Action::DataRead, &args.env).await?;
         let refused = |error| status_of(error, &scope.request_id);
         let path = FilePath::parse(&args.path).map_err(refused)?;
         let found = self.files.stat(&scope, &path).await.map_err(refused)?;
@@ -261,18 +222,14 @@ impl Storage for StorageService {
         request: Request<proto::DeleteFileRequest>,
     ) -> Result<Response<proto::DeleteFileResponse>, Status> {
         let env = &request.get_ref().env;
-        let scope = self
-            .admit(&request, "Delete", Action::DataWrite, env)
-            .await?;
+        let scope = self.admit(&request, "Delete", Action::DataWrite, env).await?;
         let args = request.into_inner();
         let deleted = async {
             let path = FilePath::parse(&args.path)?;
             let condition = wire::condition(args.condition)?;
             self.files.delete(&scope, &path, condition).await
         };
-        let deleted = deleted
-            .await
-            .map_err(|error| status_of(error, &scope.request_id))?;
+        let deleted = deleted.await.map_err(|error| status_of(error, &scope.request_id))?;
         Ok(Response::new(proto::DeleteFileResponse { deleted }))
     }
 
@@ -281,9 +238,7 @@ impl Storage for StorageService {
         request: Request<proto::ListDeletedRequest>,
     ) -> Result<Response<proto::ListDeletedResponse>, Status> {
         let env = &request.get_ref().env;
-        let scope = self
-            .admit(&request, "ListDeleted", Action::DataRead, env)
-            .await?;
+        let scope = self.admit(&request, "ListDeleted", Action::DataRead, env).await?;
         let args = request.into_inner();
         let limit = match args.limit {
             0 => usize::MAX,
@@ -310,9 +265,7 @@ impl Storage for StorageService {
     ) -> Result<Response<proto::FileUsageResponse>, Status> {
         let env = &request.get_ref().env;
         // File counts are treated like document counts: a caller that can see collections can see them.
-        let scope = self
-            .admit(&request, "Usage", Action::SchemaView, env)
-            .await?;
+        let scope = self.admit(&request, "Usage", Action::SchemaView, env).await?;
         let usage = self.files.usage(&scope).await;
         let usage = usage.map_err(|error| status_of(error, &scope.request_id))?;
         Ok(Response::new(proto::FileUsageResponse {
@@ -330,15 +283,11 @@ impl Storage for StorageService {
         request: Request<proto::RestoreFileRequest>,
     ) -> Result<Response<proto::RestoreFileResponse>, Status> {
         let env = &request.get_ref().env;
-        let scope = self
-            .admit(&request, "Restore", Action::DataWrite, env)
-            .await?;
+        let scope = self.admit(&request, "Restore", Action::DataWrite, env).await?;
         let version = request.into_inner().version;
         let restored = self.files.restore(&scope, &version).await;
         let restored = restored.map_err(|error| status_of(error, &scope.request_id))?;
-        Ok(Response::new(proto::RestoreFileResponse {
-            file: Some(wire::shown(restored)),
-        }))
+        Ok(Response::new(proto::RestoreFileResponse { file: Some(wire::shown(restored)) }))
     }
 
     async fn copy(
@@ -371,9 +320,7 @@ impl Storage for StorageService {
             }
             Err(busy(&to.path))
         };
-        let copied = copied
-            .await
-            .map_err(|error| status_of(error, &scope.request_id))?;
+        let copied = copied.await.map_err(|error| status_of(error, &scope.request_id))?;
         let file = Some(wire::shown(copied));
         Ok(Response::new(proto::CopyFileResponse { file }))
     }
@@ -405,19 +352,12 @@ impl Storage for StorageService {
             let until_s = ((self.now_ms)() / 1000).saturating_add(life_s);
             let signature = self.links.sign_download(&scope.env, &path, until_s);
             let signature = signature.ok_or_else(|| {
-                StorageError::Unavailable(
-                    "this node has not loaded the cluster configuration yet".to_owned(),
-                )
+                StorageError::Unavailable("this node has not loaded the cluster configuration yet".to_owned())
             })?;
             let plain = address::plain("", &scope.env, &path);
-            Ok(proto::LinkFileResponse {
-                path_and_query: address::signed(&plain, &signature, until_s),
-                until_s,
-            })
+            Ok(proto::LinkFileResponse { path_and_query: address::signed(&plain, &signature, until_s), until_s })
         };
-        let results = linked
-            .await
-            .map_err(|error| status_of(error, &scope.request_id))?;
+        let results = linked.await.map_err(|error| status_of(error, &scope.request_id))?;
         let mut response = Response::new(results);
         if let Some(url) = public_url {
             response.metadata_mut().insert(PUBLIC_URL, url);
@@ -425,27 +365,20 @@ impl Storage for StorageService {
         Ok(response)
     }
 
-    async fn put(
-        &self,
-        request: Request<proto::PutFileRequest>,
-    ) -> Result<Response<proto::PutFileResponse>, Status> {
+    async fn put(&self, request: Request<proto::PutFileRequest>) -> Result<Response<proto::PutFileResponse>, Status> {
         let env = &request.get_ref().env;
         let scope = self.admit(&request, "Put", Action::DataWrite, env).await?;
         let args = request.into_inner();
         let stored = async {
             let bytes = args.content.len();
             if bytes > SMALL_FILE_BYTES_MAX {
-                return Err(StorageError::TooLarge {
-                    bytes_max: SMALL_FILE_BYTES_MAX as u64,
-                });
+                return Err(StorageError::TooLarge { bytes_max: SMALL_FILE_BYTES_MAX as u64 });
             }
             let new = wire::new_file(args.file, bytes as u64)?;
             // Small puts are bounded by the request limit; a write permit would only delay them.
             self.files.put(&scope, new, &args.content[..]).await
         };
-        let stored = stored
-            .await
-            .map_err(|error| status_of(error, &scope.request_id))?;
+        let stored = stored.await.map_err(|error| status_of(error, &scope.request_id))?;
         let file = Some(wire::shown(stored));
         Ok(Response::new(proto::PutFileResponse { file }))
     }
@@ -455,17 +388,13 @@ impl Storage for StorageService {
         request: Request<proto::MissingChunksRequest>,
     ) -> Result<Response<proto::MissingChunksResponse>, Status> {
         let args = request.get_ref();
-        let scope = self
-            .admit(&request, "Missing", Action::DataWrite, &args.env)
-            .await?;
+        let scope = self.admit(&request, "Missing", Action::DataWrite, &args.env).await?;
         let found = async {
             let id = wire::upload(&args.upload)?;
             let claims = wire::claims(&args.hashes, &args.proofs)?;
             self.files.chunk_upload(&scope, id)?.find(&claims).await
         };
-        let found = found
-            .await
-            .map_err(|error| status_of(error, &scope.request_id))?;
+        let found = found.await.map_err(|error| status_of(error, &scope.request_id))?;
         Ok(Response::new(proto::MissingChunksResponse {
             missing: found.iter().map(Option::is_none).collect(),
             tickets: found.into_iter().flatten().flatten().collect(),
@@ -477,9 +406,7 @@ impl Storage for StorageService {
         request: Request<proto::PutChunksRequest>,
     ) -> Result<Response<proto::PutChunksResponse>, Status> {
         let env = &request.get_ref().env;
-        let scope = self
-            .admit(&request, "PutChunks", Action::DataWrite, env)
-            .await?;
+        let scope = self.admit(&request, "PutChunks", Action::DataWrite, env).await?;
         let args = request.into_inner();
         let stored = async {
             let id = wire::upload(&args.upload)?;
@@ -489,9 +416,7 @@ impl Storage for StorageService {
             let chunks = named.map_err(|error| StorageError::Aborted(error.to_string()))??;
             upload.put(chunks).await
         };
-        let tickets = stored
-            .await
-            .map_err(|error| status_of(error, &scope.request_id))?;
+        let tickets = stored.await.map_err(|error| status_of(error, &scope.request_id))?;
         let tickets = tickets.into_iter().flatten().collect();
         Ok(Response::new(proto::PutChunksResponse { tickets }))
     }
@@ -502,11 +427,7 @@ impl Storage for StorageService {
     ) -> Result<Response<proto::CommitFileResponse>, Status> {
         // Authenticate before reading any message, and authorize once the first one names the environment.
         let method = "/yunbase.v1.Storage/Commit";
-        let mut admitted = self
-            .authenticator
-            .admit(&request, method)
-            .await
-            .map_err(with_retry_advice)?;
+        let mut admitted = self.authenticator.admit(&request, method).await.map_err(with_retry_advice)?;
         let (metadata, extensions, mut messages) = request.into_parts();
         let first = tokio::time::timeout(COMMIT_PAUSE_MAX, messages.message()).await;
         let first = first.map_err(|_| {
@@ -515,9 +436,7 @@ impl Storage for StorageService {
         })??;
         let first = first.ok_or_else(|| Status::invalid_argument("the commit is empty"))?;
         let request = Request::from_parts(metadata, extensions, ());
-        let scope = self
-            .admit(&request, "Commit", Action::DataWrite, &first.env)
-            .await?;
+        let scope = self.admit(&request, "Commit", Action::DataWrite, &first.env).await?;
         let committed = async {
             let id = wire::upload(&first.upload)?;
             let mut upload = self.files.chunk_upload(&scope, id)?;
@@ -525,32 +444,23 @@ impl Storage for StorageService {
             let pieces = self.take_pieces(&mut upload, &first.pieces, &mut messages);
             let _room = pieces.await?;
             // The caller may have held the stream open beyond the end of its access.
-            let allowed = self
-                .authenticator
-                .still(&mut admitted, Action::DataWrite, &scope.env);
+            let allowed = self.authenticator.still(&mut admitted, Action::DataWrite, &scope.env);
             allowed.await.map_err(|failure| match failure.retry {
                 Retry::Never => StorageError::Denied(failure.message),
                 Retry::Safe | Retry::SameSequence => StorageError::Database(failure),
             })?;
             upload.commit(new).await
         };
-        let committed = committed
-            .await
-            .map_err(|error| status_of(error, &scope.request_id))?;
+        let committed = committed.await.map_err(|error| status_of(error, &scope.request_id))?;
         let file = Some(wire::shown(committed));
         Ok(Response::new(proto::CommitFileResponse { file }))
     }
 
     type GetStream = Answers<proto::GetFileResponse>;
 
-    async fn get(
-        &self,
-        request: Request<proto::GetFileRequest>,
-    ) -> Result<Response<Self::GetStream>, Status> {
+    async fn get(&self, request: Request<proto::GetFileRequest>) -> Result<Response<Self::GetStream>, Status> {
         let args = request.get_ref();
-        let scope = self
-            .admit(&request, "Get", Action::DataRead, &args.env)
-            .await?;
+        let scope = self.admit(&request, "Get", Action::DataRead, &args.env).await?;
         let opened = async {
             let too_many = "too many concurrent downloads on this node; retry later";
             let permit = try_permit(&self.downloads, too_many)?;
@@ -561,10 +471,7 @@ impl Storage for StorageService {
         };
         let opened = opened.await;
         let (permit, body, record) = opened.map_err(|error| status_of(error, &scope.request_id))?;
-        let first = proto::GetFileResponse {
-            file: Some(wire::shown(record)),
-            content: bytes::Bytes::new(),
-        };
+        let first = proto::GetFileResponse { file: Some(wire::shown(record)), content: bytes::Bytes::new() };
         let content = body.flat_map(move |piece| {
             // Lives as long as the content is being sent.
             let _permit = &permit;
@@ -579,9 +486,7 @@ impl Storage for StorageService {
         request: Request<proto::DescribeFileRequest>,
     ) -> Result<Response<proto::DescribeFileResponse>, Status> {
         let args = request.get_ref();
-        let scope = self
-            .admit(&request, "Describe", Action::DataRead, &args.env)
-            .await?;
+        let scope = self.admit(&request, "Describe", Action::DataRead, &args.env).await?;
         let described = async {
             let record = self.find(&scope, &args.path, "").await?;
             let detail = self.files.describe(&scope, &record).await?;
@@ -610,12 +515,9 @@ impl Storage for StorageService {
     ) -> Result<Response<Self::VerifyStream>, Status> {
         let args = request.get_ref();
         let (env, deep) = (&args.env, args.deep);
-        let scope = self
-            .admit(&request, "Verify", Action::DataRead, env)
-            .await?;
+        let scope = self.admit(&request, "Verify", Action::DataRead, env).await?;
         let too_many = "another verification is running on this node; wait for it to finish";
-        let permit = try_permit(&self.verifications, too_many)
-            .map_err(|error| status_of(error, &scope.request_id))?;
+        let permit = try_permit(&self.verifications, too_many).map_err(|error| status_of(error, &scope.request_id))?;
         let (reports, mut results) = mpsc::channel(1);
         let files = self.files.clone();
         let mut task = JoinSet::new();
@@ -629,9 +531,8 @@ impl Storage for StorageService {
                 }
             };
             let outcome = files.verify(&scope, deep, progress).await;
-            let last = outcome
-                .map(|report| reported(&report, true))
-                .map_err(|error| status_of(error, &scope.request_id));
+            let last =
+                outcome.map(|report| reported(&report, true)).map_err(|error| status_of(error, &scope.request_id));
             // An error means that nobody listens any more.
             let _ = reports.send(last).await;
         });

@@ -23,16 +23,14 @@ use yunbase_base::roles::{Action, Place};
 use yunbase_base::system_store::{Scope, SystemStore};
 use yunbase_docdb_core::op::{Op, OpReply};
 use yunbase_faas::{FunctionService, NodeFunctions};
-use yunbase_insight::traces::{
-    FUNCTION, SPANS_MAX, SpansRequest, ids_of, importance, of_peers, refusals_of_peers,
-};
+use yunbase_insight::traces::{FUNCTION, SPANS_MAX, SpansRequest, ids_of, importance, of_peers, refusals_of_peers};
 use yunbase_insight::{InsightPeers, Recorder};
 use yunbase_net::status::status_of;
 use yunbase_policy::Enforcer;
 use yunbase_proto::traces_server::{Traces, TracesServer};
 use yunbase_proto::{
-    GetTraceRequest, ListFailedRequestsRequest, ListFailedRequestsResponse, ListRefusalsRequest,
-    ListRefusalsResponse, SearchFunctionLogsRequest, SearchFunctionLogsResponse, Span, Trace,
+    GetTraceRequest, ListFailedRequestsRequest, ListFailedRequestsResponse, ListRefusalsRequest, ListRefusalsResponse,
+    SearchFunctionLogsRequest, SearchFunctionLogsResponse, Span, Trace,
 };
 use yunbase_protocol::proto::{FunctionLogEntry, FunctionLogsRequest};
 
@@ -61,28 +59,15 @@ impl TraceService {
     /// The routes of the gRPC service.
     pub fn into_routes(self) -> axum::Router {
         let server = TracesServer::new(self).max_decoding_message_size(REQUEST_BYTES_MAX);
-        tonic::service::Routes::new(server)
-            .into_axum_router()
-            .reset_fallback()
+        tonic::service::Routes::new(server).into_axum_router().reset_fallback()
     }
 
     /// Returns a query for the spans that the caller may see.
-    async fn admit<T>(
-        &self,
-        request: &Request<T>,
-        method: &str,
-        env: &str,
-    ) -> Result<(SpansRequest, Scope), Status> {
-        let call = self
-            .authenticator
-            .begin(request, method, Action::DataRead, env)
-            .await?;
+    async fn admit<T>(&self, request: &Request<T>, method: &str, env: &str) -> Result<(SpansRequest, Scope), Status> {
+        let call = self.authenticator.begin(request, method, Action::DataRead, env).await?;
         let query = SpansRequest {
             env: env.to_owned(),
-            with_unplaced: call
-                .admitted
-                .access
-                .allows(Action::DataRead, Place::Cluster),
+            with_unplaced: call.admitted.access.allows(Action::DataRead, Place::Cluster),
             ..SpansRequest::default()
         };
         Ok((query, call.scope))
@@ -108,12 +93,9 @@ impl TraceService {
         trace.keeps_payloads = self.recorder.traces.keeps_payloads(&query.env);
         // The gateway also records a request whose function call failed.
         let calls = trace.spans.iter().filter(|span| span.action == FUNCTION);
-        let calls: HashSet<_> = calls
-            .map(|span| (span.node, span.request_id.clone()))
-            .collect();
+        let calls: HashSet<_> = calls.map(|span| (span.node, span.request_id.clone())).collect();
         trace.spans.retain(|span| {
-            !span.action.starts_with("functions.")
-                || !calls.contains(&(span.node, span.request_id.clone()))
+            !span.action.starts_with("functions.") || !calls.contains(&(span.node, span.request_id.clone()))
         });
         for span in &mut trace.spans {
             fix::name(span);
@@ -124,72 +106,43 @@ impl TraceService {
         trace
     }
 
-    async fn trace(
-        &self,
-        mut query: SpansRequest,
-        scope: &Scope,
-        id: String,
-    ) -> Result<Trace, Failure> {
+    async fn trace(&self, mut query: SpansRequest, scope: &Scope, id: String) -> Result<Trace, Failure> {
         query.ids.push(id.clone());
         let mut trace = self.gather(&query).await;
         // A retry or a forwarded call continues on a node that does not know the first id.
         let calls = trace.spans.iter().filter(|span| span.action == FUNCTION);
-        let others: BTreeSet<_> = calls
-            .flat_map(ids_of)
-            .filter(|other| **other != id)
-            .cloned()
-            .collect();
+        let others: BTreeSet<_> = calls.flat_map(ids_of).filter(|other| **other != id).cloned().collect();
         if !others.is_empty() {
             query.ids.extend(others.into_iter().take(SPANS_MAX));
             trace = self.gather(&query).await;
         }
         trace.spans.sort_by_key(importance);
         let surplus = trace.spans.len().saturating_sub(SPANS_MAX);
-        trace.omitted = trace
-            .omitted
-            .saturating_add(u32::try_from(surplus).unwrap_or(u32::MAX));
+        trace.omitted = trace.omitted.saturating_add(u32::try_from(surplus).unwrap_or(u32::MAX));
         trace.spans.truncate(SPANS_MAX);
         trace.calls = self.output(scope, &id, &trace.spans).await?;
         // Within one millisecond, a call precedes the shorter requests that it made.
-        trace.spans.sort_by_key(|span| {
-            (
-                span.started_at_ms,
-                !span.parent_id.is_empty(),
-                Reverse(span.took_us),
-            )
-        });
+        trace.spans.sort_by_key(|span| (span.started_at_ms, !span.parent_id.is_empty(), Reverse(span.took_us)));
         self.add_rules(scope, &mut trace.spans).await;
         self.keep_handlers_closed(scope, &mut trace.spans).await;
         Ok(trace)
     }
 
     /// The log entries of the function calls among `spans`, or those with `id` if the spans have expired.
-    async fn output(
-        &self,
-        scope: &Scope,
-        id: &str,
-        spans: &[Span],
-    ) -> Result<Vec<FunctionLogEntry>, Failure> {
+    async fn output(&self, scope: &Scope, id: &str, spans: &[Span]) -> Result<Vec<FunctionLogEntry>, Failure> {
         if spans.is_empty() {
             return self.functions.entries(scope, id, 0).await;
         }
         let (mut entries, mut seen) = (Vec::new(), HashSet::new());
-        let calls = spans
-            .iter()
-            .filter(|span| span.action == FUNCTION && seen.insert(&span.call_id));
+        let calls = spans.iter().filter(|span| span.action == FUNCTION && seen.insert(&span.call_id));
         for call in calls.take(LOGGED_CALLS_MAX).collect::<Vec<_>>() {
             // The log is written in batches, so the entry of a call that has just ended is not there yet.
-            let ended_ms = call
-                .started_at_ms
-                .saturating_add_unsigned(call.took_us / 1000);
+            let ended_ms = call.started_at_ms.saturating_add_unsigned(call.took_us / 1000);
             let age = Duration::from_millis(u64::try_from(now_ms() - ended_ms).unwrap_or(0));
             let mut patience = (10 * LOG_PAUSE).saturating_sub(age);
             let since_ms = call.started_at_ms - CLOCK_SKEW_MS;
             loop {
-                let found = self
-                    .functions
-                    .entries(scope, &call.call_id, since_ms)
-                    .await?;
+                let found = self.functions.entries(scope, &call.call_id, since_ms).await?;
                 if !found.is_empty() || patience.is_zero() || !call.fix.is_empty() {
                     entries.extend(found);
                     break;
@@ -219,17 +172,11 @@ impl TraceService {
 
     /// `None` if the collection no longer exists or cannot be read now. The trace is useful without its rules.
     async fn rules(&self, scope: &Scope, collection: String) -> Option<String> {
-        let reply = self
-            .documents
-            .run(scope, Op::GetAccess { collection })
-            .await;
+        let reply = self.documents.run(scope, Op::GetAccess { collection }).await;
         let OpReply::Described { documents } = reply.ok()? else {
             return None;
         };
-        match documents
-            .first()
-            .and_then(|document| document.get_document("access").ok())
-        {
+        match documents.first().and_then(|document| document.get_document("access").ok()) {
             Some(access) => serde_json::to_string(&bson::Document::try_from(access).ok()?).ok(),
             None => Some(r#"{"mode":"PRIVATE"}"#.to_owned()),
         }
@@ -238,23 +185,14 @@ impl TraceService {
 
 #[tonic::async_trait]
 impl Traces for TraceService {
-    async fn get_trace(
-        &self,
-        request: Request<GetTraceRequest>,
-    ) -> Result<Response<Trace>, Status> {
-        let (query, scope) = self
-            .admit(&request, "Traces/GetTrace", &request.get_ref().env)
-            .await?;
+    async fn get_trace(&self, request: Request<GetTraceRequest>) -> Result<Response<Trace>, Status> {
+        let (query, scope) = self.admit(&request, "Traces/GetTrace", &request.get_ref().env).await?;
         let id = request.get_ref().request_id.trim();
         if id.is_empty() {
-            return Err(Status::invalid_argument(
-                "the request id is empty; copy it from the client's error",
-            ));
+            return Err(Status::invalid_argument("the request id is empty; copy it from the client's error"));
         }
         let trace = self.trace(query, &scope, id.to_owned()).await;
-        trace
-            .map(Response::new)
-            .map_err(|failure| status_of(failure, &scope.request_id))
+        trace.map(Response::new).map_err(|failure| status_of(failure, &scope.request_id))
     }
 
     type SearchFunctionLogsStream = BoxStream<'static, Result<SearchFunctionLogsResponse, Status>>;
@@ -264,9 +202,7 @@ impl Traces for TraceService {
         request: Request<SearchFunctionLogsRequest>,
     ) -> Result<Response<Self::SearchFunctionLogsStream>, Status> {
         let env = &request.get_ref().env;
-        let (_, scope) = self
-            .admit(&request, "Traces/SearchFunctionLogs", env)
-            .await?;
+        let (_, scope) = self.admit(&request, "Traces/SearchFunctionLogs", env).await?;
         let args = request.into_inner();
         if args.until_ms < 0 || (args.until_ms > 0 && args.until_ms < args.since_ms) {
             return Err(Status::invalid_argument(
@@ -285,14 +221,9 @@ impl Traces for TraceService {
         };
         let found = self.functions.search(&scope, query, args.until_ms).await;
         let (entries, rest) = found.map_err(|failure| status_of(failure, &scope.request_id))?;
-        let entries = entries.into_iter().map(|entry| SearchFunctionLogsResponse {
-            entry: Some(entry),
-            continue_until_ms: 0,
-        });
-        let rest = rest.map(|continue_until_ms| SearchFunctionLogsResponse {
-            entry: None,
-            continue_until_ms,
-        });
+        let entries =
+            entries.into_iter().map(|entry| SearchFunctionLogsResponse { entry: Some(entry), continue_until_ms: 0 });
+        let rest = rest.map(|continue_until_ms| SearchFunctionLogsResponse { entry: None, continue_until_ms });
         let messages: Vec<Result<_, Status>> = entries.chain(rest).map(Ok).collect();
         Ok(Response::new(stream::iter(messages).boxed()))
     }
@@ -339,23 +270,14 @@ impl Traces for TraceService {
         request: Request<ListFailedRequestsRequest>,
     ) -> Result<Response<ListFailedRequestsResponse>, Status> {
         let ListFailedRequestsRequest { env, limit } = request.get_ref();
-        let (query, scope) = self
-            .admit(&request, "Traces/ListFailedRequests", env)
-            .await?;
-        let Trace {
-            mut spans,
-            silent_nodes,
-            ..
-        } = self.gather(&query).await;
+        let (query, scope) = self.admit(&request, "Traces/ListFailedRequests", env).await?;
+        let Trace { mut spans, silent_nodes, .. } = self.gather(&query).await;
         spans.sort_by_key(|span| Reverse(span.started_at_ms));
         spans.truncate(match *limit as usize {
             0 => FAILURES_DEFAULT,
             limit => limit.min(SPANS_MAX),
         });
         self.keep_handlers_closed(&scope, &mut spans).await;
-        Ok(Response::new(ListFailedRequestsResponse {
-            spans,
-            silent_nodes,
-        }))
+        Ok(Response::new(ListFailedRequestsResponse { spans, silent_nodes }))
     }
 }

@@ -74,17 +74,8 @@ impl Transfers {
         recorder: Arc<Recorder>,
         reserve_bytes: u64,
     ) -> Self {
-        let spool = Spool {
-            folder,
-            recorder,
-            reserve_bytes,
-            slots: Arc::new(Semaphore::new(REQUESTS_MAX)),
-        };
-        Self {
-            authenticator,
-            execute,
-            spool,
-        }
+        let spool = Spool { folder, recorder, reserve_bytes, slots: Arc::new(Semaphore::new(REQUESTS_MAX)) };
+        Self { authenticator, execute, spool }
     }
 
     /// The routes of both endpoints.
@@ -113,17 +104,11 @@ impl Transfers {
         accepted
     }
 
-    async fn authorize<T: DeserializeOwned>(
-        &self,
-        parts: Parts,
-        action: Action,
-    ) -> Result<(T, Admitted), Error> {
+    async fn authorize<T: DeserializeOwned>(&self, parts: Parts, action: Action) -> Result<(T, Admitted), Error> {
         let uri = parts.uri.clone();
         let Query(Environment { env }) = Query::try_from_uri(&uri).map_err(Error::invalid)?;
         let call = tonic::Request::from_http(Request::from_parts(parts, ()));
-        let (admitted, _) = (self.authenticator)
-            .authorize_in(&call, uri.path(), action, &env, status_of)
-            .await?;
+        let (admitted, _) = self.authenticator.authorize_in(&call, uri.path(), action, &env, status_of).await?;
         let Query(parameters) = Query::try_from_uri(&uri).map_err(Error::invalid)?;
         Ok((parameters, admitted))
     }
@@ -134,8 +119,6 @@ fn parse_options<T: DeserializeOwned>(text: Option<&str>) -> Result<T, Error> {
     serde_json::from_str(text.unwrap_or("{}")).map_err(|error| {
         let reason = error.to_string();
         let message = format!("the options are invalid: {reason}");
-        Message::new("transfer_options", message)
-            .with("reason", reason)
-            .into()
+        Message::new("transfer_options", message).with("reason", reason).into()
     })
 }

@@ -38,9 +38,7 @@ use yunbase_net::peer_proto::tunnels_client::TunnelsClient;
 use yunbase_net::peer_proto::tunnels_server::{self, TunnelsServer};
 use yunbase_net::peer_proto::{TunnelReply, TunnelStep};
 use yunbase_net::peers::{EndpointFactory, PeerAuth, PeerChannels};
-use yunbase_protocol::tunnel::{
-    BODY_BYTES_MAX, CLOSE, ID, OFFSET, OPEN, RECEIVE, RECEIVE_WAIT, SEND,
-};
+use yunbase_protocol::tunnel::{BODY_BYTES_MAX, CLOSE, ID, OFFSET, OPEN, RECEIVE, RECEIVE_WAIT, SEND};
 
 use self::pipe::{BLOCK_BYTES, Pipe};
 
@@ -163,9 +161,7 @@ impl Tunnels {
         }
         let mut client = TunnelsClient::new(self.peers.get(node).ok()?);
         match tokio::time::timeout(PEER_TIMEOUT, Box::pin(client.step(step))).await {
-            Ok(Ok(reply)) => Some(reply.into_inner())
-                .filter(|reply| reply.is_open)
-                .map(|reply| reply.body),
+            Ok(Ok(reply)) => Some(reply.into_inner()).filter(|reply| reply.is_open).map(|reply| reply.body),
             Ok(Err(_)) | Err(_) => {
                 self.peers.forget(node);
                 None
@@ -176,9 +172,7 @@ impl Tunnels {
 
 async fn detect(version: Version) -> Response {
     match version {
-        Version::HTTP_2 => {
-            [("content-type", "application/grpc"), ("grpc-status", "0")].into_response()
-        }
+        Version::HTTP_2 => [("content-type", "application/grpc"), ("grpc-status", "0")].into_response(),
         _ => StatusCode::OK.into_response(),
     }
 }
@@ -217,12 +211,7 @@ async fn serve_step(
         Ok(held) => held,
         Err(failure) => return (StatusCode::SERVICE_UNAVAILABLE, failure.message).into_response(),
     };
-    let step = TunnelStep {
-        id: id.clone(),
-        name,
-        offset,
-        body: std::mem::take(&mut held.bytes).into(),
-    };
+    let step = TunnelStep { id: id.clone(), name, offset, body: std::mem::take(&mut held.bytes).into() };
     match tunnels.step_anywhere(step).await {
         Some(bytes) => ([(ID, id)], bytes).into_response(),
         None => {
@@ -274,14 +263,8 @@ struct PeerService(Arc<Tunnels>);
 
 #[tonic::async_trait]
 impl tunnels_server::Tunnels for PeerService {
-    async fn step(
-        &self,
-        request: tonic::Request<TunnelStep>,
-    ) -> Result<tonic::Response<TunnelReply>, Status> {
+    async fn step(&self, request: tonic::Request<TunnelStep>) -> Result<tonic::Response<TunnelReply>, Status> {
         let body = self.0.step(request.into_inner()).await;
-        Ok(tonic::Response::new(TunnelReply {
-            is_open: body.is_some(),
-            body: body.unwrap_or_default(),
-        }))
+        Ok(tonic::Response::new(TunnelReply { is_open: body.is_some(), body: body.unwrap_or_default() }))
     }
 }

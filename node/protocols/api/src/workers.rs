@@ -31,10 +31,7 @@ impl Workers for WorkersService {
         request: Request<ListSharingRequest>,
     ) -> Result<Response<ListSharingResponse>, Status> {
         let ListSharingRequest { env, name } = request.get_ref();
-        let call = self
-            .authenticator
-            .begin(&request, "Workers/ListSharing", Action::SchemaView, env)
-            .await?;
+        let call = self.authenticator.begin(&request, "Workers/ListSharing", Action::SchemaView, env).await?;
         let only = Some(name.as_str()).filter(|name| !name.is_empty());
         let listed = self.functions.sharing(&call.scope, only).await;
         let listed = listed.map_err(|failure| call.status(failure))?;

@@ -46,19 +46,9 @@ pub(super) struct Action<'a> {
 
 impl<'a> Action<'a> {
     /// An action on `params`, unless they ask for what no action can do.
-    fn new(
-        family: Family,
-        params: Params<'a>,
-        context: &'a CallContext<'a>,
-    ) -> Result<Self, Failure> {
+    fn new(family: Family, params: Params<'a>, context: &'a CallContext<'a>) -> Result<Self, Failure> {
         check(&params, context)?;
-        Ok(Self {
-            transaction: transaction::id_of(&params)?,
-            warning: OnceLock::new(),
-            params,
-            family,
-            context,
-        })
+        Ok(Self { transaction: transaction::id_of(&params)?, warning: OnceLock::new(), params, family, context })
     }
 
     /// Has the node carry out `op`, as part of the action's transaction if there is one.
@@ -153,11 +143,7 @@ impl CallContext<'_> {
     pub(super) fn require_administrator(&self, what: &str) -> Result<(), Failure> {
         if matches!(self.caller, Caller::User(_)) {
             let message = format!("{what} requires a secret key and is not available to end users");
-            return Err(Failure::new(
-                ErrorCode::ActionForbidden,
-                message,
-                Retry::Never,
-            ));
+            return Err(Failure::new(ErrorCode::ActionForbidden, message, Retry::Never));
         }
         Ok(())
     }
@@ -172,14 +158,8 @@ fn as_actions_spell_it(mut failure: Failure) -> Failure {
 }
 
 /// Carries out the action named `name`.
-pub(super) async fn dispatch(
-    name: &str,
-    params: Params<'_>,
-    context: &CallContext<'_>,
-) -> Result<Answer, Failure> {
-    dispatch_as(Family::of(name), name, params, context)
-        .await
-        .map_err(as_actions_spell_it)
+pub(super) async fn dispatch(name: &str, params: Params<'_>, context: &CallContext<'_>) -> Result<Answer, Failure> {
+    dispatch_as(Family::of(name), name, params, context).await.map_err(as_actions_spell_it)
 }
 
 /// Carries out the action named `name` and answers in the way of `family`.
@@ -222,20 +202,12 @@ pub(super) async fn dispatch_as(
 }
 
 /// The one document with an `_id`: a call of the REST that is no action.
-pub(super) async fn get_one(
-    ids: &[Bson],
-    params: Params<'_>,
-    context: &CallContext<'_>,
-) -> Result<Answer, Failure> {
+pub(super) async fn get_one(ids: &[Bson], params: Params<'_>, context: &CallContext<'_>) -> Result<Answer, Failure> {
     find::one(&Action::new(Family::Rest, params, context)?, ids).await
 }
 
 /// Updates the one document with an `_id`: likewise.
-pub(super) async fn update_one(
-    ids: &[Bson],
-    params: Params<'_>,
-    context: &CallContext<'_>,
-) -> Result<Answer, Failure> {
+pub(super) async fn update_one(ids: &[Bson], params: Params<'_>, context: &CallContext<'_>) -> Result<Answer, Failure> {
     update::one(&Action::new(Family::Rest, params, context)?, ids).await
 }
 
@@ -258,10 +230,7 @@ fn refuse_other_database(params: &Params<'_>, env: &str) -> Result<(), Failure> 
     for member in ["instance", "database"] {
         let named = params.text(member)?;
         if named.is_some_and(|name| name != "(default)" && name != "default" && name != env) {
-            return Err(wrong(
-                member,
-                "no value or `(default)`: an environment has one database",
-            ));
+            return Err(wrong(member, "no value or `(default)`: an environment has one database"));
         }
     }
     Ok(())
@@ -269,19 +238,11 @@ fn refuse_other_database(params: &Params<'_>, env: &str) -> Result<(), Failure> 
 
 /// The reply was not of the kind that the operation answers with.
 pub(super) fn unexpected_reply() -> Failure {
-    Failure::new(
-        ErrorCode::SysErr,
-        "unexpected reply type from the database",
-        Retry::SameSequence,
-    )
+    Failure::new(ErrorCode::SysErr, "unexpected reply type from the database", Retry::SameSequence)
 }
 
 pub(super) fn unreadable(error: &impl std::fmt::Display) -> Failure {
-    Failure::new(
-        ErrorCode::SysErr,
-        format!("cannot decode the database response: {error}"),
-        Retry::Never,
-    )
+    Failure::new(ErrorCode::SysErr, format!("cannot decode the database response: {error}"), Retry::Never)
 }
 
 /// The value in a one-element document `{"": value}`.
@@ -299,11 +260,7 @@ pub(super) fn write_id(out: &mut String, wrapped: &RawDocument) -> Result<(), Fa
 }
 
 /// Appends a document as `family` spells it.
-pub(super) fn write_found(
-    out: &mut String,
-    document: &RawDocument,
-    family: Family,
-) -> Result<(), Failure> {
+pub(super) fn write_found(out: &mut String, document: &RawDocument, family: Family) -> Result<(), Failure> {
     let written = match family {
         Family::Json => ejson::write_document(out, document, Dialect::Json),
         Family::Rest => ejson::write_document(out, document, Dialect::Canonical),

@@ -75,11 +75,7 @@ pub(super) async fn answer(
         // A socket is not behind the gate, so what a role allows would not count there.
         if identity.access.operator().is_some() {
             let message = "watching requires a key; operators may not open a WebSocket";
-            return Err(Failure::new(
-                ErrorCode::PermissionDenied,
-                message,
-                Retry::Never,
-            ));
+            return Err(Failure::new(ErrorCode::PermissionDenied, message, Retry::Never));
         }
         return ws_sign::answer(state, parts, &identity, now_unix_ms).map(Reply::Json);
     }
@@ -101,9 +97,7 @@ pub(super) async fn answer(
         _ if functions::is_action(&action) => {
             functions::dispatch(state, parts, &gate, &action, &params, &context).await
         }
-        _ if storage::is_action(&action) => {
-            storage::dispatch(state, parts, &gate, &action, &params, &context).await
-        }
+        _ if storage::is_action(&action) => storage::dispatch(state, parts, &gate, &action, &params, &context).await,
         Some(auth) if action == actions::USER_INFO => {
             access.check(Action::UserView, Place::Environment(&context.env))?;
             actions::user_info(auth, &params, &context).await

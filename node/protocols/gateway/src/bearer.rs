@@ -28,35 +28,19 @@ pub(super) struct Identity {
 
 impl Identity {
     /// The holder of a key, in the environment `named` or the one that follows from the key.
-    pub(super) fn administrator(
-        state: &GatewayState,
-        proven: Proven,
-        named: Named,
-    ) -> Result<Self, Failure> {
+    pub(super) fn administrator(state: &GatewayState, proven: Proven, named: Named) -> Result<Self, Failure> {
         let env = named.settle(state, proven.env.clone())?;
         environment::check(state, &env, proven.env.as_deref())?;
-        let access = Access::Key {
-            id: proven.key_id.clone(),
-            env: proven.env,
-        };
-        let caller = Caller::Administrator {
-            key_id: proven.key_id,
-        };
-        Ok(Self {
-            caller,
-            env,
-            access,
-        })
+        let access = Access::Key { id: proven.key_id.clone(), env: proven.env };
+        let caller = Caller::Administrator { key_id: proven.key_id };
+        Ok(Self { caller, env, access })
     }
 
     /// Records a secret key that comes from a web page.
     pub(super) fn note_browser(&self, state: &GatewayState, parts: &axum::http::request::Parts) {
         if let (Access::Key { id, .. }, Some(auth)) = (&self.access, &state.auth)
             && let Some(origin) = yunbase_net::head::text(&parts.headers, "origin")
-            && state
-                .functions
-                .as_ref()
-                .is_none_or(|functions| functions.keys.right_of(id).is_none())
+            && state.functions.as_ref().is_none_or(|functions| functions.keys.right_of(id).is_none())
         {
             auth.note_browser_key(&self.env, id, origin);
         }
@@ -74,29 +58,14 @@ impl Identity {
 }
 
 /// Who holds `token`, in the environment `named` or the one that follows from the token.
-pub(super) fn identify(
-    state: &GatewayState,
-    token: &str,
-    named: Named,
-    now_unix_ms: i64,
-) -> Result<Identity, Failure> {
+pub(super) fn identify(state: &GatewayState, token: &str, named: Named, now_unix_ms: i64) -> Result<Identity, Failure> {
     if token.len() > state.limits.access_token_bytes_max {
         let bytes_max = state.limits.access_token_bytes_max;
         let message = format!("the access token is longer than {bytes_max} bytes: sign in again");
-        return Err(Failure::new(
-            ErrorCode::InvalidAccessToken,
-            message,
-            Retry::Never,
-        ));
+        return Err(Failure::new(ErrorCode::InvalidAccessToken, message, Retry::Never));
     }
     if let (Some((id, own)), Some(auth)) = (yunbase_auth::publishable::parse(token), &state.auth) {
-        let (address, own) = (
-            named.address,
-            state
-                .keys
-                .resolve_alias(own, None)
-                .unwrap_or_else(|| own.to_owned()),
-        );
+        let (address, own) = (named.address, state.keys.resolve_alias(own, None).unwrap_or_else(|| own.to_owned()));
         let env = named.settle(state, Some(own))?;
         environment::check(state, &env, None)?;
         return Ok(Identity {
@@ -112,27 +81,15 @@ pub(super) fn identify(
     let own = audience(token);
     // A copy has taken over the name, with the sessions. js-sdk renews a token only after this error.
     if let Some(own) = &own
-        && state
-            .keys
-            .resolve_alias(own, None)
-            .is_some_and(|env| env != *own)
+        && state.keys.resolve_alias(own, None).is_some_and(|env| env != *own)
     {
-        let message =
-            "the access token was issued by the environment that this one replaced; refresh it";
-        return Err(Failure::new(
-            ErrorCode::AccessTokenExpired,
-            message,
-            Retry::Never,
-        ));
+        let message = "the access token was issued by the environment that this one replaced; refresh it";
+        return Err(Failure::new(ErrorCode::AccessTokenExpired, message, Retry::Never));
     }
     let env = named.settle(state, own)?;
     environment::check(state, &env, None)?;
     let user = state.tokens.verify(&env, token, now_unix_ms)?;
-    Ok(Identity {
-        caller: Caller::User(user),
-        env,
-        access: Access::User,
-    })
+    Ok(Identity { caller: Caller::User(user), env, access: Access::User })
 }
 
 /// Whether `Authorization` holds a secret key of any environment, or the token of an operator.
@@ -156,11 +113,7 @@ pub(super) async fn identify_by_session(
     let env = named.settle(state, audience(token)).ok()?;
     let left = deadline.saturating_duration_since(Instant::now());
     let scope = auth.scope(&env, request_id, left, None).ok()?;
-    Some(Identity {
-        caller: Caller::User(auth.end_user(&scope, token).await.ok()?),
-        env,
-        access: Access::User,
-    })
+    Some(Identity { caller: Caller::User(auth.end_user(&scope, token).await.ok()?), env, access: Access::User })
 }
 
 pub(super) fn is_access_token(token: &str) -> bool {
@@ -204,14 +157,8 @@ mod tests {
     #[test]
     fn the_audience_is_one_environment() {
         let with = |payload: &str| format!("eyJh.{}.x", URL_SAFE_NO_PAD.encode(payload));
-        assert_eq!(
-            audience(&with(r#"{"aud":"demo"}"#)).as_deref(),
-            Some("demo")
-        );
-        assert_eq!(
-            audience(&with(r#"{"aud":["demo"]}"#)).as_deref(),
-            Some("demo")
-        );
+        assert_eq!(audience(&with(r#"{"aud":"demo"}"#)).as_deref(), Some("demo"));
+        assert_eq!(audience(&with(r#"{"aud":["demo"]}"#)).as_deref(), Some("demo"));
         for none in [r#"{"aud":["a","b"]}"#, r#"{"aud":5}"#, "{}", "[", ""] {
             assert_eq!(audience(&with(none)), None, "{none}");
         }

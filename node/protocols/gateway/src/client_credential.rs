@@ -41,28 +41,21 @@ pub(super) async fn answer(
     trace.name_action("auth.clientCredential");
     let Access::Key { id, .. } = &identity.access else {
         let message = "only a secret key can be exchanged for a token; use the token that you have";
-        return Err(Failure::new(
-            ErrorCode::PermissionDenied,
-            message,
-            Retry::Never,
-        ));
+        return Err(Failure::new(ErrorCode::PermissionDenied, message, Retry::Never));
     };
     let keys = &door(state)?.keys;
     // A function's token keeps its name and its user. No token outlives the key that it was issued for.
     let mut grant = keys.grant_of(id).unwrap_or_else(|| Grant {
         right: Right {
             env: identity.env.clone(),
-            until_ms: (state.keys.find(id).and_then(|key| key.expires_at_ms)).unwrap_or(i64::MAX),
+            until_ms: state.keys.find(id).and_then(|key| key.expires_at_ms).unwrap_or(i64::MAX),
             depth: 0,
             user: None,
         },
         source: String::new(),
         openapi: Vec::new(),
     });
-    grant.right.until_ms = grant
-        .right
-        .until_ms
-        .min(now_unix_ms.saturating_add(LIFE_MS));
+    grant.right.until_ms = grant.right.until_ms.min(now_unix_ms.saturating_add(LIFE_MS));
     let key = keys.issue_to(keys.function_of(id).as_deref(), &grant, None);
     let key = key.ok_or_else(|| {
         let message = "this node has not loaded the cluster configuration yet; retry later";

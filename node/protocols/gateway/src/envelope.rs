@@ -22,19 +22,13 @@ pub(crate) struct Answer {
 impl Answer {
     /// An answer in `data`, a JSON text.
     pub(crate) fn of(data: String) -> Self {
-        Self {
-            data,
-            beside: String::new(),
-        }
+        Self { data, beside: String::new() }
     }
 
     /// An answer whose members stand beside `data`.
     pub(crate) fn beside(members: &serde_json::Map<String, serde_json::Value>) -> Self {
         let text = serde_json::Value::Object(members.clone()).to_string();
-        Self {
-            data: String::new(),
-            beside: text[1..text.len() - 1].to_owned(),
-        }
+        Self { data: String::new(), beside: text[1..text.len() - 1].to_owned() }
     }
 
     /// An answer whose `data` is the JSON object with the members written by `write`.
@@ -81,17 +75,10 @@ pub(crate) fn body_of_failure(failure: &Failure, request_id: &str) -> String {
 }
 
 /// The HTTP response of an outcome; `x-tcb-trace` of the request comes back.
-pub(crate) fn respond(
-    outcome: &Result<Answer, Failure>,
-    request_id: &str,
-    request: &HeaderMap,
-) -> Response<Body> {
+pub(crate) fn respond(outcome: &Result<Answer, Failure>, request_id: &str, request: &HeaderMap) -> Response<Body> {
     let mut response = Response::new(Body::from(body_of(outcome, request_id)));
     let headers = response.headers_mut();
-    headers.insert(
-        header::CONTENT_TYPE,
-        HeaderValue::from_static("application/json; charset=utf-8"),
-    );
+    headers.insert(header::CONTENT_TYPE, HeaderValue::from_static("application/json; charset=utf-8"));
     if let Ok(value) = HeaderValue::from_str(request_id) {
         headers.insert(REQUEST_ID, value);
     }
@@ -109,15 +96,9 @@ mod tests {
 
     #[test]
     fn success_never_carries_a_code_and_failure_always_does() {
-        assert_eq!(
-            body_of(&Ok(Answer::default()), "r1"),
-            r#"{"requestId":"r1"}"#
-        );
+        assert_eq!(body_of(&Ok(Answer::default()), "r1"), r#"{"requestId":"r1"}"#);
         let answer = Answer::object(|out| out.push_str(r#""total":3"#));
-        assert_eq!(
-            body_of(&Ok(answer), "r1"),
-            r#"{"requestId":"r1","data":{"total":3}}"#
-        );
+        assert_eq!(body_of(&Ok(answer), "r1"), r#"{"requestId":"r1","data":{"total":3}}"#);
         let failure = Failure::new("SYS_ERR", "a \"quoted\" text", Retry::Never);
         assert_eq!(
             body_of(&Err(failure), "r1"),

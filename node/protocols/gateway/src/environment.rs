@@ -32,37 +32,22 @@ impl Named {
         Self {
             stated: in_body.or_else(in_query),
             address: crate::functions::address_of(parts),
-            by_host: label
-                .filter(|label| state.keys.has_env(label))
-                .map(str::to_owned),
+            by_host: label.filter(|label| state.keys.has_env(label)).map(str::to_owned),
         }
     }
 
     /// For a request whose path names the environment.
     pub(super) fn stating(env: String, parts: &Parts) -> Self {
-        Self {
-            stated: Some(env),
-            by_host: None,
-            address: crate::functions::address_of(parts),
-        }
+        Self { stated: Some(env), by_host: None, address: crate::functions::address_of(parts) }
     }
 
     /// The environment meant, with credentials that are made for `own` (`None` = for all, or they do not say).
-    pub(super) fn settle(
-        self,
-        state: &GatewayState,
-        own: Option<String>,
-    ) -> Result<String, Failure> {
+    pub(super) fn settle(self, state: &GatewayState, own: Option<String>) -> Result<String, Failure> {
         let resolved = |name: String| {
             let env = state.keys.resolve_alias(&name, own.as_deref());
             env.unwrap_or(name)
         };
-        let env = self
-            .stated
-            .map(resolved)
-            .or(own)
-            .or(self.by_host)
-            .or_else(|| state.keys.only_env());
+        let env = self.stated.map(resolved).or(own).or(self.by_host).or_else(|| state.keys.only_env());
         env.ok_or_else(|| {
             let message = "the request does not specify an environment; pass `env` to init or in the query, or use a key scoped to one environment";
             Failure::new(ErrorCode::InvalidEnv, message, Retry::Never)
@@ -72,22 +57,13 @@ impl Named {
 
 /// Refuses an environment that a key made for `own` does not open, and one that is not there.
 pub(super) fn check(state: &GatewayState, env: &str, own: Option<&str>) -> Result<(), Failure> {
-    let shown = || -> String {
-        env.chars()
-            .filter(char::is_ascii_graphic)
-            .take(64)
-            .collect()
-    };
+    let shown = || -> String { env.chars().filter(char::is_ascii_graphic).take(64).collect() };
     if let Some(own) = own.filter(|own| *own != env) {
         let env = shown();
         let message = format!(
             "the key is for environment `{own}`, but the request names `{env}`; use a key for that environment, or run `yunbase env alias add {env} --env {own}`"
         );
-        return Err(Failure::new(
-            ErrorCode::PermissionDenied,
-            message,
-            Retry::Never,
-        ));
+        return Err(Failure::new(ErrorCode::PermissionDenied, message, Retry::Never));
     }
     let is_name = env.len() <= state.limits.name_bytes_max && env != CLUSTER_ENV;
     if !is_name || !state.keys.has_env(env) {

@@ -9,8 +9,7 @@ use base64::engine::general_purpose::URL_SAFE_NO_PAD;
 use bson::{RawDocumentBuf, rawdoc};
 use parking_lot::Mutex;
 use yunbase_base::call::{
-    Call, CallFuture, EndUser, Execute, Failure, KeyDirectory, LoginType, Retry, SecretKey,
-    TokenVerifier,
+    Call, CallFuture, EndUser, Execute, Failure, KeyDirectory, LoginType, Retry, SecretKey, TokenVerifier,
 };
 use yunbase_base::clock::Clock;
 use yunbase_base::signed_token::TokenSigner;
@@ -62,25 +61,15 @@ impl StandIn {
         Ok(match op {
             Op::CreateCollection { .. } => OpReply::Done,
             Op::Insert { collection, .. } if collection == "absent" => {
-                return Err(Failure::new(
-                    "DATABASE_COLLECTION_NOT_EXIST",
-                    "no such collection",
-                    Retry::Never,
-                ));
+                return Err(Failure::new("DATABASE_COLLECTION_NOT_EXIST", "no such collection", Retry::Never));
             }
             Op::Insert { documents: new, .. } => {
                 let mut ids = Vec::new();
                 for document in new {
                     if documents.contains_key(&id_of(&document)) {
-                        return Err(Failure::new(
-                            "DATABASE_DUPLICATE_WRITE",
-                            "duplicate key",
-                            Retry::Never,
-                        ));
+                        return Err(Failure::new("DATABASE_DUPLICATE_WRITE", "duplicate key", Retry::Never));
                     }
-                    ids.push(
-                        rawdoc! { "": bson::RawBson::from(document.get("_id").unwrap().unwrap()) },
-                    );
+                    ids.push(rawdoc! { "": bson::RawBson::from(document.get("_id").unwrap().unwrap()) });
                     documents.insert(id_of(&document), document);
                 }
                 OpReply::Inserted { ids }
@@ -88,46 +77,30 @@ impl StandIn {
             Op::Find { collection, .. } if collection == "panic" => {
                 panic!("the stand-in was told to")
             }
-            Op::Find { collection, .. } if collection == "cut" => OpReply::Found {
-                documents: vec![rawdoc! { "_id": "a" }],
-                next: b"a".to_vec(),
-            },
+            Op::Find { collection, .. } if collection == "cut" => {
+                OpReply::Found { documents: vec![rawdoc! { "_id": "a" }], next: b"a".to_vec() }
+            }
             Op::Find { find, .. } => {
                 let wanted = wanted_ids(&find.filter);
-                let matching = documents
-                    .iter()
-                    .filter(|(id, _)| wanted.as_ref().is_none_or(|wanted| wanted.contains(*id)));
+                let matching =
+                    documents.iter().filter(|(id, _)| wanted.as_ref().is_none_or(|wanted| wanted.contains(*id)));
                 let documents = matching.map(|(_, document)| document.clone()).collect();
-                OpReply::Found {
-                    documents,
-                    next: Vec::new(),
-                }
+                OpReply::Found { documents, next: Vec::new() }
             }
-            Op::Count { .. } => OpReply::Counted {
-                count: documents.len() as u64,
-            },
+            Op::Count { .. } => OpReply::Counted { count: documents.len() as u64 },
             Op::Update { update, .. } => OpReply::Updated {
                 matched: 1,
                 modified: 1,
                 upserted_id: update.upsert.then(|| rawdoc! { "": "new" }),
-                document: update
-                    .return_document
-                    .then(|| rawdoc! { "_id": "x", "n": 1 }),
+                document: update.return_document.then(|| rawdoc! { "_id": "x", "n": 1 }),
             },
             Op::Remove { .. } => OpReply::Removed { removed: 1 },
             Op::Aggregate { .. } => OpReply::Found {
-                documents: vec![
-                    rawdoc! { "_id": "a", "n": 1, "t": "\"x\"" },
-                    rawdoc! { "_id": "b" },
-                ],
+                documents: vec![rawdoc! { "_id": "a", "n": 1, "t": "\"x\"" }, rawdoc! { "_id": "b" }],
                 next: Vec::new(),
             },
             _ => {
-                return Err(Failure::new(
-                    "SYS_ERR",
-                    "not part of the protocol",
-                    Retry::Never,
-                ));
+                return Err(Failure::new("SYS_ERR", "not part of the protocol", Retry::Never));
             }
         })
     }
@@ -140,9 +113,7 @@ fn wanted_ids(filter: &RawDocumentBuf) -> Option<Vec<String>> {
     Some(match listed {
         Some(list) => {
             let several = list.into_iter();
-            several
-                .map(|id| format!("{:?}", Some(id.unwrap())))
-                .collect()
+            several.map(|id| format!("{:?}", Some(id.unwrap()))).collect()
         }
         None => vec![format!("{:?}", Some(id))],
     })
@@ -241,11 +212,9 @@ impl Transact for StandIn {
 
     fn step(&self, call: TransactionCall) -> CallFuture {
         let outcome = match call.step {
-            _ if call.id != "t" => Err(Failure::new(
-                "DATABASE_TRANSACTION_NOT_EXIST",
-                "there is no such transaction",
-                Retry::Never,
-            )),
+            _ if call.id != "t" => {
+                Err(Failure::new("DATABASE_TRANSACTION_NOT_EXIST", "there is no such transaction", Retry::Never))
+            }
             Step::Run(op) => self.carry_out(op),
             Step::Commit | Step::Abort => Ok(OpReply::Done),
         };

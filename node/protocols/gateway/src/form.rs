@@ -45,7 +45,8 @@ fn invalid(why: &str) -> Failure {
 impl<'a> Form<'a> {
     pub(crate) fn parse(body: &'a [u8], boundary: &str, limits: &Limits) -> Result<Self, Failure> {
         let delimiter = format!("\r\n--{boundary}");
-        let mut rest = (body.strip_prefix(&delimiter.as_bytes()[2..]))
+        let mut rest = body
+            .strip_prefix(&delimiter.as_bytes()[2..])
             .ok_or_else(|| invalid("it does not begin with its boundary"))?;
         let mut form = Self::default();
         let mut names = Vec::new();
@@ -78,7 +79,7 @@ impl<'a> Form<'a> {
 
     /// The text parts.
     pub(crate) fn members(&self) -> Members<'_> {
-        let entries = (self.texts.iter()).map(|(name, json)| (Cow::from(name), json.as_str()));
+        let entries = self.texts.iter().map(|(name, json)| (Cow::from(name), json.as_str()));
         Members::from_entries(entries.collect())
     }
 
@@ -93,9 +94,7 @@ impl<'a> Form<'a> {
 fn part(bytes: &[u8]) -> Result<(String, &[u8]), Failure> {
     let end = memmem::find(bytes, b"\r\n\r\n").ok_or_else(|| invalid("a part has no headers"))?;
     if end > TEXT_BYTES_MAX {
-        return Err(invalid(&format!(
-            "the headers of a part exceed {TEXT_BYTES_MAX} bytes"
-        )));
+        return Err(invalid(&format!("the headers of a part exceed {TEXT_BYTES_MAX} bytes")));
     }
     let name = PartHead::parse(&bytes[..end])?.name;
     if name.is_empty() {
@@ -107,11 +106,7 @@ fn part(bytes: &[u8]) -> Result<(String, &[u8]), Failure> {
 fn text(bytes: &[u8]) -> Result<&str, Failure> {
     let text = std::str::from_utf8(bytes).ok();
     text.filter(|text| text.len() <= TEXT_BYTES_MAX)
-        .ok_or_else(|| {
-            invalid(&format!(
-                "a text part is not UTF-8 of at most {TEXT_BYTES_MAX} bytes"
-            ))
-        })
+        .ok_or_else(|| invalid(&format!("a text part is not UTF-8 of at most {TEXT_BYTES_MAX} bytes")))
 }
 
 #[cfg(test)]
@@ -130,17 +125,10 @@ mod tests {
     #[test]
     fn binary_parts_keep_every_byte() {
         let data = b"\r\n\xff --B\r\n\r\n";
-        let body = body(&[
-            ("action", b"a\"b"),
-            (REQUEST_DATA, data),
-            (API_OPTIONS, b""),
-        ]);
+        let body = body(&[("action", b"a\"b"), (REQUEST_DATA, data), (API_OPTIONS, b"")]);
         let form = Form::parse(&body, "B", &Limits::default()).unwrap();
         assert_eq!(form.members().text("action").as_deref(), Some("a\"b"));
-        assert_eq!(
-            form.binary,
-            [(REQUEST_DATA, &data[..]), (API_OPTIONS, &[][..])]
-        );
+        assert_eq!(form.binary, [(REQUEST_DATA, &data[..]), (API_OPTIONS, &[][..])]);
     }
 
     #[test]

@@ -56,9 +56,7 @@ fn is_free(parts: &Parts) -> bool {
     let path = parts.uri.path();
     match path.strip_prefix("/auth/") {
         Some(rest) => !rest.starts_with("v1/") && !rest.starts_with("v2/"),
-        None if matches!(path, "/admin" | "/web") => {
-            !matches!(parts.method, Method::POST | Method::OPTIONS)
-        }
+        None if matches!(path, "/admin" | "/web") => !matches!(parts.method, Method::POST | Method::OPTIONS),
         None => path == "/" || parts.extensions.get::<MatchedPath>().is_none(),
     }
 }
@@ -100,17 +98,12 @@ impl FunctionHosts {
     /// The environment whose own host name the request has.
     fn scope_of(&self, parts: &Parts) -> Option<Scope> {
         let env = head::env_of_host(parts).filter(|env| self.environments.has_env(env))?;
-        Some(Scope {
-            env: env.to_owned(),
-            request_id: "functions".to_owned(),
-        })
+        Some(Scope { env: env.to_owned(), request_id: "functions".to_owned() })
     }
 
     /// Whether an HTTP function or the site serves `path` at the root of `host`.
     async fn has_page(&self, host: &str, path: &str) -> bool {
-        let request = Request::head(path)
-            .header(header::HOST, host)
-            .header(header::ACCEPT, "text/html");
+        let request = Request::head(path).header(header::HOST, host).header(header::ACCEPT, "text/html");
         let Ok((parts, ())) = request.body(()).map(Request::into_parts) else {
             return false;
         };
@@ -143,10 +136,7 @@ impl FunctionHosts {
             parts.extensions.insert(PastFallback);
             return true;
         }
-        matches!(
-            response.status(),
-            StatusCode::NOT_FOUND | StatusCode::METHOD_NOT_ALLOWED
-        )
+        matches!(response.status(), StatusCode::NOT_FOUND | StatusCode::METHOD_NOT_ALLOWED)
     }
 
     /// Rewrites a request for a function at the root of its host, and returns whether it was one.
@@ -156,10 +146,7 @@ impl FunctionHosts {
         };
         let env = &scope.env;
         let route = self.functions.route(&scope, parts.uri.path()).await;
-        let target = parts
-            .uri
-            .path_and_query()
-            .map_or("/", |target| target.as_str());
+        let target = parts.uri.path_and_query().map_or("/", |target| target.as_str());
         let Ok(uri) = format!("{ROOT}{env}{target}").parse() else {
             return false;
         };
@@ -170,9 +157,7 @@ impl FunctionHosts {
                 route.is_server || (!is_root && self.is_left_by_site(parts).await)
             }
             // Without a quorum, the caller of a function must get a retryable error, not the site's 404.
-            Err(failure) if failure.code == ErrorCode::ServerTimeout => {
-                self.is_left_by_site(parts).await
-            }
+            Err(failure) if failure.code == ErrorCode::ServerTimeout => self.is_left_by_site(parts).await,
             Ok(None) | Err(_) => false,
         };
         if is_moved {
@@ -189,9 +174,7 @@ impl FunctionHosts {
         if parts.method == Method::OPTIONS {
             let request = Request::from_parts(parts.clone(), std::mem::take(&mut body));
             let Ok(response) = self.without_cors.clone().oneshot(request).await;
-            let is_preflight = parts
-                .headers
-                .contains_key(header::ACCESS_CONTROL_REQUEST_METHOD);
+            let is_preflight = parts.headers.contains_key(header::ACCESS_CONTROL_REQUEST_METHOD);
             if !is_preflight || own_cors::is_kept(&response) {
                 return response;
             }

@@ -67,19 +67,11 @@ pub(super) async fn dispatch(
     let event = match params.raw("request_data") {
         None => Bytes::new(),
         // Text of JSON; what is JSON itself is taken too.
-        Some(raw) if raw.starts_with('"') => {
-            params.text("request_data")?.unwrap_or_default().into()
-        }
+        Some(raw) if raw.starts_with('"') => params.text("request_data")?.unwrap_or_default().into(),
         Some(raw) => Bytes::copy_from_slice(raw.as_bytes()),
     };
-    let calling = Calling {
-        state,
-        parts,
-        context,
-        verified,
-        qualifier: params.text("qualifier")?,
-        cloud_ids: Vec::new(),
-    };
+    let calling =
+        Calling { state, parts, context, verified, qualifier: params.text("qualifier")?, cloud_ids: Vec::new() };
     let result = calling.call(event).await.map_err(as_actions_spell_it)?;
     let result = text_of(result);
     let parsed = head::query_value(parts.uri.query(), "parse") == Some("true");
@@ -104,14 +96,7 @@ pub(super) async fn answer(
     head::check_headers(&parts.headers, state.limits.header_bytes_max)?;
     let credentials = credentials(parts)?;
     let none = Members::from_entries(Vec::new());
-    let proving = Proving {
-        state,
-        parts,
-        body,
-        credentials,
-        members: &none,
-        now_unix_ms: state.clock.now_unix_ms(),
-    };
+    let proving = Proving { state, parts, body, credentials, members: &none, now_unix_ms: state.clock.now_unix_ms() };
     let identity = proving.unchecked_identity(trace).await?;
     let name = parts.uri.path().strip_prefix("/v1/functions/");
     let name = name.unwrap_or_default();
@@ -130,16 +115,13 @@ pub(super) async fn answer(
     overload::admit_call(parts, &context.env, name)?;
     let verified = verify_in(state, &gate, &context, name).await?;
     if name.is_empty() || name.contains('/') {
-        let message = "functions are called at `/v1/functions/{name}`; for a path of an HTTP function, add `?webfn=true`";
+        let message =
+            "functions are called at `/v1/functions/{name}`; for a path of an HTTP function, add `?webfn=true`";
         return Err(Failure::new(ErrorCode::PathNotFound, message, Retry::Never));
     }
     if method(parts) != "POST" {
         let message = "functions must be called with POST; to use other methods, give the function a path and use `/http/{env}/{path}`";
-        return Err(Failure::new(
-            ErrorCode::MethodNotAllowed,
-            message,
-            Retry::Never,
-        ));
+        return Err(Failure::new(ErrorCode::MethodNotAllowed, message, Retry::Never));
     }
     let calling = Calling {
         state,
@@ -155,8 +137,7 @@ pub(super) async fn answer(
 
 /// Whether no earlier request can have run this call.
 pub(crate) fn is_first_attempt(Parts { headers, .. }: &Parts) -> bool {
-    !headers.contains_key(IDEMPOTENCY_KEY)
-        || headers.get(ATTEMPT).is_some_and(|attempt| attempt == "1")
+    !headers.contains_key(IDEMPOTENCY_KEY) || headers.get(ATTEMPT).is_some_and(|attempt| attempt == "1")
 }
 
 /// Verifies the caller of `context` for a call of the function `name`.
@@ -166,12 +147,7 @@ pub(crate) async fn verify_in<'a>(
     context: &'a CallContext<'_>,
     name: &'a str,
 ) -> Result<Verified<'a>, Failure> {
-    let callee = Callee {
-        env: &context.env,
-        name,
-        request_id: context.request_id,
-        deadline: context.deadline,
-    };
+    let callee = Callee { env: &context.env, name, request_id: context.request_id, deadline: context.deadline };
     verify(state, gate, context.caller.clone(), callee).await
 }
 
@@ -211,7 +187,7 @@ impl Calling<'_> {
             },
             once: key.is_some(),
             deadline: wait_longer(parts),
-            ..(self.verified).into_call(state, Source::Call, address_of(parts))?
+            ..self.verified.into_call(state, Source::Call, address_of(parts))?
         };
         let arrival = Arrival {
             at: arrival_of(state, context.deadline),
@@ -226,10 +202,7 @@ impl Calling<'_> {
 /// The id of a request below `/v1/functions`. Unless the client names another, it is the id of the call, so that the client's error
 /// still finds the function's log after the spans have expired.
 pub(crate) fn request_id(parts: &Parts, bytes_max: usize) -> String {
-    let key = parts
-        .headers
-        .get(IDEMPOTENCY_KEY)
-        .filter(|key| !key.is_empty());
+    let key = parts.headers.get(IDEMPOTENCY_KEY).filter(|key| !key.is_empty());
     match key.filter(|_| !parts.headers.contains_key("x-request-id")) {
         Some(key) => request_id_of(key, bytes_max),
         None => head::request_id(parts, bytes_max),
@@ -248,16 +221,14 @@ fn attempt_of(parts: &Parts) -> Result<Option<NonZeroU32>, Failure> {
     let parse = |value: &HeaderValue| value.to_str().unwrap_or_default().parse();
     let number = parts.headers.get(ATTEMPT).map(parse).transpose();
     number.map_err(|_| {
-        let message =
-            "the header `X-Yunbase-Attempt` is not a number from 1 on; correct or omit it";
+        let message = "the header `X-Yunbase-Attempt` is not a number from 1 on; correct or omit it";
         Failure::new(ErrorCode::InvalidParam, message, Retry::Never)
     })
 }
 
 /// The result as text. It is copied at most once, and never parsed.
 fn text_of(result: Bytes) -> String {
-    String::from_utf8(result.into())
-        .unwrap_or_else(|error| String::from_utf8_lossy(error.as_bytes()).into_owned())
+    String::from_utf8(result.into()).unwrap_or_else(|error| String::from_utf8_lossy(error.as_bytes()).into_owned())
 }
 
 /// The request id of a call with an idempotency key: the key itself where it is fit for one, else its digest. A new one would have the

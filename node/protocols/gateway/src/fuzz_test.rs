@@ -55,15 +55,11 @@ const MEMBERS: &[&str] = &[
 ];
 
 async fn envelope(app: &Router, key: &str, body: Vec<u8>, what: &str) -> Value {
-    let request = Request::post("/admin?seqId=s")
-        .header("authorization", key)
-        .body(Body::from(body))
-        .unwrap();
+    let request = Request::post("/admin?seqId=s").header("authorization", key).body(Body::from(body)).unwrap();
     let response = app.clone().oneshot(request).await.unwrap();
     assert_eq!(response.status(), StatusCode::OK, "{what}");
     let bytes = response.into_body().collect().await.unwrap().to_bytes();
-    let answer: Value =
-        serde_json::from_slice(&bytes).unwrap_or_else(|error| panic!("{what}: {error}"));
+    let answer: Value = serde_json::from_slice(&bytes).unwrap_or_else(|error| panic!("{what}: {error}"));
     assert_eq!(answer["requestId"], "s", "{what}: {answer}");
     assert_ne!(answer["code"], "SYS_ERR", "{what}: {answer}");
     answer
@@ -123,10 +119,7 @@ async fn every_member_may_have_every_type() {
                 let mut body = sane(action);
                 body[*member] = json!("@@");
                 let body = body.to_string().replace("\"@@\"", value);
-                let shown: String = format!("{action} {member} = {value}")
-                    .chars()
-                    .take(200)
-                    .collect();
+                let shown: String = format!("{action} {member} = {value}").chars().take(200).collect();
                 envelope(&app, KEY, body.into_bytes(), &shown).await;
             }
         }
@@ -136,14 +129,8 @@ async fn every_member_may_have_every_type() {
 #[tokio::test]
 async fn broken_bodies_are_refused() {
     let app = app();
-    let deep =
-        |open: &str, close: &str| format!("{}{}", open.repeat(200_000), close.repeat(200_000));
-    let wide = format!(
-        "{{{}\"z\":1}}",
-        (0..200_000)
-            .map(|i| format!("\"m{i}\":1,"))
-            .collect::<String>()
-    );
+    let deep = |open: &str, close: &str| format!("{}{}", open.repeat(200_000), close.repeat(200_000));
+    let wide = format!("{{{}\"z\":1}}", (0..200_000).map(|i| format!("\"m{i}\":1,")).collect::<String>());
     for body in [
         deep("[", "]"),
         deep("{\"a\":", "}"),
@@ -170,9 +157,7 @@ async fn mutated_requests_are_answered() {
     let app = app();
     for seed in 0..4000 {
         let mut random = StdRng::seed_from_u64(seed);
-        let mut body = sane(ACTIONS.choose(&mut random).unwrap())
-            .to_string()
-            .into_bytes();
+        let mut body = sane(ACTIONS.choose(&mut random).unwrap()).to_string().into_bytes();
         for _ in 0..random.random_range(1..6) {
             let at = random.random_range(0..body.len().max(1));
             match random.random_range(0..4) {
@@ -193,30 +178,19 @@ async fn garbled_credentials_are_refused() {
     let genuine = "TC3-HMAC-SHA256 Credential=AKIDEXAMPLE/2023-11-14/tcb/tc3_request, SignedParams=action;data, SignedHeaders=host, Signature=00";
     for seed in 0..2000 {
         let mut random = StdRng::seed_from_u64(seed);
-        let mut key: Vec<char> = if random.random() {
-            genuine.chars().collect()
-        } else {
-            KEY.chars().collect()
-        };
+        let mut key: Vec<char> = if random.random() { genuine.chars().collect() } else { KEY.chars().collect() };
         for _ in 0..random.random_range(1..8) {
             let at = random.random_range(0..key.len());
             match random.random_range(0..3) {
                 0 => drop(key.remove(at)),
-                1 => key.insert(
-                    at,
-                    *[',', ';', '=', '/', ' ', '%'].choose(&mut random).unwrap(),
-                ),
+                1 => key.insert(at, *[',', ';', '=', '/', ' ', '%'].choose(&mut random).unwrap()),
                 _ => key[at] = char::from(random.random_range(b' '..=b'~')),
             }
         }
         let key: String = key.into_iter().collect();
         let body = sane("database.getDocument").to_string().into_bytes();
         let answer = envelope(&app, &key, body, &format!("seed {seed}: {key}")).await;
-        assert_eq!(
-            answer["code"] == "SIGN_PARAM_INVALID",
-            key != KEY,
-            "seed {seed}: {key}"
-        );
+        assert_eq!(answer["code"] == "SIGN_PARAM_INVALID", key != KEY, "seed {seed}: {key}");
     }
 }
 
@@ -235,18 +209,11 @@ async fn rest(app: &Router, method: &str, uri: &str, key: &str, body: Vec<u8>, w
     let response = app.clone().oneshot(request).await.unwrap();
     let status = response.status();
     let bytes = response.into_body().collect().await.unwrap().to_bytes();
-    let answer: Value =
-        serde_json::from_slice(&bytes).unwrap_or_else(|error| panic!("{what}: {error}"));
+    let answer: Value = serde_json::from_slice(&bytes).unwrap_or_else(|error| panic!("{what}: {error}"));
     if status != StatusCode::OK {
-        assert!(
-            status.as_u16() < 500 || status == StatusCode::NOT_IMPLEMENTED,
-            "{what}: {answer}"
-        );
+        assert!(status.as_u16() < 500 || status == StatusCode::NOT_IMPLEMENTED, "{what}: {answer}");
         assert_eq!(answer["requestId"], "s", "{what}: {answer}");
-        assert!(
-            answer["code"].is_string() && answer["message"].is_string(),
-            "{what}: {answer}"
-        );
+        assert!(answer["code"].is_string() && answer["message"].is_string(), "{what}: {answer}");
     }
     status.as_u16()
 }
@@ -257,11 +224,7 @@ const PREFIX: &str = "/v1/database/instances/(default)/databases/(default)";
 const CALLS: &[(&str, &str, &str)] = &[
     ("POST", "/collections", r#"{"collectionName":"c"}"#),
     ("POST", "/collections/c/documents", r#"{"data":[{"a":1}]}"#),
-    (
-        "GET",
-        "/collections/c/documents?query=%7B%22a%22%3A1%7D&order=%5B%5D&projection=%7B%7D&offset=0&limit=5",
-        "",
-    ),
+    ("GET", "/collections/c/documents?query=%7B%22a%22%3A1%7D&order=%5B%5D&projection=%7B%7D&offset=0&limit=5", ""),
     ("GET", "/collections/c/documents?count=true&", ""),
     ("GET", "/collections/c/documents/x?transactionId=&", ""),
     (
@@ -269,21 +232,9 @@ const CALLS: &[(&str, &str, &str)] = &[
         "/collections/c/documents",
         r#"{"query":{},"data":{"a":1},"multi":true,"upsert":false,"replaceMode":false}"#,
     ),
-    (
-        "PATCH",
-        "/collections/c/documents/x",
-        r#"{"data":{"a":1},"returnDoc":true}"#,
-    ),
-    (
-        "POST",
-        "/collections/c/documents/remove",
-        r#"{"query":{},"multi":true}"#,
-    ),
-    (
-        "POST",
-        "/collections/c/documents/aggregations",
-        r#"{"pipeline":[]}"#,
-    ),
+    ("PATCH", "/collections/c/documents/x", r#"{"data":{"a":1},"returnDoc":true}"#),
+    ("POST", "/collections/c/documents/remove", r#"{"query":{},"multi":true}"#),
+    ("POST", "/collections/c/documents/aggregations", r#"{"pipeline":[]}"#),
     ("POST", "/transactions", ""),
     ("POST", "/transactions/t/commit", ""),
     (
@@ -299,19 +250,8 @@ async fn mutated_calls_of_the_rest_are_answered() {
     let user = format!("Bearer {}", access_token("env-1", "ann", "genuine"));
     let keys = ["Bearer AKIDLIMITED.SKLIMITED", &user];
     for (method, path, body) in CALLS {
-        let status = rest(
-            &app,
-            method,
-            &format!("{PREFIX}{path}"),
-            keys[0],
-            body.as_bytes().to_vec(),
-            path,
-        )
-        .await;
-        assert!(
-            matches!(status, 200 | 404 | 501),
-            "{method} {path}: {status}"
-        );
+        let status = rest(&app, method, &format!("{PREFIX}{path}"), keys[0], body.as_bytes().to_vec(), path).await;
+        assert!(matches!(status, 200 | 404 | 501), "{method} {path}: {status}");
     }
     for seed in 0..6000 {
         let mut random = StdRng::seed_from_u64(seed);
@@ -336,15 +276,8 @@ async fn mutated_calls_of_the_rest_are_answered() {
         if !uri.starts_with("/v1/database/i") || uri.contains("/panic") {
             continue;
         }
-        rest(
-            &app,
-            method,
-            &uri,
-            keys.choose(&mut random).unwrap(),
-            body,
-            &format!("seed {seed}: {method} {uri}"),
-        )
-        .await;
+        rest(&app, method, &uri, keys.choose(&mut random).unwrap(), body, &format!("seed {seed}: {method} {uri}"))
+            .await;
     }
 }
 
@@ -367,10 +300,7 @@ async fn actions_of_apps_may_have_every_type_of_member() {
         "\"\\ud800\"",
     ];
     for action in ACTIONS {
-        for member in MEMBERS
-            .iter()
-            .chain(&["access_token", "env", "seqId", "dataVersion"])
-        {
+        for member in MEMBERS.iter().chain(&["access_token", "env", "seqId", "dataVersion"]) {
             for value in values {
                 let mut body = sane(action);
                 body["access_token"] = json!(token);
@@ -378,9 +308,7 @@ async fn actions_of_apps_may_have_every_type_of_member() {
                 body[*member] = json!("@@");
                 let body = body.to_string().replace("\"@@\"", value);
                 let what = format!("{action} {member} = {value}");
-                let request = Request::post("/web?seqId=s")
-                    .body(Body::from(body))
-                    .unwrap();
+                let request = Request::post("/web?seqId=s").body(Body::from(body)).unwrap();
                 let response = app.clone().oneshot(request).await.unwrap();
                 assert_eq!(response.status(), StatusCode::OK, "{what}");
                 let bytes = response.into_body().collect().await.unwrap().to_bytes();
@@ -414,18 +342,7 @@ async fn mutated_access_tokens_are_refused() {
         }
         let key = format!("Bearer {token}");
         let uri = format!("{PREFIX}/collections/c/documents?count=true");
-        let status = rest(
-            &app,
-            "GET",
-            &uri,
-            &key,
-            Vec::new(),
-            &format!("seed {seed}: {token}"),
-        )
-        .await;
-        assert!(
-            matches!(status, 0 | 400 | 401),
-            "seed {seed}: {token}: {status}"
-        );
+        let status = rest(&app, "GET", &uri, &key, Vec::new(), &format!("seed {seed}: {token}")).await;
+        assert!(matches!(status, 0 | 400 | 401), "seed {seed}: {token}: {status}");
     }
 }

@@ -126,20 +126,13 @@ impl Gateway {
             Protocol::Functions => functions::request_id(&parts, bytes_max),
             _ => head::request_id(&parts, bytes_max),
         };
-        let head = Arc::new(Head {
-            protocol,
-            parts,
-            request_id,
-            deadline: began + self.state.limits.request_deadline,
-        });
+        let head = Arc::new(Head { protocol, parts, request_id, deadline: began + self.state.limits.request_deadline });
         let mut trace = Trace::default();
         let outcome = Box::pin(self.answer(&head, body, &mut trace)).await;
         let answer_bytes = outcome.as_ref().map(Reply::len);
         log(&self.state, answer_bytes, &head.request_id, &trace, began);
         let respond = |outcome: Result<Answer, Failure>| match protocol {
-            Protocol::Admin | Protocol::Web => {
-                envelope::respond(&outcome, &head.request_id, &head.parts.headers)
-            }
+            Protocol::Admin | Protocol::Web => envelope::respond(&outcome, &head.request_id, &head.parts.headers),
             Protocol::Rest => match outcome {
                 Ok(answer) => rest::respond(Ok(answer), &head.request_id),
                 Err(failure) if trace.is_outside_transaction => {
@@ -156,7 +149,7 @@ impl Gateway {
             Ok(Reply::Binary(bytes)) => {
                 let mut response = respond(Ok(Answer::default())).map(|_| Body::from(bytes));
                 let media_type = HeaderValue::from_static("application/octet-stream");
-                (response.headers_mut()).insert(header::CONTENT_TYPE, media_type);
+                response.headers_mut().insert(header::CONTENT_TYPE, media_type);
                 response
             }
             Err(failure) => respond(Err(failure)),
@@ -199,9 +192,7 @@ impl Gateway {
         let patience = DeadlineExtension::default();
         let admitted = Box::pin(self.bounded(&parts, request_id, deadline, &patience, work)).await;
         let outcome = match (admitted, &state.transfers) {
-            (Ok(passage), Some(transfers)) => {
-                passage.open(transfers, &parts, body, request_id).await
-            }
+            (Ok(passage), Some(transfers)) => passage.open(transfers, &parts, body, request_id).await,
             (Ok(_), None) => Err(storage::no_files()),
             (Err(failure), transfers) => {
                 if let Some(transfers) = transfers {
@@ -237,12 +228,7 @@ impl Gateway {
         outcome
     }
 
-    async fn carry_out_here(
-        &self,
-        head: &Head,
-        body: &[u8],
-        trace: &mut Trace,
-    ) -> Result<Reply, Failure> {
+    async fn carry_out_here(&self, head: &Head, body: &[u8], trace: &mut Trace) -> Result<Reply, Failure> {
         let (state, parts, id) = (&self.state, &head.parts, head.request_id.as_str());
         if matches!(head.protocol, Protocol::Rest) && parts.method == Method::GET {
             shared_barrier::declare_read_only();
@@ -252,56 +238,19 @@ impl Gateway {
             Protocol::Admin => {
                 return Box::pin(admin::answer(state, parts, body, id, head.deadline, trace)).await;
             }
-            Protocol::Web => {
-                Box::pin(web::answer(state, parts, body, id, head.deadline, trace)).await
-            }
-            Protocol::Rest => {
-                Box::pin(rest::answer(state, parts, body, id, head.deadline, trace)).await
-            }
-            Protocol::Storages => {
-                Box::pin(storage::answer(
-                    state,
-                    parts,
-                    body,
-                    id,
-                    head.deadline,
-                    trace,
-                ))
-                .await
-            }
+            Protocol::Web => Box::pin(web::answer(state, parts, body, id, head.deadline, trace)).await,
+            Protocol::Rest => Box::pin(rest::answer(state, parts, body, id, head.deadline, trace)).await,
+            Protocol::Storages => Box::pin(storage::answer(state, parts, body, id, head.deadline, trace)).await,
             Protocol::ClientCredential => {
-                Box::pin(client_credential::answer(
-                    state,
-                    parts,
-                    body,
-                    id,
-                    head.deadline,
-                    trace,
-                ))
-                .await
+                Box::pin(client_credential::answer(state, parts, body, id, head.deadline, trace)).await
             }
-            Protocol::Functions => {
-                Box::pin(functions::answer(
-                    state,
-                    parts,
-                    body,
-                    id,
-                    head.deadline,
-                    trace,
-                ))
-                .await
-            }
+            Protocol::Functions => Box::pin(functions::answer(state, parts, body, id, head.deadline, trace)).await,
         };
         answer.map(Reply::Json)
     }
 
     /// Carries out one request within its permits and its time.
-    async fn answer(
-        self: &Arc<Self>,
-        head: &Arc<Head>,
-        body: Body,
-        trace: &mut Trace,
-    ) -> Result<Reply, Failure> {
+    async fn answer(self: &Arc<Self>, head: &Arc<Head>, body: Body, trace: &mut Trace) -> Result<Reply, Failure> {
         let work = async {
             let body = Arc::new(body::read(body, &self.state.limits, &self.body_memory).await?);
             match self.carry_out(head, &body, trace).await {
@@ -316,14 +265,7 @@ impl Gateway {
         let work = shared_barrier::scope(Box::pin(work));
         let patience = head.parts.extensions.get::<DeadlineExtension>();
         let patience = patience.cloned().unwrap_or_default();
-        self.bounded(
-            &head.parts,
-            &head.request_id,
-            head.deadline,
-            &patience,
-            work,
-        )
-        .await
+        self.bounded(&head.parts, &head.request_id, head.deadline, &patience, work).await
     }
 
     /// Runs `work` within the gateway's permits and the request's deadline.
@@ -341,11 +283,7 @@ impl Gateway {
         };
         let Ok(_permit) = requests.try_acquire() else {
             let message = "too many concurrent requests; retry later";
-            return Err(Failure::new(
-                ErrorCode::ExceedConcurrentRequestLimit,
-                message,
-                Retry::Safe,
-            ));
+            return Err(Failure::new(ErrorCode::ExceedConcurrentRequestLimit, message, Retry::Safe));
         };
         let mut guarded = pin!(AssertUnwindSafe(work).catch_unwind());
         let given_up = || patience.until(deadline) + self.state.limits.request_deadline_grace;
@@ -361,20 +299,11 @@ impl Gateway {
             Ok(Err(_panic)) => {
                 tracing::error!(request_id, "a request panicked");
                 let message = format!("internal server error; report the request id {request_id}");
-                Err(Failure::new(
-                    ErrorCode::SysErr,
-                    message,
-                    Retry::SameSequence,
-                ))
+                Err(Failure::new(ErrorCode::SysErr, message, Retry::SameSequence))
             }
             Err(_elapsed) => {
-                let message =
-                    "the request timed out; if it was a write, it may or may not have been applied";
-                Err(Failure::new(
-                    ErrorCode::ServerTimeout,
-                    message,
-                    Retry::SameSequence,
-                ))
+                let message = "the request timed out; if it was a write, it may or may not have been applied";
+                Err(Failure::new(ErrorCode::ServerTimeout, message, Retry::SameSequence))
             }
         }
     }
@@ -404,10 +333,7 @@ pub(super) async fn storages(State(door): State<Arc<Gateway>>, request: Request)
 }
 
 /// `/v1/functions/{name}`.
-pub(super) async fn functions(
-    State(door): State<Arc<Gateway>>,
-    request: Request,
-) -> Response<Body> {
+pub(super) async fn functions(State(door): State<Arc<Gateway>>, request: Request) -> Response<Body> {
     if streams::is_web_function(request.uri()) {
         return Box::pin(door.stream(request)).await;
     }
@@ -415,25 +341,16 @@ pub(super) async fn functions(
 }
 
 /// Everything below `/v1/cloudrun` and `/v1/ai`.
-pub(super) async fn stream(
-    State(gateway): State<Arc<Gateway>>,
-    request: Request,
-) -> Response<Body> {
+pub(super) async fn stream(State(gateway): State<Arc<Gateway>>, request: Request) -> Response<Body> {
     gateway.stream(request).await
 }
 
 /// [`client_credential::PATH`].
-pub(super) async fn client_credential(
-    State(gateway): State<Arc<Gateway>>,
-    request: Request,
-) -> Response<Body> {
+pub(super) async fn client_credential(State(gateway): State<Arc<Gateway>>, request: Request) -> Response<Body> {
     gateway.serve(Protocol::ClientCredential, request).await
 }
 
 /// Everything below `/http`.
-pub(super) async fn http_access(
-    State(door): State<Arc<Gateway>>,
-    request: Request,
-) -> Response<Body> {
+pub(super) async fn http_access(State(door): State<Arc<Gateway>>, request: Request) -> Response<Body> {
     door.access(request).await
 }

@@ -24,11 +24,7 @@ const READMISSION_INTERVAL: Duration = Duration::from_secs(3);
 
 impl GatewayState {
     pub(crate) fn leases(&self) -> Leases {
-        Leases {
-            keys: self.keys.clone(),
-            auth: self.auth.clone(),
-            operators: self.operators.clone(),
-        }
+        Leases { keys: self.keys.clone(), auth: self.auth.clone(), operators: self.operators.clone() }
     }
 
     /// When `access` ends, if it is a token that a secret key was exchanged for. It does not name that key, so nothing that it
@@ -42,12 +38,7 @@ impl GatewayState {
     }
 
     /// The credential whose revocation ends the work that `caller` starts.
-    pub(crate) async fn holder(
-        &self,
-        env: &str,
-        caller: &Caller,
-        access: &Access,
-    ) -> Result<Holder, Failure> {
+    pub(crate) async fn holder(&self, env: &str, caller: &Caller, access: &Access) -> Result<Holder, Failure> {
         if let Access::Key { id, .. } = access
             && let Some(appid) = id.strip_prefix(APPID_PREFIX)
         {
@@ -108,14 +99,9 @@ impl Issuers for FileLeases {
         Box::pin(async move {
             let (holder, action, token) = match issuer {
                 Issuer::Viewer(user) => (Ok(Holder::of_user(user)), Action::DataRead, "view token"),
-                Issuer::Uploader(holder) => (
-                    Holder::deserialize(holder),
-                    Action::DataWrite,
-                    "upload authorization",
-                ),
+                Issuer::Uploader(holder) => (Holder::deserialize(holder), Action::DataWrite, "upload authorization"),
             };
-            let denied =
-                |why: &str| StorageError::Denied(format!("the {token} is no longer valid: {why}"));
+            let denied = |why: &str| StorageError::Denied(format!("the {token} is no longer valid: {why}"));
             let holder = holder.map_err(|_| denied("this release does not know its issuer"))?;
             let lease = self.0.grant(env, holder, action);
             lease.check().await.map_err(|lapse| match lapse {

@@ -30,9 +30,7 @@ pub(super) async fn identify(
     environment::check(state, &env, None)?;
     Ok(Some(Identity {
         // After authentication, an operator is an administrator whose requests its gate has allowed.
-        caller: Caller::Administrator {
-            key_id: access.by(),
-        },
+        caller: Caller::Administrator { key_id: access.by() },
         env,
         access,
     }))

@@ -30,10 +30,7 @@ pub(super) struct Outgoing {
 
 impl Outgoing {
     pub(super) fn new(bytes_max: usize) -> Self {
-        Self {
-            room: Arc::new(Semaphore::new(bytes_max)),
-            sent: Mutex::default(),
-        }
+        Self { room: Arc::new(Semaphore::new(bytes_max)), sent: Mutex::default() }
     }
 
     /// The same response, whose body, all of which is there, keeps to the bound. Refused where there is no room for it.
@@ -53,18 +50,10 @@ impl Outgoing {
         };
         let (head, body) = response.into_parts();
         let bytes = axum::body::to_bytes(body, usize::MAX).await;
-        let bytes = bytes.map_err(|error| {
-            Failure::new(ErrorCode::SysErr, error.to_string(), Retry::SameSequence)
-        })?;
+        let bytes = bytes.map_err(|error| Failure::new(ErrorCode::SysErr, error.to_string(), Retry::SameSequence))?;
         let size = bytes.len();
-        let held = Arc::new(Held {
-            began: Instant::now(),
-            size,
-            rest: Mutex::new(Some(Rest {
-                bytes,
-                _share: share,
-            })),
-        });
+        let held =
+            Arc::new(Held { began: Instant::now(), size, rest: Mutex::new(Some(Rest { bytes, _share: share })) });
         self.note(&held);
         let body = HeldAnswer { held, left: size };
         Ok(Response::from_parts(head, Body::new(body)))
@@ -125,19 +114,14 @@ impl HttpBody for HeldAnswer {
     type Data = Bytes;
     type Error = io::Error;
 
-    fn poll_frame(
-        mut self: Pin<&mut Self>,
-        _: &mut Context<'_>,
-    ) -> Poll<Option<io::Result<Frame<Bytes>>>> {
+    fn poll_frame(mut self: Pin<&mut Self>, _: &mut Context<'_>) -> Poll<Option<io::Result<Frame<Bytes>>>> {
         if self.left == 0 {
             return Poll::Ready(None);
         }
         let piece = {
             let mut rest = self.held.rest.lock();
             match &mut *rest {
-                Some(held) if held.bytes.len() > PIECE_BYTES => {
-                    Some(own(&held.bytes.split_to(PIECE_BYTES)))
-                }
+                Some(held) if held.bytes.len() > PIECE_BYTES => Some(own(&held.bytes.split_to(PIECE_BYTES))),
                 _ => rest.take().map(|held| own(&held.bytes)),
             }
         };

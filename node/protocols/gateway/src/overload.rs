@@ -86,14 +86,9 @@ impl Overload {
     /// Call it on the runtime that serves requests.
     pub fn start(self) -> Arc<Control> {
         let runtime = Handle::current();
-        let waiting_max = (self.state.limits.requests_in_flight_max)
-            .max(Limits::default().requests_in_flight_max);
+        let waiting_max = self.state.limits.requests_in_flight_max.max(Limits::default().requests_in_flight_max);
         let entrance = Mutex::new(Entrance::new(runtime.metrics().num_workers(), waiting_max));
-        Arc::new(Control {
-            node: self,
-            runtime,
-            entrance,
-        })
+        Arc::new(Control { node: self, runtime, entrance })
     }
 }
 
@@ -146,14 +141,7 @@ impl Control {
         };
         let unix_ms = self.node.state.clock.now_unix_ms().unsigned_abs();
         let allowance = self.entrance.lock().allowance(sender, unix_ms);
-        Ticket {
-            control: self,
-            protocol,
-            sender,
-            allowance,
-            env: claim.env,
-            retry_after_s: OnceLock::new(),
-        }
+        Ticket { control: self, protocol, sender, allowance, env: claim.env, retry_after_s: OnceLock::new() }
     }
 
     /// Starts a batch of requests in each round of the scheduler, until none waits.
@@ -195,18 +183,9 @@ async fn round() {
 impl Ticket {
     fn judge(&self, env: &str, function: Option<&str>) -> Result<(), Bottleneck> {
         let Control { node, entrance, .. } = &*self.control;
-        let shed = |forecast| {
-            node.state
-                .functions
-                .as_ref()?
-                .calls
-                .shed(env, function?, forecast)
-        };
+        let shed = |forecast| node.state.functions.as_ref()?.calls.shed(env, function?, forecast);
         let (request, sharing) = ((self.sender, self.allowance), (node.sharing)(&self.env));
-        entrance
-            .lock()
-            .judge(request, sharing, Instant::now(), shed)
-            .map_or(Ok(()), Err)
+        entrance.lock().judge(request, sharing, Instant::now(), shed).map_or(Ok(()), Err)
     }
 
     /// Waits until the request may start.
@@ -242,16 +221,8 @@ impl Ticket {
     fn refuse(&self, parts: &Parts, bottleneck: Bottleneck, env: &str, function: &str) -> Failure {
         let Control { node, entrance, .. } = &*self.control;
         let is_lasting = node.refusals.count(&node.state, bottleneck, env, function);
-        let is_kept_out = is_lasting
-            && functions::is_first_attempt(parts)
-            && !entrance.lock().is_active(self.sender);
-        self.retry_after_s.get_or_init(|| {
-            if is_kept_out {
-                RETRY_MUCH_LATER_S
-            } else {
-                RETRY_AFTER_S
-            }
-        });
+        let is_kept_out = is_lasting && functions::is_first_attempt(parts) && !entrance.lock().is_active(self.sender);
+        self.retry_after_s.get_or_init(|| if is_kept_out { RETRY_MUCH_LATER_S } else { RETRY_AFTER_S });
         let mut failure = refusal::failure(self.protocol, parts, bottleneck);
         if bottleneck == Bottleneck::Function {
             (node.explain)(env, function, &mut failure.message);
@@ -264,9 +235,7 @@ impl Ticket {
         let Some(seconds) = self.retry_after_s.get().copied() else {
             return false;
         };
-        response
-            .headers_mut()
-            .insert(header::RETRY_AFTER, HeaderValue::from_static(seconds));
+        response.headers_mut().insert(header::RETRY_AFTER, HeaderValue::from_static(seconds));
         true
     }
 

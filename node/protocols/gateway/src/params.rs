@@ -24,18 +24,12 @@ pub(crate) struct Params<'a> {
 impl<'a> Params<'a> {
     /// The members of a request that arrived at `now_unix_ms`.
     pub(crate) fn new(members: &'a Members<'a>, limits: &'a Limits, now_unix_ms: i64) -> Self {
-        Self {
-            members,
-            limits,
-            now_unix_ms,
-        }
+        Self { members, limits, now_unix_ms }
     }
 
     /// A member as sent; `null` and `""` are as good as absent.
     pub(crate) fn raw(&self, name: &str) -> Option<&'a str> {
-        self.members
-            .raw(name)
-            .filter(|raw| !matches!(*raw, "null" | r#""""#))
+        self.members.raw(name).filter(|raw| !matches!(*raw, "null" | r#""""#))
     }
 
     /// A string.
@@ -58,20 +52,10 @@ impl<'a> Params<'a> {
         }
         match self.raw("envName") {
             Some(raw) if raw.starts_with('{') => {
-                let envs: PerService = serde_json::from_str(raw).map_err(|_| {
-                    wrong(
-                        "envName",
-                        "a string, or an object with one string per service",
-                    )
-                })?;
-                let of_files = self
-                    .raw("action")
-                    .is_some_and(|raw| raw.starts_with("\"storage."));
-                let own = if of_files {
-                    envs.storage
-                } else {
-                    envs.database
-                };
+                let envs: PerService = serde_json::from_str(raw)
+                    .map_err(|_| wrong("envName", "a string, or an object with one string per service"))?;
+                let of_files = self.raw("action").is_some_and(|raw| raw.starts_with("\"storage."));
+                let own = if of_files { envs.storage } else { envs.database };
                 let named = own.or(envs.default);
                 Ok(named.filter(|name| !name.is_empty()))
             }
@@ -81,20 +65,14 @@ impl<'a> Params<'a> {
 
     /// The name of the action.
     pub(crate) fn action(&self) -> Result<String, Failure> {
-        self.text("action")?
-            .ok_or_else(|| wrong("action", "an action name"))
+        self.text("action")?.ok_or_else(|| wrong("action", "an action name"))
     }
 
     /// The name of a collection, within the bounds of any name; the database judges the rest.
     pub(crate) fn collection(&self) -> Result<String, Failure> {
-        let name = self
-            .text("collectionName")?
-            .ok_or_else(|| wrong("collectionName", "a collection name"))?;
+        let name = self.text("collectionName")?.ok_or_else(|| wrong("collectionName", "a collection name"))?;
         if name.len() > self.limits.name_bytes_max {
-            return Err(wrong(
-                "collectionName",
-                &format!("at most {} bytes", self.limits.name_bytes_max),
-            ));
+            return Err(wrong("collectionName", &format!("at most {} bytes", self.limits.name_bytes_max)));
         }
         Ok(name)
     }
@@ -118,9 +96,7 @@ impl<'a> Params<'a> {
             let number: f64 = serde_json::from_str(raw).ok()?;
             (number.fract() == 0.0 && (0.0..9e15).contains(&number)).then_some(number as u64)
         });
-        whole
-            .map(Some)
-            .ok_or_else(|| wrong(name, "a non-negative integer"))
+        whole.map(Some).ok_or_else(|| wrong(name, "a non-negative integer"))
     }
 
     /// A document, from a string of EJSON or a JSON object.
@@ -133,24 +109,16 @@ impl<'a> Params<'a> {
 
     /// The documents of an array (or the one document) in `name`, each a string of EJSON or a JSON object.
     pub(crate) fn documents(&self, name: &str) -> Result<Vec<RawDocumentBuf>, Failure> {
-        let raw = self
-            .raw(name)
-            .ok_or_else(|| wrong(name, "a document or an array of documents"))?;
+        let raw = self.raw(name).ok_or_else(|| wrong(name, "a document or an array of documents"))?;
         if !raw.starts_with('[') {
             return Ok(vec![self.document_of(name, raw)?]);
         }
-        let elements: Vec<&RawValue> = serde_json::from_str(raw)
-            .map_err(|error| wrong(name, &format!("a JSON array: {error}")))?;
+        let elements: Vec<&RawValue> =
+            serde_json::from_str(raw).map_err(|error| wrong(name, &format!("a JSON array: {error}")))?;
         if elements.is_empty() || elements.len() > self.limits.insert_documents_max {
-            return Err(wrong(
-                name,
-                &format!("1 to {} documents", self.limits.insert_documents_max),
-            ));
+            return Err(wrong(name, &format!("1 to {} documents", self.limits.insert_documents_max)));
         }
-        elements
-            .into_iter()
-            .map(|element| self.document_of(name, element.get()))
-            .collect()
+        elements.into_iter().map(|element| self.document_of(name, element.get())).collect()
     }
 
     /// The order of a result: `{path: 1 | -1}` or `[{field, direction}]`.
@@ -162,28 +130,18 @@ impl<'a> Params<'a> {
         match self.decode("order", raw)? {
             Root::Document(paths) => {
                 for path in &paths {
-                    let (path, direction) =
-                        path.map_err(|error| wrong("order", &error.to_string()))?;
-                    sort.append(
-                        path,
-                        direction_of(direction)
-                            .ok_or_else(|| wrong("order", "directions 1 or -1"))?,
-                    );
+                    let (path, direction) = path.map_err(|error| wrong("order", &error.to_string()))?;
+                    sort.append(path, direction_of(direction).ok_or_else(|| wrong("order", "directions 1 or -1"))?);
                 }
             }
             Root::Array(steps) => {
                 for step in &steps {
                     let (_, step) = step.map_err(|error| wrong("order", &error.to_string()))?;
-                    let (path, direction) =
-                        step.as_document().and_then(order_step).ok_or_else(|| {
-                            wrong(
-                                "order",
-                                r#"elements such as {"field": "age", "direction": "desc"}"#,
-                            )
-                        })?;
-                    let path: &bson::raw::CStr = path
-                        .try_into()
-                        .map_err(|_| wrong("order", "paths without U+0000"))?;
+                    let (path, direction) = step
+                        .as_document()
+                        .and_then(order_step)
+                        .ok_or_else(|| wrong("order", r#"elements such as {"field": "age", "direction": "desc"}"#))?;
+                    let path: &bson::raw::CStr = path.try_into().map_err(|_| wrong("order", "paths without U+0000"))?;
                     sort.append(path, direction);
                 }
             }
@@ -197,13 +155,9 @@ impl<'a> Params<'a> {
         let Some(raw) = self.raw("stages") else {
             return Ok(Vec::new());
         };
-        let stages: Vec<Stage<'_>> =
-            serde_json::from_str(raw).map_err(|error| wrong("stages", &error.to_string()))?;
+        let stages: Vec<Stage<'_>> = serde_json::from_str(raw).map_err(|error| wrong("stages", &error.to_string()))?;
         if stages.len() > AGGREGATE_STAGES_MAX {
-            return Err(wrong(
-                "stages",
-                &format!("at most {AGGREGATE_STAGES_MAX} stages"),
-            ));
+            return Err(wrong("stages", &format!("at most {AGGREGATE_STAGES_MAX} stages")));
         }
         stages.iter().map(|stage| self.stage(stage)).collect()
     }
@@ -214,8 +168,7 @@ impl<'a> Params<'a> {
             return Ok(Vec::new());
         };
         let text = string_of(raw);
-        let Root::Array(stages) = self.decode_deeper("pipeline", text.as_deref().unwrap_or(raw))?
-        else {
+        let Root::Array(stages) = self.decode_deeper("pipeline", text.as_deref().unwrap_or(raw))? else {
             return Err(wrong("pipeline", "a list of stages"));
         };
         let stages: Vec<RawDocumentBuf> = stages
@@ -236,8 +189,7 @@ impl<'a> Params<'a> {
         let value = stage.value.get();
         let text = string_of(value);
         // In an array, so that scalars are decoded too; their text may hold one value only.
-        let root =
-            self.decode_deeper("stages", &format!("[{}]", text.as_deref().unwrap_or(value)))?;
+        let root = self.decode_deeper("stages", &format!("[{}]", text.as_deref().unwrap_or(value)))?;
         let Root::Array(values) = root else {
             return Err(wrong("stages", "stage values"));
         };
@@ -245,8 +197,7 @@ impl<'a> Params<'a> {
         let (Some(Ok((_, value))), None) = (values.next(), values.next()) else {
             return Err(wrong("stages", "one value for each stage"));
         };
-        let key = bson::raw::CString::try_from(&*stage.key)
-            .map_err(|_| wrong("stages", "names without U+0000"))?;
+        let key = bson::raw::CString::try_from(&*stage.key).map_err(|_| wrong("stages", "names without U+0000"))?;
         let mut document = RawDocumentBuf::new();
         document.append(&key, value);
         Ok(document)
@@ -261,11 +212,7 @@ impl<'a> Params<'a> {
 
     fn decode(&self, name: &str, raw: &str) -> Result<Root, Failure> {
         let text = string_of(raw);
-        self.decode_text(
-            name,
-            text.as_deref().unwrap_or(raw),
-            self.limits.json_depth_max,
-        )
+        self.decode_text(name, text.as_deref().unwrap_or(raw), self.limits.json_depth_max)
     }
 
     /// Decodes what stands one level deeper than the caller sent it.
@@ -274,17 +221,9 @@ impl<'a> Params<'a> {
     }
 
     fn decode_text(&self, name: &str, text: &str, depth_max: usize) -> Result<Root, Failure> {
-        let context = Context {
-            now_unix_ms: self.now_unix_ms,
-            depth_max,
-            bytes_max: self.limits.bson_bytes_max,
-        };
+        let context = Context { now_unix_ms: self.now_unix_ms, depth_max, bytes_max: self.limits.bson_bytes_max };
         ejson::decode_from_sdk(text, &context).map_err(|error| {
-            Failure::new(
-                ErrorCode::InvalidParam,
-                format!("`{name}` is not valid: {error}"),
-                Retry::Never,
-            )
+            Failure::new(ErrorCode::InvalidParam, format!("`{name}` is not valid: {error}"), Retry::Never)
         })
     }
 }
@@ -318,11 +257,7 @@ fn order_step(step: &RawDocument) -> Option<(&str, i32)> {
 
 /// The refusal of a member that has the wrong type or value.
 pub(crate) fn wrong(name: &str, expected: &str) -> Failure {
-    Failure::new(
-        ErrorCode::InvalidParam,
-        format!("invalid `{name}`: expected {expected}"),
-        Retry::Never,
-    )
+    Failure::new(ErrorCode::InvalidParam, format!("invalid `{name}`: expected {expected}"), Retry::Never)
 }
 
 #[cfg(test)]

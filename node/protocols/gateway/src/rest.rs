@@ -54,18 +54,9 @@ pub(super) async fn answer(
     } else {
         Members::parse(body, &state.limits)
     };
-    trace.is_outside_transaction = members
-        .as_ref()
-        .is_ok_and(|members| members.raw("transactionId").is_none());
+    trace.is_outside_transaction = members.as_ref().is_ok_and(|members| members.raw("transactionId").is_none());
     let (credentials, members) = (credentials(parts)?, members?);
-    let request = Proving {
-        state,
-        parts,
-        body,
-        credentials,
-        members: &members,
-        now_unix_ms,
-    };
+    let request = Proving { state, parts, body, credentials, members: &members, now_unix_ms };
     let identity = request.identity(request_id, deadline, trace).await?;
     let address = route::parse(method(parts), parts.uri.path())?;
     trace.name_action(address.route.name());
@@ -98,12 +89,9 @@ pub(super) async fn answer(
 pub(super) fn credentials(parts: &Parts) -> Result<&str, Failure> {
     let authorization = head::text(&parts.headers, "authorization").unwrap_or_default();
     if matches!(authorization.trim(), "" | "Bearer") {
-        let message = "the request has no credentials; sign in first, or send a bearer token, which is the `accessKey` of an SDK";
-        return Err(Failure::new(
-            ErrorCode::MissingCredentials,
-            message,
-            Retry::Never,
-        ));
+        let message =
+            "the request has no credentials; sign in first, or send a bearer token, which is the `accessKey` of an SDK";
+        return Err(Failure::new(ErrorCode::MissingCredentials, message, Retry::Never));
     }
     Ok(authorization)
 }
@@ -129,9 +117,7 @@ impl Proving<'_> {
         trace: &mut Trace,
     ) -> Result<Identity, Failure> {
         let identity = self.unchecked_identity(trace).await?;
-        self.state
-            .check_session(&identity.caller, &identity.env, request_id, deadline)
-            .await?;
+        self.state.check_session(&identity.caller, &identity.env, request_id, deadline).await?;
         Ok(identity)
     }
 
@@ -168,8 +154,7 @@ impl Proving<'_> {
             whole_body: true,
         };
         let limits = &self.state.limits;
-        let proven =
-            signature::authenticate(&request, &*self.state.keys, self.now_unix_ms, limits)?;
+        let proven = signature::authenticate(&request, &*self.state.keys, self.now_unix_ms, limits)?;
         Identity::administrator(self.state, proven, named)
     }
 }
@@ -208,10 +193,7 @@ struct Gathered<'a> {
 
 impl<'a> Gathered<'a> {
     fn of(address: &Address<'_>, body: &Members<'a>, parts: &Parts) -> Result<Self, Failure> {
-        let mut gathered = Self {
-            written: Vec::new(),
-            taken: Vec::new(),
-        };
+        let mut gathered = Self { written: Vec::new(), taken: Vec::new() };
         gathered.write("instance", &address.instance);
         gathered.write("database", &address.database);
         match &address.route {
@@ -228,9 +210,7 @@ impl<'a> Gathered<'a> {
                 gathered.write("collectionName", collection);
                 gathered.take(body, &["query", "data", "multi", "upsert", "transactionId"]);
                 let replace = body.raw("replaceMode") == Some("true");
-                gathered
-                    .taken
-                    .push(("merge", if replace { "false" } else { "true" }));
+                gathered.taken.push(("merge", if replace { "false" } else { "true" }));
             }
             Route::UpdateOne { collection, .. } => {
                 gathered.write("collectionName", collection);
@@ -260,9 +240,7 @@ impl<'a> Gathered<'a> {
     }
 
     fn take(&mut self, body: &Members<'a>, names: &[&'static str]) {
-        let present = names
-            .iter()
-            .filter_map(|name| body.raw(name).map(|raw| (*name, raw)));
+        let present = names.iter().filter_map(|name| body.raw(name).map(|raw| (*name, raw)));
         self.taken.extend(present);
     }
 
@@ -271,15 +249,7 @@ impl<'a> Gathered<'a> {
         let Query(pairs) = Query::<Vec<(String, String)>>::try_from_uri(&parts.uri)
             .map_err(|error| wrong("query string", &format!("valid parameters: {error}")))?;
         for (name, value) in pairs {
-            let known = [
-                "count",
-                "limit",
-                "offset",
-                "order",
-                "projection",
-                "query",
-                "transactionId",
-            ];
+            let known = ["count", "limit", "offset", "order", "projection", "query", "transactionId"];
             if !known.contains(&name.as_str()) {
                 continue;
             }
@@ -301,14 +271,8 @@ impl<'a> Gathered<'a> {
     }
 
     fn members(&self) -> Members<'_> {
-        let written = self
-            .written
-            .iter()
-            .map(|(name, raw)| (Cow::Borrowed(name.as_str()), raw.as_str()));
-        let taken = self
-            .taken
-            .iter()
-            .map(|(name, raw)| (Cow::Borrowed(*name), *raw));
+        let written = self.written.iter().map(|(name, raw)| (Cow::Borrowed(name.as_str()), raw.as_str()));
+        let taken = self.taken.iter().map(|(name, raw)| (Cow::Borrowed(*name), *raw));
         Members::from_entries(written.chain(taken).collect())
     }
 }

@@ -41,29 +41,16 @@ async fn send(node: &Arc<StandIn>, request: Request<Body>) -> (u16, Value) {
     let app = router(node.state(Limits::default()));
     let (status, headers, answer) = opened(app.oneshot(request).await.unwrap()).await;
     assert_eq!(headers["x-request-id"], "r-1");
-    assert!(
-        headers["content-type"]
-            .to_str()
-            .unwrap()
-            .starts_with("application/json")
-    );
+    assert!(headers["content-type"].to_str().unwrap().starts_with("application/json"));
     if status != StatusCode::OK {
         assert_eq!(answer["requestId"], "r-1", "{answer}");
-        assert!(
-            answer["message"]
-                .as_str()
-                .is_some_and(|message| !message.is_empty())
-        );
+        assert!(answer["message"].as_str().is_some_and(|message| !message.is_empty()));
     }
     (status.as_u16(), answer)
 }
 
 async fn call(node: &Arc<StandIn>, method: &str, path: &str, body: Value) -> Value {
-    let body = if body.is_null() {
-        String::new()
-    } else {
-        body.to_string()
-    };
+    let body = if body.is_null() { String::new() } else { body.to_string() };
     let (status, answer) = send(node, request(method, path, body)).await;
     assert_eq!(status, 200, "{method} {path}: {answer}");
     answer
@@ -71,10 +58,7 @@ async fn call(node: &Arc<StandIn>, method: &str, path: &str, body: Value) -> Val
 
 async fn refused(node: &Arc<StandIn>, method: &str, path: &str, body: &str) -> (u16, String) {
     let (status, answer) = send(node, request(method, path, body.to_owned())).await;
-    (
-        status,
-        answer["code"].as_str().unwrap_or_default().to_owned(),
-    )
+    (status, answer["code"].as_str().unwrap_or_default().to_owned())
 }
 
 fn node() -> Arc<StandIn> {
@@ -102,9 +86,7 @@ async fn callers_are_told_apart_by_their_credentials() {
         let mut request = request("GET", "/collections/c/documents?count=true", "");
         request.headers_mut().remove("authorization");
         if let Some(value) = authorization {
-            request
-                .headers_mut()
-                .insert("authorization", value.parse().unwrap());
+            request.headers_mut().insert("authorization", value.parse().unwrap());
         }
         request
     };
@@ -116,22 +98,14 @@ async fn callers_are_told_apart_by_their_credentials() {
         (Some("Basic eDp5"), 401, "INVALID_CREDENTIALS"),
         (Some("Bearer nonsense"), 401, "INVALID_CREDENTIALS"),
         (Some("Bearer AKIDEXAMPLE.wrong"), 401, "INVALID_CREDENTIALS"),
-        (
-            Some("Bearer AKIDTEMPORARY.SKEXAMPLE"),
-            401,
-            "INVALID_CREDENTIALS",
-        ),
+        (Some("Bearer AKIDTEMPORARY.SKEXAMPLE"), 401, "INVALID_CREDENTIALS"),
         (Some(&*token("forged")), 401, "INVALID_CREDENTIALS"),
         (Some(&*token("expired")), 401, "ACCESS_TOKEN_EXPIRED"),
         // It opens all environments, and nothing says which is meant.
         (Some("Bearer AKIDEXAMPLE.SKEXAMPLE"), 400, "INVALID_ENV"),
     ] {
         let (got, answer) = send(&node, with(authorization)).await;
-        assert_eq!(
-            (got, answer["code"].as_str()),
-            (status, Some(code)),
-            "{authorization:?}"
-        );
+        assert_eq!((got, answer["code"].as_str()), (status, Some(code)), "{authorization:?}");
     }
     assert!(node.calls.lock().is_empty());
     assert_eq!(send(&node, with(Some(KEY))).await.0, 200);
@@ -139,10 +113,7 @@ async fn callers_are_told_apart_by_their_credentials() {
     let calls = node.calls.lock().clone();
     let key_id = "AKIDLIMITED".to_owned();
     assert_eq!(calls[0].caller, Caller::Administrator { key_id });
-    assert_eq!(
-        (calls[0].env.as_str(), calls[1].env.as_str()),
-        ("env-2", "env-1")
-    );
+    assert_eq!((calls[0].env.as_str(), calls[1].env.as_str()), ("env-2", "env-1"));
     assert!(matches!(&calls[1].caller, Caller::User(user) if user.uid == "ann"));
 }
 
@@ -153,9 +124,7 @@ async fn the_environment_is_stated_or_follows_from_key_or_host() {
         let path = format!("/collections/c/documents?count=true{query}");
         let mut request = request("GET", &path, "");
         request.headers_mut().insert("host", host.parse().unwrap());
-        request
-            .headers_mut()
-            .insert("authorization", key.parse().unwrap());
+        request.headers_mut().insert("authorization", key.parse().unwrap());
         request
     };
     let wide = "Bearer AKIDEXAMPLE.SKEXAMPLE";
@@ -168,31 +137,18 @@ async fn the_environment_is_stated_or_follows_from_key_or_host() {
         assert_eq!(node.calls.lock().last().unwrap().env, env, "{query} {host}");
     }
     let (status, answer) = send(&node, with("&env=env-1", "x", KEY)).await;
-    assert_eq!(
-        (status, &answer["code"]),
-        (403, &json!("PERMISSION_DENIED"))
-    );
+    assert_eq!((status, &answer["code"]), (403, &json!("PERMISSION_DENIED")));
 }
 
 #[tokio::test]
 async fn documents_are_added_found_and_counted() {
     let node = node();
-    assert_eq!(
-        call(
-            &node,
-            "POST",
-            "/collections",
-            json!({"collectionName": "c"})
-        )
-        .await,
-        json!({})
-    );
+    assert_eq!(call(&node, "POST", "/collections", json!({"collectionName": "c"})).await, json!({}));
     let data = json!({"data": [{"_id": "a b", "n": 1.5, "at": {"$date": 5}}, {"n": 2}]});
     let added = call(&node, "POST", "/collections/c/documents", data).await;
     assert_eq!(added["insertedIds"][0], "a b");
     assert_eq!(added["insertedIds"][1].as_str().unwrap().len(), 32);
-    let stored =
-        json!({"_id": "a b", "n": {"$numberDouble": "1.5"}, "at": {"$date": {"$numberLong": "5"}}});
+    let stored = json!({"_id": "a b", "n": {"$numberDouble": "1.5"}, "at": {"$date": {"$numberLong": "5"}}});
     let list = call(
         &node,
         "GET",
@@ -200,30 +156,9 @@ async fn documents_are_added_found_and_counted() {
         Value::Null,
     )
     .await;
-    assert_eq!(
-        list,
-        json!({"list": [stored], "offset": 0, "limit": 100, "total": 1})
-    );
-    assert_eq!(
-        call(
-            &node,
-            "GET",
-            "/collections/c/documents/a%20b?transactionId=&",
-            Value::Null
-        )
-        .await,
-        stored
-    );
-    assert_eq!(
-        call(
-            &node,
-            "GET",
-            "/collections/c/documents?count=true&",
-            Value::Null
-        )
-        .await,
-        json!({"total": 2})
-    );
+    assert_eq!(list, json!({"list": [stored], "offset": 0, "limit": 100, "total": 1}));
+    assert_eq!(call(&node, "GET", "/collections/c/documents/a%20b?transactionId=&", Value::Null).await, stored);
+    assert_eq!(call(&node, "GET", "/collections/c/documents?count=true&", Value::Null).await, json!({"total": 2}));
     let order = "%5B%7B%22field%22%3A%22n%22%2C%22direction%22%3A%22desc%22%7D%5D";
     let path = format!(
         "/collections/%E6%95%B0/documents?query=%7B%22n%22%3A%7B%22%24gt%22%3A%7B%22%24numberInt%22%3A%221%22%7D%7D%7D&order={order}&projection=%7B%22n%22%3A1%7D&offset=3&limit=2000"
@@ -237,13 +172,7 @@ async fn documents_are_added_found_and_counted() {
         limit: Some(1000),
         after: Vec::new(),
     };
-    assert_eq!(
-        node.last_op(),
-        Op::Find {
-            collection: "\u{6570}".into(),
-            find: expected
-        }
-    );
+    assert_eq!(node.last_op(), Op::Find { collection: "\u{6570}".into(), find: expected });
 }
 
 #[tokio::test]
@@ -258,20 +187,13 @@ async fn an_id_in_a_path_may_be_text_or_number() {
         ("a/b", vec!["a/b".into()]),
     ] {
         let path = format!("/collections/c/documents/{id}");
-        assert_eq!(
-            refused(&node, "GET", &path, "").await,
-            (404, "DOCUMENT_NOT_FOUND".into())
-        );
+        assert_eq!(refused(&node, "GET", &path, "").await, (404, "DOCUMENT_NOT_FOUND".into()));
         let find = found(&node);
         let filter = match ids.as_slice() {
             [one] => doc! { "_id": one },
             several => doc! { "_id": { "$in": several } },
         };
-        assert_eq!(
-            find.filter,
-            bson::RawDocumentBuf::try_from(&filter).unwrap(),
-            "{id}"
-        );
+        assert_eq!(find.filter, bson::RawDocumentBuf::try_from(&filter).unwrap(), "{id}");
         assert_eq!((find.sort, find.limit), (rawdoc! { "_id": -1 }, Some(1)));
     }
 }
@@ -282,48 +204,21 @@ async fn updates_merge_unless_they_replace() {
     let path = "/collections/c/documents";
     let with = |data: Value, replace: bool| json!({"query": {"_id": "x"}, "data": data, "multi": false, "upsert": true, "replaceMode": replace});
     let answer = call(&node, "PATCH", path, with(json!({"n": 1}), false)).await;
-    assert_eq!(
-        answer,
-        json!({"matched": 1, "updated": 1, "upsert_id": "new", "upserted_id": "new"})
-    );
+    assert_eq!(answer, json!({"matched": 1, "updated": 1, "upsert_id": "new", "upserted_id": "new"}));
     let sent = updated(&node);
-    assert_eq!(
-        (sent.replace, sent.upsert, sent.multi),
-        (false, true, false)
-    );
+    assert_eq!((sent.replace, sent.upsert, sent.multi), (false, true, false));
     assert_eq!(sent.update, rawdoc! { "$set": { "n": 1 } });
     call(&node, "PATCH", path, with(json!({"n": 1}), true)).await;
-    assert_eq!(
-        (updated(&node).replace, updated(&node).update),
-        (true, rawdoc! { "n": 1 })
-    );
-    let operators = json!({"query": {}, "data": {"$inc": {"n": 1}}, "multi": true, "upsert": false, "replaceMode": false});
+    assert_eq!((updated(&node).replace, updated(&node).update), (true, rawdoc! { "n": 1 }));
+    let operators =
+        json!({"query": {}, "data": {"$inc": {"n": 1}}, "multi": true, "upsert": false, "replaceMode": false});
     call(&node, "PATCH", path, operators).await;
     assert!(updated(&node).multi);
-    let nothing =
-        json!({"query": {}, "data": {}, "multi": false, "upsert": false, "replaceMode": false});
-    assert_eq!(
-        call(&node, "PATCH", path, nothing).await,
-        json!({"matched": 0, "updated": 0})
-    );
-    let one = call(
-        &node,
-        "PATCH",
-        "/collections/c/documents/x",
-        json!({"data": {"n": 1}, "returnDoc": true}),
-    )
-    .await;
-    assert_eq!(
-        one,
-        json!({"updated": 1, "doc": {"_id": "x", "n": {"$numberInt": "1"}}})
-    );
-    let one = call(
-        &node,
-        "PATCH",
-        "/collections/c/documents/x",
-        json!({"data": {"n": 1}}),
-    )
-    .await;
+    let nothing = json!({"query": {}, "data": {}, "multi": false, "upsert": false, "replaceMode": false});
+    assert_eq!(call(&node, "PATCH", path, nothing).await, json!({"matched": 0, "updated": 0}));
+    let one = call(&node, "PATCH", "/collections/c/documents/x", json!({"data": {"n": 1}, "returnDoc": true})).await;
+    assert_eq!(one, json!({"updated": 1, "doc": {"_id": "x", "n": {"$numberInt": "1"}}}));
+    let one = call(&node, "PATCH", "/collections/c/documents/x", json!({"data": {"n": 1}})).await;
     assert_eq!(one, json!({"updated": 1}));
 }
 
@@ -332,9 +227,7 @@ async fn some_platforms_name_the_method_in_a_header() {
     let node = node();
     let body = json!({"query": {}, "data": {"n": 1}, "multi": true}).to_string();
     let mut request = request("POST", "/collections/c/documents", body);
-    request
-        .headers_mut()
-        .insert("x-http-method-override", "PATCH".parse().unwrap());
+    request.headers_mut().insert("x-http-method-override", "PATCH".parse().unwrap());
     assert_eq!(send(&node, request).await.0, 200);
     assert!(updated(&node).multi);
 }
@@ -346,14 +239,7 @@ async fn documents_are_removed() {
     let answer = call(&node, "POST", "/collections/c/documents/remove", body).await;
     assert_eq!(answer, json!({"deleted": 1}));
     let filter = rawdoc! { "at": bson::DateTime::from_millis(5) };
-    assert_eq!(
-        node.last_op(),
-        Op::Remove {
-            collection: "c".into(),
-            filter,
-            multi: true
-        }
-    );
+    assert_eq!(node.last_op(), Op::Remove { collection: "c".into(), filter, multi: true });
 }
 
 #[tokio::test]
@@ -364,101 +250,25 @@ async fn failures_have_their_status() {
         refused(&node, "POST", "/collections/absent/documents", insert).await,
         (404, "DATABASE_COLLECTION_NOT_EXIST".into())
     );
-    call(
-        &node,
-        "POST",
-        "/collections/c/documents",
-        json!({"data": [{"_id": "a"}]}),
-    )
-    .await;
+    call(&node, "POST", "/collections/c/documents", json!({"data": [{"_id": "a"}]})).await;
     for (method, path, body, status, code) in [
-        (
-            "POST",
-            "/collections/c/documents",
-            insert,
-            409,
-            "DATABASE_DUPLICATE_WRITE",
-        ),
-        (
-            "POST",
-            "/collections/c/documents",
-            "{",
-            400,
-            "INVALID_PARAM",
-        ),
-        (
-            "POST",
-            "/collections/c/documents",
-            "[]",
-            400,
-            "INVALID_PARAM",
-        ),
+        ("POST", "/collections/c/documents", insert, 409, "DATABASE_DUPLICATE_WRITE"),
+        ("POST", "/collections/c/documents", "{", 400, "INVALID_PARAM"),
+        ("POST", "/collections/c/documents", "[]", 400, "INVALID_PARAM"),
         ("POST", "/collections/c/documents", "", 400, "INVALID_PARAM"),
-        (
-            "GET",
-            "/collections/c/documents?query=%7B",
-            "",
-            400,
-            "INVALID_PARAM",
-        ),
-        (
-            "GET",
-            "/collections/c/documents?limit=many",
-            "",
-            400,
-            "INVALID_PARAM",
-        ),
-        (
-            "GET",
-            "/collections/c/documents?count=perhaps",
-            "",
-            400,
-            "INVALID_PARAM",
-        ),
-        (
-            "GET",
-            "/collections/c/documents?limit=1&limit=2",
-            "",
-            400,
-            "INVALID_PARAM",
-        ),
-        (
-            "GET",
-            "/collections/cut/documents?limit=2",
-            "",
-            413,
-            "EXCEED_REQUEST_SIZE_LIMIT",
-        ),
+        ("GET", "/collections/c/documents?query=%7B", "", 400, "INVALID_PARAM"),
+        ("GET", "/collections/c/documents?limit=many", "", 400, "INVALID_PARAM"),
+        ("GET", "/collections/c/documents?count=perhaps", "", 400, "INVALID_PARAM"),
+        ("GET", "/collections/c/documents?limit=1&limit=2", "", 400, "INVALID_PARAM"),
+        ("GET", "/collections/cut/documents?limit=2", "", 413, "EXCEED_REQUEST_SIZE_LIMIT"),
         ("GET", "/collections/panic/documents", "", 500, "SYS_ERR"),
         ("GET", "/nowhere", "", 404, "PATH_NOT_FOUND"),
-        (
-            "DELETE",
-            "/collections/c/documents",
-            "",
-            405,
-            "METHOD_NOT_ALLOWED",
-        ),
-        (
-            "POST",
-            "/transactions/gone/commit",
-            "",
-            404,
-            "DATABASE_TRANSACTION_NOT_EXIST",
-        ),
-        (
-            "GET",
-            "/collections/c/documents/a?transactionId=gone",
-            "",
-            404,
-            "DATABASE_TRANSACTION_NOT_EXIST",
-        ),
+        ("DELETE", "/collections/c/documents", "", 405, "METHOD_NOT_ALLOWED"),
+        ("POST", "/transactions/gone/commit", "", 404, "DATABASE_TRANSACTION_NOT_EXIST"),
+        ("GET", "/collections/c/documents/a?transactionId=gone", "", 404, "DATABASE_TRANSACTION_NOT_EXIST"),
     ] {
         let expected = (status, code.to_owned());
-        assert_eq!(
-            refused(&node, method, path, body).await,
-            expected,
-            "{method} {path} {body}"
-        );
+        assert_eq!(refused(&node, method, path, body).await, expected, "{method} {path} {body}");
     }
     let other = Request::builder()
         .uri("/v1/database/instances/(default)/databases/other/collections/c/documents")
@@ -479,10 +289,7 @@ async fn a_slow_node_and_a_busy_one_have_theirs() {
     let app = router(node().state(limits));
     let slow = || request("GET", "/collections/slow/documents", "");
     let (one, other) = tokio::join!(app.clone().oneshot(slow()), app.clone().oneshot(slow()));
-    let mut statuses = [
-        one.unwrap().status().as_u16(),
-        other.unwrap().status().as_u16(),
-    ];
+    let mut statuses = [one.unwrap().status().as_u16(), other.unwrap().status().as_u16()];
     statuses.sort_unstable();
     assert_eq!(statuses, [429, 504]);
 }
@@ -506,12 +313,7 @@ async fn commands_are_carried_out_in_order() {
         [{"n": 2, "ok": 1}],
     ]});
     assert_eq!(answer, expected);
-    let kinds: Vec<bool> = node
-        .calls
-        .lock()
-        .iter()
-        .map(|call| call.op.is_read())
-        .collect();
+    let kinds: Vec<bool> = node.calls.lock().iter().map(|call| call.op.is_read()).collect();
     assert_eq!(kinds, [false, true, true, false, false, false, false]);
 }
 
@@ -558,59 +360,27 @@ async fn commands_that_are_not_understood_change_nothing() {
         (json!({"find": 1}), "INVALID_PARAM"),
         (json!({"find": "c", "limit": "x"}), "INVALID_PARAM"),
         (json!({"insert": "c", "documents": []}), "INVALID_PARAM"),
-        (
-            json!({"insert": "c", "documents": [{"_id": null}]}),
-            "INVALID_PARAM",
-        ),
-        (
-            json!({"insert": "c", "documents": [{}], "ordered": false}),
-            "INVALID_PARAM",
-        ),
-        (
-            json!({"update": "c", "updates": [{"q": {}}]}),
-            "INVALID_PARAM",
-        ),
-        (
-            json!({"update": "c", "updates": [{"q": {}, "u": {"a": 1}, "arrayFilters": [{"i": 1}]}]}),
-            "INVALID_PARAM",
-        ),
-        (
-            json!({"update": "c", "updates": [{"q": {}, "u": {"a": 1}, "multi": true}]}),
-            "INVALID_PARAM",
-        ),
-        (
-            json!({"delete": "c", "deletes": [{"q": {}}]}),
-            "INVALID_PARAM",
-        ),
-        (
-            json!({"delete": "c", "deletes": [{"limit": 0}]}),
-            "INVALID_PARAM",
-        ),
+        (json!({"insert": "c", "documents": [{"_id": null}]}), "INVALID_PARAM"),
+        (json!({"insert": "c", "documents": [{}], "ordered": false}), "INVALID_PARAM"),
+        (json!({"update": "c", "updates": [{"q": {}}]}), "INVALID_PARAM"),
+        (json!({"update": "c", "updates": [{"q": {}, "u": {"a": 1}, "arrayFilters": [{"i": 1}]}]}), "INVALID_PARAM"),
+        (json!({"update": "c", "updates": [{"q": {}, "u": {"a": 1}, "multi": true}]}), "INVALID_PARAM"),
+        (json!({"delete": "c", "deletes": [{"q": {}}]}), "INVALID_PARAM"),
+        (json!({"delete": "c", "deletes": [{"limit": 0}]}), "INVALID_PARAM"),
         (json!({}), "INVALID_PARAM"),
     ] {
-        let body = json!({"commands": [{"insert": "c", "documents": [{"_id": "a"}]}, command]})
-            .to_string();
-        assert_eq!(
-            refused(&node, "POST", "/commands", &body).await.1,
-            code,
-            "{command}"
-        );
+        let body = json!({"commands": [{"insert": "c", "documents": [{"_id": "a"}]}, command]}).to_string();
+        assert_eq!(refused(&node, "POST", "/commands", &body).await.1, code, "{command}");
     }
     let many = json!({"commands": vec![json!({"count": "c"}); 101]}).to_string();
-    assert_eq!(
-        refused(&node, "POST", "/commands", &many).await.1,
-        "INVALID_PARAM"
-    );
+    assert_eq!(refused(&node, "POST", "/commands", &many).await.1, "INVALID_PARAM");
     assert!(node.calls.lock().is_empty());
     let token = format!("Bearer {}", access_token("env-1", "ann", "genuine"));
-    for (path, body) in [
-        ("/commands", json!({"commands": [{"count": "c"}]})),
-        ("/collections", json!({"collectionName": "c"})),
-    ] {
+    for (path, body) in
+        [("/commands", json!({"commands": [{"count": "c"}]})), ("/collections", json!({"collectionName": "c"}))]
+    {
         let mut by_user = request("POST", path, body.to_string());
-        by_user
-            .headers_mut()
-            .insert("authorization", token.parse().unwrap());
+        by_user.headers_mut().insert("authorization", token.parse().unwrap());
         let (status, answer) = send(&node, by_user).await;
         assert_eq!((status, &answer["code"]), (403, &json!("ACTION_FORBIDDEN")));
     }

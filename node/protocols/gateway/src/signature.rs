@@ -86,19 +86,13 @@ pub(crate) fn authenticate_form(
     };
     let mut session_token = request.members.text("sessionToken");
     let key = if let Some(authorization) = request.headers.get(header::AUTHORIZATION) {
-        let authorization = authorization
-            .to_str()
-            .map_err(|_| refusal("the Authorization header is not plain text"))?;
+        let authorization =
+            authorization.to_str().map_err(|_| refusal("the Authorization header is not plain text"))?;
         match authorization.split_once(' ') {
             Some(("Bearer", token)) => prove_api_key(token.trim(), keys)?,
             Some((tc3::ALGORITHM, fields)) => {
                 let claim = tc3::Claim::parse(fields, request)?;
-                window.check(
-                    claim.timestamp,
-                    claim
-                        .timestamp
-                        .saturating_add(claim.life(request, window.life_max)),
-                )?;
+                window.check(claim.timestamp, claim.timestamp.saturating_add(claim.life(request, window.life_max)))?;
                 if request.whole_body && !claim.covers_whole_body() {
                     return Err(refusal(
                         "the signature covers individual members of the body, but this endpoint requires it to cover the whole body",
@@ -110,9 +104,7 @@ pub(crate) fn authenticate_form(
                 prove(keys, claim.key_id, verify)?
             }
             _ => {
-                return Err(refusal(
-                    "the Authorization header is neither `TC3-HMAC-SHA256 ...` nor `Bearer ...`",
-                ));
+                return Err(refusal("the Authorization header is neither `TC3-HMAC-SHA256 ...` nor `Bearer ...`"));
             }
         }
     } else if let Some(authorization) = request.members.text("authorization") {
@@ -121,23 +113,13 @@ pub(crate) fn authenticate_form(
         claim.check_members(request)?;
         prove(keys, claim.key_id, |secret| claim.verify(request, secret))?
     } else {
-        return Err(refusal(
-            "the request has no credentials; configure the client with a secretId and a secretKey",
-        ));
+        return Err(refusal("the request has no credentials; configure the client with a secretId and a secretKey"));
     };
-    admit(
-        key,
-        session_token.as_deref().unwrap_or_default(),
-        now_unix_ms,
-    )
+    admit(key, session_token.as_deref().unwrap_or_default(), now_unix_ms)
 }
 
 /// Checks an API key on its own. A temporary key has no session token with it here, so it is refused.
-pub(crate) fn authenticate_api_key(
-    token: &str,
-    keys: &dyn KeyDirectory,
-    now_unix_ms: i64,
-) -> Result<Proven, Failure> {
+pub(crate) fn authenticate_api_key(token: &str, keys: &dyn KeyDirectory, now_unix_ms: i64) -> Result<Proven, Failure> {
     admit(prove_api_key(token, keys)?, "", now_unix_ms)
 }
 
@@ -146,29 +128,20 @@ fn admit(key: SecretKey, session_token: &str, now_unix_ms: i64) -> Result<Proven
     match key.session_token.as_deref() {
         None if session_token.is_empty() => {}
         None => {
-            return Err(refusal(
-                "the session token does not belong to this key: remove sessionToken",
-            ));
+            return Err(refusal("the session token does not belong to this key: remove sessionToken"));
         }
         Some(_) if session_token.is_empty() => {
-            return Err(refusal(
-                "this is a temporary key; configure the client with its sessionToken as well",
-            ));
+            return Err(refusal("this is a temporary key; configure the client with its sessionToken as well"));
         }
         Some(own) if !same(&Sha256::digest(session_token), &Sha256::digest(own)) => {
-            return Err(refusal(
-                "the session token is not the one that was issued with this key",
-            ));
+            return Err(refusal("the session token is not the one that was issued with this key"));
         }
         Some(_) => {}
     }
     if !key.in_force(now_unix_ms) {
         return Err(refusal("this temporary key has expired; get a new one"));
     }
-    Ok(Proven {
-        key_id: key.id,
-        env: key.env,
-    })
+    Ok(Proven { key_id: key.id, env: key.env })
 }
 
 /// Looks up the key and lets `verify` judge it; an unknown key is judged like a known one.
@@ -181,31 +154,20 @@ fn prove(
     let known = found.is_some();
     let key = found.unwrap_or_else(nobody);
     let genuine = verify(&key.secret)?;
-    if genuine & known {
-        Ok(key)
-    } else {
-        Err(mismatch())
-    }
+    if genuine & known { Ok(key) } else { Err(mismatch()) }
 }
 
 /// `<id>.<secret>`: the key pair itself as an API key.
 pub(crate) fn prove_api_key(token: &str, keys: &dyn KeyDirectory) -> Result<SecretKey, Failure> {
     let (id, secret) = token.split_once('.').unwrap_or((token, ""));
-    prove(keys, id, |known| {
-        Ok(same(&Sha256::digest(secret), &Sha256::digest(known)))
+    prove(keys, id, |known| Ok(same(&Sha256::digest(secret), &Sha256::digest(known)))).map_err(|_| {
+        refusal("the bearer token is not valid; send an access token, or an API key as `secretId.secretKey`")
     })
-    .map_err(|_| refusal("the bearer token is not valid; send an access token, or an API key as `secretId.secretKey`"))
 }
 
 /// Stands in for a key that is not there, so that looking for one takes as long as finding one.
 fn nobody() -> SecretKey {
-    SecretKey {
-        id: String::new(),
-        secret: "0".repeat(32),
-        env: None,
-        session_token: None,
-        expires_at_ms: None,
-    }
+    SecretKey { id: String::new(), secret: "0".repeat(32), env: None, session_token: None, expires_at_ms: None }
 }
 
 /// Equality in constant time.
@@ -247,11 +209,7 @@ const MEMBERS_ACTED_ON: &[&str] = &[
 ];
 
 /// Checks that `list`, the names that a signature covers, has all `binary` parts and all members that an action acts on.
-fn check_signed(
-    request: &SignedRequest<'_>,
-    binary: BinaryParts<'_>,
-    list: &str,
-) -> Result<(), Failure> {
+fn check_signed(request: &SignedRequest<'_>, binary: BinaryParts<'_>, list: &str) -> Result<(), Failure> {
     let mut signed = HashSet::new();
     // Each mention is hashed before the caller is known, so repetitions would multiply the work for a large body.
     if !list.split(';').all(|name| signed.insert(name)) {
@@ -259,11 +217,9 @@ fn check_signed(
     }
     let members = request.members.iter();
     let acted_on = members.filter(|(name, raw)| *raw != r#""""# && MEMBERS_ACTED_ON.contains(name));
-    let mut required = (acted_on.map(|(name, _)| name)).chain(binary.iter().map(|(name, _)| *name));
+    let mut required = acted_on.map(|(name, _)| name).chain(binary.iter().map(|(name, _)| *name));
     if !required.all(|name| signed.contains(&*name.to_lowercase())) {
-        return Err(refusal(
-            "the signature does not cover a member of the body that the action uses",
-        ));
+        return Err(refusal("the signature does not cover a member of the body that the action uses"));
     }
     Ok(())
 }
@@ -278,13 +234,8 @@ struct Window {
 impl Window {
     fn check(&self, from: u64, until: u64) -> Result<(), Failure> {
         let claimed_too_much = until.saturating_sub(from) > self.life_max;
-        if claimed_too_much
-            || self.now > until.saturating_add(self.skew)
-            || from > self.now.saturating_add(self.skew)
-        {
-            return Err(refusal(
-                "the signature is expired or not yet valid; check the client's clock",
-            ));
+        if claimed_too_much || self.now > until.saturating_add(self.skew) || from > self.now.saturating_add(self.skew) {
+            return Err(refusal("the signature is expired or not yet valid; check the client's clock"));
         }
         Ok(())
     }

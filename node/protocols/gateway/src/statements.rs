@@ -32,10 +32,7 @@ impl Runner<'_> {
     /// The limit that applies to a query with the limit `given`.
     pub(crate) fn limit(&self, given: Option<u64>) -> Result<u64, String> {
         let most = self.state.limits.find_limit_max;
-        match given
-            .filter(|limit| *limit > 0)
-            .unwrap_or(self.default_limit)
-        {
+        match given.filter(|limit| *limit > 0).unwrap_or(self.default_limit) {
             limit if limit > most => Err(format!(
                 "the limit of the query is {limit}; at most {most} documents are returned at once, so use skip"
             )),
@@ -45,9 +42,7 @@ impl Runner<'_> {
 
     /// The number of documents that the filter of `statement` matches.
     pub(crate) async fn count(&self, statement: &Statement) -> Result<u64, Failure> {
-        let result = self
-            .result("database.countDocument", &members_of(statement))
-            .await?;
+        let result = self.result("database.countDocument", &members_of(statement)).await?;
         Ok(number(&result["total"]))
     }
 
@@ -59,26 +54,16 @@ impl Runner<'_> {
         let is_set = matches!(statement.action, Action::Set(_));
         match statement.action {
             Action::Count => {}
-            Action::Get {
-                field,
-                order,
-                skip,
-                limit,
-            } => {
-                let limit = self
-                    .limit(limit)
-                    .map_err(|why| Failure::new(ErrorCode::InvalidParam, why, Retry::Never))?;
+            Action::Get { field, order, skip, limit } => {
+                let limit =
+                    self.limit(limit).map_err(|why| Failure::new(ErrorCode::InvalidParam, why, Retry::Never))?;
                 (members["projection"], members["order"]) = (field, order);
                 (members["offset"], members["limit"]) = (skip.into(), limit.into());
-                outcome.documents = self
-                    .list(Family::Json, "database.queryDocument", &members)
-                    .await?;
+                outcome.documents = self.list(Family::Json, "database.queryDocument", &members).await?;
             }
             Action::Aggregate(stages) => {
                 members["pipeline"] = stages.into();
-                outcome.documents = self
-                    .list(Family::Rest, "database.aggregate", &members)
-                    .await?;
+                outcome.documents = self.list(Family::Rest, "database.aggregate", &members).await?;
                 outcome.matched = outcome.documents.len() as u64;
             }
             Action::Add(documents) => {
@@ -95,15 +80,13 @@ impl Runner<'_> {
                 match result.get("upsert_id") {
                     Some(id) => (outcome.changed, outcome.ids) = (1, vec![id.clone()]),
                     None => {
-                        (outcome.matched, outcome.changed) =
-                            (number(&result["matched"]), number(&result["updated"]));
+                        (outcome.matched, outcome.changed) = (number(&result["matched"]), number(&result["updated"]));
                     }
                 }
             }
             Action::Remove => {
                 members["multi"] = true.into();
-                outcome.changed =
-                    number(&self.result("database.deleteDocument", &members).await?["deleted"]);
+                outcome.changed = number(&self.result("database.deleteDocument", &members).await?["deleted"]);
                 outcome.matched = outcome.changed;
             }
         }
@@ -123,12 +106,7 @@ impl Runner<'_> {
         serde_json::from_str(&answer).map_err(|error| unreadable(&error))
     }
 
-    async fn list(
-        &self,
-        family: Family,
-        name: &str,
-        members: &Value,
-    ) -> Result<Vec<String>, Failure> {
+    async fn list(&self, family: Family, name: &str, members: &Value) -> Result<Vec<String>, Failure> {
         #[derive(serde::Deserialize)]
         struct Found<'a> {
             #[serde(borrow)]
@@ -136,11 +114,7 @@ impl Runner<'_> {
         }
         let answer = self.action(family, name, members).await?;
         let found: Found<'_> = serde_json::from_str(&answer).map_err(|error| unreadable(&error))?;
-        Ok(found
-            .list
-            .iter()
-            .map(|document| document.get().to_owned())
-            .collect())
+        Ok(found.list.iter().map(|document| document.get().to_owned()).collect())
     }
 }
 

@@ -33,8 +33,8 @@ use yunbase_files::files::{ATTEMPTS_MAX, busy};
 use yunbase_files::lasting::LastingLinks;
 use yunbase_files::links::{TicketCondition, UploadTicket};
 use yunbase_files::{
-    Condition, FileId, FilePath, FileRecord, FileService, NewFile, StorageError, StorageResult,
-    address, issuers, sharing,
+    Condition, FileId, FilePath, FileRecord, FileService, NewFile, StorageError, StorageResult, address, issuers,
+    sharing,
 };
 use yunbase_net::head;
 use yunbase_rules::Action;
@@ -115,10 +115,7 @@ impl<'a> FileCalls<'a> {
         Ok(Self {
             state,
             door,
-            scope: Scope {
-                env: env.to_owned(),
-                request_id: request_id.to_owned(),
-            },
+            scope: Scope { env: env.to_owned(), request_id: request_id.to_owned() },
             caller,
             access: gate.access(),
             origin: format!("{scheme}://{host}"),
@@ -149,38 +146,20 @@ impl<'a> FileCalls<'a> {
     }
 
     /// Whether the caller may write a file there: whose it will be, and what must still be so then.
-    async fn may_write(
-        &self,
-        path: &FilePath,
-        overwrite: bool,
-    ) -> StorageResult<(Option<String>, TicketCondition)> {
+    async fn may_write(&self, path: &FilePath, overwrite: bool) -> StorageResult<(Option<String>, TicketCondition)> {
         let Caller::User(user) = self.caller else {
-            let condition = if overwrite {
-                TicketCondition::None
-            } else {
-                TicketCondition::Absent
-            };
+            let condition = if overwrite { TicketCondition::None } else { TicketCondition::Absent };
             return Ok((None, condition));
         };
         let access = &self.door.access;
         match self.door.files.stat(&self.scope, path).await? {
             None => {
-                access
-                    .check(&self.scope, self.caller, Action::Create, path, None)
-                    .await?;
+                access.check(&self.scope, self.caller, Action::Create, path, None).await?;
                 Ok((Some(user.openid.clone()), TicketCondition::Absent))
             }
             Some(_) if !overwrite => Err(StorageError::Exists(path.to_string())),
             Some(record) => {
-                access
-                    .check(
-                        &self.scope,
-                        self.caller,
-                        Action::Update,
-                        path,
-                        Some(&record),
-                    )
-                    .await?;
+                access.check(&self.scope, self.caller, Action::Update, path, Some(&record)).await?;
                 // Whose a file is never changes.
                 Ok((record.owner, TicketCondition::Version(record.version)))
             }
@@ -252,47 +231,29 @@ impl<'a> FileCalls<'a> {
         let env = &self.scope.env;
         let life = i64::try_from(life_s).unwrap_or(i64::MAX);
         let until_s = self.now_s.saturating_add(life);
-        let signature = self
-            .door
-            .links
-            .sign_download(env, path, until_s)
-            .ok_or_else(not_yet)?;
+        let signature = self.door.links.sign_download(env, path, until_s).ok_or_else(not_yet)?;
         let unescaped = address::plain_unescaped(&self.origin, env, path);
         let escaped = address::plain(&self.origin, env, path);
-        Ok((
-            address::signed(&unescaped, &signature, until_s),
-            address::signed(&escaped, &signature, until_s),
-        ))
+        Ok((address::signed(&unescaped, &signature, until_s), address::signed(&escaped, &signature, until_s)))
     }
 
     /// What decides the life of the links for which the caller asks none.
     async fn default_life(&self) -> StorageResult<DefaultLife> {
-        Ok(
-            match LastingLinks::open_or_create(self.door, &self.scope).await? {
-                Some(links) => DefaultLife::Lasting(links),
-                None if self.door.access.is_public(&self.scope).await? => DefaultLife::Longest,
-                None => DefaultLife::Usual,
-            },
-        )
+        Ok(match LastingLinks::open_or_create(self.door, &self.scope).await? {
+            Some(links) => DefaultLife::Lasting(links),
+            None if self.door.access.is_public(&self.scope).await? => DefaultLife::Longest,
+            None => DefaultLife::Usual,
+        })
     }
 
     /// Lets the caller read the file of an id, for as many seconds as asked for within the limits.
-    async fn link(
-        &self,
-        id: &str,
-        life_s: Option<u64>,
-        default: &DefaultLife,
-    ) -> StorageResult<Link> {
+    async fn link(&self, id: &str, life_s: Option<u64>, default: &DefaultLife) -> StorageResult<Link> {
         let path = self.path_of(id)?;
         let record = self.readable(&path).await;
         let record = record.inspect_err(|error| self.trace_denial("storage.read", &path, error))?;
         let limits = self.door.files.limits();
         let longest = limits.download_link_life_max.as_secs();
-        let default = if record.is_private() {
-            &DefaultLife::Usual
-        } else {
-            default
-        };
+        let default = if record.is_private() { &DefaultLife::Usual } else { default };
         let life_s = match (life_s, default) {
             (Some(life_s @ 1..), _) => life_s.min(longest),
             (_, DefaultLife::Usual) => {
@@ -309,12 +270,7 @@ impl<'a> FileCalls<'a> {
             }
         };
         let (url, escaped) = self.signed(&path, life_s)?;
-        Ok(Link {
-            id: self.id_of(&path),
-            url,
-            escaped,
-            life_s,
-        })
+        Ok(Link { id: self.id_of(&path), url, escaped, life_s })
     }
 
     /// The lasting link with this query, on the environment's host for files if it has one.
@@ -325,17 +281,9 @@ impl<'a> FileCalls<'a> {
                 let url = address::hosted(&host, env, path);
                 (url.clone(), url)
             }
-            None => (
-                address::plain_unescaped(&self.origin, env, path),
-                address::plain(&self.origin, env, path),
-            ),
+            None => (address::plain_unescaped(&self.origin, env, path), address::plain(&self.origin, env, path)),
         };
-        Link {
-            id: self.id_of(path),
-            url: url + query,
-            escaped: escaped + query,
-            life_s,
-        }
+        Link { id: self.id_of(path), url: url + query, escaped: escaped + query, life_s }
     }
 
     /// The file at `path`, if the caller may read it.
@@ -356,13 +304,7 @@ impl<'a> FileCalls<'a> {
         if let StorageError::Denied(message) = error {
             let failure = Failure::new(ErrorCode::StorageExceedAuthority, message, Retry::Never);
             let (Scope { env, request_id }, path) = (&self.scope, path.to_string());
-            self.state.recorder.traces.add_refusal(
-                env,
-                self.caller,
-                request_id,
-                (action, &path),
-                &failure,
-            );
+            self.state.recorder.traces.add_refusal(env, self.caller, request_id, (action, &path), &failure);
         }
     }
 
@@ -389,15 +331,7 @@ impl<'a> FileCalls<'a> {
         let record = self.readable(&source).await?;
         if copying.remove_source {
             let access = &self.door.access;
-            access
-                .check(
-                    &self.scope,
-                    self.caller,
-                    Action::Delete,
-                    &source,
-                    Some(&record),
-                )
-                .await?;
+            access.check(&self.scope, self.caller, Action::Delete, &source, Some(&record)).await?;
         }
         if source == target {
             if !copying.overwrite {
@@ -410,21 +344,12 @@ impl<'a> FileCalls<'a> {
             return Ok(self.id_of(&target));
         }
         let (owner, condition) = self.may_write(&target, copying.overwrite).await?;
-        let moved_by_administrator =
-            copying.remove_source && !matches!(self.caller, Caller::User(_));
-        let owner = if moved_by_administrator {
-            record.owner.clone()
-        } else {
-            owner
-        };
+        let moved_by_administrator = copying.remove_source && !matches!(self.caller, Caller::User(_));
+        let owner = if moved_by_administrator { record.owner.clone() } else { owner };
         let new = NewFile {
             metadata: copied_metadata(&record, copying.metadata.as_ref()),
             owner,
-            ..copy_of(
-                &record,
-                target.clone(),
-                FileService::condition_of(condition),
-            )
+            ..copy_of(&record, target.clone(), FileService::condition_of(condition))
         };
         let env = &self.scope.env;
         match self.door.files.copy(&self.scope, env, &record, new).await {
@@ -443,23 +368,11 @@ impl<'a> FileCalls<'a> {
 
     /// Has a file say something else about itself: it is copied onto itself. A content that came into its place meanwhile stays,
     /// and it is that one which says so then.
-    async fn describe(
-        &self,
-        path: &FilePath,
-        metadata: &BTreeMap<String, String>,
-    ) -> StorageResult<()> {
+    async fn describe(&self, path: &FilePath, metadata: &BTreeMap<String, String>) -> StorageResult<()> {
         let door = self.door;
         for _ in 0..ATTEMPTS_MAX {
             let record = self.readable(path).await?;
-            door.access
-                .check(
-                    &self.scope,
-                    self.caller,
-                    Action::Update,
-                    path,
-                    Some(&record),
-                )
-                .await?;
+            door.access.check(&self.scope, self.caller, Action::Update, path, Some(&record)).await?;
             let new = NewFile {
                 metadata: copied_metadata(&record, Some(metadata)),
                 ..copy_of(&record, path.clone(), Condition::None)
@@ -498,26 +411,18 @@ fn copy_of(source: &FileRecord, path: FilePath, condition: Condition) -> NewFile
 }
 
 /// What is said about a copy: `metadata`, or as of the source. What is no metadata of users stays in either case.
-fn copied_metadata(
-    source: &FileRecord,
-    metadata: Option<&BTreeMap<String, String>>,
-) -> BTreeMap<String, String> {
+fn copied_metadata(source: &FileRecord, metadata: Option<&BTreeMap<String, String>>) -> BTreeMap<String, String> {
     let Some(metadata) = metadata else {
         return source.metadata.clone();
     };
     let kept = source.metadata.iter();
     let kept = kept.filter(|(name, _)| name.starts_with(':'));
-    kept.chain(metadata)
-        .map(|(name, value)| (name.clone(), value.clone()))
-        .collect()
+    kept.chain(metadata).map(|(name, value)| (name.clone(), value.clone())).collect()
 }
 
 /// Whether nothing was found out because the cluster could not be asked.
 fn is_outage(error: &StorageError) -> bool {
-    matches!(
-        error,
-        StorageError::Database(_) | StorageError::Unavailable(_)
-    )
+    matches!(error, StorageError::Database(_) | StorageError::Unavailable(_))
 }
 
 /// The first outage among outcomes, as the failure of the whole request.
@@ -537,9 +442,7 @@ pub(super) fn no_files() -> Failure {
 
 /// Only for a moment after the very first start of a node.
 fn not_yet() -> StorageError {
-    StorageError::Unavailable(
-        "this node has not loaded the cluster metadata yet; retry later".to_owned(),
-    )
+    StorageError::Unavailable("this node has not loaded the cluster metadata yet; retry later".to_owned())
 }
 
 fn seconds(life: std::time::Duration) -> i64 {

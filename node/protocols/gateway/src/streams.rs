@@ -104,16 +104,13 @@ pub(crate) struct Stream {
 }
 
 pub(crate) fn is_web_function(uri: &Uri) -> bool {
-    uri.query()
-        .is_some_and(|query| query.split('&').any(|pair| pair == WEB_FUNCTION))
+    uri.query().is_some_and(|query| query.split('&').any(|pair| pair == WEB_FUNCTION))
 }
 
 /// Whether the body must be read first: a signature covers it, or it is for a model.
 pub(crate) fn needs_body(parts: &Parts) -> bool {
-    let is_signed =
-        head::text(&parts.headers, "authorization").is_some_and(|value| value.starts_with("TC3-"));
-    (is_signed && !parts.headers.contains_key(CREDENTIALS))
-        || parts.uri.path().starts_with("/v1/ai/")
+    let is_signed = head::text(&parts.headers, "authorization").is_some_and(|value| value.starts_with("TC3-"));
+    (is_signed && !parts.headers.contains_key(CREDENTIALS)) || parts.uri.path().starts_with("/v1/ai/")
 }
 
 /// Authenticates a request below `/v1`. `body` is empty unless it [`needs_body`].
@@ -135,31 +132,18 @@ pub(crate) async fn admit(
     let identity = identify(state, parts, body, trace).await?;
     let holder = Holder::of(&identity.caller, identity.access.operator());
     let gate = operator::gate(state, parts, identity.access);
-    let callee = Callee {
-        env: &identity.env,
-        name: segments.next().unwrap_or_default(),
-        request_id,
-        deadline,
-    };
+    let callee = Callee { env: &identity.env, name: segments.next().unwrap_or_default(), request_id, deadline };
     callee.name.clone_into(&mut trace.target);
     let verified = verify(state, &gate, identity.caller, callee).await?;
     let path = segments.next().map(|path| format!("/{path}"));
     let target = match server {
         Server::Model if parts.method != Method::POST => {
             let message = "AI providers take only POST /v1/ai/PROVIDER/chat/completions";
-            return Err(Failure::new(
-                ErrorCode::MethodNotAllowed,
-                message,
-                Retry::Never,
-            ));
+            return Err(Failure::new(ErrorCode::MethodNotAllowed, message, Retry::Never));
         }
         Server::Model => path.unwrap_or_default(),
         Server::Function | Server::Service => {
-            let pairs = parts
-                .uri
-                .query()
-                .into_iter()
-                .flat_map(|query| query.split('&'));
+            let pairs = parts.uri.query().into_iter().flat_map(|query| query.split('&'));
             let pairs: Vec<&str> = pairs.filter(|pair| *pair != WEB_FUNCTION).collect();
             with_query(path.unwrap_or_else(|| "/".to_owned()), &pairs.join("&"))
         }
@@ -176,19 +160,12 @@ pub(crate) async fn admit(
         sender,
         target,
         prefix: String::new(),
-        has_own_authorization: !parts.headers.contains_key(CREDENTIALS)
-            || bearer::has_secret(state, parts),
+        has_own_authorization: !parts.headers.contains_key(CREDENTIALS) || bearer::has_secret(state, parts),
     })
 }
 
-async fn identify(
-    state: &GatewayState,
-    parts: &Parts,
-    body: &[u8],
-    trace: &mut Trace,
-) -> Result<Identity, Failure> {
-    let credentials =
-        head::text(&parts.headers, CREDENTIALS).map_or_else(|| rest::credentials(parts), Ok)?;
+async fn identify(state: &GatewayState, parts: &Parts, body: &[u8], trace: &mut Trace) -> Result<Identity, Failure> {
+    let credentials = head::text(&parts.headers, CREDENTIALS).map_or_else(|| rest::credentials(parts), Ok)?;
     let now_unix_ms = state.clock.now_unix_ms();
     let token = credentials.strip_prefix("Bearer ").map(str::trim);
     // A user's token names its environment, so a parameter `env` belongs to the server.
@@ -198,14 +175,7 @@ async fn identify(
         trace.identify(&identity);
         return Ok(identity);
     }
-    let proving = Proving {
-        state,
-        parts,
-        body,
-        credentials,
-        members: &Members::from_entries(Vec::new()),
-        now_unix_ms,
-    };
+    let proving = Proving { state, parts, body, credentials, members: &Members::from_entries(Vec::new()), now_unix_ms };
     proving.unchecked_identity(trace).await
 }
 
@@ -239,50 +209,30 @@ impl Stream {
         Ok(response.map(|body| ending.limit(body)))
     }
 
-    async fn exchange(
-        self,
-        mut parts: Parts,
-        body: Body,
-        read: &[u8],
-    ) -> Result<Response<Body>, Failure> {
-        let backends = parts
-            .extensions
-            .get::<Arc<Backends>>()
-            .cloned()
-            .ok_or_else(|| {
-                let message =
-                    "HTTP functions, services and AI providers are not available on this node";
-                Failure::new(ErrorCode::ResourceNotInitial, message, Retry::Never)
-            })?;
+    async fn exchange(self, mut parts: Parts, body: Body, read: &[u8]) -> Result<Response<Body>, Failure> {
+        let backends = parts.extensions.get::<Arc<Backends>>().cloned().ok_or_else(|| {
+            let message = "HTTP functions, services and AI providers are not available on this node";
+            Failure::new(ErrorCode::ResourceNotInitial, message, Retry::Never)
+        })?;
         let slot = backends.slot(&self.call)?;
         let is_own_host = head::env_of_host(&parts) == Some(&self.call.env);
         let request_id = self.call.request_id.clone();
         let mut response = if self.server == Server::Model {
             // The official SDKs and the Mini Program client read the usage without asking for it.
-            let is_sdk =
-                parts.headers.contains_key(SDK_VERSION) || parts.headers.contains_key(CREDENTIALS);
-            let chat = (backends.upstreams).chat((&self.call, slot), &self.target, read, is_sdk);
-            Box::pin(chat)
-                .await
-                .or_else(|error| provider_refusal(error, &request_id))?
+            let is_sdk = parts.headers.contains_key(SDK_VERSION) || parts.headers.contains_key(CREDENTIALS);
+            let chat = backends.upstreams.chat((&self.call, slot), &self.target, read, is_sdk);
+            Box::pin(chat).await.or_else(|error| provider_refusal(error, &request_id))?
         } else {
             check_path(parts.uri.path())?;
             parts.headers = self.headers(&parts, &*backends.functions).await?;
             let prefixes_routes = backends.allows(&self.call.env, PREFIX_REDIRECTS);
             let mount = Mount::new(&parts, &self.target, prefixes_routes);
-            parts.uri = self.target.parse().map_err(|_| {
-                Failure::new(
-                    ErrorCode::InvalidParam,
-                    "the path is not valid",
-                    Retry::Never,
-                )
-            })?;
-            let forwarded = Forwarded {
-                call: self.call,
-                sender: self.sender,
-                request: Request::from_parts(parts, body),
-                slot,
-            };
+            parts.uri = self
+                .target
+                .parse()
+                .map_err(|_| Failure::new(ErrorCode::InvalidParam, "the path is not valid", Retry::Never))?;
+            let forwarded =
+                Forwarded { call: self.call, sender: self.sender, request: Request::from_parts(parts, body), slot };
             let mut response = match self.server {
                 Server::Service => Box::pin(backends.upstreams.forward(forwarded)).await?,
                 _ => backends.functions.forward(forwarded).await?,
@@ -294,11 +244,7 @@ impl Stream {
         Ok(response)
     }
 
-    async fn headers(
-        &self,
-        parts: &Parts,
-        functions: &dyn HttpFunctions,
-    ) -> Result<HeaderMap, Failure> {
+    async fn headers(&self, parts: &Parts, functions: &dyn HttpFunctions) -> Result<HeaderMap, Failure> {
         let mut own = headers::sanitized(parts);
         if self.has_own_authorization {
             own.remove(header::AUTHORIZATION);

@@ -74,29 +74,19 @@ fn errcode_of(code: &str) -> i32 {
 
 impl From<Failure> for Refusal {
     fn from(failure: Failure) -> Self {
-        Self {
-            errcode: errcode_of(&failure.code),
-            failure,
-        }
+        Self { errcode: errcode_of(&failure.code), failure }
     }
 }
 
 impl From<yunbase_wechat::Error> for Refusal {
     fn from(error: yunbase_wechat::Error) -> Self {
-        Self {
-            errcode: error.errcode(),
-            failure: error.into(),
-        }
+        Self { errcode: error.errcode(), failure: error.into() }
     }
 }
 
 fn json_response(body: &Value) -> Response<Body> {
     let mut response = Response::new(body.to_string().into());
-    headers::set(
-        response.headers_mut(),
-        "content-type",
-        "application/json; charset=utf-8",
-    );
+    headers::set(response.headers_mut(), "content-type", "application/json; charset=utf-8");
     headers::set(response.headers_mut(), "cache-control", "no-store");
     response
 }
@@ -136,8 +126,7 @@ impl Call<'_> {
     fn number(&self, name: &str, default: u64) -> Result<u64, Refusal> {
         match &self.members[name] {
             Value::Null => Ok(default),
-            value => lenient::whole_number(value)
-                .ok_or_else(|| wrong(format!("`{name}` must be a whole number"))),
+            value => lenient::whole_number(value).ok_or_else(|| wrong(format!("`{name}` must be a whole number"))),
         }
     }
 
@@ -161,21 +150,16 @@ impl Request<'_> {
     pub(crate) async fn answer(&self, trace: &mut Trace) -> Result<Response<Body>, Refusal> {
         head::check_header_bytes(&self.parts.headers, self.state.limits.header_bytes_max)?;
         let whole = self.parts.uri.path();
-        let (base_env, path) = match whole
-            .strip_prefix(BASE)
-            .and_then(|rest| Some(rest.split_at(rest.find('/')?)))
-        {
+        let (base_env, path) = match whole.strip_prefix(BASE).and_then(|rest| Some(rest.split_at(rest.find('/')?))) {
             // Clients join a base URL and a path with one slash or two.
             Some((env, path)) => (Some(env), path.trim_start_matches('/')),
             None => (None, whole.trim_start_matches('/')),
         };
         trace.name_action(path);
-        let Query(query) = Query::<Vec<(String, String)>>::try_from_uri(&self.parts.uri)
-            .map_err(|error| wrong(error.to_string()))?;
+        let Query(query) =
+            Query::<Vec<(String, String)>>::try_from_uri(&self.parts.uri).map_err(|error| wrong(error.to_string()))?;
         match path.strip_prefix("tcb/") {
-            Some(name) => Ok(json_response(
-                &Box::pin(self.call(name, &query, base_env, trace)).await?,
-            )),
+            Some(name) => Ok(json_response(&Box::pin(self.call(name, &query, base_env, trace)).await?)),
             None => {
                 let env = self.env(base_env, None)?;
                 trace.env.clone_from(&env);
@@ -185,23 +169,17 @@ impl Request<'_> {
     }
 
     fn env(&self, stated: Option<&str>, own: Option<&str>) -> Result<String, Failure> {
-        let env = Named::of(self.state, self.parts, stated.map(str::to_owned))
-            .settle(self.state, own.map(str::to_owned))?;
+        let env =
+            Named::of(self.state, self.parts, stated.map(str::to_owned)).settle(self.state, own.map(str::to_owned))?;
         environment::check(self.state, &env, None).map(|()| env)
     }
 
     fn context(&self, env: &str) -> Context {
-        Context {
-            env: env.to_owned(),
-            user: None,
-            request_id: self.request_id.to_owned(),
-            deadline: self.deadline,
-        }
+        Context { env: env.to_owned(), user: None, request_id: self.request_id.to_owned(), deadline: self.deadline }
     }
 
     fn wechat(&self) -> Result<&Arc<Wechat>, Refusal> {
-        (self.parts.extensions.get())
-            .ok_or_else(|| refusal(-1, "WeChat's server APIs are not available on this node"))
+        self.parts.extensions.get().ok_or_else(|| refusal(-1, "WeChat's server APIs are not available on this node"))
     }
 
     fn members(&self) -> Result<Value, Refusal> {
@@ -209,46 +187,25 @@ impl Request<'_> {
         let text = std::str::from_utf8(self.body).map_err(|error| bad(error.to_string()))?;
         // A tree of values takes many times the memory of its text. No method needs more than a query and its escapes.
         if text.len() > 4 * yunbase_script::BYTES_MAX {
-            return Err(bad(format!(
-                "it exceeds {} bytes",
-                4 * yunbase_script::BYTES_MAX
-            )));
+            return Err(bad(format!("it exceeds {} bytes", 4 * yunbase_script::BYTES_MAX)));
         }
         let text = lenient::escape_white_space(text.trim_start_matches('\u{feff}'));
-        serde_json::from_str(&well_formed(&text))
-            .map(Value::Object)
-            .map_err(|error| bad(error.to_string()))
+        serde_json::from_str(&well_formed(&text)).map(Value::Object).map_err(|error| bad(error.to_string()))
     }
 
     async fn identify(&self, token: Option<&str>, env: Option<&str>) -> Result<Identity, Refusal> {
-        let token =
-            token.ok_or_else(|| refusal(41_001, "the parameter `access_token` is missing"))?;
+        let token = token.ok_or_else(|| refusal(41_001, "the parameter `access_token` is missing"))?;
         if let Some(issuer) = issuer_of(token) {
             let env = self.env(env, Some(issuer))?;
-            let key_id = format!(
-                "{APPID_PREFIX}{}",
-                self.wechat()?
-                    .check_token(&self.context(&env), token)
-                    .await?
-            );
-            let access = Access::Key {
-                id: key_id.clone(),
-                env: Some(env.clone()),
-            };
-            return Ok(Identity {
-                caller: Caller::Administrator { key_id },
-                env,
-                access,
-            });
+            let key_id = format!("{APPID_PREFIX}{}", self.wechat()?.check_token(&self.context(&env), token).await?);
+            let access = Access::Key { id: key_id.clone(), env: Some(env.clone()) };
+            return Ok(Identity { caller: Caller::Administrator { key_id }, env, access });
         }
         let named = Named::of(self.state, self.parts, env.map(str::to_owned));
         match bearer::identify(self.state, token, named, self.state.clock.now_unix_ms()) {
             Ok(identity) if matches!(identity.access, Access::Key { .. }) => Ok(identity),
             Err(failure)
-                if matches!(
-                    failure.known_code(),
-                    Some(ErrorCode::InvalidEnv | ErrorCode::PermissionDenied)
-                ) =>
+                if matches!(failure.known_code(), Some(ErrorCode::InvalidEnv | ErrorCode::PermissionDenied)) =>
             {
                 Err(failure.into())
             }
@@ -270,15 +227,8 @@ impl Request<'_> {
             return Err(refusal(43_002, "this method requires POST"));
         }
         let is_invoke = name == "invokecloudfunction";
-        let members = if is_invoke {
-            Value::Null
-        } else {
-            self.members()?
-        };
-        let env = members["env"]
-            .as_str()
-            .or(parameter(query, "env"))
-            .or(base_env);
+        let members = if is_invoke { Value::Null } else { self.members()? };
+        let env = members["env"].as_str().or(parameter(query, "env")).or(base_env);
         let identity = self.identify(parameter(query, "access_token"), env).await?;
         identity.note_browser(self.state, self.parts);
         trace.identify(&identity);
@@ -303,17 +253,14 @@ impl Request<'_> {
         let mut result = match name {
             "invokecloudfunction" => {
                 call.invoke(
-                    parameter(query, "name")
-                        .ok_or_else(|| wrong("the parameter `name` is missing"))?,
+                    parameter(query, "name").ok_or_else(|| wrong("the parameter `name` is missing"))?,
                     self.body,
                 )
                 .await?
             }
-            "databasequery" | "databasecount" | "databaseaggregate" | "databaseadd"
-            | "databaseupdate" | "databasedelete" => call.run_query(name).await?,
-            "databasecollectionadd" | "databasecollectiondelete" => {
-                call.change_collection(name).await?
-            }
+            "databasequery" | "databasecount" | "databaseaggregate" | "databaseadd" | "databaseupdate"
+            | "databasedelete" => call.run_query(name).await?,
+            "databasecollectionadd" | "databasecollectiondelete" => call.change_collection(name).await?,
             "databasecollectionget" => call.collections().await?,
             "updateindex" => call.update_indexes().await?,
             "databasemigrateimport" => call.start_import().await?,
@@ -323,10 +270,7 @@ impl Request<'_> {
             "batchdownloadfile" => call.links(&members["file_list"]).await?,
             "batchdeletefile" => call.delete_files().await?,
             _ => {
-                return Err(refusal(
-                    48_001,
-                    format!("the method `{name:.64}` is not supported"),
-                ));
+                return Err(refusal(48_001, format!("the method `{name:.64}` is not supported")));
             }
         };
         (result["errcode"], result["errmsg"]) = (json!(0), json!("ok"));
@@ -341,49 +285,28 @@ impl Request<'_> {
         mut query: Vec<(String, String)>,
     ) -> Result<Response<Body>, Refusal> {
         let wechat = self.wechat()?;
-        let members = if path == "cgi-bin/stable_token" {
-            self.members()?
-        } else {
-            Value::Null
-        };
-        let given = |name| {
-            members[name]
-                .as_str()
-                .or(parameter(&query, name))
-                .unwrap_or_default()
-        };
+        let members = if path == "cgi-bin/stable_token" { self.members()? } else { Value::Null };
+        let given = |name| members[name].as_str().or(parameter(&query, name)).unwrap_or_default();
         let appid = match parameter(&query, "access_token") {
             Some(token) => wechat.check_token(context, token).await?,
             // The calls that take the AppSecret itself.
             None => {
-                let token = wechat
-                    .issue_token(context, given("appid"), given("secret"))
-                    .await?;
+                let token = wechat.issue_token(context, given("appid"), given("secret")).await?;
                 if matches!(path, "cgi-bin/token" | "cgi-bin/stable_token") {
-                    return Ok(json_response(
-                        &json!({ "access_token": token, "expires_in": TOKEN_LIFE_S }),
-                    ));
+                    return Ok(json_response(&json!({ "access_token": token, "expires_in": TOKEN_LIFE_S })));
                 }
                 given("appid").to_owned()
             }
         };
         yunbase_proxy::check_path(path)?;
         query.retain(|(name, _)| name != "access_token");
-        let media_type =
-            head::text(&self.parts.headers, "content-type").unwrap_or("application/json");
-        let body = (self.parts.method != Method::GET)
-            .then(|| (media_type.to_owned(), Bytes::copy_from_slice(self.body)));
-        let (head, body) = wechat
-            .pass_on(context, &appid, (format!("/{path}"), query), body)
-            .await?
-            .into_parts();
+        let media_type = head::text(&self.parts.headers, "content-type").unwrap_or("application/json");
+        let body =
+            (self.parts.method != Method::GET).then(|| (media_type.to_owned(), Bytes::copy_from_slice(self.body)));
+        let (head, body) = wechat.pass_on(context, &appid, (format!("/{path}"), query), body).await?.into_parts();
         let mut response = Response::new(body.into());
         for name in [header::CONTENT_TYPE, header::CONTENT_DISPOSITION] {
-            response.headers_mut().extend(
-                head.headers
-                    .get(&name)
-                    .map(|value| (name.clone(), value.clone())),
-            );
+            response.headers_mut().extend(head.headers.get(&name).map(|value| (name.clone(), value.clone())));
         }
         functions::http_access::confine(&mut response, self.request_id, false);
         Ok(response)
@@ -391,8 +314,6 @@ impl Request<'_> {
 }
 
 fn parameter<'a>(query: &'a [(String, String)], name: &str) -> Option<&'a str> {
-    let pair = query
-        .iter()
-        .find(|(own, value)| own == name && !value.is_empty());
+    let pair = query.iter().find(|(own, value)| own == name && !value.is_empty());
     pair.map(|(_, value)| value.as_str())
 }

@@ -34,16 +34,8 @@ struct Service {
 }
 
 /// The routes of the gRPC service `Trials`.
-pub fn trial_routes(
-    state: GatewayState,
-    auth: Arc<Auth>,
-    authenticator: Authenticator,
-) -> axum::Router {
-    let server = TrialsServer::new(Service {
-        state,
-        auth,
-        authenticator,
-    });
+pub fn trial_routes(state: GatewayState, auth: Arc<Auth>, authenticator: Authenticator) -> axum::Router {
+    let server = TrialsServer::new(Service { state, auth, authenticator });
     let routes = tonic::service::Routes::new(server.max_decoding_message_size(MESSAGE_BYTES_MAX));
     routes.into_axum_router().reset_fallback()
 }
@@ -52,30 +44,14 @@ pub fn trial_routes(
 struct ReadOnly(Gate);
 
 impl Service {
-    async fn admit<T>(
-        &self,
-        request: &Request<T>,
-        method: &str,
-        (env, user): (&str, &str),
-    ) -> Result<Trial, Status> {
+    async fn admit<T>(&self, request: &Request<T>, method: &str, (env, user): (&str, &str)) -> Result<Trial, Status> {
         // The gate checks each operation of an administrator. Acting as a user needs the right to reset that user's password.
-        let permission = if user.is_empty() {
-            Permission::DataRead
-        } else {
-            Permission::UserChange
-        };
-        self.authenticator
-            .begin(request, method, permission, env)
-            .await
+        let permission = if user.is_empty() { Permission::DataRead } else { Permission::UserChange };
+        self.authenticator.begin(request, method, permission, env).await
     }
 
     /// Begins a session as the user `name`. The audit entry is written first, so that it exists whatever happens next.
-    async fn impersonate(
-        &self,
-        trial: &Trial,
-        name: &str,
-        purpose: String,
-    ) -> Result<Caller, Failure> {
+    async fn impersonate(&self, trial: &Trial, name: &str, purpose: String) -> Result<Caller, Failure> {
         let scope = self.scope(trial)?;
         let user = self.auth.begin_impersonation(&scope, name).await;
         let user = user.map_err(|error| {
@@ -100,9 +76,7 @@ impl Service {
 
     fn scope(&self, trial: &Trial) -> Result<yunbase_auth::Scope, Failure> {
         let timeout = self.state.limits.request_deadline;
-        Ok(self
-            .auth
-            .scope(&trial.scope.env, &trial.origin.request_id, timeout, None)?)
+        Ok(self.auth.scope(&trial.scope.env, &trial.origin.request_id, timeout, None)?)
     }
 
     async fn script(
@@ -114,23 +88,13 @@ impl Service {
         let (state, text, began) = (&self.state, &request.script, Instant::now());
         let now_ms = state.clock.now_unix_ms();
         let statement =
-            yunbase_net::aside::aside(text.len(), || yunbase_script::parse(text, now_ms)).map_err(
-                |error| {
-                    Failure::new(
-                        ErrorCode::InvalidParam,
-                        format!("cannot parse the script: {error}"),
-                        Retry::Never,
-                    )
-                },
-            )?;
+            yunbase_net::aside::aside(text.len(), || yunbase_script::parse(text, now_ms)).map_err(|error| {
+                Failure::new(ErrorCode::InvalidParam, format!("cannot parse the script: {error}"), Retry::Never)
+            })?;
         let (action, is_change) = describe(&statement.action);
         (response.action, response.is_change) = (action.to_owned(), is_change);
         response.collection.clone_from(&statement.collection);
-        let verb = if request.dry_run && is_change {
-            "count"
-        } else {
-            action
-        };
+        let verb = if request.dry_run && is_change { "count" } else { action };
         let (caller, access) = match request.user.as_str() {
             "" => (trial.admitted.caller.clone(), trial.admitted.access.clone()),
             name => {
@@ -146,13 +110,7 @@ impl Service {
             ..Trace::default()
         };
         let (execute, transactions) = (state.execute.clone(), state.transactions.clone());
-        let gate = Gate::new(
-            execute,
-            transactions,
-            state.operators.clone(),
-            access,
-            trial.admitted.address,
-        );
+        let gate = Gate::new(execute, transactions, state.operators.clone(), access, trial.admitted.address);
         let read_only = ReadOnly(gate.clone());
         let context = CallContext {
             state,
@@ -163,22 +121,12 @@ impl Service {
             deadline: Instant::now() + state.limits.request_deadline,
             request_id: &trial.origin.request_id,
         };
-        let runner = Runner {
-            state,
-            context: &context,
-            default_limit: DEFAULT_LIMIT,
-        };
+        let runner = Runner { state, context: &context, default_limit: DEFAULT_LIMIT };
         let outcome = match request.dry_run && is_change {
             true => preview(&runner, &statement).await,
             false => runner.run(statement).await,
         };
-        log(
-            state,
-            outcome.as_ref().map(|_| 0),
-            context.request_id,
-            &trace,
-            began,
-        );
+        log(state, outcome.as_ref().map(|_| 0), context.request_id, &trace, began);
         self.end_session(trial, &context.caller).await;
         outcome
     }
@@ -186,9 +134,7 @@ impl Service {
     async fn call(&self, trial: &Trial, request: CallAsUserRequest) -> Result<String, Failure> {
         functions::check_event(request.event.as_bytes(), self.state.limits.json_depth_max)?;
         let backend = functions::door(&self.state)?;
-        let caller = self
-            .impersonate(trial, &request.user, format!("call {}", request.function))
-            .await?;
+        let caller = self.impersonate(trial, &request.user, format!("call {}", request.function)).await?;
         let (state, address) = (&self.state, trial.admitted.address);
         let outcome = async {
             let (execute, transactions) = (state.execute.clone(), state.transactions.clone());
@@ -238,10 +184,7 @@ async fn preview(runner: &Runner<'_>, statement: &Statement) -> Result<Outcome, 
             failure
         })?,
     };
-    Ok(Outcome {
-        matched,
-        ..Outcome::default()
-    })
+    Ok(Outcome { matched, ..Outcome::default() })
 }
 
 impl Execute for ReadOnly {
@@ -250,28 +193,17 @@ impl Execute for ReadOnly {
             return self.0.execute(call);
         }
         let message = "a dry run cannot run a pipeline that writes; remove its last stage to see the documents";
-        Box::pin(std::future::ready(Err(Failure::new(
-            ErrorCode::InvalidParam,
-            message,
-            Retry::Never,
-        ))))
+        Box::pin(std::future::ready(Err(Failure::new(ErrorCode::InvalidParam, message, Retry::Never))))
     }
 }
 
 #[tonic::async_trait]
 impl Trials for Service {
-    async fn run_script(
-        &self,
-        request: Request<RunScriptRequest>,
-    ) -> Result<Response<RunScriptResponse>, Status> {
+    async fn run_script(&self, request: Request<RunScriptRequest>) -> Result<Response<RunScriptResponse>, Status> {
         let message = request.get_ref();
-        let trial = self
-            .admit(&request, "Trials/RunScript", (&message.env, &message.user))
-            .await?;
-        let mut response = RunScriptResponse {
-            request_id: trial.origin.request_id.clone(),
-            ..RunScriptResponse::default()
-        };
+        let trial = self.admit(&request, "Trials/RunScript", (&message.env, &message.user)).await?;
+        let mut response =
+            RunScriptResponse { request_id: trial.origin.request_id.clone(), ..RunScriptResponse::default() };
         match Box::pin(self.script(&trial, message, &mut response)).await {
             Ok(outcome) => {
                 response.ids = outcome.ids.iter().map(ToString::to_string).collect();
@@ -285,23 +217,16 @@ impl Trials for Service {
         Ok(Response::new(response))
     }
 
-    async fn call_as_user(
-        &self,
-        request: Request<CallAsUserRequest>,
-    ) -> Result<Response<CallAsUserResponse>, Status> {
+    async fn call_as_user(&self, request: Request<CallAsUserRequest>) -> Result<Response<CallAsUserResponse>, Status> {
         let message = request.get_ref();
-        let trial = self
-            .admit(&request, "Trials/CallAsUser", (&message.env, &message.user))
-            .await?;
+        let trial = self.admit(&request, "Trials/CallAsUser", (&message.env, &message.user)).await?;
         if message.user.is_empty() {
             return Err(Status::invalid_argument(
                 "`user` is empty; name a user, or call `Functions/Invoke` as an administrator",
             ));
         }
-        let mut response = CallAsUserResponse {
-            request_id: trial.origin.request_id.clone(),
-            ..CallAsUserResponse::default()
-        };
+        let mut response =
+            CallAsUserResponse { request_id: trial.origin.request_id.clone(), ..CallAsUserResponse::default() };
         match Box::pin(self.call(&trial, request.into_inner())).await {
             Ok(result) => response.result = result,
             Err(failure) => {

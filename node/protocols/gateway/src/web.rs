@@ -25,12 +25,8 @@ use crate::params::Params;
 use crate::{GatewayState, bearer, functions, operator, storage, ws_sign};
 
 /// Actions that never write.
-const QUERIES: [&str; 4] = [
-    "database.getDocument",
-    "database.queryDocument",
-    "database.calculateDocument",
-    "database.countDocument",
-];
+const QUERIES: [&str; 4] =
+    ["database.getDocument", "database.queryDocument", "database.calculateDocument", "database.countDocument"];
 
 /// Finds out who asks, and carries out the action.
 pub(super) async fn answer(
@@ -52,9 +48,7 @@ pub(super) async fn answer(
         shared_barrier::declare_read_only();
     }
     let named = Named::of(state, parts, params.text("env")?);
-    let token = params
-        .text("access_token")?
-        .filter(|token| !token.is_empty());
+    let token = params.text("access_token")?.filter(|token| !token.is_empty());
     if let (None, Some(auth), true) = (&token, &state.auth, is_login_action(&action)) {
         let env = named.settle(state, None)?;
         trace.env.clone_from(&env);
@@ -70,9 +64,7 @@ pub(super) async fn answer(
         identity.note_browser(state, parts);
         trace.identify(&identity);
         // Also for a function call, which verifies its caller again: an outdated token must be noticed here.
-        state
-            .check_session(&identity.caller, &identity.env, request_id, deadline)
-            .await?;
+        state.check_session(&identity.caller, &identity.env, request_id, deadline).await?;
         Ok::<_, Failure>(identity)
     };
     let identity = match checked.await {
@@ -112,27 +104,15 @@ pub(super) async fn answer(
         request_id,
     };
     if functions::is_action(&action) {
-        return Box::pin(functions::dispatch(
-            state, parts, gate, &action, &params, &context,
-        ))
-        .await;
+        return Box::pin(functions::dispatch(state, parts, gate, &action, &params, &context)).await;
     }
     if storage::is_action(&action) {
-        return Box::pin(storage::dispatch(
-            state, parts, gate, &action, &params, &context,
-        ))
-        .await;
+        return Box::pin(storage::dispatch(state, parts, gate, &action, &params, &context)).await;
     }
     actions::dispatch(&action, params, &context).await
 }
 
-fn scope(
-    auth: &Auth,
-    env: &str,
-    parts: &Parts,
-    request_id: &str,
-    deadline: Instant,
-) -> Result<Scope, Failure> {
+fn scope(auth: &Auth, env: &str, parts: &Parts, request_id: &str, deadline: Instant) -> Result<Scope, Failure> {
     let address = parts.extensions.get::<ClientAddress>().map(|from| from.0);
     let left = deadline.saturating_duration_since(Instant::now());
     Ok(auth.scope(env, request_id, left, address)?)
@@ -146,11 +126,10 @@ async fn login(
     body: &[u8],
     user: Option<&EndUser>,
 ) -> Result<Answer, Failure> {
-    let members =
-        serde_json::from_str(&well_formed(&String::from_utf8_lossy(body))).map_err(|error| {
-            let message = format!("the body is not a JSON object: {error}");
-            Failure::new(ErrorCode::InvalidParam, message, Retry::Never)
-        })?;
+    let members = serde_json::from_str(&well_formed(&String::from_utf8_lossy(body))).map_err(|error| {
+        let message = format!("the body is not a JSON object: {error}");
+        Failure::new(ErrorCode::InvalidParam, message, Retry::Never)
+    })?;
     let answer = web_login_action(auth, scope, action, &members, user).await?;
     Ok(Answer::beside(&answer))
 }

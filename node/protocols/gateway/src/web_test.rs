@@ -49,15 +49,10 @@ fn with(mut body: Value, more: &Value) -> Value {
 async fn users_are_who_their_token_says() {
     let node = node();
     let body = action("countDocument", &access_token("env-1", "ann", "genuine"));
-    assert_eq!(
-        send(&node, "/web?env=env-1", &body).await["data"],
-        json!({"total": 0})
-    );
+    assert_eq!(send(&node, "/web?env=env-1", &body).await["data"], json!({"total": 0}));
     let call = node.calls.lock()[0].clone();
     assert_eq!(call.env, "env-1");
-    let Caller::User(user) = call.caller else {
-        panic!("{:?}", call.caller)
-    };
+    let Caller::User(user) = call.caller else { panic!("{:?}", call.caller) };
     assert_eq!(user.uid, "ann");
 }
 
@@ -65,19 +60,10 @@ async fn users_are_who_their_token_says() {
 async fn tokens_that_prove_nothing_open_nothing() {
     let node = node();
     for (token, code) in [
-        (
-            access_token("env-1", "ann", "forged"),
-            "INVALID_ACCESS_TOKEN",
-        ),
-        (
-            access_token("env-1", "ann", "expired"),
-            "ACCESS_TOKEN_EXPIRED",
-        ),
+        (access_token("env-1", "ann", "forged"), "INVALID_ACCESS_TOKEN"),
+        (access_token("env-1", "ann", "expired"), "ACCESS_TOKEN_EXPIRED"),
         // Of another environment.
-        (
-            access_token("env-2", "ann", "genuine"),
-            "INVALID_ACCESS_TOKEN",
-        ),
+        (access_token("env-2", "ann", "genuine"), "INVALID_ACCESS_TOKEN"),
         (String::new(), "CHECK_LOGIN_FAILED"),
         ("nonsense".to_owned(), "SIGN_PARAM_INVALID"),
         ("AKIDEXAMPLE.wrong".to_owned(), "SIGN_PARAM_INVALID"),
@@ -91,17 +77,11 @@ async fn tokens_that_prove_nothing_open_nothing() {
     }
     let mut none = action("countDocument", "");
     none.as_object_mut().unwrap().remove("access_token");
-    assert_eq!(
-        send(&node, "/web", &none).await["code"],
-        "CHECK_LOGIN_FAILED"
-    );
+    assert_eq!(send(&node, "/web", &none).await["code"], "CHECK_LOGIN_FAILED");
     // A signature or key in the header is for other endpoints.
     let header = Request::post("/web").header("authorization", "Bearer AKIDEXAMPLE.SKEXAMPLE");
     let app = router(node.state(Limits::default()));
-    let response = app
-        .oneshot(header.body(Body::from(none.to_string())).unwrap())
-        .await
-        .unwrap();
+    let response = app.oneshot(header.body(Body::from(none.to_string())).unwrap()).await.unwrap();
     let bytes = response.into_body().collect().await.unwrap().to_bytes();
     assert!(String::from_utf8_lossy(&bytes).contains("CHECK_LOGIN_FAILED"));
     assert!(node.calls.lock().is_empty());
@@ -117,10 +97,7 @@ async fn the_environment_is_the_bodys_the_querys_or_the_tokens() {
         assert_eq!(send(&node, uri, &body).await["code"], Value::Null, "{uri}");
     }
     body["env"] = json!("env-2");
-    assert_eq!(
-        send(&node, "/web?env=env-1", &body).await["code"],
-        Value::Null
-    );
+    assert_eq!(send(&node, "/web?env=env-1", &body).await["code"], Value::Null);
     body["env"] = json!("nowhere");
     assert_eq!(send(&node, "/web", &body).await["code"], "INVALID_ENV");
     assert!(node.calls.lock().iter().all(|call| call.env == "env-2"));
@@ -135,61 +112,32 @@ async fn every_action_of_the_older_clients_is_carried_out() {
         let node = node.clone();
         async move { send(&node, "/web", &body).await["data"].clone() }
     };
-    let added = act(
-        "addDocument",
-        json!({"data": {"n": 1, "at": {"$date": 5}}, "_id": "x"}),
-    )
-    .await;
+    let added = act("addDocument", json!({"data": {"n": 1, "at": {"$date": 5}}, "_id": "x"})).await;
     assert_eq!(added, json!({"_id": "x", "insertedIds": ["x"]}));
     let listed = act("addDocument", json!({"data": [{"_id": "y"}, {"_id": "z"}]})).await;
     assert_eq!(listed["insertedIds"], json!(["y", "z"]));
-    let found = act(
-        "queryDocument",
-        json!({"query": {"_id": "x"}, "queryType": "DOC"}),
-    )
-    .await;
-    assert_eq!(
-        found,
-        json!({"list": [{"_id": "x", "n": 1, "at": {"$date": 5}}], "offset": 0, "limit": 100})
-    );
-    let order = json!({"order": [{"field": "n", "direction": "desc"}], "query": {"r": {"$regex": "a", "$options": "gi"}}});
+    let found = act("queryDocument", json!({"query": {"_id": "x"}, "queryType": "DOC"})).await;
+    assert_eq!(found, json!({"list": [{"_id": "x", "n": 1, "at": {"$date": 5}}], "offset": 0, "limit": 100}));
+    let order =
+        json!({"order": [{"field": "n", "direction": "desc"}], "query": {"r": {"$regex": "a", "$options": "gi"}}});
     act("queryDocument", order).await;
-    let Op::Find { find, .. } = node.last_op() else {
-        panic!()
-    };
+    let Op::Find { find, .. } = node.last_op() else { panic!() };
     assert_eq!(find.sort, rawdoc! { "n": -1 });
     assert_eq!(act("countDocument", json!({})).await, json!({"total": 3}));
     let set = json!({"query": {"_id": "x"}, "data": {"n": 2}, "multi": false, "merge": false, "upsert": true});
     let set = act("updateDocument", set).await;
-    assert_eq!(
-        set,
-        json!({"updated": 1, "upsert_id": "new", "upserted_id": "new"})
-    );
-    let removed = act(
-        "deleteDocument",
-        json!({"query": {"_id": "x"}, "multi": false}),
-    )
-    .await;
+    assert_eq!(set, json!({"updated": 1, "upsert_id": "new", "upserted_id": "new"}));
+    let removed = act("deleteDocument", json!({"query": {"_id": "x"}, "multi": false})).await;
     assert_eq!(removed, json!({"deleted": 1}));
 }
 
 #[tokio::test]
 async fn users_may_not_create_collections() {
     let node = node();
-    let answer = send(
-        &node,
-        "/web",
-        &action("addCollection", &access_token("env-1", "ann", "genuine")),
-    )
-    .await;
+    let answer = send(&node, "/web", &action("addCollection", &access_token("env-1", "ann", "genuine"))).await;
     assert_eq!(answer["code"], "ACTION_FORBIDDEN");
     assert!(node.calls.lock().is_empty());
-    let answer = send(
-        &node,
-        "/web",
-        &action("addCollection", "AKIDEXAMPLE.SKEXAMPLE"),
-    )
-    .await;
+    let answer = send(&node, "/web", &action("addCollection", "AKIDEXAMPLE.SKEXAMPLE")).await;
     assert_eq!(answer["code"], Value::Null);
 }
 
@@ -197,27 +145,15 @@ async fn users_may_not_create_collections() {
 async fn what_is_not_there_yet_says_so() {
     let node = node();
     let token = access_token("env-1", "ann", "genuine");
-    for name in [
-        "auth.signInAnonymously",
-        "auth.getJwt",
-        "auth.getUserInfo",
-        "functions.noSuchThing",
-        "storage.noSuchThing",
-    ] {
+    for name in
+        ["auth.signInAnonymously", "auth.getJwt", "auth.getUserInfo", "functions.noSuchThing", "storage.noSuchThing"]
+    {
         let body = json!({"action": name, "env": "env-1", "access_token": token});
         let answer = send(&node, "/web", &body).await;
         assert_eq!(answer["code"], "INVALID_ACTION", "{name}");
-        assert!(
-            answer["message"].as_str().unwrap().contains(name),
-            "{answer}"
-        );
+        assert!(answer["message"].as_str().unwrap().contains(name), "{answer}");
     }
-    let nameless = send(
-        &node,
-        "/web",
-        &json!({"env": "env-1", "access_token": token}),
-    )
-    .await;
+    let nameless = send(&node, "/web", &json!({"env": "env-1", "access_token": token})).await;
     assert_eq!(nameless["code"], "INVALID_PARAM");
 }
 
@@ -230,21 +166,11 @@ async fn a_socket_for_watches_is_where_the_request_came_to() {
         .header("x-forwarded-proto", "https")
         .body(Body::from(body.to_string()))
         .unwrap();
-    let response = router(node.state(Limits::default()))
-        .oneshot(request)
-        .await
-        .unwrap();
+    let response = router(node.state(Limits::default())).oneshot(request).await.unwrap();
     let bytes = response.into_body().collect().await.unwrap().to_bytes();
     let answer: Value = serde_json::from_slice(&bytes).unwrap();
     let data = &answer["data"];
     assert_eq!(data["wsUrl"], "wss://db.example.com/realtime", "{answer}");
-    assert_eq!(
-        (&data["envId"], &data["secretVersion"]),
-        (&json!("env-1"), &json!(1))
-    );
-    assert!(
-        data["signStr"]
-            .as_str()
-            .is_some_and(|sign| !sign.is_empty())
-    );
+    assert_eq!((&data["envId"], &data["secretVersion"]), (&json!("env-1"), &json!(1)));
+    assert!(data["signStr"].as_str().is_some_and(|sign| !sign.is_empty()));
 }

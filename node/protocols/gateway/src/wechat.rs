@@ -33,8 +33,7 @@ pub(super) fn check_action(params: &Params<'_>) -> Result<(), Failure> {
     if matches!(params.text("action")?.as_deref(), Some(OPEN_API | PAY)) {
         return Ok(());
     }
-    let message =
-        format!("only `{OPEN_API}` and `{PAY}` take a multipart body; send other actions as JSON");
+    let message = format!("only `{OPEN_API}` and `{PAY}` take a multipart body; send other actions as JSON");
     Err(Failure::new(ErrorCode::InvalidParam, message, Retry::Never))
 }
 
@@ -48,7 +47,7 @@ pub(super) async fn dispatch(
     call: &CallContext<'_>,
     trace: &mut Trace,
 ) -> Result<Reply, Failure> {
-    (gate.permit(Action::DataWrite, &call.env, call.request_id)).await?;
+    gate.permit(Action::DataWrite, &call.env, call.request_id).await?;
     let name = params.text("apiName")?;
     let name = name.ok_or_else(|| wrong("apiName", "the name of a method"))?;
     let grant = grant_of(state, &call.caller);
@@ -56,13 +55,7 @@ pub(super) async fn dispatch(
     let (wechat, request) = (wechat(parts)?, form.bytes(REQUEST_DATA));
     let outcome = if params.action()? == PAY {
         let function_call = function_call(state, &call.caller);
-        wechat.pay_action(
-            &context,
-            function_call,
-            &name,
-            form.bytes(API_OPTIONS),
-            request,
-        )
+        wechat.pay_action(&context, function_call, &name, form.bytes(API_OPTIONS), request)
     } else {
         let permitted = grant.as_ref().map(|grant| &grant.openapi[..]);
         wechat.open_api_action(&context, &name, permitted, request)
@@ -89,8 +82,7 @@ pub(super) fn cloud_id_members(parts: &Parts) -> Result<Vec<String>, Failure> {
     };
     let json: Vec<u8> = percent_encoding::percent_decode(value.as_bytes()).collect();
     serde_json::from_slice(&json).map_err(|_| {
-        let message =
-            "the header X-Yunbase-Cloud-Ids must be a percent-encoded JSON array of member names";
+        let message = "the header X-Yunbase-Cloud-Ids must be a percent-encoded JSON array of member names";
         Failure::new(ErrorCode::InvalidParam, message, Retry::Never)
     })
 }

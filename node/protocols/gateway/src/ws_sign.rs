@@ -31,9 +31,7 @@ pub(super) fn answer(
         let message = "cannot build the WebSocket URL: the request has no valid Host header";
         Failure::new(ErrorCode::InvalidParam, message, Retry::Never)
     })?;
-    let ticket = state
-        .tickets
-        .issue(&identity.env, &identity.caller, now_unix_ms)?;
+    let ticket = state.tickets.issue(&identity.env, &identity.caller, now_unix_ms)?;
     Ok(Answer::object(|out| {
         out.push_str(r#""signStr":"#);
         write_json_string(out, &ticket);
@@ -65,18 +63,9 @@ mod tests {
             }
             socket_url(&request.body(()).unwrap().into_parts().0)
         };
-        assert_eq!(
-            url("db.example.com", None).unwrap(),
-            "ws://db.example.com/realtime"
-        );
-        assert_eq!(
-            url("[::1]:7600", Some("http")).unwrap(),
-            "ws://[::1]:7600/realtime"
-        );
-        assert_eq!(
-            url("a.example", Some("HTTPS, http")).unwrap(),
-            "wss://a.example/realtime"
-        );
+        assert_eq!(url("db.example.com", None).unwrap(), "ws://db.example.com/realtime");
+        assert_eq!(url("[::1]:7600", Some("http")).unwrap(), "ws://[::1]:7600/realtime");
+        assert_eq!(url("a.example", Some("HTTPS, http")).unwrap(), "wss://a.example/realtime");
         for bad in ["", "a/b", "a\"b", "a b"] {
             assert_eq!(url(bad, None), None, "{bad}");
         }

@@ -37,23 +37,15 @@ impl Answer {
                 return Ok(Some(message));
             }
             if let Some(end) = self.end.take() {
-                return if end.code() == Code::Ok {
-                    Ok(None)
-                } else {
-                    Err(end)
-                };
+                return if end.code() == Code::Ok { Ok(None) } else { Err(end) };
             }
             let frame = match self.body.frame().await {
                 Some(Ok(frame)) => frame,
                 Some(Err(error)) => {
-                    return Err(Status::unavailable(format!(
-                        "the response was interrupted: {error}"
-                    )));
+                    return Err(Status::unavailable(format!("the response was interrupted: {error}")));
                 }
                 None => {
-                    return Err(Status::internal(
-                        "the service did not complete its response",
-                    ));
+                    return Err(Status::internal("the service did not complete its response"));
                 }
             };
             match frame.into_data() {

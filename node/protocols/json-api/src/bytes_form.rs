@@ -22,11 +22,8 @@ pub(super) struct BytesForms(HashMap<String, BytesForm>);
 impl BytesForms {
     /// Those of all messages of `pool`.
     pub(super) fn of(pool: &DescriptorPool) -> Self {
-        let options = [
-            ("yunbase.v1.bson", BytesForm::Document),
-            ("yunbase.v1.json", BytesForm::Json),
-        ]
-        .map(|(name, form)| (pool.get_extension_by_name(name), form));
+        let options = [("yunbase.v1.bson", BytesForm::Document), ("yunbase.v1.json", BytesForm::Json)]
+            .map(|(name, form)| (pool.get_extension_by_name(name), form));
         let form_of = |field: &FieldDescriptor| {
             let set = field.options();
             options.iter().find_map(|(option, form)| {
@@ -47,9 +44,6 @@ impl BytesForms {
 
     /// The form of one `bytes` field.
     pub(super) fn get(&self, field: &FieldDescriptor) -> BytesForm {
-        self.0
-            .get(field.full_name())
-            .copied()
-            .unwrap_or(BytesForm::Base64)
+        self.0.get(field.full_name()).copied().unwrap_or(BytesForm::Base64)
     }
 }

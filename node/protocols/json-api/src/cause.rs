@@ -44,11 +44,7 @@ impl<'a> Cause<'a> {
             let parameters = catalog::parameters(template, message)?;
             let nested = parameters.get(NESTED).copied();
             let cause = nested.and_then(|text| Self::find(text, levels));
-            Some(Self {
-                kind,
-                parameters,
-                cause: cause.map(Box::new),
-            })
+            Some(Self { kind, parameters, cause: cause.map(Box::new) })
         })
     }
 }

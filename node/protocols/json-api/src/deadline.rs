@@ -19,8 +19,7 @@ impl Deadline {
         let Some(value) = headers.get(HEADER) else {
             return Ok(Self(None));
         };
-        let is_number =
-            |text: &&str| text.len() <= DIGITS_MAX && text.bytes().all(|one| one.is_ascii_digit());
+        let is_number = |text: &&str| text.len() <= DIGITS_MAX && text.bytes().all(|one| one.is_ascii_digit());
         let text = value.to_str().ok().filter(is_number);
         let ms = text.and_then(|text| text.parse().ok()).ok_or_else(|| {
             Status::invalid_argument(format!(
@@ -31,10 +30,7 @@ impl Deadline {
     }
 
     /// The outcome of `work`, which is abandoned at the deadline, as it is when a client disconnects.
-    pub(super) async fn bound<T>(
-        self,
-        work: impl Future<Output = Result<T, Status>>,
-    ) -> Result<T, Status> {
+    pub(super) async fn bound<T>(self, work: impl Future<Output = Result<T, Status>>) -> Result<T, Status> {
         let exceeded = || {
             Status::deadline_exceeded(format!(
                 "the call did not end within `{HEADER}`; if it was a write, it may or may not have been applied"
@@ -44,7 +40,7 @@ impl Deadline {
             None => work.await,
             // Work that is always ready would never time out.
             Some(at) if at <= Instant::now() => Err(exceeded()),
-            Some(at) => (timeout_at(at, work).await).unwrap_or_else(|_| Err(exceeded())),
+            Some(at) => timeout_at(at, work).await.unwrap_or_else(|_| Err(exceeded())),
         }
     }
 }

@@ -31,9 +31,7 @@ pub(super) struct Inflated {
 /// Whether the header `name` declares gzip. Any other encoding but `identity` is refused.
 pub(super) fn is_gzip(headers: &HeaderMap, name: &str) -> Result<bool, Status> {
     let lines = headers.get_all(name).into_iter();
-    let lines: Vec<_> = lines
-        .map(|line| String::from_utf8_lossy(line.as_bytes()))
-        .collect();
+    let lines: Vec<_> = lines.map(|line| String::from_utf8_lossy(line.as_bytes())).collect();
     match lines.join(", ").to_ascii_lowercase().trim() {
         "" | "identity" => Ok(false),
         "gzip" => Ok(true),
@@ -47,15 +45,10 @@ pub(super) fn is_gzip(headers: &HeaderMap, name: &str) -> Result<bool, Status> {
 pub(super) fn inflate(compressed: &[u8], memory: &Arc<Semaphore>) -> Result<Inflated, Status> {
     let by_ratio = compressed.len().saturating_mul(RATIO_MAX);
     let bytes_max = by_ratio.clamp(ALWAYS_ALLOWED_BYTES, REQUEST_BYTES_MAX);
-    aside(by_ratio, || inflate_within(compressed, bytes_max, memory))
-        .map_err(|failure| status_of(failure, ""))
+    aside(by_ratio, || inflate_within(compressed, bytes_max, memory)).map_err(|failure| status_of(failure, ""))
 }
 
-fn inflate_within(
-    compressed: &[u8],
-    bytes_max: usize,
-    memory: &Arc<Semaphore>,
-) -> Result<Inflated, Failure> {
+fn inflate_within(compressed: &[u8], bytes_max: usize, memory: &Arc<Semaphore>) -> Result<Inflated, Failure> {
     let mut decoder = MultiGzDecoder::new(compressed);
     let (mut bytes, mut shares) = (Vec::new(), Vec::new());
     loop {
@@ -65,10 +58,7 @@ fn inflate_within(
             Failure::new(ErrorCode::InvalidParam, message, Retry::Never)
         })?;
         if read == 0 {
-            return Ok(Inflated {
-                bytes,
-                _shares: shares,
-            });
+            return Ok(Inflated { bytes, _shares: shares });
         }
         if bytes.len() > bytes_max {
             let message = format!(
@@ -80,11 +70,7 @@ fn inflate_within(
         let share = memory.clone().try_acquire_many_owned(read as u32);
         shares.push(share.map_err(|_| {
             let message = "too many request bodies are being buffered; retry later";
-            Failure::new(
-                ErrorCode::ExceedConcurrentRequestLimit,
-                message,
-                Retry::Safe,
-            )
+            Failure::new(ErrorCode::ExceedConcurrentRequestLimit, message, Retry::Safe)
         })?);
     }
 }

@@ -29,10 +29,7 @@ pub(super) fn enclosed(flags: u8, message: &[u8]) -> Bytes {
 }
 
 /// Removes the first message and its flags from the buffer; `None` if it is incomplete.
-pub(super) fn take(
-    arrived: &mut BytesMut,
-    bytes_max: usize,
-) -> Result<Option<(u8, Bytes)>, TooLarge> {
+pub(super) fn take(arrived: &mut BytesMut, bytes_max: usize) -> Result<Option<(u8, Bytes)>, TooLarge> {
     let Some(mut head) = arrived.get(..HEAD_BYTES) else {
         return Ok(None);
     };

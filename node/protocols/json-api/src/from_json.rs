@@ -8,9 +8,7 @@ use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
 use bson::{RawArrayBuf, RawDocumentBuf};
 use bytes::Bytes;
-use prost_reflect::{
-    DynamicMessage, EnumDescriptor, FieldDescriptor, Kind, MapKey, MessageDescriptor, Value,
-};
+use prost_reflect::{DynamicMessage, EnumDescriptor, FieldDescriptor, Kind, MapKey, MessageDescriptor, Value};
 use yunbase_base::ejson::{self, Root};
 
 use super::bytes_form::{BytesForm, BytesForms};
@@ -32,40 +30,27 @@ pub(super) struct Reader<'a> {
 impl<'a> Reader<'a> {
     /// A reader that applies the limits of `documents` to BSON.
     pub(super) fn new(forms: &'a BytesForms, documents: ejson::Context) -> Self {
-        Self {
-            forms,
-            documents,
-            values: 0,
-        }
+        Self { forms, documents, values: 0 }
     }
 
     /// Parses `text` as a message. A `null` member counts as absent. An unknown member is rejected, because it would otherwise
     /// be silently ignored.
-    pub(super) fn message(
-        &mut self,
-        descriptor: &MessageDescriptor,
-        text: &str,
-    ) -> Result<DynamicMessage, Invalid> {
+    pub(super) fn message(&mut self, descriptor: &MessageDescriptor, text: &str) -> Result<DynamicMessage, Invalid> {
         let mut message = DynamicMessage::new(descriptor.clone());
         members(text, |name, value| {
-            let field = descriptor.get_field_by_json_name(&name).ok_or_else(|| {
-                Invalid::new(format!("`{}` has no field `{name}`", descriptor.name()))
-            })?;
+            let field = descriptor
+                .get_field_by_json_name(&name)
+                .ok_or_else(|| Invalid::new(format!("`{}` has no field `{name}`", descriptor.name())))?;
             if value == "null" {
                 return Ok(());
             }
-            let chosen = field
-                .containing_oneof()
-                .and_then(|choice| choice.fields().find(|other| message.has_field(other)));
+            let chosen =
+                field.containing_oneof().and_then(|choice| choice.fields().find(|other| message.has_field(other)));
             if let Some(other) = chosen {
                 let other = other.json_name();
-                return Err(Invalid::new(format!(
-                    "`{other}` and `{name}` are mutually exclusive"
-                )));
+                return Err(Invalid::new(format!("`{other}` and `{name}` are mutually exclusive")));
             }
-            let value = self
-                .field(&field, value)
-                .map_err(|error| error.inside(&name))?;
+            let value = self.field(&field, value).map_err(|error| error.inside(&name))?;
             message.set_field(&field, value);
             Ok(())
         })?;
@@ -102,9 +87,7 @@ impl<'a> Reader<'a> {
     fn value(&mut self, field: &FieldDescriptor, text: &str) -> Result<Value, Invalid> {
         self.values += 1;
         if self.values > VALUES_MAX {
-            let reason = format!(
-                "the request has more than {VALUES_MAX} values; split it into several requests"
-            );
+            let reason = format!("the request has more than {VALUES_MAX} values; split it into several requests");
             return Err(Invalid::new(reason));
         }
         Ok(match field.kind() {
@@ -114,10 +97,7 @@ impl<'a> Reader<'a> {
             Kind::Int64 | Kind::Sint64 | Kind::Sfixed64 => Value::I64(number(text)?),
             Kind::Uint32 | Kind::Fixed32 => Value::U32(number(text)?),
             Kind::Uint64 | Kind::Fixed64 => Value::U64(number(text)?),
-            Kind::Bool => Value::Bool(
-                text.parse()
-                    .map_err(|_| Invalid::new("expected `true` or `false`"))?,
-            ),
+            Kind::Bool => Value::Bool(text.parse().map_err(|_| Invalid::new("expected `true` or `false`"))?),
             Kind::String => Value::String(string(text)?.into_owned()),
             Kind::Bytes => Value::Bytes(self.bytes(field, text)?),
             Kind::Message(descriptor) => Value::Message(self.message(&descriptor, text)?),
@@ -157,9 +137,7 @@ fn pipeline_update(stages: &RawDocumentBuf) -> Result<RawDocumentBuf, Invalid> {
 
 /// Parses a number, optionally quoted: other tools quote 64-bit integers.
 fn number<T: FromStr>(text: &str) -> Result<T, Invalid> {
-    let plain = text
-        .strip_prefix('"')
-        .and_then(|text| text.strip_suffix('"'));
+    let plain = text.strip_prefix('"').and_then(|text| text.strip_suffix('"'));
     plain.unwrap_or(text).parse().map_err(|_| {
         let kind = std::any::type_name::<T>();
         Invalid::new(format!("expected a number ({kind})"))
@@ -179,14 +157,8 @@ fn enum_number(descriptor: &EnumDescriptor, text: &str) -> Result<i32, Invalid> 
     if let Some(value) = descriptor.get_value_by_name(&name) {
         return Ok(value.number());
     }
-    let names: Vec<String> = descriptor
-        .values()
-        .map(|value| format!("`{}`", value.name()))
-        .collect();
-    Err(Invalid::new(format!(
-        "expected one of {}",
-        names.join(", ")
-    )))
+    let names: Vec<String> = descriptor.values().map(|value| format!("`{}`", value.name())).collect();
+    Err(Invalid::new(format!("expected one of {}", names.join(", "))))
 }
 
 /// Parses a map key, which is always a JSON string.

@@ -101,16 +101,14 @@ pub struct JsonApi {
 impl JsonApi {
     /// Reads the descriptors that the client library was built with.
     pub fn new() -> anyhow::Result<Arc<Self>> {
-        let pool = DescriptorPool::decode(FILE_DESCRIPTOR_SET)
-            .context("failed to read the protocol descriptors")?;
+        let pool = DescriptorPool::decode(FILE_DESCRIPTOR_SET).context("failed to read the protocol descriptors")?;
         let services: Vec<_> = pool.services().collect();
         let methods = services.iter().flat_map(|service| service.methods());
-        let methods: HashMap<_, _> = methods
-            .map(|method| (openapi::path(&method), method))
-            .collect();
+        let methods: HashMap<_, _> = methods.map(|method| (openapi::path(&method), method)).collect();
         Ok(Arc::new(Self {
             forms: BytesForms::of(&pool),
-            with_credentials: (methods.iter())
+            with_credentials: methods
+                .iter()
                 .filter(|(_, method)| encoding::has_credential(&method.output()))
                 .map(|(path, _)| path.clone())
                 .collect(),
@@ -146,10 +144,8 @@ impl JsonApi {
 
     /// The method at `path`, if its streaming mode matches the request.
     fn method(&self, path: &str, streams: bool) -> Result<&MethodDescriptor, Status> {
-        let method = self
-            .methods
-            .get(path)
-            .ok_or_else(|| Status::unimplemented(format!("method `{path}` does not exist")))?;
+        let method =
+            self.methods.get(path).ok_or_else(|| Status::unimplemented(format!("method `{path}` does not exist")))?;
         if method.is_client_streaming() {
             let reason = format!("`{path}` takes a stream of messages; call it over gRPC");
             return Err(Status::unimplemented(reason));
@@ -167,18 +163,11 @@ impl JsonApi {
             Some(bytes) if bytes <= SMALL_REQUEST_BYTES_MAX => &self.small_memory,
             _ => &self.memory,
         };
-        read_body(body, &self.limits, memory)
-            .await
-            .map_err(|failure| status_of(failure, ""))
+        read_body(body, &self.limits, memory).await.map_err(|failure| status_of(failure, ""))
     }
 
     /// Converts a message as it was sent to a gRPC request.
-    fn decode(
-        &self,
-        method: &MethodDescriptor,
-        sent: &[u8],
-        is_gzip: bool,
-    ) -> Result<Bytes, Status> {
+    fn decode(&self, method: &MethodDescriptor, sent: &[u8], is_gzip: bool) -> Result<Bytes, Status> {
         // The protocol forbids inflating an empty message.
         if !is_gzip || sent.is_empty() {
             return aside(sent.len(), || self.request(method, sent));
@@ -189,16 +178,10 @@ impl JsonApi {
 
     /// Converts `json` to a gRPC request.
     fn request(&self, method: &MethodDescriptor, json: &[u8]) -> Result<Bytes, Status> {
-        let invalid = |reason: String| {
-            status_of(
-                Failure::new(ErrorCode::InvalidParam, reason, Retry::Never),
-                "",
-            )
-        };
+        let invalid = |reason: String| status_of(Failure::new(ErrorCode::InvalidParam, reason, Retry::Never), "");
         let text = std::str::from_utf8(json).map_err(|error| invalid(error.to_string()))?;
         let text = &*ejson::well_formed(text);
-        check_depth(text, self.limits.json_depth_max)
-            .map_err(|error| invalid(error.to_string()))?;
+        check_depth(text, self.limits.json_depth_max).map_err(|error| invalid(error.to_string()))?;
         let documents = ejson::Context {
             now_unix_ms: yunbase_base::clock::now_ms(),
             depth_max: self.limits.json_depth_max,
@@ -213,9 +196,8 @@ impl JsonApi {
     /// A response message as JSON.
     fn answer(&self, descriptor: MessageDescriptor, message: Bytes) -> Result<String, Status> {
         aside(message.len(), || {
-            let message = DynamicMessage::decode(descriptor, message).map_err(|error| {
-                Status::internal(format!("cannot decode the response: {error}"))
-            })?;
+            let message = DynamicMessage::decode(descriptor, message)
+                .map_err(|error| Status::internal(format!("cannot decode the response: {error}")))?;
             Writer::write(&self.forms, &message, ANSWER_BYTES_MAX).map_err(|error| match error {
                 Unwritable::TooLarge(_) => Status::resource_exhausted(error.to_string()),
                 Unwritable::Damaged(..) => Status::internal(error.to_string()),
@@ -245,21 +227,14 @@ impl JsonApi {
         Ok(response)
     }
 
-    async fn stream(
-        self: Arc<Self>,
-        request: Request,
-        services: Next,
-        deadline: Deadline,
-    ) -> Result<Response, Status> {
+    async fn stream(self: Arc<Self>, request: Request, services: Next, deadline: Deadline) -> Result<Response, Status> {
         let method = self.method(request.uri().path(), true)?;
         let (parts, body) = request.into_parts();
         let held = self.read(body).await?;
         let mut arrived = BytesMut::from(held.bytes.as_slice());
         let is_gzip = encoding::is_gzip(&parts.headers, "connect-content-encoding")?;
         let (sent, is_compressed) = match envelope::take(&mut arrived, REQUEST_BYTES_MAX) {
-            Ok(Some((flags, sent))) if arrived.is_empty() => {
-                (sent, flags & envelope::COMPRESSED != 0)
-            }
+            Ok(Some((flags, sent))) if arrived.is_empty() => (sent, flags & envelope::COMPRESSED != 0),
             _ => {
                 let reason = "the request must be exactly one enveloped message";
                 return Err(Status::invalid_argument(reason));
@@ -317,13 +292,11 @@ async fn translate(State(api): State<Arc<JsonApi>>, request: Request, services: 
                 Err(status) => Err(status),
             };
             // A streaming response puts everything in envelopes, including a failure to start the stream.
-            outcome
-                .unwrap_or_else(|status| (headers(JSON_STREAM), end(Some(&status))).into_response())
+            outcome.unwrap_or_else(|status| (headers(JSON_STREAM), end(Some(&status))).into_response())
         }
         other if other.starts_with(GRPC) => services.run(request).await,
         _ => {
-            let reason =
-                format!("send a POST with `content-type: {JSON}`, `{JSON_STREAM}` or `{GRPC}`");
+            let reason = format!("send a POST with `content-type: {JSON}`, `{JSON_STREAM}` or `{GRPC}`");
             let mut refusal = error::response(&Status::invalid_argument(reason));
             *refusal.status_mut() = StatusCode::UNSUPPORTED_MEDIA_TYPE;
             refusal
@@ -351,10 +324,7 @@ fn end(failure: Option<&Status>) -> Bytes {
 
 /// Response headers. Caching is off: responses may contain tokens.
 fn headers(content_type: &'static str) -> [(header::HeaderName, &'static str); 2] {
-    [
-        (header::CONTENT_TYPE, content_type),
-        (header::CACHE_CONTROL, "no-store"),
-    ]
+    [(header::CONTENT_TYPE, content_type), (header::CACHE_CONTROL, "no-store")]
 }
 
 #[cfg(test)]

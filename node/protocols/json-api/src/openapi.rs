@@ -7,8 +7,8 @@
 use std::collections::BTreeSet;
 
 use prost_reflect::{
-    DescriptorPool, EnumDescriptor, FieldDescriptor, FileDescriptor, Kind, MessageDescriptor,
-    MethodDescriptor, ServiceDescriptor,
+    DescriptorPool, EnumDescriptor, FieldDescriptor, FileDescriptor, Kind, MessageDescriptor, MethodDescriptor,
+    ServiceDescriptor,
 };
 use serde_json::{Map, Value, json};
 
@@ -29,29 +29,21 @@ const ABOUT: &str = "Every node serves this API on its HTTP port. It exposes the
 
 /// Describes every service of the protocol in `pool`.
 pub fn document(pool: &DescriptorPool) -> Value {
-    let mut services: Vec<ServiceDescriptor> = pool
-        .services()
-        .filter(|service| service.package_name() == PACKAGE)
-        .collect();
+    let mut services: Vec<ServiceDescriptor> =
+        pool.services().filter(|service| service.package_name() == PACKAGE).collect();
     services.sort_by(|left, right| left.name().cmp(right.name()));
     let methods: Vec<MethodDescriptor> = services
         .iter()
         .flat_map(|service| service.methods().collect::<Vec<_>>())
         .filter(|method| !method.is_client_streaming())
         .collect();
-    let mut schemas = Schemas {
-        forms: BytesForms::of(pool),
-        requests: BTreeSet::new(),
-        answers: BTreeSet::new(),
-    };
+    let mut schemas = Schemas { forms: BytesForms::of(pool), requests: BTreeSet::new(), answers: BTreeSet::new() };
     for method in &methods {
         collect(&method.input(), &mut schemas.requests);
         collect(&method.output(), &mut schemas.answers);
     }
-    let paths: Map<String, Value> = methods
-        .iter()
-        .map(|method| (path(method), json!({ "post": schemas.operation(method) })))
-        .collect();
+    let paths: Map<String, Value> =
+        methods.iter().map(|method| (path(method), json!({ "post": schemas.operation(method) }))).collect();
     json!({
         "openapi": "3.1.0",
         "info": { "title": "yunbase management API", "version": "v1", "description": ABOUT },
@@ -120,11 +112,7 @@ struct Schemas {
 impl Schemas {
     fn operation(&self, method: &MethodDescriptor) -> Value {
         let streams = method.is_server_streaming();
-        let content_type = if streams {
-            "application/connect+json"
-        } else {
-            "application/json"
-        };
+        let content_type = if streams { "application/connect+json" } else { "application/json" };
         let content = |message: &MessageDescriptor, direction| {
             let schema = reference(&self.message_name(message, direction));
             json!({ content_type: { "schema": schema } })
@@ -139,8 +127,7 @@ impl Schemas {
         if streams {
             operation["x-stream"] = true.into();
         }
-        operation["requestBody"] =
-            json!({ "required": true, "content": content(&method.input(), Direction::Request) });
+        operation["requestBody"] = json!({ "required": true, "content": content(&method.input(), Direction::Request) });
         operation["responses"] = json!({
             "200": {
                 "description": if streams { "One message for each event." } else { "The response." },
@@ -154,10 +141,7 @@ impl Schemas {
     fn all(&self, pool: &DescriptorPool) -> Value {
         let mut schemas = Map::new();
         for message in pool.all_messages() {
-            for (direction, used) in [
-                (Direction::Request, &self.requests),
-                (Direction::Answer, &self.answers),
-            ] {
+            for (direction, used) in [(Direction::Request, &self.requests), (Direction::Answer, &self.answers)] {
                 if used.contains(message.full_name()) {
                     let name = self.message_name(&message, direction);
                     schemas.insert(name, self.message(&message, direction));
@@ -205,14 +189,9 @@ impl Schemas {
         if message.full_name() == FAILURE {
             properties.insert("cause".into(), reference("ErrorCause"));
         }
-        let mut about: Vec<String> = comment(&message.parent_file(), message.path())
-            .into_iter()
-            .collect();
+        let mut about: Vec<String> = comment(&message.parent_file(), message.path()).into_iter().collect();
         for choice in message.oneofs().filter(|oneof| !oneof.is_synthetic()) {
-            let names: Vec<String> = choice
-                .fields()
-                .map(|field| format!("`{}`", field.json_name()))
-                .collect();
+            let names: Vec<String> = choice.fields().map(|field| format!("`{}`", field.json_name())).collect();
             about.push(format!("At most one of {} may be set.", names.join(", ")));
         }
         let mut schema = json!({ "type": "object" });
@@ -228,9 +207,8 @@ impl Schemas {
 
     /// Whether responses include the field even when empty.
     fn is_always_there(&self, field: &FieldDescriptor) -> bool {
-        let may_be_nothing = matches!(field.kind(), Kind::Bytes)
-            && !field.is_list()
-            && self.forms.get(field) != BytesForm::Base64;
+        let may_be_nothing =
+            matches!(field.kind(), Kind::Bytes) && !field.is_list() && self.forms.get(field) != BytesForm::Base64;
         !field.supports_presence() && !may_be_nothing
     }
 
@@ -385,10 +363,7 @@ mod tests {
         assert_eq!(schemas["Role"]["required"], json!(["role", "env"]));
         // A oneof, an optional field, and a field that may be empty.
         assert_eq!(schemas["Response"]["required"], json!(["id", "leader"]));
-        assert_eq!(
-            schemas["Updated"]["required"],
-            json!(["matched", "modified"])
-        );
+        assert_eq!(schemas["Updated"]["required"], json!(["matched", "modified"]));
         assert_eq!(schemas["WatchedChange"]["required"], json!(["kind"]));
         let documents = &schemas["Insert"]["properties"]["documents"];
         assert_eq!(documents["items"]["$ref"], "#/components/schemas/Document");
@@ -409,11 +384,7 @@ mod tests {
         }
         let document = made();
         check(&document, &document);
-        assert!(
-            document["paths"]
-                .get("/yunbase.v1.Cluster/Status")
-                .is_some()
-        );
+        assert!(document["paths"].get("/yunbase.v1.Cluster/Status").is_some());
         let by_grpc_only = document["paths"].get("/yunbase.v1.Storage/Commit");
         assert_eq!(by_grpc_only, None);
     }

@@ -17,10 +17,7 @@ pub(super) struct Invalid {
 
 impl Invalid {
     pub(super) fn new(reason: impl fmt::Display) -> Self {
-        Self {
-            place: String::new(),
-            reason: reason.to_string(),
-        }
+        Self { place: String::new(), reason: reason.to_string() }
     }
 
     /// Prefixes the error's path with `outer`.
@@ -49,10 +46,7 @@ pub(super) fn members<'a>(
 ) -> Result<(), Invalid> {
     let mut refusal = None;
     let mut json = serde_json::Deserializer::from_str(text);
-    let visitor = Members {
-        each,
-        refusal: &mut refusal,
-    };
+    let visitor = Members { each, refusal: &mut refusal };
     let outcome = json.deserialize_map(visitor).and_then(|()| json.end());
     refused(outcome, refusal)
 }
@@ -64,10 +58,7 @@ pub(super) fn elements<'a>(
 ) -> Result<(), Invalid> {
     let mut refusal = None;
     let mut json = serde_json::Deserializer::from_str(text);
-    let visitor = Elements {
-        each,
-        refusal: &mut refusal,
-    };
+    let visitor = Elements { each, refusal: &mut refusal };
     let outcome = json.deserialize_seq(visitor).and_then(|()| json.end());
     refused(outcome, refusal)
 }

@@ -40,23 +40,16 @@ impl Data for Mirror {
         }
         let request = request.into_inner();
         let result = match request.op {
-            Some(request::Op::Insert(insert)) => response::Result::Inserted(proto::Inserted {
-                ids: insert.documents,
-            }),
-            Some(request::Op::ListCollections(_)) => response::Result::Failure(proto::Failure {
-                message: request.env,
-                ..proto::Failure::default()
-            }),
+            Some(request::Op::Insert(insert)) => response::Result::Inserted(proto::Inserted { ids: insert.documents }),
+            Some(request::Op::ListCollections(_)) => {
+                response::Result::Failure(proto::Failure { message: request.env, ..proto::Failure::default() })
+            }
             _ => {
                 let code = Code::NotFound;
                 return Err(failed(code, &request.env, "no", proto::Retry::Safe, "r1"));
             }
         };
-        Ok(tonic::Response::new(proto::Response {
-            id: request.id,
-            result: Some(result),
-            leader: String::new(),
-        }))
+        Ok(tonic::Response::new(proto::Response { id: request.id, result: Some(result), leader: String::new() }))
     }
 
     async fn watch(
@@ -67,18 +60,13 @@ impl Data for Mirror {
         if request.limit == 0 {
             return Err(Status::permission_denied("not you"));
         }
-        let event = |number| proto::WatchEvent {
-            first: number == 0,
-            ..proto::WatchEvent::default()
-        };
+        let event = |number| proto::WatchEvent { first: number == 0, ..proto::WatchEvent::default() };
         let events = stream::iter((0..request.limit).map(event).map(Ok));
         let end = match request.env.as_str() {
             "" => None,
             env => Some(Err(Status::unavailable(env.to_owned()))),
         };
-        Ok(tonic::Response::new(Box::pin(
-            events.chain(stream::iter(end)),
-        )))
+        Ok(tonic::Response::new(Box::pin(events.chain(stream::iter(end)))))
     }
 }
 
@@ -153,30 +141,10 @@ async fn bad_requests_are_refused_by_name() {
         ("Execute", "[]", 400, "expected an object"),
         ("Execute", "{} {}", 400, "trailing"),
         ("Execute", r#"{"fnid": {}}"#, 400, "no field `fnid`"),
-        (
-            "Execute",
-            r#"{"find": {}, "count": {}}"#,
-            400,
-            "mutually exclusive",
-        ),
-        (
-            "Execute",
-            r#"{"find": {"skip": -1}}"#,
-            400,
-            "`find.skip`: expected a number",
-        ),
-        (
-            "Execute",
-            r#"{"insert": {"documents": [{}, []]}}"#,
-            400,
-            "`insert.documents.1`: expected an object",
-        ),
-        (
-            "Execute",
-            r#"{"readLevel": "FRESH"}"#,
-            400,
-            "`LINEARIZABLE`, `LEASE`, `STALE`",
-        ),
+        ("Execute", r#"{"find": {}, "count": {}}"#, 400, "mutually exclusive"),
+        ("Execute", r#"{"find": {"skip": -1}}"#, 400, "`find.skip`: expected a number"),
+        ("Execute", r#"{"insert": {"documents": [{}, []]}}"#, 400, "`insert.documents.1`: expected an object"),
+        ("Execute", r#"{"readLevel": "FRESH"}"#, 400, "`LINEARIZABLE`, `LEASE`, `STALE`"),
         ("Execute", &deep, 400, "levels deep"),
         ("Watch", "{}", 400, "application/connect+json"),
         ("Call", "{}", 501, "over gRPC"),
@@ -193,24 +161,12 @@ async fn bad_requests_are_refused_by_name() {
 
 #[tokio::test]
 async fn requests_are_bounded() {
-    let values = format!(
-        r#"{{"insert": {{"documents": [{}{{}}]}}}}"#,
-        "{},".repeat(100_000)
-    );
+    let values = format!(r#"{{"insert": {{"documents": [{}{{}}]}}}}"#, "{},".repeat(100_000));
     let (status, error) = call("Execute", &values).await;
     assert_eq!(status, 400);
-    assert!(
-        error["message"]
-            .as_str()
-            .unwrap()
-            .contains("more than 100000"),
-        "{error}"
-    );
+    assert!(error["message"].as_str().unwrap().contains("more than 100000"), "{error}");
     let (status, error) = call("Execute", &" ".repeat(REQUEST_BYTES_MAX + 1)).await;
-    assert_eq!(
-        (status, &error["reason"]),
-        (429, &json!("EXCEED_REQUEST_SIZE_LIMIT"))
-    );
+    assert_eq!((status, &error["reason"]), (429, &json!("EXCEED_REQUEST_SIZE_LIMIT")));
 }
 
 #[tokio::test]
@@ -237,19 +193,14 @@ async fn streams_tell_how_they_ended() {
     for refused in ["{}", r#"{"limits": 1}"#] {
         let events = events(refused).await;
         assert_eq!(events.len(), 1);
-        assert!(
-            events[0].0 == envelope::END && events[0].1["error"]["code"].is_string(),
-            "{events:?}"
-        );
+        assert!(events[0].0 == envelope::END && events[0].1["error"]["code"].is_string(), "{events:?}");
     }
 }
 
 #[tokio::test]
 async fn grpc_passes_through() {
-    let request = proto::Request {
-        op: Some(request::Op::Insert(proto::Insert::default())),
-        ..proto::Request::default()
-    };
+    let request =
+        proto::Request { op: Some(request::Op::Insert(proto::Insert::default())), ..proto::Request::default() };
     let body = envelope::enclosed(0, &request.encode_to_vec()).to_vec();
     let (_, headers, answer) = send("Execute", "application/grpc", body).await;
     assert_eq!(headers["content-type"], "application/grpc");
@@ -264,11 +215,7 @@ fn again(message: &str, json: &str) -> String {
     let api = JsonApi::new().unwrap();
     let name = format!("yunbase.v1.{message}");
     let descriptor = api.pool.get_message_by_name(&name).unwrap();
-    let documents = ejson::Context {
-        now_unix_ms: 0,
-        depth_max: 100,
-        bytes_max: 1000,
-    };
+    let documents = ejson::Context { now_unix_ms: 0, depth_max: 100, bytes_max: 1000 };
     let read = Reader::new(&api.forms, documents).message(&descriptor, json);
     Writer::write(&api.forms, &read.unwrap(), 10_000).unwrap()
 }
@@ -285,11 +232,7 @@ fn an_array_as_update_is_a_pipeline() {
 fn every_kind_of_field_has_its_form() {
     for (message, json, expected) in [
         // Texts, numbers, lists, and what is empty.
-        (
-            "IndexField",
-            r#"{"path": "a\"\u00e9"}"#,
-            "{\"path\":\"a\\\"\u{e9}\",\"descending\":false,\"geo\":false}",
-        ),
+        ("IndexField", r#"{"path": "a\"\u00e9"}"#, "{\"path\":\"a\\\"\u{e9}\",\"descending\":false,\"geo\":false}"),
         (
             "CreateIndex",
             r#"{"name": "n", "expireAfterSeconds": "0"}"#,
@@ -301,24 +244,12 @@ fn every_kind_of_field_has_its_form() {
             r#"{"variables": {"b": "2", "a": "1"}, "removed": ["c"]}"#,
             r#"{"env":"","name":"","variables":{"a":"1","b":"2"},"secrets":{},"removed":["c"]}"#,
         ),
-        (
-            "PutChunksResponse",
-            r#"{"tickets": "AQID"}"#,
-            r#"{"tickets":"AQID"}"#,
-        ),
+        ("PutChunksResponse", r#"{"tickets": "AQID"}"#, r#"{"tickets":"AQID"}"#),
         // JSON inside of bytes stays as it is.
-        (
-            "InvokeFunctionResponse",
-            r#"{"result": {"a": [1.50, null]}}"#,
-            r#"{"result":{"a": [1.50, null]}}"#,
-        ),
+        ("InvokeFunctionResponse", r#"{"result": {"a": [1.50, null]}}"#, r#"{"result":{"a": [1.50, null]}}"#),
         ("InvokeFunctionResponse", r#"{"result": null}"#, "{}"),
         // Enumerations by name and number.
-        (
-            "WatchedChange",
-            r#"{"kind": "LEFT", "id": {"": "x"}}"#,
-            r#"{"kind":"LEFT","id":{"":"x"}}"#,
-        ),
+        ("WatchedChange", r#"{"kind": "LEFT", "id": {"": "x"}}"#, r#"{"kind":"LEFT","id":{"":"x"}}"#),
         ("WatchedChange", r#"{"kind": 99}"#, r#"{"kind":99}"#),
         (
             "DescribeFileResponse",
@@ -332,10 +263,7 @@ fn every_kind_of_field_has_its_form() {
 
 #[test]
 fn what_is_no_number_is_null() {
-    let series = proto::Series {
-        values: vec![1.5, f64::NAN],
-        ..proto::Series::default()
-    };
+    let series = proto::Series { values: vec![1.5, f64::NAN], ..proto::Series::default() };
     let api = JsonApi::new().unwrap();
     let descriptor = api.pool.get_message_by_name("yunbase.v1.Series").unwrap();
     let json = api.answer(descriptor, series.encode_to_vec().into());

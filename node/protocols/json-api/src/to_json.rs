@@ -33,11 +33,7 @@ impl<'a> Writer<'a> {
         message: &DynamicMessage,
         bytes_max: usize,
     ) -> Result<String, Unwritable> {
-        let mut writer = Self {
-            forms,
-            bytes_max,
-            out: String::new(),
-        };
+        let mut writer = Self { forms, bytes_max, out: String::new() };
         writer.message(message)?;
         Ok(writer.out)
     }
@@ -69,8 +65,7 @@ impl<'a> Writer<'a> {
     /// Appends the member `cause` to the fields of a `Failure`.
     fn cause(&mut self, failure: &DynamicMessage) {
         let [code, message] = ["code", "message"].map(|name| failure.get_field_by_name(name));
-        let [code, message] =
-            [&code, &message].map(|field| field.as_deref().and_then(Value::as_str));
+        let [code, message] = [&code, &message].map(|field| field.as_deref().and_then(Value::as_str));
         let cause = Cause::of(code.unwrap_or_default(), message.unwrap_or_default());
         if let Some(json) = cause.and_then(|cause| serde_json::to_string(&cause).ok()) {
             self.out.push_str(",\"cause\":");
@@ -80,8 +75,7 @@ impl<'a> Writer<'a> {
 
     /// Whether a document or JSON field has no bytes. JSON can express that only by omitting it.
     fn is_nothing(&self, field: &FieldDescriptor, value: &Value) -> bool {
-        matches!(value, Value::Bytes(bytes) if bytes.is_empty())
-            && self.forms.get(field) != BytesForm::Base64
+        matches!(value, Value::Bytes(bytes) if bytes.is_empty()) && self.forms.get(field) != BytesForm::Base64
     }
 
     fn separate(&mut self, is_first: &mut bool) {
@@ -164,14 +158,11 @@ impl<'a> Writer<'a> {
                 self.out.push('"');
             }
             BytesForm::Document => {
-                let document =
-                    RawDocument::from_bytes(bytes).map_err(|error| damaged(field, error))?;
-                write_document(&mut self.out, document, Dialect::Canonical)
-                    .map_err(|error| damaged(field, error))?;
+                let document = RawDocument::from_bytes(bytes).map_err(|error| damaged(field, error))?;
+                write_document(&mut self.out, document, Dialect::Canonical).map_err(|error| damaged(field, error))?;
             }
             BytesForm::Json => {
-                let value: &RawValue =
-                    serde_json::from_slice(bytes).map_err(|error| damaged(field, error))?;
+                let value: &RawValue = serde_json::from_slice(bytes).map_err(|error| damaged(field, error))?;
                 self.out.push_str(value.get());
             }
         }

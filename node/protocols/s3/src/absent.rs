@@ -43,31 +43,17 @@ impl Setting {
                 NoSuchCORSConfiguration,
                 "the bucket has no CORS configuration; the node setting cors_origins applies"
             ),
-            Self::Lifecycle => s3_error!(
-                NoSuchLifecycleConfiguration,
-                "the bucket has no lifecycle configuration"
-            ),
-            Self::Encryption => s3_error!(
-                ServerSideEncryptionConfigurationNotFoundError,
-                "the bucket has no encryption configuration"
-            ),
-            Self::Website => s3_error!(
-                NoSuchWebsiteConfiguration,
-                "the bucket has no website configuration"
-            ),
-            Self::Replication => s3_error!(
-                ReplicationConfigurationNotFoundError,
-                "the bucket has no replication configuration"
-            ),
+            Self::Lifecycle => s3_error!(NoSuchLifecycleConfiguration, "the bucket has no lifecycle configuration"),
+            Self::Encryption => {
+                s3_error!(ServerSideEncryptionConfigurationNotFoundError, "the bucket has no encryption configuration")
+            }
+            Self::Website => s3_error!(NoSuchWebsiteConfiguration, "the bucket has no website configuration"),
+            Self::Replication => {
+                s3_error!(ReplicationConfigurationNotFoundError, "the bucket has no replication configuration")
+            }
             Self::Tags => s3_error!(NoSuchTagSet, "the bucket has no tags"),
-            Self::ObjectLock => s3_error!(
-                ObjectLockConfigurationNotFoundError,
-                "the bucket has no object lock"
-            ),
-            Self::Ownership => s3_error!(
-                OwnershipControlsNotFoundError,
-                "the bucket has no ownership controls"
-            ),
+            Self::ObjectLock => s3_error!(ObjectLockConfigurationNotFoundError, "the bucket has no object lock"),
+            Self::Ownership => s3_error!(OwnershipControlsNotFoundError, "the bucket has no ownership controls"),
             Self::PublicAccessBlock => {
                 let code = custom("NoSuchPublicAccessBlockConfiguration");
                 S3Error::with_message(
@@ -97,10 +83,7 @@ mod tests {
             Setting::Ownership,
             Setting::PublicAccessBlock,
         ] {
-            let status = setting
-                .missing()
-                .status_code()
-                .map(|status| status.as_u16());
+            let status = setting.missing().status_code().map(|status| status.as_u16());
             assert_eq!(status, Some(404), "{setting:?}");
         }
     }

@@ -4,8 +4,8 @@
 //! it as `public-read` while those rules let everyone read. An ACL never grants more than the rules do.
 
 use s3s::dto::{
-    AccessControlPolicy, GetBucketAclOutput, GetObjectAclInput, GetObjectAclOutput, Grant, Grantee,
-    Permission, PutBucketAclInput, PutBucketAclOutput, PutObjectAclInput, PutObjectAclOutput, Type,
+    AccessControlPolicy, GetBucketAclOutput, GetObjectAclInput, GetObjectAclOutput, Grant, Grantee, Permission,
+    PutBucketAclInput, PutBucketAclOutput, PutObjectAclInput, PutObjectAclOutput, Type,
 };
 use s3s::{S3Error, S3Result, s3_error};
 use yunbase_files::metadata::{ACL, Metadata, PRIVATE};
@@ -58,11 +58,7 @@ impl S3Service {
         if !record.is_private() && self.is_public(context, bucket).await? {
             grants.push(public_grant());
         }
-        Ok(GetObjectAclOutput {
-            grants: Some(grants),
-            owner: Some(owner(bucket)),
-            request_charged: None,
-        })
+        Ok(GetObjectAclOutput { grants: Some(grants), owner: Some(owner(bucket)), request_charged: None })
     }
 
     /// PutObjectAcl.
@@ -90,26 +86,17 @@ impl S3Service {
 
     async fn is_public(&self, context: &RequestContext, bucket: &str) -> S3Result<bool> {
         let scope = context.scope(bucket);
-        self.files
-            .is_public(&scope)
-            .await
-            .map_err(error::to_s3_error)
+        self.files.is_public(&scope).await.map_err(error::to_s3_error)
     }
 }
 
 /// GetBucketAcl. The ACL of a bucket is about listing and writing, which always need a key.
 pub(super) fn bucket_acl(bucket: &str) -> GetBucketAclOutput {
-    GetBucketAclOutput {
-        grants: Some(vec![owner_grant(bucket)]),
-        owner: Some(owner(bucket)),
-    }
+    GetBucketAclOutput { grants: Some(vec![owner_grant(bucket)]), owner: Some(owner(bucket)) }
 }
 
 /// PutBucketAcl, which accepts only the ACL that every bucket has.
-pub(super) fn set_bucket_acl(
-    context: &RequestContext,
-    input: &PutBucketAclInput,
-) -> S3Result<PutBucketAclOutput> {
+pub(super) fn set_bucket_acl(context: &RequestContext, input: &PutBucketAclInput) -> S3Result<PutBucketAclOutput> {
     match requested(context, &input.bucket, input.access_control_policy.as_ref())? {
         Acl::Private => Ok(PutBucketAclOutput::default()),
         Acl::PublicRead => Err(unsupported("a public bucket")),
@@ -124,28 +111,19 @@ fn canned(context: &RequestContext) -> S3Result<Option<Acl>> {
     }
     match text(&context.headers, "x-amz-acl") {
         None => Ok(None),
-        Some("private" | "bucket-owner-full-control" | "bucket-owner-read") => {
-            Ok(Some(Acl::Private))
-        }
+        Some("private" | "bucket-owner-full-control" | "bucket-owner-read") => Ok(Some(Acl::Private)),
         Some("public-read") => Ok(Some(Acl::PublicRead)),
         Some(other) => Err(unsupported(&format!("the ACL {other:?}"))),
     }
 }
 
 /// The ACL in the headers or the body of PutObjectAcl or PutBucketAcl.
-fn requested(
-    context: &RequestContext,
-    bucket: &str,
-    policy: Option<&AccessControlPolicy>,
-) -> S3Result<Acl> {
+fn requested(context: &RequestContext, bucket: &str, policy: Option<&AccessControlPolicy>) -> S3Result<Acl> {
     let grants = match (canned(context)?, policy) {
         (Some(acl), None) => return Ok(acl),
         (None, Some(policy)) => policy.grants.as_deref().unwrap_or_default(),
         _ => {
-            return Err(s3_error!(
-                InvalidRequest,
-                "specify the ACL either in x-amz-acl or in the body"
-            ));
+            return Err(s3_error!(InvalidRequest, "specify the ACL either in x-amz-acl or in the body"));
         }
     };
     let identity = |grant: &Grant| {

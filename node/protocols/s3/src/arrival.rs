@@ -77,18 +77,8 @@ pub(super) struct ArrivingBody {
 }
 
 impl ArrivingBody {
-    pub(super) fn new(
-        inner: Body,
-        chunks: Option<Chunks>,
-        arrival: Arrival,
-        timeouts: Timeouts,
-    ) -> Self {
-        Self {
-            inner,
-            chunks,
-            arrival,
-            timer: BodyTimer::start(timeouts.idle, timeouts.whole),
-        }
+    pub(super) fn new(inner: Body, chunks: Option<Chunks>, arrival: Arrival, timeouts: Timeouts) -> Self {
+        Self { inner, chunks, arrival, timer: BodyTimer::start(timeouts.idle, timeouts.whole) }
     }
 
     fn take_in(&mut self, bytes: Bytes) -> Result<Option<Bytes>, Stop> {
@@ -108,10 +98,7 @@ impl hyper::body::Body for ArrivingBody {
     type Data = Bytes;
     type Error = Stop;
 
-    fn poll_frame(
-        self: Pin<&mut Self>,
-        cx: &mut Context<'_>,
-    ) -> Poll<Option<Result<Frame<Bytes>, Stop>>> {
+    fn poll_frame(self: Pin<&mut Self>, cx: &mut Context<'_>) -> Poll<Option<Result<Frame<Bytes>, Stop>>> {
         let this = self.get_mut();
         if let Some(stop) = this.arrival.stopped() {
             return Poll::Ready(Some(Err(stop)));

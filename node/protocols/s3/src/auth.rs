@@ -43,10 +43,7 @@ pub(super) struct RequestContext {
 impl RequestContext {
     /// Reads the context that the gate stored in the extensions.
     pub(super) fn of(extensions: &Extensions) -> S3Result<Self> {
-        extensions
-            .get::<Self>()
-            .cloned()
-            .ok_or_else(|| s3_error!(AccessDenied, "the request was not authenticated"))
+        extensions.get::<Self>().cloned().ok_or_else(|| s3_error!(AccessDenied, "the request was not authenticated"))
     }
 
     /// Whether the key may access `bucket`, if it exists.
@@ -56,17 +53,12 @@ impl RequestContext {
 
     /// The storage scope of a bucket.
     pub(super) fn scope(&self, bucket: &str) -> Scope {
-        Scope {
-            env: bucket.to_owned(),
-            request_id: self.request_id.clone(),
-        }
+        Scope { env: bucket.to_owned(), request_id: self.request_id.clone() }
     }
 
     /// Builds the response; errors get the request id.
     pub(super) fn reply<T>(&self, outcome: S3Result<T>) -> S3Result<S3Response<T>> {
-        outcome
-            .map(S3Response::new)
-            .map_err(|error| self.add_request_id(error))
+        outcome.map(S3Response::new).map_err(|error| self.add_request_id(error))
     }
 
     /// Like [`Self::reply`], for an output with additional response headers.
@@ -96,11 +88,7 @@ impl Keyring {
 
     /// Rejects an unauthorized or missing bucket. A key for one environment gets the same error for all others, whether
     /// or not they exist.
-    pub(super) async fn check_bucket(
-        &self,
-        context: &RequestContext,
-        bucket: &str,
-    ) -> S3Result<()> {
+    pub(super) async fn check_bucket(&self, context: &RequestContext, bucket: &str) -> S3Result<()> {
         if !context.can_access(bucket) {
             return Err(s3_error!(
                 AccessDenied,
@@ -118,10 +106,7 @@ impl Keyring {
                 return Ok(());
             }
         }
-        Err(s3_error!(
-            NoSuchBucket,
-            "no environment has this name; create it with `yunbase env create`"
-        ))
+        Err(s3_error!(NoSuchBucket, "no environment has this name; create it with `yunbase env create`"))
     }
 
     pub(super) async fn find(&self, id: &str) -> S3Result<SecretKey> {
@@ -132,26 +117,20 @@ impl Keyring {
             key = self.directory.find(id);
         }
         let key = key.ok_or_else(|| {
-            s3_error!(
-                InvalidAccessKeyId,
-                "the access key does not exist; run `yunbase key list` to list the keys"
-            )
+            s3_error!(InvalidAccessKeyId, "the access key does not exist; run `yunbase key list` to list the keys")
         })?;
         if key.in_force(self.clock.now_unix_ms()) {
             return Ok(key);
         }
-        Err(s3_error!(
-            ExpiredToken,
-            "the temporary key has expired; request a new one"
-        ))
+        Err(s3_error!(ExpiredToken, "the temporary key has expired; request a new one"))
     }
 
     /// Refuses a request whose key was revoked while its body arrived.
     pub(super) fn confirm(&self, context: &RequestContext) -> StorageResult<()> {
         match &context.revocable_key {
-            Some(id) if self.directory.find(id).is_none() => Err(StorageError::Denied(
-                "the access key was revoked during the request; use another key".to_owned(),
-            )),
+            Some(id) if self.directory.find(id).is_none() => {
+                Err(StorageError::Denied("the access key was revoked during the request; use another key".to_owned()))
+            }
             _ => Ok(()),
         }
     }
@@ -220,10 +199,7 @@ fn check_session_token(key: &SecretKey, given: Option<&str>) -> S3Result<()> {
             InvalidToken,
             "a temporary key requires a session token; configure the client with the token issued with the key"
         ),
-        None => s3_error!(
-            InvalidToken,
-            "the session token does not belong to this key; remove it"
-        ),
+        None => s3_error!(InvalidToken, "the session token does not belong to this key; remove it"),
     })
 }
 
@@ -236,10 +212,7 @@ fn check_lifetime(presigned: Option<&str>) -> S3Result<()> {
     if text.parse::<u64>().is_ok_and(|life| life <= seconds_max) {
         return Ok(());
     }
-    Err(s3_error!(
-        AuthorizationQueryParametersError,
-        "a presigned URL must expire within {seconds_max} seconds"
-    ))
+    Err(s3_error!(AuthorizationQueryParametersError, "a presigned URL must expire within {seconds_max} seconds"))
 }
 
 /// Validates bucket names as environment names, some of which AWS would reject.

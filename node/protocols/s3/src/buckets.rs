@@ -1,8 +1,6 @@
 //! Buckets: the environments that the key can access. S3 neither creates nor deletes them.
 
-use s3s::dto::{
-    Bucket, GetBucketLocationOutput, HeadBucketOutput, ListBucketsInput, ListBucketsOutput, Owner,
-};
+use s3s::dto::{Bucket, GetBucketLocationOutput, HeadBucketOutput, ListBucketsInput, ListBucketsOutput, Owner};
 use s3s::{S3Error, S3ErrorCode, S3Result, s3_error};
 use yunbase_base::cluster::map::ClusterMap;
 
@@ -37,10 +35,7 @@ impl S3Service {
         Ok(ListBucketsOutput {
             buckets: Some(buckets),
             continuation_token: next,
-            owner: Some(Owner {
-                display_name: Some(owner.clone()),
-                id: Some(owner),
-            }),
+            owner: Some(Owner { display_name: Some(owner.clone()), id: Some(owner) }),
             prefix: Some(prefix).filter(|prefix| !prefix.is_empty()),
         })
     }
@@ -48,14 +43,10 @@ impl S3Service {
     /// CreateBucket fails: the bucket exists or must be created as an environment.
     pub(super) async fn creation(&self, context: &RequestContext, bucket: &str) -> S3Error {
         match self.keyring.check_bucket(context, bucket).await {
-            Ok(()) => s3_error!(
-                BucketAlreadyOwnedByYou,
-                "the bucket already exists as environment `{bucket}`"
-            ),
-            Err(error) if *error.code() == S3ErrorCode::NoSuchBucket => s3_error!(
-                MethodNotAllowed,
-                "buckets are environments; use `yunbase env create {bucket}`"
-            ),
+            Ok(()) => s3_error!(BucketAlreadyOwnedByYou, "the bucket already exists as environment `{bucket}`"),
+            Err(error) if *error.code() == S3ErrorCode::NoSuchBucket => {
+                s3_error!(MethodNotAllowed, "buckets are environments; use `yunbase env create {bucket}`")
+            }
             Err(error) => error,
         }
     }
@@ -63,25 +54,17 @@ impl S3Service {
 
 /// HeadBucket. Authorization has already checked that the bucket exists.
 pub(super) fn head() -> HeadBucketOutput {
-    HeadBucketOutput {
-        bucket_region: Some(REGION.to_owned()),
-        ..HeadBucketOutput::default()
-    }
+    HeadBucketOutput { bucket_region: Some(REGION.to_owned()), ..HeadBucketOutput::default() }
 }
 
 /// GetBucketLocation: the default region, which has no location constraint.
 pub(super) fn location() -> GetBucketLocationOutput {
-    GetBucketLocationOutput {
-        location_constraint: None,
-    }
+    GetBucketLocationOutput { location_constraint: None }
 }
 
 /// DeleteBucket: an environment is more than its files.
 pub(super) fn deletion() -> S3Error {
-    s3_error!(
-        MethodNotAllowed,
-        "a bucket is an environment and cannot be deleted; delete its objects instead"
-    )
+    s3_error!(MethodNotAllowed, "a bucket is an environment and cannot be deleted; delete its objects instead")
 }
 
 fn page(
@@ -91,15 +74,13 @@ fn page(
     after: &str,
     limit: usize,
 ) -> (Vec<Bucket>, Option<String>) {
-    let mut names = map.environments.keys().filter(|name| {
-        context.can_access(name) && name.starts_with(prefix) && name.as_str() > after
-    });
+    let mut names = map
+        .environments
+        .keys()
+        .filter(|name| context.can_access(name) && name.starts_with(prefix) && name.as_str() > after);
     let bucket = |name: &String| Bucket {
         bucket_region: Some(REGION.to_owned()),
-        creation_date: map
-            .environments_made_at_ms
-            .get(name)
-            .map(|made| moment::of_ms(*made)),
+        creation_date: map.environments_made_at_ms.get(name).map(|made| moment::of_ms(*made)),
         name: Some(name.clone()),
     };
     let buckets: Vec<Bucket> = names.by_ref().take(limit).map(bucket).collect();
@@ -113,12 +94,7 @@ mod tests {
 
     use super::*;
 
-    fn names(
-        env: Option<&str>,
-        prefix: &str,
-        after: &str,
-        limit: usize,
-    ) -> (Vec<String>, Option<String>) {
+    fn names(env: Option<&str>, prefix: &str, after: &str, limit: usize) -> (Vec<String>, Option<String>) {
         let mut map = ClusterMap::default();
         for name in ["demo", "lab", "lab-2"] {
             map.environments.insert(name.to_owned(), GroupId(1));
@@ -139,10 +115,7 @@ mod tests {
     #[test]
     fn a_key_sees_the_buckets_that_it_opens() {
         let all = names(None, "", "", 10);
-        assert_eq!(
-            all,
-            (vec!["demo".into(), "lab".into(), "lab-2".into()], None)
-        );
+        assert_eq!(all, (vec!["demo".into(), "lab".into(), "lab-2".into()], None));
         assert_eq!(names(Some("lab"), "", "", 10), (vec!["lab".into()], None));
         assert_eq!(names(Some("gone"), "", "", 10), (Vec::new(), None));
     }
@@ -150,14 +123,8 @@ mod tests {
     #[test]
     fn buckets_come_in_pages() {
         let first = names(None, "", "", 2);
-        assert_eq!(
-            first,
-            (vec!["demo".into(), "lab".into()], Some("lab".into()))
-        );
+        assert_eq!(first, (vec!["demo".into(), "lab".into()], Some("lab".into())));
         assert_eq!(names(None, "", "lab", 2), (vec!["lab-2".into()], None));
-        assert_eq!(
-            names(None, "lab", "", 9),
-            (vec!["lab".into(), "lab-2".into()], None)
-        );
+        assert_eq!(names(None, "lab", "", 9), (vec!["lab".into(), "lab-2".into()], None));
     }
 }

@@ -28,15 +28,8 @@ pub(super) enum Algorithm {
 }
 
 impl Algorithm {
-    const ALL: [Self; 7] = [
-        Self::Crc32,
-        Self::Crc32c,
-        Self::Crc64Nvme,
-        Self::Sha1,
-        Self::Sha256,
-        Self::Sha512,
-        Self::Md5,
-    ];
+    const ALL: [Self; 7] =
+        [Self::Crc32, Self::Crc32c, Self::Crc64Nvme, Self::Sha1, Self::Sha256, Self::Sha512, Self::Md5];
 
     /// Its name and the header that carries its value.
     const fn names(self) -> (&'static str, &'static str) {
@@ -75,10 +68,8 @@ impl Algorithm {
 
     /// The algorithm that a request asks for by name.
     pub(super) fn requested(headers: &HeaderMap) -> S3Result<Option<Self>> {
-        let name = text(headers, "x-amz-checksum-algorithm")
-            .or_else(|| text(headers, "x-amz-sdk-checksum-algorithm"));
-        name.map(|name| Self::of_name(name).ok_or_else(|| unsupported(name)))
-            .transpose()
+        let name = text(headers, "x-amz-checksum-algorithm").or_else(|| text(headers, "x-amz-sdk-checksum-algorithm"));
+        name.map(|name| Self::of_name(name).ok_or_else(|| unsupported(name))).transpose()
     }
 
     pub(super) fn sum(self, bytes: &[u8]) -> Sum {
@@ -101,10 +92,7 @@ impl Algorithm {
 }
 
 fn unsupported(name: &str) -> s3s::S3Error {
-    s3_error!(
-        NotImplemented,
-        "the checksum {name:?} is not supported; use CRC32, CRC32C, CRC64NVME, SHA1 or SHA256"
-    )
+    s3_error!(NotImplemented, "the checksum {name:?} is not supported; use CRC32, CRC32C, CRC64NVME, SHA1 or SHA256")
 }
 
 trait Hasher: Send + Sync {
@@ -151,10 +139,7 @@ impl Sum {
 
     pub(super) fn parse(stored: &str) -> Option<Self> {
         let (name, value) = stored.split_once(':')?;
-        Some(Self {
-            algorithm: Algorithm::of_name(name)?,
-            value: value.to_owned(),
-        })
+        Some(Self { algorithm: Algorithm::of_name(name)?, value: value.to_owned() })
     }
 
     /// The checksum of an object.
@@ -247,8 +232,7 @@ impl Checksums {
         for value in headers.get_all("x-amz-trailer") {
             for name in String::from_utf8_lossy(value.as_bytes()).split(',') {
                 let algorithm = Algorithm::of_header(name.trim());
-                self.promised
-                    .push(algorithm.ok_or_else(|| unsupported(name))?);
+                self.promised.push(algorithm.ok_or_else(|| unsupported(name))?);
             }
         }
         self.sent = Sum::sent(headers);
@@ -283,9 +267,7 @@ impl Checksums {
         }
         self.sent.extend(trailing);
         let computed = self.hashers.into_iter();
-        let computed: Vec<Sum> = computed
-            .map(|(algorithm, hasher)| Sum::new(algorithm, &hasher.finish()))
-            .collect();
+        let computed: Vec<Sum> = computed.map(|(algorithm, hasher)| Sum::new(algorithm, &hasher.finish())).collect();
         match self.sent.iter().find(|sum| !computed.contains(sum)) {
             Some(wrong) => Err(Fault::Checksum(wrong.algorithm.name())),
             None => Ok(computed.into_iter().next()),

@@ -50,11 +50,7 @@ impl Chunks {
     /// A parser for a body with this `x-amz-content-sha256`; `None` if it is not chunked.
     pub(super) fn of(content_sha256: &str) -> Option<Self> {
         let rest = content_sha256.strip_prefix("STREAMING-")?;
-        Some(Self {
-            at: START,
-            signed: !rest.starts_with("UNSIGNED-"),
-            out: VecDeque::new(),
-        })
+        Some(Self { at: START, signed: !rest.starts_with("UNSIGNED-"), out: VecDeque::new() })
     }
 
     /// The next piece to pass on.
@@ -100,10 +96,7 @@ impl Chunks {
             }
             (ParserState::Size { size, digits }, _) if digits < SIZE_DIGITS_MAX => {
                 let digit = char::from(byte).to_digit(16).ok_or(BadChunk::Malformed)?;
-                ParserState::Size {
-                    size: (size << 4) | digit,
-                    digits: digits + 1,
-                }
+                ParserState::Size { size: (size << 4) | digit, digits: digits + 1 }
             }
             (ParserState::Line { size: 0 }, b'\n') => {
                 if !self.signed {
@@ -124,8 +117,7 @@ impl Chunks {
         if self.signed || piece.is_empty() {
             return;
         }
-        self.out
-            .push_back(Bytes::from(format!("{:x}\r\n", piece.len())));
+        self.out.push_back(Bytes::from(format!("{:x}\r\n", piece.len())));
         self.out.push_back(piece);
         self.out.push_back(Bytes::from_static(b"\r\n"));
     }
@@ -173,40 +165,20 @@ mod tests {
         let body = b"6\r\nabcdef\r\n0\r\nx-amz-checksum-crc32:AA==\r\n\r\n";
         let whole = passed(UNSIGNED, body, 100).expect("good");
         assert_eq!(whole, body);
-        let text =
-            |size| String::from_utf8(passed(UNSIGNED, body, size).expect("good")).expect("text");
-        assert_eq!(
-            text(7),
-            "4\r\nabcd\r\n2\r\nef\r\n0\r\nx-amz-checksum-crc32:AA==\r\n\r\n"
-        );
+        let text = |size| String::from_utf8(passed(UNSIGNED, body, size).expect("good")).expect("text");
+        assert_eq!(text(7), "4\r\nabcd\r\n2\r\nef\r\n0\r\nx-amz-checksum-crc32:AA==\r\n\r\n");
         assert!(text(1).starts_with("1\r\na\r\n1\r\nb\r\n"));
         assert!(text(1).ends_with("f\r\n0\r\nx-amz-checksum-crc32:AA==\r\n\r\n"));
     }
 
     #[test]
     fn what_is_no_chunk_is_refused() {
-        for bad in [
-            "\r\n",
-            ";\r\n",
-            "x\r\n",
-            "123456789\r\n",
-            "1\r\nab\r\n",
-            "1\r\na\rb",
-            "-1\r\n",
-            " 1\r\n",
-        ] {
+        for bad in ["\r\n", ";\r\n", "x\r\n", "123456789\r\n", "1\r\nab\r\n", "1\r\na\rb", "-1\r\n", " 1\r\n"] {
             for form in [SIGNED, UNSIGNED] {
-                assert_eq!(
-                    passed(form, bad.as_bytes(), 2),
-                    Err(BadChunk::Malformed),
-                    "{bad:?}"
-                );
+                assert_eq!(passed(form, bad.as_bytes(), 2), Err(BadChunk::Malformed), "{bad:?}");
             }
         }
         assert!(Chunks::of("UNSIGNED-PAYLOAD").is_none());
-        assert!(
-            Chunks::of("e3b0c44298fc1c149afbf4c8996fb92427ae41e4649b934ca495991b7852b855")
-                .is_none()
-        );
+        assert!(Chunks::of("e3b0c44298fc1c149afbf4c8996fb92427ae41e4649b934ca495991b7852b855").is_none());
     }
 }

@@ -5,9 +5,7 @@
 //! long as the object is still the one that this upload created.
 
 use axum::http::HeaderMap;
-use s3s::dto::{
-    ChecksumType, CompleteMultipartUploadInput, CompleteMultipartUploadOutput, CompletedPart,
-};
+use s3s::dto::{ChecksumType, CompleteMultipartUploadInput, CompleteMultipartUploadOutput, CompletedPart};
 use s3s::{S3Error, S3Result, s3_error};
 use yunbase_files::limits::PARTS_MAX;
 use yunbase_files::metadata::{CHECKSUM, Metadata};
@@ -46,11 +44,7 @@ impl S3Service {
         let record = match completed.await {
             Ok(record) => record,
             // An earlier request that the client gave up on may have completed the upload meanwhile.
-            Err(error) => match self
-                .files
-                .completed(&context.scope(bucket), &path, id)
-                .await
-            {
+            Err(error) => match self.files.completed(&context.scope(bucket), &path, id).await {
                 Ok(Some(record)) => record,
                 _ => return Err(error),
             },
@@ -78,9 +72,7 @@ impl S3Service {
     ) -> S3Result<FileRecord> {
         let scope = context.scope(bucket);
         let upload = self.known_upload(&scope, path.as_str(), id).await?;
-        let stored = self
-            .files
-            .parts_with_checksums(&scope, id, 0, PARTS_MAX as usize);
+        let stored = self.files.parts_with_checksums(&scope, id, 0, PARTS_MAX as usize);
         let mut stored = stored.await.map_err(error::to_s3_error)?;
         stored.sort_by_key(|(part, _)| part.number);
         let mut parts = check_parts(listed, &stored, size)?;
@@ -96,19 +88,13 @@ impl S3Service {
         };
         let named = listed.iter().map(|part| (part.number, part.etag.clone()));
         let named: Vec<(u32, String)> = named.collect();
-        let completed = self
-            .files
-            .complete_described(&scope, id, &named, condition, describe);
+        let completed = self.files.complete_described(&scope, id, &named, condition, describe);
         completed.await.map_err(error::to_s3_error)
     }
 }
 
 /// The checksum of the object, verified against the one in the request.
-fn object_sum(
-    scheme: Option<Scheme>,
-    parts: &[Part],
-    headers: &HeaderMap,
-) -> S3Result<Option<Sum>> {
+fn object_sum(scheme: Option<Scheme>, parts: &[Part], headers: &HeaderMap) -> S3Result<Option<Sum>> {
     let sent = Sum::sent(headers);
     let kind = text(headers, "x-amz-checksum-type");
     let scheme = match (scheme, sent.first()) {
@@ -120,22 +106,14 @@ fn object_sum(
     let (name, own_kind) = (scheme.algorithm.name(), scheme.kind());
     let own_kind = own_kind.as_str();
     if kind.is_some_and(|kind| kind != own_kind) {
-        return Err(s3_error!(
-            BadDigest,
-            "x-amz-checksum-type differs from the type {own_kind} of the upload"
-        ));
+        return Err(s3_error!(BadDigest, "x-amz-checksum-type differs from the type {own_kind} of the upload"));
     }
     let sum = scheme.combine(parts).ok_or_else(|| {
-        s3_error!(
-            InvalidRequest,
-            "not every part has a {name} checksum; name the algorithm in CreateMultipartUpload"
-        )
+        s3_error!(InvalidRequest, "not every part has a {name} checksum; name the algorithm in CreateMultipartUpload")
     })?;
     // The number of parts at the end of a composite checksum is optional in a request.
     let digest = sum.value.split('-').next().unwrap_or_default();
-    let matches = |sent: &Sum| {
-        sent.algorithm == sum.algorithm && (sent.value == sum.value || sent.value == digest)
-    };
+    let matches = |sent: &Sum| sent.algorithm == sum.algorithm && (sent.value == sum.value || sent.value == digest);
     if !sent.iter().all(matches) {
         return Err(s3_error!(
             BadDigest,
@@ -182,11 +160,7 @@ fn listed_parts(parts: Vec<CompletedPart>) -> S3Result<Vec<Listed>> {
 }
 
 /// Compares the listed parts with the stored ones, which are sorted by number.
-fn check_parts(
-    listed: &[Listed],
-    stored: &[(PartRecord, Option<String>)],
-    size: Option<i64>,
-) -> S3Result<Vec<Part>> {
+fn check_parts(listed: &[Listed], stored: &[(PartRecord, Option<String>)], size: Option<i64>) -> S3Result<Vec<Part>> {
     let mut parts = Vec::with_capacity(listed.len());
     let mut bytes: i64 = 0;
     for (index, Listed { number, etag, sums }) in listed.iter().enumerate() {
@@ -198,7 +172,7 @@ fn check_parts(
             .ok_or_else(|| invalid_part(*number))?;
         // Release 0.1.0 verified the checksums of parts but did not store them.
         let sum = sum.as_deref().and_then(Sum::parse);
-        if (sum.as_ref()).is_some_and(|own| sums.iter().any(|sent| sent != own)) {
+        if sum.as_ref().is_some_and(|own| sums.iter().any(|sent| sent != own)) {
             return Err(invalid_part(*number));
         }
         let is_last = index + 1 == listed.len();
@@ -210,10 +184,7 @@ fn check_parts(
             ));
         }
         bytes = bytes.saturating_add(found.size);
-        parts.push(Part {
-            bytes: u64::try_from(found.size).unwrap_or(0),
-            sum,
-        });
+        parts.push(Part { bytes: u64::try_from(found.size).unwrap_or(0), sum });
     }
     if size.is_some_and(|size| size != bytes) {
         return Err(s3_error!(
@@ -225,10 +196,7 @@ fn check_parts(
 }
 
 fn invalid_part(number: u32) -> S3Error {
-    s3_error!(
-        InvalidPart,
-        "part {number} was not uploaded, or its ETag or checksum does not match"
-    )
+    s3_error!(InvalidPart, "part {number} was not uploaded, or its ETag or checksum does not match")
 }
 
 #[cfg(test)]

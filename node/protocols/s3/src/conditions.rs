@@ -21,10 +21,7 @@ pub(super) struct EtagList(pub(super) String);
 impl EtagList {
     pub(super) fn of(headers: &HeaderMap, name: &str) -> S3Result<Option<Self>> {
         let list = joined(headers, name)?;
-        if list
-            .as_ref()
-            .is_some_and(|list| list.matches('"').count() % 2 == 1)
-        {
+        if list.as_ref().is_some_and(|list| list.matches('"').count() % 2 == 1) {
             return Err(s3_error!(InvalidArgument, "{name} has an unclosed quote"));
         }
         Ok(list.map(Self))
@@ -102,8 +99,7 @@ impl Conditions {
             Verdict::NotModified => {
                 let caching = [header::CACHE_CONTROL, header::EXPIRES];
                 let stored = record.stored_headers();
-                let mut headers: HeaderMap =
-                    stored.filter(|(name, _)| caching.contains(name)).collect();
+                let mut headers: HeaderMap = stored.filter(|(name, _)| caching.contains(name)).collect();
                 if let Ok(etag) = HeaderValue::try_from(format!("\"{}\"", record.etag)) {
                     headers.insert(header::ETAG, etag);
                 }
@@ -133,8 +129,7 @@ pub(super) fn allows_range(headers: &HeaderMap, record: &FileRecord) -> bool {
 
 fn date(headers: &HeaderMap, name: &str) -> S3Result<Option<SystemTime>> {
     let date = text(headers, name).map(httpdate::parse_http_date);
-    date.transpose()
-        .map_err(|_| s3_error!(InvalidArgument, "{name} is not an HTTP date"))
+    date.transpose().map_err(|_| s3_error!(InvalidArgument, "{name} is not an HTTP date"))
 }
 
 /// The modification time in whole seconds, as HTTP has it.
@@ -143,10 +138,7 @@ fn modified(record: &FileRecord) -> SystemTime {
 }
 
 pub(super) fn failed() -> S3Error {
-    s3_error!(
-        PreconditionFailed,
-        "the object does not meet the precondition"
-    )
+    s3_error!(PreconditionFailed, "the object does not meet the precondition")
 }
 
 impl S3Service {
@@ -225,10 +217,7 @@ mod tests {
             (&[("if-unmodified-since", SECOND)], Met),
             (&[("if-unmodified-since", BEFORE)], Failed),
             (&[("if-match", "e"), ("if-unmodified-since", BEFORE)], Met),
-            (
-                &[("if-none-match", "x"), ("if-modified-since", SECOND)],
-                Met,
-            ),
+            (&[("if-none-match", "x"), ("if-modified-since", SECOND)], Met),
         ];
         for (headers, verdict) in cases {
             let conditions = Conditions::of_read(&header_map(headers)).expect("valid");

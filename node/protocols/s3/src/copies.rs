@@ -21,11 +21,7 @@ use crate::{error, moment};
 
 impl S3Service {
     /// CopyObject. The copy of a private object is private unless the request sets another ACL.
-    pub(super) async fn copy(
-        &self,
-        context: &RequestContext,
-        input: CopyObjectInput,
-    ) -> S3Result<CopyObjectOutput> {
+    pub(super) async fn copy(&self, context: &RequestContext, input: CopyObjectInput) -> S3Result<CopyObjectOutput> {
         let mut requested = self.new_object(context, &input.key, input.metadata)?;
         let replaces_metadata = replaces(context, "x-amz-metadata-directive")?;
         let replaces_tags = replaces(context, "x-amz-tagging-directive")?;
@@ -55,20 +51,12 @@ impl S3Service {
             from.pass_on(&mut new.metadata);
             new.metadata.remove(TAGS);
             let source_tags = from.metadata.get(TAGS).cloned();
-            let tags = if replaces_tags {
-                tags.clone()
-            } else {
-                source_tags
-            };
-            new.metadata
-                .extend(tags.map(|tags| (TAGS.to_owned(), tags)));
+            let tags = if replaces_tags { tags.clone() } else { source_tags };
+            new.metadata.extend(tags.map(|tags| (TAGS.to_owned(), tags)));
             // An in-place copy keeps its owner; others belong to the environment.
             new.owner = from.owner.clone().filter(|_| is_itself);
-            self.apply_acl(context, &input.bucket, &mut new.metadata)
-                .await?;
-            new.condition = self
-                .write_condition(context, &input.bucket, &new.path)
-                .await?;
+            self.apply_acl(context, &input.bucket, &mut new.metadata).await?;
+            new.condition = self.write_condition(context, &input.bucket, &new.path).await?;
             if let Some(sum) = self.recomputed(&from, algorithm).await? {
                 new.metadata.insert(CHECKSUM.to_owned(), sum.to_string());
             }
@@ -82,11 +70,7 @@ impl S3Service {
     }
 
     /// Reads an object to compute a checksum that it does not have yet.
-    async fn recomputed(
-        &self,
-        from: &FileRecord,
-        algorithm: Option<Algorithm>,
-    ) -> S3Result<Option<Sum>> {
+    async fn recomputed(&self, from: &FileRecord, algorithm: Option<Algorithm>) -> S3Result<Option<Sum>> {
         let known = Sum::of(from).filter(|sum| !sum.is_composite());
         if algorithm.is_none() || algorithm == known.map(|sum| sum.algorithm) {
             return Ok(None);
@@ -99,29 +83,15 @@ impl S3Service {
     }
 
     /// A range of an object as the body of an upload.
-    pub(super) fn read_source(
-        &self,
-        from: &FileRecord,
-        range: Range<u64>,
-        checksums: Checksums,
-    ) -> UploadBody {
+    pub(super) fn read_source(&self, from: &FileRecord, range: Range<u64>, checksums: Checksums) -> UploadBody {
         let bytes = range.end - range.start;
         let stream = self.files.open(from, range);
         UploadBody::of_stream(stream, bytes..=bytes, checksums, Arrival::default())
     }
 
     /// The source bucket and object of a copy, after checking access and preconditions.
-    pub(super) async fn source(
-        &self,
-        context: &RequestContext,
-        source: &CopySource,
-    ) -> S3Result<(String, FileRecord)> {
-        let CopySource::Bucket {
-            bucket,
-            key,
-            version_id,
-        } = source
-        else {
+    pub(super) async fn source(&self, context: &RequestContext, source: &CopySource) -> S3Result<(String, FileRecord)> {
+        let CopySource::Bucket { bucket, key, version_id } = source else {
             return Err(s3_error!(
                 NotImplemented,
                 "access points are not supported; specify the source as `bucket/key`"
@@ -135,9 +105,7 @@ impl S3Service {
                 "x-amz-source-expected-bucket-owner does not match the owner, which is the bucket name; omit the header"
             ));
         }
-        let record = self
-            .object(context, bucket, key, version_id.as_deref())
-            .await?;
+        let record = self.object(context, bucket, key, version_id.as_deref()).await?;
         Conditions::of_source(&context.headers)?.check_copy(&record)?;
         Ok((bucket.to_string(), record))
     }
@@ -151,19 +119,13 @@ fn output(copy: &FileRecord) -> CopyObjectOutput {
         last_modified: Some(moment::of_ms(copy.modified_at_ms)),
         ..CopyObjectResult::default()
     };
-    CopyObjectOutput {
-        copy_object_result: Some(with_sum!(result, sum)),
-        ..CopyObjectOutput::default()
-    }
+    CopyObjectOutput { copy_object_result: Some(with_sum!(result, sum)), ..CopyObjectOutput::default() }
 }
 
 fn replaces(context: &RequestContext, directive: &str) -> S3Result<bool> {
     match text(&context.headers, directive) {
         None | Some("COPY") => Ok(false),
         Some("REPLACE") => Ok(true),
-        Some(_) => Err(s3_error!(
-            InvalidArgument,
-            "{directive} must be COPY or REPLACE"
-        )),
+        Some(_) => Err(s3_error!(InvalidArgument, "{directive} must be COPY or REPLACE")),
     }
 }

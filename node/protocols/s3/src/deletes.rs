@@ -2,8 +2,8 @@
 
 use futures::{StreamExt as _, stream};
 use s3s::dto::{
-    self, DeleteObjectInput, DeleteObjectOutput, DeleteObjectsInput, DeleteObjectsOutput,
-    DeletedObject, ObjectIdentifier, Timestamp,
+    self, DeleteObjectInput, DeleteObjectOutput, DeleteObjectsInput, DeleteObjectsOutput, DeletedObject,
+    ObjectIdentifier, Timestamp,
 };
 use s3s::{S3Result, s3_error};
 use yunbase_files::error::StorageError;
@@ -28,7 +28,7 @@ struct Expected {
 impl Expected {
     fn holds(&self, record: &FileRecord) -> bool {
         let modified = moment::second_of_ms(record.modified_at_ms);
-        (self.etag.as_ref()).is_none_or(|list| list.matches(&record.etag))
+        self.etag.as_ref().is_none_or(|list| list.matches(&record.etag))
             && self.size.is_none_or(|size| size == record.size)
             && self.modified.as_ref().is_none_or(|time| *time == modified)
     }
@@ -47,8 +47,7 @@ impl S3Service {
             size: input.if_match_size,
             modified: input.if_match_last_modified_time,
         };
-        self.delete_one(context, &input.bucket, &input.key, expected)
-            .await?;
+        self.delete_one(context, &input.bucket, &input.key, expected).await?;
         Ok(DeleteObjectOutput::default())
     }
 
@@ -60,21 +59,13 @@ impl S3Service {
     ) -> S3Result<DeleteObjectsOutput> {
         let objects = input.delete.objects;
         if objects.is_empty() || objects.len() > DELETE_KEYS_MAX {
-            return Err(s3_error!(
-                MalformedXML,
-                "a delete request must contain 1 to {DELETE_KEYS_MAX} keys"
-            ));
+            return Err(s3_error!(MalformedXML, "a delete request must contain 1 to {DELETE_KEYS_MAX} keys"));
         }
         let quiet = input.delete.quiet.unwrap_or(false);
         let bucket = input.bucket.as_str();
-        let deletes: Vec<_> = objects
-            .into_iter()
-            .map(|object| self.delete_listed(context, bucket, object))
-            .collect();
-        let outcomes: Vec<Result<DeletedObject, dto::Error>> = stream::iter(deletes)
-            .buffered(DELETES_AT_ONCE)
-            .collect()
-            .await;
+        let deletes: Vec<_> = objects.into_iter().map(|object| self.delete_listed(context, bucket, object)).collect();
+        let outcomes: Vec<Result<DeletedObject, dto::Error>> =
+            stream::iter(deletes).buffered(DELETES_AT_ONCE).collect().await;
         let mut deleted = Vec::new();
         let mut errors = Vec::new();
         for outcome in outcomes {
@@ -100,20 +91,17 @@ impl S3Service {
         let outcome = async {
             error::check_version(object.version_id.as_deref())?;
             let expected = Expected {
-                etag: (object.e_tag.clone()).map(|etag| EtagList(etag.into_value())),
+                etag: object.e_tag.clone().map(|etag| EtagList(etag.into_value())),
                 size: object.size,
                 modified: object.last_modified_time.clone(),
             };
-            self.delete_one(context, bucket, &object.key, expected)
-                .await
+            self.delete_one(context, bucket, &object.key, expected).await
         };
         let outcome = outcome.await;
         match outcome {
-            Ok(()) => Ok(DeletedObject {
-                key: Some(object.key),
-                version_id: object.version_id,
-                ..DeletedObject::default()
-            }),
+            Ok(()) => {
+                Ok(DeletedObject { key: Some(object.key), version_id: object.version_id, ..DeletedObject::default() })
+            }
             Err(error) => Err(dto::Error {
                 code: Some(error.code().as_str().to_owned()),
                 key: Some(object.key),
@@ -124,13 +112,7 @@ impl S3Service {
     }
 
     /// As in S3, the response does not show whether the object existed. An invalid key is treated as a missing object.
-    async fn delete_one(
-        &self,
-        context: &RequestContext,
-        bucket: &str,
-        key: &str,
-        expected: Expected,
-    ) -> S3Result<()> {
+    async fn delete_one(&self, context: &RequestContext, bucket: &str, key: &str, expected: Expected) -> S3Result<()> {
         let Ok(path) = FilePath::parse(key) else {
             return Ok(());
         };
@@ -138,12 +120,7 @@ impl S3Service {
         for _ in 0..ATTEMPTS_MAX {
             let mut condition = Condition::None;
             if expected != Expected::default() {
-                match self
-                    .files
-                    .stat(&scope, &path)
-                    .await
-                    .map_err(error::to_s3_error)?
-                {
+                match self.files.stat(&scope, &path).await.map_err(error::to_s3_error)? {
                     None => return Ok(()),
                     Some(record) if !expected.holds(&record) => return Err(failed()),
                     Some(record) => condition = Condition::Version(record.version),

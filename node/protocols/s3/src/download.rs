@@ -58,18 +58,9 @@ impl Download {
             0 => None,
             _ => Some(body.next().await.ok_or_else(ended_early)??),
         };
-        let held = Arc::new(Mutex::new(Held {
-            first,
-            body: Some(body),
-            permit: Some(permit),
-            given_at: None,
-        }));
+        let held = Arc::new(Mutex::new(Held { first, body: Some(body), permit: Some(permit), given_at: None }));
         let watch = tokio::spawn(watch(Arc::downgrade(&held), idle)).abort_handle();
-        Ok(Self {
-            held,
-            left: bytes,
-            watch,
-        })
+        Ok(Self { held, left: bytes, watch })
     }
 }
 
@@ -177,9 +168,7 @@ mod tests {
     async fn a_content_is_given_out_whole() {
         let permits = permits();
         let body = content(vec![Ok("ab"), Ok("c")]);
-        let mut download = Download::begin(body, 3, one(&permits), IDLE)
-            .await
-            .expect("good");
+        let mut download = Download::begin(body, 3, one(&permits), IDLE).await.expect("good");
         assert_eq!(download.remaining_length().exact(), Some(3));
         let mut whole = Vec::new();
         while let Some(piece) = download.next().await {
@@ -200,9 +189,8 @@ mod tests {
             assert!(matches!(refused.err(), Some(StorageError::Damaged(_))));
         }
         for pieces in [vec![Ok("ab"), Err(damaged())], vec![Ok("ab")]] {
-            let mut download = Download::begin(content(pieces), 3, one(&permits), IDLE)
-                .await
-                .expect("the first piece is good");
+            let mut download =
+                Download::begin(content(pieces), 3, one(&permits), IDLE).await.expect("the first piece is good");
             assert!(download.next().await.expect("a piece").is_ok());
             assert!(download.next().await.expect("an error").is_err());
         }
@@ -213,9 +201,7 @@ mod tests {
         let permits = permits();
         let idle = Duration::from_millis(50);
         let body = content(vec![Ok("ab"), Ok("c")]);
-        let mut download = Download::begin(body, 3, one(&permits), idle)
-            .await
-            .expect("good");
+        let mut download = Download::begin(body, 3, one(&permits), idle).await.expect("good");
         assert!(download.next().await.expect("a piece").is_ok());
         let again = tokio::time::timeout(IDLE, permits.acquire()).await;
         assert!(again.is_ok(), "the permit has come back");

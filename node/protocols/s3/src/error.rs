@@ -14,9 +14,7 @@ pub(super) fn to_s3_error(error: StorageError) -> S3Error {
     let code = match error {
         StorageError::NotFound(_) => S3ErrorCode::NoSuchKey,
         StorageError::NoSuchUpload(_) => S3ErrorCode::NoSuchUpload,
-        StorageError::Exists(_) | StorageError::ConditionFailed(_) => {
-            S3ErrorCode::PreconditionFailed
-        }
+        StorageError::Exists(_) | StorageError::ConditionFailed(_) => S3ErrorCode::PreconditionFailed,
         StorageError::Denied(_) | StorageError::Unproven(_) => S3ErrorCode::AccessDenied,
         StorageError::Invalid(_) => S3ErrorCode::InvalidArgument,
         StorageError::TooLarge { .. } => S3ErrorCode::EntityTooLarge,
@@ -47,9 +45,7 @@ fn code_of(failure: &Failure) -> S3ErrorCode {
         (Some(ErrorCode::InvalidEnv), _) => S3ErrorCode::NoSuchBucket,
         (Some(ErrorCode::InvalidParam), _) => S3ErrorCode::InvalidArgument,
         (Some(ErrorCode::DatabasePermissionDenied), _) => S3ErrorCode::AccessDenied,
-        (Some(ErrorCode::ExceedConcurrentRequestLimit | ErrorCode::ExceedRatelimit), _) => {
-            S3ErrorCode::SlowDown
-        }
+        (Some(ErrorCode::ExceedConcurrentRequestLimit | ErrorCode::ExceedRatelimit), _) => S3ErrorCode::SlowDown,
         (Some(ErrorCode::ExceedRequestSizeLimit), _) => S3ErrorCode::EntityTooLarge,
         (_, Retry::Safe | Retry::SameSequence) => S3ErrorCode::ServiceUnavailable,
         (_, Retry::Never) => S3ErrorCode::InternalError,
@@ -65,10 +61,7 @@ pub(super) fn custom(code: &str) -> S3ErrorCode {
 /// The path that a key stands for.
 pub(super) fn path(key: &str) -> S3Result<FilePath> {
     if key.len() > PATH_BYTES_MAX {
-        return Err(s3_error!(
-            KeyTooLongError,
-            "the key is longer than {PATH_BYTES_MAX} bytes"
-        ));
+        return Err(s3_error!(KeyTooLongError, "the key is longer than {PATH_BYTES_MAX} bytes"));
     }
     FilePath::parse(key).map_err(to_s3_error)
 }
@@ -85,20 +78,14 @@ pub(super) fn no_such_key() -> S3Error {
 
 /// The multipart upload is unknown.
 pub(super) fn no_such_upload() -> S3Error {
-    s3_error!(
-        NoSuchUpload,
-        "the upload does not exist for this key; it was completed or aborted, or has expired"
-    )
+    s3_error!(NoSuchUpload, "the upload does not exist for this key; it was completed or aborted, or has expired")
 }
 
 /// Rejects any version id other than the null version.
 pub(super) fn check_version(version: Option<&str>) -> S3Result<()> {
     match version {
         None | Some("" | "null") => Ok(()),
-        Some(_) => Err(s3_error!(
-            NoSuchVersion,
-            "object versioning is not supported; omit versionId"
-        )),
+        Some(_) => Err(s3_error!(NoSuchVersion, "object versioning is not supported; omit versionId")),
     }
 }
 
@@ -114,25 +101,15 @@ mod tests {
             (error.code().as_str().to_owned(), status)
         };
         let text = || "x".to_owned();
-        let database = |code: &'static str, retry| {
-            StorageError::Database(Failure::new(code, "because", retry))
-        };
+        let database = |code: &'static str, retry| StorageError::Database(Failure::new(code, "because", retry));
         for (error, code, wanted) in [
             (StorageError::NotFound(text()), "NoSuchKey", 404),
             (StorageError::NoSuchUpload(text()), "NoSuchUpload", 404),
             (StorageError::Exists(text()), "PreconditionFailed", 412),
-            (
-                StorageError::ConditionFailed(text()),
-                "PreconditionFailed",
-                412,
-            ),
+            (StorageError::ConditionFailed(text()), "PreconditionFailed", 412),
             (StorageError::Denied(text()), "AccessDenied", 403),
             (StorageError::Invalid(text()), "InvalidArgument", 400),
-            (
-                StorageError::TooLarge { bytes_max: 1 },
-                "EntityTooLarge",
-                400,
-            ),
+            (StorageError::TooLarge { bytes_max: 1 }, "EntityTooLarge", 400),
             (StorageError::BadContent(text()), "BadDigest", 400),
             (StorageError::Aborted(text()), "RequestTimeout", 400),
             (StorageError::TooMany(text()), "SlowDown", 503),
@@ -140,22 +117,10 @@ mod tests {
             (StorageError::Unavailable(text()), "ServiceUnavailable", 503),
             (StorageError::Damaged(text()), "InternalError", 500),
             (database("INVALID_ENV", Retry::Never), "NoSuchBucket", 404),
-            (
-                database("SERVER_TIMEOUT", Retry::Safe),
-                "ServiceUnavailable",
-                503,
-            ),
-            (
-                database("EXCEED_REQUEST_LIMIT", Retry::Never),
-                "QuotaExceeded",
-                403,
-            ),
+            (database("SERVER_TIMEOUT", Retry::Safe), "ServiceUnavailable", 503),
+            (database("EXCEED_REQUEST_LIMIT", Retry::Never), "QuotaExceeded", 403),
             (database("EXCEED_RATELIMIT", Retry::Safe), "SlowDown", 503),
-            (
-                database("EXCEED_REQUEST_SIZE_LIMIT", Retry::Never),
-                "EntityTooLarge",
-                400,
-            ),
+            (database("EXCEED_REQUEST_SIZE_LIMIT", Retry::Never), "EntityTooLarge", 400),
             (database("SYS_ERR", Retry::Never), "InternalError", 500),
         ] {
             assert_eq!(status(error), (code.to_owned(), wanted));
@@ -165,11 +130,7 @@ mod tests {
     #[test]
     fn keys_are_paths() {
         assert!(path("a/b").is_ok());
-        let code = |key: &str| {
-            path(key)
-                .err()
-                .map(|error| error.code().as_str().to_owned())
-        };
+        let code = |key: &str| path(key).err().map(|error| error.code().as_str().to_owned());
         assert_eq!(code("a//b").as_deref(), Some("InvalidArgument"));
         assert_eq!(code("../a").as_deref(), Some("InvalidArgument"));
         let long = "a".repeat(PATH_BYTES_MAX + 1);

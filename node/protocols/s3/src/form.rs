@@ -52,22 +52,14 @@ impl S3Service {
         let pieces = body.map_err(|error| StorageError::Aborted(error.to_string()));
         let mut form = Form::new(Box::pin(pieces) as Pieces, boundary);
         let fields = tokio::time::timeout(FORM_FIELDS_TIME_MAX, read_fields(&mut form)).await;
-        let fields = fields.map_err(|_| {
-            s3_error!(
-                RequestTimeout,
-                "timed out waiting for the fields of the form; send it again"
-            )
-        })??;
-        let (context, size) =
-            form_policy::admit(&self.keyring, &bucket, &fields, request_id).await?;
+        let fields = fields
+            .map_err(|_| s3_error!(RequestTimeout, "timed out waiting for the fields of the form; send it again"))??;
+        let (context, size) = form_policy::admit(&self.keyring, &bucket, &fields, request_id).await?;
         let headers = headers_of(&fields)?;
         operations::identify(&Method::PUT, Target::Object, &[], &headers)?;
         let checksums = Checksums::default().verifying(&headers)?;
         Ok(FormUpload {
-            context: RequestContext {
-                headers: Arc::new(headers),
-                ..context
-            },
+            context: RequestContext { headers: Arc::new(headers), ..context },
             bucket,
             fields,
             body: UploadBody::of_stream(Box::pin(form), size, checksums, arrival),
@@ -76,18 +68,13 @@ impl S3Service {
 
     /// Stores the file of a form.
     pub(super) async fn store_form(&self, upload: FormUpload) -> S3Result<HttpResponse> {
-        let FormUpload {
-            context,
-            bucket,
-            fields,
-            body,
-        } = upload;
+        let FormUpload { context, bucket, fields, body } = upload;
         let field = |name: &str| fields.get(name).map(String::as_str);
         let redirect = field("success_action_redirect").or(field("redirect"));
         let redirect = redirect.filter(|url| is_web_url(url));
-        let user = fields.iter().filter_map(|(name, value)| {
-            Some((name.strip_prefix("x-amz-meta-")?.to_owned(), value.clone()))
-        });
+        let user = fields
+            .iter()
+            .filter_map(|(name, value)| Some((name.strip_prefix("x-amz-meta-")?.to_owned(), value.clone())));
         let user: Metadata = user.collect();
         let key = field("key").unwrap_or_default();
         let record = self.store(&context, &bucket, key, Some(user), body).await?;
@@ -137,23 +124,16 @@ fn malformed(reason: impl std::fmt::Display) -> S3Error {
 fn headers_of(fields: &Fields) -> S3Result<HeaderMap> {
     let mut headers = HeaderMap::new();
     for (name, value) in fields {
-        let is_stored = STORED_HEADERS
-            .iter()
-            .any(|(header, _)| header == name.as_str());
+        let is_stored = STORED_HEADERS.iter().any(|(header, _)| header == name.as_str());
         let (header, value) = match name.as_str() {
             "acl" => ("x-amz-acl", value.clone()),
             "tagging" => ("x-amz-tagging", tags_of(value)?),
             "x-amz-copy-source" => {
-                return Err(s3_error!(
-                    NotImplemented,
-                    "a form cannot copy; use CopyObject"
-                ));
+                return Err(s3_error!(NotImplemented, "a form cannot copy; use CopyObject"));
             }
             name if SIGNATURE_FIELDS.contains(&name) => continue,
             name @ ("content-md5" | "content-type") => (name, value.clone()),
-            name if is_stored || name.starts_with("x-amz-") || name.starts_with("if-") => {
-                (name, value.clone())
-            }
+            name if is_stored || name.starts_with("x-amz-") || name.starts_with("if-") => (name, value.clone()),
             // The policy covers every other field, and none is an option of the upload.
             _ => continue,
         };
@@ -169,27 +149,17 @@ fn headers_of(fields: &Fields) -> S3Result<HeaderMap> {
 }
 
 fn tags_of(xml: &str) -> S3Result<String> {
-    let tagging = Tagging::deserialize(&mut Deserializer::new(xml.as_bytes())).map_err(|_| {
-        s3_error!(
-            MalformedXML,
-            "the field `tagging` is not a Tagging document"
-        )
-    })?;
+    let tagging = Tagging::deserialize(&mut Deserializer::new(xml.as_bytes()))
+        .map_err(|_| s3_error!(MalformedXML, "the field `tagging` is not a Tagging document"))?;
     Ok(tags::encode(tagging)?.unwrap_or_default())
 }
 
 /// As in S3, a redirect that is not a URL is ignored.
 fn is_web_url(url: &str) -> bool {
-    (url.starts_with("https://") || url.starts_with("http://"))
-        && HeaderValue::from_str(url).is_ok()
+    (url.starts_with("https://") || url.starts_with("http://")) && HeaderValue::from_str(url).is_ok()
 }
 
-fn success(
-    bucket: &str,
-    record: &FileRecord,
-    redirect: Option<&str>,
-    status: Option<&str>,
-) -> HttpResponse {
+fn success(bucket: &str, record: &FileRecord, redirect: Option<&str>, status: Option<&str>) -> HttpResponse {
     let etag = format!("\"{}\"", record.etag);
     let mut response = HttpResponse::new(Body::empty());
     let mut headers = Sum::of(record).map(|sum| sum.headers()).unwrap_or_default();
@@ -206,10 +176,7 @@ fn success(
                 .finish();
             let (url, fragment) = url.split_at(url.find('#').unwrap_or(url.len()));
             let separator = if url.contains('?') { '&' } else { '?' };
-            set(
-                header::LOCATION,
-                &format!("{url}{separator}{query}{fragment}"),
-            );
+            set(header::LOCATION, &format!("{url}{separator}{query}{fragment}"));
             StatusCode::SEE_OTHER
         }
         (None, Some("200")) => StatusCode::OK,
@@ -226,17 +193,9 @@ fn success(
 }
 
 fn created(bucket: &str, key: &str, etag: &str) -> String {
-    let location = format!(
-        "/{bucket}/{}",
-        crate::listing::KeyEncoding::Encoded.encode(key)
-    );
+    let location = format!("/{bucket}/{}", crate::listing::KeyEncoding::Encoded.encode(key));
     let mut xml = "<?xml version=\"1.0\" encoding=\"UTF-8\"?><PostResponse>".to_owned();
-    for (name, value) in [
-        ("Location", location.as_str()),
-        ("Bucket", bucket),
-        ("Key", key),
-        ("ETag", etag),
-    ] {
+    for (name, value) in [("Location", location.as_str()), ("Bucket", bucket), ("Key", key), ("ETag", etag)] {
         xml.extend(["<", name, ">"]);
         escape_xml(&mut xml, value);
         xml.extend(["</", name, ">"]);

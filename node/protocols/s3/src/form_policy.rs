@@ -73,9 +73,7 @@ async fn verify_signature(keyring: &Keyring, fields: &Fields, policy: &str) -> S
         (key_id, sent, STANDARD.encode(signature))
     } else {
         let sent = field("x-amz-signature")?;
-        let (key_id, scope) = field("x-amz-credential")?
-            .split_once('/')
-            .unwrap_or_default();
+        let (key_id, scope) = field("x-amz-credential")?.split_once('/').unwrap_or_default();
         let scope: Vec<&str> = scope.split('/').collect();
         let is_for_s3 = matches!(scope[..], [_, _, "s3", "aws4_request"]);
         if !is_for_s3 || field("x-amz-algorithm")? != "AWS4-HMAC-SHA256" {
@@ -93,10 +91,7 @@ async fn verify_signature(keyring: &Keyring, fields: &Fields, policy: &str) -> S
     if bool::from(sent.as_bytes().ct_eq(expected.as_bytes())) {
         return Ok(key_id.to_owned());
     }
-    Err(s3_error!(
-        SignatureDoesNotMatch,
-        "the signature does not match the policy; check the secret key"
-    ))
+    Err(s3_error!(SignatureDoesNotMatch, "the signature does not match the policy; check the secret key"))
 }
 
 fn mac<M: Mac + KeyInit>(key: &[u8], message: &str) -> S3Result<Vec<u8>> {
@@ -105,11 +100,7 @@ fn mac<M: Mac + KeyInit>(key: &[u8], message: &str) -> S3Result<Vec<u8>> {
     Ok(mac.chain_update(message).finalize().into_bytes().to_vec())
 }
 
-fn check_policy(
-    policy: &PostPolicy,
-    bucket: &str,
-    fields: &Fields,
-) -> S3Result<RangeInclusive<u64>> {
+fn check_policy(policy: &PostPolicy, bucket: &str, fields: &Fields) -> S3Result<RangeInclusive<u64>> {
     if policy.expiration <= moment::of_ms(now_ms()) {
         return Err(denied("it has expired"));
     }
@@ -130,9 +121,7 @@ fn check_policy(
                 let mut types = value(field).split(',');
                 (field, types.all(|kind| kind.trim().starts_with(prefix)))
             }
-            PostPolicyCondition::StartsWith { field, prefix } => {
-                (field, value(field).starts_with(prefix))
-            }
+            PostPolicyCondition::StartsWith { field, prefix } => (field, value(field).starts_with(prefix)),
             PostPolicyCondition::ContentLengthRange { min, max } => {
                 (least, most) = (least.max(*min), most.min(*max));
                 continue;
@@ -145,9 +134,7 @@ fn check_policy(
     }
     // A checksum can only cause a refusal, and the signer cannot know it.
     let is_exempt = |name: &str| {
-        SIGNATURE_FIELDS.contains(&name)
-            || name.starts_with("x-ignore-")
-            || Algorithm::of_header(name).is_some()
+        SIGNATURE_FIELDS.contains(&name) || name.starts_with("x-ignore-") || Algorithm::of_header(name).is_some()
     };
     let mut names = fields.keys().map(String::as_str).chain(["bucket"]);
     match names.find(|name| !is_exempt(name) && !covered.contains(name)) {

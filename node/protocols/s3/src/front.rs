@@ -49,12 +49,7 @@ pub(super) struct Front {
 
 impl Front {
     pub(super) fn new(service: S3Service, timeouts: Timeouts) -> Self {
-        Self {
-            protocol: server::protocol(service.clone()),
-            service,
-            requests: Semaphore::new(REQUESTS_MAX),
-            timeouts,
-        }
+        Self { protocol: server::protocol(service.clone()), service, requests: Semaphore::new(REQUESTS_MAX), timeouts }
     }
 
     /// Handles one request.
@@ -77,10 +72,7 @@ impl Front {
         parts.extensions.insert(arrival.clone());
         let chunks = text(&parts.headers, "x-amz-content-sha256").and_then(Chunks::of);
         let timeouts = match is_xml {
-            true => Timeouts {
-                whole: self.timeouts.whole.min(XML_BODY_TIME_MAX),
-                ..self.timeouts
-            },
+            true => Timeouts { whole: self.timeouts.whole.min(XML_BODY_TIME_MAX), ..self.timeouts },
             false => self.timeouts,
         };
         let body = ArrivingBody::new(body, chunks, arrival.clone(), timeouts);
@@ -91,24 +83,16 @@ impl Front {
     async fn pass_form(&self, parts: &Parts, body: Body, id: &str) -> S3Result<HttpResponse> {
         let query = parts.uri.query().unwrap_or_default();
         let ((Target::Bucket, Some(bucket)), "") = (gate::target(&parts.uri), query) else {
-            return Err(s3_error!(
-                NotImplemented,
-                "a form must be posted to /bucket, without a key or a query"
-            ));
+            return Err(s3_error!(NotImplemented, "a form must be posted to /bucket, without a key or a query"));
         };
         let boundary = text(&parts.headers, "content-type").and_then(boundary_of);
         let boundary = boundary.ok_or_else(|| {
-            s3_error!(
-                MalformedPOSTRequest,
-                "the Content-Type of a form must be multipart/form-data with a boundary"
-            )
+            s3_error!(MalformedPOSTRequest, "the Content-Type of a form must be multipart/form-data with a boundary")
         })?;
         let arrival = Arrival::default();
         let body = ArrivingBody::new(body, None, arrival.clone(), self.timeouts);
         let body = s3s::Body::http_body_unsync(body);
-        let admitted = self
-            .service
-            .admit_form(bucket, &boundary, body, arrival, id);
+        let admitted = self.service.admit_form(bucket, &boundary, body, arrival, id);
         let upload = admitted.await?;
         // Taken only now, so that unauthenticated clients cannot occupy the slots.
         let _permit = self.permit()?;
@@ -116,20 +100,14 @@ impl Front {
     }
 
     fn permit(&self) -> S3Result<SemaphorePermit<'_>> {
-        self.requests.try_acquire().map_err(|_| {
-            s3_error!(
-                SlowDown,
-                "too many concurrent requests on this node; retry later"
-            )
-        })
+        self.requests
+            .try_acquire()
+            .map_err(|_| s3_error!(SlowDown, "too many concurrent requests on this node; retry later"))
     }
 }
 
 /// Passes a request to `s3s`.
-pub(super) async fn call(
-    service: &s3s::service::S3Service,
-    request: HttpRequest,
-) -> S3Result<HttpResponse> {
+pub(super) async fn call(service: &s3s::service::S3Service, request: HttpRequest) -> S3Result<HttpResponse> {
     service.call(request).await.map_err(|error| {
         let error: s3s::StdError = error.into();
         s3_error!(InternalError, "the request failed: {error}")
@@ -160,10 +138,7 @@ pub(super) async fn answer(State(front): State<Arc<Front>>, request: Request) ->
         Ok(Err(error)) => refusal(error, &request_id),
         Err(_panic) => {
             tracing::error!(request_id = request_id.as_str(), "an S3 request panicked");
-            let error = s3_error!(
-                InternalError,
-                "internal server error; report the request id"
-            );
+            let error = s3_error!(InternalError, "internal server error; report the request id");
             refusal(error, &request_id)
         }
     };
@@ -238,10 +213,7 @@ fn check(parts: &mut Parts) -> S3Result<()> {
         ));
     }
     if authorization.is_some_and(|text| memchr::memmem::find(text, STS).is_some()) {
-        return Err(s3_error!(
-            NotImplemented,
-            "STS is not supported; sign requests for the service `s3`"
-        ));
+        return Err(s3_error!(NotImplemented, "STS is not supported; sign requests for the service `s3`"));
     }
     if query.is_v2() {
         // Version 2 signs all `x-amz-*` headers and few parameters, so the options must be headers before it is verified.
@@ -274,9 +246,7 @@ mod tests {
 
     fn code(request: http::request::Builder) -> Option<String> {
         let (mut parts, ()) = request.body(()).expect("a request").into_parts();
-        check(&mut parts)
-            .err()
-            .map(|error| error.code().as_str().to_owned())
+        check(&mut parts).err().map(|error| error.code().as_str().to_owned())
     }
 
     #[test]
@@ -304,9 +274,7 @@ mod tests {
         let answer = finished(refused, "r1");
         assert_eq!(answer.status(), StatusCode::SERVICE_UNAVAILABLE);
         assert_eq!(answer.headers()[REQUEST_ID], "r1");
-        let body = axum::body::to_bytes(answer.into_body(), 1 << 16)
-            .await
-            .expect("a body");
+        let body = axum::body::to_bytes(answer.into_body(), 1 << 16).await.expect("a body");
         let text = String::from_utf8_lossy(&body);
         assert!(text.contains("<Code>SlowDown</Code>"), "{text}");
         assert!(text.contains("<RequestId>r1</RequestId>"), "{text}");
@@ -314,9 +282,7 @@ mod tests {
         let unchanged = finished(refusal(s3_error!(NotModified), "r2"), "r2");
         assert_eq!(unchanged.status(), StatusCode::NOT_MODIFIED);
         assert!(!unchanged.headers().contains_key(header::CONTENT_TYPE));
-        let body = axum::body::to_bytes(unchanged.into_body(), 1 << 16)
-            .await
-            .expect("no body");
+        let body = axum::body::to_bytes(unchanged.into_body(), 1 << 16).await.expect("no body");
         assert!(body.is_empty());
     }
 }

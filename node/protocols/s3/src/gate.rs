@@ -74,11 +74,7 @@ impl S3Route for Gate {
 
 impl Gate {
     pub(super) fn new(keyring: Keyring, operations: s3s::service::S3Service) -> Self {
-        Self {
-            keyring,
-            xml: XmlBodies::new(),
-            operations,
-        }
+        Self { keyring, xml: XmlBodies::new(), operations }
     }
 
     async fn pass(&self, request: S3Request<Body>, request_id: &str) -> S3Result<HttpResponse> {
@@ -112,10 +108,7 @@ impl Gate {
             creates_bucket: operation.name == "CreateBucket",
             request_id: request_id.to_owned(),
         };
-        let context = RequestContext {
-            headers: Arc::new(headers.clone()),
-            ..self.keyring.admit(&claim).await?
-        };
+        let context = RequestContext { headers: Arc::new(headers.clone()), ..self.keyring.admit(&claim).await? };
         let body_context = BodyContext {
             trailers: request.trailing_headers,
             arrival: request.extensions.get().cloned().unwrap_or_default(),
@@ -123,9 +116,7 @@ impl Gate {
         // The parsed document stays in memory until the operation ends, so the slot is held that long.
         let mut _slot = None;
         if operation.has_xml_body() {
-            let read = self
-                .xml
-                .read(operation, &headers, body, body_context.clone());
+            let read = self.xml.read(operation, &headers, body, body_context.clone());
             let (document, slot) = read.await?;
             self.keyring.confirm(&context).map_err(error::to_s3_error)?;
             headers.insert(header::CONTENT_LENGTH, HeaderValue::from(document.len()));
@@ -148,10 +139,7 @@ impl Gate {
 fn check_unique(headers: &HeaderMap) -> S3Result<()> {
     for name in ["content-md5", "content-type", "x-amz-acl", "x-amz-tagging"] {
         if headers.get_all(name).iter().nth(1).is_some() {
-            return Err(s3_error!(
-                InvalidRequest,
-                "the header {name} is repeated; send it once"
-            ));
+            return Err(s3_error!(InvalidRequest, "the header {name} is repeated; send it once"));
         }
     }
     Ok(())
@@ -169,11 +157,8 @@ pub(super) fn target(uri: &Uri) -> (Target, Option<String>) {
 }
 
 fn uri(path: &str, parameters: &[(String, String)]) -> S3Result<Uri> {
-    let query = form_urlencoded::Serializer::new(String::new())
-        .extend_pairs(parameters)
-        .finish();
-    Uri::try_from(format!("{path}?{query}"))
-        .map_err(|_| s3_error!(InvalidURI, "the URL is too long or malformed"))
+    let query = form_urlencoded::Serializer::new(String::new()).extend_pairs(parameters).finish();
+    Uri::try_from(format!("{path}?{query}")).map_err(|_| s3_error!(InvalidURI, "the URL is too long or malformed"))
 }
 
 /// `s3s` quotes every ETag, but GetObjectAttributes returns it without quotes.

@@ -49,10 +49,7 @@ pub(super) fn shown(record: &FileRecord) -> (Option<dto::Metadata>, Option<i32>)
             missing += 1;
         }
     }
-    (
-        Some(metadata).filter(|metadata| !metadata.is_empty()),
-        Some(missing).filter(|missing| *missing > 0),
-    )
+    (Some(metadata).filter(|metadata| !metadata.is_empty()), Some(missing).filter(|missing| *missing > 0))
 }
 
 /// The encoding of the object itself; `None` = it has none.

@@ -33,14 +33,11 @@ pub(super) fn record_parts(parts: &[Part], metadata: &mut Metadata) {
 pub(super) fn parts_of(record: &FileRecord) -> Option<Vec<Part>> {
     let part = |entry: &str| {
         let (bytes, sum) = entry.split_once(':').unwrap_or((entry, ""));
-        Some(Part {
-            bytes: bytes.parse().ok()?,
-            sum: Sum::parse(sum),
-        })
+        Some(Part { bytes: bytes.parse().ok()?, sum: Sum::parse(sum) })
     };
     let parts = record.metadata.get(PARTS)?.split(',').map(part);
     let parts: Vec<Part> = parts.collect::<Option<_>>()?;
-    let bytes = (parts.iter()).try_fold(0_u64, |total, part| total.checked_add(part.bytes))?;
+    let bytes = parts.iter().try_fold(0_u64, |total, part| total.checked_add(part.bytes))?;
     (bytes == record.bytes()).then_some(parts)
 }
 
@@ -74,10 +71,7 @@ impl Scheme {
                 ));
             }
         };
-        Ok(Self {
-            algorithm,
-            is_composite,
-        })
+        Ok(Self { algorithm, is_composite })
     }
 
     pub(super) fn of(upload: &UploadRecord) -> Option<Self> {
@@ -97,7 +91,7 @@ impl Scheme {
     /// The checksum of the object; `None` if a part has no checksum of this algorithm.
     pub(super) fn combine(self, parts: &[Part]) -> Option<Sum> {
         let digest = |part: &Part| {
-            let sum = (part.sum.as_ref()).filter(|sum| sum.algorithm == self.algorithm)?;
+            let sum = part.sum.as_ref().filter(|sum| sum.algorithm == self.algorithm)?;
             STANDARD.decode(&sum.value).ok()
         };
         let digests: Vec<Vec<u8>> = parts.iter().map(digest).collect::<Option<_>>()?;
@@ -109,7 +103,7 @@ impl Scheme {
         let crc = Crc::of(self.algorithm)?;
         let mut whole = 0;
         for (part, digest) in parts.iter().zip(digests) {
-            let value = (digest.iter()).fold(0, |value, byte| value << 8 | u64::from(*byte));
+            let value = digest.iter().fold(0, |value, byte| value << 8 | u64::from(*byte));
             whole = crc.shift(whole, part.bytes) ^ value;
         }
         let digest = &whole.to_be_bytes()[8 - crc.bits / 8..];
@@ -164,10 +158,7 @@ mod tests {
     use super::*;
 
     fn parts(algorithm: Algorithm, contents: &[&[u8]]) -> Vec<Part> {
-        let part = |content: &&[u8]| Part {
-            bytes: content.len() as u64,
-            sum: Some(algorithm.sum(content)),
-        };
+        let part = |content: &&[u8]| Part { bytes: content.len() as u64, sum: Some(algorithm.sum(content)) };
         contents.iter().map(part).collect()
     }
 

@@ -7,9 +7,9 @@ use base64::Engine as _;
 use base64::engine::general_purpose::URL_SAFE_NO_PAD;
 use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, utf8_percent_encode};
 use s3s::dto::{
-    CommonPrefix, EncodingType, ListObjectVersionsInput, ListObjectVersionsOutput,
-    ListObjectsInput, ListObjectsOutput, ListObjectsV2Input, ListObjectsV2Output, Object,
-    ObjectStorageClass, ObjectVersion, ObjectVersionStorageClass, Owner,
+    CommonPrefix, EncodingType, ListObjectVersionsInput, ListObjectVersionsOutput, ListObjectsInput, ListObjectsOutput,
+    ListObjectsV2Input, ListObjectsV2Output, Object, ObjectStorageClass, ObjectVersion, ObjectVersionStorageClass,
+    Owner,
 };
 use s3s::{S3Result, s3_error};
 use yunbase_files::limits::LIST_FILES_MAX;
@@ -23,12 +23,7 @@ use crate::state::S3Service;
 use crate::{error, moment};
 
 /// Leaves these characters unescaped in URL-encoded keys.
-const PLAIN: &AsciiSet = &NON_ALPHANUMERIC
-    .remove(b'-')
-    .remove(b'_')
-    .remove(b'.')
-    .remove(b'*')
-    .remove(b'/');
+const PLAIN: &AsciiSet = &NON_ALPHANUMERIC.remove(b'-').remove(b'_').remove(b'.').remove(b'*').remove(b'/');
 
 /// The version id of every object, as in a bucket that never had versioning.
 const NULL_VERSION: &str = "null";
@@ -85,12 +80,7 @@ impl S3Service {
             Some(token) => read_token(token)?,
             None => input.start_after.clone().unwrap_or_default(),
         };
-        let query = ListQuery {
-            after,
-            prefix: prefix.clone(),
-            delimiter: delimiter.clone(),
-            limit: max_keys,
-        };
+        let query = ListQuery { after, prefix: prefix.clone(), delimiter: delimiter.clone(), limit: max_keys };
         let listing = self.page(context, &input.bucket, query).await?;
         let owner = Some(owner(&input.bucket)).filter(|_| input.fetch_owner == Some(true));
         Ok(ListObjectsV2Output {
@@ -137,9 +127,7 @@ impl S3Service {
             owner: object.owner,
             restore_status: None,
             size: object.size,
-            storage_class: Some(ObjectVersionStorageClass::from_static(
-                ObjectVersionStorageClass::STANDARD,
-            )),
+            storage_class: Some(ObjectVersionStorageClass::from_static(ObjectVersionStorageClass::STANDARD)),
             version_id: Some(NULL_VERSION.to_owned()),
         };
         Ok(ListObjectVersionsOutput {
@@ -154,19 +142,12 @@ impl S3Service {
             next_key_marker: page.next_marker,
             prefix: page.prefix,
             version_id_marker: Some(input.version_id_marker.unwrap_or_default()),
-            versions: page
-                .contents
-                .map(|all| all.into_iter().map(version).collect()),
+            versions: page.contents.map(|all| all.into_iter().map(version).collect()),
             ..ListObjectVersionsOutput::default()
         })
     }
 
-    async fn page(
-        &self,
-        context: &RequestContext,
-        bucket: &str,
-        query: ListQuery,
-    ) -> S3Result<Listing> {
+    async fn page(&self, context: &RequestContext, bucket: &str, query: ListQuery) -> S3Result<Listing> {
         if query.limit == 0 {
             return Ok(Listing::default());
         }
@@ -177,10 +158,7 @@ impl S3Service {
 
 /// S3 reports the environment as the owner of every object, regardless of its actual owner.
 pub(super) fn owner(bucket: &str) -> Owner {
-    Owner {
-        display_name: Some(bucket.to_owned()),
-        id: Some(bucket.to_owned()),
-    }
+    Owner { display_name: Some(bucket.to_owned()), id: Some(bucket.to_owned()) }
 }
 
 /// How many entries a page has at most.
@@ -225,18 +203,14 @@ fn objects(files: &[FileRecord], encoding: KeyEncoding, owner: Option<&Owner>) -
         last_modified: Some(moment::of_ms(file.modified_at_ms)),
         owner: owner.cloned(),
         size: Some(file.size),
-        storage_class: Some(ObjectStorageClass::from_static(
-            ObjectStorageClass::STANDARD,
-        )),
+        storage_class: Some(ObjectStorageClass::from_static(ObjectStorageClass::STANDARD)),
         ..Object::default()
     };
     files.iter().map(object).collect()
 }
 
 pub(super) fn prefixes(prefixes: &[String], encoding: KeyEncoding) -> Vec<CommonPrefix> {
-    let prefix = |prefix: &String| CommonPrefix {
-        prefix: Some(encoding.encode(prefix)),
-    };
+    let prefix = |prefix: &String| CommonPrefix { prefix: Some(encoding.encode(prefix)) };
     prefixes.iter().map(prefix).collect()
 }
 
@@ -245,9 +219,7 @@ fn after_marker(marker: &str, prefix: &str, delimiter: Option<&str>) -> String {
     let below = marker.strip_prefix(prefix);
     let is_common_prefix = match (below, delimiter) {
         // The first delimiter after the prefix is where common prefixes end.
-        (Some(below), Some(delimiter)) => below
-            .find(delimiter)
-            .is_some_and(|at| at + delimiter.len() == below.len()),
+        (Some(below), Some(delimiter)) => below.find(delimiter).is_some_and(|at| at + delimiter.len() == below.len()),
         _ => false,
     };
     let mut after = marker.to_owned();
@@ -325,11 +297,8 @@ mod tests {
 
     #[test]
     fn the_next_marker_is_the_last_entry() {
-        let mut listing = Listing {
-            files: vec![file("a"), file("c")],
-            prefixes: vec!["b/".to_owned(), "d/".to_owned()],
-            next: None,
-        };
+        let mut listing =
+            Listing { files: vec![file("a"), file("c")], prefixes: vec!["b/".to_owned(), "d/".to_owned()], next: None };
         assert_eq!(next_marker(&listing), None);
         listing.next = Some("d/\u{10ffff}".to_owned());
         assert_eq!(next_marker(&listing).as_deref(), Some("d/"));

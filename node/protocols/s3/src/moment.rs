@@ -30,19 +30,14 @@ mod tests {
 
     fn text(moment: &Timestamp) -> String {
         let mut text = Vec::new();
-        moment
-            .format(TimestampFormat::DateTime, &mut text)
-            .expect("a time");
+        moment.format(TimestampFormat::DateTime, &mut text).expect("a time");
         String::from_utf8(text).expect("text")
     }
 
     #[test]
     fn moments_are_told_whatever_they_are() {
         assert_eq!(text(&of_ms(1_700_000_000_123)), "2023-11-14T22:13:20.123Z");
-        assert_eq!(
-            text(&second_of_ms(1_700_000_000_123)),
-            "2023-11-14T22:13:20.000Z"
-        );
+        assert_eq!(text(&second_of_ms(1_700_000_000_123)), "2023-11-14T22:13:20.000Z");
         assert_eq!(text(&of_ms(-1)), "1970-01-01T00:00:00.000Z");
         assert_eq!(text(&of_ms(i64::MAX)), "9999-12-31T23:59:59.000Z");
     }

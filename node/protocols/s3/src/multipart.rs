@@ -2,9 +2,8 @@
 
 use axum::http::HeaderMap;
 use s3s::dto::{
-    self, AbortMultipartUploadInput, AbortMultipartUploadOutput, CopyPartResult,
-    CreateMultipartUploadInput, CreateMultipartUploadOutput, ETag, UploadPartCopyInput,
-    UploadPartCopyOutput, UploadPartInput, UploadPartOutput,
+    self, AbortMultipartUploadInput, AbortMultipartUploadOutput, CopyPartResult, CreateMultipartUploadInput,
+    CreateMultipartUploadOutput, ETag, UploadPartCopyInput, UploadPartCopyOutput, UploadPartInput, UploadPartOutput,
 };
 use s3s::{S3Result, s3_error};
 use yunbase_base::system_store::Scope;
@@ -30,17 +29,13 @@ impl S3Service {
         input: CreateMultipartUploadInput,
     ) -> S3Result<CreateMultipartUploadOutput> {
         let mut new = self.new_object(context, &input.key, input.metadata)?;
-        self.apply_acl(context, &input.bucket, &mut new.metadata)
-            .await?;
+        self.apply_acl(context, &input.bucket, &mut new.metadata).await?;
         let kind = text(&context.headers, "x-amz-checksum-type");
         let scheme = match (Algorithm::requested(&context.headers)?, kind) {
             (Some(algorithm), kind) => Some(Scheme::new(algorithm, kind)?),
             (None, None) => None,
             (None, Some(_)) => {
-                return Err(s3_error!(
-                    InvalidRequest,
-                    "x-amz-checksum-type requires x-amz-checksum-algorithm"
-                ));
+                return Err(s3_error!(InvalidRequest, "x-amz-checksum-type requires x-amz-checksum-algorithm"));
             }
         };
         if let Some(scheme) = scheme {
@@ -69,16 +64,11 @@ impl S3Service {
         let number = part_number(input.part_number)?;
         let md5 = md5(&context.headers)?;
         let scope = context.scope(&input.bucket);
-        let upload = self
-            .known_upload(&scope, &input.key, &input.upload_id)
-            .await?;
+        let upload = self.known_upload(&scope, &input.key, &input.upload_id).await?;
         let checksums = checksums_of(&upload).verifying(&context.headers)?;
         let body = UploadBody::new(input.body, &context.headers, checksums, body_context)?;
         let (part, sum) = self.store_part(&scope, &upload, number, md5, body).await?;
-        let output = UploadPartOutput {
-            e_tag: Some(ETag::Strong(part.etag)),
-            ..UploadPartOutput::default()
-        };
+        let output = UploadPartOutput { e_tag: Some(ETag::Strong(part.etag)), ..UploadPartOutput::default() };
         Ok((output, sum.map(|sum| sum.headers()).unwrap_or_default()))
     }
 
@@ -90,9 +80,7 @@ impl S3Service {
     ) -> S3Result<UploadPartCopyOutput> {
         let number = part_number(input.part_number)?;
         let scope = context.scope(&input.bucket);
-        let upload = self
-            .known_upload(&scope, &input.key, &input.upload_id)
-            .await?;
+        let upload = self.known_upload(&scope, &input.key, &input.upload_id).await?;
         let (_, from) = self.source(context, &input.copy_source).await?;
         let range = source_range(input.copy_source_range.as_deref(), from.bytes())?;
         let body = self.read_source(&from, range, checksums_of(&upload));
@@ -102,10 +90,7 @@ impl S3Service {
             last_modified: Some(moment::of_ms(part.stored_at.timestamp_millis())),
             ..CopyPartResult::default()
         };
-        Ok(UploadPartCopyOutput {
-            copy_part_result: Some(with_sum!(result, sum)),
-            ..UploadPartCopyOutput::default()
-        })
+        Ok(UploadPartCopyOutput { copy_part_result: Some(with_sum!(result, sum)), ..UploadPartCopyOutput::default() })
     }
 
     async fn store_part(
@@ -119,17 +104,9 @@ impl S3Service {
         let bytes_max = PART_BYTES_MAX.min(self.files.limits().file_bytes_max);
         check_size(&body, bytes_max)?;
         let _permit = self.upload_permit()?;
-        let part = NewPart {
-            upload: &upload.id,
-            number,
-            md5,
-            bytes_max,
-        };
+        let part = NewPart { upload: &upload.id, number, md5, bytes_max };
         let checksum = |body: &&mut UploadBody| body.sum().map(|sum| sum.to_string());
-        let stored = self
-            .files
-            .put_part_with_checksum(scope, part, &mut body, checksum)
-            .await;
+        let stored = self.files.put_part_with_checksum(scope, part, &mut body, checksum).await;
         Ok((stored.map_err(|error| refused(&body, error))?, body.sum()))
     }
 
@@ -140,29 +117,18 @@ impl S3Service {
         input: AbortMultipartUploadInput,
     ) -> S3Result<AbortMultipartUploadOutput> {
         let scope = context.scope(&input.bucket);
-        let upload = self
-            .known_upload(&scope, &input.key, &input.upload_id)
-            .await?;
+        let upload = self.known_upload(&scope, &input.key, &input.upload_id).await?;
         let aborted = self.files.abort_upload(&scope, &upload.id).await;
         aborted.map_err(error::to_s3_error)?;
         Ok(AbortMultipartUploadOutput::default())
     }
 
     /// Finds an upload by id and checks that it is for `key`.
-    pub(super) async fn known_upload(
-        &self,
-        scope: &Scope,
-        key: &str,
-        id: &str,
-    ) -> S3Result<UploadRecord> {
+    pub(super) async fn known_upload(&self, scope: &Scope, key: &str, id: &str) -> S3Result<UploadRecord> {
         if id.is_empty() || id.len() > UPLOAD_ID_BYTES_MAX {
             return Err(error::no_such_upload());
         }
-        let upload = self
-            .files
-            .upload(scope, id)
-            .await
-            .map_err(error::to_s3_error)?;
+        let upload = self.files.upload(scope, id).await.map_err(error::to_s3_error)?;
         if upload.path != key {
             return Err(error::no_such_upload());
         }
@@ -179,12 +145,7 @@ fn part_number(number: i32) -> S3Result<u32> {
     u32::try_from(number)
         .ok()
         .filter(|number| (1..=PARTS_MAX).contains(number))
-        .ok_or_else(|| {
-            s3_error!(
-                InvalidArgument,
-                "the part number must be between 1 and {PARTS_MAX}"
-            )
-        })
+        .ok_or_else(|| s3_error!(InvalidArgument, "the part number must be between 1 and {PARTS_MAX}"))
 }
 
 /// The range to copy: `bytes=first-last`, which must lie within the source, or else the whole source.
@@ -193,18 +154,11 @@ fn source_range(header: Option<&str>, size: u64) -> S3Result<std::ops::Range<u64
         return Ok(0..size);
     };
     match dto::Range::parse(header) {
-        Ok(dto::Range::Int {
-            first,
-            last: Some(last),
-        }) if last < size => Ok(first..last + 1),
-        Ok(dto::Range::Int { last: Some(_), .. }) => Err(s3_error!(
-            InvalidRange,
-            "x-amz-copy-source-range exceeds the source size of {size} bytes"
-        )),
-        _ => Err(s3_error!(
-            InvalidArgument,
-            "x-amz-copy-source-range must have the form bytes=first-last"
-        )),
+        Ok(dto::Range::Int { first, last: Some(last) }) if last < size => Ok(first..last + 1),
+        Ok(dto::Range::Int { last: Some(_), .. }) => {
+            Err(s3_error!(InvalidRange, "x-amz-copy-source-range exceeds the source size of {size} bytes"))
+        }
+        _ => Err(s3_error!(InvalidArgument, "x-amz-copy-source-range must have the form bytes=first-last")),
     }
 }
 

@@ -4,9 +4,9 @@ use std::ops::Range;
 
 use axum::http::{HeaderMap, HeaderName, HeaderValue, header};
 use s3s::dto::{
-    Checksum, GetObjectAttributesInput, GetObjectAttributesOutput, GetObjectAttributesParts,
-    GetObjectInput, GetObjectOutput, HeadObjectInput, HeadObjectOutput, ObjectPart, StorageClass,
-    StreamingBlob, Timestamp, TimestampFormat,
+    Checksum, GetObjectAttributesInput, GetObjectAttributesOutput, GetObjectAttributesParts, GetObjectInput,
+    GetObjectOutput, HeadObjectInput, HeadObjectOutput, ObjectPart, StorageClass, StreamingBlob, Timestamp,
+    TimestampFormat,
 };
 use s3s::{S3Error, S3Result, s3_error};
 use yunbase_files::record::FileRecord;
@@ -48,17 +48,11 @@ macro_rules! read {
         let span = span(&record, &$context.headers, $input.part_number)?;
         let overrides = [
             (header::CACHE_CONTROL, $input.response_cache_control),
-            (
-                header::CONTENT_DISPOSITION,
-                $input.response_content_disposition,
-            ),
+            (header::CONTENT_DISPOSITION, $input.response_content_disposition),
             (header::CONTENT_ENCODING, $input.response_content_encoding),
             (header::CONTENT_LANGUAGE, $input.response_content_language),
             (header::CONTENT_TYPE, $input.response_content_type),
-            (
-                header::EXPIRES,
-                $input.response_expires.as_ref().and_then(http_date),
-            ),
+            (header::EXPIRES, $input.response_expires.as_ref().and_then(http_date)),
         ];
         let headers = response_headers(&record, &span, &$context.headers, overrides)?;
         let (metadata, missing_meta) = shown(&record);
@@ -112,9 +106,7 @@ impl S3Service {
         input: GetObjectAttributesInput,
     ) -> S3Result<GetObjectAttributesOutput> {
         let version = input.version_id.as_deref();
-        let record = self
-            .object(context, &input.bucket, &input.key, version)
-            .await?;
+        let record = self.object(context, &input.bucket, &input.key, version).await?;
         let mut output = GetObjectAttributesOutput {
             last_modified: Some(moment::of_ms(record.modified_at_ms)),
             ..GetObjectAttributesOutput::default()
@@ -143,17 +135,11 @@ impl S3Service {
 }
 
 fn checksum_element(sum: Sum) -> Checksum {
-    let element = Checksum {
-        checksum_type: Some(sum.kind()),
-        ..Checksum::default()
-    };
+    let element = Checksum { checksum_type: Some(sum.kind()), ..Checksum::default() };
     with_sum!(element, Some(sum))
 }
 
-fn page_of_parts(
-    record: &FileRecord,
-    input: &GetObjectAttributesInput,
-) -> S3Result<Option<GetObjectAttributesParts>> {
+fn page_of_parts(record: &FileRecord, input: &GetObjectAttributesInput) -> S3Result<Option<GetObjectAttributesParts>> {
     let Some(parts) = parts_of(record) else {
         return Ok(None);
     };
@@ -161,14 +147,11 @@ fn page_of_parts(
     let limit = page_size(input.max_parts)?;
     let after = input.part_number_marker.unwrap_or(0);
     let element = |(part, number): (Part, i32)| {
-        let element = ObjectPart {
-            part_number: Some(number),
-            size: i64::try_from(part.bytes).ok(),
-            ..ObjectPart::default()
-        };
+        let element =
+            ObjectPart { part_number: Some(number), size: i64::try_from(part.bytes).ok(), ..ObjectPart::default() };
         with_sum!(element, part.sum)
     };
-    let mut rest = (parts.into_iter().zip(1..)).filter(|(_, number)| *number > after);
+    let mut rest = parts.into_iter().zip(1..).filter(|(_, number)| *number > after);
     let page: Vec<ObjectPart> = rest.by_ref().take(limit).map(element).collect();
     Ok(Some(GetObjectAttributesParts {
         is_truncated: Some(rest.next().is_some()),
@@ -222,53 +205,33 @@ fn span(record: &FileRecord, headers: &HeaderMap, part_number: Option<i32>) -> S
     let range = text(headers, "range");
     if let Some(number) = part_number {
         if range.is_some() {
-            return Err(s3_error!(
-                InvalidRequest,
-                "a request cannot specify both a range and a part number"
-            ));
+            return Err(s3_error!(InvalidRequest, "a request cannot specify both a range and a part number"));
         }
         return span_of_part(record, number);
     }
     match range::parse(range.filter(|_| allows_range(headers, record)), size) {
-        Wanted::Whole => Ok(Span {
-            content_range: None,
-            ..partial(record, 0..size)
-        }),
+        Wanted::Whole => Ok(Span { content_range: None, ..partial(record, 0..size) }),
         Wanted::Part(bytes) => Ok(partial(record, bytes)),
         Wanted::Nothing => Err(out_of_range(size)),
     }
 }
 
 fn span_of_part(record: &FileRecord, number: i32) -> S3Result<Span> {
-    let missing = |count: usize| {
-        s3_error!(
-            InvalidPart,
-            "part {number} does not exist; the object has {count} parts"
-        )
-    };
+    let missing = |count: usize| s3_error!(InvalidPart, "part {number} does not exist; the object has {count} parts");
     let Some(mut parts) = parts_of(record) else {
         // The etag of a multipart object ends with the number of its parts.
         return match (record.etag.rsplit_once('-'), number) {
             (None | Some((_, "1")), 1) => Ok(partial(record, 0..record.bytes())),
             (None | Some((_, "1")), _) => Err(missing(1)),
-            _ => Err(s3_error!(
-                NotImplemented,
-                "this object was stored without the sizes of its parts; use a range"
-            )),
+            _ => Err(s3_error!(NotImplemented, "this object was stored without the sizes of its parts; use a range")),
         };
     };
     let count = parts.len();
     let index = usize::try_from(number).ok().and_then(|n| n.checked_sub(1));
-    let index = index
-        .filter(|at| *at < count)
-        .ok_or_else(|| missing(count))?;
+    let index = index.filter(|at| *at < count).ok_or_else(|| missing(count))?;
     let start: u64 = parts[..index].iter().map(|part| part.bytes).sum();
     let part = parts.swap_remove(index);
-    Ok(Span {
-        sum: part.sum,
-        parts_count: i32::try_from(count).ok(),
-        ..partial(record, start..start + part.bytes)
-    })
+    Ok(Span { sum: part.sum, parts_count: i32::try_from(count).ok(), ..partial(record, start..start + part.bytes) })
 }
 
 fn partial(record: &FileRecord, bytes: Range<u64>) -> Span {
@@ -283,19 +246,13 @@ fn partial(record: &FileRecord, bytes: Range<u64>) -> Span {
 }
 
 fn out_of_range(size: u64) -> S3Error {
-    let mut error = s3_error!(
-        InvalidRange,
-        "the range is not satisfiable: the object has {size} bytes"
-    );
+    let mut error = s3_error!(InvalidRange, "the range is not satisfiable: the object has {size} bytes");
     let mut headers = HeaderMap::new();
     if let Ok(range) = HeaderValue::try_from(format!("{BYTES} */{size}")) {
         headers.insert(header::CONTENT_RANGE, range);
     }
     // These replace the default headers.
-    headers.insert(
-        header::CONTENT_TYPE,
-        HeaderValue::from_static("application/xml"),
-    );
+    headers.insert(header::CONTENT_TYPE, HeaderValue::from_static("application/xml"));
     error.set_headers(headers);
     error
 }
@@ -326,8 +283,7 @@ mod tests {
     #[test]
     fn ranges_lie_within_the_object() {
         let of = |text: &str, size| {
-            span(&record(size, "e"), &header_map(&[("range", text)]), None)
-                .map(|span| (span.bytes, span.content_range))
+            span(&record(size, "e"), &header_map(&[("range", text)]), None).map(|span| (span.bytes, span.content_range))
         };
         for (text, bytes, content_range) in [
             ("bytes=0-3", 0..4, "bytes 0-3/10"),
@@ -336,17 +292,9 @@ mod tests {
             ("bytes=-3", 7..10, "bytes 7-9/10"),
             ("bytes=-99", 0..10, "bytes 0-9/10"),
         ] {
-            assert_eq!(
-                of(text, 10).ok(),
-                Some((bytes, Some(content_range.to_owned())))
-            );
+            assert_eq!(of(text, 10).ok(), Some((bytes, Some(content_range.to_owned()))));
         }
-        for (text, size) in [
-            ("bytes=10-", 10),
-            ("bytes=-0", 10),
-            ("bytes=0-", 0),
-            ("bytes=-1", 0),
-        ] {
+        for (text, size) in [("bytes=10-", 10), ("bytes=-0", 10), ("bytes=0-", 0), ("bytes=-1", 0)] {
             let error = of(text, size).expect_err("refused");
             assert_eq!(error.status_code().map(|status| status.as_u16()), Some(416));
             let content_range = error.headers().expect("headers")["content-range"].clone();

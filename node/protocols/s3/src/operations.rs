@@ -52,14 +52,8 @@ const CHECKSUM_TYPE: &[&str] = &["x-amz-checksum-type"];
 const ACL: &[&str] = &["x-amz-acl", "x-amz-grant-"];
 const NEW_OBJECT: &[&str] = &["x-amz-meta-", "x-amz-storage-class", "x-amz-tagging"];
 const WRITE_CONDITIONS: &[&str] = &["if-match", "if-none-match"];
-const READ: &[&str] = &[
-    "if-match",
-    "if-modified-since",
-    "if-none-match",
-    "if-range",
-    "if-unmodified-since",
-    "x-amz-checksum-mode",
-];
+const READ: &[&str] =
+    &["if-match", "if-modified-since", "if-none-match", "if-range", "if-unmodified-since", "x-amz-checksum-mode"];
 const SOURCE: &[&str] = &[
     "x-amz-copy-source-if-match",
     "x-amz-copy-source-if-modified-since",
@@ -91,14 +85,7 @@ const fn operation(
     parameters: &'static [&'static str],
     headers: &'static [&'static [&'static str]],
 ) -> Operation {
-    Operation {
-        name,
-        method,
-        target,
-        selectors,
-        parameters,
-        headers,
-    }
+    Operation { name, method, target, selectors, parameters, headers }
 }
 
 const fn bucket_setting(name: &'static str, selectors: &'static [&'static str]) -> Operation {
@@ -175,9 +162,7 @@ pub(super) fn identify(
         selector => query.iter().any(|(name, _)| name == selector),
     };
     let found = OPERATIONS.iter().find(|operation| {
-        operation.method == method.as_str()
-            && operation.target == target
-            && operation.selectors.iter().all(has)
+        operation.method == method.as_str() && operation.target == target && operation.selectors.iter().all(has)
     });
     let Some(operation) = found else {
         let names: Vec<&str> = query.iter().map(|(name, _)| name.as_str()).collect();
@@ -238,8 +223,7 @@ impl Operation {
     }
 
     fn check_header(&self, name: &str) -> S3Result<()> {
-        let is_option =
-            name.starts_with("x-amz-") || name.starts_with("if-") || name == "content-range";
+        let is_option = name.starts_with("x-amz-") || name.starts_with("if-") || name == "content-range";
         let matches = |listed: &&str| match *listed {
             CHECKSUM_VALUES => Algorithm::of_header(name).is_some(),
             prefix if prefix.ends_with('-') => name.starts_with(prefix),
@@ -249,10 +233,6 @@ impl Operation {
         if !is_option || groups.any(|group| group.iter().any(matches)) {
             return Ok(());
         }
-        Err(s3_error!(
-            NotImplemented,
-            "{} does not support {name}; omit it",
-            self.name
-        ))
+        Err(s3_error!(NotImplemented, "{} does not support {name}; omit it", self.name))
     }
 }

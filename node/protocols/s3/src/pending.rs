@@ -3,8 +3,8 @@
 use std::collections::BTreeMap;
 
 use s3s::dto::{
-    ETag, Initiator, ListMultipartUploadsInput, ListMultipartUploadsOutput, ListPartsInput,
-    ListPartsOutput, MultipartUpload, Part, StorageClass,
+    ETag, Initiator, ListMultipartUploadsInput, ListMultipartUploadsOutput, ListPartsInput, ListPartsOutput,
+    MultipartUpload, Part, StorageClass,
 };
 use s3s::{S3Result, s3_error};
 use yunbase_files::limits::LIST_FILES_MAX;
@@ -28,18 +28,12 @@ impl S3Service {
         let after = u32::try_from(input.part_number_marker.unwrap_or(0))
             .map_err(|_| s3_error!(InvalidArgument, "part-number-marker must be a part number"))?;
         let scope = context.scope(&input.bucket);
-        let upload = self
-            .known_upload(&scope, &input.key, &input.upload_id)
-            .await?;
-        let page = self
-            .files
-            .parts_with_checksums(&scope, &upload.id, after, max_parts + 1);
+        let upload = self.known_upload(&scope, &input.key, &input.upload_id).await?;
+        let page = self.files.parts_with_checksums(&scope, &upload.id, after, max_parts + 1);
         let mut parts = page.await.map_err(error::to_s3_error)?;
         let is_truncated = max_parts > 0 && parts.len() > max_parts;
         parts.truncate(max_parts);
-        let last = parts
-            .last()
-            .and_then(|(part, _)| i32::try_from(part.number).ok());
+        let last = parts.last().and_then(|(part, _)| i32::try_from(part.number).ok());
         let scheme = Scheme::of(&upload);
         Ok(ListPartsOutput {
             checksum_algorithm: scheme.map(|scheme| scheme.algorithm.dto()),
@@ -108,7 +102,7 @@ impl S3Service {
         let prefix = input.prefix.as_deref().unwrap_or_default();
         let delimiter = input.delimiter.as_deref().filter(|text| !text.is_empty());
         let key_marker = input.key_marker.as_deref().unwrap_or_default();
-        let id_marker = (input.upload_id_marker.as_deref()).filter(|id| !id.is_empty());
+        let id_marker = input.upload_id_marker.as_deref().filter(|id| !id.is_empty());
         let (mut entries, mut after) = (Entries::new(), String::new());
         loop {
             let page = self.files.uploads(&scope, prefix, &after, LIST_FILES_MAX);
@@ -141,10 +135,7 @@ impl S3Service {
 type Entries = BTreeMap<(String, String), Option<UploadRecord>>;
 
 fn initiator(bucket: &str) -> Initiator {
-    Initiator {
-        display_name: Some(bucket.to_owned()),
-        id: Some(bucket.to_owned()),
-    }
+    Initiator { display_name: Some(bucket.to_owned()), id: Some(bucket.to_owned()) }
 }
 
 fn part((record, checksum): (PartRecord, Option<String>)) -> Part {

@@ -11,22 +11,10 @@ use yunbase_base::clock::now_ms;
 use crate::checksums::Algorithm;
 use crate::limits::CLOCK_SKEW_MAX;
 
-const SIGNATURE_V4: [&str; 6] = [
-    "X-Amz-Algorithm",
-    "X-Amz-Credential",
-    "X-Amz-Date",
-    "X-Amz-Expires",
-    "X-Amz-Signature",
-    "X-Amz-SignedHeaders",
-];
+const SIGNATURE_V4: [&str; 6] =
+    ["X-Amz-Algorithm", "X-Amz-Credential", "X-Amz-Date", "X-Amz-Expires", "X-Amz-Signature", "X-Amz-SignedHeaders"];
 /// botocore adds the last two to a version 2 URL, but the signature covers only the headers of these names.
-const SIGNATURE_V2: [&str; 5] = [
-    "AWSAccessKeyId",
-    "Expires",
-    "Signature",
-    "content-md5",
-    "content-type",
-];
+const SIGNATURE_V2: [&str; 5] = ["AWSAccessKeyId", "Expires", "Signature", "content-md5", "content-type"];
 
 /// A decoded query string.
 pub(super) struct Query(Vec<(String, String)>);
@@ -38,10 +26,7 @@ impl Query {
         let pairs: Vec<(String, String)> = pairs.into_owned().collect();
         let mut names = BTreeSet::new();
         if let Some((name, _)) = pairs.iter().find(|(name, _)| !names.insert(name)) {
-            return Err(s3_error!(
-                InvalidArgument,
-                "the query parameter {name:?} is repeated; send it once"
-            ));
+            return Err(s3_error!(InvalidArgument, "the query parameter {name:?} is repeated; send it once"));
         }
         Ok(Self(pairs))
     }
@@ -73,10 +58,7 @@ impl Query {
         for (name, value) in self.0.iter().filter(|(name, _)| is_option(name)) {
             let parsed = (HeaderName::try_from(name), HeaderValue::try_from(value));
             let (Ok(header), Ok(value)) = parsed else {
-                return Err(s3_error!(
-                    InvalidArgument,
-                    "the query parameter {name:?} is not valid as a header"
-                ));
+                return Err(s3_error!(InvalidArgument, "the query parameter {name:?} is not valid as a header"));
             };
             if !self.is_v2() && is_placeholder(&header, &value) {
                 continue;
@@ -97,8 +79,8 @@ impl Query {
         let is_v2 = self.is_v2();
         let mut pairs = self.0;
         pairs.retain(|(name, _)| {
-            let is_signature = SIGNATURE_V4.contains(&name.as_str())
-                || (is_v2 && SIGNATURE_V2.contains(&name.as_str()));
+            let is_signature =
+                SIGNATURE_V4.contains(&name.as_str()) || (is_v2 && SIGNATURE_V2.contains(&name.as_str()));
             !is_signature && !is_option(name)
         });
         pairs

@@ -28,10 +28,7 @@ pub fn serve(
     stop: watch::Receiver<bool>,
 ) -> BoxFuture<'static, ()> {
     Box::pin(async move {
-        let limits = HttpLimits {
-            header_bytes_max: READ_BYTES_MAX,
-            ..limits
-        };
+        let limits = HttpLimits { header_bytes_max: READ_BYTES_MAX, ..limits };
         // The client's IP address is not used here.
         let proxies = TrustedProxies::default();
         http::serve(listener, router(service), limits, proxies, stop).await;
@@ -46,10 +43,7 @@ pub fn router(service: S3Service) -> Router {
 /// The S3 endpoint, which web pages from `cors_origins` may call (all pages if it contains `*`).
 pub fn router_with_cors(service: S3Service, cors_origins: &[String]) -> Router {
     let limits = service.files.limits();
-    let timeouts = Timeouts {
-        idle: limits.idle_timeout,
-        whole: limits.upload_timeout,
-    };
+    let timeouts = Timeouts { idle: limits.idle_timeout, whole: limits.upload_timeout };
     // Pages may read all response headers, because metadata can have any name.
     let cors = cors::for_apps(cors_origins, MemberOrigins::new(service.map.clone()))
         .expose_headers([header::ETAG, HeaderName::from_static("*")]);

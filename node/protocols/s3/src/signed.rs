@@ -28,8 +28,8 @@ pub(super) fn check(headers: &HeaderMap, uri: &Uri, is_v2: bool) -> S3Result<()>
         }
         // As in `s3s`, an upper-case name or a non-UTF-8 value is not covered. Version 2 has no list and covers all these
         // headers.
-        let is_covered = (is_v2 || listed.split(';').any(|one| one == name))
-            && std::str::from_utf8(value.as_bytes()).is_ok();
+        let is_covered =
+            (is_v2 || listed.split(';').any(|one| one == name)) && std::str::from_utf8(value.as_bytes()).is_ok();
         if !is_covered {
             return Err(s3_error!(
                 AccessDenied,
@@ -44,9 +44,7 @@ pub(super) fn check(headers: &HeaderMap, uri: &Uri, is_v2: bool) -> S3Result<()>
 fn listed(headers: &HeaderMap, uri: &Uri) -> Option<String> {
     let query = uri.query().unwrap_or_default();
     let parameter = |wanted: &str| {
-        form_urlencoded::parse(query.as_bytes())
-            .find(|(name, _)| name == wanted)
-            .map(|(_, value)| value.into_owned())
+        form_urlencoded::parse(query.as_bytes()).find(|(name, _)| name == wanted).map(|(_, value)| value.into_owned())
     };
     if parameter("X-Amz-Signature").is_some() {
         return Some(parameter("X-Amz-SignedHeaders").unwrap_or_default());
@@ -54,9 +52,7 @@ fn listed(headers: &HeaderMap, uri: &Uri) -> Option<String> {
     let authorization = headers.get(header::AUTHORIZATION)?;
     let authorization = std::str::from_utf8(authorization.as_bytes()).unwrap_or_default();
     // Use the first list: only the key id and credential scope precede it, and the signature covers both.
-    let (_, list) = authorization
-        .split_once("SignedHeaders=")
-        .unwrap_or_default();
+    let (_, list) = authorization.split_once("SignedHeaders=").unwrap_or_default();
     Some(list.split(',').next().unwrap_or_default().to_owned())
 }
 
@@ -96,10 +92,7 @@ mod tests {
         // In these cases `s3s` omits the header from the canonical request.
         assert!(!with("host%3BX-Amz-Copy-Source", &[copy]));
         assert!(!with("host%3Bx-amz-copy-source-if-match", &[copy]));
-        assert!(!with(
-            "host%3Bx-amz-copy-source",
-            &[("x-amz-copy-source", b"demo/\xff")]
-        ));
+        assert!(!with("host%3Bx-amz-copy-source", &[("x-amz-copy-source", b"demo/\xff")]));
         // Headers that control nothing, or are checked against the body.
         let harmless: [(&str, &[u8]); 3] = [
             ("content-type", b"image/png"),
@@ -108,10 +101,8 @@ mod tests {
         ];
         assert!(with("host", &harmless));
         // The URL's signature takes precedence.
-        let other: (&str, &[u8]) = (
-            "authorization",
-            b"AWS4-HMAC-SHA256 Credential=a, SignedHeaders=x-amz-copy-source, Signature=0",
-        );
+        let other: (&str, &[u8]) =
+            ("authorization", b"AWS4-HMAC-SHA256 Credential=a, SignedHeaders=x-amz-copy-source, Signature=0");
         assert!(!with("host", &[copy, other]));
     }
 
@@ -121,16 +112,12 @@ mod tests {
             let authorization = format!(
                 "AWS4-HMAC-SHA256 Credential=a/20260101/us-east-1/s3/aws4_request, SignedHeaders={list}, Signature=0"
             );
-            let headers: [(&str, &[u8]); 2] =
-                [("authorization", authorization.as_bytes()), (name, b"x")];
+            let headers: [(&str, &[u8]); 2] = [("authorization", authorization.as_bytes()), (name, b"x")];
             is_let_in("/demo/a", &headers)
         };
         assert!(with("host;x-amz-date", "x-amz-date"));
         assert!(!with("host;x-amz-date", "x-amz-copy-source"));
-        assert!(!with(
-            "host;SignedHeaders=x-amz-copy-source",
-            "x-amz-copy-source"
-        ));
+        assert!(!with("host;SignedHeaders=x-amz-copy-source", "x-amz-copy-source"));
         assert!(!with("host;é", "x-amz-copy-source"));
         let copy: (&str, &[u8]) = ("x-amz-copy-source", b"demo/a");
         assert!(!is_let_in("/demo/a", &[copy, ("authorization", b"\xff")]));

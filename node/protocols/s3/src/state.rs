@@ -29,12 +29,7 @@ pub struct S3Service {
 
 impl S3Service {
     /// A service over `files` that accepts the keys in `keys`; `map` lists the environments.
-    pub fn new(
-        files: Files,
-        keys: Arc<dyn KeyDirectory>,
-        map: SharedMap,
-        clock: Arc<dyn Clock>,
-    ) -> Self {
+    pub fn new(files: Files, keys: Arc<dyn KeyDirectory>, map: SharedMap, clock: Arc<dyn Clock>) -> Self {
         let (uploads, downloads) = (files.limits().uploads_max, files.limits().downloads_max);
         Self {
             files,
@@ -47,22 +42,18 @@ impl S3Service {
 
     /// Acquires an upload permit.
     pub(super) fn upload_permit(&self) -> S3Result<OwnedSemaphorePermit> {
-        self.uploads.clone().try_acquire_owned().map_err(|_| {
-            s3_error!(
-                SlowDown,
-                "too many concurrent uploads on this node; retry later"
-            )
-        })
+        self.uploads
+            .clone()
+            .try_acquire_owned()
+            .map_err(|_| s3_error!(SlowDown, "too many concurrent uploads on this node; retry later"))
     }
 
     /// Acquires a download permit.
     pub(super) fn download_permit(&self) -> S3Result<OwnedSemaphorePermit> {
-        self.downloads.clone().try_acquire_owned().map_err(|_| {
-            s3_error!(
-                SlowDown,
-                "too many concurrent downloads on this node; retry later"
-            )
-        })
+        self.downloads
+            .clone()
+            .try_acquire_owned()
+            .map_err(|_| s3_error!(SlowDown, "too many concurrent downloads on this node; retry later"))
     }
 
     /// The object of a key.

@@ -4,8 +4,8 @@ use std::collections::BTreeMap;
 
 use axum::http::HeaderMap;
 use s3s::dto::{
-    DeleteObjectTaggingInput, DeleteObjectTaggingOutput, GetObjectTaggingInput,
-    GetObjectTaggingOutput, PutObjectTaggingInput, PutObjectTaggingOutput, Tag, Tagging,
+    DeleteObjectTaggingInput, DeleteObjectTaggingOutput, GetObjectTaggingInput, GetObjectTaggingOutput,
+    PutObjectTaggingInput, PutObjectTaggingOutput, Tag, Tagging,
 };
 use s3s::{S3Result, s3_error};
 use yunbase_files::metadata::TAGS;
@@ -26,10 +26,7 @@ impl S3Service {
     ) -> S3Result<GetObjectTaggingOutput> {
         let version = input.version_id.as_deref();
         let record = self.object(context, &input.bucket, &input.key, version);
-        Ok(GetObjectTaggingOutput {
-            tag_set: of(&record.await?),
-            version_id: None,
-        })
+        Ok(GetObjectTaggingOutput { tag_set: of(&record.await?), version_id: None })
     }
 
     /// PutObjectTagging.
@@ -40,8 +37,7 @@ impl S3Service {
     ) -> S3Result<PutObjectTaggingOutput> {
         error::check_version(input.version_id.as_deref())?;
         let tags = encode(input.tagging)?;
-        self.set_tags(context, &input.bucket, &input.key, tags.as_deref())
-            .await?;
+        self.set_tags(context, &input.bucket, &input.key, tags.as_deref()).await?;
         Ok(PutObjectTaggingOutput::default())
     }
 
@@ -52,18 +48,11 @@ impl S3Service {
         input: DeleteObjectTaggingInput,
     ) -> S3Result<DeleteObjectTaggingOutput> {
         error::check_version(input.version_id.as_deref())?;
-        self.set_tags(context, &input.bucket, &input.key, None)
-            .await?;
+        self.set_tags(context, &input.bucket, &input.key, None).await?;
         Ok(DeleteObjectTaggingOutput::default())
     }
 
-    async fn set_tags(
-        &self,
-        context: &RequestContext,
-        bucket: &str,
-        key: &str,
-        tags: Option<&str>,
-    ) -> S3Result<()> {
+    async fn set_tags(&self, context: &RequestContext, bucket: &str, key: &str, tags: Option<&str>) -> S3Result<()> {
         let (scope, path) = (context.scope(bucket), error::existing_path(key)?);
         let set = self.files.set_system_entry(&scope, &path, TAGS, tags);
         set.await.map_err(error::to_s3_error)
@@ -83,10 +72,7 @@ pub(super) fn requested(headers: &HeaderMap) -> S3Result<Option<String>> {
 
 fn decode(tags: &str) -> Vec<Tag> {
     let pairs = form_urlencoded::parse(tags.as_bytes()).into_owned();
-    let tag = |(key, value)| Tag {
-        key: Some(key),
-        value: Some(value),
-    };
+    let tag = |(key, value)| Tag { key: Some(key), value: Some(value) };
     pairs.map(tag).collect()
 }
 
@@ -94,10 +80,7 @@ fn decode(tags: &str) -> Vec<Tag> {
 pub(super) fn encode(tagging: Tagging) -> S3Result<Option<String>> {
     let count = tagging.tag_set.len();
     if count > TAGS_MAX {
-        return Err(s3_error!(
-            InvalidTag,
-            "the request has {count} tags; the limit is {TAGS_MAX}"
-        ));
+        return Err(s3_error!(InvalidTag, "the request has {count} tags; the limit is {TAGS_MAX}"));
     }
     let mut tags = BTreeMap::new();
     for tag in tagging.tag_set {
@@ -112,8 +95,6 @@ pub(super) fn encode(tagging: Tagging) -> S3Result<Option<String>> {
             ));
         }
     }
-    let encoded = form_urlencoded::Serializer::new(String::new())
-        .extend_pairs(tags)
-        .finish();
+    let encoded = form_urlencoded::Serializer::new(String::new()).extend_pairs(tags).finish();
     Ok(Some(encoded).filter(|encoded| !encoded.is_empty()))
 }

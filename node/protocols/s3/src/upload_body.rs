@@ -72,9 +72,7 @@ impl Fault {
             Self::Checksum(_) => S3ErrorCode::BadDigest,
             Self::Hash => custom("XAmzContentSHA256Mismatch"),
             Self::Signature => S3ErrorCode::SignatureDoesNotMatch,
-            Self::Stopped(Stop::NoChunk) | Self::NoTrailer(_) | Self::Broken(_) => {
-                S3ErrorCode::InvalidRequest
-            }
+            Self::Stopped(Stop::NoChunk) | Self::NoTrailer(_) | Self::Broken(_) => S3ErrorCode::InvalidRequest,
         };
         let mut error = S3Error::with_message(code, self.to_string());
         if *self == Self::Hash {
@@ -137,12 +135,7 @@ impl UploadBody {
         let announced = text(headers, "content-length")
             .and_then(|bytes| bytes.parse().ok())
             .or(known)
-            .ok_or_else(|| {
-                s3_error!(
-                    MissingContentLength,
-                    "the content length is missing; send Content-Length"
-                )
-            })?;
+            .ok_or_else(|| s3_error!(MissingContentLength, "the content length is missing; send Content-Length"))?;
         Ok(Self {
             stream: Box::pin(stream),
             current: Bytes::new(),
@@ -206,9 +199,7 @@ impl UploadBody {
                 }
                 Poll::Ready(Some(Ok(bytes)))
             }
-            Poll::Ready(Some(Err(error))) => {
-                Poll::Ready(Some(Err(Fault::of_stream(&error, &self.arrival))))
-            }
+            Poll::Ready(Some(Err(error))) => Poll::Ready(Some(Err(Fault::of_stream(&error, &self.arrival)))),
             Poll::Ready(None) => Poll::Ready(None),
         }
     }
@@ -227,10 +218,7 @@ impl UploadBody {
         let received = self.received;
         let is_short = is_complete && received < self.bytes_min();
         match &self.size {
-            &Size::Exactly(announced) if is_short || received > announced => Err(Fault::Length {
-                received,
-                announced,
-            }),
+            &Size::Exactly(announced) if is_short || received > announced => Err(Fault::Length { received, announced }),
             Size::Within(range) if is_short => Err(Fault::TooSmall(*range.start())),
             Size::Within(range) if received > *range.end() => {
                 let bytes_max = *range.end();
@@ -242,11 +230,7 @@ impl UploadBody {
 }
 
 impl AsyncRead for UploadBody {
-    fn poll_read(
-        self: Pin<&mut Self>,
-        cx: &mut Context<'_>,
-        buffer: &mut ReadBuf<'_>,
-    ) -> Poll<io::Result<()>> {
+    fn poll_read(self: Pin<&mut Self>, cx: &mut Context<'_>, buffer: &mut ReadBuf<'_>) -> Poll<io::Result<()>> {
         let this = self.get_mut();
         while this.current.is_empty() {
             if let Some(outcome) = &this.outcome {

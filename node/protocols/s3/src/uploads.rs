@@ -67,9 +67,7 @@ impl S3Service {
             metadata.extend(body.sum().map(|sum| (CHECKSUM.to_owned(), sum.to_string())));
         };
         let confirm = async { self.keyring.confirm(context) };
-        let stored = self
-            .files
-            .put_confirmed(&scope, new, &mut body, describe, confirm);
+        let stored = self.files.put_confirmed(&scope, new, &mut body, describe, confirm);
         let stored = stored.await;
         stored.map_err(|error| refused(&body, error))
     }
@@ -84,10 +82,7 @@ impl S3Service {
         let headers = &context.headers;
         let class = text(headers, "x-amz-storage-class");
         if !matches!(class, None | Some("STANDARD" | "REDUCED_REDUNDANCY")) {
-            return Err(s3_error!(
-                InvalidStorageClass,
-                "the only supported storage class is STANDARD"
-            ));
+            return Err(s3_error!(InvalidStorageClass, "the only supported storage class is STANDARD"));
         }
         let mut metadata = stored(user, headers)?;
         metadata.extend(tags::requested(headers)?.map(|tags| (TAGS.to_owned(), tags)));
@@ -106,8 +101,7 @@ impl S3Service {
 
 /// The error of a failed upload. A body fault is more specific than the storage error.
 pub(super) fn refused(body: &UploadBody, error: StorageError) -> S3Error {
-    body.fault()
-        .map_or_else(|| error::to_s3_error(error), Fault::to_s3_error)
+    body.fault().map_or_else(|| error::to_s3_error(error), Fault::to_s3_error)
 }
 
 /// Rejects a body whose declared size is too large, before reading it.
@@ -123,15 +117,10 @@ pub(super) fn md5(headers: &HeaderMap) -> S3Result<Option<[u8; 16]>> {
     let Some(value) = headers.get("content-md5") else {
         return Ok(None);
     };
-    let bytes = STANDARD
-        .decode(value.as_bytes().trim_ascii())
-        .unwrap_or_default();
-    <[u8; 16]>::try_from(bytes).map(Some).map_err(|_| {
-        s3_error!(
-            InvalidDigest,
-            "Content-MD5 is not a base64-encoded MD5 digest"
-        )
-    })
+    let bytes = STANDARD.decode(value.as_bytes().trim_ascii()).unwrap_or_default();
+    <[u8; 16]>::try_from(bytes)
+        .map(Some)
+        .map_err(|_| s3_error!(InvalidDigest, "Content-MD5 is not a base64-encoded MD5 digest"))
 }
 
 #[cfg(test)]
@@ -144,10 +133,7 @@ mod tests {
         assert_eq!(md5(&HeaderMap::new()).ok(), Some(None));
         let of = |value| md5(&header_map(&[("content-md5", value)]));
         let empty = of("1B2M2Y8AsgTpgAmY7PhCfg==").expect("good");
-        assert_eq!(
-            empty.map(hex::encode).as_deref(),
-            Some("d41d8cd98f00b204e9800998ecf8427e")
-        );
+        assert_eq!(empty.map(hex::encode).as_deref(), Some("d41d8cd98f00b204e9800998ecf8427e"));
         for bad in ["", "x", "1B2M2Y8AsgTpgAmY7PhCfg", "AAAA"] {
             let error = of(bad).expect_err("refused");
             assert_eq!(error.code().as_str(), "InvalidDigest", "{bad}");

@@ -59,22 +59,17 @@ impl XmlBodies {
 }
 
 pub(super) fn too_large() -> s3s::S3Error {
-    s3_error!(
-        MaxMessageLengthExceeded,
-        "the XML body exceeds 4 MiB; split it into several requests"
-    )
+    s3_error!(MaxMessageLengthExceeded, "the XML body exceeds 4 MiB; split it into several requests")
 }
 
 /// Acquires a slot, with a timeout.
 async fn acquire_slot(slots: &Arc<Semaphore>) -> S3Result<OwnedSemaphorePermit> {
     let acquired = tokio::time::timeout(XML_WAIT_MAX, slots.clone().acquire_owned()).await;
     // It is never closed.
-    acquired.ok().and_then(Result::ok).ok_or_else(|| {
-        s3_error!(
-            SlowDown,
-            "too many concurrent requests with an XML body on this node; retry later"
-        )
-    })
+    acquired
+        .ok()
+        .and_then(Result::ok)
+        .ok_or_else(|| s3_error!(SlowDown, "too many concurrent requests with an XML body on this node; retry later"))
 }
 
 /// Whether the body of a request is read into memory as a whole.
@@ -88,8 +83,7 @@ pub(super) fn is_xml(method: &Method, uri: &Uri) -> bool {
     let path = uri.path().trim_start_matches('/');
     let has_key = path.split_once('/').is_some_and(|(_, key)| !key.is_empty());
     let query = uri.query().unwrap_or_default();
-    let is_setting =
-        form_urlencoded::parse(query.as_bytes()).any(|(name, _)| OBJECT_SETTINGS.contains(&&*name));
+    let is_setting = form_urlencoded::parse(query.as_bytes()).any(|(name, _)| OBJECT_SETTINGS.contains(&&*name));
     !has_key || is_setting
 }
 
@@ -109,21 +103,10 @@ mod tests {
         let of = |method: Method, uri: &str| is_xml(&method, &uri.parse().expect("an address"));
         assert!(of(Method::POST, "/demo?delete"));
         assert!(of(Method::POST, "/demo/a?uploadId=u"));
-        for uri in [
-            "/demo",
-            "/demo/",
-            "/demo?cors",
-            "/demo/a?tagging",
-            "/demo/a?ac%6c",
-        ] {
+        for uri in ["/demo", "/demo/", "/demo?cors", "/demo/a?tagging", "/demo/a?ac%6c"] {
             assert!(of(Method::PUT, uri), "{uri}");
         }
-        for uri in [
-            "/demo/a",
-            "/demo/a/",
-            "/demo/a?partNumber=1&uploadId=u",
-            "/demo/acl",
-        ] {
+        for uri in ["/demo/a", "/demo/a/", "/demo/a?partNumber=1&uploadId=u", "/demo/acl"] {
             assert!(!of(Method::PUT, uri), "{uri}");
         }
         assert!(!of(Method::GET, "/demo?acl"));

@@ -96,48 +96,26 @@ pub struct Condition {
 impl Condition {
     /// A condition of a node. [`Kind`] says what `value` is; times are milliseconds since 1970.
     pub fn of_node(kind: Kind, node: u64, value: i64) -> Self {
-        Self {
-            kind,
-            node,
-            env: String::new(),
-            subject: String::new(),
-            value,
-            detail: String::new(),
-        }
+        Self { kind, node, env: String::new(), subject: String::new(), value, detail: String::new() }
     }
 
     /// A condition of an environment.
     pub fn of_env(kind: Kind, env: &str, value: i64) -> Self {
-        Self {
-            env: bounded(env, TEXT_BYTES_MAX),
-            ..Self::of_node(kind, 0, value)
-        }
+        Self { env: bounded(env, TEXT_BYTES_MAX), ..Self::of_node(kind, 0, value) }
     }
 
     /// Names what the condition is about, such as a function.
     pub fn about(self, subject: &str) -> Self {
-        Self {
-            subject: bounded(subject, TEXT_BYTES_MAX),
-            ..self
-        }
+        Self { subject: bounded(subject, TEXT_BYTES_MAX), ..self }
     }
 
     /// Adds the detail that its [`Kind`] describes.
     pub fn with_detail(self, detail: &str) -> Self {
-        Self {
-            detail: bounded(detail, TEXT_BYTES_MAX),
-            ..self
-        }
+        Self { detail: bounded(detail, TEXT_BYTES_MAX), ..self }
     }
 
     pub(crate) fn id(&self) -> String {
-        format!(
-            "{}/{}/{}/{}",
-            self.kind.name(),
-            self.node,
-            self.env,
-            self.subject
-        )
+        format!("{}/{}/{}/{}", self.kind.name(), self.node, self.env, self.subject)
     }
 }
 
@@ -155,10 +133,7 @@ pub struct Observation {
 impl Observation {
     /// The probe could not find out anything.
     pub fn unknown() -> Self {
-        Self {
-            is_partial: true,
-            ..Self::default()
-        }
+        Self { is_partial: true, ..Self::default() }
     }
 
     /// Adds a disk that has less than a tenth of its size, or twice its reserve, free. Its alert ends only with a fifth
@@ -176,18 +151,14 @@ impl Observation {
     /// Adds an environment whose last restorable moment is overdue. A full backup may take a tenth of its interval.
     pub fn check_backup(&mut self, env: &str, moment_ms: i64, interval_s: u32, now_ms: i64) {
         if now_ms - moment_ms > i64::from(interval_s) * 1100 + BACKUP_SLACK_MS {
-            self.present
-                .push(Condition::of_env(Kind::BackupOld, env, moment_ms));
+            self.present.push(Condition::of_env(Kind::BackupOld, env, moment_ms));
         }
     }
 }
 
 impl FromIterator<Condition> for Observation {
     fn from_iter<T: IntoIterator<Item = Condition>>(present: T) -> Self {
-        Self {
-            present: present.into_iter().collect(),
-            ..Self::default()
-        }
+        Self { present: present.into_iter().collect(), ..Self::default() }
     }
 }
 
@@ -213,9 +184,6 @@ mod tests {
             found.check_backup("shop", 0, interval_s, age_s * 1000);
             found.present.len()
         };
-        assert_eq!(
-            [(0, 600), (0, 601), (3600, 4560), (3600, 4561)].map(check),
-            [0, 1, 0, 1]
-        );
+        assert_eq!([(0, 600), (0, 601), (3600, 4560), (3600, 4561)].map(check), [0, 1, 0, 1]);
     }
 }

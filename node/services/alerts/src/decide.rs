@@ -31,29 +31,16 @@ pub(crate) struct View {
 
 impl View {
     /// The view of node `own`, to which the members in `silent` have not responded.
-    pub(crate) fn new(
-        own: u64,
-        members: BTreeSet<u64>,
-        silent: &BTreeSet<u64>,
-        voters: &Voters,
-    ) -> Self {
-        let has_quorum =
-            |voters: &BTreeSet<u64>| voters.difference(silent).count() * 2 > voters.len();
-        let mut view = Self {
-            members,
-            has_majority: voters.get(&0).is_some_and(has_quorum),
-            ..Self::default()
-        };
+    pub(crate) fn new(own: u64, members: BTreeSet<u64>, silent: &BTreeSet<u64>, voters: &Voters) -> Self {
+        let has_quorum = |voters: &BTreeSet<u64>| voters.difference(silent).count() * 2 > voters.len();
+        let mut view = Self { members, has_majority: voters.get(&0).is_some_and(has_quorum), ..Self::default() };
         view.complete.insert((Kind::QuorumLost, 0));
         if !voters.values().all(has_quorum) {
             let nodes: Vec<String> = silent.iter().map(u64::to_string).collect();
             let lost = Condition::of_node(Kind::QuorumLost, 0, own.cast_signed());
-            view.present
-                .insert(lost.id(), lost.with_detail(&nodes.join(", ")));
+            view.present.insert(lost.id(), lost.with_detail(&nodes.join(", ")));
         }
-        let lost = silent
-            .iter()
-            .map(|node| Condition::of_node(Kind::NodeLost, *node, 0));
+        let lost = silent.iter().map(|node| Condition::of_node(Kind::NodeLost, *node, 0));
         view.add(own, Kind::NodeLost, &lost.collect());
         view
     }
@@ -63,10 +50,8 @@ impl View {
         if kind == Kind::Other || !(kind.is_local() || self.has_majority) {
             return;
         }
-        self.present
-            .extend(found.present.iter().map(|one| (one.id(), one.clone())));
-        self.undecided
-            .extend(found.undecided.iter().map(Condition::id));
+        self.present.extend(found.present.iter().map(|one| (one.id(), one.clone())));
+        self.undecided.extend(found.undecided.iter().map(Condition::id));
         if !found.is_partial {
             self.complete.insert(scope(kind, node));
         }
@@ -98,26 +83,13 @@ pub(crate) struct Decider {
 
 impl Decider {
     pub(crate) fn new(delay: Duration) -> Self {
-        Self {
-            delay,
-            since: BTreeMap::new(),
-        }
+        Self { delay, since: BTreeMap::new() }
     }
 
     /// Applies `view` to the ledger. Returns the ids of the alerts that began (`true`) or ended.
-    pub(crate) fn step(
-        &mut self,
-        ledger: &mut Ledger,
-        view: &View,
-        now: Instant,
-        now_ms: i64,
-    ) -> Vec<(String, bool)> {
+    pub(crate) fn step(&mut self, ledger: &mut Ledger, view: &View, now: Instant, now_ms: i64) -> Vec<(String, bool)> {
         let mut wanted = Vec::new();
-        for (id, entry) in ledger
-            .entries
-            .iter_mut()
-            .filter(|(_, entry)| entry.is_firing)
-        {
+        for (id, entry) in ledger.entries.iter_mut().filter(|(_, entry)| entry.is_firing) {
             if view.is_absent(&entry.condition) {
                 wanted.push((entry.condition.clone(), false));
             } else if now_ms - entry.updated_ms >= UPDATE_MS {
@@ -134,10 +106,7 @@ impl Decider {
         for (condition, fires) in wanted {
             let change = (condition.id(), fires);
             let since = before.get(&change).copied().unwrap_or(now);
-            let of_kind = ledger
-                .firing()
-                .filter(|entry| entry.condition.kind == condition.kind)
-                .count();
+            let of_kind = ledger.firing().filter(|entry| entry.condition.kind == condition.kind).count();
             if now - since < self.delay || (fires && of_kind >= FIRING_PER_KIND_MAX) {
                 self.since.insert(change, since);
             } else {

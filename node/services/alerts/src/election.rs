@@ -23,13 +23,10 @@ impl Election {
             None => self.vacant_rounds.saturating_add(1),
         };
         let stays = self.sender == Some(own) && rival.is_none_or(|rival| own < *rival);
-        let takes_over =
-            self.vacant_rounds >= VACANT_ROUNDS && claims.keys().all(|node| own < *node);
+        let takes_over = self.vacant_rounds >= VACANT_ROUNDS && claims.keys().all(|node| own < *node);
         self.sender = match stays || takes_over {
             true => Some(own),
-            false => claims
-                .iter()
-                .find_map(|(node, claim)| claim.filter(|sender| sender == node)),
+            false => claims.iter().find_map(|(node, claim)| claim.filter(|sender| sender == node)),
         };
         self.sender
     }
@@ -44,9 +41,7 @@ mod tests {
     /// The senders after some rounds in which only `links` work.
     fn senders(nodes: &mut BTreeMap<u64, Election>, links: &[(u64, u64)], rounds: u32) -> Vec<u64> {
         for own in (0..rounds).flat_map(|_| 1..=3_u64) {
-            let reached = nodes
-                .iter()
-                .filter(|(id, _)| links.contains(&(own.min(**id), own.max(**id))));
+            let reached = nodes.iter().filter(|(id, _)| links.contains(&(own.min(**id), own.max(**id))));
             let claims = reached.map(|(id, node)| (*id, node.sender)).collect();
             nodes.entry(own).or_default().step(own, &claims);
         }

@@ -78,10 +78,7 @@ impl Alerts {
     pub fn new(own: Dependencies) -> Arc<Self> {
         Arc::new(Self {
             peers: Peers::new(own.node, own.map.clone(), own.endpoints.clone()),
-            receivers: Receivers {
-                store: own.store.clone(),
-                secrets: SecretBox::of_cluster(own.map.clone()),
-            },
+            receivers: Receivers { store: own.store.clone(), secrets: SecretBox::of_cluster(own.map.clone()) },
             ledger: watch::Sender::new(ledger_file::load(&own.file)),
             observations: Observations::default(),
             last_round: Mutex::default(),
@@ -128,11 +125,7 @@ impl Alerts {
         (at.elapsed() < ROUND_AGE_MAX).then(|| {
             let mut observations = self.observations.recent();
             observations.retain(|(kind, _)| kind.is_local());
-            Report {
-                sender,
-                observations,
-                ledger: self.ledger.borrow().clone(),
-            }
+            Report { sender, observations, ledger: self.ledger.borrow().clone() }
         })
     }
 
@@ -155,21 +148,14 @@ impl Alerts {
                 continue;
             }
             // While the replica cannot be read, the last known receivers get the alerts.
-            if let Ok(Ok(read)) =
-                tokio::time::timeout(ROUND_PAUSE_MAX, self.receivers.local()).await
-            {
+            if let Ok(Ok(read)) = tokio::time::timeout(ROUND_PAUSE_MAX, self.receivers.local()).await {
                 receivers = read;
             }
             let reports = self.peers.reports().await;
             self.update(|ledger| {
-                reports
-                    .values()
-                    .for_each(|report| ledger.merge(&report.ledger));
+                reports.values().for_each(|report| ledger.merge(&report.ledger));
             });
-            let claims = reports
-                .iter()
-                .map(|(node, report)| (*node, report.sender))
-                .collect();
+            let claims = reports.iter().map(|(node, report)| (*node, report.sender)).collect();
             let sender = election.step(node, &claims);
             if sender == Some(node) {
                 self.decide(&mut decider, &reports);
@@ -184,17 +170,10 @@ impl Alerts {
     fn decide(&self, decider: &mut Decider, reports: &BTreeMap<u64, Report>) {
         let members = self.own.map.get().nodes.keys().copied().collect();
         let verdicts = self.own.map.fitness().verdicts();
-        let silent = verdicts
-            .nodes
-            .iter()
-            .filter(|(_, one)| one.is_silent && !one.is_heard_by_others);
+        let silent = verdicts.nodes.iter().filter(|(_, one)| one.is_silent && !one.is_heard_by_others);
         let silent = silent.map(|(node, _)| *node).collect();
         let mut view = View::new(self.own.node, members, &silent, &(self.own.voters)());
-        view.add(
-            self.own.node,
-            Kind::NodeUnfit,
-            &probes::observe_faults(&verdicts),
-        );
+        view.add(self.own.node, Kind::NodeUnfit, &probes::observe_faults(&verdicts));
         for (kind, found) in self.observations.recent() {
             view.add(self.own.node, kind, &found);
         }

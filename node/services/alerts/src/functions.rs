@@ -26,8 +26,7 @@ struct Tally {
 
 impl Tally {
     fn judge(&self, env: &str, name: &str, found: &mut Observation) {
-        let Some(&(calls, errors)) = self.periods.iter().find(|(calls, _)| *calls >= ERRORS_MIN)
-        else {
+        let Some(&(calls, errors)) = self.periods.iter().find(|(calls, _)| *calls >= ERRORS_MIN) else {
             return;
         };
         let percent = (errors * 100 / calls).cast_signed();
@@ -44,14 +43,8 @@ impl Tally {
 
 pub(crate) fn probe(alerts: &Arc<Alerts>) {
     let (own, this) = (&alerts.own, alerts.clone());
-    let peers = Arc::new(InsightPeers::new(
-        own.node,
-        own.map.clone(),
-        own.endpoints.clone(),
-    ));
-    alerts.probe("probe-functions", &[Kind::FunctionFailing], move || {
-        observe(this.clone(), peers.clone())
-    });
+    let peers = Arc::new(InsightPeers::new(own.node, own.map.clone(), own.endpoints.clone()));
+    alerts.probe("probe-functions", &[Kind::FunctionFailing], move || observe(this.clone(), peers.clone()));
 }
 
 async fn observe(alerts: Arc<Alerts>, peers: Arc<InsightPeers>) -> Observation {
@@ -76,22 +69,14 @@ async fn observe_env(alerts: &Alerts, peers: &InsightPeers, env: String) -> Obse
     for (period, length_ms) in PERIODS_MS.into_iter().enumerate().rev() {
         let since_ms = (now_ms - length_ms).max(created_ms);
         let responses = peers.ask(|mut client| {
-            let request = CalledFunctionsRequest {
-                env: env.clone(),
-                since_ms,
-            };
+            let request = CalledFunctionsRequest { env: env.clone(), since_ms };
             async move { client.called_functions(request).await }
         });
         let responses = responses.await;
         found.is_partial |= responses.len() + 1 < map.nodes.len();
-        let remote = responses
-            .into_iter()
-            .flat_map(|(_, response)| response.functions);
+        let remote = responses.into_iter().flat_map(|(_, response)| response.functions);
         for function in remote.chain(alerts.own.recorder.functions.of(&env, since_ms, now_ms)) {
-            let (tally, figures) = (
-                tallies.entry(function.name).or_default(),
-                function.figures.unwrap_or_default(),
-            );
+            let (tally, figures) = (tallies.entry(function.name).or_default(), function.figures.unwrap_or_default());
             tally.periods[period].0 += figures.function_calls;
             tally.periods[period].1 += figures.function_errors;
             if function.last_error_at_ms > tally.last_error.0 {
@@ -127,16 +112,8 @@ mod tests {
             ("repaired", [(3, 0), (90, 87), (90, 87)], (0, 0)),
         ] {
             let mut found = Observation::default();
-            Tally {
-                periods,
-                ..Tally::default()
-            }
-            .judge("shop", "pay", &mut found);
-            assert_eq!(
-                (found.present.len(), found.undecided.len()),
-                expected,
-                "{case}"
-            );
+            Tally { periods, ..Tally::default() }.judge("shop", "pay", &mut found);
+            assert_eq!((found.present.len(), found.undecided.len()), expected, "{case}");
         }
     }
 }

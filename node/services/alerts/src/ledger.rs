@@ -80,8 +80,7 @@ impl Ledger {
     pub(crate) fn merge(&mut self, other: &Self) {
         for (id, entry) in &other.entries {
             let own = self.entries.entry(id.clone());
-            own.and_modify(|own| own.merge(entry))
-                .or_insert_with(|| entry.clone());
+            own.and_modify(|own| own.merge(entry)).or_insert_with(|| entry.clone());
         }
         for (name, attempt) in &other.attempts {
             if self.attempts.get(name) < Some(attempt) {
@@ -93,8 +92,7 @@ impl Ledger {
     pub(crate) fn prune(&mut self, now_ms: i64) {
         let oldest_ms = now_ms - retention::limited_ms(RETENTION_MS);
         self.attempts.retain(|_, attempt| attempt.at_ms > oldest_ms);
-        self.entries
-            .retain(|_, entry| entry.updated_ms > oldest_ms && entry.condition.kind != Kind::Other);
+        self.entries.retain(|_, entry| entry.updated_ms > oldest_ms && entry.condition.kind != Kind::Other);
         if self.entries.len() > ENTRIES_MAX {
             let mut all = Vec::from_iter(std::mem::take(&mut self.entries));
             all.sort_by_key(|(_, entry)| (entry.is_firing, entry.updated_ms));
@@ -114,9 +112,7 @@ impl Ledger {
         let entry = Entry {
             condition,
             is_firing,
-            began_ms: before
-                .filter(|_| !is_firing)
-                .map_or(changed_ms, |before| before.began_ms),
+            began_ms: before.filter(|_| !is_firing).map_or(changed_ms, |before| before.began_ms),
             changed_ms,
             updated_ms: changed_ms,
             notified: BTreeMap::new(),
@@ -126,10 +122,7 @@ impl Ledger {
 
     /// The changes that `receiver` has yet to accept, the most urgent first.
     pub(crate) fn pending(&self, receiver: &Receiver, now_ms: i64) -> Vec<Entry> {
-        let pending = self
-            .entries
-            .values()
-            .filter(|entry| entry.is_pending(receiver, now_ms));
+        let pending = self.entries.values().filter(|entry| entry.is_pending(receiver, now_ms));
         let mut pending: Vec<_> = pending.cloned().collect();
         pending.sort_by_key(|entry| entry.condition.kind);
         pending
@@ -150,31 +143,19 @@ impl Ledger {
     }
 
     /// Records the outcome of a message that contained `sent`.
-    pub(crate) fn record(
-        &mut self,
-        receiver: &Receiver,
-        sent: &[Entry],
-        error: Option<String>,
-        now_ms: i64,
-    ) {
+    pub(crate) fn record(&mut self, receiver: &Receiver, sent: &[Entry], error: Option<String>, now_ms: i64) {
         for sent in sent.iter().filter(|_| error.is_none()) {
             if let Some(entry) = self.entries.get_mut(&sent.condition.id())
                 && entry.changed_ms == sent.changed_ms
             {
-                entry
-                    .notified
-                    .insert(receiver.name.clone(), receiver.set_at_ms);
+                entry.notified.insert(receiver.name.clone(), receiver.set_at_ms);
             }
         }
         let last = self.attempts.entry(receiver.name.clone()).or_default();
         if last.set_at_ms < receiver.set_at_ms {
             (last.set_at_ms, last.failures) = (receiver.set_at_ms, 0);
         }
-        last.failures = if error.is_some() {
-            last.failures.saturating_add(1)
-        } else {
-            0
-        };
+        last.failures = if error.is_some() { last.failures.saturating_add(1) } else { 0 };
         (last.number, last.at_ms, last.error) = (last.number + 1, now_ms, error);
     }
 }
@@ -184,10 +165,7 @@ mod tests {
     use super::*;
 
     fn receiver(set_at_ms: i64) -> Receiver {
-        Receiver {
-            set_at_ms,
-            ..Receiver::default()
-        }
+        Receiver { set_at_ms, ..Receiver::default() }
     }
 
     fn lost(node: u64) -> Condition {
@@ -238,10 +216,7 @@ mod tests {
                 attempts_s.push(now_ms / 1000);
             }
         }
-        assert_eq!(
-            attempts_s[..10],
-            [0, 4, 12, 28, 60, 124, 252, 508, 808, 1108]
-        );
+        assert_eq!(attempts_s[..10], [0, 4, 12, 28, 60, 124, 252, 508, 808, 1108]);
         assert_eq!(attempts_s.last(), Some(&86_308));
     }
 
@@ -266,13 +241,8 @@ mod tests {
             ledger.change(lost(node), node == 0, node.cast_signed());
         }
         ledger.prune(0);
-        assert_eq!(
-            (ledger.entries.len(), ledger.firing().count()),
-            (ENTRIES_MAX, 1)
-        );
-        let text = serde_json::to_string(&ledger)
-            .unwrap()
-            .replace("node_lost", "later");
+        assert_eq!((ledger.entries.len(), ledger.firing().count()), (ENTRIES_MAX, 1));
+        let text = serde_json::to_string(&ledger).unwrap().replace("node_lost", "later");
         let mut later: Ledger = serde_json::from_str(&text).unwrap();
         later.prune(0);
         assert_eq!(later, Ledger::default());

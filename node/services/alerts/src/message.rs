@@ -25,10 +25,7 @@ impl Message {
         for entry in entries {
             let condition = &entry.condition;
             let (summary, description) = language.describe(condition);
-            let (began, ended) = (
-                language.time(entry.began_ms),
-                language.time(entry.changed_ms),
-            );
+            let (began, ended) = (language.time(entry.began_ms), language.time(entry.changed_ms));
             let part = match (language, entry.is_firing) {
                 (Language::En, true) => {
                     format!("\n\n[FIRING] {summary}\n{description}\nSince {began}")
@@ -55,21 +52,14 @@ impl Message {
                 "began_at_ms": entry.began_ms, "ended_at_ms": (!entry.is_firing).then_some(entry.changed_ms),
             }));
         }
-        Self {
-            cluster: cluster.to_owned(),
-            test: false,
-            text,
-            alerts,
-        }
+        Self { cluster: cluster.to_owned(), test: false, text, alerts }
     }
 
     pub(crate) fn test(cluster: &str, language: Language) -> Self {
         let mut message = Self::of(cluster, language, &[]);
         message.test = true;
-        message.text += language.pick(
-            "\n\n[TEST] The alerts of this cluster will arrive here.",
-            "\n\n【测试】此集群的告警将发送到这里。",
-        );
+        message.text += language
+            .pick("\n\n[TEST] The alerts of this cluster will arrive here.", "\n\n【测试】此集群的告警将发送到这里。");
         message
     }
 }
@@ -82,10 +72,7 @@ mod tests {
 
     #[test]
     fn a_resolved_alert_names_its_beginning_and_its_end() {
-        let (mut ledger, old) = (
-            Ledger::default(),
-            Condition::of_env(Kind::BackupOld, "shop", 0),
-        );
+        let (mut ledger, old) = (Ledger::default(), Condition::of_env(Kind::BackupOld, "shop", 0));
         ledger.change(old.clone(), true, 0);
         ledger.change(old, false, 60_000);
         let entries = Vec::from_iter(ledger.entries.into_values());

@@ -22,13 +22,7 @@ use crate::condition::{Kind, Observation};
 use crate::engine::Alerts;
 use crate::ledger::Ledger;
 
-#[allow(
-    unreachable_pub,
-    unused_qualifications,
-    clippy::all,
-    clippy::pedantic,
-    reason = "generated code"
-)]
+#[allow(unreachable_pub, unused_qualifications, clippy::all, clippy::pedantic, reason = "generated code")]
 mod proto {
     tonic::include_proto!("yunbase.peer.v1");
 }
@@ -52,63 +46,35 @@ pub(crate) struct Peers {
 
 impl Peers {
     pub(crate) fn new(node: u64, map: SharedMap, endpoints: EndpointFactory) -> Self {
-        let channels = PeerChannels::new(endpoints, |endpoint| {
-            lanes::bulk_channel(&endpoint.connect_timeout(TIMEOUT))
-        });
-        Self {
-            node,
-            map,
-            channels,
-        }
+        let channels = PeerChannels::new(endpoints, |endpoint| lanes::bulk_channel(&endpoint.connect_timeout(TIMEOUT)));
+        Self { node, map, channels }
     }
 
     /// The reports of the other members that respond.
     pub(crate) async fn reports(&self) -> BTreeMap<u64, Report> {
-        let responses =
-            self.call_all(|mut client| async move { client.report(Payload::default()).await });
+        let responses = self.call_all(|mut client| async move { client.report(Payload::default()).await });
         let responses = responses.await.into_iter();
-        responses
-            .filter_map(|(node, content)| {
-                Some((node, serde_json::from_slice(&content.ok()?).ok()?))
-            })
-            .collect()
+        responses.filter_map(|(node, content)| Some((node, serde_json::from_slice(&content.ok()?).ok()?))).collect()
     }
 
     pub(crate) async fn publish(&self, ledger: &Ledger) {
         let payload = &json_payload(ledger);
-        self.call_all(|mut client| async move { client.merge(payload.clone()).await })
-            .await;
+        self.call_all(|mut client| async move { client.merge(payload.clone()).await }).await;
     }
 
     pub(crate) async fn jobs(&self) -> Vec<NodeJobs> {
-        let responses =
-            self.call_all(|mut client| async move { client.jobs(Payload::default()).await });
+        let responses = self.call_all(|mut client| async move { client.jobs(Payload::default()).await });
         let responses = responses.await.into_iter();
-        responses
-            .filter_map(|(_, content)| NodeJobs::decode(content.ok()?.as_slice()).ok())
-            .collect()
+        responses.filter_map(|(_, content)| NodeJobs::decode(content.ok()?.as_slice()).ok()).collect()
     }
 
-    async fn call_all<F>(
-        &self,
-        call: impl Fn(MonitoringClient<Channel>) -> F,
-    ) -> Vec<(u64, Result<Vec<u8>, Code>)>
+    async fn call_all<F>(&self, call: impl Fn(MonitoringClient<Channel>) -> F) -> Vec<(u64, Result<Vec<u8>, Code>)>
     where
         F: Future<Output = Result<Response<Payload>, Status>>,
     {
         let mut calls = Vec::new();
-        for &node in self
-            .map
-            .get()
-            .nodes
-            .keys()
-            .filter(|node| **node != self.node)
-        {
-            let response = self
-                .channels
-                .get(node)
-                .map(MonitoringClient::new)
-                .map(&call);
+        for &node in self.map.get().nodes.keys().filter(|node| **node != self.node) {
+            let response = self.channels.get(node).map(MonitoringClient::new).map(&call);
             calls.push(async move {
                 let Ok(response) = response else {
                     return (node, Err(Code::Unavailable));
@@ -130,39 +96,26 @@ impl Peers {
 }
 
 fn json_payload(value: &impl Serialize) -> Payload {
-    Payload {
-        content: serde_json::to_vec(value).expect("all maps have string keys"),
-    }
+    Payload { content: serde_json::to_vec(value).expect("all maps have string keys") }
 }
 
 pub(crate) fn own_jobs(alerts: &Alerts) -> NodeJobs {
-    let jobs = alerts
-        .own
-        .jobs
-        .statuses()
-        .into_iter()
-        .map(|job| BackgroundJob {
-            name: job.name.to_owned(),
-            state: job.state.as_str().to_owned(),
-            state_age_s: job.state_age.as_secs(),
-            critical: job.is_critical,
-            failures: job.failures,
-            failing: job.is_failing,
-            last_error: job.last_error,
-        });
-    NodeJobs {
-        node: alerts.own.node,
-        jobs: jobs.collect(),
-    }
+    let jobs = alerts.own.jobs.statuses().into_iter().map(|job| BackgroundJob {
+        name: job.name.to_owned(),
+        state: job.state.as_str().to_owned(),
+        state_age_s: job.state_age.as_secs(),
+        critical: job.is_critical,
+        failures: job.failures,
+        failing: job.is_failing,
+        last_error: job.last_error,
+    });
+    NodeJobs { node: alerts.own.node, jobs: jobs.collect() }
 }
 
 /// The service for the peer port. It admits only members.
 pub fn peer_routes(alerts: Arc<Alerts>) -> Routes {
     let members = PeerAuth::new(alerts.own.map.clone());
-    Routes::new(MonitoringServer::with_interceptor(
-        PeerService(alerts),
-        members,
-    ))
+    Routes::new(MonitoringServer::with_interceptor(PeerService(alerts), members))
 }
 
 struct PeerService(Arc<Alerts>);
@@ -181,8 +134,6 @@ impl Monitoring for PeerService {
     }
 
     async fn jobs(&self, _: Request<Payload>) -> Result<Response<Payload>, Status> {
-        Ok(Response::new(Payload {
-            content: own_jobs(&self.0).encode_to_vec(),
-        }))
+        Ok(Response::new(Payload { content: own_jobs(&self.0).encode_to_vec() }))
     }
 }

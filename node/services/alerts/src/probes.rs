@@ -30,9 +30,7 @@ impl Observations {
     pub(crate) fn recent(&self) -> Vec<(Kind, Observation)> {
         let all = self.0.lock();
         let recent = all.iter().filter(|(_, (at, _))| at.elapsed() < AGE_MAX);
-        recent
-            .map(|(kind, (_, found))| (*kind, found.clone()))
-            .collect()
+        recent.map(|(kind, (_, found))| (*kind, found.clone())).collect()
     }
 }
 
@@ -56,9 +54,7 @@ impl Alerts {
                 loop {
                     let mut found = Observation::unknown();
                     if is_local || this.sender() == Some(this.own.node) {
-                        found = tokio::time::timeout(TIMEOUT, observe())
-                            .await
-                            .unwrap_or(found);
+                        found = tokio::time::timeout(TIMEOUT, observe()).await.unwrap_or(found);
                     }
                     for kind in kinds {
                         this.observations.set(*kind, found.clone());
@@ -78,9 +74,7 @@ pub(crate) fn observe_faults(verdicts: &Verdicts) -> Observation {
             let condition = Condition::of_node(Kind::NodeUnfit, *node, 0).about(fault.as_str());
             match verdict.faults.get(&fault) {
                 Some(detail) => found.present.push(condition.with_detail(detail)),
-                None => found
-                    .undecided
-                    .extend(verdict.is_silent.then_some(condition)),
+                None => found.undecided.extend(verdict.is_silent.then_some(condition)),
             }
         }
     }
@@ -91,9 +85,8 @@ pub(crate) fn probe_jobs(alerts: &Arc<Alerts>) {
     let (node, jobs) = (alerts.own.node, alerts.own.jobs.clone());
     alerts.probe("probe-jobs", &[Kind::JobFailing], move || {
         let failing = jobs.statuses().into_iter().filter(|job| job.is_failing);
-        let failing = failing.map(|job| {
-            Condition::of_node(Kind::JobFailing, node, job.failures.cast_signed()).about(job.name)
-        });
+        let failing =
+            failing.map(|job| Condition::of_node(Kind::JobFailing, node, job.failures.cast_signed()).about(job.name));
         std::future::ready(failing.collect())
     });
 }
@@ -104,8 +97,8 @@ pub(crate) fn probe_outside_calls(alerts: &Arc<Alerts>) {
     let map = alerts.own.map.clone();
     alerts.probe("probe-outside-calls", &[KIND], move || {
         let cluster = map.get();
-        let paused = (cluster.environments.keys())
-            .filter(|env| map.allows(env, TRIGGERS) && !map.allows(env, OUTSIDE_CALLS));
+        let paused =
+            cluster.environments.keys().filter(|env| map.allows(env, TRIGGERS) && !map.allows(env, OUTSIDE_CALLS));
         std::future::ready(paused.map(|env| Condition::of_env(KIND, env, 0)).collect())
     });
 }

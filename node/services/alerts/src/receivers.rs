@@ -56,11 +56,7 @@ impl Receivers {
     }
 
     /// Returns `false` if the receivers have changed since [`Self::read`].
-    pub(crate) async fn write(
-        &self,
-        mut receivers: Vec<Receiver>,
-        mut changes: Changes,
-    ) -> Result<bool, Failure> {
+    pub(crate) async fn write(&self, mut receivers: Vec<Receiver>, mut changes: Changes) -> Result<bool, Failure> {
         receivers.sort_by(|a, b| a.name.cmp(&b.name));
         let id = RECEIVERS.to_owned();
         changes.put(RECEIVERS, RECEIVERS, &Stored { id, receivers })?;
@@ -74,10 +70,7 @@ impl Receivers {
         webhook: &Webhook,
         set_at_ms: i64,
     ) -> Result<Receiver, Failure> {
-        let encrypt = |field, value: &str| {
-            self.secrets
-                .encrypt(CLUSTER_ENV, &place(name, field), value)
-        };
+        let encrypt = |field, value: &str| self.secrets.encrypt(CLUSTER_ENV, &place(name, field), value);
         let secret = webhook.secret.as_deref();
         Ok(Receiver {
             name: name.to_owned(),
@@ -90,10 +83,7 @@ impl Receivers {
     }
 
     pub(crate) fn decrypt(&self, receiver: &Receiver) -> Result<Webhook, Failure> {
-        let decrypt = |field, value: &str| {
-            self.secrets
-                .decrypt(CLUSTER_ENV, &place(&receiver.name, field), value)
-        };
+        let decrypt = |field, value: &str| self.secrets.decrypt(CLUSTER_ENV, &place(&receiver.name, field), value);
         let secret = receiver.encrypted_secret.as_deref();
         Ok(Webhook {
             format: receiver.format,

@@ -15,10 +15,9 @@ use yunbase_net::status::status_of;
 use yunbase_proto::alerts_server::{self, AlertsServer};
 use yunbase_proto::jobs_server::{Jobs, JobsServer};
 use yunbase_proto::{
-    Alert, AlertReceiver, ListAlertReceiversRequest, ListAlertReceiversResponse, ListAlertsRequest,
-    ListAlertsResponse, ListJobsRequest, ListJobsResponse, RemoveAlertReceiverRequest,
-    RemoveAlertReceiverResponse, SetAlertReceiverRequest, TestAlertReceiverRequest,
-    TestAlertReceiverResponse,
+    Alert, AlertReceiver, ListAlertReceiversRequest, ListAlertReceiversResponse, ListAlertsRequest, ListAlertsResponse,
+    ListJobsRequest, ListJobsResponse, RemoveAlertReceiverRequest, RemoveAlertReceiverResponse,
+    SetAlertReceiverRequest, TestAlertReceiverRequest, TestAlertReceiverResponse,
 };
 
 use crate::engine::Alerts;
@@ -36,17 +35,11 @@ const ATTEMPTS_MAX: usize = 8;
 
 /// The routes of both services.
 pub fn grpc_routes(alerts: Arc<Alerts>, authenticator: Authenticator) -> axum::Router {
-    let service = Arc::new(Service {
-        alerts,
-        authenticator,
-        tests: Semaphore::new(RECEIVERS_MAX),
-    });
-    Routes::new(
-        AlertsServer::from_arc(service.clone()).max_decoding_message_size(REQUEST_BYTES_MAX),
-    )
-    .add_service(JobsServer::from_arc(service).max_decoding_message_size(REQUEST_BYTES_MAX))
-    .into_axum_router()
-    .reset_fallback()
+    let service = Arc::new(Service { alerts, authenticator, tests: Semaphore::new(RECEIVERS_MAX) });
+    Routes::new(AlertsServer::from_arc(service.clone()).max_decoding_message_size(REQUEST_BYTES_MAX))
+        .add_service(JobsServer::from_arc(service).max_decoding_message_size(REQUEST_BYTES_MAX))
+        .into_axum_router()
+        .reset_fallback()
 }
 
 struct Service {
@@ -73,10 +66,7 @@ impl Service {
         edit: impl Fn(&mut Vec<Receiver>) -> Result<T, Status>,
     ) -> Result<T, Status> {
         let failed = |failure| status_of(failure, &origin.request_id);
-        let (store, audit) = (
-            &self.alerts.receivers,
-            self.authenticator.operators().audit(),
-        );
+        let (store, audit) = (&self.alerts.receivers, self.authenticator.operators().audit());
         for _ in 0..ATTEMPTS_MAX {
             let (mut receivers, mut changes) = store.read().await.map_err(failed)?;
             let result = edit(&mut receivers)?;
@@ -85,9 +75,7 @@ impl Service {
                 return Ok(result);
             }
         }
-        Err(Status::aborted(
-            "the alert receivers are being modified concurrently; retry",
-        ))
+        Err(Status::aborted("the alert receivers are being modified concurrently; retry"))
     }
 
     fn describe(&self, receiver: &Receiver) -> AlertReceiver {
@@ -111,9 +99,7 @@ fn check_name(name: &str) -> Result<(), String> {
     if (1..=NAME_BYTES_MAX).contains(&name.len()) && name.bytes().all(is_allowed) {
         return Ok(());
     }
-    Err(format!(
-        "the name of an alert receiver must have 1 to {NAME_BYTES_MAX} letters, digits, `-` or `_`"
-    ))
+    Err(format!("the name of an alert receiver must have 1 to {NAME_BYTES_MAX} letters, digits, `-` or `_`"))
 }
 
 fn parse(request: &SetAlertReceiverRequest) -> Result<(Webhook, Language), String> {
@@ -131,9 +117,7 @@ fn take(receivers: &mut Vec<Receiver>, name: &str) -> Result<Receiver, Status> {
     check_name(name).map_err(Status::invalid_argument)?;
     match receivers.iter().position(|receiver| receiver.name == name) {
         Some(index) => Ok(receivers.remove(index)),
-        None => Err(Status::not_found(format!(
-            "alert receiver `{name}` does not exist"
-        ))),
+        None => Err(Status::not_found(format!("alert receiver `{name}` does not exist"))),
     }
 }
 
@@ -143,10 +127,8 @@ impl alerts_server::Alerts for Service {
         &self,
         request: Request<SetAlertReceiverRequest>,
     ) -> Result<Response<AlertReceiver>, Status> {
-        let origin = self
-            .authenticator
-            .authorize_on_cluster(&request, "Alerts/SetAlertReceiver", Action::ClusterChange)
-            .await?;
+        let origin =
+            self.authenticator.authorize_on_cluster(&request, "Alerts/SetAlertReceiver", Action::ClusterChange).await?;
         let (request, store) = (request.get_ref(), &self.alerts.receivers);
         let (webhook, language) = parse(request).map_err(Status::invalid_argument)?;
         let act = Act::new("alert.set", &request.name).with(webhook.format.as_str());
@@ -175,10 +157,8 @@ impl alerts_server::Alerts for Service {
         &self,
         request: Request<ListAlertReceiversRequest>,
     ) -> Result<Response<ListAlertReceiversResponse>, Status> {
-        let origin = self
-            .authenticator
-            .authorize_on_cluster(&request, "Alerts/ListAlertReceivers", Action::ClusterView)
-            .await?;
+        let origin =
+            self.authenticator.authorize_on_cluster(&request, "Alerts/ListAlertReceivers", Action::ClusterView).await?;
         let receivers = self.receivers(&origin).await?;
         let receivers = receivers.iter().map(|one| self.describe(one)).collect();
         Ok(Response::new(ListAlertReceiversResponse { receivers }))
@@ -189,14 +169,10 @@ impl alerts_server::Alerts for Service {
         request: Request<RemoveAlertReceiverRequest>,
     ) -> Result<Response<RemoveAlertReceiverResponse>, Status> {
         let method = "Alerts/RemoveAlertReceiver";
-        let origin = self
-            .authenticator
-            .authorize_on_cluster(&request, method, Action::ClusterChange)
-            .await?;
+        let origin = self.authenticator.authorize_on_cluster(&request, method, Action::ClusterChange).await?;
         let RemoveAlertReceiverRequest { name, dry_run } = request.into_inner();
         let act = Act::new("alert.remove", &name);
-        self.edit(&origin, &act, dry_run, |receivers| take(receivers, &name))
-            .await?;
+        self.edit(&origin, &act, dry_run, |receivers| take(receivers, &name)).await?;
         Ok(Response::new(RemoveAlertReceiverResponse {}))
     }
 
@@ -209,32 +185,20 @@ impl alerts_server::Alerts for Service {
             .authorize_on_cluster(&request, "Alerts/TestAlertReceiver", Action::ClusterChange)
             .await?;
         let _permit = self.tests.try_acquire().map_err(|_| {
-            Status::resource_exhausted(format!(
-                "{RECEIVERS_MAX} test messages are in progress; retry later"
-            ))
+            Status::resource_exhausted(format!("{RECEIVERS_MAX} test messages are in progress; retry later"))
         })?;
         let receiver = take(&mut self.receivers(&origin).await?, &request.get_ref().name)?;
         let message = Message::test(&self.alerts.own.cluster, receiver.language);
         let error = self.alerts.receivers.send(&receiver, &message).await.err();
         let code = error.is_some().then_some(ErrorCode::OperationFail.as_str());
         let act = Act::new("alert.test", receiver.name);
-        self.authenticator
-            .audit(CLUSTER_ENV, &origin, act, code)
-            .await;
-        Ok(Response::new(TestAlertReceiverResponse {
-            error: error.unwrap_or_default(),
-        }))
+        self.authenticator.audit(CLUSTER_ENV, &origin, act, code).await;
+        Ok(Response::new(TestAlertReceiverResponse { error: error.unwrap_or_default() }))
     }
 
-    async fn list_alerts(
-        &self,
-        request: Request<ListAlertsRequest>,
-    ) -> Result<Response<ListAlertsResponse>, Status> {
-        self.authenticator
-            .authorize_on_cluster(&request, "Alerts/ListAlerts", Action::ClusterView)
-            .await?;
-        let language =
-            Language::parse(&request.get_ref().language).map_err(Status::invalid_argument)?;
+    async fn list_alerts(&self, request: Request<ListAlertsRequest>) -> Result<Response<ListAlertsResponse>, Status> {
+        self.authenticator.authorize_on_cluster(&request, "Alerts/ListAlerts", Action::ClusterView).await?;
+        let language = Language::parse(&request.get_ref().language).map_err(Status::invalid_argument)?;
         let mut firing: Vec<_> = self.alerts.ledger.borrow().firing().cloned().collect();
         firing.sort_by_key(|entry| entry.condition.kind);
         let alerts = firing.into_iter().map(|entry| {
@@ -250,24 +214,15 @@ impl alerts_server::Alerts for Service {
                 notified: entry.notified.into_keys().collect(),
             }
         });
-        Ok(Response::new(ListAlertsResponse {
-            alerts: alerts.collect(),
-            sender: self.alerts.sender().unwrap_or(0),
-        }))
+        Ok(Response::new(ListAlertsResponse { alerts: alerts.collect(), sender: self.alerts.sender().unwrap_or(0) }))
     }
 }
 
 #[tonic::async_trait]
 impl Jobs for Service {
-    async fn list_jobs(
-        &self,
-        request: Request<ListJobsRequest>,
-    ) -> Result<Response<ListJobsResponse>, Status> {
+    async fn list_jobs(&self, request: Request<ListJobsRequest>) -> Result<Response<ListJobsResponse>, Status> {
         let method = "/yunbase.v1.Jobs/ListJobs";
-        let (caller, _) = self
-            .authenticator
-            .authorize(&request, method, Action::ClusterView, Place::Anywhere)
-            .await?;
+        let (caller, _) = self.authenticator.authorize(&request, method, Action::ClusterView, Place::Anywhere).await?;
         let mut nodes = self.alerts.peers.jobs().await;
         nodes.push(own_jobs(&self.alerts));
         if !caller.access.allows(Action::ClusterView, Place::Cluster) {

@@ -49,14 +49,7 @@ impl Language {
 }
 
 fn english(condition: &Condition, time: &str) -> (String, String) {
-    let Condition {
-        kind,
-        node,
-        env,
-        subject,
-        value,
-        detail,
-    } = condition;
+    let Condition { kind, node, env, subject, value, detail } = condition;
     match kind {
         Kind::QuorumLost => (
             "Quorum is lost".into(),
@@ -68,10 +61,7 @@ fn english(condition: &Condition, time: &str) -> (String, String) {
             format!("Node {node} is unreachable"),
             format!("Start it, repair the network, or run `yunbase cluster remove {node}`."),
         ),
-        Kind::NodeUnfit => (
-            format!("Node {node} is unfit ({subject})"),
-            format!("The node reports that {detail}."),
-        ),
+        Kind::NodeUnfit => (format!("Node {node} is unfit ({subject})"), format!("The node reports that {detail}.")),
         Kind::DiskLow => (
             format!("Node {node} is low on disk space in {subject}"),
             format!("{value} MiB are free. Free some space or enlarge the disk."),
@@ -80,15 +70,12 @@ fn english(condition: &Condition, time: &str) -> (String, String) {
             format!("A chunk disk of node {node} is full, read-only or absent"),
             format!("Affected disks: {value}. `yunbase status` names them."),
         ),
-        Kind::CertificateMissing => (
-            format!("Node {node} has no TLS certificate"),
-            "`yunbase cert status` shows the reason.".into(),
-        ),
+        Kind::CertificateMissing => {
+            (format!("Node {node} has no TLS certificate"), "`yunbase cert status` shows the reason.".into())
+        }
         Kind::CertificateExpiring => (
             format!("The TLS certificate of node {node} needs renewal"),
-            format!(
-                "It is valid until {time}. Replace tls_cert_file, or see `yunbase cert status`."
-            ),
+            format!("It is valid until {time}. Replace tls_cert_file, or see `yunbase cert status`."),
         ),
         Kind::CertificateIncomplete => (
             format!("The TLS certificate of node {node} lacks a domain"),
@@ -106,9 +93,7 @@ fn english(condition: &Condition, time: &str) -> (String, String) {
         ),
         Kind::BackupOld => (
             format!("The backup of environment {env} is overdue"),
-            format!(
-                "Nothing after {time} is known to be restorable. Run `yunbase backup schedule show`."
-            ),
+            format!("Nothing after {time} is known to be restorable. Run `yunbase backup schedule show`."),
         ),
         Kind::BackupAhead => (
             format!("A backup of environment {env} is dated in the future"),
@@ -118,9 +103,7 @@ fn english(condition: &Condition, time: &str) -> (String, String) {
         ),
         Kind::DrillFailed => (
             format!("The restore drill of environment {env} failed"),
-            format!(
-                "It ran at {time}. The backup may not be restorable; run `yunbase backup drill` for the reason."
-            ),
+            format!("It ran at {time}. The backup may not be restorable; run `yunbase backup drill` for the reason."),
         ),
         Kind::OutsideCallsPaused => (
             format!("Outside calls of environment {env} are paused"),
@@ -136,9 +119,7 @@ fn english(condition: &Condition, time: &str) -> (String, String) {
         ),
         Kind::NoticesRefused => (
             format!("Payment notices for environment {env} were refused"),
-            format!(
-                "Refused notices: {value}. Run `yunbase wechat notices --refused --env {env}`."
-            ),
+            format!("Refused notices: {value}. Run `yunbase wechat notices --refused --env {env}`."),
         ),
         Kind::LookupsFailing => (
             format!("Orders of environment {env} cannot be looked up at WeChat Pay"),
@@ -166,8 +147,7 @@ fn english(condition: &Condition, time: &str) -> (String, String) {
         ),
         Kind::NodeOverloaded => (
             format!("Node {node} is overloaded"),
-            "It refuses some users so that it can serve the others in time. Run `yunbase doctor`."
-                .into(),
+            "It refuses some users so that it can serve the others in time. Run `yunbase doctor`.".into(),
         ),
         Kind::TimerAhead => (
             format!("A timer of function {subject} of environment {env} has stopped"),
@@ -182,70 +162,48 @@ fn english(condition: &Condition, time: &str) -> (String, String) {
 fn chinese_fault(name: &str) -> (&'static str, &'static str) {
     match Fault::parse(name) {
         Some(Fault::Disk) => ("的数据盘写入卡住", "请检查磁盘。"),
-        Some(Fault::Peers) => (
-            "无法与多数节点或主节点通信",
-            "请检查网络和节点间端口的防火墙。",
-        ),
+        Some(Fault::Peers) => ("无法与多数节点或主节点通信", "请检查网络和节点间端口的防火墙。"),
         Some(Fault::Clock) => ("的时钟与其他节点不一致", "请同步时钟，例如使用 NTP。"),
         Some(Fault::Runtime) => ("无法运行云函数", "请运行 `yunbase doctor` 查看原因。"),
-        Some(Fault::Network) => (
-            "与其他节点的连接中断或丢包",
-            "请检查网络和节点间端口的防火墙。",
-        ),
+        Some(Fault::Network) => ("与其他节点的连接中断或丢包", "请检查网络和节点间端口的防火墙。"),
         None => ("出现故障", "请运行 `yunbase status` 查看。"),
     }
 }
 
 fn chinese(condition: &Condition, time: &str) -> (String, String) {
-    let Condition {
-        kind,
-        node,
-        env,
-        subject,
-        value,
-        detail,
-    } = condition;
+    let Condition { kind, node, env, subject, value, detail } = condition;
     match kind {
         Kind::QuorumLost => (
             "集群失去多数派".into(),
-            format!(
-                "节点 {value} 无法连接某个复制组的多数成员，请求将失败。请启动以下节点或恢复其网络：{detail}。"
-            ),
+            format!("节点 {value} 无法连接某个复制组的多数成员，请求将失败。请启动以下节点或恢复其网络：{detail}。"),
         ),
-        Kind::NodeLost => (
-            format!("节点 {node} 失联"),
-            format!("请启动该节点、修复网络，或运行 `yunbase cluster remove {node}`。"),
-        ),
+        Kind::NodeLost => {
+            (format!("节点 {node} 失联"), format!("请启动该节点、修复网络，或运行 `yunbase cluster remove {node}`。"))
+        }
         Kind::NodeUnfit => {
             let (problem, remedy) = chinese_fault(subject);
             (format!("节点 {node} {problem}"), remedy.into())
         }
-        Kind::DiskLow => (
-            format!("节点 {node} 的 {subject} 磁盘空间不足"),
-            format!("剩余 {value} MiB。请清理空间或扩容磁盘。"),
-        ),
+        Kind::DiskLow => {
+            (format!("节点 {node} 的 {subject} 磁盘空间不足"), format!("剩余 {value} MiB。请清理空间或扩容磁盘。"))
+        }
         Kind::DiskFailed => (
             format!("节点 {node} 的文件存储磁盘已满、只读或缺失"),
             format!("共 {value} 块磁盘受影响。请运行 `yunbase status` 查看。"),
         ),
-        Kind::CertificateMissing => (
-            format!("节点 {node} 没有 TLS 证书"),
-            "请运行 `yunbase cert status` 查看原因。".into(),
-        ),
+        Kind::CertificateMissing => {
+            (format!("节点 {node} 没有 TLS 证书"), "请运行 `yunbase cert status` 查看原因。".into())
+        }
         Kind::CertificateExpiring => (
             format!("节点 {node} 的 TLS 证书需要续期"),
-            format!(
-                "有效期至 {time}。请更换 tls_cert_file，或运行 `yunbase cert status` 查看原因。"
-            ),
+            format!("有效期至 {time}。请更换 tls_cert_file，或运行 `yunbase cert status` 查看原因。"),
         ),
-        Kind::CertificateIncomplete => (
-            format!("节点 {node} 的 TLS 证书缺少域名"),
-            "请运行 `yunbase cert status` 查看缺少的域名及原因。".into(),
-        ),
-        Kind::JobFailing => (
-            format!("节点 {node} 的后台任务 {subject} 持续失败"),
-            format!("已失败 {value} 次。原因见该节点的日志。"),
-        ),
+        Kind::CertificateIncomplete => {
+            (format!("节点 {node} 的 TLS 证书缺少域名"), "请运行 `yunbase cert status` 查看缺少的域名及原因。".into())
+        }
+        Kind::JobFailing => {
+            (format!("节点 {node} 的后台任务 {subject} 持续失败"), format!("已失败 {value} 次。原因见该节点的日志。"))
+        }
         Kind::BackupFolderLost => (
             "备份已停止".to_owned(),
             format!(
@@ -258,15 +216,11 @@ fn chinese(condition: &Condition, time: &str) -> (String, String) {
         ),
         Kind::BackupAhead => (
             format!("环境 {env} 有备份的时间晚于当前时间"),
-            format!(
-                "该备份的时间为 {time}，说明节点的时钟有误或曾经有误。请同步时钟；备份计划会重新备份。"
-            ),
+            format!("该备份的时间为 {time}，说明节点的时钟有误或曾经有误。请同步时钟；备份计划会重新备份。"),
         ),
         Kind::DrillFailed => (
             format!("环境 {env} 的恢复演练失败"),
-            format!(
-                "演练时间为 {time}。备份可能无法恢复，请运行 `yunbase backup drill` 查看原因。"
-            ),
+            format!("演练时间为 {time}。备份可能无法恢复，请运行 `yunbase backup drill` 查看原因。"),
         ),
         Kind::OutsideCallsPaused => (
             format!("环境 {env} 的对外调用已暂停"),
@@ -286,9 +240,7 @@ fn chinese(condition: &Condition, time: &str) -> (String, String) {
         ),
         Kind::LookupsFailing => (
             format!("环境 {env} 有订单无法向微信支付查单"),
-            format!(
-                "共 {value} 笔，可能漏掉支付，也可能有退款未能发起。请运行 `yunbase wechat orders --env {env}`。"
-            ),
+            format!("共 {value} 笔，可能漏掉支付，也可能有退款未能发起。请运行 `yunbase wechat orders --env {env}`。"),
         ),
         Kind::FunctionFailing => (
             format!("环境 {env} 的云函数 {subject} 持续失败"),
@@ -298,15 +250,11 @@ fn chinese(condition: &Condition, time: &str) -> (String, String) {
         ),
         Kind::DeadLetters => (
             format!("环境 {env} 的数据库触发器有变更未能处理"),
-            format!(
-                "共 {value} 条死信。请运行 `yunbase fn dead-letters --env {env}` 查看，修复云函数后重试或丢弃。"
-            ),
+            format!("共 {value} 条死信。请运行 `yunbase fn dead-letters --env {env}` 查看，修复云函数后重试或丢弃。"),
         ),
         Kind::IndexFailed => (
             format!("环境 {env} 的集合 {subject} 有索引构建失败"),
-            format!(
-                "失败的索引：{detail}。它们不能加速查询，也不会拒绝重复值。请运行 `yunbase doctor` 查看原因。"
-            ),
+            format!("失败的索引：{detail}。它们不能加速查询，也不会拒绝重复值。请运行 `yunbase doctor` 查看原因。"),
         ),
         Kind::NodeOverloaded => (
             format!("节点 {node} 过载"),
@@ -314,9 +262,7 @@ fn chinese(condition: &Condition, time: &str) -> (String, String) {
         ),
         Kind::TimerAhead => (
             format!("环境 {env} 的云函数 {subject} 的定时触发器已停止"),
-            format!(
-                "时钟曾经超前，定时触发器 {detail} 在 {time} 之前不会运行。请检查时钟，然后重新部署该云函数。"
-            ),
+            format!("时钟曾经超前，定时触发器 {detail} 在 {time} 之前不会运行。请检查时钟，然后重新部署该云函数。"),
         ),
         Kind::Other => Default::default(),
     }

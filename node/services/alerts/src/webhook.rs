@@ -43,9 +43,7 @@ impl Format {
             "wecom" => Ok(Self::Wecom),
             "dingtalk" => Ok(Self::Dingtalk),
             "feishu" => Ok(Self::Feishu),
-            _ => Err(format!(
-                "unknown format `{name:.20}`; use `json`, `wecom`, `dingtalk` or `feishu`"
-            )),
+            _ => Err(format!("unknown format `{name:.20}`; use `json`, `wecom`, `dingtalk` or `feishu`")),
         }
     }
 
@@ -69,11 +67,7 @@ impl Format {
 }
 
 /// Checks a webhook as a node would, and returns the name of its format. Without `format`, the URL's service decides.
-pub fn webhook_format(
-    url: &str,
-    format: Option<&str>,
-    secret: Option<&str>,
-) -> Result<&'static str, String> {
+pub fn webhook_format(url: &str, format: Option<&str>, secret: Option<&str>) -> Result<&'static str, String> {
     let implied = host_of(url).and_then(|host| Format::of_host(&host));
     let given = format.map(Format::parse).transpose()?;
     let webhook = Webhook {
@@ -101,19 +95,15 @@ impl Webhook {
         let needed = Format::of_host(&host).unwrap_or(self.format);
         let format = self.format.as_str();
         if needed != self.format {
-            return Err(format!(
-                "this URL does not accept the format `{format}`; use `{}`",
-                needed.as_str()
-            ));
+            return Err(format!("this URL does not accept the format `{format}`; use `{}`", needed.as_str()));
         }
         match (&self.secret, self.format) {
-            (Some(_), Format::Json | Format::Wecom) => Err(format!(
-                "the format `{format}` has no signing secret; only `dingtalk` and `feishu` do"
-            )),
-            (Some(secret), _) if secret.len() > SECRET_BYTES_MAX => Err(format!(
-                "the signing secret has {} bytes; the limit is {SECRET_BYTES_MAX}",
-                secret.len()
-            )),
+            (Some(_), Format::Json | Format::Wecom) => {
+                Err(format!("the format `{format}` has no signing secret; only `dingtalk` and `feishu` do"))
+            }
+            (Some(secret), _) if secret.len() > SECRET_BYTES_MAX => {
+                Err(format!("the signing secret has {} bytes; the limit is {SECRET_BYTES_MAX}", secret.len()))
+            }
             _ => Ok(()),
         }
     }
@@ -122,32 +112,20 @@ impl Webhook {
     pub(crate) async fn send(&self, message: &Message) -> Result<(), String> {
         let outcome = match tokio::time::timeout(TIMEOUT, self.post(message)).await {
             Ok(Ok((status, body))) => self.verdict(status, &body),
-            Ok(Err(error)) => Err(format!(
-                "the request to the webhook failed: {}",
-                root_cause(&*error)
-            )),
-            Err(_) => Err(format!(
-                "the webhook did not respond within {} s",
-                TIMEOUT.as_secs()
-            )),
+            Ok(Err(error)) => Err(format!("the request to the webhook failed: {}", root_cause(&*error))),
+            Err(_) => Err(format!("the webhook did not respond within {} s", TIMEOUT.as_secs())),
         };
         outcome.map_err(|error| self.redact(error))
     }
 
-    async fn post(
-        &self,
-        message: &Message,
-    ) -> Result<(StatusCode, Bytes), Box<dyn Error + Send + Sync>> {
+    async fn post(&self, message: &Message) -> Result<(StatusCode, Bytes), Box<dyn Error + Send + Sync>> {
         // Messages are rare, so neither the client nor its connection is kept.
         let tls = tokio::task::spawn_blocking(public_client_config).await??;
         let client = ClientBuilder::new(tls).build();
         let (url, body) = self.request(message, now_ms());
         let request = Request::post(url)
             .header(header::CONTENT_TYPE, "application/json; charset=utf-8")
-            .header(
-                header::USER_AGENT,
-                concat!("yunbase/", env!("CARGO_PKG_VERSION")),
-            )
+            .header(header::USER_AGENT, concat!("yunbase/", env!("CARGO_PKG_VERSION")))
             .body(Full::new(Bytes::from(body.to_string())))?;
         let (head, body) = client.request(request).await?.into_parts();
         if self.format == Format::Json {
@@ -169,8 +147,7 @@ impl Webhook {
         match (self.format, &self.secret) {
             (Format::Dingtalk, Some(secret)) => {
                 let signature = sign(secret, &format!("{now_ms}\n{secret}"));
-                let signature: String =
-                    form_urlencoded::byte_serialize(signature.as_bytes()).collect();
+                let signature: String = form_urlencoded::byte_serialize(signature.as_bytes()).collect();
                 let separator = if url.contains('?') { '&' } else { '?' };
                 url = format!("{url}{separator}timestamp={now_ms}&sign={signature}");
             }
@@ -190,10 +167,7 @@ impl Webhook {
         let (code, reason) = match self.format {
             Format::Json => (Some(0), None),
             Format::Wecom | Format::Dingtalk => (body["errcode"].as_i64(), body["errmsg"].as_str()),
-            Format::Feishu => (
-                body["code"].as_i64().or(body["StatusCode"].as_i64()),
-                body["msg"].as_str(),
-            ),
+            Format::Feishu => (body["code"].as_i64().or(body["StatusCode"].as_i64()), body["msg"].as_str()),
         };
         match code {
             Some(code) if code != 0 => Err(format!(
@@ -211,15 +185,9 @@ impl Webhook {
 
     /// A service may quote the request in its error.
     fn redact(&self, error: String) -> String {
-        let parts = self
-            .url
-            .split(['/', ':', '?', '&', '='])
-            .filter(|part| part.len() >= TOKEN_BYTES_MIN);
+        let parts = self.url.split(['/', ':', '?', '&', '=']).filter(|part| part.len() >= TOKEN_BYTES_MIN);
         let secrets = self.secret.as_deref().into_iter().chain(parts);
-        bounded(
-            &secrets.fold(error, |error, secret| error.replace(secret, "***")),
-            ERROR_BYTES_MAX,
-        )
+        bounded(&secrets.fold(error, |error, secret| error.replace(secret, "***")), ERROR_BYTES_MAX)
     }
 }
 
@@ -247,11 +215,7 @@ mod tests {
     use super::*;
 
     fn webhook(format: Format, url: &str) -> Webhook {
-        Webhook {
-            format,
-            url: url.to_owned(),
-            secret: None,
-        }
+        Webhook { format, url: url.to_owned(), secret: None }
     }
 
     #[test]
@@ -288,8 +252,7 @@ mod tests {
             (Format::Feishu, 200, r#"{"StatusCode":0}"#, true),
             (Format::Feishu, 200, r#"{"code":11232}"#, false),
         ] {
-            let verdict =
-                webhook(format, "").verdict(StatusCode::from_u16(status).unwrap(), body.as_bytes());
+            let verdict = webhook(format, "").verdict(StatusCode::from_u16(status).unwrap(), body.as_bytes());
             assert_eq!(verdict.is_ok(), is_accepted, "{format:?} {status} {body}");
         }
     }
@@ -297,9 +260,6 @@ mod tests {
     #[test]
     fn an_error_does_not_quote_the_token() {
         let webhook = webhook(Format::Wecom, "https://a.test/webhook/send?key=0123456789");
-        assert_eq!(
-            webhook.redact("bad webhook\n0123456789".into()),
-            "bad webhook ***"
-        );
+        assert_eq!(webhook.redact("bad webhook\n0123456789".into()), "bad webhook ***");
     }
 }

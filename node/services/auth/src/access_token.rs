@@ -115,11 +115,7 @@ impl Auth {
 
     /// Checks tokens by what this node knows of the cluster.
     pub fn verifier(&self) -> AccessTokens {
-        AccessTokens {
-            map: self.map.clone(),
-            limits: self.limits.clone(),
-            verified: self.verified_tokens.clone(),
-        }
+        AccessTokens { map: self.map.clone(), limits: self.limits.clone(), verified: self.verified_tokens.clone() }
     }
 }
 
@@ -134,11 +130,7 @@ pub struct AccessTokens {
 impl AccessTokens {
     /// Checks by the keys in `map`.
     pub fn new(map: SharedMap, limits: AuthLimits) -> Self {
-        Self {
-            map,
-            limits,
-            verified: VerifiedTokens::default(),
-        }
+        Self { map, limits, verified: VerifiedTokens::default() }
     }
 
     /// A token that this environment has signed, however long ago.
@@ -159,19 +151,12 @@ impl AccessTokens {
     /// The refusal of a token that none of the keys has signed. One from before a restore may be from the cluster that made the
     /// backup, and clients use their refresh tokens only if it counts as expired.
     fn unverified(&self, env: &str, token: &str) -> AuthError {
-        let restored_ms = self
-            .map
-            .lifecycle()
-            .restored
-            .get(env)
-            .map(|last| last.at_ms);
+        let restored_ms = self.map.lifecycle().restored.get(env).map(|last| last.at_ms);
         match (unproven(token), restored_ms) {
             (Some(claims), Some(restored_ms))
-                if claims.aud == env
-                    && claims.iat <= (restored_ms + self.limits.clock_skew_ms) / 1000 =>
+                if claims.aud == env && claims.iat <= (restored_ms + self.limits.clock_skew_ms) / 1000 =>
             {
-                let message =
-                    "the access token was issued before the environment was restored; refresh it";
+                let message = "the access token was issued before the environment was restored; refresh it";
                 AuthError::new(Reason::TokenExpired, message)
             }
             _ => refused(),
@@ -185,10 +170,7 @@ impl AccessTokens {
             return Err(refused());
         }
         if claims.exp + skew_s <= now_s {
-            return Err(AuthError::new(
-                Reason::TokenExpired,
-                "the access token has expired: refresh it",
-            ));
+            return Err(AuthError::new(Reason::TokenExpired, "the access token has expired: refresh it"));
         }
         Ok(())
     }
@@ -217,7 +199,5 @@ pub(super) fn claimed_env(token: &str) -> Option<String> {
     struct Audience {
         aud: String,
     }
-    jsonwebtoken::dangerous::insecure_decode_claims::<Audience>(token)
-        .ok()
-        .map(|claims| claims.aud)
+    jsonwebtoken::dangerous::insecure_decode_claims::<Audience>(token).ok().map(|claims| claims.aud)
 }

@@ -39,8 +39,7 @@ impl Auth {
             let filter = doc! { "_id": session };
             return self.store.set_all(scope, SESSIONS, filter, confirmed).await;
         }
-        self.require_recent_proof(scope, (user, session), password)
-            .await
+        self.require_recent_proof(scope, (user, session), password).await
     }
 
     /// Refuses unless the user has signed in or confirmed the session recently, or gives the `password`.
@@ -51,18 +50,13 @@ impl Auth {
         password: Option<&str>,
     ) -> AuthResult<()> {
         // js-sdk sends neither a password nor a `sudo_token` with most of these requests.
-        let is_recent = self
-            .live_session(scope, session)
-            .await?
-            .is_some_and(|session| {
-                let after_sign_in_ms = session.created_at_ms + self.limits.sudo_ms;
-                scope.now_ms < after_sign_in_ms.max(session.sudo_until_ms)
-            });
+        let is_recent = self.live_session(scope, session).await?.is_some_and(|session| {
+            let after_sign_in_ms = session.created_at_ms + self.limits.sudo_ms;
+            scope.now_ms < after_sign_in_ms.max(session.sudo_until_ms)
+        });
         match password {
             _ if is_recent => Ok(()),
-            Some(password) if user.password.is_some() => {
-                self.prove_password(scope, user, password).await
-            }
+            Some(password) if user.password.is_some() => self.prove_password(scope, user, password).await,
             _ => Err(AuthError::new(
                 Reason::PermissionDenied,
                 format!(

@@ -28,9 +28,7 @@ fn former_id(contact: &Contact, uid: &str) -> String {
 
 /// The addresses that sign the user in, each with the time since when.
 pub(crate) fn present(identities: &[IdentityRecord]) -> Vec<(Contact, i64)> {
-    let is_address = |one: &&IdentityRecord| {
-        one.id.starts_with(EMAIL_PREFIX) || one.id.starts_with(PHONE_PREFIX)
-    };
+    let is_address = |one: &&IdentityRecord| one.id.starts_with(EMAIL_PREFIX) || one.id.starts_with(PHONE_PREFIX);
     let addresses = identities.iter().filter(is_address).filter_map(|one| {
         let contact = Contact::parse(one.provider_user_id.as_deref()?).ok()?;
         Some((contact, one.created_at_ms))
@@ -68,10 +66,7 @@ impl Auth {
         self.release(scope, &former_id(contact, uid), uid).await?;
         let identities = self.identities(scope, uid).await?;
         let has_room = former(&identities).len() < FORMER_MAX;
-        let mut before: Vec<Contact> = present(&identities)
-            .into_iter()
-            .map(|(address, _)| address)
-            .collect();
+        let mut before: Vec<Contact> = present(&identities).into_iter().map(|(address, _)| address).collect();
         before.retain(|address| address != contact);
         for old in &before {
             if has_room && old.prefix() == contact.prefix() {
@@ -95,13 +90,7 @@ impl Auth {
 
     /// Records that the user has set `contact`, and tells the addresses that the user had `before`. The change stands even if
     /// a notice fails, because users also replace an address that no longer works.
-    pub(crate) async fn announce_address(
-        &self,
-        scope: &Scope,
-        uid: &str,
-        contact: &Contact,
-        before: &[Contact],
-    ) {
+    pub(crate) async fn announce_address(&self, scope: &Scope, uid: &str, contact: &Contact, before: &[Contact]) {
         let act = Act::new("user.set_address", uid).with(contact.channel());
         self.audit_own(scope, uid, act).await;
         let notices: Vec<_> = before.iter().map(|to| self.notify(scope, to)).collect();
@@ -140,34 +129,24 @@ impl Auth {
         let Some(named) = links(&identities).find(|one| one.id == link) else {
             return Ok(false);
         };
-        let linked: Vec<_> = links(&identities)
-            .filter(|one| one.provider == named.provider)
-            .collect();
-        self.unlink(scope, &self.require_user(scope, uid).await?, &linked, None)
-            .await?;
+        let linked: Vec<_> = links(&identities).filter(|one| one.provider == named.provider).collect();
+        self.unlink(scope, &self.require_user(scope, uid).await?, &linked, None).await?;
         self.end_sessions(scope, uid, None).await.map(|_| true)
     }
 
     /// Takes an address away from the user, and ends all sessions.
     async fn remove_address(&self, scope: &Scope, uid: &str, contact: &Contact) -> AuthResult<()> {
-        let ids: Vec<String> = std::iter::once(contact.id())
-            .chain(contact.legacy_id())
-            .collect();
+        let ids: Vec<String> = std::iter::once(contact.id()).chain(contact.legacy_id()).collect();
         let filter = doc! { "_id": { "$in": ids }, "uid": uid };
         if self.store.remove(scope, IDENTITIES, filter, false).await? == 0 {
-            let message =
-                format!("the user does not have this address; see `yunbase user address {uid}`");
+            let message = format!("the user does not have this address; see `yunbase user address {uid}`");
             return Err(AuthError::new(Reason::NotFound, message));
         }
         self.end_sessions(scope, uid, None).await.map(drop)
     }
 
     /// The users who have recently replaced the address `text`.
-    pub(crate) async fn users_formerly_at(
-        &self,
-        scope: &Scope,
-        text: &str,
-    ) -> AuthResult<Vec<UserRecord>> {
+    pub(crate) async fn users_formerly_at(&self, scope: &Scope, text: &str) -> AuthResult<Vec<UserRecord>> {
         let Ok(contact) = Contact::parse(text) else {
             return Ok(Vec::new());
         };

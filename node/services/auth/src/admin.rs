@@ -46,12 +46,7 @@ impl Auth {
     }
 
     /// A page of users after the id `after`, and whether there are more.
-    pub async fn list_users(
-        &self,
-        scope: &Scope,
-        after: &str,
-        limit: u64,
-    ) -> AuthResult<(Vec<UserRecord>, bool)> {
+    pub async fn list_users(&self, scope: &Scope, after: &str, limit: u64) -> AuthResult<(Vec<UserRecord>, bool)> {
         let limit = limit.clamp(1, PAGE_MAX - 1);
         let search = Search {
             filter: doc! { "_id": { "$gt": after } },
@@ -66,12 +61,7 @@ impl Auth {
     }
 
     /// Sets a user's password without the old one; all sessions end.
-    pub async fn reset_password(
-        &self,
-        scope: &Scope,
-        user: &UserRecord,
-        password: &str,
-    ) -> AuthResult<()> {
+    pub async fn reset_password(&self, scope: &Scope, user: &UserRecord, password: &str) -> AuthResult<()> {
         passwords::check_new(password, &self.limits)?;
         self.set_password(scope, &user.uid, password, None).await
     }
@@ -88,12 +78,7 @@ impl Auth {
     }
 
     /// Ends one session of a user, or all; says how many.
-    pub async fn revoke_sessions(
-        &self,
-        scope: &Scope,
-        uid: &str,
-        session: Option<&str>,
-    ) -> AuthResult<u64> {
+    pub async fn revoke_sessions(&self, scope: &Scope, uid: &str, session: Option<&str>) -> AuthResult<u64> {
         let Some(session) = session else {
             return self.end_sessions(scope, uid, None).await;
         };
@@ -111,9 +96,7 @@ impl Auth {
     ) -> AuthResult<Value> {
         let user = match (uuid, platform, platform_id) {
             (Some(uid), ..) => self.named(scope, Named::Uid(uid)).await?,
-            (None, Some("USERNAME" | "EMAIL" | "PHONE"), Some(id)) => {
-                self.named(scope, Named::Username(id)).await?
-            }
+            (None, Some("USERNAME" | "EMAIL" | "PHONE"), Some(id)) => self.named(scope, Named::Username(id)).await?,
             (None, Some("CUSTOM"), Some(id)) => {
                 let identity = Identity::Custom(id.to_owned());
                 self.user_by(scope, &identity).await?.ok_or_else(no_user)?
@@ -156,16 +139,8 @@ impl Auth {
         }))
     }
 
-    pub(crate) async fn first_user(
-        &self,
-        scope: &Scope,
-        filter: bson::Document,
-    ) -> AuthResult<UserRecord> {
-        let search = Search {
-            filter,
-            limit: 1,
-            ..Search::default()
-        };
+    pub(crate) async fn first_user(&self, scope: &Scope, filter: bson::Document) -> AuthResult<UserRecord> {
+        let search = Search { filter, limit: 1, ..Search::default() };
         let mut found: Vec<UserRecord> = self.store.find(scope, USERS, search).await?;
         found.pop().ok_or_else(no_user)
     }

@@ -61,9 +61,7 @@ async fn pass(
                 tracing::info!(env, deleted, "deleted idle anonymous users");
                 done.insert(env, (days, Instant::now()));
             }
-            Err(error) => errors.push(format!(
-                "failed to delete idle anonymous users of {env}: {error}"
-            )),
+            Err(error) => errors.push(format!("failed to delete idle anonymous users of {env}: {error}")),
         }
     }
     errors
@@ -80,17 +78,10 @@ impl Auth {
     async fn expire_anonymous(&self, env: &str, now_ms: i64) -> AuthResult<u64> {
         let (mut deleted, mut after) = (0, String::new());
         while let Some(days) = self.idle_days(env) {
-            let idle_ms = i64::try_from(days)
-                .unwrap_or(i64::MAX)
-                .saturating_mul(DAY_MS);
+            let idle_ms = i64::try_from(days).unwrap_or(i64::MAX).saturating_mul(DAY_MS);
             let since_ms = now_ms.saturating_sub(idle_ms);
             // A restore rolls visits back, so nobody is known to have been away for longer than since then.
-            let restored_ms = self
-                .map
-                .lifecycle()
-                .restored
-                .get(env)
-                .map(|last| last.at_ms);
+            let restored_ms = self.map.lifecycle().restored.get(env).map(|last| last.at_ms);
             if restored_ms.is_some_and(|restored_ms| restored_ms > since_ms) {
                 break;
             }
@@ -160,9 +151,7 @@ mod tests {
         let (gone, regular) = (visit(&devices[0]).await, visit(&devices[1]).await);
         let named = auth.newcomer(ENV, "alice").await.sub;
         let banned = visit(&"c".repeat(32)).await;
-        auth.set_disabled(&auth.at(ENV), &banned, true)
-            .await
-            .unwrap();
+        auth.set_disabled(&auth.at(ENV), &banned, true).await.unwrap();
         fixture.pass(50 * DAY_MS);
         assert_eq!(visit(&devices[1]).await, regular);
         fixture.pass(40 * DAY_MS);
@@ -176,27 +165,16 @@ mod tests {
         assert_eq!(expire().await, 0);
         fixture.set_policy(Preset::Open, &[(ANONYMOUS_IDLE_DAYS, "60")]);
         assert_eq!(expire().await, 1);
-        for (uid, stays) in [
-            (gone, false),
-            (regular, true),
-            (named, true),
-            (banned, true),
-        ] {
+        for (uid, stays) in [(gone, false), (regular, true), (named, true), (banned, true)] {
             let user = auth.user(&auth.at(ENV), &uid).await.unwrap();
             assert_eq!(user.is_some(), stays);
         }
         assert_eq!(fixture.documents(ENV, IDENTITIES).len(), 3);
 
         fixture.pass(30 * DAY_MS);
-        let restore = lifecycle::FinishedRestore {
-            env: ENV.to_owned(),
-            at_ms: auth.at(ENV).now_ms,
-            ..Default::default()
-        };
-        let cluster = Scope {
-            env: CLUSTER_ENV.to_owned(),
-            ..auth.at(ENV)
-        };
+        let restore =
+            lifecycle::FinishedRestore { env: ENV.to_owned(), at_ms: auth.at(ENV).now_ms, ..Default::default() };
+        let cluster = Scope { env: CLUSTER_ENV.to_owned(), ..auth.at(ENV) };
         let inserted = auth.store.insert(&cluster, lifecycle::RESTORED, &restore);
         assert!(inserted.await.unwrap());
         fixture.pass(59 * DAY_MS);

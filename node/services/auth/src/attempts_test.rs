@@ -15,10 +15,7 @@ use crate::throttle::Counted;
 use crate::{Auth, Credentials, Reason};
 
 async fn reason(node: &Auth, env: &str, token: &str) -> Reason {
-    node.end_user(&node.at(env), token)
-        .await
-        .unwrap_err()
-        .reason
+    node.end_user(&node.at(env), token).await.unwrap_err().reason
 }
 
 #[tokio::test]
@@ -26,13 +23,9 @@ async fn forged_access_tokens_open_nothing() {
     let bed = Fixture::new();
     let node = auth_node(&bed);
     let user = node.newcomer(ENV, "alice").await;
-    node.end_user(&node.at(ENV), &user.access_token)
-        .await
-        .unwrap();
+    node.end_user(&node.at(ENV), &user.access_token).await.unwrap();
     let parts: Vec<&str> = user.access_token.split('.').collect();
-    let decode = |part: &str| -> Value {
-        serde_json::from_slice(&URL_SAFE_NO_PAD.decode(part).unwrap()).unwrap()
-    };
+    let decode = |part: &str| -> Value { serde_json::from_slice(&URL_SAFE_NO_PAD.decode(part).unwrap()).unwrap() };
     let encode = |value: &Value| URL_SAFE_NO_PAD.encode(value.to_string());
     let mut claims = decode(parts[1]);
     claims["sub"] = json!("somebody-else");
@@ -52,11 +45,7 @@ async fn forged_access_tokens_open_nothing() {
         "x".repeat(5000),
         String::new(),
     ] {
-        assert_eq!(
-            reason(&node, ENV, &forged).await,
-            Reason::Unauthenticated,
-            "{forged}"
-        );
+        assert_eq!(reason(&node, ENV, &forged).await, Reason::Unauthenticated, "{forged}");
     }
 }
 
@@ -66,29 +55,17 @@ async fn a_token_opens_its_own_environment_and_in_its_time() {
     let (a, b) = (auth_node(&bed), auth_node(&bed));
     let user = a.newcomer(ENV, "alice").await;
     a.newcomer(OTHER_ENV, "alice").await;
-    assert_eq!(
-        reason(&a, OTHER_ENV, &user.access_token).await,
-        Reason::Unauthenticated
-    );
+    assert_eq!(reason(&a, OTHER_ENV, &user.access_token).await, Reason::Unauthenticated);
     let elsewhere = a.refresh(&a.at(OTHER_ENV), &user.refresh_token).await;
     assert_eq!(elsewhere.err().unwrap().reason, Reason::InvalidGrant);
 
     let life = a.limits.access_token_ms;
     bed.pass(life + 30_000);
-    b.end_user(&b.at(ENV), &user.access_token)
-        .await
-        .expect("the clocks of nodes may differ by a minute");
+    b.end_user(&b.at(ENV), &user.access_token).await.expect("the clocks of nodes may differ by a minute");
     bed.pass(31_000);
-    assert_eq!(
-        reason(&b, ENV, &user.access_token).await,
-        Reason::TokenExpired
-    );
+    assert_eq!(reason(&b, ENV, &user.access_token).await, Reason::TokenExpired);
     bed.pass(-3 * life);
-    assert_eq!(
-        reason(&b, ENV, &user.access_token).await,
-        Reason::Unauthenticated,
-        "from the future"
-    );
+    assert_eq!(reason(&b, ENV, &user.access_token).await, Reason::Unauthenticated, "from the future");
 }
 
 #[tokio::test]
@@ -101,11 +78,7 @@ async fn a_stolen_refresh_token_ends_the_whole_session() {
         bed.pass(60_000);
         latest = a.refresh(&a.at(ENV), &latest.refresh_token).await.unwrap();
     }
-    let refused = b
-        .refresh(&b.at(ENV), &stolen.refresh_token)
-        .await
-        .err()
-        .unwrap();
+    let refused = b.refresh(&b.at(ENV), &stolen.refresh_token).await.err().unwrap();
     assert_eq!(refused.reason, Reason::InvalidGrant);
     for token in [&latest.access_token, &stolen.access_token] {
         assert_eq!(reason(&a, ENV, token).await, Reason::Unauthenticated);
@@ -120,10 +93,7 @@ async fn who_only_knows_a_session_id_cannot_end_it() {
     let node = auth_node(&bed);
     let first = node.newcomer(ENV, "alice").await;
     bed.pass(60_000);
-    let second = node
-        .refresh(&node.at(ENV), &first.refresh_token)
-        .await
-        .unwrap();
+    let second = node.refresh(&node.at(ENV), &first.refresh_token).await.unwrap();
     let session = second.refresh_token.split('.').next().unwrap();
     for guess in [
         format!("{session}.0.{}", "00".repeat(32)),
@@ -137,9 +107,7 @@ async fn who_only_knows_a_session_id_cannot_end_it() {
         assert_eq!(refused.reason, Reason::InvalidGrant, "{guess}");
         node.revoke(&node.at(ENV), &guess).await.unwrap();
     }
-    node.end_user(&node.at(ENV), &second.access_token)
-        .await
-        .unwrap();
+    node.end_user(&node.at(ENV), &second.access_token).await.unwrap();
 }
 
 #[tokio::test]
@@ -148,18 +116,10 @@ async fn a_deleted_users_tokens_open_nothing() {
     let (a, b) = (auth_node(&bed), auth_node(&bed));
     let user = a.newcomer(ENV, "alice").await;
     b.delete_user(&b.at(ENV), &user.sub).await.unwrap();
-    assert_eq!(
-        reason(&a, ENV, &user.access_token).await,
-        Reason::Unauthenticated
-    );
+    assert_eq!(reason(&a, ENV, &user.access_token).await, Reason::Unauthenticated);
     assert!(a.refresh(&a.at(ENV), &user.refresh_token).await.is_err());
-    let refused = a
-        .sign_in_with_password(&a.at(ENV), "alice", PASSWORD, true)
-        .await;
-    assert_eq!(
-        refused.err().unwrap().reason,
-        Reason::InvalidUsernameOrPassword
-    );
+    let refused = a.sign_in_with_password(&a.at(ENV), "alice", PASSWORD, true).await;
+    assert_eq!(refused.err().unwrap().reason, Reason::InvalidUsernameOrPassword);
     assert!(bed.documents(ENV, USERS).is_empty());
 }
 
@@ -170,10 +130,7 @@ async fn a_withdrawn_signing_key_is_withdrawn_everywhere() {
     let user = a.newcomer(ENV, "alice").await;
     b.end_user(&b.at(ENV), &user.access_token).await.unwrap();
     b.rotate_signing_key(&b.at(ENV)).await.unwrap();
-    assert_eq!(
-        reason(&a, ENV, &user.access_token).await,
-        Reason::Unauthenticated
-    );
+    assert_eq!(reason(&a, ENV, &user.access_token).await, Reason::Unauthenticated);
     let fresh = a.refresh(&a.at(ENV), &user.refresh_token).await.unwrap();
     b.end_user(&b.at(ENV), &fresh.access_token).await.unwrap();
     assert_eq!(a.published_keys(ENV).len(), 1);
@@ -186,39 +143,20 @@ async fn guessing_is_slowed_down_on_all_nodes_together() {
     nodes[0].newcomer(ENV, "alice").await;
     for turn in 0..5 {
         let node = &nodes[turn % 2];
-        let refused = node
-            .sign_in_with_password(&node.at(ENV), "alice", "wrong-horse-1", true)
-            .await;
-        assert_eq!(
-            refused.err().unwrap().reason,
-            Reason::InvalidUsernameOrPassword
-        );
+        let refused = node.sign_in_with_password(&node.at(ENV), "alice", "wrong-horse-1", true).await;
+        assert_eq!(refused.err().unwrap().reason, Reason::InvalidUsernameOrPassword);
     }
     for node in &nodes {
         for name in ["alice", "ALICE"] {
-            let refused = node
-                .sign_in_with_password(&node.at(ENV), name, PASSWORD, true)
-                .await
-                .err()
-                .unwrap();
-            assert_eq!(
-                refused.reason,
-                Reason::ResourceExhausted,
-                "even with the right password"
-            );
+            let refused = node.sign_in_with_password(&node.at(ENV), name, PASSWORD, true).await.err().unwrap();
+            assert_eq!(refused.reason, Reason::ResourceExhausted, "even with the right password");
             assert_eq!(refused.retry_after_s, Some(1));
         }
     }
     nodes[0].newcomer(ENV, "robert").await;
     bed.pass(1000);
-    nodes[1]
-        .sign_in_with_password(&nodes[1].at(ENV), "alice", PASSWORD, true)
-        .await
-        .expect("who waits gets in");
-    nodes[0]
-        .sign_in_with_password(&nodes[0].at(ENV), "alice", PASSWORD, true)
-        .await
-        .expect("and has all tries again");
+    nodes[1].sign_in_with_password(&nodes[1].at(ENV), "alice", PASSWORD, true).await.expect("who waits gets in");
+    nodes[0].sign_in_with_password(&nodes[0].at(ENV), "alice", PASSWORD, true).await.expect("and has all tries again");
 }
 
 #[tokio::test]
@@ -230,18 +168,12 @@ async fn guesses_made_at_one_time_are_counted_one_by_one() {
         let node = node.clone();
         tokio::spawn(async move {
             let scope = node.at(ENV);
-            node.sign_in_with_password(&scope, "alice", "wrong-horse-1", true)
-                .await
-                .err()
-                .unwrap()
-                .reason
+            node.sign_in_with_password(&scope, "alice", "wrong-horse-1", true).await.err().unwrap().reason
         })
     });
     let outcomes = futures::future::join_all(guesses).await;
-    let tried = outcomes
-        .into_iter()
-        .filter(|outcome| *outcome.as_ref().unwrap() == Reason::InvalidUsernameOrPassword)
-        .count();
+    let tried =
+        outcomes.into_iter().filter(|outcome| *outcome.as_ref().unwrap() == Reason::InvalidUsernameOrPassword).count();
     assert_eq!(tried, 5);
 }
 
@@ -254,11 +186,7 @@ async fn many_names_from_one_address_are_slowed_down_and_take_bounded_room() {
     let mut refused = 0;
     for turn in 0..60 {
         let name = format!("user-{turn}");
-        let error = node
-            .sign_in_with_password(&node.at(ENV), &name, PASSWORD, true)
-            .await
-            .err()
-            .unwrap();
+        let error = node.sign_in_with_password(&node.at(ENV), &name, PASSWORD, true).await.err().unwrap();
         refused += usize::from(error.reason == Reason::ResourceExhausted);
     }
     assert_eq!(refused, 10, "fifty are free");
@@ -273,24 +201,13 @@ fn ticket(key_id: &str, private_key: &str, head: &Value, claims: &Value) -> Stri
     let message = format!("{}.{}", part(head), part(claims));
     let mut signature = vec![0; key.public().modulus_len()];
     let random = ring::rand::SystemRandom::new();
-    key.sign(
-        &RSA_PKCS1_SHA256,
-        &random,
-        message.as_bytes(),
-        &mut signature,
-    )
-    .unwrap();
-    format!(
-        "{key_id}/@@/{message}.{}",
-        URL_SAFE_NO_PAD.encode(signature)
-    )
+    key.sign(&RSA_PKCS1_SHA256, &random, message.as_bytes(), &mut signature).unwrap();
+    format!("{key_id}/@@/{message}.{}", URL_SAFE_NO_PAD.encode(signature))
 }
 
 fn pem_body(pem: &str) -> Vec<u8> {
     let text: String = pem.lines().filter(|line| !line.starts_with('-')).collect();
-    base64::engine::general_purpose::STANDARD
-        .decode(text)
-        .unwrap()
+    base64::engine::general_purpose::STANDARD.decode(text).unwrap()
 }
 
 #[tokio::test]
@@ -305,14 +222,8 @@ async fn only_tickets_of_the_environments_own_key_sign_in() {
         "refresh": 3_600_000, "expire": START_MS + 86_400_000,
     });
     let first = ticket(&key.id, &key.private_key, &head, &good);
-    let user = b
-        .sign_in_with_ticket(&b.at(ENV), &first, true)
-        .await
-        .unwrap();
-    let again = a
-        .sign_in_with_ticket(&a.at(ENV), &first, true)
-        .await
-        .unwrap();
+    let user = b.sign_in_with_ticket(&b.at(ENV), &first, true).await.unwrap();
+    let again = a.sign_in_with_ticket(&a.at(ENV), &first, true).await.unwrap();
     assert_eq!(user.sub, again.sub);
 
     let change = |name: &str, value: Value| {
@@ -337,28 +248,17 @@ async fn only_tickets_of_the_environments_own_key_sign_in() {
         "x".repeat(9000),
     ] {
         let refused = b.sign_in_with_ticket(&b.at(ENV), &bad, true).await;
-        assert_eq!(
-            refused.err().unwrap().reason,
-            Reason::InvalidTicket,
-            "{bad}"
-        );
+        assert_eq!(refused.err().unwrap().reason, Reason::InvalidTicket, "{bad}");
     }
     bed.pass(86_400_000 - 60_000);
     let late = a.refresh(&a.at(ENV), &user.refresh_token).await.unwrap();
     bed.pass(60_001);
-    assert!(
-        a.refresh(&a.at(ENV), &late.refresh_token).await.is_err(),
-        "`expire` is the end"
-    );
+    assert!(a.refresh(&a.at(ENV), &late.refresh_token).await.is_err(), "`expire` is the end");
 
     assert!(a.delete_ticket_key(&a.at(ENV), &key.id).await.unwrap());
     let claims = json!({ "env": ENV, "exp": START_MS + 100 * 86_400_000, "uid": "own-id-1" });
     let withdrawn = ticket(&key.id, &key.private_key, &head, &claims);
-    assert!(
-        b.sign_in_with_ticket(&b.at(ENV), &withdrawn, true)
-            .await
-            .is_err()
-    );
+    assert!(b.sign_in_with_ticket(&b.at(ENV), &withdrawn, true).await.is_err());
 }
 
 #[tokio::test]
@@ -367,9 +267,7 @@ async fn identifiers_cannot_smuggle_queries_or_other_kinds() {
     let node = auth_node(&bed);
     let alice = node.newcomer(ENV, "alice").await;
     for name in ["device:x", "{\"$ne\":1}", "name:alice", "", "\0", "alice\0"] {
-        let refused = node
-            .sign_in_with_password(&node.at(ENV), name, PASSWORD, true)
-            .await;
+        let refused = node.sign_in_with_password(&node.at(ENV), name, PASSWORD, true).await;
         assert!(refused.is_err(), "{name:?}");
     }
     let scope = node.at(ENV);

@@ -30,12 +30,8 @@ use std::time::Instant;
 
 use bson::{RawDocumentBuf, rawdoc};
 use futures::future::BoxFuture;
-use yunbase_base::audit::limits::{
-    DETAIL_BYTES_MAX, REQUEST_ID_BYTES_MAX, TARGET_BYTES_MAX, WRITE_TIMEOUT,
-};
-use yunbase_base::audit::record::{
-    Act, AuditRecord, Entry, Origin, bounded, collection_of, index_by_time,
-};
+use yunbase_base::audit::limits::{DETAIL_BYTES_MAX, REQUEST_ID_BYTES_MAX, TARGET_BYTES_MAX, WRITE_TIMEOUT};
+use yunbase_base::audit::record::{Act, AuditRecord, Entry, Origin, bounded, collection_of, index_by_time};
 use yunbase_base::call::{Call, Caller, Execute, Failure, ReadLevel};
 use yunbase_base::clock::Clock;
 use yunbase_base::cluster::records::CLUSTER_ENV;
@@ -60,12 +56,7 @@ pub struct Audit {
 impl Audit {
     /// The logs that `execute` reaches.
     pub fn new(execute: Arc<dyn Execute>, clock: Arc<dyn Clock>) -> Self {
-        Self {
-            execute,
-            clock,
-            written: AtomicU32::new(0),
-            floods: Floods::new(),
-        }
+        Self { execute, clock, written: AtomicU32::new(0), floods: Floods::new() }
     }
 
     /// An entry for a commit to the cluster's documents.
@@ -74,17 +65,8 @@ impl Audit {
         let id = rawdoc! { "": record.id.as_str() };
         let collection = collection_of(CLUSTER_ENV).to_owned();
         Ok(Entry {
-            read: ReadDocument {
-                collection: collection.clone(),
-                id: id.clone(),
-                fingerprint: None,
-            },
-            write: WrittenDocument {
-                collection,
-                id,
-                document: Some(raw(&record)?),
-                is_replacement: false,
-            },
+            read: ReadDocument { collection: collection.clone(), id: id.clone(), fingerprint: None },
+            write: WrittenDocument { collection, id, document: Some(raw(&record)?), is_replacement: false },
         })
     }
 
@@ -94,13 +76,7 @@ impl Audit {
         self.record_boxed(env, origin, act, outcome).await;
     }
 
-    fn record_boxed<'a>(
-        &'a self,
-        env: &'a str,
-        origin: &'a Origin,
-        act: Act,
-        outcome: &'a str,
-    ) -> BoxFuture<'a, ()> {
+    fn record_boxed<'a>(&'a self, env: &'a str, origin: &'a Origin, act: Act, outcome: &'a str) -> BoxFuture<'a, ()> {
         Box::pin(async move {
             let mut record = self.record_of(origin, &act, outcome);
             if outcome != OK {
@@ -117,10 +93,7 @@ impl Audit {
                     return;
                 };
                 if omitted > 0 {
-                    let detail = format!(
-                        "{omitted} earlier failures like this one were omitted; {}",
-                        record.detail
-                    );
+                    let detail = format!("{omitted} earlier failures like this one were omitted; {}", record.detail);
                     record.detail = bounded(detail.trim_end_matches("; "), DETAIL_BYTES_MAX);
                 }
             }
@@ -162,10 +135,7 @@ impl Audit {
     }
 
     async fn append(&self, env: &str, record: &AuditRecord) -> Result<(), Failure> {
-        let op = Op::Insert {
-            collection: collection_of(env).to_owned(),
-            documents: vec![raw(record)?],
-        };
+        let op = Op::Insert { collection: collection_of(env).to_owned(), documents: vec![raw(record)?] };
         match self.run(env, op.clone()).await {
             Err(failure) if is_missing(&failure) => {
                 self.create(env).await?;
@@ -177,23 +147,16 @@ impl Audit {
 
     /// Makes the log of `env`, should there be none.
     pub async fn create(&self, env: &str) -> Result<(), Failure> {
-        let op = Op::CreateCollection {
-            collection: collection_of(env).to_owned(),
-        };
+        let op = Op::CreateCollection { collection: collection_of(env).to_owned() };
         match self.run(env, op).await {
-            Err(failure) if failure.code != ErrorCode::DatabaseCollectionAlreadyExist => {
-                Err(failure)
-            }
+            Err(failure) if failure.code != ErrorCode::DatabaseCollectionAlreadyExist => Err(failure),
             _ => self.index(env).await,
         }
     }
 
     /// Gives the log of `env` its index by time, unless it has it.
     async fn index(&self, env: &str) -> Result<(), Failure> {
-        let op = Op::CreateIndex {
-            collection: collection_of(env).to_owned(),
-            index: index_by_time(),
-        };
+        let op = Op::CreateIndex { collection: collection_of(env).to_owned(), index: index_by_time() };
         self.run(env, op).await.map(drop)
     }
 

@@ -42,26 +42,13 @@ const GUESSES_MAX: i64 = 5;
 #[doc(hidden)]
 pub trait CodeSender: Send + Sync {
     /// The most codes per day of the sender that serves `to`; `None` if its channel has no sender.
-    fn daily_limit<'a>(
-        &'a self,
-        scope: &'a Scope,
-        to: &'a Contact,
-    ) -> BoxFuture<'a, AuthResult<Option<u32>>>;
+    fn daily_limit<'a>(&'a self, scope: &'a Scope, to: &'a Contact) -> BoxFuture<'a, AuthResult<Option<u32>>>;
 
     /// Returns when the provider has accepted the message.
-    fn send<'a>(
-        &'a self,
-        scope: &'a Scope,
-        to: &'a Contact,
-        code: &'a str,
-    ) -> BoxFuture<'a, AuthResult<()>>;
+    fn send<'a>(&'a self, scope: &'a Scope, to: &'a Contact, code: &'a str) -> BoxFuture<'a, AuthResult<()>>;
 
     /// Tells `to` that an address of its account has changed.
-    fn send_notice<'a>(
-        &'a self,
-        _scope: &'a Scope,
-        _to: &'a Contact,
-    ) -> BoxFuture<'a, AuthResult<()>> {
+    fn send_notice<'a>(&'a self, _scope: &'a Scope, _to: &'a Contact) -> BoxFuture<'a, AuthResult<()>> {
         let error = AuthError::new(Reason::Unimplemented, "the sender delivers only codes");
         Box::pin(async { Err(error) })
     }
@@ -110,9 +97,7 @@ fn refused(message: &str) -> AuthError {
 }
 
 fn invalid_token() -> AuthError {
-    refused(
-        "the verification token has expired, was already used, or is for another address; request a new code",
-    )
+    refused("the verification token has expired, was already used, or is for another address; request a new code")
 }
 
 /// Matches the code of a token that is still valid.
@@ -129,11 +114,7 @@ impl Auth {
     }
 
     /// The sender for `to` and its daily limit; `None` on a development cluster without one.
-    pub(crate) async fn sender(
-        &self,
-        scope: &Scope,
-        to: &Contact,
-    ) -> AuthResult<Option<(Arc<dyn CodeSender>, u32)>> {
+    pub(crate) async fn sender(&self, scope: &Scope, to: &Contact) -> AuthResult<Option<(Arc<dyn CodeSender>, u32)>> {
         if let Some(sender) = self.code_sender.get().and_then(Weak::upgrade)
             && let Some(limit) = sender.daily_limit(scope, to).await?
         {
@@ -168,12 +149,8 @@ impl Auth {
         match (target, &owner) {
             (Target::User, None) => return Err(no_user()),
             (Target::NotUser, Some(_)) => return Err(accounts::taken()),
-            (Target::Caller, _)
-                if asked_by.is_none() || owner.as_ref().map(|user| &*user.uid) != asked_by =>
-            {
-                return Err(AuthError::argument(
-                    "the address is not that of the signed-in user",
-                ));
+            (Target::Caller, _) if asked_by.is_none() || owner.as_ref().map(|user| &*user.uid) != asked_by => {
+                return Err(AuthError::argument("the address is not that of the signed-in user"));
             }
             (Target::Any, None) if asked_by.is_none() => {
                 self.require_enabled(scope, names::CODE_SIGN_UP)?;
@@ -183,17 +160,10 @@ impl Auth {
         if owner.is_none()
             && let Some(kept) = self.take_kept_code(scope, to, asked_by).await?
         {
-            return Ok(Sent {
-                id: kept.id,
-                is_user: false,
-                expires_in_s: (kept.expires_at_ms - scope.now_ms) / 1000,
-            });
+            return Ok(Sent { id: kept.id, is_user: false, expires_in_s: (kept.expires_at_ms - scope.now_ms) / 1000 });
         }
         let number = u64::from_be_bytes(random::bytes(&*self.random));
-        let (id, code) = (
-            random::hex::<16>(&*self.random),
-            format!("{:06}", number % 1_000_000),
-        );
+        let (id, code) = (random::hex::<16>(&*self.random), format!("{:06}", number % 1_000_000));
         if let Some(limit) = daily_limit {
             self.count_message(scope, to, limit).await?;
         }
@@ -214,34 +184,18 @@ impl Auth {
             // `yunbase dev` prints these lines.
             None => tracing::warn!("verification code for {to} in {}: {code}", scope.env),
         }
-        Ok(Sent {
-            id,
-            is_user: owner.is_some(),
-            expires_in_s: LIFE_MS / 1000,
-        })
+        Ok(Sent { id, is_user: owner.is_some(), expires_in_s: LIFE_MS / 1000 })
     }
 
     async fn code_hash(&self, scope: &Scope, id: &str, code: &str) -> AuthResult<String> {
         let secret = self.secret(scope).await?;
-        Ok(hex::encode(keyed_hash(
-            &secret,
-            "code",
-            &format!("{id}/{code}"),
-        )))
+        Ok(hex::encode(keyed_hash(&secret, "code", &format!("{id}/{code}"))))
     }
 
     /// Exchanges the right code for a token.
-    pub(crate) async fn verify_code(
-        &self,
-        scope: &Scope,
-        id: &str,
-        code: &str,
-    ) -> AuthResult<String> {
-        let spent = || {
-            refused(
-                "the code has expired, was already used, or had too many wrong guesses; request a new one",
-            )
-        };
+    pub(crate) async fn verify_code(&self, scope: &Scope, id: &str, code: &str) -> AuthResult<String> {
+        let spent =
+            || refused("the code has expired, was already used, or had too many wrong guesses; request a new one");
         let open = doc! {
             "_id": id, "$or": [{ "token_hash": "" }, { "reopened": true }], "expires_at_ms": { "$gt": scope.now_ms },
         };
@@ -270,33 +224,19 @@ impl Auth {
 
     /// Lets the code of `token` be verified again, unless the token has been used.
     pub(crate) async fn reopen_code(&self, scope: &Scope, token: &str) -> AuthResult<()> {
-        self.store
-            .set_all(
-                scope,
-                CODES,
-                by_token(scope, token),
-                doc! { "reopened": true },
-            )
-            .await
+        self.store.set_all(scope, CODES, by_token(scope, token), doc! { "reopened": true }).await
     }
 
     /// Like [`Self::reopen_code`], and keeps the code for this client's next request.
     async fn keep_code(&self, scope: &Scope, token: &str) -> AuthResult<()> {
         let client = self.client_hash(scope).await?;
         let kept = doc! { "reopened": true, "kept_for": client };
-        self.store
-            .set_all(scope, CODES, by_token(scope, token), kept)
-            .await
+        self.store.set_all(scope, CODES, by_token(scope, token), kept).await
     }
 
     /// The code that was kept for this client, if half of its life is left. It is returned once, so that a user who asks again
     /// gets a message. It gains neither time nor guesses.
-    async fn take_kept_code(
-        &self,
-        scope: &Scope,
-        to: &Contact,
-        asked_by: Option<&str>,
-    ) -> AuthResult<Option<Code>> {
+    async fn take_kept_code(&self, scope: &Scope, to: &Contact, asked_by: Option<&str>) -> AuthResult<Option<Code>> {
         let client = self.client_hash(scope).await?;
         let kept = doc! {
             "contact": to.id(), "kept_for": client, "asked_by": asked_by.unwrap_or_default(), "reopened": true,
@@ -308,11 +248,7 @@ impl Auth {
 
     async fn client_hash(&self, scope: &Scope) -> AuthResult<String> {
         let secret = self.secret(scope).await?;
-        Ok(hex::encode(keyed_hash(
-            &secret,
-            "client",
-            &network_of(scope.address),
-        )))
+        Ok(hex::encode(keyed_hash(&secret, "client", &network_of(scope.address))))
     }
 
     /// Uses up a token, if it proves `contact`.

@@ -19,11 +19,7 @@ pub(crate) fn normalize_typed(text: &str) -> String {
         '。' | '｡' => Some('.'),
         '\u{2010}'..='\u{2015}' | '\u{2212}' => Some('-'),
         // Invisible marks of direction and of line breaking.
-        '\u{ad}'
-        | '\u{200b}'..='\u{200f}'
-        | '\u{202a}'..='\u{202e}'
-        | '\u{2060}'..='\u{2069}'
-        | '\u{feff}' => None,
+        '\u{ad}' | '\u{200b}'..='\u{200f}' | '\u{202a}'..='\u{202e}' | '\u{2060}'..='\u{2069}' | '\u{feff}' => None,
         _ if c.is_whitespace() => Some(' '),
         _ => Some(c),
     };
@@ -58,24 +54,20 @@ impl Contact {
         let text = normalize_typed(text).trim().to_ascii_lowercase();
         let is_made_of = |part: &str, signs: &str| {
             let is_plain = |c: char| c.is_ascii_alphanumeric() || signs.contains(c);
-            (part.split('.')).all(|word| !word.is_empty() && word.chars().all(is_plain))
+            part.split('.').all(|word| !word.is_empty() && word.chars().all(is_plain))
         };
-        let is_valid = text.split_once('@').is_some_and(|(user, host)| {
-            is_made_of(user, "_-+'=") && is_made_of(host, "-") && host.contains('.')
-        });
+        let is_valid = text
+            .split_once('@')
+            .is_some_and(|(user, host)| is_made_of(user, "_-+'=") && is_made_of(host, "-") && host.contains('.'));
         if !is_valid || text.len() > EMAIL_BYTES_MAX {
-            return Err(AuthError::argument(
-                "the e-mail address is not valid; use a form such as ann@example.com",
-            ));
+            return Err(AuthError::argument("the e-mail address is not valid; use a form such as ann@example.com"));
         }
         Ok(Self::Email(text))
     }
 
     pub(crate) fn phone(text: &str) -> AuthResult<Self> {
         let (country, number) = phone::split(&normalize_typed(text)).ok_or_else(|| {
-            AuthError::argument(
-                "the phone number is not valid; use a form such as 13800000000 or +852 61230000",
-            )
+            AuthError::argument("the phone number is not valid; use a form such as 13800000000 or +852 61230000")
         })?;
         Ok(Self::Phone { country, number })
     }

@@ -40,26 +40,17 @@ fn has_origin(session: &SessionRecord, user: &UserRecord, identities: &[Identity
         LoginType::Anonymous => i64::MAX,
         _ => session.created_at_ms + CLOCK_MARGIN_MS,
     };
-    identities
-        .iter()
-        .any(|one| one.id.starts_with(prefix) && one.created_at_ms <= linked_by_ms)
+    identities.iter().any(|one| one.id.starts_with(prefix) && one.created_at_ms <= linked_by_ms)
 }
 
 impl Auth {
     /// The record of a session that begins now.
     pub(crate) fn stored_session<'a>(&self, session: &'a SessionRecord) -> StoredSession<'a> {
-        StoredSession {
-            session,
-            link_checked: self.map.lifecycle().level() >= FEATURE_LEVEL,
-        }
+        StoredSession { session, link_checked: self.map.lifecycle().level() >= FEATURE_LEVEL }
     }
 
     /// Checks the user's sessions before an unlink, whose record would afterwards count against them.
-    pub(crate) async fn check_earlier_sessions(
-        &self,
-        scope: &Scope,
-        user: &UserRecord,
-    ) -> AuthResult<()> {
+    pub(crate) async fn check_earlier_sessions(&self, scope: &Scope, user: &UserRecord) -> AuthResult<()> {
         let search = Search {
             filter: doc! { "uid": &user.uid, "link_checked": { "$exists": false } },
             limit: PAGE_MAX,

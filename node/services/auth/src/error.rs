@@ -117,20 +117,15 @@ impl Reason {
             Self::Unauthenticated => ErrorCode::InvalidAccessToken.as_str(),
             Self::InvalidGrant => ErrorCode::InvalidRefreshToken.as_str(),
             Self::InvalidTicket => ErrorCode::AuthInvalidCustomLoginTicket.as_str(),
-            Self::InvalidUsernameOrPassword
-            | Self::InvalidPassword
-            | Self::PasswordNotSet
-            | Self::UserNotFound => ErrorCode::InvalidCredentials.as_str(),
+            Self::InvalidUsernameOrPassword | Self::InvalidPassword | Self::PasswordNotSet | Self::UserNotFound => {
+                ErrorCode::InvalidCredentials.as_str()
+            }
             Self::PermissionDenied | Self::UserBlocked => ErrorCode::PermissionDenied.as_str(),
             Self::ResourceExhausted => ErrorCode::ExceedRatelimit.as_str(),
             Self::ProviderNotEnabled => ErrorCode::LoginMannerUnregisted.as_str(),
             Self::Unimplemented => ErrorCode::InvalidAction.as_str(),
-            Self::InvalidArgument | Self::InvalidVerificationCode => {
-                ErrorCode::InvalidParam.as_str()
-            }
-            Self::NotFound | Self::AlreadyExists | Self::FailedPrecondition => {
-                ErrorCode::OperationFail.as_str()
-            }
+            Self::InvalidArgument | Self::InvalidVerificationCode => ErrorCode::InvalidParam.as_str(),
+            Self::NotFound | Self::AlreadyExists | Self::FailedPrecondition => ErrorCode::OperationFail.as_str(),
             Self::Internal => ErrorCode::SysErr.as_str(),
             Self::Unavailable => ErrorCode::ServerTimeout.as_str(),
         }
@@ -155,11 +150,7 @@ pub type AuthResult<T> = Result<T, AuthError>;
 impl AuthError {
     /// A refusal for `reason`.
     pub fn new(reason: Reason, message: impl Into<String>) -> Self {
-        Self {
-            reason,
-            message: message.into(),
-            retry_after_s: None,
-        }
+        Self { reason, message: message.into(), retry_after_s: None }
     }
 
     /// A value is missing or malformed.
@@ -170,10 +161,7 @@ impl AuthError {
     /// Our own fault; the cause goes to the log, not to the client.
     pub fn internal(cause: impl std::fmt::Display) -> Self {
         tracing::error!(%cause, "login failed");
-        Self::new(
-            Reason::Internal,
-            "internal server error; search the server log for this request id",
-        )
+        Self::new(Reason::Internal, "internal server error; search the server log for this request id")
     }
 
     /// The access token opens nothing.
@@ -192,9 +180,9 @@ impl From<Failure> for AuthError {
                 | ErrorCode::ExceedRequestLimit
                 | ErrorCode::ExceedConcurrentRequestLimit,
             ) => Self::new(Reason::Unavailable, failure.message),
-            Some(
-                ErrorCode::ExceedRequestSizeLimit | ErrorCode::InvalidParam | ErrorCode::InvalidEnv,
-            ) => Self::argument(failure.message),
+            Some(ErrorCode::ExceedRequestSizeLimit | ErrorCode::InvalidParam | ErrorCode::InvalidEnv) => {
+                Self::argument(failure.message)
+            }
             Some(ErrorCode::AccessTokenExpired) => Self::new(Reason::TokenExpired, failure.message),
             Some(ErrorCode::InvalidAccessToken) => Self::unauthenticated(failure.message),
             _ => Self::internal(failure),

@@ -19,54 +19,25 @@ async fn a_device_keeps_its_anonymous_user_until_that_has_a_name() {
     let bed = Fixture::new();
     let (a, b) = (auth_node(&bed), auth_node(&bed));
     let device = Some("0f9d2a3c-aaaa-bbbb-cccc-000000000001");
-    let first = a
-        .sign_in_anonymously(&a.at(ENV), device, true)
-        .await
-        .unwrap();
-    let again = b
-        .sign_in_anonymously(&b.at(ENV), device, true)
-        .await
-        .unwrap();
+    let first = a.sign_in_anonymously(&a.at(ENV), device, true).await.unwrap();
+    let again = b.sign_in_anonymously(&b.at(ENV), device, true).await.unwrap();
     assert_eq!(first.sub, again.sub);
     let stranger = b.sign_in_anonymously(&b.at(ENV), None, true).await.unwrap();
     assert_ne!(first.sub, stranger.sub);
-    let elsewhere = b
-        .sign_in_anonymously(&b.at(OTHER_ENV), device, true)
-        .await
-        .unwrap();
+    let elsewhere = b.sign_in_anonymously(&b.at(OTHER_ENV), device, true).await.unwrap();
     assert_ne!(first.sub, elsewhere.sub, "environments share nothing");
 
     let caller = b.end_user(&b.at(ENV), &first.access_token).await.unwrap();
     assert_eq!(
-        (
-            caller.login_type,
-            caller.uid.as_str(),
-            caller.openid.as_str()
-        ),
+        (caller.login_type, caller.uid.as_str(), caller.openid.as_str()),
         (LoginType::Anonymous, first.sub.as_str(), first.sub.as_str())
     );
-    let new = NewUser {
-        username: "somebody".into(),
-        password: Some(PASSWORD.into()),
-        ..NewUser::default()
-    };
-    let named = b
-        .convert_anonymous(&b.at(ENV), &first.access_token, new)
-        .await
-        .unwrap();
+    let new = NewUser { username: "somebody".into(), password: Some(PASSWORD.into()), ..NewUser::default() };
+    let named = b.convert_anonymous(&b.at(ENV), &first.access_token, new).await.unwrap();
     assert_eq!(named.sub, first.sub, "its documents stay its own");
-    let later = a
-        .sign_in_anonymously(&a.at(ENV), device, true)
-        .await
-        .unwrap();
-    assert_ne!(
-        later.sub, first.sub,
-        "a device alone opens a named user no longer"
-    );
-    let signed_in = a
-        .sign_in_with_password(&a.at(ENV), "SomeBody", PASSWORD, true)
-        .await
-        .unwrap();
+    let later = a.sign_in_anonymously(&a.at(ENV), device, true).await.unwrap();
+    assert_ne!(later.sub, first.sub, "a device alone opens a named user no longer");
+    let signed_in = a.sign_in_with_password(&a.at(ENV), "SomeBody", PASSWORD, true).await.unwrap();
     assert_eq!(signed_in.sub, first.sub, "case makes no difference");
 }
 
@@ -75,11 +46,7 @@ async fn two_nodes_cannot_give_one_name_twice() {
     let bed = Fixture::new();
     let (a, b) = (auth_node(&bed), auth_node(&bed));
     a.newcomer(ENV, "alice").await;
-    let new = NewUser {
-        username: "Alice".into(),
-        password: Some(PASSWORD.into()),
-        ..NewUser::default()
-    };
+    let new = NewUser { username: "Alice".into(), password: Some(PASSWORD.into()), ..NewUser::default() };
     let refused = b.sign_up(&b.at(ENV), new, true).await.err().unwrap();
     assert_eq!(refused.reason, Reason::AlreadyExists);
     assert_eq!(bed.documents(ENV, USERS).len(), 1, "nothing is left over");
@@ -100,11 +67,7 @@ async fn refresh_tokens_turn_over_and_a_repeated_request_gets_the_same_answer() 
     b.end_user(&b.at(ENV), &third.access_token).await.unwrap();
 
     bed.pass(auth_node(&bed).limits.refresh_token_ms + 1);
-    let refused = a
-        .refresh(&a.at(ENV), &third.refresh_token)
-        .await
-        .err()
-        .unwrap();
+    let refused = a.refresh(&a.at(ENV), &third.refresh_token).await.err().unwrap();
     assert_eq!(refused.reason, Reason::InvalidGrant);
     a.sweep(&a.at(ENV)).await.unwrap();
     assert!(bed.documents(ENV, SESSIONS).is_empty(), "swept");
@@ -117,15 +80,9 @@ async fn a_revocation_holds_on_every_node_at_once() {
     let bed = Fixture::new();
     let (a, b) = (auth_node(&bed), auth_node(&bed));
     let user = a.newcomer(ENV, "alice").await;
-    let other = a
-        .sign_in_with_password(&a.at(ENV), "alice", PASSWORD, true)
-        .await
-        .unwrap();
+    let other = a.sign_in_with_password(&a.at(ENV), "alice", PASSWORD, true).await.unwrap();
     b.revoke(&b.at(ENV), &user.access_token).await.unwrap();
-    let refused = a
-        .end_user(&a.at(ENV), &user.access_token)
-        .await
-        .unwrap_err();
+    let refused = a.end_user(&a.at(ENV), &user.access_token).await.unwrap_err();
     assert_eq!(refused.reason, Reason::Unauthenticated);
     assert!(a.refresh(&a.at(ENV), &user.refresh_token).await.is_err());
     a.end_user(&a.at(ENV), &other.access_token).await.unwrap();
@@ -143,14 +100,10 @@ async fn disabling_ends_all_sessions_and_enabling_lets_in_again() {
     b.set_disabled(&b.at(ENV), &user.sub, true).await.unwrap();
     assert!(a.end_user(&a.at(ENV), &user.access_token).await.is_err());
     assert!(a.refresh(&a.at(ENV), &user.refresh_token).await.is_err());
-    let refused = a
-        .sign_in_with_password(&a.at(ENV), "alice", PASSWORD, true)
-        .await;
+    let refused = a.sign_in_with_password(&a.at(ENV), "alice", PASSWORD, true).await;
     assert_eq!(refused.err().unwrap().reason, Reason::UserBlocked);
     b.set_disabled(&b.at(ENV), &user.sub, false).await.unwrap();
-    a.sign_in_with_password(&a.at(ENV), "alice", PASSWORD, true)
-        .await
-        .unwrap();
+    a.sign_in_with_password(&a.at(ENV), "alice", PASSWORD, true).await.unwrap();
 }
 
 #[tokio::test]
@@ -158,30 +111,14 @@ async fn a_new_password_ends_every_other_session() {
     let bed = Fixture::new();
     let (a, b) = (auth_node(&bed), auth_node(&bed));
     let here = a.newcomer(ENV, "alice").await;
-    let there = b
-        .sign_in_with_password(&b.at(ENV), "alice", PASSWORD, true)
-        .await
-        .unwrap();
+    let there = b.sign_in_with_password(&b.at(ENV), "alice", PASSWORD, true).await.unwrap();
     let caller = a.end_user(&a.at(ENV), &here.access_token).await.unwrap();
-    a.set_password(
-        &a.at(ENV),
-        &here.sub,
-        "another-horse-2",
-        Some(&caller.session),
-    )
-    .await
-    .unwrap();
+    a.set_password(&a.at(ENV), &here.sub, "another-horse-2", Some(&caller.session)).await.unwrap();
     assert!(b.end_user(&b.at(ENV), &there.access_token).await.is_err());
     b.end_user(&b.at(ENV), &here.access_token).await.unwrap();
     b.refresh(&b.at(ENV), &here.refresh_token).await.unwrap();
-    assert!(
-        b.sign_in_with_password(&b.at(ENV), "alice", PASSWORD, true)
-            .await
-            .is_err()
-    );
-    b.sign_in_with_password(&b.at(ENV), "alice", "another-horse-2", true)
-        .await
-        .unwrap();
+    assert!(b.sign_in_with_password(&b.at(ENV), "alice", PASSWORD, true).await.is_err());
+    b.sign_in_with_password(&b.at(ENV), "alice", "another-horse-2", true).await.unwrap();
 }
 
 #[tokio::test]
@@ -192,16 +129,10 @@ async fn a_user_has_a_bounded_number_of_sessions() {
     let first = node.newcomer(ENV, "alice").await;
     for _ in 0..4 {
         bed.pass(1000);
-        node.sign_in_with_password(&node.at(ENV), "alice", PASSWORD, true)
-            .await
-            .unwrap();
+        node.sign_in_with_password(&node.at(ENV), "alice", PASSWORD, true).await.unwrap();
     }
     assert_eq!(bed.documents(ENV, SESSIONS).len(), 3);
-    assert!(
-        node.end_user(&node.at(ENV), &first.access_token)
-            .await
-            .is_err()
-    );
+    assert!(node.end_user(&node.at(ENV), &first.access_token).await.is_err());
 }
 
 #[tokio::test]
@@ -221,26 +152,11 @@ async fn signing_keys_are_succeeded_and_old_tokens_stay_good() {
     b.end_user(&b.at(ENV), &next.access_token).await.unwrap();
     bed.pass(30 * day);
     a.refresh(&a.at(ENV), &next.refresh_token).await.unwrap();
-    let kids: Vec<String> = a
-        .published_keys(ENV)
-        .iter()
-        .map(|key| key.kid.clone())
-        .collect();
-    assert_eq!(
-        kids,
-        ["k2", "k3"],
-        "what no token is signed with any more is gone"
-    );
+    let kids: Vec<String> = a.published_keys(ENV).iter().map(|key| key.kid.clone()).collect();
+    assert_eq!(kids, ["k2", "k3"], "what no token is signed with any more is gone");
     let private: Vec<SigningKeyRecord> = a
         .store
-        .find(
-            &a.at(ENV),
-            crate::records::KEYS,
-            crate::store::Search {
-                limit: 10,
-                ..Default::default()
-            },
-        )
+        .find(&a.at(ENV), crate::records::KEYS, crate::store::Search { limit: 10, ..Default::default() })
         .await
         .unwrap();
     assert_eq!(private.len(), 2);
@@ -254,68 +170,31 @@ async fn js_sdk_1_signs_in_and_keeps_its_refresh_token() {
         let node = &node;
         async move { web_login_action(node, &node.at(ENV), action, &members(body), None).await }
     };
-    let signed_in = call(
-        "auth.signInAnonymously",
-        json!({ "anonymous_uuid": "", "refresh_token": "" }),
-    )
-    .await
-    .unwrap();
-    let (uuid, refresh) = (
-        signed_in["uuid"].clone(),
-        signed_in["refresh_token"].clone(),
-    );
+    let signed_in = call("auth.signInAnonymously", json!({ "anonymous_uuid": "", "refresh_token": "" })).await.unwrap();
+    let (uuid, refresh) = (signed_in["uuid"].clone(), signed_in["refresh_token"].clone());
     for _ in 0..2 {
-        let fetched = call(
-            "auth.fetchAccessTokenWithRefreshToken",
-            json!({ "refresh_token": refresh }),
-        )
-        .await
-        .unwrap();
+        let fetched = call("auth.fetchAccessTokenWithRefreshToken", json!({ "refresh_token": refresh })).await.unwrap();
         assert_eq!(fetched["access_token_expire"], 7_200_000);
         let token = fetched["access_token"].as_str().unwrap();
         let caller = node.end_user(&node.at(ENV), token).await.unwrap();
-        assert_ne!(
-            json!(caller.uid),
-            uuid,
-            "the uuid is a secret, the uid is not"
-        );
-        let info = web_login_action(
-            &node,
-            &node.at(ENV),
-            "auth.getUserInfo",
-            &members(json!({})),
-            Some(&caller),
-        )
-        .await
-        .unwrap();
+        assert_ne!(json!(caller.uid), uuid, "the uuid is a secret, the uid is not");
+        let info = web_login_action(&node, &node.at(ENV), "auth.getUserInfo", &members(json!({})), Some(&caller))
+            .await
+            .unwrap();
         assert_eq!(info["data"]["loginType"], "ANONYMOUS");
     }
-    let again = call("auth.signInAnonymously", json!({ "anonymous_uuid": uuid }))
-        .await
-        .unwrap();
+    let again = call("auth.signInAnonymously", json!({ "anonymous_uuid": uuid })).await.unwrap();
     assert_eq!(again["uuid"], uuid);
-    call("auth.logout", json!({ "refresh_token": refresh }))
-        .await
-        .unwrap();
-    let refused = call(
-        "auth.fetchAccessTokenWithRefreshToken",
-        json!({ "refresh_token": refresh }),
-    )
-    .await
-    .unwrap_err();
+    call("auth.logout", json!({ "refresh_token": refresh })).await.unwrap();
+    let refused = call("auth.fetchAccessTokenWithRefreshToken", json!({ "refresh_token": refresh })).await.unwrap_err();
     assert_eq!(refused.code, "INVALID_REFRESH_TOKEN");
 
     node.newcomer(ENV, "alice").await;
     let body = json!({ "loginType": "USERNAME", "username": "alice", "password": PASSWORD });
     call("auth.signIn", body).await.unwrap();
-    let refused = call("auth.sendPhoneCode", json!({ "phoneNumber": "1" }))
-        .await
-        .unwrap_err();
+    let refused = call("auth.sendPhoneCode", json!({ "phoneNumber": "1" })).await.unwrap_err();
     assert_eq!(refused.code, "LOGIN_MANNER_UNREGISTED");
-    assert_eq!(
-        call("auth.nonsense", json!({})).await.unwrap_err().code,
-        "INVALID_ACTION"
-    );
+    assert_eq!(call("auth.nonsense", json!({})).await.unwrap_err().code, "INVALID_ACTION");
     let refused = call("auth.getUserInfo", json!({})).await.unwrap_err();
     assert_eq!(refused.code, "INVALID_ACCESS_TOKEN");
 }
@@ -327,17 +206,10 @@ async fn administrators_find_users_by_every_id() {
     let alice = node.newcomer(ENV, "alice").await;
     node.newcomer(ENV, "robert").await;
     let scope = node.at(ENV);
-    let info = node
-        .user_info_for_admin(&scope, None, Some("USERNAME"), Some("alice"))
-        .await
-        .unwrap();
+    let info = node.user_info_for_admin(&scope, None, Some("USERNAME"), Some("alice")).await.unwrap();
     assert_eq!(info["uuid"], alice.sub);
     assert!(info.to_string().find("argon2").is_none());
-    assert!(
-        node.user_info_for_admin(&scope, Some("nobody"), None, None)
-            .await
-            .is_err()
-    );
+    assert!(node.user_info_for_admin(&scope, Some("nobody"), None, None).await.is_err());
     let (page, more) = node.list_users(&scope, "", 1).await.unwrap();
     assert!(more && page.len() == 1);
     let (rest, more) = node.list_users(&scope, &page[0].uid, 10).await.unwrap();
@@ -369,10 +241,7 @@ async fn a_refresh_that_the_database_fails_can_be_repeated() {
     for passing in 0..3 {
         let failing = auth_node_through(&bed, Arc::new(FailsOnce(bed.clone(), passing.into())));
         let failed = failing.refresh(&failing.at(ENV), &token).await;
-        assert_eq!(
-            failed.err().map(|error| error.reason),
-            Some(Reason::Unavailable)
-        );
+        assert_eq!(failed.err().map(|error| error.reason), Some(Reason::Unavailable));
         let repeated = healthy.refresh(&healthy.at(ENV), &token).await;
         token = repeated.unwrap().refresh_token;
     }

@@ -88,12 +88,7 @@ pub struct Authenticator {
 impl Authenticator {
     /// An authenticator for `keys` and `operators`.
     pub fn new(keys: Arc<dyn KeyDirectory>, operators: Arc<Operators>) -> Self {
-        Self {
-            keys,
-            operators,
-            status_of: yunbase_net::status::status_of,
-            restricts_wechat_urls: false,
-        }
+        Self { keys, operators, status_of: yunbase_net::status::status_of, restricts_wechat_urls: false }
     }
 
     /// The operators.
@@ -113,8 +108,7 @@ impl Authenticator {
 
     /// Who makes a call of `method`. A key that this node has not heard of yet gets a second look.
     pub async fn admit<T>(&self, request: &Request<T>, method: &str) -> Result<Admitted, Status> {
-        self.admit_boxed(request.metadata(), address_of(request), method)
-            .await
+        self.admit_boxed(request.metadata(), address_of(request), method).await
     }
 
     fn admit_boxed<'a>(
@@ -125,16 +119,10 @@ impl Authenticator {
     ) -> BoxFuture<'a, Result<Admitted, Status>> {
         Box::pin(async move {
             if let Some(token) = operator_token(metadata) {
-                let operator = self
-                    .operators
-                    .authenticate(token)
-                    .await
-                    .map_err(|error| not_admitted(&error))?;
+                let operator = self.operators.authenticate(token).await.map_err(|error| not_admitted(&error))?;
                 return Ok(Admitted {
                     // Behind the endpoints, an operator acts as an administrator whose operations the gate has checked.
-                    caller: Caller::Administrator {
-                        key_id: Access::Operator(operator.clone()).by(),
-                    },
+                    caller: Caller::Administrator { key_id: Access::Operator(operator.clone()).by() },
                     env: None,
                     access: Access::Operator(operator),
                     address,
@@ -144,10 +132,7 @@ impl Authenticator {
                 self.catch_up().await;
             }
             let admitted = admit(&self.keys, metadata, method)?;
-            Ok(Admitted {
-                address,
-                ..admitted
-            })
+            Ok(Admitted { address, ..admitted })
         })
     }
 
@@ -170,22 +155,13 @@ impl Authenticator {
     /// The lease of a stream on which the caller does `action` in `env`.
     #[doc(hidden)]
     pub fn lease(&self, admitted: &Admitted, action: Action, env: &str) -> Lease {
-        let leases = Leases {
-            keys: self.keys.clone(),
-            auth: None,
-            operators: Some(self.operators.clone()),
-        };
+        let leases = Leases { keys: self.keys.clone(), auth: None, operators: Some(self.operators.clone()) };
         let holder = Holder::of(&admitted.caller, admitted.access.operator());
         leases.grant(env, holder, action)
     }
 
     /// Whether the caller of a stream may still do `action` in `env`.
-    pub async fn still(
-        &self,
-        admitted: &mut Admitted,
-        action: Action,
-        env: &str,
-    ) -> Result<(), Failure> {
+    pub async fn still(&self, admitted: &mut Admitted, action: Action, env: &str) -> Result<(), Failure> {
         self.again(admitted).await?;
         admitted.access.check(action, Place::Environment(env))?;
         admitted.check_env(&*self.keys, env)
@@ -200,8 +176,7 @@ impl Authenticator {
         place: Place<'_>,
     ) -> Result<(Admitted, Origin), Status> {
         let (metadata, address) = (request.metadata(), address_of(request));
-        self.authorize_boxed(metadata, address, method, action, place)
-            .await
+        self.authorize_boxed(metadata, address, method, action, place).await
     }
 
     fn authorize_boxed<'a>(
@@ -225,9 +200,7 @@ impl Authenticator {
                         Place::Environment(env) => Some(env),
                         Place::Cluster | Place::Anywhere => None,
                     };
-                    self.operators
-                        .refused(&origin, operator, action, env, &failure)
-                        .await;
+                    self.operators.refused(&origin, operator, action, env, &failure).await;
                 }
                 return Err(Status::permission_denied(failure.message));
             }
@@ -245,9 +218,7 @@ impl Authenticator {
         env: &str,
         status_of: fn(Failure, &str) -> Status,
     ) -> Result<(Admitted, Origin), Status> {
-        let (admitted, origin) = self
-            .authorize(request, method, action, Place::Environment(env))
-            .await?;
+        let (admitted, origin) = self.authorize(request, method, action, Place::Environment(env)).await?;
         let checked = admitted.check_env(&*self.keys, env);
         checked.map_err(|failure| status_of(failure, &origin.request_id))?;
         Ok((admitted, origin))
@@ -256,10 +227,7 @@ impl Authenticator {
     /// Adds an action and its outcome to the audit log of `env`. `error_code` is `None` for success.
     pub async fn audit(&self, env: &str, origin: &Origin, act: Act, error_code: Option<&str>) {
         let outcome = error_code.unwrap_or(OK);
-        self.operators
-            .audit()
-            .record(env, origin, act, outcome)
-            .await;
+        self.operators.audit().record(env, origin, act, outcome).await;
     }
 }
 
@@ -297,37 +265,25 @@ fn key_id(metadata: &MetadataMap) -> Option<&str> {
 }
 
 /// Verifies the `authorization` metadata of a call of `method`.
-pub fn admit(
-    keys: &Arc<dyn KeyDirectory>,
-    metadata: &MetadataMap,
-    method: &str,
-) -> Result<Admitted, Status> {
+pub fn admit(keys: &Arc<dyn KeyDirectory>, metadata: &MetadataMap, method: &str) -> Result<Admitted, Status> {
     let value = metadata
         .get("authorization")
         .and_then(|value| value.to_str().ok())
         .ok_or_else(|| Status::unauthenticated("the request has no `authorization` metadata"))?;
-    let parsed =
-        Authorization::parse(value).map_err(|error| Status::unauthenticated(error.to_string()))?;
+    let parsed = Authorization::parse(value).map_err(|error| Status::unauthenticated(error.to_string()))?;
     let refused = || Status::unauthenticated("the key or its signature is not valid");
     let (key, proven) = match &parsed {
         Authorization::Bearer(token) => {
             let (id, secret) = token.split_once('.').ok_or_else(refused)?;
             let key = keys.find(id);
             let known = key.as_ref().map_or(NO_SECRET, |key| key.secret.as_str());
-            let equal = bool::from(subtle::ConstantTimeEq::ct_eq(
-                known.as_bytes(),
-                secret.as_bytes(),
-            ));
+            let equal = bool::from(subtle::ConstantTimeEq::ct_eq(known.as_bytes(), secret.as_bytes()));
             (key, equal)
         }
         Authorization::Signed(signed) => {
-            let now_s = SystemTime::now()
-                .duration_since(UNIX_EPOCH)
-                .map_or(0, |elapsed| elapsed.as_secs());
+            let now_s = SystemTime::now().duration_since(UNIX_EPOCH).map_or(0, |elapsed| elapsed.as_secs());
             if now_s.abs_diff(signed.timestamp_s) > SIGNATURE_AGE_S_MAX {
-                return Err(Status::unauthenticated(
-                    "the signature has expired; check the client's clock",
-                ));
+                return Err(Status::unauthenticated("the signature has expired; check the client's clock"));
             }
             let key = keys.find(signed.secret_id);
             let known = key.as_ref().map_or(NO_SECRET, |key| key.secret.as_str());
@@ -337,18 +293,13 @@ pub fn admit(
     };
     match key {
         // There is no place for its token here, and without it a temporary key must open nothing.
-        Some(key) if proven && key.session_token.is_some() => Err(Status::unauthenticated(
-            "a temporary key is valid only for `POST /admin`; use a permanent key",
-        )),
+        Some(key) if proven && key.session_token.is_some() => {
+            Err(Status::unauthenticated("a temporary key is valid only for `POST /admin`; use a permanent key"))
+        }
         Some(key) if proven => Ok(Admitted {
-            caller: Caller::Administrator {
-                key_id: key.id.clone(),
-            },
+            caller: Caller::Administrator { key_id: key.id.clone() },
             env: key.env.clone(),
-            access: Access::Key {
-                id: key.id,
-                env: key.env,
-            },
+            access: Access::Key { id: key.id, env: key.env },
             address: None,
         }),
         _ => Err(refused()),

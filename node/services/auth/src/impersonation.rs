@@ -19,8 +19,7 @@ impl Auth {
     pub async fn begin_impersonation(&self, scope: &Scope, name: &str) -> AuthResult<EndUser> {
         let user = self.resolve_user(scope, name).await?;
         if user.disabled {
-            let message =
-                format!("user `{name:.64}` is disabled; enable the user, or choose another");
+            let message = format!("user `{name:.64}` is disabled; enable the user, or choose another");
             return Err(AuthError::argument(message));
         }
         let identities = self.identities(scope, &user.uid).await?;
@@ -28,9 +27,7 @@ impl Auth {
         let is_named_by_wechat = linked.contains(&name) || user.unionid.as_deref() == Some(name);
         let login_type = match login_type_of(&user.created_from) {
             LoginType::Anonymous if user.anonymous => LoginType::Anonymous,
-            LoginType::Anonymous | LoginType::Wechat if linked.is_empty() => {
-                other_method(&identities)
-            }
+            LoginType::Anonymous | LoginType::Wechat if linked.is_empty() => other_method(&identities),
             LoginType::Anonymous => LoginType::Wechat,
             _ if is_named_by_wechat && !linked.is_empty() => LoginType::Wechat,
             login_type => login_type,
@@ -58,12 +55,7 @@ impl Auth {
             sudo_until_ms: 0,
         };
         self.store.insert(scope, SESSIONS, &session).await?;
-        Ok(EndUser {
-            uid: session.uid,
-            openid: session.openid,
-            login_type,
-            session: session.id,
-        })
+        Ok(EndUser { uid: session.uid, openid: session.openid, login_type, session: session.id })
     }
 
     /// Ends a session of [`Self::begin_impersonation`].

@@ -10,13 +10,12 @@ use jsonwebtoken::crypto::{CryptoProvider, JwtSigner, JwtVerifier, KeyUtils};
 use jsonwebtoken::errors::{Error as JwtError, ErrorKind};
 use jsonwebtoken::signature::{Error as SignatureError, Signer, Verifier};
 use jsonwebtoken::{
-    Algorithm, AlgorithmFamily, DecodingKey, EncodingKey, Header, Validation, decode,
-    decode_header, encode,
+    Algorithm, AlgorithmFamily, DecodingKey, EncodingKey, Header, Validation, decode, decode_header, encode,
 };
 use ring::rand::SystemRandom;
 use ring::signature::{
-    ECDSA_P256_SHA256_FIXED, ECDSA_P256_SHA256_FIXED_SIGNING, EcdsaKeyPair, KeyPair as _,
-    RSA_PKCS1_2048_8192_SHA256, UnparsedPublicKey, VerificationAlgorithm,
+    ECDSA_P256_SHA256_FIXED, ECDSA_P256_SHA256_FIXED_SIGNING, EcdsaKeyPair, KeyPair as _, RSA_PKCS1_2048_8192_SHA256,
+    UnparsedPublicKey, VerificationAlgorithm,
 };
 use serde::Serialize;
 use serde::de::DeserializeOwned;
@@ -37,18 +36,13 @@ impl SigningKey {
     pub(super) fn generate() -> Option<(Vec<u8>, Vec<u8>)> {
         let random = SystemRandom::new();
         let pkcs8 = EcdsaKeyPair::generate_pkcs8(&ECDSA_P256_SHA256_FIXED_SIGNING, &random).ok()?;
-        let pair =
-            EcdsaKeyPair::from_pkcs8(&ECDSA_P256_SHA256_FIXED_SIGNING, pkcs8.as_ref(), &random)
-                .ok()?;
+        let pair = EcdsaKeyPair::from_pkcs8(&ECDSA_P256_SHA256_FIXED_SIGNING, pkcs8.as_ref(), &random).ok()?;
         Some((pkcs8.as_ref().to_vec(), pair.public_key().as_ref().to_vec()))
     }
 
     /// The key in `pkcs8`, as `kid`.
     pub(super) fn new(kid: &str, pkcs8: &[u8]) -> Self {
-        Self {
-            kid: kid.to_owned(),
-            key: EncodingKey::from_ec_der(pkcs8),
-        }
+        Self { kid: kid.to_owned(), key: EncodingKey::from_ec_der(pkcs8) }
     }
 
     /// A token of `claims`.
@@ -70,15 +64,8 @@ pub(super) fn claimed_kid(token: &str) -> Result<String, Forged> {
 }
 
 /// The claims of an access token that the owner of `public_key` signed.
-pub(super) fn verify_es256<T: DeserializeOwned>(
-    token: &str,
-    public_key: &[u8],
-) -> Result<T, Forged> {
-    verify(
-        token,
-        &DecodingKey::from_ec_der(public_key),
-        Algorithm::ES256,
-    )
+pub(super) fn verify_es256<T: DeserializeOwned>(token: &str, public_key: &[u8]) -> Result<T, Forged> {
+    verify(token, &DecodingKey::from_ec_der(public_key), Algorithm::ES256)
 }
 
 /// The claims of a ticket that the owner of the key in `pem` signed.
@@ -87,29 +74,20 @@ pub(super) fn verify_rs256<T: DeserializeOwned>(token: &str, pem: &str) -> Resul
     verify(token, &key, Algorithm::RS256)
 }
 
-fn verify<T: DeserializeOwned>(
-    token: &str,
-    key: &DecodingKey,
-    algorithm: Algorithm,
-) -> Result<T, Forged> {
+fn verify<T: DeserializeOwned>(token: &str, key: &DecodingKey, algorithm: Algorithm) -> Result<T, Forged> {
     install();
     let mut validation = Validation::new(algorithm);
     validation.required_spec_claims.clear();
     validation.validate_exp = false;
     validation.validate_aud = false;
-    decode(token, key, &validation)
-        .map(|data| data.claims)
-        .map_err(|_| Forged)
+    decode(token, key, &validation).map(|data| data.claims).map_err(|_| Forged)
 }
 
 /// Makes ring the one that jsonwebtoken asks, once in a process.
 fn install() {
     static ONCE: Once = Once::new();
-    static PROVIDER: CryptoProvider = CryptoProvider {
-        signer_factory: signer,
-        verifier_factory: verifier,
-        key_utils: KeyUtils::new_unimplemented(),
-    };
+    static PROVIDER: CryptoProvider =
+        CryptoProvider { signer_factory: signer, verifier_factory: verifier, key_utils: KeyUtils::new_unimplemented() };
     ONCE.call_once(|| {
         if PROVIDER.install_default().is_err() {
             tracing::debug!("a JWT crypto provider is already installed in this process");
@@ -122,9 +100,7 @@ struct Es256Signer(EcdsaKeyPair);
 impl Signer<Vec<u8>> for Es256Signer {
     fn try_sign(&self, message: &[u8]) -> Result<Vec<u8>, SignatureError> {
         let signature = self.0.sign(&SystemRandom::new(), message);
-        signature
-            .map(|signature| signature.as_ref().to_vec())
-            .map_err(|_| SignatureError::new())
+        signature.map(|signature| signature.as_ref().to_vec()).map_err(|_| SignatureError::new())
     }
 }
 
@@ -138,12 +114,8 @@ fn signer(algorithm: &Algorithm, key: &EncodingKey) -> Result<Box<dyn JwtSigner>
     if (*algorithm, key.family()) != (Algorithm::ES256, AlgorithmFamily::Ec) {
         return Err(ErrorKind::InvalidAlgorithm.into());
     }
-    let pair = EcdsaKeyPair::from_pkcs8(
-        &ECDSA_P256_SHA256_FIXED_SIGNING,
-        key.as_bytes(),
-        &SystemRandom::new(),
-    )
-    .map_err(|_| ErrorKind::InvalidEcdsaKey)?;
+    let pair = EcdsaKeyPair::from_pkcs8(&ECDSA_P256_SHA256_FIXED_SIGNING, key.as_bytes(), &SystemRandom::new())
+        .map_err(|_| ErrorKind::InvalidEcdsaKey)?;
     Ok(Box::new(Es256Signer(pair)))
 }
 
@@ -155,9 +127,7 @@ struct RingVerifier {
 
 impl Verifier<Vec<u8>> for RingVerifier {
     fn verify(&self, message: &[u8], signature: &Vec<u8>) -> Result<(), SignatureError> {
-        UnparsedPublicKey::new(self.scheme, &self.key)
-            .verify(message, signature)
-            .map_err(|_| SignatureError::new())
+        UnparsedPublicKey::new(self.scheme, &self.key).verify(message, signature).map_err(|_| SignatureError::new())
     }
 }
 
@@ -173,11 +143,7 @@ fn verifier(algorithm: &Algorithm, key: &DecodingKey) -> Result<Box<dyn JwtVerif
         (Algorithm::RS256, AlgorithmFamily::Rsa) => &RSA_PKCS1_2048_8192_SHA256,
         _ => return Err(ErrorKind::InvalidAlgorithm.into()),
     };
-    Ok(Box::new(RingVerifier {
-        algorithm: *algorithm,
-        scheme,
-        key: key.try_get_as_bytes()?.to_vec(),
-    }))
+    Ok(Box::new(RingVerifier { algorithm: *algorithm, scheme, key: key.try_get_as_bytes()?.to_vec() }))
 }
 
 #[cfg(test)]
@@ -190,21 +156,14 @@ mod tests {
 
     fn token_with_head(head: &Value, claims: &Value, signature: &[u8]) -> String {
         let part = |value: &Value| URL_SAFE_NO_PAD.encode(value.to_string());
-        format!(
-            "{}.{}.{}",
-            part(head),
-            part(claims),
-            URL_SAFE_NO_PAD.encode(signature)
-        )
+        format!("{}.{}.{}", part(head), part(claims), URL_SAFE_NO_PAD.encode(signature))
     }
 
     #[test]
     fn a_signed_token_reads_back_and_a_changed_one_does_not() {
         let (private, public) = SigningKey::generate().unwrap();
         let (_, stranger) = SigningKey::generate().unwrap();
-        let token = SigningKey::new("k1", &private)
-            .sign(&json!({ "sub": "u" }))
-            .unwrap();
+        let token = SigningKey::new("k1", &private).sign(&json!({ "sub": "u" })).unwrap();
         assert_eq!(claimed_kid(&token).unwrap(), "k1");
         let claims: Value = verify_es256(&token, &public).unwrap();
         assert_eq!(claims["sub"], "u");

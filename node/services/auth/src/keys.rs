@@ -7,9 +7,7 @@ use std::time::Duration;
 
 use yunbase_base::audit::record::{Act, CLUSTER_AUDIT, Origin};
 use yunbase_base::call::{Failure, Retry};
-use yunbase_base::cluster::records::{
-    KEYS, KeyRecord, REVOKED_KEYS, RevokedKey, TEMPORARY_KEY_LIFE_MAX,
-};
+use yunbase_base::cluster::records::{KEYS, KeyRecord, REVOKED_KEYS, RevokedKey, TEMPORARY_KEY_LIFE_MAX};
 use yunbase_base::cluster::store::ClusterStore;
 use yunbase_base::error_code::ErrorCode;
 use yunbase_base::identity::random_id;
@@ -61,20 +59,11 @@ pub async fn create_encrypted(
     if store.commit(changes).await? {
         return Ok(record);
     }
-    Err(Failure::new(
-        ErrorCode::SysErr,
-        "the generated key id is already in use; retry",
-        Retry::Safe,
-    ))
+    Err(Failure::new(ErrorCode::SysErr, "the generated key id is already in use; retry", Retry::Safe))
 }
 
 /// Revokes a key, in one commit with its entry in the audit log; says whether there was one.
-pub async fn delete(
-    store: &ClusterStore,
-    audit: &Audit,
-    origin: &Origin,
-    id: &str,
-) -> Result<bool, Failure> {
+pub async fn delete(store: &ClusterStore, audit: &Audit, origin: &Origin, id: &str) -> Result<bool, Failure> {
     for _ in 0..ROUNDS_MAX {
         let known: Option<Kept<KeyRecord>> = store.kept_one(KEYS, id).await?;
         let Some(known) = known else {
@@ -91,20 +80,12 @@ pub async fn delete(
             return Ok(true);
         }
     }
-    Err(Failure::new(
-        ErrorCode::ServerTimeout,
-        "the key is being modified concurrently; retry",
-        Retry::Safe,
-    ))
+    Err(Failure::new(ErrorCode::ServerTimeout, "the key is being modified concurrently; retry", Retry::Safe))
 }
 
 /// Whether a key with this id has ever been revoked.
 pub async fn was_revoked(store: &ClusterStore, id: &str) -> Result<bool, Failure> {
-    if store
-        .kept_one::<RevokedKey>(REVOKED_KEYS, id)
-        .await?
-        .is_some()
-    {
+    if store.kept_one::<RevokedKey>(REVOKED_KEYS, id).await?.is_some() {
         return Ok(true);
     }
     // Release 0.1.0 recorded a revocation only in the audit log.
@@ -113,19 +94,13 @@ pub async fn was_revoked(store: &ClusterStore, id: &str) -> Result<bool, Failure
     Ok(!entries.is_empty())
 }
 
-fn new_record(
-    env: Option<String>,
-    life: Option<Duration>,
-    now_ms: i64,
-) -> Result<KeyRecord, Failure> {
+fn new_record(env: Option<String>, life: Option<Duration>, now_ms: i64) -> Result<KeyRecord, Failure> {
     if life.is_some_and(|life| life.is_zero() || life > TEMPORARY_KEY_LIFE_MAX) {
         let hours_max = TEMPORARY_KEY_LIFE_MAX.as_secs() / 3600;
-        let message =
-            format!("the lifetime of a temporary key must be between 1 and {hours_max} hours");
+        let message = format!("the lifetime of a temporary key must be between 1 and {hours_max} hours");
         return Err(Failure::new(ErrorCode::InvalidParam, message, Retry::Never));
     }
-    let end =
-        |life: Duration| now_ms.saturating_add(i64::try_from(life.as_millis()).unwrap_or(i64::MAX));
+    let end = |life: Duration| now_ms.saturating_add(i64::try_from(life.as_millis()).unwrap_or(i64::MAX));
     Ok(KeyRecord {
         id: format!("AKID{}", random_id()),
         secret: random_id(),
@@ -147,10 +122,7 @@ mod tests {
         assert_eq!(key.expires_at_ms, Some(3_601_000));
         assert!(key.session_token.is_some_and(|token| token.len() >= 32));
         let permanent = new_record(None, None, 1_000).expect("allowed");
-        assert_eq!(
-            (permanent.session_token, permanent.expires_at_ms),
-            (None, None)
-        );
+        assert_eq!((permanent.session_token, permanent.expires_at_ms), (None, None));
         for life in [Duration::ZERO, TEMPORARY_KEY_LIFE_MAX + hour] {
             let refused = new_record(None, Some(life), 0).err().expect("refused");
             assert_eq!(refused.code, "INVALID_PARAM");

@@ -24,18 +24,11 @@ impl Auth {
     pub async fn known_as(&self, scope: &Scope, user: &EndUser) -> AuthResult<KnownAs> {
         let record: Option<UserRecord> = self.store.get(scope, USERS, &user.uid).await?;
         let identities = self.identities(scope, &user.uid).await?;
-        let mut apps: Vec<_> = identities
-            .into_iter()
-            .filter(|identity| identity.id.starts_with(OPENID_PREFIX))
-            .collect();
+        let mut apps: Vec<_> =
+            identities.into_iter().filter(|identity| identity.id.starts_with(OPENID_PREFIX)).collect();
         // An openid is valid only together with its own appid.
         apps.sort_by_key(|identity| identity.provider_user_id.as_ref() != Some(&user.openid));
-        let (unionid, custom_id) =
-            record.map_or((None, None), |record| (record.unionid, record.custom_id));
-        Ok(KnownAs {
-            appid: apps.into_iter().find_map(|identity| identity.provider),
-            unionid,
-            custom_id,
-        })
+        let (unionid, custom_id) = record.map_or((None, None), |record| (record.unionid, record.custom_id));
+        Ok(KnownAs { appid: apps.into_iter().find_map(|identity| identity.provider), unionid, custom_id })
     }
 }

@@ -71,10 +71,7 @@ impl Holder {
     /// The credential of `caller`, who has signed in as `operator` if that is given.
     pub fn of(caller: &Caller, operator: Option<&Arc<Operator>>) -> Self {
         match (caller, operator) {
-            (_, Some(operator)) => Self::Operator {
-                name: operator.name.clone(),
-                session: operator.session.clone(),
-            },
+            (_, Some(operator)) => Self::Operator { name: operator.name.clone(), session: operator.session.clone() },
             (Caller::User(user), None) => Self::of_user(user),
             (Caller::Administrator { key_id }, None) => Self::Key(key_id.clone()),
             (Caller::System, None) => Self::Nobody,
@@ -120,9 +117,7 @@ impl From<Lapse> for Failure {
 impl From<AuthError> for Lapse {
     fn from(error: AuthError) -> Self {
         match error.reason {
-            Reason::Unauthenticated | Reason::TokenExpired | Reason::UserBlocked => {
-                Self::Ended(error.into())
-            }
+            Reason::Unauthenticated | Reason::TokenExpired | Reason::UserBlocked => Self::Ended(error.into()),
             _ => Self::Unknown(Failure::new(
                 ErrorCode::ServerTimeout,
                 format!("cannot verify the caller's access: {}", error.message),
@@ -173,10 +168,7 @@ impl Leases {
         // Keyed with the environment's own secret, so that guesses cannot be tested against it.
         let key = auth.secret(&scope).await?;
         let digest = keyed(&key, &[b"AppSecret fingerprint:", app.secret.as_bytes()]);
-        Ok(Holder::AppSecret {
-            appid: app.appid,
-            fingerprint: hex::encode(&digest[..8]),
-        })
+        Ok(Holder::AppSecret { appid: app.appid, fingerprint: hex::encode(&digest[..8]) })
     }
 
     fn scope(&self, env: &str) -> Result<Option<(&Auth, Scope)>, Lapse> {
@@ -254,12 +246,7 @@ impl Lease {
         let (leases, env) = (&self.leases, self.terms.env.as_str());
         let access = match &self.terms.holder {
             Holder::Nobody => return Ok(()),
-            Holder::User {
-                uid,
-                openid,
-                session,
-                ..
-            } => {
+            Holder::User { uid, openid, session, .. } => {
                 let Some((auth, scope)) = leases.scope(env)? else {
                     return Ok(());
                 };
@@ -284,11 +271,7 @@ impl Lease {
                     let message = "operators may not use this endpoint; use a key";
                     ended(ErrorCode::PermissionDenied, message)
                 })?;
-                let operator = Operator {
-                    name: name.clone(),
-                    grants: Vec::new(),
-                    session: session.clone(),
-                };
+                let operator = Operator { name: name.clone(), grants: Vec::new(), session: session.clone() };
                 Access::Operator(operators.again(&operator).await?)
             }
         };

@@ -170,17 +170,9 @@ impl Auth {
     }
 
     /// A scope for work on `env` that has `timeout` left; refuses environments that do not exist or are not for users.
-    pub fn scope(
-        &self,
-        env: &str,
-        request_id: &str,
-        timeout: Duration,
-        address: Option<IpAddr>,
-    ) -> AuthResult<Scope> {
+    pub fn scope(&self, env: &str, request_id: &str, timeout: Duration, address: Option<IpAddr>) -> AuthResult<Scope> {
         if env == CLUSTER_ENV || !self.map.has_env(env) {
-            return Err(AuthError::argument(
-                "the environment does not exist; check the client's `env`",
-            ));
+            return Err(AuthError::argument("the environment does not exist; check the client's `env`"));
         }
         Ok(Scope {
             env: env.to_owned(),
@@ -203,11 +195,7 @@ impl Auth {
 
     /// Adds a change that the user `uid` has made to the audit log. The entry outlasts the user, so it has no client address.
     async fn audit_own(&self, scope: &Scope, uid: &str, act: Act) {
-        let origin = Origin {
-            by: format!("user:{uid}"),
-            from: String::new(),
-            request_id: scope.request_id.clone(),
-        };
+        let origin = Origin { by: format!("user:{uid}"), from: String::new(), request_id: scope.request_id.clone() };
         self.audit.record(&scope.env, &origin, act, audit::OK).await;
     }
 
@@ -227,10 +215,8 @@ impl Auth {
         let settings = match known {
             Some(settings) => settings,
             None => {
-                let drawn = AuthSettings {
-                    id: SETTINGS_ID.to_owned(),
-                    secret: random::bytes::<32>(&*self.random).to_vec(),
-                };
+                let drawn =
+                    AuthSettings { id: SETTINGS_ID.to_owned(), secret: random::bytes::<32>(&*self.random).to_vec() };
                 if self.store.insert(scope, SETTINGS, &drawn).await? {
                     drawn
                 } else {

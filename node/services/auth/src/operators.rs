@@ -136,9 +136,7 @@ impl Operators {
         }
         self.refusals.insert(key, ());
         let act = Act::new("operator.refused", action.name()).with(format!("in {env}"));
-        self.audit
-            .record(CLUSTER_ENV, origin, act, &failure.code)
-            .await;
+        self.audit.record(CLUSTER_ENV, origin, act, &failure.code).await;
     }
 }
 
@@ -148,9 +146,7 @@ fn unavailable(message: &str) -> AuthError {
 
 /// What the clients get for a change that another one came in between of again and again.
 fn busy<T>() -> AuthResult<T> {
-    Err(unavailable(
-        "operators are being modified by another request; try again",
-    ))
+    Err(unavailable("operators are being modified by another request; try again"))
 }
 
 #[cfg(test)]

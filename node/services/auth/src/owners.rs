@@ -61,27 +61,18 @@ impl PendingMove {
 
 /// The openids that sign the user in, oldest first.
 pub(crate) fn openids(identities: &[IdentityRecord]) -> Vec<&str> {
-    let mut linked: Vec<&IdentityRecord> = identities
-        .iter()
-        .filter(|identity| identity.id.starts_with(OPENID_PREFIX))
-        .collect();
+    let mut linked: Vec<&IdentityRecord> =
+        identities.iter().filter(|identity| identity.id.starts_with(OPENID_PREFIX)).collect();
     linked.sort_by_key(|identity| identity.created_at_ms);
-    linked
-        .into_iter()
-        .filter_map(|identity| identity.provider_user_id.as_deref())
-        .collect()
+    linked.into_iter().filter_map(|identity| identity.provider_user_id.as_deref()).collect()
 }
 
 /// How a user signs in without WeChat.
 pub(crate) fn other_method(identities: &[IdentityRecord]) -> LoginType {
-    [
-        (EMAIL_PREFIX, LoginType::Email),
-        (PHONE_PREFIX, LoginType::Phone),
-        (CUSTOM_PREFIX, LoginType::Custom),
-    ]
-    .into_iter()
-    .find(|(prefix, _)| identities.iter().any(|one| one.id.starts_with(prefix)))
-    .map_or(LoginType::Username, |(_, method)| method)
+    [(EMAIL_PREFIX, LoginType::Email), (PHONE_PREFIX, LoginType::Phone), (CUSTOM_PREFIX, LoginType::Custom)]
+        .into_iter()
+        .find(|(prefix, _)| identities.iter().any(|one| one.id.starts_with(prefix)))
+        .map_or(LoginType::Username, |(_, method)| method)
 }
 
 impl Auth {
@@ -109,10 +100,7 @@ impl Auth {
         };
         self.set_owner_of_sessions(scope, &user).await?;
         let left = scope.deadline.saturating_duration_since(Instant::now());
-        let inline = Scope {
-            deadline: Instant::now() + INLINE_TIMEOUT.min(left / 2),
-            ..scope.clone()
-        };
+        let inline = Scope { deadline: Instant::now() + INLINE_TIMEOUT.min(left / 2), ..scope.clone() };
         if let Err(error) = self.continue_move(&inline, &pending).await {
             tracing::warn!(env = scope.env, uid, %error, "failed to move a user's documents to the openid; the next sweep continues");
         }
@@ -147,8 +135,7 @@ impl Auth {
         let changed: Option<UserRecord> = self.store.update(scope, USERS, filter, unset).await?;
         if let Err(error) = self.require_no_restore_since(scope, last_restore).await {
             // Restored documents may have the openid, so the next attempt must move them.
-            self.change_user(scope, &user.uid, doc! { "openid": openid })
-                .await?;
+            self.change_user(scope, &user.uid, doc! { "openid": openid }).await?;
             return Err(error);
         }
         match changed {
@@ -174,11 +161,7 @@ impl Auth {
     }
 
     /// The users who have `openid` as their `_openid` although it does not sign them in, as after a restore.
-    pub(crate) async fn former_holders(
-        &self,
-        scope: &Scope,
-        openid: &str,
-    ) -> AuthResult<Vec<UserRecord>> {
+    pub(crate) async fn former_holders(&self, scope: &Scope, openid: &str) -> AuthResult<Vec<UserRecord>> {
         let mut former = Vec::new();
         for user in self.holders(scope, openid).await? {
             let identities = self.identities(scope, &user.uid).await?;
@@ -239,9 +222,7 @@ impl Auth {
 
     async fn begin_move(&self, scope: &Scope, uid: &str) -> AuthResult<PendingMove> {
         let pending = PendingMove::new(uid, scope.now_ms);
-        self.store
-            .put(scope, IDENTITIES, &pending.id, &pending)
-            .await?;
+        self.store.put(scope, IDENTITIES, &pending.id, &pending).await?;
         Ok(pending)
     }
 

@@ -33,12 +33,9 @@ impl Passwords {
         let lanes = 1;
         Self {
             working: Arc::new(Semaphore::new(processors)),
-            waiting: Arc::new(Semaphore::new(
-                processors + limits.password_hashes_waiting_max,
-            )),
+            waiting: Arc::new(Semaphore::new(processors + limits.password_hashes_waiting_max)),
             // The only way to fail is a limit that argon2 does not allow; its own defaults are as good.
-            params: Params::new(limits.argon2_memory_kib, limits.argon2_passes, lanes, None)
-                .unwrap_or_default(),
+            params: Params::new(limits.argon2_memory_kib, limits.argon2_passes, lanes, None).unwrap_or_default(),
             random,
             nobody: Arc::default(),
         }
@@ -48,9 +45,7 @@ impl Passwords {
     pub(crate) async fn hash(&self, password: String) -> AuthResult<String> {
         let (argon2, salt) = (self.argon2(), random::bytes::<16>(&*self.random));
         self.work(move || {
-            argon2
-                .hash_password_with_salt(password.as_bytes(), &salt)
-                .map(|hash: PasswordHash| hash.to_string())
+            argon2.hash_password_with_salt(password.as_bytes(), &salt).map(|hash: PasswordHash| hash.to_string())
         })
         .await?
         .map_err(AuthError::internal)
@@ -58,25 +53,18 @@ impl Passwords {
 
     /// Whether `password` is the one of `known`; takes as long for a user without a password, and is then false.
     pub(crate) async fn check(&self, password: String, known: Option<&str>) -> AuthResult<bool> {
-        let nobody = self
-            .nobody
-            .get_or_try_init(|| self.hash(random::hex::<16>(&*self.random)))
-            .await?;
+        let nobody = self.nobody.get_or_try_init(|| self.hash(random::hex::<16>(&*self.random))).await?;
         let (hash, exists) = (known.unwrap_or(nobody).to_owned(), known.is_some());
         let argon2 = self.argon2();
         let equal = self
             .work(move || {
                 PasswordHash::new(&hash).map(|hash| {
-                    let is_right =
-                        |text: &str| argon2.verify_password(text.as_bytes(), &hash).is_ok();
+                    let is_right = |text: &str| argon2.verify_password(text.as_bytes(), &hash).is_ok();
                     // Up to release 0.3.0, the byte order mark of a password file became part of the password.
                     // In cmd, `echo` adds a space to such a file.
                     let (trimmed, marked) = (password.trim(), format!("{MARK}{password}"));
                     let others = [trimmed.to_owned(), format!("{trimmed} "), marked];
-                    is_right(&password)
-                        || others
-                            .iter()
-                            .any(|other| *other != password && is_right(other))
+                    is_right(&password) || others.iter().any(|other| *other != password && is_right(other))
                 })
             })
             .await?
@@ -88,23 +76,15 @@ impl Passwords {
         Argon2::new(Algorithm::Argon2id, Version::V0x13, self.params.clone())
     }
 
-    async fn work<T: Send + 'static>(
-        &self,
-        work: impl FnOnce() -> T + Send + 'static,
-    ) -> AuthResult<T> {
-        let busy = |_| {
-            AuthError::new(
-                Reason::Unavailable,
-                "too many concurrent password checks; retry later",
-            )
-        };
+    async fn work<T: Send + 'static>(&self, work: impl FnOnce() -> T + Send + 'static) -> AuthResult<T> {
+        let busy = |_| AuthError::new(Reason::Unavailable, "too many concurrent password checks; retry later");
         let waiting = self.waiting.clone().try_acquire_owned().map_err(busy)?;
-        let working = self.working.clone().acquire_owned().await.map_err(|_| {
-            AuthError::new(
-                Reason::Unavailable,
-                "the server is shutting down; use another node",
-            )
-        })?;
+        let working = self
+            .working
+            .clone()
+            .acquire_owned()
+            .await
+            .map_err(|_| AuthError::new(Reason::Unavailable, "the server is shutting down; use another node"))?;
         // The permits go along, so that requests whose clients gave up still count until their work is done.
         tokio::task::spawn_blocking(move || {
             let outcome = work();
@@ -136,10 +116,7 @@ mod tests {
     use crate::random::SystemRandom;
 
     fn passwords() -> Passwords {
-        let limits = AuthLimits {
-            argon2_memory_kib: 64,
-            ..AuthLimits::default()
-        };
+        let limits = AuthLimits { argon2_memory_kib: 64, ..AuthLimits::default() };
         Passwords::new(&limits, Arc::new(SystemRandom))
     }
 
@@ -148,13 +125,9 @@ mod tests {
         let passwords = passwords();
         let hash = passwords.hash("correct horse 1".into()).await.unwrap();
         assert!(hash.starts_with("$argon2id$v=19$m=64,t=2,p=1$"), "{hash}");
-        assert_ne!(
-            hash,
-            passwords.hash("correct horse 1".into()).await.unwrap()
-        );
+        assert_ne!(hash, passwords.hash("correct horse 1".into()).await.unwrap());
         let check = |text: &str, known: Option<&str>| {
-            let (passwords, text, known) =
-                (passwords.clone(), text.to_owned(), known.map(str::to_owned));
+            let (passwords, text, known) = (passwords.clone(), text.to_owned(), known.map(str::to_owned));
             async move { passwords.check(text, known.as_deref()).await.unwrap() }
         };
         assert!(check("correct horse 1", Some(&hash)).await);
@@ -166,12 +139,7 @@ mod tests {
     async fn a_password_that_was_set_with_a_byte_order_mark_matches_without_it() {
         let passwords = passwords();
         let hash = passwords.hash("\u{feff}horse 1".into()).await.unwrap();
-        for (text, is_right) in [
-            ("horse 1", true),
-            ("\u{feff}horse 1", true),
-            ("horse 2", false),
-            ("", false),
-        ] {
+        for (text, is_right) in [("horse 1", true), ("\u{feff}horse 1", true), ("horse 2", false), ("", false)] {
             let outcome = passwords.check(text.into(), Some(&hash)).await.unwrap();
             assert_eq!(outcome, is_right, "{text:?}");
         }
@@ -182,12 +150,7 @@ mod tests {
         let passwords = passwords();
         for set in ["horse 1", "horse 1 "] {
             let hash = passwords.hash(set.into()).await.unwrap();
-            for (text, is_right) in [
-                ("horse 1", true),
-                ("horse 1 ", true),
-                ("horse1", false),
-                (" ", false),
-            ] {
+            for (text, is_right) in [("horse 1", true), ("horse 1 ", true), ("horse1", false), (" ", false)] {
                 let outcome = passwords.check(text.into(), Some(&hash)).await.unwrap();
                 assert_eq!(outcome, is_right, "{set:?} {text:?}");
             }

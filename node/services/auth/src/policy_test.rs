@@ -15,10 +15,7 @@ use crate::{AuthResult, Credentials, Reason};
 fn assert_disabled(outcome: AuthResult<Credentials>, setting: &str) {
     let error = outcome.map(drop).unwrap_err();
     assert_eq!(error.reason, Reason::ProviderNotEnabled, "{error}");
-    assert!(
-        error.message.starts_with(&format!("`{setting}`")),
-        "{error}"
-    );
+    assert!(error.message.starts_with(&format!("`{setting}`")), "{error}");
 }
 
 #[tokio::test]
@@ -48,11 +45,7 @@ async fn each_switch_closes_its_method_and_the_renewal_of_its_sessions() {
     assert_eq!(fixture.documents(ENV, "_sys.users").len(), users);
     assert!(by_password().await.is_ok() && by_wechat().await.is_ok());
     let elsewhere = auth.at(OTHER_ENV);
-    assert!(
-        auth.sign_in_anonymously(&elsewhere, None, true)
-            .await
-            .is_ok()
-    );
+    assert!(auth.sign_in_anonymously(&elsewhere, None, true).await.is_ok());
 
     let off = ["sign_in.password", "sign_in.wechat", "sign_in.custom"];
     fixture.set_policy(Preset::Open, &off.map(|setting| (setting, "false")));

@@ -41,16 +41,8 @@ impl Auth {
     /// Visitors are distinguished by their network, so that each has the quotas of a user.
     #[doc(hidden)]
     pub fn visitor(&self, env: &str, id: &str, address: Option<IpAddr>) -> EndUser {
-        let key = TokenSigner::of_cluster(self.map.clone()).key(
-            Kind::Chunks,
-            env,
-            b"the networks of visitors",
-        );
-        let hash = keyed_hash(
-            &key.unwrap_or_default(),
-            "visitor",
-            &address.map(network_of).unwrap_or_default(),
-        );
+        let key = TokenSigner::of_cluster(self.map.clone()).key(Kind::Chunks, env, b"the networks of visitors");
+        let hash = keyed_hash(&key.unwrap_or_default(), "visitor", &address.map(network_of).unwrap_or_default());
         EndUser {
             uid: String::new(),
             openid: format!("{VISITOR_PREFIX}{}", hex::encode(&hash[..8])),
@@ -73,14 +65,10 @@ impl Auth {
     async fn create_publishable_key(&self, scope: &Scope) -> AuthResult<SessionRecord> {
         let refused = |message: String| Err(AuthError::new(Reason::FailedPrecondition, message));
         if self.map.lifecycle().level() < FEATURE_LEVEL {
-            return refused(format!(
-                "publishable keys need feature level {FEATURE_LEVEL}; finalize the upgrade first"
-            ));
+            return refused(format!("publishable keys need feature level {FEATURE_LEVEL}; finalize the upgrade first"));
         }
         if self.publishable_keys(scope).await?.len() as u64 >= KEYS_MAX {
-            return refused(format!(
-                "an environment can have at most {KEYS_MAX} publishable keys; delete one first"
-            ));
+            return refused(format!("an environment can have at most {KEYS_MAX} publishable keys; delete one first"));
         }
         let session = SessionRecord {
             id: format!("{PREFIX}{}", random::hex::<16>(&*self.random)),
@@ -117,12 +105,7 @@ impl Auth {
     /// Records for `doctor` that a page of `origin` has sent a secret key. Each node does so once an hour for each key.
     #[doc(hidden)]
     pub fn note_browser_key(self: &Arc<Self>, env: &str, key_id: &str, origin: &str) {
-        if !self
-            .browser_keys
-            .entry(format!("{env}/{key_id}"))
-            .or_default()
-            .is_fresh()
-        {
+        if !self.browser_keys.entry(format!("{env}/{key_id}")).or_default().is_fresh() {
             return;
         }
         let Ok(scope) = self.scope(env, "browser-key", Duration::from_secs(10), None) else {

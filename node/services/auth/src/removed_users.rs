@@ -78,7 +78,7 @@ impl RemovedUser {
             owners: owners(user, identities),
             disabled: user.disabled,
             credential_version: user.credential_version,
-            password: (user.password.clone()).filter(|_| user.credential_version > 0),
+            password: user.password.clone().filter(|_| user.credential_version > 0),
             identities: identities.iter().map(|one| digest(&one.id)).collect(),
             removed_at: bson::DateTime::from_millis(now_ms),
             updated_at_ms: now_ms,
@@ -102,13 +102,7 @@ impl RemovedUser {
 
     /// The indexes of the collection.
     pub fn layout() -> Layout {
-        Layout {
-            indexes: vec![
-                Index::of("by_owner", &["owners"]),
-                Index::expiry("removed_at", LIFE),
-            ],
-            total: None,
-        }
+        Layout { indexes: vec![Index::of("by_owner", &["owners"]), Index::expiry("removed_at", LIFE)], total: None }
     }
 
     /// Applies the user's disabling and password change to the record of a backup.
@@ -144,21 +138,14 @@ impl Auth {
         let subject = Subject::new(vec![user.uid], removed.owners);
         for row in state::of_environments() {
             if let User::Account(select) = row.user {
-                self.store
-                    .remove(scope, row.name, select(&subject), true)
-                    .await?;
+                self.store.remove(scope, row.name, select(&subject), true).await?;
             }
         }
         Ok(())
     }
 
     /// Records that `uid` has taken the documents that removed users left under `openid`.
-    pub(crate) async fn record_heir(
-        &self,
-        scope: &Scope,
-        openid: &str,
-        uid: &str,
-    ) -> AuthResult<()> {
+    pub(crate) async fn record_heir(&self, scope: &Scope, openid: &str, uid: &str) -> AuthResult<()> {
         let filter = doc! { "owners": openid, "heir": { "$exists": false } };
         let heir = doc! { "uid": uid, "openid": openid, "at_ms": scope.now_ms };
         let set = doc! { "heir": heir, "updated_at_ms": scope.now_ms };
@@ -169,8 +156,7 @@ impl Auth {
     #[doc(hidden)]
     pub async fn subject_of(&self, scope: &Scope, user: &UserRecord) -> AuthResult<Subject> {
         let owners = owners(user, &self.identities(scope, &user.uid).await?);
-        self.with_removed(scope, Subject::new(vec![user.uid.clone()], owners))
-            .await
+        self.with_removed(scope, Subject::new(vec![user.uid.clone()], owners)).await
     }
 
     /// Adds the ids of the removed accounts that had one of the subject's owners.
@@ -181,11 +167,7 @@ impl Auth {
             limit: crate::store::PAGE_MAX,
             ..Default::default()
         };
-        for removed in self
-            .store
-            .find::<RemovedUser>(scope, REMOVED_USERS, search)
-            .await?
-        {
+        for removed in self.store.find::<RemovedUser>(scope, REMOVED_USERS, search).await? {
             // A restore may have brought the account back, and it may have given up the openid since.
             if self.user(scope, &removed.uid).await?.is_none() {
                 subject.uids.push(removed.uid);

@@ -21,49 +21,30 @@ impl Auth {
     pub async fn resolve_user(&self, scope: &Scope, id: &str) -> AuthResult<UserRecord> {
         let mut found = self.users_known_as(scope, id).await?;
         if found.len() > 1 {
-            let users: Vec<String> = found
-                .iter()
-                .map(|(user, kind)| format!("the {kind} of user {}", user.uid))
-                .collect();
-            let message = format!(
-                "`{id:.64}` is ambiguous: it is {}; specify the user by uid",
-                users.join(" and ")
-            );
+            let users: Vec<String> =
+                found.iter().map(|(user, kind)| format!("the {kind} of user {}", user.uid)).collect();
+            let message = format!("`{id:.64}` is ambiguous: it is {}; specify the user by uid", users.join(" and "));
             return Err(AuthError::new(Reason::FailedPrecondition, message));
         }
         let (user, _) = found.pop().ok_or_else(|| {
-            let message = format!(
-                "no user has the id, openid, name or address `{id:.64}`; see `yunbase user list`"
-            );
+            let message = format!("no user has the id, openid, name or address `{id:.64}`; see `yunbase user list`");
             AuthError::new(Reason::UserNotFound, message)
         })?;
         Ok(user)
     }
 
     /// Each user who has `id`, with the kind of id that it is for that user.
-    pub(crate) async fn users_known_as(
-        &self,
-        scope: &Scope,
-        id: &str,
-    ) -> AuthResult<Vec<(UserRecord, &'static str)>> {
+    pub(crate) async fn users_known_as(&self, scope: &Scope, id: &str) -> AuthResult<Vec<(UserRecord, &'static str)>> {
         if let Some(user) = self.user(scope, id).await? {
             return Ok(vec![(user, "uid")]);
         }
         let mut matches = Vec::new();
         for (identity, kind) in self.identities_named(scope, id).await? {
-            matches.extend(
-                self.user_by(scope, &identity)
-                    .await?
-                    .map(|user| (user, kind)),
-            );
+            matches.extend(self.user_by(scope, &identity).await?.map(|user| (user, kind)));
         }
         // An anonymous user can have an openid that signs in another user, or nobody.
         for field in ["openid", "unionid"] {
-            let search = Search {
-                filter: doc! { field: id },
-                limit: MATCHES_MAX,
-                ..Search::default()
-            };
+            let search = Search { filter: doc! { field: id }, limit: MATCHES_MAX, ..Search::default() };
             let users: Vec<UserRecord> = self.store.find(scope, USERS, search).await?;
             matches.extend(users.into_iter().map(|user| (user, field)));
         }
@@ -73,30 +54,16 @@ impl Auth {
     }
 
     /// The identities that `id` could stand for.
-    async fn identities_named(
-        &self,
-        scope: &Scope,
-        id: &str,
-    ) -> AuthResult<Vec<(Identity, &'static str)>> {
+    async fn identities_named(&self, scope: &Scope, id: &str) -> AuthResult<Vec<(Identity, &'static str)>> {
         let typed = match Identity::typed(id) {
             contact @ Identity::Contact(_) => (contact, "address"),
             name => (name, "user name"),
         };
         // The appid is no part of this identity's id.
-        let union = Identity::Unionid {
-            appid: String::new(),
-            unionid: id.to_owned(),
-        };
-        let mut identities = vec![
-            typed,
-            (Identity::Custom(id.to_owned()), "custom id"),
-            (union, "unionid"),
-        ];
+        let union = Identity::Unionid { appid: String::new(), unionid: id.to_owned() };
+        let mut identities = vec![typed, (Identity::Custom(id.to_owned()), "custom id"), (union, "unionid")];
         for appid in self.appids(scope).await? {
-            let openid = Identity::Openid {
-                appid,
-                openid: id.to_owned(),
-            };
+            let openid = Identity::Openid { appid, openid: id.to_owned() };
             identities.push((openid, "openid"));
         }
         Ok(identities)
@@ -125,19 +92,13 @@ mod tests {
             Identity::Custom("crm-7".to_owned()),
             Identity::Custom("bobby".to_owned()),
             Identity::Custom(bobby.clone()),
-            Identity::Openid {
-                appid: appid.clone(),
-                openid,
-            },
+            Identity::Openid { appid: appid.clone(), openid },
             Identity::Unionid { appid, unionid },
         ] {
             assert!(auth.claim(&scope, &identity, &alice).await.unwrap());
         }
         let addresses = ["Ann@example.com", "+86 138-0000-0001"];
-        for id in [&*alice, "ALICE", "crm-7", "o-1", "u-1"]
-            .iter()
-            .chain(&addresses)
-        {
+        for id in [&*alice, "ALICE", "crm-7", "o-1", "u-1"].iter().chain(&addresses) {
             let found = auth.resolve_user(&scope, id).await.unwrap();
             assert_eq!(found.uid, alice, "{id}");
         }

@@ -40,57 +40,37 @@ struct Endpoint {
 /// The routes.
 pub fn router(auth: Arc<Auth>) -> Router {
     let requests = Semaphore::new(auth.limits.requests_in_flight_max);
-    Router::new()
-        .route("/auth/{*path}", any(answer))
-        .with_state(Arc::new(Endpoint { auth, requests }))
+    Router::new().route("/auth/{*path}", any(answer)).with_state(Arc::new(Endpoint { auth, requests }))
 }
 
 async fn answer(State(door): State<Arc<Endpoint>>, request: HttpRequest) -> Response<Body> {
     let began = Instant::now();
-    let offered = request
-        .headers()
-        .get(REQUEST_ID)
-        .and_then(|value| value.to_str().ok());
+    let offered = request.headers().get(REQUEST_ID).and_then(|value| value.to_str().ok());
     let request_id = adopt_request_id(offered, REQUEST_ID_BYTES_MAX);
     let path = request.uri().path().to_owned();
     let mut env = String::new();
     let outcome = Box::pin(door.carry_out(request, &request_id, &mut env)).await;
     let duration_us = u64::try_from(began.elapsed().as_micros()).unwrap_or(u64::MAX);
     // The path holds no secret: tokens travel in bodies and headers (`sudo_token` in a query, which is left out).
-    let path: String = path
-        .chars()
-        .filter(char::is_ascii_graphic)
-        .take(80)
-        .collect();
+    let path: String = path.chars().filter(char::is_ascii_graphic).take(80).collect();
     match &outcome {
         Ok(_) => tracing::debug!(request_id, path, duration_us, "login request completed"),
         Err(error) => {
             let error = error.reason.name();
-            tracing::info!(
-                request_id,
-                path,
-                duration_us,
-                error,
-                "login request rejected"
-            );
+            tracing::info!(request_id, path, duration_us, error, "login request rejected");
         }
     }
     // Clients find out in this way that a WeChat user is new.
     let is_routine = |error: &&AuthError| {
-        matches!(error.reason, Reason::NotFound | Reason::UserNotFound)
-            && path.ends_with("/signin/with/provider")
+        matches!(error.reason, Reason::NotFound | Reason::UserNotFound) && path.ends_with("/signin/with/provider")
     };
-    let refused = outcome
-        .as_ref()
-        .err()
-        .filter(|error| !is_routine(error))
-        .map(|error| Refused {
-            env,
-            request_id: request_id.clone(),
-            path: path.clone(),
-            code: error.reason.name(),
-            message: error.message.clone(),
-        });
+    let refused = outcome.as_ref().err().filter(|error| !is_routine(error)).map(|error| Refused {
+        env,
+        request_id: request_id.clone(),
+        path: path.clone(),
+        code: error.reason.name(),
+        message: error.message.clone(),
+    });
     let mut response = respond(outcome, &request_id);
     if let Some(refused) = refused {
         response.extensions_mut().insert(refused);
@@ -112,21 +92,11 @@ pub struct Refused {
 }
 
 impl Endpoint {
-    async fn carry_out(
-        &self,
-        request: HttpRequest,
-        request_id: &str,
-        env: &mut String,
-    ) -> AuthResult<Value> {
+    async fn carry_out(&self, request: HttpRequest, request_id: &str, env: &mut String) -> AuthResult<Value> {
         let Ok(_permit) = self.requests.try_acquire() else {
-            return Err(AuthError::new(
-                Reason::Unavailable,
-                "too many concurrent sign-in requests; retry later",
-            ));
+            return Err(AuthError::new(Reason::Unavailable, "too many concurrent sign-in requests; retry later"));
         };
-        let AuthLimits {
-            request_deadline, ..
-        } = self.auth.limits;
+        let AuthLimits { request_deadline, .. } = self.auth.limits;
         let work = async {
             let request = Request::read(&self.auth, request, request_id).await?;
             env.clone_from(&request.scope.env);
@@ -136,10 +106,7 @@ impl Endpoint {
         match tokio::time::timeout(request_deadline, guarded).await {
             Ok(Ok(outcome)) => outcome,
             Ok(Err(_panic)) => Err(AuthError::internal("a login request panicked")),
-            Err(_elapsed) => Err(AuthError::new(
-                Reason::Unavailable,
-                "the request timed out; try again",
-            )),
+            Err(_elapsed) => Err(AuthError::new(Reason::Unavailable, "the request timed out; try again")),
         }
     }
 }
@@ -148,11 +115,8 @@ impl Endpoint {
 async fn dispatch(auth: &Auth, request: &Request) -> AuthResult<Value> {
     let path = request.path.as_str();
     let path = path.strip_prefix("/auth").unwrap_or(path);
-    let action = path
-        .strip_prefix("/v1/")
-        .or_else(|| path.strip_prefix("/v2/"))
-        .unwrap_or_default()
-        .trim_end_matches('/');
+    let action =
+        path.strip_prefix("/v1/").or_else(|| path.strip_prefix("/v2/")).unwrap_or_default().trim_end_matches('/');
     let (get, post) = (Method::GET, Method::POST);
     let (patch, delete) = (Method::PATCH, Method::DELETE);
     let is = |method: &Method, name: &str| request.method == *method && action == name;
@@ -178,9 +142,7 @@ async fn dispatch(auth: &Auth, request: &Request) -> AuthResult<Value> {
         () if is(&patch, "user/password") => account::set_password(auth, request).await,
         () if is(&post, "user/sudo") => account::sudo(auth, request).await,
         () if is(&get, "user/query") => account::query(auth, request).await,
-        () if is(&get, "checkUsername") || is(&get, "checkIfUserExist") => {
-            account::exists(auth, request).await
-        }
+        () if is(&get, "checkUsername") || is(&get, "checkIfUserExist") => account::exists(auth, request).await,
         () if is(&post, "provider/token") => providers::token(auth, request).await,
         () if is(&get, "user/provider") => providers::list(auth, request).await,
         () if is(&post, "user/provider/bind") => providers::bind(auth, request).await,
@@ -198,28 +160,19 @@ fn missing(method: &Method, action: &str) -> AuthError {
             Reason::ProviderNotEnabled,
             "codes are verified only by /auth/v1/verification/verify; remove `version: 'v2'`",
         ),
-        "captcha/init" | "captcha/data" | "captcha/data/verify" => (
-            Reason::ProviderNotEnabled,
-            "this version has no captcha service and never requires a captcha",
-        ),
+        "captcha/init" | "captcha/data" | "captcha/data/verify" => {
+            (Reason::ProviderNotEnabled, "this version has no captcha service and never requires a captcha")
+        }
         "provider/uri" => (
             Reason::ProviderNotEnabled,
             "it requires an OAuth provider with its own sign-in pages, which this version does not support",
         ),
-        "signin/username" | "signin/publickey" | "signin/publichkey" => (
-            Reason::Unimplemented,
-            "encrypted parameters are not supported: use TLS and /auth/v1/signin",
-        ),
-        _ => (
-            Reason::Unimplemented,
-            "it is not implemented in this version",
-        ),
+        "signin/username" | "signin/publickey" | "signin/publichkey" => {
+            (Reason::Unimplemented, "encrypted parameters are not supported: use TLS and /auth/v1/signin")
+        }
+        _ => (Reason::Unimplemented, "it is not implemented in this version"),
     };
-    let shown: String = action
-        .chars()
-        .filter(char::is_ascii_graphic)
-        .take(64)
-        .collect();
+    let shown: String = action.chars().filter(char::is_ascii_graphic).take(64).collect();
     AuthError::new(reason, format!("{method} {shown} is not supported: {why}"))
 }
 
@@ -244,10 +197,7 @@ pub fn respond(outcome: AuthResult<Value>, request_id: &str) -> Response<Body> {
     let mut response = Response::new(Body::from(body.to_string()));
     *response.status_mut() = status;
     let headers = response.headers_mut();
-    headers.insert(
-        header::CONTENT_TYPE,
-        HeaderValue::from_static("application/json; charset=utf-8"),
-    );
+    headers.insert(header::CONTENT_TYPE, HeaderValue::from_static("application/json; charset=utf-8"));
     headers.insert(header::CACHE_CONTROL, HeaderValue::from_static("no-store"));
     if let Ok(value) = HeaderValue::from_str(request_id) {
         headers.insert(REQUEST_ID, value);

@@ -34,11 +34,7 @@ pub struct AuthService {
 impl AuthService {
     /// A service over `auth`; each request is answered within `timeout`.
     pub fn new(auth: Arc<Auth>, authenticator: Authenticator, timeout: Duration) -> Self {
-        Self {
-            auth,
-            authenticator: authenticator.with_status(|failure, _| refused(failure)),
-            timeout,
-        }
+        Self { auth, authenticator: authenticator.with_status(|failure, _| refused(failure)), timeout }
     }
 
     /// The service as tonic mounts it.
@@ -55,14 +51,8 @@ impl AuthService {
         env: &str,
     ) -> Result<(Scope, Call), Status> {
         let method = format!("Auth/{method}");
-        let call = self
-            .authenticator
-            .begin(request, &method, action, env)
-            .await?;
-        let scope = self
-            .auth
-            .scope(env, &call.origin.request_id, self.timeout, None)
-            .map_err(status_of)?;
+        let call = self.authenticator.begin(request, &method, action, env).await?;
+        let scope = self.auth.scope(env, &call.origin.request_id, self.timeout, None).map_err(status_of)?;
         Ok((scope, call))
     }
 
@@ -97,8 +87,7 @@ impl Auth {
     /// The scope of an authorized call, with the default deadline.
     pub(crate) fn scope_of(&self, call: &Call) -> Result<Scope, Status> {
         let timeout = self.limits.request_deadline;
-        self.scope(&call.scope.env, &call.scope.request_id, timeout, None)
-            .map_err(status_of)
+        self.scope(&call.scope.env, &call.scope.request_id, timeout, None).map_err(status_of)
     }
 }
 
@@ -164,20 +153,11 @@ impl AuthRpc for AuthService {
         request: Request<proto::ListUsersRequest>,
     ) -> Result<Response<proto::ListUsersResponse>, Status> {
         let env = &request.get_ref().env;
-        let (scope, _) = self
-            .admit(&request, "ListUsers", Action::UserView, env)
-            .await?;
+        let (scope, _) = self.admit(&request, "ListUsers", Action::UserView, env).await?;
         let asked = request.into_inner();
         let (mut users, more) = if asked.username.is_empty() {
-            let limit = if asked.limit == 0 {
-                PAGE_DEFAULT
-            } else {
-                asked.limit
-            };
-            self.auth
-                .list_users(&scope, &asked.after, u64::from(limit))
-                .await
-                .map_err(status_of)?
+            let limit = if asked.limit == 0 { PAGE_DEFAULT } else { asked.limit };
+            self.auth.list_users(&scope, &asked.after, u64::from(limit)).await.map_err(status_of)?
         } else {
             let found = self.auth.users_known_as(&scope, &asked.username).await;
             let found = found.map_err(status_of)?.into_iter();
@@ -189,10 +169,7 @@ impl AuthRpc for AuthService {
         };
         let named = self.auth.name_by_contact(&scope, &mut users);
         named.await.map_err(status_of)?;
-        Ok(Response::new(proto::ListUsersResponse {
-            users: users.into_iter().map(shown).collect(),
-            more,
-        }))
+        Ok(Response::new(proto::ListUsersResponse { users: users.into_iter().map(shown).collect(), more }))
     }
 
     async fn create_user(
@@ -200,9 +177,7 @@ impl AuthRpc for AuthService {
         request: Request<proto::CreateUserRequest>,
     ) -> Result<Response<proto::CreateUserResponse>, Status> {
         let env = &request.get_ref().env;
-        let (scope, call) = self
-            .admit(&request, "CreateUser", Action::UserChange, env)
-            .await?;
+        let (scope, call) = self.admit(&request, "CreateUser", Action::UserChange, env).await?;
         let asked = request.into_inner();
         let new = NewUser {
             username: asked.username,
@@ -216,9 +191,7 @@ impl AuthRpc for AuthService {
         let uid = outcome.as_ref().map_or("", |user| user.uid.as_str());
         let act = Act::new("user.create", uid);
         let user = call.finish(act, outcome).await?;
-        Ok(Response::new(proto::CreateUserResponse {
-            user: Some(shown(user)),
-        }))
+        Ok(Response::new(proto::CreateUserResponse { user: Some(shown(user)) }))
     }
 
     async fn set_user_disabled(
@@ -226,22 +199,14 @@ impl AuthRpc for AuthService {
         request: Request<proto::SetUserDisabledRequest>,
     ) -> Result<Response<proto::SetUserDisabledResponse>, Status> {
         let env = &request.get_ref().env;
-        let (scope, call) = self
-            .admit(&request, "SetUserDisabled", Action::UserChange, env)
-            .await?;
+        let (scope, call) = self.admit(&request, "SetUserDisabled", Action::UserChange, env).await?;
         let asked = request.into_inner();
-        let action = if asked.disabled {
-            "user.disable"
-        } else {
-            "user.enable"
-        };
+        let action = if asked.disabled { "user.disable" } else { "user.enable" };
         let named = (&*asked.uid, &*asked.username);
         let (user, act) = self.subject(&scope, &call, action, named).await?;
         let outcome = self.auth.set_disabled(&scope, &user.uid, asked.disabled);
         let user = call.finish(act, outcome.await).await?;
-        Ok(Response::new(proto::SetUserDisabledResponse {
-            user: Some(shown(user)),
-        }))
+        Ok(Response::new(proto::SetUserDisabledResponse { user: Some(shown(user)) }))
     }
 
     async fn delete_user(
@@ -249,9 +214,7 @@ impl AuthRpc for AuthService {
         request: Request<proto::DeleteUserRequest>,
     ) -> Result<Response<proto::DeleteUserResponse>, Status> {
         let env = &request.get_ref().env;
-        let (scope, call) = self
-            .admit(&request, "DeleteUser", Action::UserChange, env)
-            .await?;
+        let (scope, call) = self.admit(&request, "DeleteUser", Action::UserChange, env).await?;
         let asked = request.into_inner();
         let named = (&*asked.uid, &*asked.username);
         let (user, act) = self.subject(&scope, &call, "user.delete", named).await?;
@@ -265,22 +228,13 @@ impl AuthRpc for AuthService {
         request: Request<proto::ResetPasswordRequest>,
     ) -> Result<Response<proto::ResetPasswordResponse>, Status> {
         let env = &request.get_ref().env;
-        let (scope, call) = self
-            .admit(&request, "ResetPassword", Action::UserChange, env)
-            .await?;
+        let (scope, call) = self.admit(&request, "ResetPassword", Action::UserChange, env).await?;
         let asked = request.into_inner();
         let named = (&*asked.uid, &*asked.username);
-        let (user, act) = self
-            .subject(&scope, &call, "user.reset_password", named)
-            .await?;
-        let outcome = self
-            .auth
-            .reset_password(&scope, &user, &asked.password)
-            .await;
+        let (user, act) = self.subject(&scope, &call, "user.reset_password", named).await?;
+        let outcome = self.auth.reset_password(&scope, &user, &asked.password).await;
         call.finish(act, outcome).await?;
-        Ok(Response::new(proto::ResetPasswordResponse {
-            uid: user.uid,
-        }))
+        Ok(Response::new(proto::ResetPasswordResponse { uid: user.uid }))
     }
 
     async fn list_sessions(
@@ -288,9 +242,7 @@ impl AuthRpc for AuthService {
         request: Request<proto::ListSessionsRequest>,
     ) -> Result<Response<proto::ListSessionsResponse>, Status> {
         let env = &request.get_ref().env;
-        let (scope, _) = self
-            .admit(&request, "ListSessions", Action::UserView, env)
-            .await?;
+        let (scope, _) = self.admit(&request, "ListSessions", Action::UserView, env).await?;
         let asked = request.into_inner();
         let work = async {
             let user = self.user(&scope, &asked.uid, &asked.username).await?;
@@ -309,14 +261,10 @@ impl AuthRpc for AuthService {
         request: Request<proto::RevokeSessionsRequest>,
     ) -> Result<Response<proto::RevokeSessionsResponse>, Status> {
         let env = &request.get_ref().env;
-        let (scope, call) = self
-            .admit(&request, "RevokeSessions", Action::UserChange, env)
-            .await?;
+        let (scope, call) = self.admit(&request, "RevokeSessions", Action::UserChange, env).await?;
         let asked = request.into_inner();
         let named = (&*asked.uid, &*asked.username);
-        let (user, act) = self
-            .subject(&scope, &call, "user.revoke_sessions", named)
-            .await?;
+        let (user, act) = self.subject(&scope, &call, "user.revoke_sessions", named).await?;
         let one = Some(asked.session.as_str()).filter(|id| !id.is_empty());
         let outcome = self.auth.revoke_sessions(&scope, &user.uid, one).await;
         let revoked = call.finish(act, outcome).await?;
@@ -328,17 +276,12 @@ impl AuthRpc for AuthService {
         request: Request<proto::CreateTicketKeyRequest>,
     ) -> Result<Response<proto::CreateTicketKeyResponse>, Status> {
         let env = &request.get_ref().env;
-        let (scope, call) = self
-            .admit(&request, "CreateTicketKey", Action::LoginChange, env)
-            .await?;
+        let (scope, call) = self.admit(&request, "CreateTicketKey", Action::LoginChange, env).await?;
         let outcome = self.auth.create_ticket_key(&scope).await;
         let id = outcome.as_ref().map_or("", |key| key.id.as_str());
         let act = Act::new("login.create_ticket_key", id);
         let key = call.finish(act, outcome).await?;
-        Ok(Response::new(proto::CreateTicketKeyResponse {
-            private_key_id: key.id,
-            private_key: key.private_key,
-        }))
+        Ok(Response::new(proto::CreateTicketKeyResponse { private_key_id: key.id, private_key: key.private_key }))
     }
 
     async fn list_ticket_keys(
@@ -346,17 +289,11 @@ impl AuthRpc for AuthService {
         request: Request<proto::ListTicketKeysRequest>,
     ) -> Result<Response<proto::ListTicketKeysResponse>, Status> {
         let env = &request.get_ref().env;
-        let (scope, _) = self
-            .admit(&request, "ListTicketKeys", Action::UserView, env)
-            .await?;
+        let (scope, _) = self.admit(&request, "ListTicketKeys", Action::UserView, env).await?;
         let keys = self.auth.ticket_keys(&scope).await.map_err(status_of)?;
-        let keys = keys.into_iter().map(|key| proto::TicketKey {
-            private_key_id: key.id,
-            created_at_ms: key.created_at_ms,
-        });
-        Ok(Response::new(proto::ListTicketKeysResponse {
-            keys: keys.collect(),
-        }))
+        let keys =
+            keys.into_iter().map(|key| proto::TicketKey { private_key_id: key.id, created_at_ms: key.created_at_ms });
+        Ok(Response::new(proto::ListTicketKeysResponse { keys: keys.collect() }))
     }
 
     async fn delete_ticket_key(
@@ -364,9 +301,7 @@ impl AuthRpc for AuthService {
         request: Request<proto::DeleteTicketKeyRequest>,
     ) -> Result<Response<proto::DeleteTicketKeyResponse>, Status> {
         let env = &request.get_ref().env;
-        let (scope, call) = self
-            .admit(&request, "DeleteTicketKey", Action::LoginChange, env)
-            .await?;
+        let (scope, call) = self.admit(&request, "DeleteTicketKey", Action::LoginChange, env).await?;
         let id = request.into_inner().private_key_id;
         let outcome = self.auth.delete_ticket_key(&scope, &id).await;
         let act = Act::new("login.delete_ticket_key", id);
@@ -379,23 +314,14 @@ impl AuthRpc for AuthService {
         request: Request<proto::SetWechatRequest>,
     ) -> Result<Response<proto::SetWechatResponse>, Status> {
         let env = &request.get_ref().env;
-        let (scope, call) = self
-            .admit(&request, "SetWechat", Action::LoginChange, env)
-            .await?;
+        let (scope, call) = self.admit(&request, "SetWechat", Action::LoginChange, env).await?;
         let asked = request.into_inner();
-        let action = if asked.secret.is_empty() {
-            "login.remove_wechat"
-        } else {
-            "login.set_wechat"
-        };
+        let action = if asked.secret.is_empty() { "login.remove_wechat" } else { "login.set_wechat" };
         let mut act = Act::new(action, &asked.appid);
         if !asked.secret.is_empty() {
             call.check_wechat_url(&asked.base_url, &act).await?;
         }
-        let outcome = self
-            .auth
-            .set_wechat(&scope, &asked.appid, &asked.secret, &asked.base_url)
-            .await;
+        let outcome = self.auth.set_wechat(&scope, &asked.appid, &asked.secret, &asked.base_url).await;
         // A URL that was not accepted may contain a password.
         if outcome.is_ok() && !asked.secret.is_empty() {
             act = act.with(asked.base_url);
@@ -409,18 +335,14 @@ impl AuthRpc for AuthService {
         request: Request<proto::ListWechatRequest>,
     ) -> Result<Response<proto::ListWechatResponse>, Status> {
         let env = &request.get_ref().env;
-        let (scope, _) = self
-            .admit(&request, "ListWechat", Action::UserView, env)
-            .await?;
+        let (scope, _) = self.admit(&request, "ListWechat", Action::UserView, env).await?;
         let apps = self.auth.wechat_apps(&scope).await.map_err(status_of)?;
         let apps = apps.into_iter().map(|app| proto::WechatApp {
             appid: app.appid,
             base_url: app.base_url,
             updated_at_ms: app.updated_at_ms,
         });
-        Ok(Response::new(proto::ListWechatResponse {
-            apps: apps.collect(),
-        }))
+        Ok(Response::new(proto::ListWechatResponse { apps: apps.collect() }))
     }
 
     async fn rotate_signing_key(
@@ -428,9 +350,7 @@ impl AuthRpc for AuthService {
         request: Request<proto::RotateSigningKeyRequest>,
     ) -> Result<Response<proto::RotateSigningKeyResponse>, Status> {
         let env = &request.get_ref().env;
-        let (scope, call) = self
-            .admit(&request, "RotateSigningKey", Action::LoginChange, env)
-            .await?;
+        let (scope, call) = self.admit(&request, "RotateSigningKey", Action::LoginChange, env).await?;
         let outcome = self.auth.rotate_signing_key(&scope).await;
         let kid = outcome.as_ref().map_or("", String::as_str);
         let act = Act::new("login.rotate_signing_key", kid);

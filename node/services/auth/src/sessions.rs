@@ -49,11 +49,7 @@ pub(super) struct SignIn {
 impl SignIn {
     /// A sign-in by `login_type` with everything else as usual.
     pub(super) fn by(login_type: LoginType) -> Self {
-        Self {
-            login_type,
-            ends_at_ms: None,
-            rotates: true,
-        }
+        Self { login_type, ends_at_ms: None, rotates: true }
     }
 }
 
@@ -101,8 +97,7 @@ fn next_secret(seed: &[u8], secret: &[u8; 32]) -> [u8; 32] {
 /// A hash of `parts`, one after the other, under `seed`.
 pub(crate) fn keyed(seed: &[u8], parts: &[&[u8]]) -> [u8; 32] {
     // HMAC takes keys of any length, so this cannot fail; an empty key would only be a weaker one.
-    let mut mac = Hmac::<Sha256>::new_from_slice(seed)
-        .unwrap_or_else(|_| Hmac::<Sha256>::new(&Default::default()));
+    let mut mac = Hmac::<Sha256>::new_from_slice(seed).unwrap_or_else(|_| Hmac::<Sha256>::new(&Default::default()));
     for part in parts {
         mac.update(part);
     }
@@ -114,10 +109,7 @@ pub(crate) fn equal(a: &[u8], b: &[u8]) -> bool {
 }
 
 fn invalid_grant() -> AuthError {
-    AuthError::new(
-        Reason::InvalidGrant,
-        "the refresh token is no longer valid; sign in again",
-    )
+    AuthError::new(Reason::InvalidGrant, "the refresh token is no longer valid; sign in again")
 }
 
 pub(super) fn session_ended() -> AuthError {
@@ -190,8 +182,8 @@ impl Auth {
                 self.end_session(scope, &session.id).await?;
                 return Err(invalid_grant());
             }
-            let is_current = equal(&hash(&token.secret), &session.refresh_hash)
-                && token.generation == session.generation;
+            let is_current =
+                equal(&hash(&token.secret), &session.refresh_hash) && token.generation == session.generation;
             if !is_current {
                 return self.refresh_again(scope, &user, &session, &token).await;
             }
@@ -199,10 +191,7 @@ impl Auth {
                 return self.credentials(scope, &user, &session, &secret).await;
             }
         }
-        Err(AuthError::new(
-            Reason::Unavailable,
-            "the refresh token is in use by concurrent requests; try again",
-        ))
+        Err(AuthError::new(Reason::Unavailable, "the refresh token is in use by concurrent requests; try again"))
     }
 
     /// Ends `token` and makes the next one of `session`; `None` when somebody else was faster.
@@ -215,10 +204,7 @@ impl Auth {
         let expires_at_ms = self.session_end(scope, session.ends_at_ms);
         let (secret, update) = if session.rotates {
             let secret = next_secret(&session.seed, &token.secret);
-            let refresh_hash = bson::Binary {
-                subtype: bson::spec::BinarySubtype::Generic,
-                bytes: hash(&secret),
-            };
+            let refresh_hash = bson::Binary { subtype: bson::spec::BinarySubtype::Generic, bytes: hash(&secret) };
             let set = doc! {
                 "generation": session.generation + 1, "refresh_hash": refresh_hash,
                 "refreshed_at_ms": scope.now_ms, "expires_at_ms": expires_at_ms,
@@ -229,10 +215,7 @@ impl Auth {
             (token.secret, set)
         };
         let filter = doc! { "_id": &session.id, "generation": session.generation };
-        let turned: Option<SessionRecord> = self
-            .store
-            .update(scope, SESSIONS, filter, doc! { "$set": update })
-            .await?;
+        let turned: Option<SessionRecord> = self.store.update(scope, SESSIONS, filter, doc! { "$set": update }).await?;
         Ok(turned.map(|session| (session, secret)))
     }
 
@@ -296,21 +279,13 @@ impl Auth {
         ends_at_ms.map_or(by_itself, |ends| ends.min(by_itself))
     }
 
-    pub(super) async fn live_session(
-        &self,
-        scope: &Scope,
-        id: &str,
-    ) -> AuthResult<Option<SessionRecord>> {
+    pub(super) async fn live_session(&self, scope: &Scope, id: &str) -> AuthResult<Option<SessionRecord>> {
         let session: Option<SessionRecord> = self.store.get(scope, SESSIONS, id).await?;
         Ok(session.filter(|session| session.expires_at_ms > scope.now_ms))
     }
 
     /// The session's user, if that may still be signed in under it.
-    async fn user_in_force(
-        &self,
-        scope: &Scope,
-        session: &SessionRecord,
-    ) -> AuthResult<UserRecord> {
+    async fn user_in_force(&self, scope: &Scope, session: &SessionRecord) -> AuthResult<UserRecord> {
         let user: Option<UserRecord> = self.store.get(scope, USERS, &session.uid).await?;
         let user = user.ok_or_else(invalid_grant)?;
         if user.disabled {
@@ -339,8 +314,7 @@ impl Auth {
                 if session.openid == user.openid || user.is_visitor() {
                     return Ok(());
                 }
-                let message =
-                    "the user has linked or unlinked a WeChat account; refresh the access token";
+                let message = "the user has linked or unlinked a WeChat account; refresh the access token";
                 Err(AuthError::new(Reason::TokenExpired, message))
             }
             _ if user.is_visitor() => Err(AuthError::unauthenticated(
@@ -350,11 +324,7 @@ impl Auth {
         }
     }
 
-    pub(super) async fn session_of(
-        &self,
-        scope: &Scope,
-        user: &EndUser,
-    ) -> AuthResult<SessionRecord> {
+    pub(super) async fn session_of(&self, scope: &Scope, user: &EndUser) -> AuthResult<SessionRecord> {
         self.live_session(scope, &user.session)
             .await?
             .filter(|session| session.uid == user.uid)
@@ -363,18 +333,11 @@ impl Auth {
 
     /// Ends one session; whether there was one makes no difference.
     pub(super) async fn end_session(&self, scope: &Scope, id: &str) -> AuthResult<u64> {
-        self.store
-            .remove(scope, SESSIONS, doc! { "_id": id }, false)
-            .await
+        self.store.remove(scope, SESSIONS, doc! { "_id": id }, false).await
     }
 
     /// Ends all sessions of a user but one.
-    pub(super) async fn end_sessions(
-        &self,
-        scope: &Scope,
-        uid: &str,
-        but: Option<&str>,
-    ) -> AuthResult<u64> {
+    pub(super) async fn end_sessions(&self, scope: &Scope, uid: &str, but: Option<&str>) -> AuthResult<u64> {
         let mut filter = doc! { "uid": uid };
         if let Some(but) = but {
             filter.insert("_id", doc! { "$ne": but });
@@ -397,9 +360,7 @@ impl Auth {
                 if behind > self.limits.refresh_generations_max {
                     return Ok(());
                 }
-                let secret = (0..behind).fold(refresh.secret, |secret, _| {
-                    next_secret(&session.seed, &secret)
-                });
+                let secret = (0..behind).fold(refresh.secret, |secret, _| next_secret(&session.seed, &secret));
                 if !equal(&hash(&secret), &session.refresh_hash) {
                     return Ok(());
                 }
@@ -432,21 +393,15 @@ impl Auth {
     /// Gives out the proof that the bearer of this session has just given the password.
     pub(super) async fn open_sudo(&self, scope: &Scope, user: &EndUser) -> AuthResult<String> {
         let token = random::hex::<32>(&*self.random);
-        let digest = bson::Binary {
-            subtype: bson::spec::BinarySubtype::Generic,
-            bytes: hash(token.as_bytes()),
-        };
+        let digest = bson::Binary { subtype: bson::spec::BinarySubtype::Generic, bytes: hash(token.as_bytes()) };
         let set = doc! { "$set": {
             "sudo_hash": digest, "sudo_until_ms": scope.now_ms + self.limits.sudo_ms,
         } };
         let filter = doc! { "_id": &user.session, "uid": &user.uid };
-        let changed: Option<SessionRecord> =
-            self.store.update(scope, SESSIONS, filter, set).await?;
+        let changed: Option<SessionRecord> = self.store.update(scope, SESSIONS, filter, set).await?;
         match changed {
             Some(_) => Ok(token),
-            None => Err(AuthError::unauthenticated(
-                "the session has ended; sign in again",
-            )),
+            None => Err(AuthError::unauthenticated("the session has ended; sign in again")),
         }
     }
 
@@ -459,8 +414,5 @@ impl Auth {
 }
 
 pub(super) fn blocked() -> AuthError {
-    AuthError::new(
-        Reason::UserBlocked,
-        "the user has been disabled; contact an administrator",
-    )
+    AuthError::new(Reason::UserBlocked, "the user has been disabled; contact an administrator")
 }

@@ -69,10 +69,7 @@ impl Auth {
         let device = device.map_or_else(|| self.new_device_id(), str::to_owned);
         let identity = Identity::device(&secret, &device);
         let user = self.anonymous_user(scope, &identity, None).await?;
-        let sign_in = SignIn {
-            rotates,
-            ..SignIn::by(LoginType::Anonymous)
-        };
+        let sign_in = SignIn { rotates, ..SignIn::by(LoginType::Anonymous) };
         self.begin_session(scope, &user, sign_in).await
     }
 
@@ -84,23 +81,12 @@ impl Auth {
     ) -> AuthResult<Credentials> {
         self.require_method(scope, LoginType::Anonymous)?;
         let grant = self.take_grant(scope, provider_token).await?;
-        let identity = Identity::AnonymousOpenid {
-            appid: grant.appid,
-            openid: grant.openid.clone(),
-        };
-        let user = self
-            .anonymous_user(scope, &identity, Some(&grant.openid))
-            .await?;
-        self.begin_session(scope, &user, SignIn::by(LoginType::Anonymous))
-            .await
+        let identity = Identity::AnonymousOpenid { appid: grant.appid, openid: grant.openid.clone() };
+        let user = self.anonymous_user(scope, &identity, Some(&grant.openid)).await?;
+        self.begin_session(scope, &user, SignIn::by(LoginType::Anonymous)).await
     }
 
-    async fn anonymous_user(
-        &self,
-        scope: &Scope,
-        identity: &Identity,
-        openid: Option<&str>,
-    ) -> AuthResult<UserRecord> {
+    async fn anonymous_user(&self, scope: &Scope, identity: &Identity, openid: Option<&str>) -> AuthResult<UserRecord> {
         if let Some(known) = self.user_by(scope, identity).await? {
             return Ok(known);
         }
@@ -121,12 +107,8 @@ impl Auth {
         rotates: bool,
     ) -> AuthResult<Credentials> {
         self.require_method(scope, LoginType::Username)?;
-        let wrong = || {
-            AuthError::new(
-                Reason::InvalidUsernameOrPassword,
-                "the user does not exist or the password is wrong",
-            )
-        };
+        let wrong =
+            || AuthError::new(Reason::InvalidUsernameOrPassword, "the user does not exist or the password is wrong");
         if username.len() > INPUT_BYTES_MAX || password.len() > INPUT_BYTES_MAX {
             return Err(wrong());
         }
@@ -150,30 +132,17 @@ impl Auth {
             return Err(blocked());
         }
         self.give_back(scope, charged).await;
-        let sign_in = SignIn {
-            rotates,
-            ..SignIn::by(LoginType::Username)
-        };
+        let sign_in = SignIn { rotates, ..SignIn::by(LoginType::Username) };
         self.begin_session(scope, &user, sign_in).await
     }
 
     /// Whether `password` is `user`'s, for steps that ask for it again; throttled as a sign-in is.
-    pub(super) async fn prove_password(
-        &self,
-        scope: &Scope,
-        user: &UserRecord,
-        password: &str,
-    ) -> AuthResult<()> {
+    pub(super) async fn prove_password(&self, scope: &Scope, user: &UserRecord, password: &str) -> AuthResult<()> {
         let Some(known) = user.password.as_deref() else {
-            return Err(AuthError::new(
-                Reason::PasswordNotSet,
-                "the user has no password: set one first",
-            ));
+            return Err(AuthError::new(Reason::PasswordNotSet, "the user has no password: set one first"));
         };
         let name = user.username.as_deref().unwrap_or(&user.uid);
-        let charged = self
-            .charge(scope, &[Counted::Name(name.to_owned())])
-            .await?;
+        let charged = self.charge(scope, &[Counted::Name(name.to_owned())]).await?;
         if password.len() <= INPUT_BYTES_MAX {
             let (proved, charged) = self.compare(scope, charged, password, Some(known)).await?;
             if proved {
@@ -181,33 +150,20 @@ impl Auth {
                 return Ok(());
             }
         }
-        Err(AuthError::new(
-            Reason::InvalidPassword,
-            "the password is wrong",
-        ))
+        Err(AuthError::new(Reason::InvalidPassword, "the password is wrong"))
     }
 
     /// Makes a user with a name and a password and signs it in.
-    pub async fn sign_up(
-        &self,
-        scope: &Scope,
-        new: NewUser,
-        rotates: bool,
-    ) -> AuthResult<Credentials> {
+    pub async fn sign_up(&self, scope: &Scope, new: NewUser, rotates: bool) -> AuthResult<Credentials> {
         self.require_enabled(scope, names::SIGN_UP)?;
         self.require_method(scope, LoginType::Username)?;
         if new.password.is_none() {
-            return Err(AuthError::argument(
-                "sign-up requires `username` and `password`",
-            ));
+            return Err(AuthError::argument("sign-up requires `username` and `password`"));
         }
         check_username(&new.username, &self.limits)?;
         self.charge_creation(scope).await?;
         let user = self.create_user(scope, new).await?;
-        let sign_in = SignIn {
-            rotates,
-            ..SignIn::by(LoginType::Username)
-        };
+        let sign_in = SignIn { rotates, ..SignIn::by(LoginType::Username) };
         self.begin_session(scope, &user, sign_in).await
     }
 
@@ -221,21 +177,13 @@ impl Auth {
             }
             None => None,
         };
-        let user = UserRecord {
-            username: Some(new.username.clone()),
-            password,
-            ..self.new_user(scope, LoginType::Username)
-        };
+        let user =
+            UserRecord { username: Some(new.username.clone()), password, ..self.new_user(scope, LoginType::Username) };
         let identity = Identity::Name(new.username);
         let user = self
             .add_user(scope, &user, &identity)
             .await?
-            .ok_or_else(|| {
-                AuthError::new(
-                    Reason::AlreadyExists,
-                    "the user name is already taken; choose another",
-                )
-            })?;
+            .ok_or_else(|| AuthError::new(Reason::AlreadyExists, "the user name is already taken; choose another"))?;
         if new.profile == Profile::default() {
             return Ok(user);
         }
@@ -257,15 +205,10 @@ impl Auth {
         self.rename_user(scope, &user, &new.username).await?;
         self.set_password(scope, &user.uid, password, None).await?;
         let user = self.edit_profile(scope, &user.uid, &new.profile).await?;
-        self.begin_session(scope, &user, SignIn::by(LoginType::Username))
-            .await
+        self.begin_session(scope, &user, SignIn::by(LoginType::Username)).await
     }
 
-    pub(super) async fn anonymous_user_of(
-        &self,
-        scope: &Scope,
-        access_token: &str,
-    ) -> AuthResult<UserRecord> {
+    pub(super) async fn anonymous_user_of(&self, scope: &Scope, access_token: &str) -> AuthResult<UserRecord> {
         let caller = self.end_user(scope, access_token).await?;
         let user = self.require_user(scope, &caller.uid).await?;
         if !user.anonymous {
@@ -278,17 +221,11 @@ impl Auth {
     }
 
     /// Signs in the WeChat user whom a provider token stands for; the first time makes the user.
-    pub(super) async fn sign_in_with_grant(
-        &self,
-        scope: &Scope,
-        provider_token: &str,
-    ) -> AuthResult<Credentials> {
+    pub(super) async fn sign_in_with_grant(&self, scope: &Scope, provider_token: &str) -> AuthResult<Credentials> {
         let (grant, phone) = self.take_grant_with_phone(scope, provider_token).await?;
         self.require_method(scope, LoginType::Wechat)?;
         if let Some(phone) = &phone
-            && let Some(owner) = self
-                .user_by(scope, &Identity::Contact(phone.clone()))
-                .await?
+            && let Some(owner) = self.user_by(scope, &Identity::Contact(phone.clone())).await?
         {
             // The owner of the number is this person. A WeChat user who already has an account keeps that one.
             match self.bind_wechat(scope, &owner.uid, grant.clone()).await {
@@ -296,14 +233,8 @@ impl Auth {
                 bound => bound?,
             }
         }
-        let signing_in = self.sign_in_with_wechat(
-            scope,
-            grant.appid,
-            grant.openid,
-            grant.unionid,
-            grant.by_union,
-            true,
-        );
+        let signing_in =
+            self.sign_in_with_wechat(scope, grant.appid, grant.openid, grant.unionid, grant.by_union, true);
         let credentials = signing_in.await?;
         if let Some(phone) = phone {
             self.adopt_phone(scope, &credentials.sub, phone).await?;
@@ -322,14 +253,8 @@ impl Auth {
         rotates: bool,
     ) -> AuthResult<Credentials> {
         self.require_method(scope, LoginType::Wechat)?;
-        let own = Identity::Openid {
-            appid: appid.clone(),
-            openid: openid.clone(),
-        };
-        let union = unionid.clone().map(|unionid| Identity::Unionid {
-            appid: appid.clone(),
-            unionid,
-        });
+        let own = Identity::Openid { appid: appid.clone(), openid: openid.clone() };
+        let union = unionid.clone().map(|unionid| Identity::Unionid { appid: appid.clone(), unionid });
         let (first, second) = match (by_union, union) {
             (true, Some(union)) => (union, Some(own)),
             (_, union) => (own, union),
@@ -363,20 +288,14 @@ impl Auth {
         if let Some(second) = &second {
             self.claim(scope, second, &user.uid).await?;
         }
-        let sign_in = SignIn {
-            rotates,
-            ..SignIn::by(LoginType::Wechat)
-        };
+        let sign_in = SignIn { rotates, ..SignIn::by(LoginType::Wechat) };
         self.begin_session(scope, &user, sign_in).await
     }
 
     async fn charge_creation(&self, scope: &Scope) -> AuthResult<()> {
         match from_outside(scope) {
             // Never given back: the user stays.
-            Some(address) => self
-                .charge(scope, &[Counted::Creation(address)])
-                .await
-                .map(drop),
+            Some(address) => self.charge(scope, &[Counted::Creation(address)]).await.map(drop),
             None => Ok(()),
         }
     }

@@ -39,8 +39,7 @@ impl Auth {
             return self.private_key(scope, &first).await;
         };
         let newest = published.last().unwrap_or(current);
-        let due =
-            newest.active_from_ms + self.limits.signing_key_ms - self.limits.signing_key_lead_ms;
+        let due = newest.active_from_ms + self.limits.signing_key_ms - self.limits.signing_key_lead_ms;
         if scope.now_ms >= due {
             let from = scope.now_ms + self.limits.signing_key_lead_ms;
             // The present key continues to sign, so a sign-in does not fail for this.
@@ -56,65 +55,38 @@ impl Auth {
     pub async fn rotate_signing_key(&self, scope: &Scope) -> AuthResult<String> {
         let kid = self.add_signing_key(scope, scope.now_ms, false).await?;
         let keep = doc! { "$ne": &kid };
-        self.store
-            .remove(scope, KEYS, doc! { "_id": &keep }, true)
-            .await?;
-        self.publish(
-            scope,
-            doc! { "$pull": { "signing_keys": { "kid": keep } } },
-            doc! {},
-        )
-        .await?;
+        self.store.remove(scope, KEYS, doc! { "_id": &keep }, true).await?;
+        self.publish(scope, doc! { "$pull": { "signing_keys": { "kid": keep } } }, doc! {}).await?;
         Ok(kid)
     }
 
     /// The environment's keys as this node knows them, oldest first.
     pub(super) fn published_keys(&self, env: &str) -> Arc<[PublishedKey]> {
         let map = self.map.get();
-        map.signing_keys
-            .get(env)
-            .cloned()
-            .unwrap_or_else(|| Arc::from([]))
+        map.signing_keys.get(env).cloned().unwrap_or_else(|| Arc::from([]))
     }
 
     /// Adds a successor and removes keys that no valid token is signed with.
-    async fn succeed(
-        &self,
-        scope: &Scope,
-        current: &PublishedKey,
-        active_from_ms: i64,
-    ) -> AuthResult<()> {
+    async fn succeed(&self, scope: &Scope, current: &PublishedKey, active_from_ms: i64) -> AuthResult<()> {
         self.add_signing_key(scope, active_from_ms, true).await?;
         let last_use = current.active_from_ms + self.limits.access_token_ms;
         if scope.now_ms > last_use + self.limits.clock_skew_ms {
             let older = doc! { "number": { "$lt": current.number } };
             self.store.remove(scope, KEYS, older.clone(), true).await?;
-            self.publish(scope, doc! { "$pull": { "signing_keys": older } }, doc! {})
-                .await?;
+            self.publish(scope, doc! { "$pull": { "signing_keys": older } }, doc! {}).await?;
         }
         Ok(())
     }
 
     /// Makes and publishes a key and waits until this node knows it. With `or_known`, a key that this node does not know
     /// yet, because another one has just made it or its maker broke off, is as good.
-    async fn add_signing_key(
-        &self,
-        scope: &Scope,
-        active_from_ms: i64,
-        or_known: bool,
-    ) -> AuthResult<String> {
+    async fn add_signing_key(&self, scope: &Scope, active_from_ms: i64, or_known: bool) -> AuthResult<String> {
         for _ in 0..ROUNDS_MAX {
-            let search = Search {
-                sort: doc! { "number": -1 },
-                limit: 1,
-                ..Search::default()
-            };
-            let newest: Option<SigningKeyRecord> =
-                self.store.find(scope, KEYS, search).await?.pop();
+            let search = Search { sort: doc! { "number": -1 }, limit: 1, ..Search::default() };
+            let newest: Option<SigningKeyRecord> = self.store.find(scope, KEYS, search).await?.pop();
             let published = self.published_keys(&scope.env);
-            if let Some(unpublished) = newest
-                .as_ref()
-                .filter(|newest| published.iter().all(|key| key.kid != newest.kid))
+            if let Some(unpublished) =
+                newest.as_ref().filter(|newest| published.iter().all(|key| key.kid != newest.kid))
             {
                 self.publish_key(scope, unpublished).await?;
                 if or_known && unpublished.active_from_ms <= active_from_ms {
@@ -123,9 +95,8 @@ impl Auth {
                 continue;
             }
             let number = newest.map_or(1, |newest| newest.number + 1);
-            let (private_key, public_key) = SigningKey::generate().ok_or_else(|| {
-                AuthError::internal("failed to generate random bytes for a signing key")
-            })?;
+            let (private_key, public_key) = SigningKey::generate()
+                .ok_or_else(|| AuthError::internal("failed to generate random bytes for a signing key"))?;
             let record = SigningKeyRecord {
                 kid: format!("k{number}"),
                 number,
@@ -138,10 +109,7 @@ impl Auth {
                 return Ok(record.kid);
             }
         }
-        Err(AuthError::new(
-            Reason::Unavailable,
-            "other nodes are creating signing keys; try again",
-        ))
+        Err(AuthError::new(Reason::Unavailable, "other nodes are creating signing keys; try again"))
     }
 
     async fn publish_key(&self, scope: &Scope, record: &SigningKeyRecord) -> AuthResult<()> {
@@ -162,23 +130,11 @@ impl Auth {
     }
 
     /// Changes the environment's record in the cluster map, if `condition` holds.
-    async fn publish(
-        &self,
-        scope: &Scope,
-        update: bson::Document,
-        condition: bson::Document,
-    ) -> AuthResult<()> {
+    async fn publish(&self, scope: &Scope, update: bson::Document, condition: bson::Document) -> AuthResult<()> {
         let mut filter = doc! { "_id": &scope.env };
         filter.extend(condition);
-        let update = UpdateOp {
-            filter: raw(&filter)?,
-            update: raw(&update)?,
-            ..UpdateOp::default()
-        };
-        let op = Op::Update {
-            collection: ENVIRONMENTS.to_owned(),
-            update,
-        };
+        let update = UpdateOp { filter: raw(&filter)?, update: raw(&update)?, ..UpdateOp::default() };
+        let op = Op::Update { collection: ENVIRONMENTS.to_owned(), update };
         match self.store.run(scope, CLUSTER_ENV, op).await? {
             OpReply::Updated { .. } => Ok(()),
             other => Err(unexpected(&other)),
@@ -188,24 +144,15 @@ impl Auth {
     async fn wait_for_key(&self, scope: &Scope, kid: &str) -> AuthResult<()> {
         let mut changes = self.map.watch();
         let seen = async {
-            while !self
-                .published_keys(&scope.env)
-                .iter()
-                .any(|key| key.kid == kid)
-            {
+            while !self.published_keys(&scope.env).iter().any(|key| key.kid == kid) {
                 if changes.changed().await.is_err() {
                     return;
                 }
             }
         };
-        tokio::time::timeout_at(scope.deadline.into(), seen)
-            .await
-            .map_err(|_| {
-                AuthError::new(
-                    Reason::Unavailable,
-                    "this node is not in sync with the cluster metadata group; try again",
-                )
-            })
+        tokio::time::timeout_at(scope.deadline.into(), seen).await.map_err(|_| {
+            AuthError::new(Reason::Unavailable, "this node is not in sync with the cluster metadata group; try again")
+        })
     }
 
     async fn private_key(&self, scope: &Scope, kid: &str) -> AuthResult<Arc<SigningKey>> {
@@ -213,13 +160,11 @@ impl Auth {
         if let Some(key) = self.signing.0.get(&name) {
             return Ok(key);
         }
-        let record: SigningKeyRecord =
-            self.store.get(scope, KEYS, kid).await?.ok_or_else(|| {
-                AuthError::new(
-                    Reason::Unavailable,
-                    "the signing key is being rotated; try again",
-                )
-            })?;
+        let record: SigningKeyRecord = self
+            .store
+            .get(scope, KEYS, kid)
+            .await?
+            .ok_or_else(|| AuthError::new(Reason::Unavailable, "the signing key is being rotated; try again"))?;
         let private_key = match encrypted_text(&record.private_key) {
             Some(stored) => {
                 let plain = self.map.decrypt(&place(&scope.env), stored);
@@ -245,10 +190,7 @@ impl Auth {
         if self.map.active_master_key().is_none() {
             return Ok(());
         }
-        let search = Search {
-            limit: PAGE_MAX,
-            ..Search::default()
-        };
+        let search = Search { limit: PAGE_MAX, ..Search::default() };
         let keys: Vec<SigningKeyRecord> = self.store.find(scope, KEYS, search).await?;
         for key in keys {
             if encrypted_text(&key.private_key).is_some() {
@@ -259,9 +201,7 @@ impl Auth {
                 bytes: self.stored_form(&scope.env, key.private_key),
             };
             let update = doc! { "$set": { "private_key": stored } };
-            self.store
-                .update::<SigningKeyRecord>(scope, KEYS, doc! { "_id": key.kid }, update)
-                .await?;
+            self.store.update::<SigningKeyRecord>(scope, KEYS, doc! { "_id": key.kid }, update).await?;
         }
         Ok(())
     }
@@ -273,15 +213,10 @@ fn place(env: &str) -> String {
 
 /// The stored key as text, if a master key has encrypted it.
 fn encrypted_text(stored: &[u8]) -> Option<&str> {
-    str::from_utf8(stored)
-        .ok()
-        .filter(|text| is_encrypted(text))
+    str::from_utf8(stored).ok().filter(|text| is_encrypted(text))
 }
 
 /// The newest key that signs already.
 fn current(published: &[PublishedKey], now_ms: i64) -> Option<&PublishedKey> {
-    published
-        .iter()
-        .rev()
-        .find(|key| key.active_from_ms <= now_ms)
+    published.iter().rev().find(|key| key.active_from_ms <= now_ms)
 }

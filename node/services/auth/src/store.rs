@@ -38,10 +38,7 @@ pub struct Scope {
 impl Scope {
     /// The same for the common store, in `env`.
     fn within(&self, env: &str) -> system_store::Scope {
-        system_store::Scope {
-            env: env.to_owned(),
-            request_id: self.request_id.clone(),
-        }
+        system_store::Scope { env: env.to_owned(), request_id: self.request_id.clone() }
     }
 }
 
@@ -114,12 +111,7 @@ impl AuthStore {
     }
 
     /// Inserts a record; `false` when one with its `_id` exists already.
-    pub(super) async fn insert<T: Serialize>(
-        &self,
-        scope: &Scope,
-        collection: &str,
-        record: &T,
-    ) -> AuthResult<bool> {
+    pub(super) async fn insert<T: Serialize>(&self, scope: &Scope, collection: &str, record: &T) -> AuthResult<bool> {
         let (store, within) = (self.0.until(scope.deadline), scope.within(&scope.env));
         Ok(store.insert(&within, collection, record).await?)
     }
@@ -133,9 +125,7 @@ impl AuthStore {
         update: Document,
     ) -> AuthResult<Option<T>> {
         let (store, within) = (self.0.until(scope.deadline), scope.within(&scope.env));
-        Ok(or_empty(
-            store.update(&within, collection, &filter, &update).await,
-        )?)
+        Ok(or_empty(store.update(&within, collection, &filter, &update).await)?)
     }
 
     /// Sets fields in all records that match.
@@ -182,9 +172,7 @@ impl AuthStore {
         multi: bool,
     ) -> AuthResult<u64> {
         let (store, within) = (self.0.until(scope.deadline), scope.within(&scope.env));
-        Ok(or_empty(
-            store.remove(&within, collection, &filter, multi).await,
-        )?)
+        Ok(or_empty(store.remove(&within, collection, &filter, multi).await)?)
     }
 }
 
@@ -197,10 +185,7 @@ fn layout(collection: &str) -> Layout {
     let by_user = || Index::of("uid_1", &["uid"]);
     Layout {
         indexes: match collection {
-            USERS => vec![
-                Index::of("openid_1", &["openid"]),
-                Index::of("unionid_1", &["unionid"]),
-            ],
+            USERS => vec![Index::of("openid_1", &["openid"]), Index::of("unionid_1", &["unionid"])],
             SESSIONS => vec![by_user(), by_end()],
             IDENTITIES => vec![by_user()],
             GRANTS | COUNTS => vec![by_end()],

@@ -25,11 +25,7 @@ const ENV_TIMEOUT: Duration = Duration::from_secs(10);
 const MOVES_TIMEOUT: Duration = Duration::from_secs(120);
 
 /// Runs until `stop` says so.
-pub fn run(
-    auth: Arc<Auth>,
-    lead: Arc<dyn Lead>,
-    stop: watch::Receiver<bool>,
-) -> BoxFuture<'static, ()> {
+pub fn run(auth: Arc<Auth>, lead: Arc<dyn Lead>, stop: watch::Receiver<bool>) -> BoxFuture<'static, ()> {
     Box::pin(async move {
         let pass = || async {
             let (mut errors, mut stop) = (Vec::new(), stop.clone());
@@ -42,14 +38,9 @@ pub fn run(
                     continue;
                 };
                 if let Err(error) = auth.sweep(&scope).await {
-                    errors.push(format!(
-                        "failed to remove expired sessions of {env}: {error}"
-                    ));
+                    errors.push(format!("failed to remove expired sessions of {env}: {error}"));
                 }
-                let scope = Scope {
-                    deadline: Instant::now() + MOVES_TIMEOUT,
-                    ..scope
-                };
+                let scope = Scope { deadline: Instant::now() + MOVES_TIMEOUT, ..scope };
                 tokio::select! {
                     moved = auth.continue_moves(&scope) => if let Err(error) = moved {
                         errors.push(format!("failed to move users' documents to their openids in {env}: {error}"));
@@ -69,9 +60,7 @@ impl Auth {
     pub(crate) async fn sweep(&self, scope: &Scope) -> AuthResult<()> {
         let ended = doc! { "expires_at_ms": { "$lte": scope.now_ms } };
         for collection in [SESSIONS, GRANTS, CODES, COUNTS] {
-            self.store
-                .remove(scope, collection, ended.clone(), true)
-                .await?;
+            self.store.remove(scope, collection, ended.clone(), true).await?;
         }
         let forgotten = scope.now_ms - self.limits.throttle_memory_ms;
         let old = doc! { "last_ms": { "$lt": forgotten } };

@@ -20,11 +20,7 @@ pub(crate) fn auth_node(bed: &Arc<Fixture>) -> Auth {
 
 /// A node whose database calls go through `execute`.
 pub(crate) fn auth_node_through(bed: &Arc<Fixture>, execute: Arc<dyn Execute>) -> Auth {
-    let limits = AuthLimits {
-        argon2_memory_kib: 64,
-        argon2_passes: 1,
-        ..AuthLimits::default()
-    };
+    let limits = AuthLimits { argon2_memory_kib: 64, argon2_passes: 1, ..AuthLimits::default() };
     let random = Arc::new(SystemRandom);
     let mut auth = Auth::new(execute, bed.map(), bed.clone(), random, limits).unwrap();
     auth.secret_box = yunbase_base::secret_box::SecretBox::fixed([1; 32]);
@@ -35,8 +31,7 @@ impl Auth {
     /// A scope at this moment of the test.
     pub fn at(&self, env: &str) -> Scope {
         let address: IpAddr = "192.0.2.7".parse().unwrap();
-        self.scope(env, "test", Duration::from_secs(5), Some(address))
-            .unwrap()
+        self.scope(env, "test", Duration::from_secs(5), Some(address)).unwrap()
     }
 
     /// A new user with a name and [`PASSWORD`], signed in.

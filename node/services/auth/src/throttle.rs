@@ -117,10 +117,7 @@ impl Auth {
     async fn lower(&self, scope: &Scope, id: &str) {
         let update = doc! { "$inc": { "failures": -1_i64, "version": 1_i64 } };
         let filter = doc! { "_id": id, "failures": { "$gt": 0_i64 } };
-        let outcome = self
-            .store
-            .update::<ThrottleRecord>(scope, THROTTLE, filter, update)
-            .await;
+        let outcome = self.store.update::<ThrottleRecord>(scope, THROTTLE, filter, update).await;
         told(outcome.map(drop));
     }
 
@@ -142,12 +139,7 @@ impl Auth {
     }
 
     /// The one of `buckets` that a counted value maps to. Clients cannot determine which other values share it.
-    pub(crate) async fn bucket(
-        &self,
-        scope: &Scope,
-        counted: &Counted,
-        buckets: u64,
-    ) -> AuthResult<u64> {
+    pub(crate) async fn bucket(&self, scope: &Scope, counted: &Counted, buckets: u64) -> AuthResult<u64> {
         Ok(bucket(&self.secret(scope).await?, counted, buckets))
     }
 
@@ -156,12 +148,7 @@ impl Auth {
             let now_ms = self.clock.now_unix_ms();
             let known: Option<ThrottleRecord> = self.store.get(scope, THROTTLE, id).await?;
             let Some(known) = known else {
-                let first = ThrottleRecord {
-                    id: id.to_owned(),
-                    failures: 1,
-                    last_ms: now_ms,
-                    version: 1,
-                };
+                let first = ThrottleRecord { id: id.to_owned(), failures: 1, last_ms: now_ms, version: 1 };
                 if self.store.insert(scope, THROTTLE, &first).await? {
                     return Ok(());
                 }
@@ -173,9 +160,7 @@ impl Auth {
             if delay_ms > 0 && known.last_ms > now_ms + CLOCK_SKEW_MS_MAX {
                 let filter = doc! { "_id": id, "version": known.version };
                 let set = doc! { "$set": { "last_ms": now_ms, "version": known.version + 1 } };
-                self.store
-                    .update::<ThrottleRecord>(scope, THROTTLE, filter, set)
-                    .await?;
+                self.store.update::<ThrottleRecord>(scope, THROTTLE, filter, set).await?;
                 continue;
             }
             let wait_ms = known.last_ms + delay_ms - now_ms;
@@ -186,8 +171,7 @@ impl Auth {
                 "failures": failures + 1, "last_ms": now_ms, "version": known.version + 1,
             } };
             let filter = doc! { "_id": id, "version": known.version };
-            let taken: Option<ThrottleRecord> =
-                self.store.update(scope, THROTTLE, filter, set).await?;
+            let taken: Option<ThrottleRecord> = self.store.update(scope, THROTTLE, filter, set).await?;
             if taken.is_some() {
                 return Ok(());
             }
@@ -210,10 +194,7 @@ fn delay_ms(failures: i64, free: i64, limits: &AuthLimits) -> i64 {
         return 0;
     }
     let doublings = u32::try_from(over).unwrap_or(u32::MAX).min(32);
-    limits
-        .throttle_delay_ms
-        .saturating_mul(1_i64 << doublings)
-        .min(limits.throttle_delay_ms_max)
+    limits.throttle_delay_ms.saturating_mul(1_i64 << doublings).min(limits.throttle_delay_ms_max)
 }
 
 fn wait(wait_ms: i64) -> AuthError {
@@ -235,8 +216,7 @@ fn bucket(secret: &[u8], counted: &Counted, buckets: u64) -> u64 {
 /// A hash of `value` that only this environment can make.
 pub(super) fn keyed_hash(secret: &[u8], kind: &str, value: &str) -> [u8; 32] {
     // HMAC takes keys of any length, so this cannot fail.
-    let mut mac = Hmac::<Sha256>::new_from_slice(secret)
-        .unwrap_or_else(|_| Hmac::<Sha256>::new(&Default::default()));
+    let mut mac = Hmac::<Sha256>::new_from_slice(secret).unwrap_or_else(|_| Hmac::<Sha256>::new(&Default::default()));
     mac.update(kind.as_bytes());
     mac.update(&[0]);
     mac.update(value.as_bytes());
@@ -259,14 +239,8 @@ mod tests {
     fn counters_are_bounded_and_keyed() {
         let name = Counted::Name("alice".into());
         assert_eq!(bucket(b"k", &name, 1), 0);
-        assert_ne!(
-            bucket(b"k", &name, u64::MAX),
-            bucket(b"other", &name, u64::MAX)
-        );
-        assert_eq!(
-            bucket(b"k", &name, u64::MAX),
-            bucket(b"k", &Counted::Name("ALICE".into()), u64::MAX)
-        );
+        assert_ne!(bucket(b"k", &name, u64::MAX), bucket(b"other", &name, u64::MAX));
+        assert_eq!(bucket(b"k", &name, u64::MAX), bucket(b"k", &Counted::Name("ALICE".into()), u64::MAX));
         let a = Counted::Address("2001:db8::1".parse().unwrap());
         let b = Counted::Address("2001:db8::ffff".parse().unwrap());
         assert_eq!(bucket(b"k", &a, u64::MAX), bucket(b"k", &b, u64::MAX));

@@ -86,11 +86,7 @@ impl Auth {
     }
 
     /// The user who signs in with `identity`.
-    pub(super) async fn user_by(
-        &self,
-        scope: &Scope,
-        identity: &Identity,
-    ) -> AuthResult<Option<UserRecord>> {
+    pub(super) async fn user_by(&self, scope: &Scope, identity: &Identity) -> AuthResult<Option<UserRecord>> {
         match self.owner_of(scope, &identity.id()).await? {
             None => self.legacy_owner_of(scope, identity).await,
             user => Ok(user),
@@ -106,11 +102,7 @@ impl Auth {
     }
 
     /// The user who has an address under its [`Contact::legacy_id`].
-    async fn legacy_owner_of(
-        &self,
-        scope: &Scope,
-        identity: &Identity,
-    ) -> AuthResult<Option<UserRecord>> {
+    async fn legacy_owner_of(&self, scope: &Scope, identity: &Identity) -> AuthResult<Option<UserRecord>> {
         if let Identity::Contact(contact) = identity
             && let Some(id) = contact.legacy_id()
         {
@@ -165,20 +157,12 @@ impl Auth {
         }
         // Another request of the same user was faster.
         self.user_by(scope, identity).await?.ok_or_else(|| {
-            AuthError::new(
-                Reason::Unavailable,
-                "the user is being modified by another request; try again",
-            )
+            AuthError::new(Reason::Unavailable, "the user is being modified by another request; try again")
         })
     }
 
     /// Makes `identity` lead to `uid`; `false` when it leads to another user.
-    pub(super) async fn claim(
-        &self,
-        scope: &Scope,
-        identity: &Identity,
-        uid: &str,
-    ) -> AuthResult<bool> {
+    pub(super) async fn claim(&self, scope: &Scope, identity: &Identity, uid: &str) -> AuthResult<bool> {
         let legacy_owner = self.legacy_owner_of(scope, identity).await?;
         if legacy_owner.is_some_and(|owner| owner.uid != uid) {
             return Ok(false);
@@ -206,33 +190,20 @@ impl Auth {
         }
         // Left over from a deletion that broke off: the user it led to is gone.
         let filter = doc! { "_id": &record.id, "uid": &known.uid };
-        let taken: Option<IdentityRecord> = self
-            .store
-            .update(scope, IDENTITIES, filter, doc! { "$set": { "uid": uid } })
-            .await?;
+        let taken: Option<IdentityRecord> =
+            self.store.update(scope, IDENTITIES, filter, doc! { "$set": { "uid": uid } }).await?;
         Ok(taken.is_some())
     }
 
     /// Takes the identity with this `_id` away from `uid`.
     pub(super) async fn release(&self, scope: &Scope, id: &str, uid: &str) -> AuthResult<()> {
         let filter = doc! { "_id": id, "uid": uid };
-        self.store
-            .remove(scope, IDENTITIES, filter, false)
-            .await
-            .map(drop)
+        self.store.remove(scope, IDENTITIES, filter, false).await.map(drop)
     }
 
     /// What a user signs in with.
-    pub(super) async fn identities(
-        &self,
-        scope: &Scope,
-        uid: &str,
-    ) -> AuthResult<Vec<IdentityRecord>> {
-        let search = Search {
-            filter: doc! { "uid": uid },
-            limit: PAGE_MAX,
-            ..Search::default()
-        };
+    pub(super) async fn identities(&self, scope: &Scope, uid: &str) -> AuthResult<Vec<IdentityRecord>> {
+        let search = Search { filter: doc! { "uid": uid }, limit: PAGE_MAX, ..Search::default() };
         self.store.find(scope, IDENTITIES, search).await
     }
 
@@ -244,30 +215,19 @@ impl Auth {
         mut set: bson::Document,
     ) -> AuthResult<UserRecord> {
         set.insert("updated_at_ms", scope.now_ms);
-        self.store
-            .update(scope, USERS, doc! { "_id": uid }, doc! { "$set": set })
-            .await?
-            .ok_or_else(no_user)
+        self.store.update(scope, USERS, doc! { "_id": uid }, doc! { "$set": set }).await?.ok_or_else(no_user)
     }
 
     /// Gives a user another name to sign in with, or the first one. An anonymous user is one no longer, and the
     /// device that it began on opens it no longer.
-    pub(super) async fn rename_user(
-        &self,
-        scope: &Scope,
-        user: &UserRecord,
-        username: &str,
-    ) -> AuthResult<()> {
+    pub(super) async fn rename_user(&self, scope: &Scope, user: &UserRecord, username: &str) -> AuthResult<()> {
         check_username(username, &self.limits)?;
         if user.username.as_deref() == Some(username) {
             return Ok(());
         }
         let identity = Identity::Name(username.to_owned());
         if !self.claim(scope, &identity, &user.uid).await? {
-            return Err(AuthError::new(
-                Reason::AlreadyExists,
-                "the user name is already taken; choose another",
-            ));
+            return Err(AuthError::new(Reason::AlreadyExists, "the user name is already taken; choose another"));
         }
         let set = doc! { "username": username, "anonymous": false };
         self.change_user(scope, &user.uid, set).await?;
@@ -286,10 +246,7 @@ impl Auth {
             { "_id": { "$gte": "device:", "$lt": "device;" } },
             { "_id": { "$gte": "wechat_anonymous:", "$lt": "wechat_anonymous;" } },
         ] };
-        self.store
-            .remove(scope, IDENTITIES, filter, true)
-            .await
-            .map(drop)
+        self.store.remove(scope, IDENTITIES, filter, true).await.map(drop)
     }
 
     /// Sets a password; all sessions but `keep` end.
@@ -318,23 +275,14 @@ impl Auth {
         if let Some(keep) = keep {
             let set = doc! { "$set": { "credential_version": user.credential_version } };
             let filter = doc! { "_id": keep, "uid": uid };
-            self.store
-                .update::<bson::Document>(scope, yunbase_base::collections::SESSIONS, filter, set)
-                .await?;
+            self.store.update::<bson::Document>(scope, yunbase_base::collections::SESSIONS, filter, set).await?;
         }
         self.end_sessions(scope, uid, keep).await.map(drop)
     }
 
     /// Lets a user sign in or not; ends all sessions of one that may not.
-    pub async fn set_disabled(
-        &self,
-        scope: &Scope,
-        uid: &str,
-        disabled: bool,
-    ) -> AuthResult<UserRecord> {
-        let user = self
-            .change_user(scope, uid, doc! { "disabled": disabled })
-            .await?;
+    pub async fn set_disabled(&self, scope: &Scope, uid: &str, disabled: bool) -> AuthResult<UserRecord> {
+        let user = self.change_user(scope, uid, doc! { "disabled": disabled }).await?;
         if disabled {
             self.end_sessions(scope, uid, None).await?;
         }
@@ -342,14 +290,8 @@ impl Auth {
     }
 
     /// Writes what a user says of itself; members that are `None` stay as they are.
-    pub(super) async fn edit_profile(
-        &self,
-        scope: &Scope,
-        uid: &str,
-        profile: &Profile,
-    ) -> AuthResult<UserRecord> {
-        self.change_user(scope, uid, self.profile_changes(profile)?)
-            .await
+    pub(super) async fn edit_profile(&self, scope: &Scope, uid: &str, profile: &Profile) -> AuthResult<UserRecord> {
+        self.change_user(scope, uid, self.profile_changes(profile)?).await
     }
 
     /// Validates a profile, and returns the fields that it sets.
@@ -381,9 +323,7 @@ pub(super) fn no_user() -> AuthError {
 
 /// User names are short and plain, and cannot be taken for a phone number or an e-mail address.
 pub(super) fn check_username(name: &str, limits: &AuthLimits) -> AuthResult<()> {
-    let plain = name
-        .chars()
-        .all(|c| c.is_ascii_alphanumeric() || matches!(c, '_' | '-' | '.'));
+    let plain = name.chars().all(|c| c.is_ascii_alphanumeric() || matches!(c, '_' | '-' | '.'));
     let lettered = name.chars().any(|c| c.is_ascii_alphabetic());
     if plain && lettered && limits.username_chars.contains(&name.len()) {
         return Ok(());
@@ -405,15 +345,7 @@ mod tests {
         for good in ["alice", "user_1", "a.b-c1"] {
             assert!(check_username(good, &limits).is_ok(), "{good}");
         }
-        for bad in [
-            "abcd",
-            "12345678",
-            "a@example.com",
-            "+86 138",
-            "$alice",
-            "\u{e9}lise",
-            &"a".repeat(25),
-        ] {
+        for bad in ["abcd", "12345678", "a@example.com", "+86 138", "$alice", "\u{e9}lise", &"a".repeat(25)] {
             assert!(check_username(bad, &limits).is_err(), "{bad}");
         }
     }

@@ -51,11 +51,7 @@ impl VerifiedTokens {
             login_type: login_type_of(&claims.login_type),
             session: claims.sid.clone(),
         });
-        let verified = Arc::new(Verified {
-            signer: key.public_key.clone(),
-            claims,
-            user,
-        });
+        let verified = Arc::new(Verified { signer: key.public_key.clone(), claims, user });
         self.0.insert(hash, verified.clone());
         Some(verified)
     }
@@ -70,12 +66,7 @@ mod tests {
     fn a_remembered_token_needs_its_key_and_its_exact_text() {
         let [(private, own), (_, other)] = [(); 2].map(|()| {
             let (private, public_key) = SigningKey::generate().unwrap();
-            let key = PublishedKey {
-                kid: "k".to_owned(),
-                number: 1,
-                public_key,
-                active_from_ms: 0,
-            };
+            let key = PublishedKey { kid: "k".to_owned(), number: 1, public_key, active_from_ms: 0 };
             (private, [key])
         });
         let claims = serde_json::json!({

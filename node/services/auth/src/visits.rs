@@ -61,33 +61,23 @@ impl Auth {
         };
         let is_first_today = match self.store.get::<Visit>(scope, VISITS, uid).await? {
             None => {
-                let visit = Visit {
-                    uid: uid.clone(),
-                    at_ms: scope.now_ms,
-                };
+                let visit = Visit { uid: uid.clone(), at_ms: scope.now_ms };
                 self.store.insert(scope, VISITS, &visit).await?
             }
             Some(last) if last.at_ms < today_ms => advance_from(today_ms).await?.is_some(),
             Some(_) => advance_from(scope.now_ms).await.map(|_| false)?,
         };
         if is_first_today {
-            self.count_user(scope, user.created_at_ms >= today_ms)
-                .await?;
+            self.count_user(scope, user.created_at_ms >= today_ms).await?;
         }
         Ok(())
     }
 
     async fn count_user(&self, scope: &Scope, is_new: bool) -> AuthResult<()> {
-        let day = Day {
-            date: date_of(scope.now_ms),
-            active: 1,
-            created: is_new.into(),
-        };
+        let day = Day { date: date_of(scope.now_ms), active: 1, created: is_new.into() };
         let increment = async || {
             let by = doc! { "$inc": { "active": day.active, "created": day.created } };
-            self.store
-                .update::<Day>(scope, VISIT_DAYS, doc! { "_id": &day.date }, by)
-                .await
+            self.store.update::<Day>(scope, VISIT_DAYS, doc! { "_id": &day.date }, by).await
         };
         if increment().await?.is_none() && !self.store.insert(scope, VISIT_DAYS, &day).await? {
             increment().await?;
@@ -96,18 +86,11 @@ impl Auth {
     }
 
     async fn last_visits(&self, scope: &Scope, uids: &[String]) -> AuthResult<Vec<Visit>> {
-        self.store
-            .find(scope, VISITS, all(doc! { "_id": { "$in": uids } }))
-            .await
+        self.store.find(scope, VISITS, all(doc! { "_id": { "$in": uids } })).await
     }
 
     /// Those of `uids` whose last visit was at `since_ms` or later.
-    pub(crate) async fn seen_since(
-        &self,
-        scope: &Scope,
-        uids: &[String],
-        since_ms: i64,
-    ) -> AuthResult<Vec<String>> {
+    pub(crate) async fn seen_since(&self, scope: &Scope, uids: &[String], since_ms: i64) -> AuthResult<Vec<String>> {
         let mut visits = self.last_visits(scope, uids).await?;
         visits.retain(|visit| visit.at_ms >= since_ms);
         Ok(visits.into_iter().map(|visit| visit.uid).collect())
@@ -117,10 +100,7 @@ impl Auth {
     async fn active_users(&self, scope: &Scope, count: u32) -> AuthResult<Vec<Day>> {
         let mut days: Vec<Day> = (0..i64::from(count))
             .rev()
-            .map(|ago| Day {
-                date: date_of(scope.now_ms - ago * DAY_MS),
-                ..Day::default()
-            })
+            .map(|ago| Day { date: date_of(scope.now_ms - ago * DAY_MS), ..Day::default() })
             .collect();
         let dates: Vec<&str> = days.iter().map(|day| day.date.as_str()).collect();
         let search = all(doc! { "_id": { "$in": dates } });
@@ -135,19 +115,12 @@ impl Auth {
     pub(crate) async fn remove_old_days(&self, scope: &Scope) -> AuthResult<()> {
         let last = date_of(scope.now_ms - i64::from(DAYS_KEPT) * DAY_MS);
         let old = doc! { "_id": { "$lte": last } };
-        self.store
-            .remove(scope, VISIT_DAYS, old, true)
-            .await
-            .map(drop)
+        self.store.remove(scope, VISIT_DAYS, old, true).await.map(drop)
     }
 }
 
 fn all(filter: Document) -> Search {
-    Search {
-        filter,
-        limit: PAGE_MAX,
-        ..Search::default()
-    }
+    Search { filter, limit: PAGE_MAX, ..Search::default() }
 }
 
 #[cfg(test)]
@@ -159,13 +132,8 @@ mod tests {
 
     #[test]
     fn a_day_begins_at_midnight_in_china() {
-        let midnight = bson::DateTime::parse_rfc3339_str("2026-12-30T00:00:00+08:00")
-            .unwrap()
-            .timestamp_millis();
-        assert_eq!(
-            [date_of(midnight - 1), date_of(midnight)],
-            ["2026-12-29", "2026-12-30"]
-        );
+        let midnight = bson::DateTime::parse_rfc3339_str("2026-12-30T00:00:00+08:00").unwrap().timestamp_millis();
+        assert_eq!([date_of(midnight - 1), date_of(midnight)], ["2026-12-29", "2026-12-30"]);
         assert_eq!(start_of_day(midnight + DAY_MS - 1), midnight);
     }
 
@@ -174,33 +142,20 @@ mod tests {
         let fixture = Fixture::new();
         let (here, there) = (auth_node(&fixture), auth_node(&fixture));
         let alice = here.newcomer(ENV, "alice").await;
-        let alice = there
-            .refresh(&there.at(ENV), &alice.refresh_token)
-            .await
-            .unwrap();
+        let alice = there.refresh(&there.at(ENV), &alice.refresh_token).await.unwrap();
         let bobby = there.newcomer(ENV, "bobby").await;
         let first_ms = here.at(ENV).now_ms;
         fixture.pass(2 * DAY_MS);
-        let alice = there
-            .refresh(&there.at(ENV), &alice.refresh_token)
-            .await
-            .unwrap();
+        let alice = there.refresh(&there.at(ENV), &alice.refresh_token).await.unwrap();
         fixture.pass(1);
-        here.refresh(&here.at(ENV), &alice.refresh_token)
-            .await
-            .unwrap();
+        here.refresh(&here.at(ENV), &alice.refresh_token).await.unwrap();
 
         let scope = here.at(ENV);
         let days = here.active_users(&scope, 3).await.unwrap();
         let counts: Vec<_> = days.iter().map(|day| (day.active, day.created)).collect();
         assert_eq!(counts, [(2, 2), (0, 0), (1, 0)]);
-        let last = async |uid: &str| {
-            here.last_visits(&scope, &[uid.to_owned()])
-                .await
-                .unwrap()
-                .pop()
-                .map(|visit| visit.at_ms)
-        };
+        let last =
+            async |uid: &str| here.last_visits(&scope, &[uid.to_owned()]).await.unwrap().pop().map(|visit| visit.at_ms);
         assert_eq!(last(&alice.sub).await, Some(scope.now_ms));
         assert_eq!(last(&bobby.sub).await, Some(first_ms));
         here.delete_user(&scope, &bobby.sub).await.unwrap();

@@ -34,12 +34,7 @@ pub async fn web_login_action(
     params: &Map<String, Value>,
     caller: Option<&EndUser>,
 ) -> Result<Members, Failure> {
-    let request = Action {
-        auth,
-        scope,
-        params,
-        caller,
-    };
+    let request = Action { auth, scope, params, caller };
     request.carry_out(action).await.map_err(Failure::from)
 }
 
@@ -72,16 +67,10 @@ impl Action<'_> {
             | "auth.sendPhoneCode"
             | "auth.linkOrUpdatePhoneNumber" => Err(AuthError::new(
                 Reason::ProviderNotEnabled,
-                format!(
-                    "{action} of js-sdk 1 is not supported; use js-sdk 3 for codes by e-mail or SMS"
-                ),
+                format!("{action} of js-sdk 1 is not supported; use js-sdk 3 for codes by e-mail or SMS"),
             )),
             other => {
-                let shown: String = other
-                    .chars()
-                    .filter(char::is_ascii_graphic)
-                    .take(64)
-                    .collect();
+                let shown: String = other.chars().filter(char::is_ascii_graphic).take(64).collect();
                 Err(AuthError::new(
                     Reason::Unimplemented,
                     format!("the action `{shown}` is not supported by this version"),
@@ -99,14 +88,11 @@ impl Action<'_> {
     }
 
     fn required(&self, name: &str) -> AuthResult<&str> {
-        self.text(name)?
-            .ok_or_else(|| AuthError::argument(format!("`{name}` is missing")))
+        self.text(name)?.ok_or_else(|| AuthError::argument(format!("`{name}` is missing")))
     }
 
     async fn owner(&self) -> AuthResult<(&EndUser, UserRecord)> {
-        let caller = self
-            .caller
-            .ok_or_else(|| AuthError::unauthenticated("an access token is required; sign in"))?;
+        let caller = self.caller.ok_or_else(|| AuthError::unauthenticated("an access token is required; sign in"))?;
         let user = self.auth.user(self.scope, &caller.uid).await?;
         let user = user.ok_or_else(|| AuthError::unauthenticated("the user has been deleted"))?;
         Ok((caller, user))
@@ -115,10 +101,7 @@ impl Action<'_> {
     async fn sign_in_anonymously(&self) -> AuthResult<Members> {
         let known = self.text("anonymous_uuid")?;
         let uuid = known.map_or_else(|| self.auth.new_device_id(), str::to_owned);
-        let credentials = self
-            .auth
-            .sign_in_anonymously(self.scope, Some(&uuid), false)
-            .await?;
+        let credentials = self.auth.sign_in_anonymously(self.scope, Some(&uuid), false).await?;
         let mut members = signed_in(&credentials);
         members.insert("uuid".to_owned(), json!(uuid));
         Ok(members)
@@ -126,10 +109,7 @@ impl Action<'_> {
 
     async fn sign_in_with_ticket(&self) -> AuthResult<Members> {
         let ticket = self.required("ticket")?;
-        let credentials = self
-            .auth
-            .sign_in_with_ticket(self.scope, ticket, false)
-            .await?;
+        let credentials = self.auth.sign_in_with_ticket(self.scope, ticket, false).await?;
         Ok(signed_in(&credentials))
     }
 
@@ -140,9 +120,7 @@ impl Action<'_> {
                 let password = self.text("password")?.unwrap_or_default();
                 let method = self.text("signMethod")?.unwrap_or("SIGNIN");
                 if !matches!(method, "SIGNIN" | "SIGNUP") {
-                    return Err(AuthError::argument(
-                        "`signMethod` must be SIGNIN or SIGNUP when a user name is given",
-                    ));
+                    return Err(AuthError::argument("`signMethod` must be SIGNIN or SIGNUP when a user name is given"));
                 }
                 if method == "SIGNUP" {
                     let new = NewUser {
@@ -152,10 +130,7 @@ impl Action<'_> {
                     };
                     return Ok(signed_in(&self.auth.sign_up(self.scope, new, false).await?));
                 }
-                let credentials = self
-                    .auth
-                    .sign_in_with_password(self.scope, username, password, false)
-                    .await?;
+                let credentials = self.auth.sign_in_with_password(self.scope, username, password, false).await?;
                 Ok(signed_in(&credentials))
             }
             "WECHAT-OPEN" | "WECHAT-PUBLIC" | "WECHAT" => {
@@ -165,14 +140,7 @@ impl Action<'_> {
                 let by_union = self.params.get("withUnionId") == Some(&Value::Bool(true));
                 let credentials = self
                     .auth
-                    .sign_in_with_wechat(
-                        self.scope,
-                        appid.to_owned(),
-                        user.openid,
-                        user.unionid,
-                        by_union,
-                        false,
-                    )
+                    .sign_in_with_wechat(self.scope, appid.to_owned(), user.openid, user.unionid, by_union, false)
                     .await?;
                 Ok(signed_in(&credentials))
             }
@@ -180,9 +148,7 @@ impl Action<'_> {
                 Reason::ProviderNotEnabled,
                 "sign-in by e-mail or phone is not supported with js-sdk 1; use js-sdk 3",
             )),
-            _ => Err(AuthError::argument(
-                "`loginType` must be USERNAME or WECHAT-OPEN",
-            )),
+            _ => Err(AuthError::argument("`loginType` must be USERNAME or WECHAT-OPEN")),
         }
     }
 
@@ -240,9 +206,7 @@ impl Action<'_> {
             city: text("city")?,
             ..Profile::default()
         };
-        self.auth
-            .edit_profile(self.scope, &user.uid, &profile)
-            .await?;
+        self.auth.edit_profile(self.scope, &user.uid, &profile).await?;
         // js-sdk 1 keeps what comes back as what it knows of the user.
         self.user_info().await
     }
@@ -251,9 +215,7 @@ impl Action<'_> {
         let (caller, user) = self.owner().await?;
         let username = self.required("username")?;
         if user.username.as_deref() != Some(username) {
-            self.auth
-                .authorize_change(self.scope, (&user, &caller.session), Change::Name, None)
-                .await?;
+            self.auth.authorize_change(self.scope, (&user, &caller.session), Change::Name, None).await?;
         }
         self.auth.rename_user(self.scope, &user, username).await?;
         Ok(Members::new())
@@ -263,17 +225,13 @@ impl Action<'_> {
         let (caller, user) = self.owner().await?;
         let new = self.required("newPassword")?;
         let (who, old) = ((&user, &*caller.session), self.text("oldPassword")?);
-        self.auth
-            .authorize_change(self.scope, who, Change::Password, old)
-            .await?;
+        self.auth.authorize_change(self.scope, who, Change::Password, old).await?;
         if user.password.is_some() {
             let old = self.required("oldPassword")?;
             self.auth.prove_password(self.scope, &user, old).await?;
         }
         let keep = Some(caller.session.as_str());
-        self.auth
-            .set_password(self.scope, &user.uid, new, keep)
-            .await?;
+        self.auth.set_password(self.scope, &user.uid, new, keep).await?;
         Ok(Members::new())
     }
 
@@ -290,9 +248,7 @@ impl Action<'_> {
             }
         };
         let user = self.auth.require_user(self.scope, &caller.uid).await?;
-        self.auth
-            .authorize_change(self.scope, (&user, &caller.session), Change::CustomId, None)
-            .await?;
+        self.auth.authorize_change(self.scope, (&user, &caller.session), Change::CustomId, None).await?;
         let uid = user.uid;
         let custom_id = self.auth.ticket_owner(self.scope, ticket).await?;
         let identity = Identity::Custom(custom_id.clone());

@@ -86,16 +86,10 @@ impl WechatClient {
     }
 
     /// Exchanges a code of `wx.login` for the user's ids.
-    pub(crate) async fn code_to_session(
-        &self,
-        app: &WechatRecord,
-        code: &str,
-    ) -> AuthResult<WechatUser> {
+    pub(crate) async fn code_to_session(&self, app: &WechatRecord, code: &str) -> AuthResult<WechatUser> {
         // The sign-ins of a sale wait for their turn. The endpoints bound their number.
         let Ok(Ok(_turn)) = tokio::time::timeout(self.timeout, self.turns.acquire()).await else {
-            return Err(unavailable(
-                "too many concurrent requests to WeChat; retry later",
-            ));
+            return Err(unavailable("too many concurrent requests to WeChat; retry later"));
         };
         let query = form_urlencoded::Serializer::new(String::new())
             .append_pair("appid", &app.appid)
@@ -123,9 +117,7 @@ impl WechatClient {
                     tracing::warn!(cause, "failed to reach WeChat");
                     unavailable("WeChat cannot be reached: try again")
                 }
-                OutboundError::Body => {
-                    unavailable("the response from WeChat is incomplete or too large")
-                }
+                OutboundError::Body => unavailable("the response from WeChat is incomplete or too large"),
             })?;
         let status = response.status();
         if !status.is_success() {
@@ -136,9 +128,7 @@ impl WechatClient {
         let answer: Answer = serde_json::from_slice(response.body())
             .map_err(|_| unavailable("cannot parse the response from WeChat"))?;
         if is_repeated && answer.errcode == CODE_USED {
-            return Err(unavailable(
-                "the response from WeChat was lost; call wx.login and try again",
-            ));
+            return Err(unavailable("the response from WeChat was lost; call wx.login and try again"));
         }
         user_of(answer)
     }
@@ -146,26 +136,20 @@ impl WechatClient {
 
 fn user_of(answer: Answer) -> AuthResult<WechatUser> {
     match (answer.errcode, answer.openid) {
-        (0, Some(openid)) if !openid.is_empty() && openid.len() <= 128 => Ok(WechatUser {
-            openid,
-            unionid: answer
-                .unionid
-                .filter(|id| !id.is_empty() && id.len() <= 128),
-        }),
-        (40_029 | CODE_USED | 41_008, _) => Err(AuthError::argument(
-            "the login code is invalid or already used; call wx.login again",
-        )),
-        (40_226, _) => Err(AuthError::new(
-            Reason::UserBlocked,
-            "WeChat has blocked this user",
-        )),
+        (0, Some(openid)) if !openid.is_empty() && openid.len() <= 128 => {
+            Ok(WechatUser { openid, unionid: answer.unionid.filter(|id| !id.is_empty() && id.len() <= 128) })
+        }
+        (40_029 | CODE_USED | 41_008, _) => {
+            Err(AuthError::argument("the login code is invalid or already used; call wx.login again"))
+        }
+        (40_226, _) => Err(AuthError::new(Reason::UserBlocked, "WeChat has blocked this user")),
         (45_011, _) => Err(AuthError::new(
             Reason::ResourceExhausted,
             "WeChat reports too many logins for this user; try again in a minute",
         )),
-        (errcode @ (40_013 | 40_125 | 41_002 | 41_004), _) => Err(misconfigured(&format!(
-            "WeChat rejected its appid or secret ({errcode})"
-        ))),
+        (errcode @ (40_013 | 40_125 | 41_002 | 41_004), _) => {
+            Err(misconfigured(&format!("WeChat rejected its appid or secret ({errcode})")))
+        }
         (40_164, _) => Err(refused_by_wechat(
             "this server's IP address is not on the Mini Program's allowlist (40164); an administrator must add it at WeChat",
         )),
@@ -175,12 +159,10 @@ fn user_of(answer: Answer) -> AuthResult<WechatUser> {
         (48_001, _) => Err(refused_by_wechat(
             "this appid may not use Mini Program login (48001); an administrator must check the appid and its permissions",
         )),
-        (40_243, _) => Err(refused_by_wechat(
-            "the AppSecret is frozen (40243); an administrator must unfreeze it at WeChat",
-        )),
-        (-1, _) => Err(unavailable(
-            "WeChat is temporarily rejecting requests (-1); try again",
-        )),
+        (40_243, _) => {
+            Err(refused_by_wechat("the AppSecret is frozen (40243); an administrator must unfreeze it at WeChat"))
+        }
+        (-1, _) => Err(unavailable("WeChat is temporarily rejecting requests (-1); try again")),
         (0, _) => Err(unavailable("the response from WeChat has no valid openid")),
         (errcode, _) => {
             tracing::warn!(errcode, "WeChat rejected a login code");
@@ -198,9 +180,7 @@ fn unavailable(message: &str) -> AuthError {
 fn misconfigured(what: &str) -> AuthError {
     AuthError::new(
         Reason::FailedPrecondition,
-        format!(
-            "the Mini Program is misconfigured: {what}; an administrator must run `yunbase wechat set`"
-        ),
+        format!("the Mini Program is misconfigured: {what}; an administrator must run `yunbase wechat set`"),
     )
 }
 
@@ -217,10 +197,7 @@ fn development_user(device_id: &str) -> AuthResult<WechatUser> {
             "the development sign-in requires an `x-device-id` header of 1 to 100 characters",
         ));
     }
-    Ok(WechatUser {
-        openid: format!("dev-{device_id}"),
-        unionid: None,
-    })
+    Ok(WechatUser { openid: format!("dev-{device_id}"), unionid: None })
 }
 
 fn grant_id(token: &str) -> String {
@@ -245,9 +222,7 @@ impl Auth {
         development_id: Option<&str>,
     ) -> AuthResult<String> {
         if code.is_empty() || code.len() > self.limits.credential_bytes_max {
-            return Err(AuthError::argument(
-                "`provider_code` must be the code returned by wx.login",
-            ));
+            return Err(AuthError::argument("`provider_code` must be the code returned by wx.login"));
         }
         let user = match development_id.filter(|_| self.development_sign_in) {
             Some(id) if self.wechat_app(scope, appid).await?.is_none() => development_user(id)?,
@@ -261,15 +236,9 @@ impl Auth {
         }
         let phone = match (phone_code, self.phone_numbers.get().and_then(Weak::upgrade)) {
             (None, _) => None,
-            (Some(code), Some(numbers)) => Some(
-                numbers
-                    .phone_number(scope, appid, &user.openid, code)
-                    .await?,
-            ),
+            (Some(code), Some(numbers)) => Some(numbers.phone_number(scope, appid, &user.openid, code).await?),
             (Some(_), None) => {
-                return Err(unavailable(
-                    "this node cannot look up phone numbers; try again",
-                ));
+                return Err(unavailable("this node cannot look up phone numbers; try again"));
             }
         };
         let token = random::hex::<32>(&*self.random);
@@ -281,19 +250,12 @@ impl Auth {
             by_union,
             expires_at_ms: scope.now_ms + self.limits.provider_token_ms,
         };
-        self.store
-            .insert(scope, GRANTS, &StoredGrant { grant, phone })
-            .await?;
+        self.store.insert(scope, GRANTS, &StoredGrant { grant, phone }).await?;
         Ok(token)
     }
 
     /// Whose `code` this is, straight from WeChat.
-    pub(super) async fn wechat_user(
-        &self,
-        scope: &Scope,
-        appid: &str,
-        code: &str,
-    ) -> AuthResult<WechatUser> {
+    pub(super) async fn wechat_user(&self, scope: &Scope, appid: &str, code: &str) -> AuthResult<WechatUser> {
         let app = self.wechat_app(scope, appid).await?.ok_or_else(|| {
             AuthError::new(
                 Reason::ProviderNotEnabled,
@@ -313,19 +275,13 @@ impl Auth {
         scope: &Scope,
         token: &str,
     ) -> AuthResult<(GrantRecord, Option<Contact>)> {
-        let refused = || {
-            AuthError::argument(
-                "the provider token is invalid, already used or expired; request a new one",
-            )
-        };
+        let refused =
+            || AuthError::argument("the provider token is invalid, already used or expired; request a new one");
         let id = grant_id(token);
         let grant: Option<StoredGrant> = self.store.get(scope, GRANTS, &id).await?;
         let StoredGrant { grant, phone } = grant.ok_or_else(refused)?;
         // Removing the token claims it: of two requests with the same token, only one continues.
-        let removed = self
-            .store
-            .remove(scope, GRANTS, doc! { "_id": &id }, false)
-            .await?;
+        let removed = self.store.remove(scope, GRANTS, doc! { "_id": &id }, false).await?;
         if removed == 0 || grant.expires_at_ms <= scope.now_ms {
             return Err(refused());
         }
@@ -333,28 +289,12 @@ impl Auth {
     }
 
     /// Links the WeChat identity of `grant` to a user. Its openid becomes the `_openid` of the user's documents.
-    pub(super) async fn bind_wechat(
-        &self,
-        scope: &Scope,
-        uid: &str,
-        grant: GrantRecord,
-    ) -> AuthResult<()> {
+    pub(super) async fn bind_wechat(&self, scope: &Scope, uid: &str, grant: GrantRecord) -> AuthResult<()> {
         let appid = grant.appid;
-        let union = grant.unionid.clone().map(|unionid| Identity::Unionid {
-            appid: appid.clone(),
-            unionid,
-        });
-        let own = Identity::Openid {
-            appid: appid.clone(),
-            openid: grant.openid,
-        };
+        let union = grant.unionid.clone().map(|unionid| Identity::Unionid { appid: appid.clone(), unionid });
+        let own = Identity::Openid { appid: appid.clone(), openid: grant.openid };
         let identities: Vec<_> = std::iter::once(own).chain(union).collect();
-        let refused = || {
-            AuthError::new(
-                Reason::AlreadyExists,
-                "this WeChat user is linked to another user",
-            )
-        };
+        let refused = || AuthError::new(Reason::AlreadyExists, "this WeChat user is linked to another user");
         // All of them first: one that was linked before the refusal would stay so.
         for identity in &identities {
             let known = self.user_by(scope, identity).await?;
@@ -374,8 +314,7 @@ impl Auth {
         }
         self.change_user(scope, uid, set).await?;
         self.forget_devices(scope, uid).await?;
-        self.change_method(scope, uid, LoginType::Anonymous, LoginType::Wechat)
-            .await?;
+        self.change_method(scope, uid, LoginType::Anonymous, LoginType::Wechat).await?;
         self.adopt_openid(scope, uid).await?;
         self.require_no_restore_since(scope, last_restore).await
     }
@@ -397,25 +336,19 @@ impl Auth {
         if linked.iter().any(is_owner) {
             self.give_up_openid(scope, user).await?;
         }
-        let is_union = |identity: &&IdentityRecord| {
-            user.unionid.is_some() && identity.provider_user_id == user.unionid
-        };
+        let is_union = |identity: &&IdentityRecord| user.unionid.is_some() && identity.provider_user_id == user.unionid;
         if linked.iter().any(is_union) {
-            let unset =
-                doc! { "$unset": { "unionid": "" }, "$set": { "updated_at_ms": scope.now_ms } };
-            self.store
-                .update::<UserRecord>(scope, USERS, doc! { "_id": &user.uid }, unset)
-                .await?;
+            let unset = doc! { "$unset": { "unionid": "" }, "$set": { "updated_at_ms": scope.now_ms } };
+            self.store.update::<UserRecord>(scope, USERS, doc! { "_id": &user.uid }, unset).await?;
         }
         let method = match linked.iter().any(|one| one.id.starts_with(CUSTOM_PREFIX)) {
             true => LoginType::Custom,
             false => LoginType::Wechat,
         };
-        let sessions = doc! { "uid": &user.uid, "login_type": method.as_str(), "_id": { "$ne": caller.unwrap_or_default() } };
+        let sessions =
+            doc! { "uid": &user.uid, "login_type": method.as_str(), "_id": { "$ne": caller.unwrap_or_default() } };
         // A failed request cannot be repeated once the identities are gone, and until then they can begin sessions.
-        self.store
-            .remove(scope, SESSIONS, sessions.clone(), true)
-            .await?;
+        self.store.remove(scope, SESSIONS, sessions.clone(), true).await?;
         for identity in linked {
             self.release(scope, &identity.id, &user.uid).await?;
         }
@@ -423,8 +356,7 @@ impl Auth {
         let left = self.identities(scope, &user.uid).await?;
         if openids(&left).is_empty() {
             let method = other_method(&left);
-            self.change_method(scope, &user.uid, LoginType::Wechat, method)
-                .await?;
+            self.change_method(scope, &user.uid, LoginType::Wechat, method).await?;
         } else {
             self.adopt_openid(scope, &user.uid).await?;
         }

@@ -32,13 +32,7 @@ fn place(appid: &str) -> String {
 
 impl Auth {
     /// Sets how users of one Mini Program are looked up; an empty secret removes it.
-    pub async fn set_wechat(
-        &self,
-        scope: &Scope,
-        appid: &str,
-        secret: &str,
-        base_url: &str,
-    ) -> AuthResult<()> {
+    pub async fn set_wechat(&self, scope: &Scope, appid: &str, secret: &str, base_url: &str) -> AuthResult<()> {
         let fits = |c: char| c.is_ascii_alphanumeric() || matches!(c, '_' | '-');
         if appid.is_empty() || appid.len() > 64 || !appid.chars().all(fits) {
             return Err(AuthError::argument(
@@ -50,11 +44,7 @@ impl Auth {
             self.store.remove(scope, PROVIDERS, filter, false).await?;
             return Ok(());
         }
-        let base_url = if base_url.is_empty() {
-            WECHAT_URL
-        } else {
-            base_url
-        };
+        let base_url = if base_url.is_empty() { WECHAT_URL } else { base_url };
         yunbase_net::outbound::check_base_url(base_url).map_err(AuthError::argument)?;
         // A further one would be missing from every list.
         let apps = self.stored_apps(scope).await?;
@@ -80,11 +70,7 @@ impl Auth {
     }
 
     /// One Mini Program.
-    pub(crate) async fn wechat_app(
-        &self,
-        scope: &Scope,
-        appid: &str,
-    ) -> AuthResult<Option<WechatRecord>> {
+    pub(crate) async fn wechat_app(&self, scope: &Scope, appid: &str) -> AuthResult<Option<WechatRecord>> {
         let stored = self.store.get(scope, PROVIDERS, appid).await?;
         stored.map(|app| self.decrypted(scope, app)).transpose()
     }
@@ -93,15 +79,11 @@ impl Auth {
     pub(crate) async fn encrypt_app_secrets(&self, scope: &Scope) -> AuthResult<()> {
         let apps = self.stored_apps(scope).await?;
         for app in apps.iter().filter(|app| app.encrypted_secret.is_none()) {
-            let encrypted = self
-                .secret_box
-                .encrypt(&scope.env, &place(&app.appid), &app.secret)?;
+            let encrypted = self.secret_box.encrypt(&scope.env, &place(&app.appid), &app.secret)?;
             // Matches nothing if an administrator has set another secret meanwhile.
             let unchanged = doc! { "_id": &app.appid, "secret": { "$ne": "" } };
             let update = doc! { "$set": { "secret": "", "encrypted_secret": encrypted } };
-            self.store
-                .update::<StoredApp>(scope, PROVIDERS, unchanged, update)
-                .await?;
+            self.store.update::<StoredApp>(scope, PROVIDERS, unchanged, update).await?;
         }
         Ok(())
     }
@@ -113,27 +95,16 @@ impl Auth {
     }
 
     async fn stored_apps(&self, scope: &Scope) -> AuthResult<Vec<StoredApp>> {
-        let search = Search {
-            limit: PAGE_MAX,
-            ..Search::default()
-        };
+        let search = Search { limit: PAGE_MAX, ..Search::default() };
         self.store.find(scope, PROVIDERS, search).await
     }
 
     fn decrypted(&self, scope: &Scope, app: StoredApp) -> AuthResult<WechatRecord> {
         let secret = match &app.encrypted_secret {
-            Some(encrypted) => {
-                self.secret_box
-                    .decrypt(&scope.env, &place(&app.appid), encrypted)?
-            }
+            Some(encrypted) => self.secret_box.decrypt(&scope.env, &place(&app.appid), encrypted)?,
             None => app.secret,
         };
-        Ok(WechatRecord {
-            appid: app.appid,
-            secret,
-            base_url: app.base_url,
-            updated_at_ms: app.updated_at_ms,
-        })
+        Ok(WechatRecord { appid: app.appid, secret, base_url: app.base_url, updated_at_ms: app.updated_at_ms })
     }
 }
 

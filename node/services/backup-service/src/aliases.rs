@@ -18,11 +18,7 @@ pub(super) type Precedence = BTreeMap<String, String>;
 
 impl LocalCluster {
     /// Those of the `aliases` of `env` that do not lead to it without credentials.
-    pub(super) async fn outranked(
-        &self,
-        env: &str,
-        aliases: &[String],
-    ) -> Result<Precedence, Failure> {
+    pub(super) async fn outranked(&self, env: &str, aliases: &[String]) -> Result<Precedence, Failure> {
         let (store, mut outranked) = (self.store(), Precedence::new());
         for alias in aliases {
             let first = match self.map.resolve_alias(alias, None) {
@@ -54,9 +50,7 @@ impl LocalCluster {
         let store = self.store();
         let present = store.kept::<AliasRecord>(ALIASES, doc! {}).await?;
         let present = || present.iter().map(|kept| &kept.record);
-        aliases.retain(|alias| {
-            alias != env && !present().any(|one| one.env == env && one.alias == *alias)
-        });
+        aliases.retain(|alias| alias != env && !present().any(|one| one.env == env && one.alias == *alias));
         // The oldest record of an alias has precedence, whatever the clock says now.
         let newest_ms = present().map(|one| one.added_at_ms).max().unwrap_or(0);
         let first_ms = (now_ms() - aliases.len() as i64).max(newest_ms + 1);
@@ -64,23 +58,12 @@ impl LocalCluster {
             if let Some(first) = outranked.get(&alias)
                 && !self.map.has_env(&alias)
                 && !present().any(|one| one.alias == alias)
-                && (store
-                    .kept_one::<PinnedAlias>(PINNED_ALIASES, &alias)
-                    .await?)
-                    .is_none()
+                && (store.kept_one::<PinnedAlias>(PINNED_ALIASES, &alias).await?).is_none()
             {
-                let pin = PinnedAlias {
-                    alias: alias.clone(),
-                    env: first.clone(),
-                };
+                let pin = PinnedAlias { alias: alias.clone(), env: first.clone() };
                 changes.add(PINNED_ALIASES, &alias, &pin)?;
             }
-            let record = AliasRecord {
-                id: format!("{env}/{alias}"),
-                env: env.to_owned(),
-                alias,
-                added_at_ms,
-            };
+            let record = AliasRecord { id: format!("{env}/{alias}"), env: env.to_owned(), alias, added_at_ms };
             changes.put(ALIASES, &record.id, &record)?;
         }
         Ok(())

@@ -7,9 +7,7 @@ use std::time::{Duration, Instant};
 use tokio::sync::oneshot;
 use tokio::task::JoinSet;
 use tonic::Code;
-use yunbase_backup::{
-    Archive, CLUSTER, Error, Repository, Result, Selection, TakenBy, is_later, prune, shown,
-};
+use yunbase_backup::{Archive, CLUSTER, Error, Repository, Result, Selection, TakenBy, is_later, prune, shown};
 use yunbase_base::call::KeyDirectory as _;
 use yunbase_base::clock::now_ms;
 use yunbase_base::system_store::Changes;
@@ -96,19 +94,12 @@ impl Archiver {
         if matches!(error, Error::Superseded) || error.has_code(Code::NotFound) {
             return FOLLOW_INTERVAL;
         }
-        let mut state = State {
-            error: error.to_string(),
-            ..self.state.clone()
-        };
+        let mut state = State { error: error.to_string(), ..self.state.clone() };
         if matches!(error, Error::NotFound(_) | Error::Damaged { .. }) {
             state.until_ms = 0;
         }
         if state.error != self.state.error {
-            tracing::warn!(
-                env = state.env,
-                error = state.error,
-                "backup failed; retrying"
-            );
+            tracing::warn!(env = state.env, error = state.error, "backup failed; retrying");
         }
         self.report(state).await;
         match error {
@@ -119,29 +110,16 @@ impl Archiver {
 
     async fn work(&mut self) -> Result<std::convert::Infallible> {
         let (plan, env) = (self.plan.clone(), self.state.env.clone());
-        let Plan {
-            cluster, schedule, ..
-        } = &*plan;
-        let repository = plan
-            .repository
-            .get_or_try_init(|| schedule.open(&cluster.map))
-            .await?;
+        let Plan { cluster, schedule, .. } = &*plan;
+        let repository = plan.repository.get_or_try_init(|| schedule.open(&cluster.map)).await?;
         repository.use_idle_line();
         if let Ok(transfer) = cluster.transfer().await {
             repository.set_rate_limit(transfer.rate_limit());
         }
-        self.current =
-            Archive::resume(repository, &env, cluster.clone(), schedule.set_at_ms).await?;
+        self.current = Archive::resume(repository, &env, cluster.clone(), schedule.set_at_ms).await?;
         if self.current.is_none() && self.state.until_ms > 0 {
-            tracing::warn!(
-                env,
-                "the repository has no backup of this cluster's history; taking a full backup"
-            );
-            self.report(State {
-                until_ms: 0,
-                ..self.state.clone()
-            })
-            .await;
+            tracing::warn!(env, "the repository has no backup of this cluster's history; taking a full backup");
+            self.report(State { until_ms: 0, ..self.state.clone() }).await;
         }
         loop {
             let created_ms = cluster.map.env_created_at_ms(&env);
@@ -167,8 +145,7 @@ impl Archiver {
                     true => Archive::create_files_later(repository, &env, cluster.clone()).await,
                     false => {
                         let left = yields_until.saturating_duration_since(Instant::now());
-                        Archive::create(repository, &env, cluster.clone(), TakenBy::Schedule, left)
-                            .await
+                        Archive::create(repository, &env, cluster.clone(), TakenBy::Schedule, left).await
                     }
                 };
                 is_done.store(true, Ordering::Release);
@@ -198,26 +175,16 @@ impl Archiver {
 
     /// Whether there is a backup that the schedule can go on with.
     fn is_open(&self) -> bool {
-        self.current
-            .as_ref()
-            .is_some_and(|archive| !self.plan.schedule.continuous || !archive.is_closed())
+        self.current.as_ref().is_some_and(|archive| !self.plan.schedule.continuous || !archive.is_closed())
     }
 
     /// `created_ms` identifies the environment that the current backup is of.
     async fn is_full_backup_due(&self, created_ms: Option<i64>) -> bool {
-        let (
-            Plan {
-                cluster, schedule, ..
-            },
-            env,
-        ) = (&*self.plan, &self.state.env);
+        let (Plan { cluster, schedule, .. }, env) = (&*self.plan, &self.state.env);
         let Some(archive) = self.current.as_ref().filter(|_| self.is_open()) else {
             return true;
         };
-        let (from_ms, drill) = (
-            archive.info().from_ms,
-            cluster.last_drill(Some(schedule), env).await,
-        );
+        let (from_ms, drill) = (archive.info().from_ms, cluster.last_drill(Some(schedule), env).await);
         let transfer = cluster.transfer().await.unwrap_or_default();
         let now_ms = now_ms();
         now_ms >= transfer.full_backup_due_ms(from_ms, schedule.every_s)
@@ -247,12 +214,7 @@ impl Archiver {
                 "the last backup is dated in the future, so the clock is or was wrong; taking a full backup"
             );
             self.reported_at = None;
-            self.report(State {
-                ahead_ms,
-                ahead_found_ms: now_ms,
-                ..self.state.clone()
-            })
-            .await;
+            self.report(State { ahead_ms, ahead_found_ms: now_ms, ..self.state.clone() }).await;
         }
     }
 
@@ -305,7 +267,7 @@ impl Archiver {
         if self.merges.len() >= running_max {
             return;
         }
-        let Some(merge) = (self.current.as_mut()).and_then(|one| one.merge(segments_min)) else {
+        let Some(merge) = self.current.as_mut().and_then(|one| one.merge(segments_min)) else {
             return;
         };
         let (plan, env) = (self.plan.clone(), self.state.env.clone());
@@ -320,13 +282,11 @@ impl Archiver {
     /// A failure is reported, but does not stop the backups. The job of the cluster also prunes the deleted environments.
     async fn prune(&mut self, repository: &Repository) {
         // Older backups may have the only versions of the files that are still being uploaded.
-        if (self.current.as_ref()).is_some_and(|archive| archive.pending_bytes() > 0) {
+        if self.current.as_ref().is_some_and(|archive| archive.pending_bytes() > 0) {
             self.prune_at = Some(Instant::now());
             return;
         }
-        let Plan {
-            cluster, schedule, ..
-        } = &*self.plan;
+        let Plan { cluster, schedule, .. } = &*self.plan;
         let selection = Selection::Scheduled {
             before_ms: now_ms() - i64::from(schedule.keep_s) * 1000,
             cluster: &cluster.cluster_id(),
@@ -342,8 +302,7 @@ impl Archiver {
             let problem = match prune(repository, &env, selection, false).await {
                 Ok(pruned) => pruned.warning,
                 Err(Error::Busy(_)) => {
-                    let pause =
-                        Duration::from_secs(schedule.every_s.into()) / PRUNE_ATTEMPTS_PER_BACKUP;
+                    let pause = Duration::from_secs(schedule.every_s.into()) / PRUNE_ATTEMPTS_PER_BACKUP;
                     self.prune_at = (pause >= RETRY_PAUSE).then(|| Instant::now() + pause);
                     None
                 }
@@ -368,7 +327,7 @@ impl Archiver {
                 since_ms => since_ms,
             },
             error: match archive.info().damaged_files {
-                0 => (archive.pending_problem()).unwrap_or_else(|| self.prune_error.clone()),
+                0 => archive.pending_problem().unwrap_or_else(|| self.prune_error.clone()),
                 files => format!(
                     "{files} files are damaged in the cluster and were not backed up; run `yunbase storage verify`"
                 ),
@@ -379,11 +338,8 @@ impl Archiver {
     }
 
     async fn report(&mut self, state: State) {
-        let is_news =
-            state.error != self.state.error || (state.until_ms == 0) != (self.state.until_ms == 0);
-        let is_due = self
-            .reported_at
-            .is_none_or(|at| at.elapsed() >= REPORT_INTERVAL && state != self.state);
+        let is_news = state.error != self.state.error || (state.until_ms == 0) != (self.state.until_ms == 0);
+        let is_due = self.reported_at.is_none_or(|at| at.elapsed() >= REPORT_INTERVAL && state != self.state);
         let mut changes = Changes::default();
         if (is_news || is_due)
             && changes.put(STATES, &state.env, &state).is_ok()

@@ -101,13 +101,7 @@ impl LocalCluster {
         if !self.map.lifecycle().restores.contains_key(&env) {
             self.catch_up().await;
         }
-        Ok(Area {
-            scope: scope(&restore_area(&env)),
-            marker: format!("{RESTORE_MARKER_PREFIX}{plan}"),
-            run,
-            env,
-            plan,
-        })
+        Ok(Area { scope: scope(&restore_area(&env)), marker: format!("{RESTORE_MARKER_PREFIX}{plan}"), run, env, plan })
     }
 
     /// The steps that are done; `None` if the area has no marker.
@@ -142,12 +136,7 @@ impl LocalCluster {
             store.insert(&area.scope, &area.marker, &progress).await?;
         }
         let (reads, writes) = (Vec::new(), vec![area.claim()]);
-        store
-            .run(
-                &area.scope,
-                Op::Commit(Box::new(Transaction { reads, writes })),
-            )
-            .await?;
+        store.run(&area.scope, Op::Commit(Box::new(Transaction { reads, writes }))).await?;
         // Only now can no earlier run advance it.
         Ok(self.progress(area).await?.unwrap_or(0))
     }
@@ -164,16 +153,10 @@ impl LocalCluster {
         reads.extend(receipt.map(|receipt| area.require(receipt, None)));
         let (store, mut parts) = (self.documents(), vec![writes]);
         while let Some(mut writes) = parts.pop().filter(|writes| !writes.is_empty()) {
-            let commit = || {
-                Op::Commit(Box::new(Transaction {
-                    reads: reads.clone(),
-                    writes: writes.clone(),
-                }))
-            };
+            let commit = || Op::Commit(Box::new(Transaction { reads: reads.clone(), writes: writes.clone() }));
             let mut outcome = store.run(&area.scope, commit()).await;
             if outcome.as_ref().is_err_and(is_missing) && self.progress(area).await?.is_some() {
-                let collections: BTreeSet<&String> =
-                    writes.iter().map(|write| &write.collection).collect();
+                let collections: BTreeSet<&String> = writes.iter().map(|write| &write.collection).collect();
                 for collection in collections {
                     self.create(area, collection).await?;
                 }
@@ -192,6 +175,5 @@ impl LocalCluster {
 }
 
 fn exceeds_limit(failure: &Failure) -> bool {
-    failure.code == ErrorCode::ExceedRequestSizeLimit
-        || failure.code == ErrorCode::ExceedRequestLimit
+    failure.code == ErrorCode::ExceedRequestSizeLimit || failure.code == ErrorCode::ExceedRequestLimit
 }

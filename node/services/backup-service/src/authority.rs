@@ -80,11 +80,7 @@ enum Step {
     Merge(&'static str),
 }
 
-const ON_USERS: [Pass; 3] = [
-    Pass::Credentials,
-    Pass::AddedIdentities,
-    Pass::RemovedIdentities,
-];
+const ON_USERS: [Pass; 3] = [Pass::Credentials, Pass::AddedIdentities, Pass::RemovedIdentities];
 
 impl Pass {
     /// The collection that it reads. It reads the present one if there is a field that tells when a record was written.
@@ -130,18 +126,11 @@ impl LocalCluster {
         source: &str,
         settings: Option<&Settings>,
     ) -> Result<Reconciliation<'a>, Failure> {
-        let deletion = self
-            .map
-            .lifecycle()
-            .deleted
-            .get(source)
-            .map(|deleted| deleted.state);
+        let deletion = self.map.lifecycle().deleted.get(source).map(|deleted| deleted.state);
         let is_own = settings.is_none_or(|settings| settings.cluster_id == self.cluster_id());
-        let has_original =
-            is_own && (self.map.has_env(source) || deletion == Some(Deletion::Retained));
+        let has_original = is_own && (self.map.has_env(source) || deletion == Some(Deletion::Retained));
         let (target, exists) = (&area.env, self.map.has_env(&area.env));
-        let mut presents =
-            Vec::from_iter((has_original && source != target).then(|| source.to_owned()));
+        let mut presents = Vec::from_iter((has_original && source != target).then(|| source.to_owned()));
         presents.extend(exists.then(|| target.clone()));
 
         let mut steps = Vec::new();
@@ -155,13 +144,7 @@ impl LocalCluster {
                 steps.extend(ON_USERS.map(|pass| Step::Compare(env.clone(), pass)));
             }
         }
-        steps.extend(
-            presents
-                .iter()
-                .chain([&area.scope.env])
-                .cloned()
-                .map(Step::Erasures),
-        );
+        steps.extend(presents.iter().chain([&area.scope.env]).cloned().map(Step::Erasures));
         // Erasures come first, so that no erased document passes to the next user of its openid.
         steps.push(Step::LaterErasures);
         let envs = || presents.iter().cloned();
@@ -172,30 +155,17 @@ impl LocalCluster {
             Some(settings) if exists => {
                 steps.push(Step::RemoveUsers);
                 if source == target {
-                    steps.extend(
-                        self.merged(area, settings)
-                            .await?
-                            .into_iter()
-                            .map(Step::Merge),
-                    );
+                    steps.extend(self.merged(area, settings).await?.into_iter().map(Step::Merge));
                 }
                 steps.push(Step::Compare(target.clone(), Pass::OrphanedSessions));
             }
             Some(_) if has_original => {
-                let revocable =
-                    state::of_environments().filter(|row| row.restore == Restore::Revocable);
-                steps.extend(
-                    revocable.map(|row| Step::Compare(source.to_owned(), Pass::Revoked(row.name))),
-                );
+                let revocable = state::of_environments().filter(|row| row.restore == Restore::Revocable);
+                steps.extend(revocable.map(|row| Step::Compare(source.to_owned(), Pass::Revoked(row.name))));
             }
             _ => {}
         }
-        Ok(Reconciliation {
-            cluster: self,
-            area,
-            steps,
-            is_whole: settings.is_some(),
-        })
+        Ok(Reconciliation { cluster: self, area, steps, is_whole: settings.is_some() })
     }
 
     /// The collections that the environment keeps, and that may lack records of the backup because it has another history.
@@ -248,17 +218,13 @@ impl Reconciliation<'_> {
         });
         for step in &self.steps {
             let written_at = match step {
-                Step::Compare(env, Pass::RemovedIdentities) | Step::RemovedUsers(env)
-                    if Some(env) == last_env =>
-                {
+                Step::Compare(env, Pass::RemovedIdentities) | Step::RemovedUsers(env) if Some(env) == last_env => {
                     Some("updated_at_ms")
                 }
                 Step::Compare(env, pass) if Some(env) == last_env => pass.input().1,
-                Step::RemoveUsers
-                | Step::RequireUsers(..)
-                | Step::Inherit(..)
-                | Step::Owners(_)
-                | Step::Heirs(..) => Some("updated_at_ms"),
+                Step::RemoveUsers | Step::RequireUsers(..) | Step::Inherit(..) | Step::Owners(_) | Step::Heirs(..) => {
+                    Some("updated_at_ms")
+                }
                 Step::Erasures(_) => Some("erased_at_ms"),
                 _ => None,
             };
@@ -267,18 +233,14 @@ impl Reconciliation<'_> {
             };
             let mut after = Vec::new();
             loop {
-                after = self
-                    .step(step, doc! { written_at: { "$gte": since_ms } }, after)
-                    .await?;
+                after = self.step(step, doc! { written_at: { "$gte": since_ms } }, after).await?;
                 if after.is_empty() {
                     break;
                 }
             }
         }
         let names = state::of_environments().map(|row| row.name);
-        Ok(names
-            .filter(|name| cursor.unmerged.iter().any(|one| one == name))
-            .collect())
+        Ok(names.filter(|name| cursor.unmerged.iter().any(|one| one == name)).collect())
     }
 
     /// Works for [`CALL_TIME`]. Returns the cursor once all steps are done.
@@ -286,16 +248,8 @@ impl Reconciliation<'_> {
         let (area, paused_at) = (self.area, Instant::now() + CALL_TIME);
         // Earlier releases have other steps, and count them under another id.
         let id = format!("{}.steps", area.run);
-        let stored = self
-            .cluster
-            .documents()
-            .get(&area.scope, &area.marker, &id)
-            .await?;
-        let first = Cursor {
-            id,
-            began_ms: now_ms(),
-            ..Cursor::default()
-        };
+        let stored = self.cluster.documents().get(&area.scope, &area.marker, &id).await?;
+        let first = Cursor { id, began_ms: now_ms(), ..Cursor::default() };
         let mut cursor = stored.map_or(first, |kept| kept.record);
         while cursor.pass < self.steps.len() && Instant::now() < paused_at {
             match &self.steps[cursor.pass] {
@@ -306,19 +260,12 @@ impl Reconciliation<'_> {
             }
             cursor.pass += usize::from(cursor.after.is_empty());
         }
-        self.cluster
-            .write(area, None, vec![area.note(&cursor.id, raw(&cursor)?)])
-            .await?;
+        self.cluster.write(area, None, vec![area.note(&cursor.id, raw(&cursor)?)]).await?;
         Ok((cursor.pass >= self.steps.len()).then_some(cursor))
     }
 
     /// Handles one page of a step, and returns where the next begins.
-    async fn step(
-        &self,
-        step: &Step,
-        filter: Document,
-        after: Vec<u8>,
-    ) -> Result<Vec<u8>, Failure> {
+    async fn step(&self, step: &Step, filter: Document, after: Vec<u8>) -> Result<Vec<u8>, Failure> {
         match step {
             Step::Compare(env, Pass::RemovedIdentities) if !filter.is_empty() => {
                 Box::pin(self.remove_identities_of(env, filter, after)).await
@@ -329,15 +276,9 @@ impl Reconciliation<'_> {
             Step::Erasures(env) => Box::pin(self.erase(env, filter, after)).await,
             Step::LaterErasures => Box::pin(self.erase_later(after)).await,
             Step::Owners(presents) => Box::pin(self.move_owners(presents, filter, after)).await,
-            Step::RequireUsers(env, name) => {
-                Box::pin(self.require_users(env, name, filter, after)).await
-            }
-            Step::Inherit(env, presents) => {
-                Box::pin(self.inherit(env, presents, filter, after)).await
-            }
-            Step::Heirs(env, presents) => {
-                Box::pin(self.move_heirs(env, presents, filter, after)).await
-            }
+            Step::RequireUsers(env, name) => Box::pin(self.require_users(env, name, filter, after)).await,
+            Step::Inherit(env, presents) => Box::pin(self.inherit(env, presents, filter, after)).await,
+            Step::Heirs(env, presents) => Box::pin(self.move_heirs(env, presents, filter, after)).await,
             Step::Unhandled => Box::pin(self.list_unhandled(after)).await,
             Step::ForgetDeliveries => {
                 let of_triggers = doc! { "_id": { "$regex": OUTCOMES_OF_TRIGGERS } };
@@ -350,59 +291,29 @@ impl Reconciliation<'_> {
     }
 
     /// Repeats [`Pass::RemovedIdentities`] for one page of the present users that match `filter`.
-    async fn remove_identities_of(
-        &self,
-        env: &str,
-        filter: Document,
-        after: Vec<u8>,
-    ) -> Result<Vec<u8>, Failure> {
+    async fn remove_identities_of(&self, env: &str, filter: Document, after: Vec<u8>) -> Result<Vec<u8>, Failure> {
         let (store, present) = (self.cluster.documents(), scope(env));
-        let users = store
-            .page::<Document>(&present, USERS, filter, &[], after, PAGE_DOCUMENTS)
-            .await?;
-        let uids: Vec<Bson> = users
-            .records
-            .iter()
-            .map(|user| Bson::from(text(user, "_id")))
-            .collect();
+        let users = store.page::<Document>(&present, USERS, filter, &[], after, PAGE_DOCUMENTS).await?;
+        let uids: Vec<Bson> = users.records.iter().map(|user| Bson::from(text(user, "_id"))).collect();
         let (mut has_more, mut after) = (!uids.is_empty(), Vec::new());
         while has_more {
             let filter = doc! { "uid": { "$in": uids.clone() } };
-            after = self
-                .page(env, Pass::RemovedIdentities, filter, after)
-                .await?;
+            after = self.page(env, Pass::RemovedIdentities, filter, after).await?;
             has_more = !after.is_empty();
         }
         Ok(users.next)
     }
 
     /// Handles one page of a pass, and returns where the next begins.
-    async fn page(
-        &self,
-        env: &str,
-        pass: Pass,
-        filter: Document,
-        after: Vec<u8>,
-    ) -> Result<Vec<u8>, Failure> {
+    async fn page(&self, env: &str, pass: Pass, filter: Document, after: Vec<u8>) -> Result<Vec<u8>, Failure> {
         let (present, restored, store) = (&scope(env), &self.area.scope, self.cluster.documents());
         let (collection, written_at) = pass.input();
-        let (read, other) = if written_at.is_some() {
-            (present, restored)
-        } else {
-            (restored, present)
-        };
-        let page = store
-            .page::<Document>(read, collection, filter, &[], after, PAGE_DOCUMENTS)
-            .await?;
-        let counterparts = self
-            .look_up(other, collection, &page.records, "_id")
-            .await?;
+        let (read, other) = if written_at.is_some() { (present, restored) } else { (restored, present) };
+        let page = store.page::<Document>(read, collection, filter, &[], after, PAGE_DOCUMENTS).await?;
+        let counterparts = self.look_up(other, collection, &page.records, "_id").await?;
         let owners = self.look_up(other, USERS, &page.records, "uid").await?;
         let (mut writes, mut orphans, mut banned) = (Vec::new(), Vec::new(), Vec::new());
-        let is_kept = |user: &Document| {
-            user.get_str(KEPT_BY)
-                .is_ok_and(|plan| plan == self.area.plan)
-        };
+        let is_kept = |user: &Document| user.get_str(KEPT_BY).is_ok_and(|plan| plan == self.area.plan);
         for record in &page.records {
             let id = text(record, "_id");
             let (counterpart, owner) = (counterparts.get(id), owners.get(text(record, "uid")));
@@ -418,9 +329,7 @@ impl Reconciliation<'_> {
                     banned.push(record.clone());
                     continue;
                 }
-                (Pass::AddedIdentities, _) if has_owner && counterpart != Some(record) => {
-                    Some(raw(record)?)
-                }
+                (Pass::AddedIdentities, _) if has_owner && counterpart != Some(record) => Some(raw(record)?),
                 // The restored documents are as far as the move was then.
                 (Pass::RemovedIdentities, _) if id.starts_with(MOVE_PREFIX) => continue,
                 (Pass::RemovedIdentities, _) if has_owner && counterpart != Some(record) => None,
@@ -428,9 +337,7 @@ impl Reconciliation<'_> {
                 // A publishable key has no user.
                 (Pass::OrphanedSessions, _) if text(record, "uid").is_empty() => continue,
                 (Pass::OrphanedSessions, _)
-                    if owner.is_none_or(|user| {
-                        is_disabled(user) || version(user) > version(record)
-                    }) =>
+                    if owner.is_none_or(|user| is_disabled(user) || version(user) > version(record)) =>
                 {
                     orphans.push(id);
                     continue;
@@ -448,12 +355,8 @@ impl Reconciliation<'_> {
         Box::pin(self.keep_bans(present, &banned)).await?;
         if !orphans.is_empty() {
             // An area that was cleared or adopted meanwhile has no users at all.
-            self.cluster
-                .write(self.area, None, vec![self.area.claim()])
-                .await?;
-            store
-                .remove_all(present, SESSIONS, doc! { "_id": { "$in": orphans } })
-                .await?;
+            self.cluster.write(self.area, None, vec![self.area.claim()]).await?;
+            store.remove_all(present, SESSIONS, doc! { "_id": { "$in": orphans } }).await?;
         }
         Ok(page.next)
     }
@@ -466,16 +369,9 @@ impl Reconciliation<'_> {
         records: &[Document],
         field: &str,
     ) -> Result<HashMap<String, Document>, Failure> {
-        let ids = records
-            .iter()
-            .filter_map(|record| record.get(field).cloned());
-        let found = self
-            .find_all(scope, collection, "_id", ids.collect())
-            .await?;
-        Ok(found
-            .into_iter()
-            .map(|one| (text(&one, "_id").to_owned(), one))
-            .collect())
+        let ids = records.iter().filter_map(|record| record.get(field).cloned());
+        let found = self.find_all(scope, collection, "_id", ids.collect()).await?;
+        Ok(found.into_iter().map(|one| (text(&one, "_id").to_owned(), one)).collect())
     }
 
     /// The records of a collection whose `field` is one of `values`.
@@ -490,9 +386,7 @@ impl Reconciliation<'_> {
         let mut has_more = !values.is_empty();
         while has_more {
             let filter = doc! { field: { "$in": values.clone() } };
-            let page = store
-                .page::<Document>(scope, collection, filter, &[], after, PAGE_DOCUMENTS + 1)
-                .await?;
+            let page = store.page::<Document>(scope, collection, filter, &[], after, PAGE_DOCUMENTS + 1).await?;
             found.extend(page.records);
             (has_more, after) = (!page.next.is_empty(), page.next);
         }

@@ -109,11 +109,7 @@ impl Destination<'_> {
             Copied::Without(list) => drop(document.insert(list, Vec::<Bson>::new())),
             _ => {}
         }
-        if let Some(rest) = document
-            .get_str("_id")
-            .ok()?
-            .strip_prefix(&format!("{}/", self.source))
-        {
+        if let Some(rest) = document.get_str("_id").ok()?.strip_prefix(&format!("{}/", self.source)) {
             let id = format!("{}/{rest}", self.env);
             document.insert("_id", id);
         }
@@ -140,25 +136,14 @@ impl LocalCluster {
             };
             for kept in self.store().kept::<Document>(row.name, filter).await? {
                 let mut document = kept.record;
-                convert_secrets(row, &mut document, &|place, text| {
-                    secrets.decrypt(CLUSTER, place, text)
-                })?;
-                carried
-                    .entry(row.name.to_owned())
-                    .or_default()
-                    .push(document);
+                convert_secrets(row, &mut document, &|place, text| secrets.decrypt(CLUSTER, place, text))?;
+                carried.entry(row.name.to_owned()).or_default().push(document);
             }
         }
         if env == CLUSTER {
-            let newest = FindOp {
-                sort: raw(&doc! { "_id": -1 })?,
-                limit: Some(AUDIT_ENTRIES),
-                ..FindOp::default()
-            };
+            let newest = FindOp { sort: raw(&doc! { "_id": -1 })?, limit: Some(AUDIT_ENTRIES), ..FindOp::default() };
             let (store, scope) = (self.documents(), scope(CLUSTER));
-            let (entries, _) = store
-                .find(&scope, CLUSTER_AUDIT, newest, ReadLevel::Linearizable)
-                .await?;
+            let (entries, _) = store.find(&scope, CLUSTER_AUDIT, newest, ReadLevel::Linearizable).await?;
             let entries = entries.iter().map(record).collect::<Result<_, _>>()?;
             carried.insert(CLUSTER_AUDIT.to_owned(), entries);
         }
@@ -168,13 +153,8 @@ impl LocalCluster {
     pub(super) async fn imported_from(&self, cluster_id: &str) -> Result<Imported, Failure> {
         let env = format!("{CLUSTER}/{cluster_id}");
         let stored = self.store().kept_one(RESTORED, &env).await?;
-        let first = Imported {
-            record: FinishedRestore {
-                env,
-                ..FinishedRestore::default()
-            },
-            documents: BTreeSet::new(),
-        };
+        let first =
+            Imported { record: FinishedRestore { env, ..FinishedRestore::default() }, documents: BTreeSet::new() };
         Ok(stored.map_or(first, |kept| kept.record))
     }
 
@@ -189,13 +169,10 @@ impl LocalCluster {
         for row in rows(CLUSTER).filter(|row| !is_own || row.restore == Restore::Merge) {
             let mut documents = carried.remove(row.name).unwrap_or_default();
             documents.retain(|one| {
-                row.restore == Restore::Merge
-                    || imported.is_first(row.name, one.get_str("_id").unwrap_or_default())
+                row.restore == Restore::Merge || imported.is_first(row.name, one.get_str("_id").unwrap_or_default())
             });
             for document in &mut documents {
-                convert_secrets(row, document, &|place, text| {
-                    secrets.encrypt(CLUSTER, place, text)
-                })?;
+                convert_secrets(row, document, &|place, text| secrets.encrypt(CLUSTER, place, text))?;
                 // The other cluster may still write to the repository.
                 if document.get_str("_id").is_ok_and(|id| id == SCHEDULE) {
                     document.insert("paused", true);
@@ -203,11 +180,7 @@ impl LocalCluster {
             }
             self.add_missing(row.name, documents).await?;
         }
-        self.add_missing(
-            CLUSTER_AUDIT,
-            carried.remove(CLUSTER_AUDIT).unwrap_or_default(),
-        )
-        .await
+        self.add_missing(CLUSTER_AUDIT, carried.remove(CLUSTER_AUDIT).unwrap_or_default()).await
     }
 
     /// Adds the documents that an environment lacks to `changes`.
@@ -225,9 +198,7 @@ impl LocalCluster {
                 // An earlier release left the documents of a purged environment behind.
                 let is_outdated = |present: &Document| {
                     let env = present.get_str("env").unwrap_or_default();
-                    present
-                        .get_str(IDENTITY)
-                        .is_ok_and(|identity| identity != self.map.env_identity(env))
+                    present.get_str(IDENTITY).is_ok_and(|identity| identity != self.map.env_identity(env))
                 };
                 if present.is_none_or(|kept| is_outdated(&kept.record)) {
                     changes.put(row.name, id, &document)?;
@@ -238,30 +209,18 @@ impl LocalCluster {
     }
 
     /// Stores those of `documents` whose ids a collection of the cluster lacks.
-    pub(super) async fn add_missing(
-        &self,
-        collection: &str,
-        documents: Vec<Document>,
-    ) -> Result<(), Failure> {
+    pub(super) async fn add_missing(&self, collection: &str, documents: Vec<Document>) -> Result<(), Failure> {
         let store = self.store();
         for part in documents.chunks(COMMIT_DOCUMENTS) {
             let ids: Vec<&Bson> = part.iter().filter_map(|one| one.get("_id")).collect();
             // A commit fails only if another writer has added one of them, so each round has fewer.
             loop {
-                let present = store
-                    .kept::<Document>(collection, doc! { "_id": { "$in": &ids } })
-                    .await?;
-                let is_missing = |one: &&Document| {
-                    present
-                        .iter()
-                        .all(|kept| kept.record.get("_id") != one.get("_id"))
-                };
+                let present = store.kept::<Document>(collection, doc! { "_id": { "$in": &ids } }).await?;
+                let is_missing = |one: &&Document| present.iter().all(|kept| kept.record.get("_id") != one.get("_id"));
                 let missing: Vec<&Document> = part.iter().filter(is_missing).collect();
                 let mut changes = Changes::default();
                 for document in &missing {
-                    let id = document
-                        .get_str("_id")
-                        .map_err(yunbase_base::call::malformed)?;
+                    let id = document.get_str("_id").map_err(yunbase_base::call::malformed)?;
                     changes.add(collection, id, document)?;
                 }
                 if missing.is_empty() || store.commit(changes).await? {

@@ -117,26 +117,16 @@ impl LocalCluster {
 
     pub(super) async fn set_drill_interval(&self, every_s: u32) -> Result<(), Status> {
         let (mut changes, id) = (Changes::default(), INTERVAL.to_owned());
-        changes
-            .put(SCHEDULE, INTERVAL, &Interval { id, every_s })
-            .map_err(failed)?;
+        changes.put(SCHEDULE, INTERVAL, &Interval { id, every_s }).map_err(failed)?;
         self.commit(changes).await
     }
 
     /// The last drill of `env`, unless it was of another repository than the schedule's.
-    pub(super) async fn last_drill(
-        &self,
-        schedule: Option<&Schedule>,
-        env: &str,
-    ) -> Result<Drill, Failure> {
-        let (fingerprint, env_created_ms) = (
-            schedule.map(|one| &one.fingerprint),
-            self.map.env_created_at_ms(env),
-        );
+    pub(super) async fn last_drill(&self, schedule: Option<&Schedule>, env: &str) -> Result<Drill, Failure> {
+        let (fingerprint, env_created_ms) = (schedule.map(|one| &one.fingerprint), self.map.env_created_at_ms(env));
         let stored = self.store().glance::<Drill>(DRILLS, env).await?;
         let applies = |drill: &Drill| {
-            drill.env_created_ms == env_created_ms
-                && fingerprint.is_none_or(|one| *one == drill.fingerprint)
+            drill.env_created_ms == env_created_ms && fingerprint.is_none_or(|one| *one == drill.fingerprint)
         };
         Ok(stored.filter(applies).unwrap_or_else(|| Drill {
             env: env.to_owned(),
@@ -147,11 +137,7 @@ impl LocalCluster {
     }
 
     /// The timing of the drill that follows `last`.
-    pub(super) async fn drill_timing(
-        &self,
-        schedule: &Schedule,
-        last: &Drill,
-    ) -> Result<DrillTiming, Failure> {
+    pub(super) async fn drill_timing(&self, schedule: &Schedule, last: &Drill) -> Result<DrillTiming, Failure> {
         let transfer = self.transfer().await?;
         let full_ms = self.state(schedule, &last.env).await?.full_ms;
         Ok(DrillTiming {
@@ -180,10 +166,7 @@ impl LocalCluster {
 
     pub(super) async fn record_drill(
         &self,
-        RecordDrillRequest {
-            result,
-            fingerprint,
-        }: RecordDrillRequest,
+        RecordDrillRequest { result, fingerprint }: RecordDrillRequest,
     ) -> Result<RecordDrillResponse, Status> {
         let DrillResult {
             env,
@@ -198,15 +181,8 @@ impl LocalCluster {
             ..
         } = result.unwrap_or_default();
         let schedule = self.schedule().await.map_err(failed)?;
-        if self.map.has_env(&env)
-            && schedule
-                .as_ref()
-                .is_none_or(|schedule| schedule.fingerprint == fingerprint)
-        {
-            let last = self
-                .last_drill(schedule.as_ref(), &env)
-                .await
-                .map_err(failed)?;
+        if self.map.has_env(&env) && schedule.as_ref().is_none_or(|schedule| schedule.fingerprint == fingerprint) {
+            let last = self.last_drill(schedule.as_ref(), &env).await.map_err(failed)?;
             let problems = problems.iter().take(PROBLEMS_MAX);
             let drill = Drill {
                 env_created_ms: self.map.env_created_at_ms(&env),
@@ -217,9 +193,7 @@ impl LocalCluster {
                 documents,
                 content_bytes,
                 compared_with_live,
-                problems: problems
-                    .map(|one| one.chars().take(PROBLEM_CHARACTERS_MAX).collect())
-                    .collect(),
+                problems: problems.map(|one| one.chars().take(PROBLEM_CHARACTERS_MAX).collect()).collect(),
                 is_requested: false,
                 listed_bytes,
                 pending_blocks,
@@ -245,12 +219,7 @@ pub(super) async fn run(plan: Arc<Plan>) {
     }
 }
 
-async fn is_due(
-    Plan {
-        cluster, schedule, ..
-    }: &Plan,
-    env: &str,
-) -> Result<bool, Failure> {
+async fn is_due(Plan { cluster, schedule, .. }: &Plan, env: &str) -> Result<bool, Failure> {
     let last = cluster.last_drill(Some(schedule), env).await?;
     let timing = cluster.drill_timing(schedule, &last).await?;
     let is_time = timing.every_ms > 0 && timing.is_due(now_ms());
@@ -263,9 +232,7 @@ async fn is_due(
 }
 
 async fn run_one(plan: &Plan, env: String) {
-    let Plan {
-        cluster, schedule, ..
-    } = plan;
+    let Plan { cluster, schedule, .. } = plan;
     // Without a leader, the drill could not run either. It stays due.
     let Ok(starts) = cluster.count_start(schedule, &env).await else {
         return;
@@ -278,42 +245,22 @@ async fn run_one(plan: &Plan, env: String) {
             )));
         }
         let request = RunRestoreRequest {
-            restore: Some(StartRestoreRequest {
-                env: env.clone(),
-                ..Default::default()
-            }),
-            timeline: cluster
-                .state(schedule, &env)
-                .await
-                .map_err(failed)?
-                .timeline,
+            restore: Some(StartRestoreRequest { env: env.clone(), ..Default::default() }),
+            timeline: cluster.state(schedule, &env).await.map_err(failed)?.timeline,
             cluster: cluster.cluster_id(),
             ..Default::default()
         };
         // Opened again, as a restore after a disaster would.
-        drill(
-            &schedule.open(&cluster.map).await?,
-            cluster.clone(),
-            request,
-            SAMPLE_BYTES,
-        )
-        .await
+        drill(&schedule.open(&cluster.map).await?, cluster.clone(), request, SAMPLE_BYTES).await
     };
     let problems = match drilled.await {
         Ok(result) => result.problems,
         Err(Error::Busy(_)) => return wait_for_result(plan, &env).await,
         Err(error) => {
             let problems = vec![error.to_string()];
-            let result = Some(DrillResult {
-                env: env.clone(),
-                problems: problems.clone(),
-                ..Default::default()
-            });
+            let result = Some(DrillResult { env: env.clone(), problems: problems.clone(), ..Default::default() });
             let fingerprint = schedule.fingerprint.clone();
-            let record = RecordDrillRequest {
-                result,
-                fingerprint,
-            };
+            let record = RecordDrillRequest { result, fingerprint };
             if let Err(error) = cluster.record_drill(record).await {
                 tracing::warn!(env, %error, "failed to record the result of a backup drill");
                 tokio::time::sleep(UNRECORDED_PAUSE).await;
@@ -334,9 +281,7 @@ async fn wait_for_result(plan: &Plan, env: &str) {
         let lifecycle = plan.cluster.map.lifecycle();
         lifecycle.restores.keys().any(|target| is_scratch(target))
     };
-    while (tokio::time::Instant::now() < given_up || is_running())
-        && is_due(plan, env).await.unwrap_or(true)
-    {
+    while (tokio::time::Instant::now() < given_up || is_running()) && is_due(plan, env).await.unwrap_or(true) {
         tokio::time::sleep(POLL_INTERVAL).await;
     }
 }

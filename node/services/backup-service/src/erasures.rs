@@ -20,35 +20,21 @@ const ACCOUNTS_MAX: usize = 1000;
 
 impl LocalCluster {
     /// Does nothing if the restored data is from after the erasure. `is_whole` is false if one collection is restored.
-    pub(super) async fn erase_again(
-        &self,
-        area: &Area,
-        mut erasure: Erasure,
-        is_whole: bool,
-    ) -> Result<(), Failure> {
+    pub(super) async fn erase_again(&self, area: &Area, mut erasure: Erasure, is_whole: bool) -> Result<(), Failure> {
         let (store, id) = (self.documents(), erasure.id.clone());
         let restored = store.get::<Erasure>(&area.scope, ERASURES, &id).await?;
         if restored.is_some_and(|kept| kept.record.is_done) {
             return Ok(());
         }
-        if !is_whole
-            && store
-                .get::<bson::Document>(&area.scope, &area.marker, ERASURES_LOADED)
-                .await?
-                .is_none()
-        {
-            let message = "users have been erased, which this release of the command line cannot take into account; upgrade it";
+        if !is_whole && store.get::<bson::Document>(&area.scope, &area.marker, ERASURES_LOADED).await?.is_none() {
+            let message =
+                "users have been erased, which this release of the command line cannot take into account; upgrade it";
             return Err(Failure::new(ErrorCode::InvalidParam, message, Retry::Never));
         }
         // Fails if another restore has taken over the area.
         self.write(area, None, vec![area.claim()]).await?;
-        let first = erasure
-            .first_subject
-            .get_or_insert(erasure.subject.clone())
-            .clone();
-        let (subject, unlinked) = self
-            .subject_in(area, area.users(is_whole), first.clone())
-            .await?;
+        let first = erasure.first_subject.get_or_insert(erasure.subject.clone()).clone();
+        let (subject, unlinked) = self.subject_in(area, area.users(is_whole), first.clone()).await?;
         erasure.subject = subject;
         // Shared documents outlast the erasure, and must not pass to the next user of an openid that the person had unlinked.
         Box::pin(move_documents(&store, &area.scope, &unlinked)).await?;
@@ -66,16 +52,7 @@ impl LocalCluster {
         // An environment that exists keeps its own records.
         if self.map.has_env(&area.env) {
             erasure.is_done |= is_whole;
-            store
-                .replace(
-                    &scope(&area.env),
-                    ERASURES,
-                    &id,
-                    doc! { "_id": &id },
-                    &erasure,
-                    true,
-                )
-                .await?;
+            store.replace(&scope(&area.env), ERASURES, &id, doc! { "_id": &id }, &erasure, true).await?;
         }
         erasure.is_done = true;
         let done = WrittenDocument {
@@ -89,32 +66,20 @@ impl LocalCluster {
 
     /// The person's ids in the restored data. An openid passes from one account to another when it is unlinked, so it may have been
     /// another's at that moment, or the person may have had one more, which is also returned with its uid.
-    async fn subject_in(
-        &self,
-        area: &Area,
-        users: &str,
-        mut subject: Subject,
-    ) -> Result<(Subject, Moves), Failure> {
+    async fn subject_in(&self, area: &Area, users: &str, mut subject: Subject) -> Result<(Subject, Moves), Failure> {
         let (store, mut accounts) = (self.documents(), Vec::new());
         for filter in [subject.by_uid("_id"), subject.by_owner("openid")] {
-            let page =
-                store.page::<UserRecord>(&area.scope, users, filter, &[], Vec::new(), ACCOUNTS_MAX);
+            let page = store.page::<UserRecord>(&area.scope, users, filter, &[], Vec::new(), ACCOUNTS_MAX);
             accounts.extend(page.await?.records);
         }
-        let (own, others): (Vec<_>, Vec<_>) = accounts
-            .into_iter()
-            .partition(|user| subject.uids.contains(&user.uid));
+        let (own, others): (Vec<_>, Vec<_>) = accounts.into_iter().partition(|user| subject.uids.contains(&user.uid));
         let unlinked: Moves = own
             .iter()
             .filter_map(|user| Some((user.openid.clone()?, user.uid.clone())))
             .filter(|(openid, _)| !subject.owners.contains(openid))
             .collect();
-        subject
-            .owners
-            .retain(|owner| others.iter().all(|user| user.document_owner() != owner));
-        subject
-            .owners
-            .extend(own.into_iter().filter_map(|user| user.openid));
+        subject.owners.retain(|owner| others.iter().all(|user| user.document_owner() != owner));
+        subject.owners.extend(own.into_iter().filter_map(|user| user.openid));
         subject.owners.sort_unstable();
         subject.owners.dedup();
         Ok((subject, unlinked))
@@ -131,11 +96,6 @@ impl LocalCluster {
                 ..UpdateOp::default()
             },
         };
-        or_empty(
-            self.documents()
-                .run(&scope(&area.env), announce)
-                .await
-                .map(drop),
-        )
+        or_empty(self.documents().run(&scope(&area.env), announce).await.map(drop))
     }
 }

@@ -56,62 +56,37 @@ impl LocalCluster {
         let (store, env, mut changes) = (self.store(), &area.env, Changes::default());
         let settings = Settings::decode(&request.settings).map_err(failed)?;
         if (request.source == CLUSTER) != (env == CLUSTER) {
-            return Err(Status::invalid_argument(format!(
-                "`{CLUSTER}` can be restored only as itself"
-            )));
+            return Err(Status::invalid_argument(format!("`{CLUSTER}` can be restored only as itself")));
         }
         if env == CLUSTER {
             let imported = self.import_cluster(settings.unwrap_or_default(), &mut changes);
             imported.await.map_err(failed)?;
-            return self
-                .commit(changes)
-                .await
-                .map(|()| proto::FinishRestoreResponse {});
+            return self.commit(changes).await.map(|()| proto::FinishRestoreResponse {});
         }
 
-        let open = store
-            .kept_one::<OpenRestore>(RESTORES, env)
-            .await
-            .map_err(failed)?;
-        let last = store
-            .kept_one::<FinishedRestore>(RESTORED, env)
-            .await
-            .map_err(failed)?;
+        let open = store.kept_one::<OpenRestore>(RESTORES, env).await.map_err(failed)?;
+        let last = store.kept_one::<FinishedRestore>(RESTORED, env).await.map_err(failed)?;
         let last = last.map(|kept| kept.record).unwrap_or_default();
-        let exists = store
-            .kept_one::<Document>(ENVIRONMENTS, env)
-            .await
-            .map_err(failed)?;
+        let exists = store.kept_one::<Document>(ENVIRONMENTS, env).await.map_err(failed)?;
         let open = match open {
             None if last.plan == area.plan => {
                 self.catch_up().await;
                 self.announce_erasures(&area).await.map_err(failed)?;
                 return Ok(proto::FinishRestoreResponse {});
             }
-            Some(open)
-                if open.record.plan == area.plan
-                    && open.record.creates_environment == exists.is_none() =>
-            {
-                open
-            }
+            Some(open) if open.record.plan == area.plan && open.record.creates_environment == exists.is_none() => open,
             _ => return Err(replaced(env)),
         };
         // Everything that can be refused is prepared before the documents are replaced.
         let source = (request.source.as_str(), settings.as_ref());
-        self.finishing(&open.record, last, source, &mut changes)
-            .await
-            .map_err(failed)?;
+        self.finishing(&open.record, last, source, &mut changes).await.map_err(failed)?;
         let open = match self.progress(&area).await.map_err(failed)? {
-            Some(steps) if steps == request.steps => {
-                Box::pin(self.hold_and_adopt(&area, &open, source)).await?
-            }
+            Some(steps) if steps == request.steps => Box::pin(self.hold_and_adopt(&area, &open, source)).await?,
             Some(_) => return Err(replaced(env)),
             // An earlier attempt of this call has moved the collections.
             None => open,
         };
-        Box::pin(self.hold_concurrent_notices(&open.record, settings.is_some()))
-            .await
-            .map_err(failed)?;
+        Box::pin(self.hold_concurrent_notices(&open.record, settings.is_some())).await.map_err(failed)?;
         if settings.is_some() && !open.record.creates_environment {
             Box::pin(self.forget_retries(env)).await.map_err(failed)?;
         }
@@ -130,14 +105,8 @@ impl LocalCluster {
         open: &Kept<OpenRestore>,
         source: (&str, Option<&Settings>),
     ) -> Result<Kept<OpenRestore>, Status> {
-        let finishing = OpenRestore {
-            is_finishing: true,
-            ..open.record.clone()
-        };
-        let holding = Holding {
-            restore: &finishing,
-            hold: Hold::new(now_ms()),
-        };
+        let finishing = OpenRestore { is_finishing: true, ..open.record.clone() };
+        let holding = Holding { restore: &finishing, hold: Hold::new(now_ms()) };
         let open = self.replace_record(open, &holding).await?;
         let limit = Hold::LIFE.saturating_sub(HOLD_MARGIN);
         let adopted = tokio::time::timeout(limit, Box::pin(self.adopt(area, source))).await;
@@ -163,9 +132,7 @@ impl LocalCluster {
     ) -> Result<Kept<OpenRestore>, Status> {
         let mut changes = Changes::default();
         changes.expect_id(RESTORES, &open.record.env, open);
-        changes
-            .put(RESTORES, &open.record.env, next)
-            .map_err(failed)?;
+        changes.put(RESTORES, &open.record.env, next).map_err(failed)?;
         self.commit(changes).await?;
         raw(next).and_then(Kept::of).map_err(failed)
     }
@@ -175,13 +142,8 @@ impl LocalCluster {
         CancelRestoreRequest { env, plan, dry_run }: CancelRestoreRequest,
     ) -> Result<CancelRestoreResponse, Status> {
         let store = self.store();
-        let open = store
-            .kept_one::<OpenRestore>(RESTORES, &env)
-            .await
-            .map_err(failed)?;
-        let Some(open) =
-            open.filter(|open| plan.is_empty() || ["", &plan].contains(&open.record.plan.as_str()))
-        else {
+        let open = store.kept_one::<OpenRestore>(RESTORES, &env).await.map_err(failed)?;
+        let Some(open) = open.filter(|open| plan.is_empty() || ["", &plan].contains(&open.record.plan.as_str())) else {
             return Ok(CancelRestoreResponse { cancelled: false });
         };
         if open.record.is_finishing {
@@ -191,25 +153,16 @@ impl LocalCluster {
         }
         if dry_run && is_scratch(&env) && !plan.is_empty() && open.record.plan == plan {
             // The drill still runs.
-            let renewed = OpenRestore {
-                began_at_ms: now_ms(),
-                ..open.record.clone()
-            };
+            let renewed = OpenRestore { began_at_ms: now_ms(), ..open.record.clone() };
             self.replace_record(&open, &renewed).await?;
         }
         if !dry_run {
             // This is how a restore looks that was abandoned long ago, and the purge job deletes its area.
-            let abandoned = OpenRestore {
-                plan: String::new(),
-                began_at_ms: 0,
-                ..open.record.clone()
-            };
+            let abandoned = OpenRestore { plan: String::new(), began_at_ms: 0, ..open.record.clone() };
             self.replace_record(&open, &abandoned).await?;
             or_empty(store.remove(restore_job::JOBS, &env).await).map_err(failed)?;
             let given_up = Instant::now() + CANCEL_WAIT;
-            while self.map.lifecycle().restores.get(&env) == Some(&abandoned)
-                && Instant::now() < given_up
-            {
+            while self.map.lifecycle().restores.get(&env) == Some(&abandoned) && Instant::now() < given_up {
                 tokio::time::sleep(CANCEL_POLL).await;
             }
         }
@@ -225,22 +178,12 @@ impl LocalCluster {
         changes: &mut Changes,
     ) -> Result<(), Failure> {
         let (env, is_new) = (&open.env, open.creates_environment);
-        let mut finished = FinishedRestore {
-            env: env.clone(),
-            plan: open.plan.clone(),
-            at_ms: now_ms(),
-            secret_key: last.secret_key,
-        };
+        let mut finished =
+            FinishedRestore { env: env.clone(), plan: open.plan.clone(), at_ms: now_ms(), secret_key: last.secret_key };
         if let Some(settings) = settings {
             let secrets = SecretBox::of_cluster(self.map.clone());
             finished.secret_key = Some(secrets.stored_key(env, &settings.secret_key)?);
-            self.import_settings(
-                (source, env),
-                is_new.then_some(finished.at_ms),
-                settings.clone(),
-                changes,
-            )
-            .await?;
+            self.import_settings((source, env), is_new.then_some(finished.at_ms), settings.clone(), changes).await?;
         }
         if is_new {
             let record = EnvRecord {
@@ -260,9 +203,7 @@ impl LocalCluster {
         let (store, now_ms) = (self.documents(), now_ms());
         loop {
             let past = doc! { "due": { "$lte": DateTime::from_millis(now_ms) } };
-            let page = store
-                .page::<TimerRecord>(&area.scope, TIMERS, past, &[], Vec::new(), TIMERS_AT_ONCE)
-                .await?;
+            let page = store.page::<TimerRecord>(&area.scope, TIMERS, past, &[], Vec::new(), TIMERS_AT_ONCE).await?;
             if page.records.is_empty() {
                 return Ok(());
             }
@@ -280,38 +221,20 @@ impl LocalCluster {
     }
 
     /// Without settings, only one collection is restored.
-    async fn adopt(
-        &self,
-        area: &Area,
-        (source, settings): (&str, Option<&Settings>),
-    ) -> Result<(), Failure> {
+    async fn adopt(&self, area: &Area, (source, settings): (&str, Option<&Settings>)) -> Result<(), Failure> {
         let (store, mut keep) = (self.documents(), Vec::new());
-        let unmerged = self
-            .reconciliation(area, source, settings)
-            .await?
-            .complete()
-            .await?;
+        let unmerged = self.reconciliation(area, source, settings).await?.complete().await?;
         let descends = settings.map(|settings| self.descends_from(&area.env, settings));
         let descends = descends.transpose()?.unwrap_or(true);
         // An environment that lacks a collection gets the backup's. It must not get back credentials that it has revoked.
-        let has_revoked = self.map.has_env(&area.env)
-            && settings.is_some_and(|one| descends || one.cluster_id == self.cluster_id());
+        let has_revoked =
+            self.map.has_env(&area.env) && settings.is_some_and(|one| descends || one.cluster_id == self.cluster_id());
         for row in state::of_environments() {
-            if row.is_kept()
-                && (descends || row.restore != Restore::KeepSecret)
-                && !unmerged.contains(&row.name)
-            {
+            if row.is_kept() && (descends || row.restore != Restore::KeepSecret) && !unmerged.contains(&row.name) {
                 keep.push(row.name);
             }
-            if (has_revoked && row.restore == Restore::Revocable)
-                || (source != area.env && row.copy == Copied::Drop)
-            {
-                store
-                    .run(
-                        &area.scope,
-                        Management::Discard(row.name.to_owned()).into_op()?,
-                    )
-                    .await?;
+            if (has_revoked && row.restore == Restore::Revocable) || (source != area.env && row.copy == Copied::Drop) {
+                store.run(&area.scope, Management::Discard(row.name.to_owned()).into_op()?).await?;
             }
         }
         if settings.is_some() {
@@ -320,8 +243,7 @@ impl LocalCluster {
         Box::pin(self.mark_later_payments(area)).await?;
         Box::pin(self.hold_listed_notices(area, settings.is_some())).await?;
         // The triggers' positions refer to the change log of the past, or of another cluster.
-        let position =
-            yunbase_faas::change_log_position(&*self.execute, &area.env, self.deadline());
+        let position = yunbase_faas::change_log_position(&*self.execute, &area.env, self.deadline());
         let reset = Op::Update {
             collection: yunbase_faas::record::CHANGES.to_owned(),
             update: UpdateOp {
@@ -336,9 +258,6 @@ impl LocalCluster {
             is_whole: settings.is_some(),
             keep: keep.into_iter().map(str::to_owned).collect(),
         };
-        store
-            .run(&scope(&area.env), adopt.into_op()?)
-            .await
-            .map(drop)
+        store.run(&scope(&area.env), adopt.into_op()?).await.map(drop)
     }
 }

@@ -73,11 +73,7 @@ pub(super) enum Duty {
 impl Folder {
     /// The nodes that have the folder, if others lack it.
     pub(super) fn only_on(&self) -> &[u64] {
-        if self.lacking.is_empty() {
-            &[]
-        } else {
-            &self.holders
-        }
+        if self.lacking.is_empty() { &[] } else { &self.holders }
     }
 
     /// `is_open` says whether `node` already uses the repository.
@@ -86,9 +82,7 @@ impl Folder {
             Some(holder) if *holder == node => Duty::All,
             Some(_) => Duty::Nothing,
             // Its jobs could report a failure just before the node with the folder is known.
-            None if !is_open && !self.unknown.is_empty() && !self.holders.contains(&node) => {
-                Duty::Nothing
-            }
+            None if !is_open && !self.unknown.is_empty() && !self.holders.contains(&node) => Duty::Nothing,
             None => Duty::Led,
         }
     }
@@ -117,8 +111,7 @@ impl LocalCluster {
     async fn reported(&self, node: u64, schedule: &Schedule) -> Result<Option<bool>, Failure> {
         let id = Report::new(node, schedule, false).id;
         let stored = self.store().glance::<Report>(STATES, &id).await?;
-        let current =
-            stored.filter(|report| *report == Report::new(node, schedule, report.is_present));
+        let current = stored.filter(|report| *report == Report::new(node, schedule, report.is_present));
         Ok(current.map(|report| report.is_present))
     }
 
@@ -148,15 +141,12 @@ impl LocalCluster {
                 None => folder.unknown.push(node),
             }
         }
-        folder
-            .holders
-            .sort_by_cached_key(|&node| match node == own {
-                true => (false, fitness.is_out_of_service()),
-                false => (is_silent(node), !fitness.is_fit(node)),
-            });
-        folder.is_lost = !folder.lacking.is_empty()
-            && folder.unknown.is_empty()
-            && folder.holders.iter().copied().all(is_silent);
+        folder.holders.sort_by_cached_key(|&node| match node == own {
+            true => (false, fitness.is_out_of_service()),
+            false => (is_silent(node), !fitness.is_fit(node)),
+        });
+        folder.is_lost =
+            !folder.lacking.is_empty() && folder.unknown.is_empty() && folder.holders.iter().copied().all(is_silent);
         Ok(folder)
     }
 
@@ -188,9 +178,7 @@ impl LocalCluster {
         loop {
             let pass = async {
                 let error = self.probe_folder(&mut opened).await.err()?;
-                Some(format!(
-                    "failed to report whether this node has the backup folder: {error}"
-                ))
+                Some(format!("failed to report whether this node has the backup folder: {error}"))
             };
             if !passes.step(Box::pin(pass)).await {
                 return;
@@ -213,8 +201,7 @@ impl LocalCluster {
     }
 
     async fn has_folder(&self, schedule: &Schedule, opened: &mut Option<Opened>) -> bool {
-        let Ok(config) = tokio::fs::read(Path::new(&schedule.repository).join("config")).await
-        else {
+        let Ok(config) = tokio::fs::read(Path::new(&schedule.repository).join("config")).await else {
             *opened = None;
             return false;
         };
@@ -229,11 +216,7 @@ impl LocalCluster {
             Err(Error::NotFound(_) | Error::WrongPassword) => false,
             Err(_) => return false,
         };
-        *opened = Some(Opened {
-            fingerprint: schedule.fingerprint.clone(),
-            config,
-            is_present,
-        });
+        *opened = Some(Opened { fingerprint: schedule.fingerprint.clone(), config, is_present });
         is_present
     }
 }

@@ -59,10 +59,7 @@ pub(super) type Findings = Vec<(String, Issue)>;
 
 impl LocalCluster {
     pub(super) async fn ages(&self, schedule: Option<&Schedule>) -> Result<Vec<Age>, Failure> {
-        let covered = schedule
-            .filter(|one| !one.paused)
-            .map(|one| one.covered(&self.map))
-            .unwrap_or_default();
+        let covered = schedule.filter(|one| !one.paused).map(|one| one.covered(&self.map)).unwrap_or_default();
         let mut names: Vec<String> = self.map.get().environments.keys().cloned().collect();
         names.extend(covered.iter().filter(|env| *env == CLUSTER).cloned());
         let mut ages = Vec::new();
@@ -73,21 +70,14 @@ impl LocalCluster {
             if let Some(schedule) = schedule.filter(|_| is_scheduled) {
                 state = self.state(schedule, &env).await?;
                 since_ms = match state.until_ms {
-                    0 => schedule
-                        .set_at_ms
-                        .max(self.map.env_created_at_ms(&env).unwrap_or(0)),
+                    0 => schedule.set_at_ms.max(self.map.env_created_at_ms(&env).unwrap_or(0)),
                     // A backup whose files cannot be uploaded grows old, although its changes are stored.
                     until_ms if state.stuck_since_ms > 0 => until_ms.min(state.stuck_since_ms),
                     until_ms => until_ms,
                 };
-                interval_s = if schedule.continuous {
-                    0
-                } else {
-                    schedule.every_s
-                };
+                interval_s = if schedule.continuous { 0 } else { schedule.every_s };
             }
-            let (drilled_at_ms, drill_problem) =
-                (drill.ended_at_ms, drill.problems.into_iter().next());
+            let (drilled_at_ms, drill_problem) = (drill.ended_at_ms, drill.problems.into_iter().next());
             ages.push(Age {
                 env,
                 is_scheduled,
@@ -107,13 +97,9 @@ impl LocalCluster {
         let (schedule, mut findings) = (self.schedule().await?, Findings::new());
         for (env, open) in &self.map.lifecycle().restores {
             if !is_scratch(env) && !open.plan.is_empty() {
-                let problem = format!(
-                    "a restore that began at {} has not finished",
-                    shown(open.began_at_ms)
-                );
-                let fix = format!(
-                    "unless it is still running, run it again or run `yunbase backup cancel --env {env}`"
-                );
+                let problem = format!("a restore that began at {} has not finished", shown(open.began_at_ms));
+                let fix =
+                    format!("unless it is still running, run it again or run `yunbase backup cancel --env {env}`");
                 findings.push((env.clone(), Issue::new("restore_unfinished", problem, fix)));
             }
         }
@@ -124,11 +110,9 @@ impl LocalCluster {
         let recovery_file = self.diagnose_recovery_file(schedule.as_ref()).await?;
         findings.extend(recovery_file.map(|issue| (String::new(), issue)));
         let Some(schedule) = schedule else {
-            let fix = "run `yunbase backup schedule set --all --repo REPOSITORY --drill-every 7d --full-at 03:00+08:00`";
-            findings.push((
-                String::new(),
-                Issue::new("backup_schedule", "the cluster has no backup schedule", fix),
-            ));
+            let fix =
+                "run `yunbase backup schedule set --all --repo REPOSITORY --drill-every 7d --full-at 03:00+08:00`";
+            findings.push((String::new(), Issue::new("backup_schedule", "the cluster has no backup schedule", fix)));
             return Ok(findings);
         };
         if schedule.paused {
@@ -145,70 +129,39 @@ impl LocalCluster {
                 schedule.repository
             );
             let fix = "schedule backups to a bucket, or mount the folder on all nodes";
-            findings.push((
-                String::new(),
-                Issue::new("backup_folder_local", problem, fix).about(nodes),
-            ));
+            findings.push((String::new(), Issue::new("backup_folder_local", problem, fix).about(nodes)));
         }
-        let read = tokio::time::timeout(
-            REPOSITORY_TIMEOUT,
-            Box::pin(self.diagnose_repository(&schedule)),
-        )
-        .await;
-        let late = || {
-            format!(
-                "the backup repository could not be read within {} s",
-                REPOSITORY_TIMEOUT.as_secs()
-            )
-        };
-        match read.map_or_else(
-            |_| Err(late()),
-            |read| read.map_err(|error| error.to_string()),
-        ) {
+        let read = tokio::time::timeout(REPOSITORY_TIMEOUT, Box::pin(self.diagnose_repository(&schedule))).await;
+        let late = || format!("the backup repository could not be read within {} s", REPOSITORY_TIMEOUT.as_secs());
+        match read.map_or_else(|_| Err(late()), |read| read.map_err(|error| error.to_string())) {
             Ok(more) => findings.extend(more),
             Err(problem) => {
                 let fix = "repair the repository, or schedule backups to another one";
-                findings.push((
-                    String::new(),
-                    Issue::new("backup_repository", problem, fix).about(schedule.repository),
-                ));
+                findings
+                    .push((String::new(), Issue::new("backup_repository", problem, fix).about(schedule.repository)));
             }
         }
         Ok(findings)
     }
 
-    async fn diagnose_environment(
-        &self,
-        schedule: Option<&Schedule>,
-        age: &Age,
-    ) -> Result<Vec<Issue>, Failure> {
+    async fn diagnose_environment(&self, schedule: Option<&Schedule>, age: &Age) -> Result<Vec<Issue>, Failure> {
         let (env, mut issues) = (&age.env, Vec::new());
         let drill = format!("`yunbase backup drill --env {env}`");
         if let Some(problem) = &age.drill_problem {
             let fix = match self.last_drill(schedule, env).await?.lacked_room {
-                true => format!(
-                    "free disk space; then run {drill}, or wait for the next scheduled drill"
-                ),
+                true => format!("free disk space; then run {drill}, or wait for the next scheduled drill"),
                 false => format!(
                     "run `yunbase backup verify` and delete the corrupt objects that it names, because new backups reuse them; then take a new backup, and run {drill}"
                 ),
             };
-            issues.push(Issue::new(
-                "backup_drill_failed",
-                format!("the last backup drill failed: {problem}"),
-                fix,
-            ));
+            issues.push(Issue::new("backup_drill_failed", format!("the last backup drill failed: {problem}"), fix));
         }
         let Some(schedule) = schedule.filter(|one| !one.paused) else {
             return Ok(issues);
         };
         if !age.is_scheduled {
             let fix = "run `yunbase backup schedule set --all`";
-            issues.push(Issue::new(
-                "backup_uncovered",
-                "the backup schedule does not cover this environment",
-                fix,
-            ));
+            issues.push(Issue::new("backup_uncovered", "the backup schedule does not cover this environment", fix));
             return Ok(issues);
         }
         let (error, fix) = (
@@ -216,11 +169,7 @@ impl LocalCluster {
             "remove the cause; `yunbase backup schedule show` has the current state",
         );
         if !error.is_empty() {
-            issues.push(Issue::new(
-                "backup_failing",
-                format!("the scheduled backup fails: {error}"),
-                fix,
-            ));
+            issues.push(Issue::new("backup_failing", format!("the scheduled backup fails: {error}"), fix));
         } else if now_ms() - age.since_ms > i64::from(age.interval_s) * 1100 + OVERDUE_MS {
             issues.push(Issue::new(
                 "backup_old",
@@ -237,10 +186,7 @@ impl LocalCluster {
         }
         let age_ms_max = DRILL_AGE_MS_MAX.max(i64::from(self.drill_interval().await?) * 1100);
         if env != CLUSTER && now_ms() - age.drilled_at_ms > age_ms_max {
-            let problem = format!(
-                "no backup drill has run in the last {} days",
-                age_ms_max / 86_400_000
-            );
+            let problem = format!("no backup drill has run in the last {} days", age_ms_max / 86_400_000);
             issues.push(Issue::new(
                 "backup_drill_old",
                 problem,
@@ -262,18 +208,10 @@ impl LocalCluster {
         repository: &Repository,
         schedule: &Schedule,
     ) -> Result<Findings, Error> {
-        schedule
-            .secrets(&self.map)?
-            .location(&schedule.repository)
-            .check_outside(self.clone())
-            .await?;
-        let checks = stream::iter(repository.environments().await?)
-            .map(|env| self.diagnose_backups(repository, schedule, env));
-        checks
-            .buffered(ENVIRONMENTS_AT_ONCE)
-            .boxed()
-            .try_concat()
-            .await
+        schedule.secrets(&self.map)?.location(&schedule.repository).check_outside(self.clone()).await?;
+        let checks =
+            stream::iter(repository.environments().await?).map(|env| self.diagnose_backups(repository, schedule, env));
+        checks.buffered(ENVIRONMENTS_AT_ONCE).boxed().try_concat().await
     }
 
     async fn diagnose_backups(
@@ -285,10 +223,7 @@ impl LocalCluster {
         let mut issues = Vec::new();
         for damaged in list(repository, std::slice::from_ref(&env)).await?.damaged {
             let problem = format!("a backup is damaged: {}", damaged.problem);
-            let fix = format!(
-                "put the file back, or run `yunbase backup delete {} --env {env} --yes`",
-                damaged.id
-            );
+            let fix = format!("put the file back, or run `yunbase backup delete {} --env {env} --yes`", damaged.id);
             issues.push(Issue::new("backup_damaged", problem, fix).about(damaged.id));
         }
         for left in diverged(repository, &env, self.clone()).await? {
@@ -304,9 +239,6 @@ impl LocalCluster {
                 issues.push(Issue::new("backup_timeline", problem, fix).about(timeline));
             }
         }
-        Ok(issues
-            .into_iter()
-            .map(|issue| (env.clone(), issue))
-            .collect())
+        Ok(issues.into_iter().map(|issue| (env.clone(), issue)).collect())
     }
 }

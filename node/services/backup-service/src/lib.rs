@@ -106,9 +106,7 @@ impl LocalCluster {
     /// Commits to group 0, and makes this node see the result.
     async fn commit(&self, changes: Changes) -> Result<(), Status> {
         if !self.store().commit(changes).await.map_err(failed)? {
-            return Err(Status::unavailable(
-                "the environment is being modified concurrently; retry",
-            ));
+            return Err(Status::unavailable("the environment is being modified concurrently; retry"));
         }
         self.catch_up().await;
         Ok(())
@@ -120,10 +118,7 @@ impl LocalCluster {
 }
 
 fn scope(env: &str) -> Scope {
-    Scope {
-        env: env.to_owned(),
-        request_id: yunbase_base::ids::BACKUP_REQUEST_ID.to_owned(),
-    }
+    Scope { env: env.to_owned(), request_id: yunbase_base::ids::BACKUP_REQUEST_ID.to_owned() }
 }
 
 /// Every call of a backup can be repeated, so whatever may succeed later is `Unavailable`.

@@ -65,15 +65,9 @@ impl LocalCluster {
     }
 
     /// The current file of any one member is enough.
-    pub(super) async fn diagnose_recovery_file(
-        &self,
-        schedule: Option<&Schedule>,
-    ) -> Result<Option<Issue>, Failure> {
+    pub(super) async fn diagnose_recovery_file(&self, schedule: Option<&Schedule>) -> Result<Option<Issue>, Failure> {
         let scheduled = schedule.and_then(|schedule| {
-            let location = schedule
-                .secrets(&self.map)
-                .ok()?
-                .location(&schedule.repository);
+            let location = schedule.secrets(&self.map).ok()?.location(&schedule.repository);
             Some(location.digest(&schedule.fingerprint))
         });
         let nodes: Vec<u64> = self.map.get().nodes.keys().copied().collect();
@@ -87,30 +81,17 @@ impl LocalCluster {
                 continue;
             };
             let (subject, changed) = if !saved.has_configuration {
-                (
-                    "configuration",
-                    format!("the present configuration of node {node}, or a file that it names"),
-                )
-            } else if scheduled
-                .as_ref()
-                .is_some_and(|digest| *digest != saved.repository)
-            {
-                (
-                    "repository",
-                    "the repository of the backup schedule, or its S3 key".to_owned(),
-                )
+                ("configuration", format!("the present configuration of node {node}, or a file that it names"))
+            } else if scheduled.as_ref().is_some_and(|digest| *digest != saved.repository) {
+                ("repository", "the repository of the backup schedule, or its S3 key".to_owned())
             } else {
                 return Ok(None);
             };
             let fix = format!(
                 "run `yunbase recovery save FILE` on node {node}, with the node's configuration and the schedule's --repo and S3 key, and replace your copies"
             );
-            issue = Issue::new(
-                "recovery_file_outdated",
-                format!("the recovery file lacks {changed}"),
-                fix,
-            )
-            .about(subject);
+            issue =
+                Issue::new("recovery_file_outdated", format!("the recovery file lacks {changed}"), fix).about(subject);
         }
         Ok(Some(issue))
     }

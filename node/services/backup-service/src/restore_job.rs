@@ -122,9 +122,7 @@ impl BackupService {
         match self.route().await? {
             Route::Local(repository) => {
                 let audit = |act| self.audit(origin, act);
-                self.cluster
-                    .start_restore(&repository, options, audit)
-                    .await
+                self.cluster.start_restore(&repository, options, audit).await
             }
             Route::Through(node) => self.cluster.peers.restore(node, origin, options).await,
         }

@@ -29,12 +29,7 @@ pub struct Disks {
 impl Disks {
     /// The disks of the node of `recorder`, and of its peers.
     pub fn new(recorder: Arc<Recorder>, peers: InsightPeers, chunk_reserve_bytes: u64) -> Self {
-        Self {
-            recorder,
-            peers,
-            chunk_reserve_bytes,
-            last: Mutex::new((Vec::new(), Instant::now())),
-        }
+        Self { recorder, peers, chunk_reserve_bytes, last: Mutex::new((Vec::new(), Instant::now())) }
     }
 
     async fn reports(&self) -> Vec<NodeSpace> {
@@ -42,10 +37,7 @@ impl Disks {
         if last.1 <= began {
             let reports = space::of_cluster(&self.recorder, &self.peers).await;
             // Waiting for a node that is down must not take most of a restore's time.
-            *last = (
-                reports,
-                Instant::now() + REPORT_LIFE.max(began.elapsed() * 4),
-            );
+            *last = (reports, Instant::now() + REPORT_LIFE.max(began.elapsed() * 4));
         }
         last.0.clone()
     }
@@ -58,7 +50,7 @@ impl Disks {
     fn room(&self, report: &NodeSpace) -> Option<NodeRoom> {
         let (data, chunks) = (report.disks.first()?, report.disks.last()?);
         let shares_disk = report.disks.len() == 1;
-        let content = (chunks.parts.iter()).filter(|part| part.kind.ends_with("files"));
+        let content = chunks.parts.iter().filter(|part| part.kind.ends_with("files"));
         Some(NodeRoom {
             node: report.node,
             holds_documents: false,

@@ -75,15 +75,8 @@ impl Secrets {
     }
 
     pub(super) fn location(&self, address: &str) -> Location {
-        let key = S3Key {
-            id: self.s3_id.clone(),
-            secret: self.s3_secret.clone(),
-            token: None,
-        };
-        Location {
-            address: address.to_owned(),
-            s3_key: Some(key).filter(|key| !key.id.is_empty()),
-        }
+        let key = S3Key { id: self.s3_id.clone(), secret: self.s3_secret.clone(), token: None };
+        Location { address: address.to_owned(), s3_key: Some(key).filter(|key| !key.id.is_empty()) }
     }
 }
 
@@ -155,15 +148,10 @@ impl LocalCluster {
     pub(super) async fn state(&self, schedule: &Schedule, env: &str) -> Result<State, Failure> {
         let created_ms = self.map.env_created_at_ms(env).unwrap_or(0);
         // After the clock was set back, the present environment's backups are dated before its creation too.
-        let earlier = 1..if is_later(created_ms, now_ms()) {
-            0
-        } else {
-            created_ms
-        };
+        let earlier = 1..if is_later(created_ms, now_ms()) { 0 } else { created_ms };
         let stored = self.store().glance::<State>(STATES, env).await?;
-        let stored = stored.filter(|state| {
-            state.fingerprint == schedule.fingerprint && !earlier.contains(&state.until_ms)
-        });
+        let stored =
+            stored.filter(|state| state.fingerprint == schedule.fingerprint && !earlier.contains(&state.until_ms));
         Ok(stored.unwrap_or_else(|| State {
             env: env.to_owned(),
             fingerprint: schedule.fingerprint.clone(),

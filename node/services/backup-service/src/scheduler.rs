@@ -63,12 +63,7 @@ struct Jobs {
 
 impl Jobs {
     async fn stop(&mut self) {
-        let Self {
-            tasks,
-            archivers,
-            drills,
-            ..
-        } = std::mem::take(self);
+        let Self { tasks, archivers, drills, .. } = std::mem::take(self);
         drop((archivers, drills));
         tasks.join_all().await;
     }
@@ -87,9 +82,7 @@ impl Scheduler {
             let check = || async {
                 let reported = self.cluster.report_recovery_file(self.node.clone());
                 let error = reported.await.err()?;
-                Some(format!(
-                    "failed to report the state of the recovery file: {error}"
-                ))
+                Some(format!("failed to report the state of the recovery file: {error}"))
             };
             tokio::select! {
                 () = work => {}
@@ -114,13 +107,9 @@ impl Scheduler {
         }
         let cluster = &self.cluster;
         let version = Some(*cluster.map.watch().borrow());
-        let schedule = cluster
-            .store()
-            .glance::<Schedule>(SCHEDULE, SCHEDULE)
-            .await?;
+        let schedule = cluster.store().glance::<Schedule>(SCHEDULE, SCHEDULE).await?;
         if jobs.ages_version != version {
-            self.ages
-                .send_replace(Some(cluster.ages(schedule.as_ref()).await?));
+            self.ages.send_replace(Some(cluster.ages(schedule.as_ref()).await?));
             jobs.ages_version = version;
         }
         let schedule = schedule.filter(|schedule| !schedule.paused);
@@ -155,12 +144,8 @@ impl Scheduler {
         jobs.archivers.retain(|env, _| own.contains(env));
         own.retain(|env| !jobs.archivers.contains_key(env));
         for env in own {
-            let (state, (sender, stop)) = (
-                cluster.state(&plan.schedule, &env).await?,
-                oneshot::channel(),
-            );
-            jobs.tasks
-                .spawn(Archiver::new(plan.clone(), state).run(stop));
+            let (state, (sender, stop)) = (cluster.state(&plan.schedule, &env).await?, oneshot::channel());
+            jobs.tasks.spawn(Archiver::new(plan.clone(), state).run(stop));
             jobs.archivers.insert(env, sender);
         }
         if !runs_here(CLUSTER) {

@@ -45,9 +45,7 @@ async fn pass(
             Ok(_) => {
                 tracing::warn!("removed the copy that an interrupted backup drill had left");
             }
-            Err(error) => errors.push(format!(
-                "failed to remove the copy of a backup drill: {error}"
-            )),
+            Err(error) => errors.push(format!("failed to remove the copy of a backup drill: {error}")),
         }
     }
     errors

@@ -42,35 +42,18 @@ impl BackupService {
     pub fn mount(self, routes: Routes) -> Routes {
         let (service, data_bytes_max) = (Arc::new(self), yunbase_backup::MESSAGE_BYTES_MAX);
         routes
-            .add_service(
-                BackupsServer::from_arc(service.clone())
-                    .max_decoding_message_size(MESSAGE_BYTES_MAX),
-            )
-            .add_service(
-                RestoresServer::from_arc(service.clone())
-                    .max_decoding_message_size(MESSAGE_BYTES_MAX),
-            )
-            .add_service(
-                BackupDataServer::from_arc(service.clone())
-                    .max_decoding_message_size(data_bytes_max),
-            )
+            .add_service(BackupsServer::from_arc(service.clone()).max_decoding_message_size(MESSAGE_BYTES_MAX))
+            .add_service(RestoresServer::from_arc(service.clone()).max_decoding_message_size(MESSAGE_BYTES_MAX))
+            .add_service(BackupDataServer::from_arc(service.clone()).max_decoding_message_size(data_bytes_max))
             .add_service(RestoreDataServer::from_arc(service))
     }
 
-    pub(super) async fn authorize<T>(
-        &self,
-        request: &Request<T>,
-        method: &str,
-    ) -> Result<Origin, Status> {
-        self.authenticator
-            .authorize_on_cluster(request, method, Action::ClusterChange)
-            .await
+    pub(super) async fn authorize<T>(&self, request: &Request<T>, method: &str) -> Result<Origin, Status> {
+        self.authenticator.authorize_on_cluster(request, method, Action::ClusterChange).await
     }
 
     pub(super) async fn audit(&self, origin: &Origin, act: Act) {
-        self.authenticator
-            .audit(CLUSTER_ENV, origin, act, None)
-            .await;
+        self.authenticator.audit(CLUSTER_ENV, origin, act, None).await;
     }
 
     pub(super) async fn schedule(&self) -> Result<Schedule, Status> {
@@ -83,9 +66,7 @@ impl BackupService {
 
     pub(super) async fn stored_backups(&self) -> Result<StoredBackups, Status> {
         match self.route().await? {
-            Route::Local(repository) => {
-                Ok(list(&repository, &repository.environments().await?).await?)
-            }
+            Route::Local(repository) => Ok(list(&repository, &repository.environments().await?).await?),
             Route::Through(node) => self.cluster.peers.list(node).await,
         }
     }
@@ -106,24 +87,14 @@ impl BackupService {
 
     /// The reason to refuse a schedule, if there is one.
     fn refusal(&self, schedule: &BackupSchedule) -> Option<String> {
-        let BackupSchedule {
-            repository,
-            every_s,
-            ..
-        } = schedule;
+        let BackupSchedule { repository, every_s, .. } = schedule;
         let mut environments = schedule.environments.iter();
-        if let Some(env) =
-            environments.find(|env| *env == CLUSTER || !self.cluster.map.has_env(env))
-        {
+        if let Some(env) = environments.find(|env| *env == CLUSTER || !self.cluster.map.has_env(env)) {
             Some(format!("environment `{env}` does not exist"))
         } else if !repository.contains("://") && !Path::new(repository).is_absolute() {
-            Some(format!(
-                "the repository `{repository}` must be an absolute path on the nodes, or an s3:// URL"
-            ))
+            Some(format!("the repository `{repository}` must be an absolute path on the nodes, or an s3:// URL"))
         } else if *every_s < EVERY_S_MIN {
-            Some(format!(
-                "the interval between full backups is {every_s} s; it must be at least {EVERY_S_MIN} s"
-            ))
+            Some(format!("the interval between full backups is {every_s} s; it must be at least {EVERY_S_MIN} s"))
         } else if schedule.keep_s == 0 {
             Some("the retention must be at least 1 s".to_owned())
         } else {
@@ -138,8 +109,7 @@ impl Backups for BackupService {
         &self,
         request: Request<proto::GetBackupScheduleRequest>,
     ) -> Result<Response<proto::GetBackupScheduleResponse>, Status> {
-        self.authorize(&request, "Backups/GetBackupSchedule")
-            .await?;
+        self.authorize(&request, "Backups/GetBackupSchedule").await?;
         let Some(schedule) = self.cluster.schedule().await.map_err(failed)? else {
             return Ok(Response::new(proto::GetBackupScheduleResponse::default()));
         };
@@ -155,11 +125,7 @@ impl Backups for BackupService {
                 state.error
             };
             let until_ms = state.until_ms;
-            states.push(proto::BackupState {
-                env,
-                until_ms,
-                error,
-            });
+            states.push(proto::BackupState { env, until_ms, error });
         }
         let schedule = Some(BackupSchedule {
             repository: schedule.repository,
@@ -168,19 +134,14 @@ impl Backups for BackupService {
             keep_s: schedule.keep_s,
             continuous: schedule.continuous,
         });
-        Ok(Response::new(proto::GetBackupScheduleResponse {
-            schedule,
-            states,
-        }))
+        Ok(Response::new(proto::GetBackupScheduleResponse { schedule, states }))
     }
 
     async fn set_backup_schedule(
         &self,
         request: Request<proto::SetBackupScheduleRequest>,
     ) -> Result<Response<proto::SetBackupScheduleResponse>, Status> {
-        let origin = self
-            .authorize(&request, "Backups/SetBackupSchedule")
-            .await?;
+        let origin = self.authorize(&request, "Backups/SetBackupSchedule").await?;
         let (request, map) = (request.into_inner(), &self.cluster.map);
         let wanted = request.schedule.unwrap_or_default();
         self.authenticator.catch_up().await;
@@ -196,8 +157,7 @@ impl Backups for BackupService {
             secrets.password = request.password;
         }
         if !request.s3_access_key_id.is_empty() {
-            (secrets.s3_id, secrets.s3_secret) =
-                (request.s3_access_key_id, request.s3_secret_access_key);
+            (secrets.s3_id, secrets.s3_secret) = (request.s3_access_key_id, request.s3_secret_access_key);
         }
         let location = secrets.location(&wanted.repository);
         location.check_outside(self.cluster.clone()).await?;
@@ -229,13 +189,10 @@ impl Backups for BackupService {
         let mut changes = Changes::default();
         changes.put(SCHEDULE, SCHEDULE, &schedule).map_err(failed)?;
         if schedule.is_folder() {
-            self.cluster
-                .add_folder_report(&schedule, is_here, &mut changes)
-                .map_err(failed)?;
+            self.cluster.add_folder_report(&schedule, is_here, &mut changes).map_err(failed)?;
         }
         self.cluster.store().commit(changes).await.map_err(failed)?;
-        self.audit(&origin, Act::new("backup.schedule", &schedule.repository))
-            .await;
+        self.audit(&origin, Act::new("backup.schedule", &schedule.repository)).await;
         Ok(Response::new(proto::SetBackupScheduleResponse {}))
     }
 
@@ -243,21 +200,15 @@ impl Backups for BackupService {
         &self,
         request: Request<proto::RemoveBackupScheduleRequest>,
     ) -> Result<Response<proto::RemoveBackupScheduleResponse>, Status> {
-        let origin = self
-            .authorize(&request, "Backups/RemoveBackupSchedule")
-            .await?;
+        let origin = self.authorize(&request, "Backups/RemoveBackupSchedule").await?;
         let removed = self.cluster.store().remove(SCHEDULE, SCHEDULE).await;
         let removed = or_empty(removed).map_err(failed)?;
         if removed {
             self.cluster.set_drill_interval(0).await?;
-            self.cluster
-                .set_transfer(TransferSettings::default())
-                .await?;
+            self.cluster.set_transfer(TransferSettings::default()).await?;
             self.audit(&origin, Act::new("backup.unschedule", "")).await;
         }
-        Ok(Response::new(proto::RemoveBackupScheduleResponse {
-            removed,
-        }))
+        Ok(Response::new(proto::RemoveBackupScheduleResponse { removed }))
     }
 
     async fn list_backups(
@@ -275,15 +226,8 @@ impl Backups for BackupService {
         request: Request<StartRestoreRequest>,
     ) -> Result<Response<proto::RestorePlan>, Status> {
         let origin = self.authorize(&request, "Backups/StartRestore").await?;
-        let request = RunRestoreRequest {
-            restore: Some(request.into_inner()),
-            ..Default::default()
-        };
-        let plan = self
-            .restore(&origin, &request)
-            .await?
-            .plan
-            .unwrap_or_default();
+        let request = RunRestoreRequest { restore: Some(request.into_inner()), ..Default::default() };
+        let plan = self.restore(&origin, &request).await?.plan.unwrap_or_default();
         Ok(Response::new(plan))
     }
 
@@ -293,10 +237,7 @@ impl Backups for BackupService {
     ) -> Result<Response<proto::ListRestoresResponse>, Status> {
         self.authorize(&request, "Backups/ListRestores").await?;
         let jobs = self.cluster.store().kept::<Job>(JOBS, doc! {}).await;
-        let restores = jobs
-            .map_err(failed)?
-            .into_iter()
-            .map(|kept| kept.record.into());
+        let restores = jobs.map_err(failed)?.into_iter().map(|kept| kept.record.into());
         let restores = restores.collect();
         Ok(Response::new(proto::ListRestoresResponse { restores }))
     }

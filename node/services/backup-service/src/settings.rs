@@ -67,15 +67,9 @@ impl LocalCluster {
         settings.map(|one| one.cluster_id).unwrap_or_default()
     }
 
-    pub(super) async fn export_settings(
-        &self,
-        env: &str,
-        origin: String,
-    ) -> Result<Bytes, Failure> {
+    pub(super) async fn export_settings(&self, env: &str, origin: String) -> Result<Bytes, Failure> {
         let map = self.map.get();
-        let is_own = |key: &&KeyRecord| {
-            key.env.as_deref().unwrap_or(CLUSTER) == env && key.expires_at_ms.is_none()
-        };
+        let is_own = |key: &&KeyRecord| key.env.as_deref().unwrap_or(CLUSTER) == env && key.expires_at_ms.is_none();
         let mut settings = Settings {
             cluster_id: self.cluster_id(),
             keys: map.keys.values().filter(is_own).cloned().collect(),
@@ -101,25 +95,16 @@ impl LocalCluster {
     /// Whether the backup is from the past of `env`. An older backup is taken to be if it is from this cluster.
     pub(super) async fn is_same_history(&self, env: &str, settings: &Settings) -> bool {
         settings.cluster_id == self.cluster_id()
-            && (settings.origin.is_empty()
-                || self
-                    .origin(env)
-                    .await
-                    .is_ok_and(|now| now == settings.origin))
+            && (settings.origin.is_empty() || self.origin(env).await.is_ok_and(|now| now == settings.origin))
     }
 
     /// Whether `env` exists and has the encryption key of the backup, as its source does and whatever was restored from that.
     pub(super) fn descends_from(&self, env: &str, settings: &Settings) -> Result<bool, Failure> {
-        Ok(self.map.has_env(env)
-            && SecretBox::of_cluster(self.map.clone()).export_key(env)? == settings.secret_key)
+        Ok(self.map.has_env(env) && SecretBox::of_cluster(self.map.clone()).export_key(env)? == settings.secret_key)
     }
 
     /// Adds the keys that neither exist nor were revoked.
-    async fn import_keys(
-        &self,
-        keys: Vec<KeyRecord>,
-        changes: &mut Changes,
-    ) -> Result<(), Failure> {
+    async fn import_keys(&self, keys: Vec<KeyRecord>, changes: &mut Changes) -> Result<(), Failure> {
         let store = self.store();
         for key in keys {
             let exists = store.kept_one::<KeyRecord>(KEYS, &key.id).await?.is_some();
@@ -133,21 +118,13 @@ impl LocalCluster {
 
     /// Adds the operators, keys and settings of another cluster. In the cluster that they came from, a missing one has been
     /// removed on purpose. Revocations hold in any cluster.
-    pub(super) async fn import_cluster(
-        &self,
-        settings: Settings,
-        changes: &mut Changes,
-    ) -> Result<(), Failure> {
+    pub(super) async fn import_cluster(&self, settings: Settings, changes: &mut Changes) -> Result<(), Failure> {
         let (store, is_own) = (self.store(), settings.cluster_id == self.cluster_id());
         let revoked = settings.documents.get(REVOKED_KEYS).into_iter().flatten();
         let revoked: Vec<_> = revoked.filter_map(|key| key.get("_id").cloned()).collect();
         let mut imported = self.imported_from(&settings.cluster_id).await?;
-        self.import_for_cluster(settings.documents, is_own, &mut imported)
-            .await?;
-        for key in store
-            .kept::<KeyRecord>(KEYS, doc! { "_id": { "$in": revoked } })
-            .await?
-        {
+        self.import_for_cluster(settings.documents, is_own, &mut imported).await?;
+        for key in store.kept::<KeyRecord>(KEYS, doc! { "_id": { "$in": revoked } }).await? {
             changes.remove(KEYS, &key.record.id);
         }
         if is_own {
@@ -172,10 +149,7 @@ impl LocalCluster {
         settings: Settings,
         changes: &mut Changes,
     ) -> Result<(), Failure> {
-        let (is_own, descends) = (
-            settings.cluster_id == self.cluster_id(),
-            self.descends_from(env, &settings)?,
-        );
+        let (is_own, descends) = (settings.cluster_id == self.cluster_id(), self.descends_from(env, &settings)?);
         let is_same = self.is_same_history(env, &settings).await;
         let mut policy = Policy::from_backup(settings.policy, settings.level, &settings.origin);
         let is_in_place = created_at_ms.is_none() && source == env;
@@ -221,14 +195,10 @@ impl LocalCluster {
             let destination = Destination {
                 env,
                 source,
-                identity: created_at_ms.map_or_else(
-                    || self.map.env_identity(env),
-                    |at_ms| format!("{env}/{at_ms}"),
-                ),
+                identity: created_at_ms.map_or_else(|| self.map.env_identity(env), |at_ms| format!("{env}/{at_ms}")),
                 is_successor: source == env && !was_purged && !(is_own && is_in_place),
             };
-            self.import_for_environment(settings.documents, &destination, changes)
-                .await?;
+            self.import_for_environment(settings.documents, &destination, changes).await?;
         }
         if is_in_place && is_own {
             return Ok(());
@@ -238,8 +208,7 @@ impl LocalCluster {
         let mut aliases = settings.aliases;
         aliases.push(source.to_owned());
         let outranked = settings.outranked.filter(|_| source == env && !is_own);
-        self.import_aliases(env, aliases, &outranked.unwrap_or_default(), changes)
-            .await?;
+        self.import_aliases(env, aliases, &outranked.unwrap_or_default(), changes).await?;
         // A key belongs to one environment, so a copy gets none. A purge ends the keys for good.
         if source == env && !was_purged {
             self.import_keys(settings.keys, changes).await?;

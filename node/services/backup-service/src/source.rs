@@ -41,9 +41,7 @@ fn bytes_of(document: RawDocumentBuf) -> Bytes {
 fn is_copied(env: &str, collection: &str) -> bool {
     match env == CLUSTER {
         true => collection == CLUSTER_AUDIT,
-        false => {
-            state::find(env, collection).is_none_or(|row| !matches!(row.backup, Backup::No(_)))
-        }
+        false => state::find(env, collection).is_none_or(|row| !matches!(row.backup, Backup::No(_))),
     }
 }
 
@@ -55,10 +53,7 @@ impl LocalCluster {
         }
         let map = self.map.get();
         let missing = || Status::not_found(format!("environment `{env}` does not exist"));
-        let settings = map
-            .group_of(env)
-            .and(map.settings.as_ref())
-            .ok_or_else(missing)?;
+        let settings = map.group_of(env).and(map.settings.as_ref()).ok_or_else(missing)?;
         let created_ms = self.map.env_created_at_ms(env).unwrap_or(0);
         let (cluster, recoveries) = (&settings.cluster_id, self.map.lifecycle().recoveries);
         Ok(format!("{cluster}/{recoveries}/{created_ms}"))
@@ -66,23 +61,14 @@ impl LocalCluster {
 
     /// The origin of an environment. The area of an open restore, which a drill reads, has none.
     async fn readable(&self, name: &str) -> Result<String, Status> {
-        match self
-            .map
-            .lifecycle()
-            .restores
-            .keys()
-            .any(|env| restore_area(env) == name)
-        {
+        match self.map.lifecycle().restores.keys().any(|env| restore_area(env) == name) {
             true => Ok(String::new()),
             false => self.origin(name).await,
         }
     }
 
     /// The collections of `env`, and the last change that they reflect.
-    pub(super) async fn collections(
-        &self,
-        env: &str,
-    ) -> Result<(Vec<RawDocumentBuf>, Position), Status> {
+    pub(super) async fn collections(&self, env: &str) -> Result<(Vec<RawDocumentBuf>, Position), Status> {
         let list = Op::Positioned(Box::new(Op::ListCollections));
         let listed = self.documents().run(&scope(env), list).await;
         let OpReply::Positioned { reply, as_of, .. } = listed.map_err(failed)? else {
@@ -96,10 +82,7 @@ impl LocalCluster {
 
     /// The group that serves `env` now, and its change log.
     pub(super) async fn source(&self, env: &str) -> Result<(u32, Arc<dyn ChangeSource>), Status> {
-        self.sources
-            .locate(env, self.deadline())
-            .await
-            .map_err(failed)?;
+        self.sources.locate(env, self.deadline()).await.map_err(failed)?;
         self.sources.of_env(env).map_err(failed)
     }
 
@@ -108,10 +91,7 @@ impl LocalCluster {
         proto::BeginBackupRequest { env }: proto::BeginBackupRequest,
     ) -> Result<proto::BeginBackupResponse, Status> {
         self.catch_up().await;
-        let mut begun = proto::BeginBackupResponse {
-            origin: self.readable(&env).await?,
-            ..Default::default()
-        };
+        let mut begun = proto::BeginBackupResponse { origin: self.readable(&env).await?, ..Default::default() };
         if env == CLUSTER {
             // An earlier release cannot restore it.
             if self.map.lifecycle().level() >= state::FEATURE_LEVEL {
@@ -122,15 +102,9 @@ impl LocalCluster {
         }
         let (mut documents, as_of) = self.collections(&env).await?;
         documents.retain(|one| one.get_str("name").is_ok_and(|name| is_copied(&env, name)));
-        let is_of_triggers = |one: &&mut RawDocumentBuf| {
-            one.get_str("name")
-                .is_ok_and(|name| name == yunbase_faas::record::CHANGES)
-        };
-        if let Some(description) = documents
-            .iter_mut()
-            .find(is_of_triggers)
-            .filter(|_| !begun.origin.is_empty())
-        {
+        let is_of_triggers =
+            |one: &&mut RawDocumentBuf| one.get_str("name").is_ok_and(|name| name == yunbase_faas::record::CHANGES);
+        if let Some(description) = documents.iter_mut().find(is_of_triggers).filter(|_| !begun.origin.is_empty()) {
             self.record_unhandled(&env, as_of, description).await?;
         }
         begun.position = wire(as_of);
@@ -149,18 +123,13 @@ impl LocalCluster {
             return Err(Status::invalid_argument(message));
         }
         self.files.blobs().note_backup(0);
-        let find = FindOp {
-            after: request.after.to_vec(),
-            ..FindOp::default()
-        };
+        let find = FindOp { after: request.after.to_vec(), ..FindOp::default() };
         let (store, scope) = (self.documents(), scope(env));
         let found = store.find(&scope, collection, find, ReadLevel::Linearizable);
         let (documents, next) = found.await.map_err(failed)?;
         let documents = documents.into_iter().map(|one| document(collection, one));
         Ok(proto::ReadDocumentsResponse {
-            documents: documents
-                .collect::<Result<_, _>>()
-                .map_err(storage_failed)?,
+            documents: documents.collect::<Result<_, _>>().map_err(storage_failed)?,
             next: next.into(),
         })
     }
@@ -203,18 +172,10 @@ impl LocalCluster {
     }
 
     /// Changes of `env`, including all that were acknowledged before the call. `None` if they were trimmed.
-    pub(super) async fn changes(
-        &self,
-        env: &str,
-        after: Position,
-    ) -> Result<Option<Changes>, Status> {
+    pub(super) async fn changes(&self, env: &str, after: Position) -> Result<Option<Changes>, Status> {
         let (group, source) = self.source(env).await?;
         source.barrier(self.deadline()).await.map_err(failed)?;
-        let limits = Limits {
-            changes_max: CHANGES_MAX,
-            changes_bytes_max: CHANGE_BYTES_MAX,
-            ..Limits::default()
-        };
+        let limits = Limits { changes_max: CHANGES_MAX, changes_bytes_max: CHANGE_BYTES_MAX, ..Limits::default() };
         let name = env.to_owned();
         match tokio::task::spawn_blocking(move || source.changes_of(&name, after, &limits)).await {
             Ok(Ok(mut changes)) => {
@@ -248,10 +209,7 @@ fn has_content(change: &BackupChange) -> bool {
 }
 
 fn document(collection: &str, document: RawDocumentBuf) -> Result<BackupDocument, StorageError> {
-    Ok(BackupDocument {
-        extents: extents(collection, &document)?,
-        document: bytes_of(document),
-    })
+    Ok(BackupDocument { extents: extents(collection, &document)?, document: bytes_of(document) })
 }
 
 /// `None` for a change that a backup does not need.
@@ -286,10 +244,5 @@ fn change(position: Position, change: Change) -> Result<Option<BackupChange>, St
             }
         }
     };
-    Ok(Some(BackupChange {
-        position: wire(position),
-        at_ms: change.now_ms,
-        collection,
-        kind: Some(kind),
-    }))
+    Ok(Some(BackupChange { position: wire(position), at_ms: change.now_ms, collection, kind: Some(kind) }))
 }

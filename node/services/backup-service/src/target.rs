@@ -69,10 +69,7 @@ impl LocalCluster {
             }
             _ => return Err(replaced(env)),
         };
-        let earlier = store
-            .kept_one::<OpenRestore>(RESTORES, env)
-            .await
-            .map_err(failed)?;
+        let earlier = store.kept_one::<OpenRestore>(RESTORES, env).await.map_err(failed)?;
         let open = OpenRestore {
             env: env.clone(),
             group,
@@ -83,10 +80,7 @@ impl LocalCluster {
         };
         changes.put(RESTORES, env, &open).map_err(failed)?;
         self.commit(changes).await?;
-        let steps_done = self
-            .open_area(&area)
-            .await
-            .map_err(|error| area.failed(error))?;
+        let steps_done = self.open_area(&area).await.map_err(|error| area.failed(error))?;
         Ok(proto::BeginRestoreResponse { steps_done })
     }
 
@@ -112,11 +106,8 @@ impl LocalCluster {
                 .iter()
                 // A restore removes no entry.
                 .filter(|one| one.collection == CLUSTER_AUDIT && !one.document.is_empty());
-            let entries: Result<Vec<Document>, Failure> =
-                entries.map(|one| record(&parsed(&one.document)?)).collect();
-            self.add_missing(CLUSTER_AUDIT, entries.map_err(failed)?)
-                .await
-                .map_err(failed)?;
+            let entries: Result<Vec<Document>, Failure> = entries.map(|one| record(&parsed(&one.document)?)).collect();
+            self.add_missing(CLUSTER_AUDIT, entries.map_err(failed)?).await.map_err(failed)?;
             return Ok(proto::WriteDocumentsResponse {});
         }
         self.require_room(&area.env).await?;
@@ -128,10 +119,7 @@ impl LocalCluster {
             }
             writes.push(WrittenDocument {
                 id: parsed(&one.id).map_err(failed)?,
-                document: document
-                    .map(|bytes| parsed(bytes))
-                    .transpose()
-                    .map_err(failed)?,
+                document: document.map(|bytes| parsed(bytes)).transpose().map_err(failed)?,
                 collection: one.collection,
                 is_replacement: true,
             });
@@ -152,10 +140,7 @@ impl LocalCluster {
             Err(failure) if failure.code == ErrorCode::DatabaseTransactionConflict => {
                 let store = self.documents();
                 let found = store.get::<Document>(&area.scope, &area.marker, &receipt);
-                found
-                    .await
-                    .map_err(failed)?
-                    .ok_or_else(|| replaced(&area.env))?;
+                found.await.map_err(failed)?.ok_or_else(|| replaced(&area.env))?;
             }
             outcome => outcome.map_err(|error| area.failed(error))?,
         }
@@ -188,14 +173,9 @@ impl LocalCluster {
         self.create(area, collection).await?;
         let (store, mut problems) = (self.documents(), Vec::new());
         let mut left_out = |name: &str, reason: &str| {
-            problems.push(format!(
-                "index `{name}` of `{collection}` was not restored: {reason}"
-            ));
+            problems.push(format!("index `{name}` of `{collection}` was not restored: {reason}"));
         };
-        let (known, given_up) = (
-            self.indexes(area, collection).await?,
-            Instant::now() + BUILD_WAIT,
-        );
+        let (known, given_up) = (self.indexes(area, collection).await?, Instant::now() + BUILD_WAIT);
         let mut ops = definition::operations(collection, definition)?;
         // The management command restores automatic indexes, which the nodes of an earlier release cannot apply.
         if self.map.lifecycle().level() < automatic_indexes::FEATURE_LEVEL {
@@ -207,10 +187,7 @@ impl LocalCluster {
                 Op::CreateIndexWith { index, .. } => Some(index.name.clone()),
                 _ => None,
             };
-            if known
-                .iter()
-                .any(|known| Some(&known.name) == index.as_ref())
-            {
+            if known.iter().any(|known| Some(&known.name) == index.as_ref()) {
                 continue;
             }
             match (store.run(&area.scope, op).await, index) {
@@ -230,14 +207,10 @@ impl LocalCluster {
             tokio::time::sleep(BUILD_POLL).await;
             indexes = self.indexes(area, collection).await?;
         }
-        for IndexState { name, error, .. } in
-            indexes.into_iter().filter(|one| one.state == "failed")
-        {
+        for IndexState { name, error, .. } in indexes.into_iter().filter(|one| one.state == "failed") {
             left_out(&name, &error);
             let collection = collection.to_owned();
-            store
-                .run(&area.scope, Op::DropIndex { collection, name })
-                .await?;
+            store.run(&area.scope, Op::DropIndex { collection, name }).await?;
         }
         let is_ready = true;
         Ok(proto::DefineCollectionResponse { is_ready, problems })
@@ -247,12 +220,11 @@ impl LocalCluster {
     async fn builds_automatic_index(&self, area: &Area, collection: &str) -> Result<bool, Failure> {
         let collections = vec![collection.to_owned()];
         let describe = Op::DescribeCollections { collections };
-        let OpReply::Described { documents } = self.documents().run(&area.scope, describe).await?
-        else {
+        let OpReply::Described { documents } = self.documents().run(&area.scope, describe).await? else {
             return Err(unexpected());
         };
         let described: Description = record(documents.first().ok_or_else(unexpected)?)?;
-        Ok((described.automatic_indexes.iter()).any(|index| index.state == "building"))
+        Ok(described.automatic_indexes.iter().any(|index| index.state == "building"))
     }
 
     async fn indexes(&self, area: &Area, collection: &str) -> Result<Vec<IndexState>, Failure> {

@@ -34,8 +34,7 @@ impl Transfer {
     /// When the full backup is due that follows one at `last_ms`.
     pub(super) fn full_backup_due_ms(&self, last_ms: i64, every_s: u32) -> i64 {
         let every_ms = i64::from(every_s) * 1000;
-        self.full_at()
-            .map_or(last_ms + every_ms, |at| at.due_ms(last_ms, every_ms))
+        self.full_at().map_or(last_ms + every_ms, |at| at.due_ms(last_ms, every_ms))
     }
 }
 
@@ -59,10 +58,7 @@ impl LocalCluster {
 
     /// Returns whether the settings have changed.
     pub(super) async fn set_transfer(&self, settings: TransferSettings) -> Result<bool, Status> {
-        let TransferSettings {
-            mut rate_limit,
-            full_at,
-        } = settings;
+        let TransferSettings { mut rate_limit, full_at } = settings;
         if !rate_limit.is_empty() {
             let limit = rate_limit.parse::<RateLimit>();
             if limit.map_err(Status::invalid_argument)? == RateLimit::Auto {
@@ -78,11 +74,7 @@ impl LocalCluster {
         if stored.rate_limit == rate_limit && stored.full_at == full_at {
             return Ok(false);
         }
-        let transfer = Transfer {
-            id: TRANSFER.to_owned(),
-            rate_limit,
-            full_at,
-        };
+        let transfer = Transfer { id: TRANSFER.to_owned(), rate_limit, full_at };
         let mut changes = Changes::default();
         changes.put(SCHEDULE, TRANSFER, &transfer).map_err(failed)?;
         self.commit(changes).await.map(|()| true)

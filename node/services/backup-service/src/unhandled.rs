@@ -30,26 +30,19 @@ impl LocalCluster {
     pub(super) async fn forget_retries(&self, env: &str) -> Result<(), Failure> {
         let (store, scope) = (self.documents(), scope(env));
         let retryable = doc! { "attempts": { "$gt": 0 } };
-        let letters =
-            store.page::<Document>(&scope, DEAD_LETTERS, retryable, &["event"], Vec::new(), 1);
+        let letters = store.page::<Document>(&scope, DEAD_LETTERS, retryable, &["event"], Vec::new(), 1);
         if letters.await?.records.is_empty() {
             return Ok(());
         }
-        let ended =
-            doc! { "_id": { "$regex": OUTCOMES_OF_TRIGGERS }, "outcome": { "$exists": true } };
+        let ended = doc! { "_id": { "$regex": OUTCOMES_OF_TRIGGERS }, "outcome": { "$exists": true } };
         store.remove_all(&scope, RUNS, ended).await
     }
 
     async fn triggers(&self, scope: &Scope) -> Result<Vec<RawDocumentBuf>, Failure> {
         let (store, mut all, mut after) = (self.documents(), Vec::new(), Vec::new());
         loop {
-            let find = FindOp {
-                after,
-                ..FindOp::default()
-            };
-            let (page, next) = store
-                .find(scope, CHANGES, find, ReadLevel::Linearizable)
-                .await?;
+            let find = FindOp { after, ..FindOp::default() };
+            let (page, next) = store.find(scope, CHANGES, find, ReadLevel::Linearizable).await?;
             all.extend(page);
             if next.is_empty() {
                 return Ok(all);
@@ -67,20 +60,10 @@ impl LocalCluster {
         description: &mut RawDocumentBuf,
     ) -> Result<(), Status> {
         let triggers = self.triggers(&scope(env)).await.map_err(failed)?;
-        let triggers: Vec<_> = triggers
-            .iter()
-            .filter_map(|one| trigger_position(one.as_bytes()))
-            .collect();
-        let is_open = |name: &str, at| {
-            triggers
-                .iter()
-                .any(|(_, collection, passed)| collection == name && *passed < at)
-        };
-        let mut after = triggers
-            .iter()
-            .map(|(_, _, passed)| *passed)
-            .min()
-            .unwrap_or(start);
+        let triggers: Vec<_> = triggers.iter().filter_map(|one| trigger_position(one.as_bytes())).collect();
+        let is_open =
+            |name: &str, at| triggers.iter().any(|(_, collection, passed)| collection == name && *passed < at);
+        let mut after = triggers.iter().map(|(_, _, passed)| *passed).min().unwrap_or(start);
         let (mut unhandled, mut bytes) = (Vec::new(), 0);
         for _ in 0..READS_MAX {
             if after >= start || bytes > RECORDED_BYTES_MAX {
@@ -92,70 +75,40 @@ impl LocalCluster {
             after = if read.has_more { read.next } else { start };
             for (at, change) in read.changes {
                 let is_wanted = change.env == env && at <= start && is_open(&change.collection, at);
-                let Some(id) = change
-                    .id()
-                    .filter(|_| is_wanted && !change.kind.is_of_collection())
-                else {
+                let Some(id) = change.id().filter(|_| is_wanted && !change.kind.is_of_collection()) else {
                     continue;
                 };
                 let is_removed = change.after.is_none();
-                let document = change
-                    .after
-                    .clone()
-                    .unwrap_or_else(|| rawdoc! { "_id": bson::RawBson::from(id) });
+                let document = change.after.clone().unwrap_or_else(|| rawdoc! { "_id": bson::RawBson::from(id) });
                 bytes += CHANGE_BYTES + document.as_bytes().len();
                 let place = (at, change.now_ms);
-                unhandled.push(Unhandled::change(
-                    &change.collection,
-                    place,
-                    document.into_bytes(),
-                    is_removed,
-                ));
+                unhandled.push(Unhandled::change(&change.collection, place, document.into_bytes(), is_removed));
             }
         }
         if after < start || bytes > RECORDED_BYTES_MAX {
-            let collections: BTreeSet<&String> = triggers
-                .iter()
-                .map(|(_, collection, _)| collection)
-                .collect();
-            unhandled = collections
-                .into_iter()
-                .map(|name| Unhandled::gap(name, start))
-                .collect();
+            let collections: BTreeSet<&String> = triggers.iter().map(|(_, collection, _)| collection).collect();
+            unhandled = collections.into_iter().map(|name| Unhandled::gap(name, start)).collect();
         }
         let mut described: Document = record(description).map_err(failed)?;
-        let unhandled =
-            bson::serialize_to_bson(&unhandled).map_err(|error| failed(malformed(error)))?;
+        let unhandled = bson::serialize_to_bson(&unhandled).map_err(|error| failed(malformed(error)))?;
         described.insert(UNHANDLED_FIELD, unhandled);
         *description = raw(&described).map_err(failed)?;
         Ok(())
     }
 
     /// Writes a dead letter for each restored trigger that had not handled one of `changes`.
-    pub(super) async fn list_unhandled(
-        &self,
-        area: &Area,
-        changes: &[Unhandled],
-    ) -> Result<(), Failure> {
+    pub(super) async fn list_unhandled(&self, area: &Area, changes: &[Unhandled]) -> Result<(), Failure> {
         let (store, mut writes) = (self.documents(), Vec::new());
         for stored in self.triggers(&area.scope).await? {
             let Some(trigger) = RestoredTrigger::new(record(&stored)?) else {
                 continue;
             };
-            for change in changes
-                .iter()
-                .filter(|one| trigger.is_before(&one.collection, one.position))
-            {
+            for change in changes.iter().filter(|one| trigger.is_before(&one.collection, one.position)) {
                 let letter = match &change.document {
                     None => Some(trigger.gap(change.position)),
                     Some(bytes) => {
-                        let document =
-                            RawDocumentBuf::from_bytes(bytes.clone()).map_err(malformed)?;
-                        trigger.letter(
-                            (change.position, change.at_ms),
-                            &document,
-                            change.is_removed,
-                        )
+                        let document = RawDocumentBuf::from_bytes(bytes.clone()).map_err(malformed)?;
+                        trigger.letter((change.position, change.at_ms), &document, change.is_removed)
                     }
                 };
                 let Some(letter) = letter else { continue };
@@ -163,14 +116,7 @@ impl LocalCluster {
                 let prefix = trigger.outcome_prefix(change.position);
                 let attempts = doc! { "$gte": &prefix, "$lt": format!("{prefix}~") };
                 let succeeded = doc! { "_id": attempts, "outcome.Returned": { "$exists": true } };
-                let outcomes = store.page::<Document>(
-                    &area.scope,
-                    RUNS,
-                    succeeded,
-                    &["outcome"],
-                    Vec::new(),
-                    1,
-                );
+                let outcomes = store.page::<Document>(&area.scope, RUNS, succeeded, &["outcome"], Vec::new(), 1);
                 if change.document.is_none() || outcomes.await?.records.is_empty() {
                     writes.push(WrittenDocument {
                         collection: DEAD_LETTERS.to_owned(),

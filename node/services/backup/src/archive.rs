@@ -29,8 +29,8 @@ use crate::chain::Chain;
 use crate::cluster::{Cluster, Retrying, position};
 use crate::error::{Error, Result};
 use crate::format::{
-    Collection, Event, Head, Item, Kind, Layout, Lineage, OUTPUT_VERSION, PATCHES_VERSION, Segment,
-    TakenBy, WRITERS_VERSION, encode, version_at,
+    Collection, Event, Head, Item, Kind, Layout, Lineage, OUTPUT_VERSION, PATCHES_VERSION, Segment, TakenBy,
+    WRITERS_VERSION, encode, version_at,
 };
 use crate::inventory::Inventory;
 use crate::lock::Lock;
@@ -74,10 +74,7 @@ pub struct Archive {
 
 /// The end of the log entry before the one at `position`. A transaction never spans two entries.
 fn entry_before(position: Position) -> Position {
-    Position {
-        log_index: position.log_index.saturating_sub(1),
-        op: u32::MAX - 1,
-    }
+    Position { log_index: position.log_index.saturating_sub(1), op: u32::MAX - 1 }
 }
 
 impl Archive {
@@ -117,14 +114,7 @@ impl Archive {
         env: &'a str,
         cluster: Arc<dyn Cluster>,
     ) -> BoxFuture<'a, Result<Self>> {
-        Self::take(
-            repository,
-            env,
-            cluster,
-            TakenBy::Schedule,
-            true,
-            Duration::ZERO,
-        )
+        Self::take(repository, env, cluster, TakenBy::Schedule, true, Duration::ZERO)
     }
 
     fn take<'a>(
@@ -144,8 +134,7 @@ impl Archive {
                 branch: timeline::present_branch(&cluster, &inventory.chains).await?,
                 ..Lineage::default()
             };
-            let defers_files = defers_files
-                && version_at(cluster.history(env, &[]).await?.level) >= PATCHES_VERSION;
+            let defers_files = defers_files && version_at(cluster.history(env, &[]).await?.level) >= PATCHES_VERSION;
             let lock = Lock::for_backup(repository, env).await?;
             let mut pace = Pace::start(cluster.0.clone(), yield_time.min(YIELD_TIME_MAX));
             let mut attempts = 1..FULL_ATTEMPTS_MAX;
@@ -213,11 +202,7 @@ impl Archive {
         copier.repository = copier.repository.with_pace(pace);
         copier.earlier = Arc::new(self.read_earlier(lock, others).await?);
         let env = self.chain.env.clone();
-        let begun = self
-            .copier
-            .cluster
-            .begin_backup(BeginBackupRequest { env })
-            .await?;
+        let begun = self.copier.cluster.begin_backup(BeginBackupRequest { env }).await?;
         let (head, start) = (&mut self.chain.head, position(begun.position));
         (head.origin, head.start, head.archived, head.read) = (begun.origin, start, start, start);
         let (done, is_done) = watch::channel(false);
@@ -236,12 +221,7 @@ impl Archive {
         }
         self.changed_ms = head.until_ms;
         self.anchor().await?;
-        let Chain {
-            repository,
-            head,
-            lineage,
-            ..
-        } = &self.chain;
+        let Chain { repository, head, lineage, .. } = &self.chain;
         repository.check().await?;
         lock.check()?;
         let mut record = encode(&(&base, head, lineage));
@@ -361,7 +341,8 @@ impl Archive {
             }
             self.check_repository().await?;
             // Only contents and settings are shared with other backups, and could be pruned meanwhile.
-            let has_content = |change: &BackupChange| matches!(&change.kind, Some(Changed::Put(put)) if !put.extents.is_empty());
+            let has_content =
+                |change: &BackupChange| matches!(&change.kind, Some(Changed::Put(put)) if !put.extents.is_empty());
             let lock = match has_settings || read.changes.iter().any(has_content) {
                 true => Some(Lock::for_backup(&self.chain.repository, &self.chain.env).await?),
                 false => None,
@@ -405,12 +386,7 @@ impl Archive {
     }
 
     async fn check_repository(&mut self) -> Result<()> {
-        let Chain {
-            repository,
-            env,
-            id,
-            ..
-        } = &self.chain;
+        let Chain { repository, env, id, .. } = &self.chain;
         let stored = Chain::open(repository, env, id).await;
         let mut is_intact = matches!(&stored, Ok(Some(one)) if one.head == self.saved.0 && one.lineage == self.saved.1);
         let is_due = self.observed_at.elapsed() >= OBSERVE_INTERVAL;
@@ -428,9 +404,7 @@ impl Archive {
 
     /// Notes the hashes that identify the history so far, and switches to a newer format when the cluster allows it.
     async fn anchor(&mut self) -> Result<()> {
-        let Chain {
-            env, head, lineage, ..
-        } = &mut self.chain;
+        let Chain { env, head, lineage, .. } = &mut self.chain;
         let mut live = self.copier.cluster.history(env, &[head.archived]).await?;
         if live.origin == head.origin {
             lineage.last_of_group = live.last.and_then(timeline::anchor);
@@ -453,39 +427,25 @@ impl Archive {
 
     async fn write_head(&mut self) -> Result<()> {
         let saved = (self.chain.head.clone(), self.chain.lineage.clone());
-        self.chain
-            .repository
-            .put(&self.chain.path("head"), encode(&saved))
-            .await?;
+        self.chain.repository.put(&self.chain.path("head"), encode(&saved)).await?;
         self.saved = saved;
         Ok(())
     }
 
     async fn read_changes(&self) -> Result<ReadChangesResponse> {
-        self.copier
-            .cluster
-            .read_changes(self.chain.changes_after(self.chain.head.read))
-            .await
+        self.copier.cluster.read_changes(self.chain.changes_after(self.chain.head.read)).await
     }
 
     /// Stores one read of the change log, and returns whether there is more. With `ends_copy`, the end of the log is the
     /// first restorable moment.
-    async fn store_changes(
-        &mut self,
-        mut read: ReadChangesResponse,
-        ends_copy: bool,
-    ) -> Result<bool> {
+    async fn store_changes(&mut self, mut read: ReadChangesResponse, ends_copy: bool) -> Result<bool> {
         let mut head = self.chain.head.clone();
         if read.is_lost {
-            return Err(Error::Interrupted(
-                "the change log no longer has the changes since it was last read",
-            ));
+            return Err(Error::Interrupted("the change log no longer has the changes since it was last read"));
         }
         if head.settings.len() + self.chain.lineage.writers.len() >= HEAD_ENTRIES_MAX {
             self.chain.head.is_closed = true;
-            return Err(Error::Interrupted(
-                "the settings or the leader have changed too often",
-            ));
+            return Err(Error::Interrupted("the settings or the leader have changed too often"));
         }
         // The copy reads collections by name, so a rename may have hidden one from it.
         let is_copying = head.from_ms == 0;
@@ -521,10 +481,7 @@ impl Archive {
                     call_output::Queue::start(self.chain.clone(), read_runs).await?
                 }
             };
-            self.output
-                .insert(output)
-                .defer(&self.chain, &mut events)
-                .await?;
+            self.output.insert(output).defer(&self.chain, &mut events).await?;
         }
         self.backlog.list(&self.chain).await?;
         self.store_segment(&mut head, &events).await?;
@@ -592,10 +549,7 @@ impl Archive {
         self.unmerged.bytes += record.len();
         self.chain.repository.put(&path, record).await?;
         if self.chain.lineage.writer_after(segment.after) != self.writer {
-            self.chain
-                .lineage
-                .writers
-                .push((segment.after, self.writer));
+            self.chain.lineage.writers.push((segment.after, self.writer));
         }
         head.archived = segment.to;
         head.changes += events.len() as u64;
@@ -611,18 +565,13 @@ async fn delays_changes(copier: &Copier, definition: &[u8]) -> bool {
     copier.backlog.is_some() && !repository.line.is_quick(&*repository.store, bytes).await
 }
 
-async fn copy_all(
-    copier: &Copier,
-    definitions: Vec<bytes::Bytes>,
-    version: u32,
-) -> Result<Vec<Collection>> {
+async fn copy_all(copier: &Copier, definitions: Vec<bytes::Bytes>, version: u32) -> Result<Vec<Collection>> {
     let mut base = Vec::new();
     for definition in definitions {
         let name = RawDocument::from_bytes(&definition).and_then(|one| one.get_str("name"));
         let name = name.map_err(|error| tonic::Status::internal(error.to_string()))?;
-        let is_left_out = name == FUNCTION_LOGS
-            && version >= OUTPUT_VERSION
-            && delays_changes(copier, &definition).await;
+        let is_left_out =
+            name == FUNCTION_LOGS && version >= OUTPUT_VERSION && delays_changes(copier, &definition).await;
         let mut copier = copier.clone();
         // Without its functions and its site, a restored environment would not run.
         if !name.starts_with(FILES) {

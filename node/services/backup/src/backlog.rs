@@ -48,11 +48,7 @@ struct Entry {
 
 impl Entry {
     fn extent(&self) -> Extent {
-        Extent {
-            pieces: self.pieces.to_vec().into(),
-            is_list: self.is_list,
-            blocks: self.blocks,
-        }
+        Extent { pieces: self.pieces.to_vec().into(), is_list: self.is_list, blocks: self.blocks }
     }
 
     fn of(extent: &Extent, block: u32) -> Self {
@@ -106,26 +102,18 @@ impl Batch {
     }
 
     fn parse(name: &str) -> Option<Self> {
-        let parts = name
-            .split('-')
-            .map(|part| u64::from_str_radix(part, 16).ok());
+        let parts = name.split('-').map(|part| u64::from_str_radix(part, 16).ok());
         let [number, bytes, random] = parts.collect::<Option<Vec<u64>>>()?[..] else {
             return None;
         };
-        Some(Self {
-            number,
-            bytes,
-            random,
-        })
+        Some(Self { number, bytes, random })
     }
 }
 
 async fn read_batch(repository: &Repository, path: &str) -> Result<Vec<Entry>> {
-    let found = repository.find(path, |record| {
-        bincode::deserialize::<Vec<Entry>>(record).ok()
-    });
+    let found = repository.find(path, |record| bincode::deserialize::<Vec<Entry>>(record).ok());
     // The blocks of a damaged batch count as damage, and the next full backup stores them.
-    let found = (found.await).or_else(|error| error.into_damage().map(|_| None))?;
+    let found = found.await.or_else(|error| error.into_damage().map(|_| None))?;
     Ok(found.unwrap_or_default())
 }
 
@@ -237,9 +225,7 @@ impl Backlog {
         let count = unlisted.len();
         for (number, (extent, block, size)) in unlisted.into_iter().enumerate() {
             match entries.last_mut() {
-                Some(last)
-                    if last.pieces[..] == extent.pieces[..] && last.is_list == extent.is_list =>
-                {
+                Some(last) if last.pieces[..] == extent.pieces[..] && last.is_list == extent.is_list => {
                     last.missing.push(block);
                 }
                 _ => entries.push(Entry::of(&extent, block)),
@@ -247,11 +233,7 @@ impl Backlog {
             (blocks, bytes) = (blocks + 1, bytes + size);
             if blocks >= BATCH_BLOCKS_MAX || bytes >= BATCH_BYTES_MAX || number + 1 == count {
                 let last = self.state().batches.last().map_or(0, |last| last.number);
-                let batch = Batch {
-                    number: last + 1,
-                    bytes,
-                    random: rand::random(),
-                };
+                let batch = Batch { number: last + 1, bytes, random: rand::random() };
                 let record = encode(&std::mem::take(&mut entries));
                 chain.repository.put(&batch.path(chain), record).await?;
                 self.state().batches.push(batch);
@@ -292,13 +274,8 @@ impl Backlog {
 async fn upload_batch(chain: &Chain, cluster: &Retrying, batch: Batch) -> Result<bool> {
     let (repository, path) = (&chain.repository, batch.path(chain));
     let blocks = blocks_of(repository, &read_batch(repository, &path).await?);
-    let uploads =
-        stream::iter(blocks).map(|(id, request)| upload_block(chain, cluster, id, request));
-    let lost: Vec<Option<Entry>> = uploads
-        .buffer_unordered(BLOCKS_AT_ONCE)
-        .boxed()
-        .try_collect()
-        .await?;
+    let uploads = stream::iter(blocks).map(|(id, request)| upload_block(chain, cluster, id, request));
+    let lost: Vec<Option<Entry>> = uploads.buffer_unordered(BLOCKS_AT_ONCE).boxed().try_collect().await?;
     let lost: Vec<Entry> = lost.into_iter().flatten().collect();
     if !lost.is_empty() {
         let record = encode(&lost);
@@ -309,12 +286,7 @@ async fn upload_batch(chain: &Chain, cluster: &Retrying, batch: Batch) -> Result
 }
 
 /// Returns the block if the cluster has lost it.
-async fn upload_block(
-    chain: &Chain,
-    cluster: &Retrying,
-    id: Id,
-    request: ReadBlockRequest,
-) -> Result<Option<Entry>> {
+async fn upload_block(chain: &Chain, cluster: &Retrying, id: Id, request: ReadBlockRequest) -> Result<Option<Entry>> {
     let path = object_path(&chain.env, &id);
     if chain.repository.can_read(&path).await? {
         return Ok(None);
@@ -336,22 +308,14 @@ mod tests {
     #[test]
     fn the_size_of_a_block_follows_from_the_pieces() {
         let piece = [&[7_u8; 32][..], &(3_u32 << 20).to_le_bytes()[..]].concat();
-        let extent = Extent {
-            pieces: piece.repeat(2).into(),
-            is_list: false,
-            blocks: 2,
-        };
+        let extent = Extent { pieces: piece.repeat(2).into(), is_list: false, blocks: 2 };
         assert_eq!(block_bytes(&extent, 0), 4 << 20);
         assert_eq!(block_bytes(&extent, 1), 2 << 20);
     }
 
     #[test]
     fn a_batch_of_lost_blocks_is_not_uploaded_again() {
-        let batch = Batch {
-            number: 1,
-            bytes: 16,
-            random: 255,
-        };
+        let batch = Batch { number: 1, bytes: 16, random: 255 };
         assert_eq!(Batch::parse("1-10-ff"), Some(batch));
         assert_eq!(Batch::parse("1-10-ff-lost"), None);
     }

@@ -37,8 +37,7 @@ const PENDING: &str = "pending-output";
 const PENDING_STEP: Duration = Duration::from_secs(60);
 
 /// Reads all of [`RUNS`] from the cluster.
-pub(crate) type ReadRuns =
-    Box<dyn Fn() -> BoxStream<'static, Result<Vec<BackupDocument>>> + Send + Sync>;
+pub(crate) type ReadRuns = Box<dyn Fn() -> BoxStream<'static, Result<Vec<BackupDocument>>> + Send + Sync>;
 
 /// Replaces the large result of a numbered call with an error.
 pub(crate) fn discard_numbered(collection: &str, one: &mut BackupDocument) {
@@ -76,17 +75,9 @@ fn path(chain: &Chain, object: i64) -> String {
 /// The time of a call, and the path of its result if that is stored alone. A record and its placeholder have the same.
 fn time_and_path(chain: &Chain, document: &[u8]) -> Option<(i64, String)> {
     let record = RawDocument::from_bytes(document).ok()?;
-    let (id, at_ms) = (
-        record.get_str("_id").ok()?,
-        record.get_datetime("at").ok()?.timestamp_millis(),
-    );
-    let name = chain
-        .repository
-        .id("result", format!("{at_ms}/{id}").as_bytes());
-    Some((
-        at_ms,
-        chain.path(&format!("output/{}", blake3::Hash::from(name))),
-    ))
+    let (id, at_ms) = (record.get_str("_id").ok()?, record.get_datetime("at").ok()?.timestamp_millis());
+    let name = chain.repository.id("result", format!("{at_ms}/{id}").as_bytes());
+    Some((at_ms, chain.path(&format!("output/{}", blake3::Hash::from(name)))))
 }
 
 fn earlier(a: Option<i64>, b: Option<i64>) -> Option<i64> {
@@ -109,19 +100,14 @@ impl Upload {
         let mut pages = read_runs();
         while let Some(page) = pages.try_next().await? {
             for one in page {
-                let kind = RawDocument::from_bytes(&one.document)
-                    .ok()
-                    .and_then(large_result);
+                let kind = RawDocument::from_bytes(&one.document).ok().and_then(large_result);
                 if kind == Some(KeyKind::Explicit)
                     && let Some((at_ms, path)) = time_and_path(chain, &one.document)
                     && at_ms >= since_ms
                     && !chain.repository.has(&path).await?
                 {
                     let (document, contents) = (one.document.to_vec().into(), Vec::new());
-                    chain
-                        .repository
-                        .put(&path, encode(&vec![Item { document, contents }]))
-                        .await?;
+                    chain.repository.put(&path, encode(&vec![Item { document, contents }])).await?;
                 }
             }
         }
@@ -187,18 +173,13 @@ impl Queue {
         let is_idle = self.room.available_permits() == QUEUED_BYTES_MAX;
         let missed_ms = self.missed_ms;
         if is_idle {
-            self.missed_ms =
-                missed_ms.filter(|since_ms| !self.push(Upload::ResultsSince(*since_ms), 1));
+            self.missed_ms = missed_ms.filter(|since_ms| !self.push(Upload::ResultsSince(*since_ms), 1));
         }
         let needed_ms = earlier(missed_ms, self.replace(chain, events));
-        let may_advance =
-            is_idle && self.pending_ms.is_some() && self.pending_written.elapsed() >= PENDING_STEP;
+        let may_advance = is_idle && self.pending_ms.is_some() && self.pending_written.elapsed() >= PENDING_STEP;
         if may_advance || earlier(needed_ms, self.pending_ms) != self.pending_ms {
             let pending_ms = needed_ms.map(|ms| ms - PENDING_STEP.as_millis() as i64);
-            chain
-                .repository
-                .put(&chain.path(PENDING), encode(&pending_ms))
-                .await?;
+            chain.repository.put(&chain.path(PENDING), encode(&pending_ms)).await?;
             (self.pending_ms, self.pending_written) = (pending_ms, Instant::now());
         }
         Ok(())
@@ -211,10 +192,7 @@ impl Queue {
         let is_behind = QUEUED_BYTES_MAX - self.room.available_permits() > LOGS_BEHIND_BYTES_MAX;
         for collection in COLLECTIONS {
             let (object, mut deferred) = (rand::random::<i64>(), Vec::new());
-            for event in events
-                .iter_mut()
-                .filter(|event| event.collection == collection)
-            {
+            for event in events.iter_mut().filter(|event| event.collection == collection) {
                 let Kind::Put(item) = &mut event.kind else {
                     continue;
                 };
@@ -226,10 +204,7 @@ impl Queue {
                     continue;
                 }
                 let index = deferred.len() as i32;
-                placeholder.append(
-                    cstr!("output"),
-                    rawdoc! { "object": object, "index": index },
-                );
+                placeholder.append(cstr!("output"), rawdoc! { "object": object, "index": index });
                 let (document, contents) = (placeholder.into_bytes().into(), Vec::new());
                 deferred.push(std::mem::replace(item, Item { document, contents }));
             }
@@ -239,12 +214,9 @@ impl Queue {
             let record = encode(&deferred);
             let bytes = record.len();
             // After a miss, the queue drains, and all later results are read again.
-            let is_queued = self.missed_ms.is_none()
-                && self.push(Upload::Object(path(chain, object), record), bytes);
+            let is_queued = self.missed_ms.is_none() && self.push(Upload::Object(path(chain, object), record), bytes);
             if collection == RUNS {
-                let times = deferred
-                    .iter()
-                    .filter_map(|item| time_and_path(chain, &item.document));
+                let times = deferred.iter().filter_map(|item| time_and_path(chain, &item.document));
                 first_ms = times.map(|(at_ms, _)| at_ms).min();
                 self.missed_ms = earlier(self.missed_ms, first_ms.filter(|_| !is_queued));
             }
@@ -255,10 +227,7 @@ impl Queue {
 
 /// Downloads the documents that the placeholders among `writes` stand for, with their index in [`COLLECTIONS`]. Missing and
 /// damaged ones are left out.
-pub(crate) fn download(
-    chain: &Chain,
-    writes: &[(&str, Kind)],
-) -> BoxStream<'static, Result<(usize, Vec<Item>)>> {
+pub(crate) fn download(chain: &Chain, writes: &[(&str, Kind)]) -> BoxStream<'static, Result<(usize, Vec<Item>)>> {
     let mut wanted = BTreeMap::<(usize, i64), Vec<(usize, Option<String>)>>::new();
     for (name, kind) in writes {
         if let Some(collection) = COLLECTIONS.iter().position(|one| one == name)
@@ -266,19 +235,14 @@ pub(crate) fn download(
             && let Some((object, index)) = reference(item)
         {
             let alone = time_and_path(chain, &item.document).filter(|_| *name == RUNS);
-            wanted
-                .entry((collection, object))
-                .or_default()
-                .push((index, alone.map(|(_, path)| path)));
+            wanted.entry((collection, object)).or_default().push((index, alone.map(|(_, path)| path)));
         }
     }
     let mut reads = Vec::new();
     for ((collection, object), places) in wanted {
         let (repository, path) = (chain.repository.clone(), path(chain, object));
         reads.push(async move {
-            let intact = |read: Result<Vec<Item>>| {
-                read.or_else(|error| error.into_damage().map(|_| Vec::new()))
-            };
+            let intact = |read: Result<Vec<Item>>| read.or_else(|error| error.into_damage().map(|_| Vec::new()));
             let (stored, mut items) = (intact(repository.get(&path).await)?, Vec::new());
             for (index, alone) in places {
                 match (stored.get(index), alone) {
@@ -289,9 +253,7 @@ pub(crate) fn download(
             Ok((collection, items))
         });
     }
-    stream::iter(reads)
-        .buffer_unordered(DOWNLOADS_AT_ONCE)
-        .boxed()
+    stream::iter(reads).buffer_unordered(DOWNLOADS_AT_ONCE).boxed()
 }
 
 #[cfg(test)]
@@ -324,9 +286,7 @@ mod tests {
             let (document, extents) = (run("missed", 1, 12_000).into_bytes().into(), Vec::new());
             stream::iter([Ok(vec![BackupDocument { document, extents }])]).boxed()
         };
-        Queue::start(chain.clone(), Box::new(read_runs))
-            .await
-            .unwrap()
+        Queue::start(chain.clone(), Box::new(read_runs)).await.unwrap()
     }
 
     #[tokio::test]
@@ -354,10 +314,7 @@ mod tests {
     async fn downloaded(queue: &Queue, chain: &Chain, events: &[Event]) -> Vec<String> {
         chain.repository.set_rate_limit(RateLimit::Off);
         drop(queue.room.acquire_many(QUEUED_BYTES_MAX as u32).await);
-        let writes: Vec<_> = events
-            .iter()
-            .map(|event| (event.collection.as_str(), event.kind.clone()))
-            .collect();
+        let writes: Vec<_> = events.iter().map(|event| (event.collection.as_str(), event.kind.clone())).collect();
         let objects: Vec<_> = download(chain, &writes).try_collect().await.unwrap();
         let mut ids = Vec::new();
         for item in objects.into_iter().flat_map(|(_, items)| items) {
@@ -371,17 +328,11 @@ mod tests {
 
     #[test]
     fn only_large_results_of_numbered_calls_are_discarded() {
-        for (collection, lease_ms, bytes, is_kept) in [
-            (RUNS, 0, 257, false),
-            (RUNS, 0, 256, true),
-            (RUNS, 1, 257, true),
-            ("orders", 0, 257, true),
-        ] {
+        for (collection, lease_ms, bytes, is_kept) in
+            [(RUNS, 0, 257, false), (RUNS, 0, 256, true), (RUNS, 1, 257, true), ("orders", 0, 257, true)]
+        {
             let record = run("a", lease_ms, bytes).into_bytes();
-            let mut one = BackupDocument {
-                document: record.clone().into(),
-                extents: Vec::new(),
-            };
+            let mut one = BackupDocument { document: record.clone().into(), extents: Vec::new() };
             discard_numbered(collection, &mut one);
             assert_eq!(one.document == record, is_kept);
         }
@@ -406,10 +357,7 @@ mod tests {
         queue.replace(&chain, &mut events);
         assert!((13_000..15_000).contains(&encode(&events).len()));
         // The uploader has not run yet.
-        let mut later = [
-            put(RUNS, "c", 12_000),
-            put(FUNCTION_LOGS, "dropped", 12_000),
-        ];
+        let mut later = [put(RUNS, "c", 12_000), put(FUNCTION_LOGS, "dropped", 12_000)];
         for one in later.chunks_mut(1) {
             queue.replace(&chain, one);
             assert!(encode(&one[0]).len() < 400);

@@ -53,9 +53,7 @@ fn decode_base(mut record: &[u8]) -> Option<Vec<Collection>> {
         bincode::deserialize_from::<_, (Head, Lineage)>(&mut record).ok()?;
     }
     if !record.is_empty() {
-        let mut layouts = bincode::deserialize::<Vec<Layout>>(record)
-            .ok()?
-            .into_iter();
+        let mut layouts = bincode::deserialize::<Vec<Layout>>(record).ok()?.into_iter();
         for page in base.iter_mut().flat_map(|one| &mut one.pages) {
             page.layout = layouts.next()?;
         }
@@ -81,19 +79,8 @@ pub(crate) fn path(env: &str, id: &str, name: &str) -> String {
 }
 
 impl Chain {
-    pub(crate) fn new(
-        repository: &Repository,
-        env: &str,
-        id: &str,
-        (head, lineage): (Head, Lineage),
-    ) -> Self {
-        Self {
-            repository: repository.clone(),
-            env: env.to_owned(),
-            id: id.to_owned(),
-            head,
-            lineage,
-        }
+    pub(crate) fn new(repository: &Repository, env: &str, id: &str, (head, lineage): (Head, Lineage)) -> Self {
+        Self { repository: repository.clone(), env: env.to_owned(), id: id.to_owned(), head, lineage }
     }
 
     /// `None` if the backup has no head.
@@ -103,14 +90,8 @@ impl Chain {
     }
 
     /// The backup as it was when its full copy ended, which does not depend on its head.
-    pub(crate) async fn salvage(
-        repository: &Repository,
-        env: &str,
-        id: &str,
-    ) -> Result<Option<Self>> {
-        let head = repository
-            .find(&path(env, id, "base"), decode_first_head)
-            .await;
+    pub(crate) async fn salvage(repository: &Repository, env: &str, id: &str) -> Result<Option<Self>> {
+        let head = repository.find(&path(env, id, "base"), decode_first_head).await;
         let head = head.or_else(|error| error.into_damage().map(|_| None))?;
         Ok(head.map(|head| Self::new(repository, env, id, head)))
     }
@@ -129,11 +110,7 @@ impl Chain {
     }
 
     pub(crate) fn timeline(&self) -> String {
-        let hash = blake3::hash(&encode(&(
-            &self.env,
-            &self.head.origin,
-            self.lineage.branch,
-        )));
+        let hash = blake3::hash(&encode(&(&self.env, &self.head.origin, self.lineage.branch)));
         hex::encode(&hash.as_bytes()[..6])
     }
 
@@ -151,22 +128,14 @@ impl Chain {
 
     /// The request for the cluster's changes after a position of this backup.
     pub(crate) fn changes_after(&self, position: Position) -> ReadChangesRequest {
-        ReadChangesRequest {
-            env: self.env.clone(),
-            origin: self.head.origin.clone(),
-            after: Some(wire(position)),
-        }
+        ReadChangesRequest { env: self.env.clone(), origin: self.head.origin.clone(), after: Some(wire(position)) }
     }
 
     /// The record for `settings`, unless they are the last ones that the backup has.
     pub(crate) fn new_settings(&self, settings: &[u8]) -> Option<Vec<u8>> {
         let record = encode(&serde_bytes::Bytes::new(settings));
         let id = self.repository.id("settings", &record);
-        self.head
-            .settings
-            .last()
-            .is_none_or(|(_, last)| *last != id)
-            .then_some(record)
+        self.head.settings.last().is_none_or(|(_, last)| *last != id).then_some(record)
     }
 
     pub(crate) fn stored(&self) -> StoredBackup {
@@ -227,16 +196,13 @@ impl Chain {
             true => MERGED_READS_MAX,
             false => READS_MAX,
         };
-        let reads =
-            stream::iter(links).map(move |link| async move { (link, self.events(link).await) });
+        let reads = stream::iter(links).map(move |link| async move { (link, self.events(link).await) });
         let replacement = Arc::new(Replacement::default());
         let reads = reads.buffered(ahead).then(move |(link, read)| {
             let replacement = replacement.clone();
             async move {
                 match read {
-                    Err(error @ Error::Damaged { .. }) => {
-                        self.merged_events(link, &replacement).await?.ok_or(error)
-                    }
+                    Err(error @ Error::Damaged { .. }) => self.merged_events(link, &replacement).await?.ok_or(error),
                     read => read,
                 }
             }
@@ -268,9 +234,7 @@ impl Chain {
             *last = Some((merged, events));
         }
         let events = last.iter().flat_map(|(_, events)| events);
-        Ok(Some(
-            events.filter(|event| link.has(event)).cloned().collect(),
-        ))
+        Ok(Some(events.filter(|event| link.has(event)).cloned().collect()))
     }
 }
 
@@ -283,34 +247,19 @@ fn link(mut stored: Vec<Segment>, head: &Head, lineage: &Lineage) -> Vec<Link> {
     for segment in stored {
         // A merged segment can reach past this head, or past the position at which a clone took over.
         let end = lineage.next_writer_from(segment.after);
-        let to = segment
-            .to
-            .min(end.unwrap_or(head.archived))
-            .min(head.archived);
+        let to = segment.to.min(end.unwrap_or(head.archived)).min(head.archived);
         if to <= after {
             continue;
         }
         if segment.after > after {
-            links.push(Link {
-                after,
-                to: segment.after,
-                segment: None,
-            });
+            links.push(Link { after, to: segment.after, segment: None });
             after = segment.after;
         }
-        links.push(Link {
-            after,
-            to,
-            segment: Some(segment),
-        });
+        links.push(Link { after, to, segment: Some(segment) });
         after = to;
     }
     if after < head.archived {
-        links.push(Link {
-            after,
-            to: head.archived,
-            segment: None,
-        });
+        links.push(Link { after, to: head.archived, segment: None });
     }
     links
 }
@@ -327,34 +276,17 @@ mod tests {
     }
 
     fn segment((after, to, writer): Range) -> Segment {
-        Segment {
-            after: at(after),
-            to: at(to),
-            has_contents: after == 1,
-            is_merged: to == u64::MAX,
-            writer,
-        }
+        Segment { after: at(after), to: at(to), has_contents: after == 1, is_merged: to == u64::MAX, writer }
     }
 
     /// Links the positions from 1 to 9.
     fn linked(stored: &[Range], writers: &[(u64, u64)]) -> Vec<Option<Range>> {
-        let head = Head {
-            start: at(1),
-            archived: at(9),
-            ..Head::default()
-        };
+        let head = Head { start: at(1), archived: at(9), ..Head::default() };
         let lineage = Lineage {
-            writers: writers
-                .iter()
-                .map(|(from, writer)| (at(*from), *writer))
-                .collect(),
+            writers: writers.iter().map(|(from, writer)| (at(*from), *writer)).collect(),
             ..Lineage::default()
         };
-        let links = link(
-            stored.iter().copied().map(segment).collect(),
-            &head,
-            &lineage,
-        );
+        let links = link(stored.iter().copied().map(segment).collect(), &head, &lineage);
         let range = |one: Segment| (one.after.log_index, one.to.log_index, one.writer);
         links.iter().map(|link| link.segment.map(range)).collect()
     }
@@ -362,27 +294,15 @@ mod tests {
     #[test]
     fn segments_of_two_leaders_are_joined_and_a_gap_is_noticed() {
         let overlapping = [(5, 9, 0), (1, 7, 0), (1, 5, 0), (2, 3, 0), (9, 12, 0)];
-        assert_eq!(
-            linked(&overlapping, &[]),
-            [(1, 5, 0), (1, 7, 0), (5, 9, 0)].map(Some)
-        );
-        assert_eq!(
-            linked(&[(1, 5, 0), (7, 8, 0)], &[]),
-            [Some((1, 5, 0)), None, Some((7, 8, 0)), None]
-        );
+        assert_eq!(linked(&overlapping, &[]), [(1, 5, 0), (1, 7, 0), (5, 9, 0)].map(Some));
+        assert_eq!(linked(&[(1, 5, 0), (7, 8, 0)], &[]), [Some((1, 5, 0)), None, Some((7, 8, 0)), None]);
     }
 
     #[test]
     fn segments_of_a_clone_are_never_used() {
         let stored = [(1, 5, 0), (5, 7, 1), (5, 7, 2), (7, 9, 2), (5, 9, 0)];
-        assert_eq!(
-            linked(&stored, &[(5, 2)]),
-            [(1, 5, 0), (5, 7, 2), (7, 9, 2)].map(Some)
-        );
-        assert_eq!(
-            linked(&stored, &[(5, 1)]),
-            [Some((1, 5, 0)), Some((5, 7, 1)), None]
-        );
+        assert_eq!(linked(&stored, &[(5, 2)]), [(1, 5, 0), (5, 7, 2), (7, 9, 2)].map(Some));
+        assert_eq!(linked(&stored, &[(5, 1)]), [Some((1, 5, 0)), Some((5, 7, 1)), None]);
     }
 
     #[test]

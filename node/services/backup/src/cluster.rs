@@ -9,9 +9,7 @@ use futures::stream::{self, BoxStream, StreamExt as _};
 use tonic::{Code, Status};
 use yunbase_docdb_core::Position;
 use yunbase_proto::{DescribeHistoryRequest, DescribeHistoryResponse};
-use yunbase_protocol::proto::{
-    self, BackupDocument, BeginBackupRequest, ChangePosition, ReadDocumentsRequest,
-};
+use yunbase_protocol::proto::{self, BackupDocument, BeginBackupRequest, ChangePosition, ReadDocumentsRequest};
 
 use crate::error::Result;
 
@@ -89,11 +87,7 @@ with_backup_methods!(declare);
 
 impl Retrying {
     /// Describes the history of `env`. A node of release 0.2.0 reports only its origin, at level 0.
-    pub(crate) async fn history(
-        &self,
-        env: &str,
-        positions: &[Position],
-    ) -> Result<DescribeHistoryResponse> {
+    pub(crate) async fn history(&self, env: &str, positions: &[Position]) -> Result<DescribeHistoryResponse> {
         let request = DescribeHistoryRequest {
             env: env.to_owned(),
             positions: positions.iter().copied().map(wire).collect(),
@@ -118,10 +112,7 @@ impl Retrying {
     /// The description of each collection of `env`, by name.
     pub(crate) async fn collections(&self, env: &str) -> Result<BTreeMap<String, RawDocumentBuf>> {
         let env = env.to_owned();
-        let described = self
-            .begin_backup(BeginBackupRequest { env })
-            .await?
-            .collections;
+        let described = self.begin_backup(BeginBackupRequest { env }).await?.collections;
         let named = described.into_iter().filter_map(|one| {
             let one = RawDocumentBuf::from_bytes(one.into()).ok()?;
             Some((one.get_str("name").ok()?.to_owned(), one))
@@ -130,28 +121,18 @@ impl Retrying {
     }
 
     /// All documents of a collection, page by page.
-    pub(crate) fn documents(
-        &self,
-        env: &str,
-        collection: &str,
-    ) -> BoxStream<'static, Result<Vec<BackupDocument>>> {
-        let first = ReadDocumentsRequest {
-            env: env.to_owned(),
-            collection: collection.to_owned(),
-            after: bytes::Bytes::new(),
-        };
-        let pages = stream::try_unfold(
-            (self.clone(), Some(first)),
-            |(cluster, request)| async move {
-                let Some(request) = request else {
-                    return Ok(None);
-                };
-                let read = cluster.read_documents(request.clone()).await?;
-                let after = Some(read.next).filter(|after| !after.is_empty());
-                let next = after.map(|after| ReadDocumentsRequest { after, ..request });
-                Ok(Some((read.documents, (cluster, next))))
-            },
-        );
+    pub(crate) fn documents(&self, env: &str, collection: &str) -> BoxStream<'static, Result<Vec<BackupDocument>>> {
+        let first =
+            ReadDocumentsRequest { env: env.to_owned(), collection: collection.to_owned(), after: bytes::Bytes::new() };
+        let pages = stream::try_unfold((self.clone(), Some(first)), |(cluster, request)| async move {
+            let Some(request) = request else {
+                return Ok(None);
+            };
+            let read = cluster.read_documents(request.clone()).await?;
+            let after = Some(read.next).filter(|after| !after.is_empty());
+            let next = after.map(|after| ReadDocumentsRequest { after, ..request });
+            Ok(Some((read.documents, (cluster, next))))
+        });
         pages.boxed()
     }
 }
@@ -172,8 +153,5 @@ pub(crate) fn position(wire: Option<ChangePosition>) -> Position {
 
 fn is_transient(status: &Status) -> bool {
     // tonic reports a connection that breaks as `Unknown`, and its own timeout as `Cancelled`.
-    matches!(
-        status.code(),
-        Code::Unavailable | Code::DeadlineExceeded | Code::Cancelled | Code::Unknown
-    )
+    matches!(status.code(), Code::Unavailable | Code::DeadlineExceeded | Code::Cancelled | Code::Unknown)
 }

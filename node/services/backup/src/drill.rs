@@ -56,21 +56,13 @@ pub fn drill(
         request.skips_damaged = true;
         let selected = request.restore.get_or_insert_default();
         // Always the same name, so that the next drill clears what an interrupted one has left.
-        selected.target = format!(
-            "{SCRATCH_PREFIX}{}",
-            &blake3::hash(selected.env.as_bytes()).to_hex()[..16]
-        );
+        selected.target = format!("{SCRATCH_PREFIX}{}", &blake3::hash(selected.env.as_bytes()).to_hex()[..16]);
         let is_latest = selected.at_ms == 0;
-        let mut result = DrillResult {
-            env: selected.env.clone(),
-            ..DrillResult::default()
-        };
+        let mut result = DrillResult { env: selected.env.clone(), ..DrillResult::default() };
         let retrying = Retrying(cluster.clone());
         let live = retrying.history(&result.env, &[]).await?;
         if live.level == 0 {
-            return Err(Error::Invalid(
-                "the node runs a release without drills; upgrade it first".to_owned(),
-            ));
+            return Err(Error::Invalid("the node runs a release without drills; upgrade it first".to_owned()));
         }
         // A drill tests this cluster's own backups, even if the repository also has those of its predecessor.
         if is_latest && request.cluster.is_empty() && request.timeline.is_empty() {
@@ -94,8 +86,7 @@ pub fn drill(
                 )));
             }
             Err(error @ (Error::Damaged { .. } | Error::Cluster(_))) => {
-                result.lacked_room =
-                    error.has_code(Code::ResourceExhausted) && result.problems.is_empty();
+                result.lacked_room = error.has_code(Code::ResourceExhausted) && result.problems.is_empty();
                 result.problems.push(error.to_string());
             }
             Err(error) => return Err(error),
@@ -103,34 +94,20 @@ pub fn drill(
         result.ended_at_ms = now_ms();
         if is_latest {
             let (result, fingerprint) = (Some(result.clone()), repository.fingerprint());
-            retrying
-                .record_drill(RecordDrillRequest {
-                    result,
-                    fingerprint,
-                })
-                .await?;
+            retrying.record_drill(RecordDrillRequest { result, fingerprint }).await?;
         }
         Ok(result)
     })
 }
 
-async fn sample_and_run(
-    mut restore: Restore,
-    sample_bytes: u64,
-    result: &mut DrillResult,
-) -> Result<()> {
+async fn sample_and_run(mut restore: Restore, sample_bytes: u64, result: &mut DrillResult) -> Result<()> {
     let sizes = object_sizes(&restore.chain).await?;
     restore.blocks.sample = Some(Sample::new(sizes, sample_bytes));
     restore.id.plan.truncate(RENEWED_PLAN_DIGITS);
     if let Err(error) = restore.check_room().await {
         // The area of an interrupted drill may take the room.
-        let any = CancelRestoreRequest {
-            env: restore.id.env.clone(),
-            ..CancelRestoreRequest::default()
-        };
-        if !error.has_code(Code::ResourceExhausted)
-            || !restore.cluster.cancel_restore(any).await?.cancelled
-        {
+        let any = CancelRestoreRequest { env: restore.id.env.clone(), ..CancelRestoreRequest::default() };
+        if !error.has_code(Code::ResourceExhausted) || !restore.cluster.cancel_restore(any).await?.cancelled {
             return Err(error);
         }
         restore.check_room().await?;
@@ -146,11 +123,8 @@ async fn sample_and_run(
 async fn renew(restore: &Restore) -> Result<()> {
     loop {
         tokio::time::sleep(RENEWAL_INTERVAL).await;
-        let request = CancelRestoreRequest {
-            env: restore.id.env.clone(),
-            plan: restore.id.plan.clone(),
-            dry_run: true,
-        };
+        let request =
+            CancelRestoreRequest { env: restore.id.env.clone(), plan: restore.id.plan.clone(), dry_run: true };
         // If it keeps failing, the area is removed, which ends the drill.
         drop(restore.cluster.cancel_restore(request).await);
     }

@@ -79,9 +79,7 @@ impl From<Error> for Status {
             Error::Busy(_) | Error::Interrupted(_) | Error::Superseded => Self::aborted(message),
             Error::Unsafe(_) => {
                 let mut status = Self::failed_precondition(message);
-                status
-                    .metadata_mut()
-                    .insert(REASON, MetadataValue::from_static(REASON_UNSAFE));
+                status.metadata_mut().insert(REASON, MetadataValue::from_static(REASON_UNSAFE));
                 status
             }
             Error::Damaged { .. } | Error::Store(_) => Self::data_loss(message),

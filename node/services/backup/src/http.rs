@@ -12,8 +12,7 @@ use http_body_util::{BodyExt as _, Limited};
 use hyper::body::{Body, Frame, SizeHint};
 use object_store::ClientOptions;
 use object_store::client::{
-    HttpClient, HttpConnector, HttpError, HttpErrorKind, HttpRequest, HttpRequestBody,
-    HttpResponse, HttpService,
+    HttpClient, HttpConnector, HttpError, HttpErrorKind, HttpRequest, HttpRequestBody, HttpResponse, HttpService,
 };
 use tokio::time::Instant;
 use yunbase_base::traffic::Kind;
@@ -97,10 +96,7 @@ impl Body for Upload {
     type Data = Bytes;
     type Error = HttpError;
 
-    fn poll_frame(
-        self: Pin<&mut Self>,
-        context: &mut Context<'_>,
-    ) -> Poll<Option<Result<Frame<Bytes>, HttpError>>> {
+    fn poll_frame(self: Pin<&mut Self>, context: &mut Context<'_>) -> Poll<Option<Result<Frame<Bytes>, HttpError>>> {
         let this = self.get_mut();
         loop {
             if let Some((slice, turn)) = &mut this.next {
@@ -151,11 +147,7 @@ impl Http {
         Ok(Self(client.build()))
     }
 
-    async fn exchange(
-        &self,
-        request: HttpRequest,
-        progress: &Progress,
-    ) -> Result<HttpResponse, HttpError> {
+    async fn exchange(&self, request: HttpRequest, progress: &Progress) -> Result<HttpResponse, HttpError> {
         let pace = request.extensions().get::<Pace>().cloned();
         let request = request.map(|body| Upload::new(body, pace, progress.clone()));
         let response = self.0.request(request).await.map_err(|error| {
@@ -169,8 +161,7 @@ impl Http {
         let (mut body, mut content) = (Limited::new(body, OBJECT_BYTES_MAX), Vec::<u8>::new());
         progress.advance(0);
         while let Some(frame) = body.frame().await {
-            let frame =
-                frame.map_err(|error| HttpError::new_boxed(HttpErrorKind::Interrupted, error))?;
+            let frame = frame.map_err(|error| HttpError::new_boxed(HttpErrorKind::Interrupted, error))?;
             content.extend_from_slice(&frame.into_data().unwrap_or_default());
             progress.advance(0);
         }
@@ -207,25 +198,18 @@ mod tests {
     #[tokio::test(start_paused = true)]
     async fn a_slow_upload_ends_in_time_and_is_followed_by_a_pause() {
         // The size, the segments that compete with it, and the seconds until the end of the request and of the pause.
-        for (bytes, urgent_bytes, seconds) in [
-            (1 << 20, 0, [56.0, 56.0]),
-            (4 << 20, 0, [100.0, 224.0]),
-            (1 << 20, 3 << 20, [100.0, 224.0]),
-        ] {
+        for (bytes, urgent_bytes, seconds) in
+            [(1 << 20, 0, [56.0, 56.0]), (4 << 20, 0, [100.0, 224.0]), (1 << 20, 3 << 20, [100.0, 224.0])]
+        {
             let (line, began) = (Line::new(true), Instant::now());
             line.set_limit(RateLimit::Fixed(18_750));
-            Pace::new(line.clone(), true)
-                .admit(urgent_bytes, None)
-                .await;
+            Pace::new(line.clone(), true).admit(urgent_bytes, None).await;
             let (pace, content) = (Pace::new(line, false), Bytes::from(vec![7_u8; bytes]));
             let upload = Upload::new(content.into(), Some(pace.clone()), Progress::new());
             assert_eq!(upload.collect().await.unwrap().to_bytes().len(), bytes);
             let request = began.elapsed();
             pace.compensate().await;
-            assert_eq!(
-                [request, began.elapsed()].map(|time| time.as_secs_f64().round()),
-                seconds
-            );
+            assert_eq!([request, began.elapsed()].map(|time| time.as_secs_f64().round()), seconds);
         }
     }
 

@@ -43,11 +43,7 @@ impl Inventory {
                 Err(error) => (error, false),
             };
             let problem = error.into_damage()?;
-            inventory.broken.push(Broken {
-                id,
-                problem,
-                lacks_head,
-            });
+            inventory.broken.push(Broken { id, problem, lacks_head });
         }
         order::sort(&mut inventory.chains);
         Ok(inventory)
@@ -77,13 +73,11 @@ pub async fn list(repository: &Repository, environments: &[String]) -> Result<St
     for env in environments {
         let Inventory { chains, broken, .. } = Inventory::read(repository, env).await?;
         listed.backups.extend(chains.iter().map(Chain::stored));
-        listed
-            .damaged
-            .extend(broken.into_iter().map(|broken| DamagedBackup {
-                env: env.clone(),
-                id: broken.id,
-                problem: broken.problem,
-            }));
+        listed.damaged.extend(broken.into_iter().map(|broken| DamagedBackup {
+            env: env.clone(),
+            id: broken.id,
+            problem: broken.problem,
+        }));
     }
     Ok(listed)
 }

@@ -55,8 +55,8 @@ mod verify;
 
 #[doc(hidden)]
 pub use self::restore::{
-    ERASURE_PREFIX, ERASURES_LOADED, GAVE_UP_OPENID, KEPT_BY, ORDERS, OTHER_HISTORY, REFUNDS,
-    Returning, UNHANDLED_FIELD, UNHANDLED_PREFIX, Unhandled, records_of_ban, trigger_position,
+    ERASURE_PREFIX, ERASURES_LOADED, GAVE_UP_OPENID, KEPT_BY, ORDERS, OTHER_HISTORY, REFUNDS, Returning,
+    UNHANDLED_FIELD, UNHANDLED_PREFIX, Unhandled, records_of_ban, trigger_position,
 };
 pub use self::restore::{Everything, KEPT, KEPT_SECRETS, Restore};
 pub use archive::Archive;

@@ -145,11 +145,7 @@ pub(crate) struct Pace {
 
 impl Pace {
     pub(crate) fn new(line: Arc<Line>, is_urgent: bool) -> Self {
-        Self {
-            line,
-            is_urgent,
-            early_bytes: Arc::default(),
-        }
+        Self { line, is_urgent, early_bytes: Arc::default() }
     }
 
     /// The size of the next slice: about 50 ms of a limited line.
@@ -164,16 +160,9 @@ impl Pace {
         let Some(rate) = self.line.current_rate() else {
             return;
         };
-        let (now, length) = (
-            Instant::now(),
-            Duration::from_secs_f64(bytes as f64 / rate as f64),
-        );
+        let (now, length) = (Instant::now(), Duration::from_secs_f64(bytes as f64 / rate as f64));
         let earliest = now.checked_sub(CATCH_UP).unwrap_or(now);
-        let mut start = earliest.max(if self.is_urgent {
-            slots.urgent
-        } else {
-            slots.all
-        });
+        let mut start = earliest.max(if self.is_urgent { slots.urgent } else { slots.all });
         if let Some(latest) = latest.filter(|latest| now.max(*latest) < start) {
             self.early_bytes.fetch_add(bytes, Ordering::Relaxed);
             start = latest;
@@ -200,8 +189,7 @@ impl Pace {
 
     /// Pauses for the bytes that were sent early, so that the limit holds on average.
     pub(crate) async fn compensate(&self) {
-        self.admit_in_slices(self.early_bytes.swap(0, Ordering::Relaxed))
-            .await;
+        self.admit_in_slices(self.early_bytes.swap(0, Ordering::Relaxed)).await;
     }
 }
 
@@ -211,10 +199,7 @@ impl Line {
         Arc::new(Self {
             is_remote,
             state: Mutex::default(),
-            slots: tokio::sync::Mutex::new(Slots {
-                all: now,
-                urgent: now,
-            }),
+            slots: tokio::sync::Mutex::new(Slots { all: now, urgent: now }),
             turn: Semaphore::new(1),
         })
     }
@@ -271,12 +256,7 @@ impl Line {
     }
 
     /// Stores an object. If two backups store the same page or block at once, it is sent once.
-    pub(crate) async fn put(
-        self: &Arc<Self>,
-        store: &dyn ObjectStore,
-        path: &str,
-        content: Bytes,
-    ) -> Result<()> {
+    pub(crate) async fn put(self: &Arc<Self>, store: &dyn ObjectStore, path: &str, content: Bytes) -> Result<()> {
         let priority = Priority::of(path);
         if priority != Priority::Bulk {
             return self.send(store, path, content, priority).await;
@@ -291,9 +271,7 @@ impl Line {
         state.uploads.retain(|_, upload| upload.strong_count() > 0);
         let running = state.uploads.get(path).and_then(Weak::upgrade);
         let upload = running.unwrap_or_default();
-        state
-            .uploads
-            .insert(path.to_owned(), Arc::downgrade(&upload));
+        state.uploads.insert(path.to_owned(), Arc::downgrade(&upload));
         upload
     }
 
@@ -307,7 +285,7 @@ impl Line {
         let bytes = content.len() as u64;
         self.measure_before(store, bytes).await;
         self.state().sent += bytes;
-        let is_slow = (self.rate()).is_some_and(|rate| bytes > rate.saturating_mul(2 * QUICK_S));
+        let is_slow = self.rate().is_some_and(|rate| bytes > rate.saturating_mul(2 * QUICK_S));
         let _turn = match is_slow && priority == Priority::Bulk {
             true => self.turn.acquire().await.ok(),
             false => None,
@@ -321,9 +299,7 @@ impl Line {
         } else {
             pace.clone().admit(content.len(), None).await;
         }
-        let stored = store
-            .put_opts(&Path::from(path), content.into(), options)
-            .await;
+        let stored = store.put_opts(&Path::from(path), content.into(), options).await;
         pace.compensate().await;
         stored?;
         Ok(())
@@ -422,9 +398,7 @@ mod tests {
         line.set_limit(RateLimit::Fixed(17_500));
         let put = async |name: &str, bytes: usize| {
             let path = format!("environments/shop/{name}");
-            line.put(&store, &path, vec![0_u8; bytes].into())
-                .await
-                .unwrap();
+            line.put(&store, &path, vec![0_u8; bytes].into()).await.unwrap();
         };
         for name in ["backups/1/output/a", "backups/1/log/0-9-merged_data-1"] {
             let order = async {

@@ -22,22 +22,14 @@ pub async fn is_being_written(repository: &Repository, cluster: &str) -> Result<
     let mut last = Vec::new();
     for env in repository.environments().await? {
         let mut chains = Inventory::read(repository, &env).await?.chains;
-        chains.retain(|chain| {
-            chain.cluster() == cluster && chain.lineage.taken_by != TakenBy::Command
-        });
+        chains.retain(|chain| chain.cluster() == cluster && chain.lineage.taken_by != TakenBy::Command);
         last.extend(timeline::ends(&chains).into_iter().cloned());
     }
-    let Some(Chain { env, id, head, .. }) = last.iter().max_by_key(|chain| chain.head.until_ms)
-    else {
+    let Some(Chain { env, id, head, .. }) = last.iter().max_by_key(|chain| chain.head.until_ms) else {
         return Ok(false);
     };
-    let changed_ms = head
-        .settings
-        .last()
-        .map_or(0, |(ms, _)| *ms)
-        .max(head.from_ms);
-    let pause_ms =
-        (head.until_ms - changed_ms).clamp(IDLE_HEAD_MS_MIN, IDLE_HEAD_MS_MAX) + MARGIN_MS;
+    let changed_ms = head.settings.last().map_or(0, |(ms, _)| *ms).max(head.from_ms);
+    let pause_ms = (head.until_ms - changed_ms).clamp(IDLE_HEAD_MS_MIN, IDLE_HEAD_MS_MAX) + MARGIN_MS;
     let left_ms = (head.until_ms + pause_ms - now_ms()).clamp(0, pause_ms);
     let overdue = Instant::now() + Duration::from_millis(left_ms.unsigned_abs());
     loop {

@@ -50,16 +50,13 @@ impl Location {
             ))),
             None => {
                 if creates {
-                    std::fs::create_dir_all(address).map_err(|error| {
-                        Error::Invalid(format!("cannot create the folder `{address}`: {error}"))
-                    })?;
+                    std::fs::create_dir_all(address)
+                        .map_err(|error| Error::Invalid(format!("cannot create the folder `{address}`: {error}")))?;
                 } else if !Path::new(address).is_dir() {
                     return Err(self.missing());
                 }
                 let folder = LocalFileSystem::new_with_prefix(address)?;
-                Ok(Arc::new(
-                    folder.with_fsync(true).with_automatic_cleanup(true),
-                ))
+                Ok(Arc::new(folder.with_fsync(true).with_automatic_cleanup(true)))
             }
         }
     }
@@ -96,19 +93,14 @@ impl Location {
 
     /// Changes with the address, with the S3 key, and with the [fingerprint](crate::Repository::fingerprint) of the repository.
     pub fn digest(&self, fingerprint: &str) -> String {
-        let key = self
-            .s3_key
-            .as_ref()
-            .filter(|_| self.address.starts_with("s3://"));
+        let key = self.s3_key.as_ref().filter(|_| self.address.starts_with("s3://"));
         let content = encode(&(fingerprint, self.address.trim_end_matches('/'), key));
         blake3::hash(&content).to_hex().to_string()
     }
 
     pub(crate) fn missing(&self) -> Error {
         let address = &self.address;
-        Error::NotFound(format!(
-            "there is no backup repository at `{address}`: it has no file `config`"
-        ))
+        Error::NotFound(format!("there is no backup repository at `{address}`: it has no file `config`"))
     }
 
     fn open_s3(&self, rest: &str) -> Result<Arc<dyn ObjectStore>> {
@@ -118,16 +110,10 @@ impl Location {
             return Err(invalid("expected s3://BUCKET/PREFIX, without a key"));
         }
         let no_key = || {
-            invalid(
-                "it needs an S3 key, which the command line takes from AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY",
-            )
+            invalid("it needs an S3 key, which the command line takes from AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY")
         };
         let key = self.s3_key.as_ref().ok_or_else(no_key)?;
-        let retry = RetryConfig {
-            max_retries: RETRIES_MAX,
-            retry_timeout: RETRY_TIMEOUT,
-            ..RetryConfig::default()
-        };
+        let retry = RetryConfig { max_retries: RETRIES_MAX, retry_timeout: RETRY_TIMEOUT, ..RetryConfig::default() };
         let mut builder = AmazonS3Builder::new()
             .with_bucket_name(bucket)
             .with_access_key_id(&key.id)
@@ -171,9 +157,7 @@ fn is_word(text: &str) -> bool {
 
 fn is_http_url(text: &str) -> bool {
     text.parse::<tonic::transport::Uri>().is_ok_and(|url| {
-        let has_host = url
-            .authority()
-            .is_some_and(|host| !host.as_str().contains('@'));
+        let has_host = url.authority().is_some_and(|host| !host.as_str().contains('@'));
         has_host && matches!(url.scheme_str(), Some("http" | "https"))
     })
 }
@@ -184,11 +168,7 @@ mod tests {
 
     #[test]
     fn an_unusable_address_is_refused_with_the_reason() {
-        let key = S3Key {
-            id: "id".to_owned(),
-            secret: "secret".to_owned(),
-            token: None,
-        };
+        let key = S3Key { id: "id".to_owned(), secret: "secret".to_owned(), token: None };
         for (address, has_key, reason) in [
             ("gs://bucket", true, "`gs://` are not supported"),
             ("s3://bucket/a", false, "AWS_ACCESS_KEY_ID"),
@@ -196,10 +176,7 @@ mod tests {
             ("s3://bucket?endpoint=localhost:9", true, "http(s)://"),
             ("s3://bucket?regoin=a", true, "`regoin`"),
         ] {
-            let location = Location {
-                address: address.to_owned(),
-                s3_key: has_key.then(|| key.clone()),
-            };
+            let location = Location { address: address.to_owned(), s3_key: has_key.then(|| key.clone()) };
             let error = location.open(false).unwrap_err().to_string();
             assert!(error.contains(reason), "{error}");
             assert!(!error.contains("hunter2"), "{error}");

@@ -48,17 +48,11 @@ fn now_s() -> u64 {
 
 impl Lock {
     pub(crate) async fn for_backup(repository: &Repository, env: &str) -> Result<Self> {
-        Self::write(repository, env, BACKUP)
-            .await?
-            .exclude(PRUNE, Duration::ZERO)
-            .await
+        Self::write(repository, env, BACKUP).await?.exclude(PRUNE, Duration::ZERO).await
     }
 
     pub(crate) async fn for_prune(repository: &Repository, env: &str) -> Result<Self> {
-        Self::write(repository, env, PRUNE)
-            .await?
-            .exclude(BACKUP, PRUNE_WAIT)
-            .await
+        Self::write(repository, env, PRUNE).await?.exclude(BACKUP, PRUNE_WAIT).await
     }
 
     /// Keeps prunes from starting. Neither a read-only repository nor the lock of a dead prune may prevent a restore.
@@ -68,10 +62,7 @@ impl Lock {
 
     async fn write(repository: &Repository, env: &str, kind: &str) -> Result<Self> {
         let name = format!("locks/{kind}{:016x}", rand::random::<u64>());
-        let (path, renewed_s) = (
-            Path::from(folder(env, &name)),
-            Arc::new(AtomicU64::new(now_s())),
-        );
+        let (path, renewed_s) = (Path::from(folder(env, &name)), Arc::new(AtomicU64::new(now_s())));
         // Created first, so that it removes the file if this call is cancelled.
         let lock = Self {
             renewal: tokio::spawn(renew(repository.clone(), path.clone(), renewed_s.clone())),
@@ -129,9 +120,9 @@ impl Lock {
     pub(crate) fn check(&self) -> Result<()> {
         match is_current(&self.renewed_s) {
             true => Ok(()),
-            false => Err(Error::Busy(format!(
-                "the lock on the repository could not be renewed for {HELD_S_MAX} s; retry"
-            ))),
+            false => {
+                Err(Error::Busy(format!("the lock on the repository could not be renewed for {HELD_S_MAX} s; retry")))
+            }
         }
     }
 

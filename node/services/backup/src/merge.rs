@@ -87,8 +87,7 @@ async fn store(chain: &Chain, Parts { links, events, .. }: Parts) -> Result<()> 
     let merged = Segment {
         after: first.after,
         to: last.to,
-        has_contents: (events.iter())
-            .any(|event| matches!(&event.kind, Kind::Put(item) if !item.contents.is_empty())),
+        has_contents: events.iter().any(|event| matches!(&event.kind, Kind::Put(item) if !item.contents.is_empty())),
         writer: chain.lineage.writer_after(first.after),
         is_merged: true,
     };
@@ -111,8 +110,7 @@ async fn delete_parts(chain: &Chain) -> Result<()> {
         }
         let path = chain.segment_path(&merged);
         chain.repository.get::<Vec<Event>>(&path).await?;
-        let deletions =
-            stream::iter(parts).map(|path| async move { chain.repository.delete(&path).await });
+        let deletions = stream::iter(parts).map(|path| async move { chain.repository.delete(&path).await });
         let deletions = deletions.buffer_unordered(REQUESTS_AT_ONCE).boxed();
         deletions.try_collect::<()>().await?;
     }

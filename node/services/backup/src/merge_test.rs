@@ -15,10 +15,7 @@ use crate::repository::Repository;
 /// An empty backup in a repository in memory.
 pub(crate) async fn empty_chain() -> Chain {
     let folder = tempfile::tempdir().unwrap();
-    let location = Location {
-        address: folder.path().to_str().unwrap().to_owned(),
-        s3_key: None,
-    };
+    let location = Location { address: folder.path().to_str().unwrap().to_owned(), s3_key: None };
     let repository = Repository::open_or_create(&location, "password").await;
     let (mut repository, config) = (repository.unwrap(), Path::from("config"));
     let content = std::fs::read(folder.path().join("config")).unwrap();
@@ -28,20 +25,13 @@ pub(crate) async fn empty_chain() -> Chain {
     Chain::new(&repository, "shop", "1-0", head)
 }
 
-const CONTENT: Content = Content {
-    id: [7; 32],
-    blocks: 1,
-    is_lost: false,
-};
+const CONTENT: Content = Content { id: [7; 32], blocks: 1, is_lost: false };
 
 /// Adds `count` segments of one change, whose time is its writer. The change at position 3 has a file.
 async fn write(chain: &mut Chain, writer: u64, count: u64) {
     for _ in 0..count {
         let after = chain.head.archived;
-        let to = Position {
-            log_index: after.log_index + 1,
-            op: 0,
-        };
+        let to = Position { log_index: after.log_index + 1, op: 0 };
         let has_contents = to.log_index == 3;
         let event = Event {
             position: to,
@@ -52,13 +42,7 @@ async fn write(chain: &mut Chain, writer: u64, count: u64) {
                 contents: Vec::from_iter(has_contents.then_some(CONTENT)),
             }),
         };
-        let path = chain.segment_path(&Segment {
-            after,
-            to,
-            has_contents,
-            writer,
-            is_merged: false,
-        });
+        let path = chain.segment_path(&Segment { after, to, has_contents, writer, is_merged: false });
         let record = encode(&vec![event]);
         chain.repository.put(&path, record).await.unwrap();
         if chain.lineage.writer_after(after) != writer {

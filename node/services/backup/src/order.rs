@@ -31,9 +31,8 @@ fn successors<'a>(chain: &'a Chain, all: &'a [Chain]) -> impl Iterator<Item = &'
 /// Release 0.2.0 stayed in its timeline after a rollback, so the positions of its earlier backups mean nothing.
 fn is_rolled_back(chain: &Chain, all: &[Chain]) -> bool {
     chain.lineage.taken_by == TakenBy::Unknown
-        && successors(chain, all).any(|next| {
-            next.head.from_ms > chain.head.until_ms && next.head.start < chain.head.whole
-        })
+        && successors(chain, all)
+            .any(|next| next.head.from_ms > chain.head.until_ms && next.head.start < chain.head.whole)
 }
 
 /// Whether a later backup has newer settings, whatever the times say.
@@ -41,9 +40,7 @@ fn is_replaced(chain: &Chain, all: &[Chain]) -> bool {
     let is_scheduled = |chain: &Chain| chain.lineage.taken_by == TakenBy::Schedule;
     let began_ms = time_of_id(&chain.id).unwrap_or(0).min(chain.head.from_ms);
     successors(chain, all).any(|next| {
-        chain.head.is_closed
-            || is_scheduled(chain) && is_scheduled(next)
-            || is_later(began_ms, next.head.from_ms)
+        chain.head.is_closed || is_scheduled(chain) && is_scheduled(next) || is_later(began_ms, next.head.from_ms)
     })
 }
 
@@ -103,10 +100,7 @@ pub(crate) mod tests {
     /// Scheduled backups in the order in which they were taken, each with its position and its first and last hour.
     pub(crate) async fn chains(taken: &[(u64, i64, i64)]) -> (tempfile::TempDir, Vec<Chain>) {
         let folder = tempfile::tempdir().unwrap();
-        let location = Location {
-            address: folder.path().to_str().unwrap().to_owned(),
-            s3_key: None,
-        };
+        let location = Location { address: folder.path().to_str().unwrap().to_owned(), s3_key: None };
         let repository = Repository::open_or_create(&location, "password").await;
         let (repository, mut id_ms) = (repository.unwrap(), 0);
         let chains = taken.iter().map(|&(log_index, from_h, until_h)| {
@@ -119,17 +113,9 @@ pub(crate) mod tests {
                 until_ms: until_h * HOUR_MS,
                 ..Head::default()
             };
-            let lineage = Lineage {
-                taken_by: TakenBy::Schedule,
-                ..Lineage::default()
-            };
+            let lineage = Lineage { taken_by: TakenBy::Schedule, ..Lineage::default() };
             id_ms = head.from_ms.max(id_ms + 1);
-            Chain::new(
-                &repository,
-                "shop",
-                &format!("{id_ms:013}-0"),
-                (head, lineage),
-            )
+            Chain::new(&repository, "shop", &format!("{id_ms:013}-0"), (head, lineage))
         });
         (folder, chains.collect())
     }
@@ -142,9 +128,7 @@ pub(crate) mod tests {
             [(1, 10, 18), (1, 18, 18), (1, 11, 12)],
         );
         let (_folder, all) = chains(&[ahead, behind, idle].concat()).await;
-        for (taken, taken_by) in all
-            .chunks(3)
-            .flat_map(|taken| [(taken, TakenBy::Schedule), (taken, TakenBy::Command)])
+        for (taken, taken_by) in all.chunks(3).flat_map(|taken| [(taken, TakenBy::Schedule), (taken, TakenBy::Command)])
         {
             let mut sorted = taken.to_vec();
             sorted.reverse();
@@ -153,12 +137,7 @@ pub(crate) mod tests {
             }
             sorted[2].head.is_closed = true;
             sort(&mut sorted);
-            assert!(
-                sorted
-                    .iter()
-                    .map(|one| &one.id)
-                    .eq(taken.iter().map(|one| &one.id))
-            );
+            assert!(sorted.iter().map(|one| &one.id).eq(taken.iter().map(|one| &one.id)));
             assert_eq!(ends(&sorted)[0].id, taken[2].id);
         }
     }
@@ -168,12 +147,6 @@ pub(crate) mod tests {
         let (_folder, mut all) = chains(&[(9, 1, 2), (5, 3, 4)]).await;
         all[0].lineage.taken_by = TakenBy::Unknown;
         sort(&mut all);
-        assert_eq!(
-            (
-                all[1].head.whole.log_index,
-                ends(&all)[0].head.whole.log_index
-            ),
-            (5, 5)
-        );
+        assert_eq!((all[1].head.whole.log_index, ends(&all)[0].head.whole.log_index), (5, 5));
     }
 }

@@ -23,12 +23,7 @@ const IDLE_AFTER: Duration = Duration::from_secs(10);
 /// Between two polls. The pings of idle connections count as their traffic, but are no calls.
 const IDLE_BYTES_MAX: u64 = 128;
 /// The change log must be read before it is trimmed, and a scratch area must be renewed, so those calls never wait.
-const PACED_METHODS: [&str; 4] = [
-    "ReadDocuments",
-    "ReadBlock",
-    "WriteDocuments",
-    "WriteChunks",
-];
+const PACED_METHODS: [&str; 4] = ["ReadDocuments", "ReadBlock", "WriteDocuments", "WriteChunks"];
 
 /// The pace of one drill or full backup. Clones share it, and the default never pauses.
 #[derive(Clone, Default)]
@@ -88,10 +83,7 @@ impl Pace {
 async fn watch_calls(cluster: Arc<dyn Cluster>, state: Weak<Mutex<State>>) {
     let mut last_bytes = None;
     while let Some(pace) = state.upgrade().map(Pace) {
-        let request = DescribeHistoryRequest {
-            wants_room: true,
-            ..DescribeHistoryRequest::default()
-        };
+        let request = DescribeHistoryRequest { wants_room: true, ..DescribeHistoryRequest::default() };
         let is_busy = match cluster.describe_history(request).await {
             Ok(live) => {
                 let previous = last_bytes.replace(live.call_bytes);
@@ -157,11 +149,7 @@ mod tests {
             match response.downcast_mut::<DescribeHistoryResponse>() {
                 Some(live) => {
                     // An answer, or the acknowledgement of a ping.
-                    let added = if Instant::now() < self.busy_until {
-                        300
-                    } else {
-                        17
-                    };
+                    let added = if Instant::now() < self.busy_until { 300 } else { 17 };
                     live.call_bytes = self.call_bytes.fetch_add(added, Relaxed);
                 }
                 None => sleep(self.step).await,

@@ -75,23 +75,15 @@ mod tests {
     use super::*;
 
     fn items(text: &str) -> Vec<Item> {
-        let item = |byte: u8| Item {
-            document: vec![byte].into(),
-            contents: Vec::new(),
-        };
+        let item = |byte: u8| Item { document: vec![byte].into(), contents: Vec::new() };
         text.bytes().map(item).collect()
     }
 
     #[test]
     fn a_patch_gives_the_new_page_and_holds_only_the_new_items() {
         let old = items("abcdef");
-        for (new, steps, added) in [
-            ("abcdef", 1, 0),
-            ("abXdef", 3, 1),
-            ("XabcdefY", 3, 2),
-            ("bcef", 2, 0),
-            ("", 0, 0),
-        ] {
+        for (new, steps, added) in [("abcdef", 1, 0), ("abXdef", 3, 1), ("XabcdefY", 3, 2), ("bcef", 2, 0), ("", 0, 0)]
+        {
             let patch = diff(&old, &items(new));
             let adds = patch.iter().filter(|step| matches!(step, Step::Add(_)));
             assert_eq!((patch.len(), adds.count()), (steps, added), "{new}");

@@ -56,24 +56,14 @@ impl Selection<'_> {
             let is_old = |chain: &Chain| chain.head.until_ms < before_ms;
             is_old(chain)
                 || is_later(chain.head.until_ms, now_ms())
-                    && (later.iter()).any(|next| next.shares_timeline(chain) && is_old(next))
+                    && later.iter().any(|next| next.shares_timeline(chain) && is_old(next))
         };
         let is_selected = |chain: &Chain, later: &[Chain]| match self {
-            Self::Expired {
-                before_ms,
-                keep_last,
-            } => {
-                is_expired(chain, later, before_ms)
-                    && Some(&chain.id) != furthest
-                    && later.len() >= keep_last.max(1)
+            Self::Expired { before_ms, keep_last } => {
+                is_expired(chain, later, before_ms) && Some(&chain.id) != furthest && later.len() >= keep_last.max(1)
             }
-            Self::Scheduled {
-                before_ms,
-                cluster,
-                set_at_ms,
-            } => {
-                let replaces =
-                    |next: &Chain| next.is_scheduled(set_at_ms) && next.shares_timeline(chain);
+            Self::Scheduled { before_ms, cluster, set_at_ms } => {
+                let replaces = |next: &Chain| next.is_scheduled(set_at_ms) && next.shares_timeline(chain);
                 is_expired(chain, later, before_ms)
                     && chain.cluster() == cluster
                     && chain.is_scheduled(set_at_ms)
@@ -108,19 +98,13 @@ pub fn prune<'a>(
     dry_run: bool,
 ) -> BoxFuture<'a, Result<Pruned>> {
     Box::pin(async move {
-        let mut sweep = Sweep {
-            repository,
-            env,
-            lock: None,
-        };
+        let mut sweep = Sweep { repository, env, lock: None };
         if dry_run {
             return sweep.run(selection).await;
         }
         // The lock of a node that dies holds up the backup of files, so a schedule takes it only when it has to.
         if matches!(selection, Selection::Scheduled { .. })
-            && selection
-                .of(&Inventory::read(repository, env).await?)
-                .is_empty()
+            && selection.of(&Inventory::read(repository, env).await?).is_empty()
         {
             return Ok(Pruned::default());
         }
@@ -141,17 +125,11 @@ struct Sweep<'a> {
 
 impl Sweep<'_> {
     fn refused(&self, reason: &str) -> Error {
-        Error::Unsafe(format!(
-            "nothing of environment `{}` was deleted, because {reason}",
-            self.env
-        ))
+        Error::Unsafe(format!("nothing of environment `{}` was deleted, because {reason}", self.env))
     }
 
     fn remedy(&self, id: &str) -> String {
-        format!(
-            "put it back, or run `yunbase backup delete {id} --env {} --yes`",
-            self.env
-        )
+        format!("put it back, or run `yunbase backup delete {id} --env {} --yes`", self.env)
     }
 
     async fn run(&self, selection: Selection<'_>) -> Result<Pruned> {
@@ -164,12 +142,8 @@ impl Sweep<'_> {
                 "environment `{env}` has no backup `{id}`; `yunbase backup list` shows the ids"
             )));
         }
-        inventory
-            .chains
-            .retain(|chain| !selected.contains(&chain.id));
-        inventory
-            .broken
-            .retain(|broken| !selected.contains(&broken.id));
+        inventory.chains.retain(|chain| !selected.contains(&chain.id));
+        inventory.broken.retain(|broken| !selected.contains(&broken.id));
         // A schedule puts off its own prune.
         if matches!(selection, Selection::Expired { .. }) && !selected.is_empty() {
             self.check_uploaded(&inventory).await?;
@@ -179,10 +153,7 @@ impl Sweep<'_> {
             references = self.check_remaining(&inventory, &objects).await?;
             inventory.chains.pop();
         }
-        let mut unreadable = inventory
-            .broken
-            .pop()
-            .map(|broken| (broken.id, broken.problem));
+        let mut unreadable = inventory.broken.pop().map(|broken| (broken.id, broken.problem));
         for chain in &inventory.chains {
             references.add(chain, false).await?;
             unreadable = unreadable.or_else(|| Some((chain.id.clone(), references.damage.pop()?)));
@@ -194,32 +165,19 @@ impl Sweep<'_> {
             bytes += self.delete_backup(id).await?;
         }
         bytes += objects.values().sum::<u64>();
-        self.delete(
-            objects
-                .keys()
-                .map(|id| Path::from(object_path(self.env, id)))
-                .collect(),
-        )
-        .await?;
+        self.delete(objects.keys().map(|id| Path::from(object_path(self.env, id))).collect()).await?;
         Ok(Pruned {
             backups: selected.len(),
             bytes,
-            warning: unreadable.map(|(id, problem)| {
-                format!(
-                    "unused objects were kept, because {problem}; {}",
-                    self.remedy(&id)
-                )
-            }),
+            warning: unreadable
+                .map(|(id, problem)| format!("unused objects were kept, because {problem}; {}", self.remedy(&id))),
         })
     }
 
     /// Fails unless a listing of all files has the heads of the same backups as the listing of folders.
     async fn check_listing(&self, inventory: &Inventory) -> Result<()> {
         let backups = folder(self.env, "backups/");
-        let mut files = self
-            .repository
-            .store
-            .list(Some(&Path::from(backups.as_str())));
+        let mut files = self.repository.store.list(Some(&Path::from(backups.as_str())));
         let mut listed = HashSet::new();
         while let Some(file) = files.try_next().await? {
             let path = file.location.as_ref().strip_prefix(&backups);
@@ -250,44 +208,30 @@ impl Sweep<'_> {
     }
 
     /// Fails unless a restorable backup remains. Returns the references of the newest one.
-    async fn check_remaining(
-        &self,
-        remaining: &Inventory,
-        objects: &HashMap<Id, u64>,
-    ) -> Result<References> {
+    async fn check_remaining(&self, remaining: &Inventory, objects: &HashMap<Id, u64>) -> Result<References> {
         if let Some(broken) = remaining.broken.iter().find(|broken| broken.lacks_head) {
             return Err(self.refused(&format!("{}; {}", broken.problem, self.remedy(&broken.id))));
         }
         let newest = remaining.chains.last();
-        let newest = newest
-            .ok_or_else(|| self.refused("no complete backup of it was found; take one first"))?;
+        let newest = newest.ok_or_else(|| self.refused("no complete backup of it was found; take one first"))?;
         let mut references = References::default();
         references.add(newest, false).await?;
-        let missing = references
-            .records
-            .union(&references.blocks)
-            .find(|id| !objects.contains_key(*id));
+        let missing = references.records.union(&references.blocks).find(|id| !objects.contains_key(*id));
         let missing = missing.map(|id| format!("`{}` is missing", object_path(self.env, id)));
         match references.damage.pop().or(missing) {
             None => Ok(references),
-            Some(problem) => Err(self.refused(&format!(
-                "its newest backup is damaged: {problem}; take a new backup first"
-            ))),
+            Some(problem) => {
+                Err(self.refused(&format!("its newest backup is damaged: {problem}; take a new backup first")))
+            }
         }
     }
 
     /// The sizes of the shared objects. Files with other names are not ours to delete.
     async fn objects(&self) -> Result<HashMap<Id, u64>> {
-        let mut files = self
-            .repository
-            .store
-            .list(Some(&Path::from(folder(self.env, "objects"))));
+        let mut files = self.repository.store.list(Some(&Path::from(folder(self.env, "objects"))));
         let mut sizes = HashMap::new();
         while let Some(file) = files.try_next().await? {
-            let id = file
-                .location
-                .filename()
-                .and_then(|name| Id::try_from(hex::decode(name).ok()?).ok());
+            let id = file.location.filename().and_then(|name| Id::try_from(hex::decode(name).ok()?).ok());
             sizes.extend(id.map(|id| (id, file.size)));
         }
         Ok(sizes)
@@ -295,18 +239,13 @@ impl Sweep<'_> {
 
     /// Returns the bytes of its own files.
     async fn delete_backup(&self, id: &str) -> Result<u64> {
-        let files = self
-            .repository
-            .files(&chain::path(self.env, id, ""))
-            .await?;
+        let files = self.repository.files(&chain::path(self.env, id, "")).await?;
         // In this order, because a base without a head would stop the next prune.
         for name in ["base", "head"] {
-            self.delete(vec![chain::path(self.env, id, name).into()])
-                .await?;
+            self.delete(vec![chain::path(self.env, id, name).into()]).await?;
         }
         let bytes = files.iter().map(|file| file.size).sum();
-        self.delete(files.into_iter().map(|file| file.location).collect())
-            .await?;
+        self.delete(files.into_iter().map(|file| file.location).collect()).await?;
         Ok(bytes)
     }
 
@@ -318,11 +257,7 @@ impl Sweep<'_> {
             lock.check()?;
             self.repository.delete(&path).await
         });
-        deletions
-            .buffer_unordered(REQUESTS_AT_ONCE)
-            .boxed()
-            .try_collect()
-            .await
+        deletions.buffer_unordered(REQUESTS_AT_ONCE).boxed().try_collect().await
     }
 }
 
@@ -344,10 +279,7 @@ mod tests {
         }
         let batch = chains[1].path("pending/1-10-ff");
         repository.put(&batch, empty()).await.unwrap();
-        let selection = Selection::Expired {
-            before_ms: 5 * HOUR_MS,
-            keep_last: 1,
-        };
+        let selection = Selection::Expired { before_ms: 5 * HOUR_MS, keep_last: 1 };
         let refused = prune(repository, "shop", selection, false).await;
         assert!(matches!(refused, Err(Error::Unsafe(why)) if why.contains("16 bytes")));
         repository.delete(&Path::from(batch)).await.unwrap();
@@ -360,22 +292,12 @@ mod tests {
         let ahead_h = now_ms() / HOUR_MS + 9000;
         let (_folder, chains) = chains(&[(10, ahead_h, ahead_h), (20, 1, 2), (30, 3, 4)]).await;
         let cluster = &chains[0].cluster().to_owned();
-        let inventory = Inventory {
-            chains,
-            ..Inventory::default()
-        };
+        let inventory = Inventory { chains, ..Inventory::default() };
         for (before_h, expected) in [(2, 0), (3, 2), (5, 2)] {
             let before_ms = before_h * HOUR_MS;
             for selection in [
-                Selection::Expired {
-                    before_ms,
-                    keep_last: 1,
-                },
-                Selection::Scheduled {
-                    before_ms,
-                    cluster,
-                    set_at_ms: 0,
-                },
+                Selection::Expired { before_ms, keep_last: 1 },
+                Selection::Scheduled { before_ms, cluster, set_at_ms: 0 },
             ] {
                 let expected = inventory.chains[..expected].iter();
                 let expected: HashSet<_> = expected.map(|chain| chain.id.clone()).collect();

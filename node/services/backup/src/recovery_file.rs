@@ -76,10 +76,7 @@ impl RecoveryFile {
             "" => passphrase,
             trimmed => trimmed,
         };
-        let (header, salt) = (
-            format!("{MAGIC}{FORMAT}"),
-            rand::random::<[u8; SALT_BYTES]>(),
-        );
+        let (header, salt) = (format!("{MAGIC}{FORMAT}"), rand::random::<[u8; SALT_BYTES]>());
         let object = encrypt(&stretch(passphrase, &salt).await, &header, &encode(self));
         let mut text = header;
         for line in [&salt[..], &object[..]].concat().chunks(LINE_BYTES) {
@@ -94,10 +91,7 @@ impl RecoveryFile {
     pub async fn open(text: &str, passphrase: &str) -> Result<Self> {
         let malformed = || Error::Invalid("it is not a recovery file, or is damaged".to_owned());
         let text = text.trim_start_matches('\u{feff}').trim_start();
-        let mut words = text
-            .strip_prefix(MAGIC)
-            .ok_or_else(malformed)?
-            .split_whitespace();
+        let mut words = text.strip_prefix(MAGIC).ok_or_else(malformed)?.split_whitespace();
         let format = words.next().and_then(|word| word.parse::<u32>().ok());
         let format = format.ok_or_else(malformed)?;
         if format != FORMAT {
@@ -106,9 +100,7 @@ impl RecoveryFile {
             )));
         }
         let bytes = hex::decode(words.collect::<String>()).map_err(|_| malformed())?;
-        let (salt, object) = bytes
-            .split_first_chunk::<SALT_BYTES>()
-            .ok_or_else(malformed)?;
+        let (salt, object) = bytes.split_first_chunk::<SALT_BYTES>().ok_or_else(malformed)?;
         let header = format!("{MAGIC}{format}");
         let record = unseal(passphrase, salt, &header, object).await?;
         bincode::deserialize(&record).map_err(|_| malformed())
@@ -148,13 +140,7 @@ mod tests {
             cluster: "c".to_owned(),
             groups: 8,
             saved_at_ms: 1,
-            access: Access {
-                location: Location {
-                    address: "/r".to_owned(),
-                    s3_key: None,
-                },
-                password: "p".to_owned(),
-            },
+            access: Access { location: Location { address: "/r".to_owned(), s3_key: None }, password: "p".to_owned() },
             user: "u".to_owned(),
             has_runtime: true,
             config_path: "/c".into(),
@@ -185,15 +171,9 @@ mod tests {
         let (spaced, salt) = (format!("{PASSPHRASE} "), [7; SALT_BYTES]);
         let object = encrypt(&stretch(&spaced, &salt).await, "header", b"old");
         for passphrase in [PASSPHRASE, &spaced] {
-            assert_eq!(
-                unseal(passphrase, &salt, "header", &object).await.unwrap(),
-                b"old"
-            );
+            assert_eq!(unseal(passphrase, &salt, "header", &object).await.unwrap(), b"old");
         }
-        for (text, passphrase) in [
-            (&text[..], "another passphrase"),
-            (&text[..text.len() - 3], PASSPHRASE),
-        ] {
+        for (text, passphrase) in [(&text[..], "another passphrase"), (&text[..text.len() - 3], PASSPHRASE)] {
             let opened = RecoveryFile::open(text, passphrase).await;
             assert!(matches!(opened, Err(Error::WrongPassword)));
         }

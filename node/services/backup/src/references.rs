@@ -56,11 +56,7 @@ impl References {
             }
         }
         let mut unread = Vec::new();
-        for page in self
-            .or_damaged(chain.base().await)?
-            .iter()
-            .flat_map(|one| &one.pages)
-        {
+        for page in self.or_damaged(chain.base().await)?.iter().flat_map(|one| &one.pages) {
             self.records.extend(page.objects());
             if self.pages.insert(page.objects().collect()) && (reads_all || page.has_contents) {
                 unread.push(*page);
@@ -93,8 +89,6 @@ impl References {
     }
 
     pub(crate) fn contains(&self, id: &Id) -> bool {
-        [&self.records, &self.blocks, &self.optional, &self.awaited]
-            .iter()
-            .any(|set| set.contains(id))
+        [&self.records, &self.blocks, &self.optional, &self.awaited].iter().any(|set| set.contains(id))
     }
 }

@@ -78,13 +78,7 @@ impl Repository {
     pub async fn open(location: &Location, password: &str) -> Result<Self> {
         let store = location.open(false)?;
         let config = read(&*store, CONFIG).await?;
-        Self::unlock(
-            location,
-            store,
-            &config.ok_or_else(|| location.missing())?,
-            password,
-        )
-        .await
+        Self::unlock(location, store, &config.ok_or_else(|| location.missing())?, password).await
     }
 
     /// Opens a repository, or creates one if the location is empty.
@@ -118,12 +112,7 @@ impl Repository {
         Self::open(location, password).await
     }
 
-    fn new(
-        location: &Location,
-        store: Arc<dyn ObjectStore>,
-        key: [u8; 32],
-        config: Config,
-    ) -> Self {
+    fn new(location: &Location, store: Arc<dyn ObjectStore>, key: [u8; 32], config: Config) -> Self {
         Self {
             store,
             line: Line::new(location.address.starts_with("s3://")),
@@ -134,12 +123,7 @@ impl Repository {
         }
     }
 
-    async fn unlock(
-        location: &Location,
-        store: Arc<dyn ObjectStore>,
-        config: &[u8],
-        password: &str,
-    ) -> Result<Self> {
+    async fn unlock(location: &Location, store: Arc<dyn ObjectStore>, config: &[u8], password: &str) -> Result<Self> {
         let config = Config::decode(config)?;
         let salt = hex::decode(&config.salt).ok();
         let salt = salt.and_then(|salt| salt.try_into().ok());
@@ -171,9 +155,7 @@ impl Repository {
         let mut config = self.config().await?;
         if config.version < version {
             config.version = version;
-            self.store
-                .put(&Path::from(CONFIG), config.encode().into())
-                .await?;
+            self.store.put(&Path::from(CONFIG), config.encode().into()).await?;
         }
         Ok(())
     }
@@ -191,10 +173,7 @@ impl Repository {
 
     /// The same repository, whose records are encoded and decoded at `pace`.
     pub(crate) fn with_pace(&self, pace: Pace) -> Self {
-        Self {
-            pace,
-            ..self.clone()
-        }
+        Self { pace, ..self.clone() }
     }
 
     /// Runs `work` on a blocking thread, as a step of the pace.
@@ -212,10 +191,7 @@ impl Repository {
 
     /// Distinguishes this repository from all others, without revealing its key.
     pub fn fingerprint(&self) -> String {
-        hex::encode(blake3::derive_key(
-            "yunbase 2026-12 backup fingerprint v1",
-            &self.key,
-        ))
+        hex::encode(blake3::derive_key("yunbase 2026-12 backup fingerprint v1", &self.key))
     }
 
     /// The name of an object with this content. It is keyed, so that it reveals nothing about the content.
@@ -229,9 +205,7 @@ impl Repository {
     /// Stores an encoded record durably.
     pub(crate) async fn put(&self, path: &str, record: Vec<u8>) -> Result<()> {
         let (key, name) = (self.key, path.to_owned());
-        let sealed = self
-            .compute(move || encrypt(&key, &name, &compress(&record)))
-            .await;
+        let sealed = self.compute(move || encrypt(&key, &name, &compress(&record))).await;
         Box::pin(self.line.put(&*self.store, path, sealed.into())).await
     }
 
@@ -240,17 +214,11 @@ impl Repository {
     where
         T: DeserializeOwned + Send + 'static,
     {
-        let found = self
-            .find(path, |record| bincode::deserialize(record).ok())
-            .await?;
+        let found = self.find(path, |record| bincode::deserialize(record).ok()).await?;
         found.ok_or_else(|| damaged(path, "is missing"))
     }
 
-    pub(crate) async fn find<T>(
-        &self,
-        path: &str,
-        decode: fn(&[u8]) -> Option<T>,
-    ) -> Result<Option<T>>
+    pub(crate) async fn find<T>(&self, path: &str, decode: fn(&[u8]) -> Option<T>) -> Result<Option<T>>
     where
         T: Send + 'static,
     {
@@ -371,12 +339,7 @@ pub(crate) async fn stretch(password: &str, salt: &[u8; SALT_BYTES]) -> [u8; 32]
 
 /// Decrypts an object with a password. Up to release 0.3.0, the byte order mark of a password file became part of the password.
 /// White space that a shell or an editor has added may be part of it too, so the usual forms are tried.
-pub(crate) async fn unseal(
-    password: &str,
-    salt: &[u8; SALT_BYTES],
-    path: &str,
-    sealed: &[u8],
-) -> Result<Vec<u8>> {
+pub(crate) async fn unseal(password: &str, salt: &[u8; SALT_BYTES], path: &str, sealed: &[u8]) -> Result<Vec<u8>> {
     let (trimmed, mark) = (password.trim(), yunbase_base::text::MARK);
     let endings = ["", " ", "  ", "\t", "\r", "\u{3000}"];
     let others = endings.map(|ending| format!("{trimmed}{ending}"));
@@ -414,10 +377,7 @@ pub(crate) fn encrypt(key: &[u8; 32], path: &str, plain: &[u8]) -> Vec<u8> {
 pub(crate) fn decrypt(key: &[u8; 32], path: &str, sealed: &[u8]) -> Option<Vec<u8>> {
     let (salt, body) = sealed.split_at_checked(SALT_BYTES)?;
     let ((cipher, nonce), mut body) = (cipher(key, salt), body.to_vec());
-    let length = (cipher
-        .open_in_place(nonce, Aad::from(path), &mut body)
-        .ok()?)
-    .len();
+    let length = cipher.open_in_place(nonce, Aad::from(path), &mut body).ok()?.len();
     body.truncate(length);
     Some(body)
 }
@@ -444,10 +404,7 @@ mod tests {
     #[tokio::test]
     async fn only_the_password_opens_an_object_and_only_as_it_was_written() {
         let folder = tempfile::tempdir().unwrap();
-        let location = Location {
-            address: folder.path().to_str().unwrap().to_owned(),
-            s3_key: None,
-        };
+        let location = Location { address: folder.path().to_str().unwrap().to_owned(), s3_key: None };
         let absent = Repository::open(&location, "password").await;
         assert!(matches!(absent, Err(Error::NotFound(_))));
         let short = Repository::open_or_create(&location, "short").await;

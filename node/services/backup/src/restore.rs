@@ -36,12 +36,10 @@ use yunbase_base::call::is_system;
 use yunbase_base::state::{self, ERASURES, REMOVED_USERS, RESTORE_MARKER_PREFIX};
 use yunbase_docdb_core::Position;
 use yunbase_proto::{
-    CancelRestoreRequest, ReconcileRestoreRequest, RestoreNote, RunRestoreRequest,
-    RunRestoreResponse,
+    CancelRestoreRequest, ReconcileRestoreRequest, RestoreNote, RunRestoreRequest, RunRestoreResponse,
 };
 use yunbase_protocol::proto::{
-    BeginRestoreRequest, CollectionPlan, DefineCollectionRequest, FinishRestoreRequest, RestoreId,
-    RestorePlan,
+    BeginRestoreRequest, CollectionPlan, DefineCollectionRequest, FinishRestoreRequest, RestoreId, RestorePlan,
 };
 
 pub use self::bans::{KEPT_BY, Returning, records_of_ban};
@@ -126,10 +124,9 @@ impl Restore {
             if restore.chain.env != CLUSTER && !crate::drill::is_scratch(&restore.plan.target) {
                 let (erasures, damaged) = restore.later_erasures().await?;
                 restore.erasures = erasures;
-                let text = "erasures of users and revocations may be missing, so repeat them; these later backups are damaged";
-                restore
-                    .notes
-                    .extend(notes::note("unread_erasures", text, damaged));
+                let text =
+                    "erasures of users and revocations may be missing, so repeat them; these later backups are damaged";
+                restore.notes.extend(notes::note("unread_erasures", text, damaged));
                 Box::pin(restore.read_later_payments()).await?;
             }
             let effects = restore.effects(users).await?;
@@ -139,19 +136,11 @@ impl Restore {
     }
 
     /// Returns the restore, and the users that its changes write.
-    async fn read(
-        repository: &Repository,
-        cluster: Retrying,
-        options: &RunRestoreRequest,
-    ) -> Result<(Self, Users)> {
+    async fn read(repository: &Repository, cluster: Retrying, options: &RunRestoreRequest) -> Result<(Self, Users)> {
         let request = options.restore.clone().unwrap_or_default();
         let at_ms = Some(request.at_ms).filter(|at_ms| *at_ms != 0);
-        let Choice {
-            chain,
-            base,
-            mut notes,
-            dated_from,
-        } = choose(repository, &cluster, (&request.env, at_ms), options).await?;
+        let Choice { chain, base, mut notes, dated_from } =
+            choose(repository, &cluster, (&request.env, at_ms), options).await?;
         let (head, losses) = (&chain.head, Losses::new(options.skips_damaged));
         let (mut catalog, mut users) = (Catalog::new(&base), Users::default());
         // The last moment includes everything that was stored, whatever the clocks said.
@@ -202,27 +191,15 @@ impl Restore {
             )));
         }
         if let Some(present) = &present {
-            notes.extend(differences::of_definitions(
-                &collections,
-                present,
-                only.is_empty(),
-            ));
+            notes.extend(differences::of_definitions(&collections, present, only.is_empty()));
         }
         let plan = RestorePlan {
             target: target.clone(),
             creates_environment: present.is_none(),
             at_ms,
-            collections: compare(
-                &target,
-                &collections,
-                present.unwrap_or_default(),
-                only.is_empty(),
-            ),
+            collections: compare(&target, &collections, present.unwrap_or_default(), only.is_empty()),
         };
-        let names: Vec<String> = links
-            .iter()
-            .filter_map(|link| Some(link.segment?.name()))
-            .collect();
+        let names: Vec<String> = links.iter().filter_map(|link| Some(link.segment?.name())).collect();
         let mut content = encode(&(&chain.env, &chain.id, names, end, only, &settings));
         // Earlier releases load no users, so their steps differ.
         content.extend(owners.map(|_| 1_u8));
@@ -231,11 +208,7 @@ impl Restore {
             content.extend(rand::random::<[u8; 16]>());
         }
         notes.extend(pending);
-        let id = RestoreId {
-            env: target,
-            plan: hex::encode(repository.id("plan", &content)),
-            run: rand::random(),
-        };
+        let id = RestoreId { env: target, plan: hex::encode(repository.id("plan", &content)), run: rand::random() };
         let settings = settings.into_vec().into();
         let restore = Self {
             chain,
@@ -255,11 +228,7 @@ impl Restore {
             payments: Payments::new(),
             deliveries,
             written,
-            unhandled: if only.is_empty() {
-                backlog.into_changes()
-            } else {
-                Vec::new()
-            },
+            unhandled: if only.is_empty() { backlog.into_changes() } else { Vec::new() },
         };
         Ok((restore, users))
     }
@@ -279,10 +248,7 @@ impl Restore {
             for collection in [USERS, REMOVED_USERS] {
                 let mut pages = self.cluster.documents(env, collection);
                 while let Some(page) = pages.try_next().await? {
-                    if page
-                        .iter()
-                        .any(|one| text_of(&one.document, "former_openid").is_some())
-                    {
+                    if page.iter().any(|one| text_of(&one.document, "former_openid").is_some()) {
                         return Err(Error::Unsafe(format!(
                             "a user of environment `{env}` has unlinked a WeChat account, and below feature level {} the user's documents could be restored to its next user; finish the upgrade of the cluster first",
                             state::FEATURE_LEVEL
@@ -327,11 +293,7 @@ impl Restore {
 
     /// Deletes the hidden area. Returns `false` if another restore has taken it over.
     pub(crate) async fn cancel(&self) -> Result<bool> {
-        let request = CancelRestoreRequest {
-            env: self.id.env.clone(),
-            plan: self.id.plan.clone(),
-            dry_run: false,
-        };
+        let request = CancelRestoreRequest { env: self.id.env.clone(), plan: self.id.plan.clone(), dry_run: false };
         Ok(self.cluster.cancel_restore(request).await?.cancelled)
     }
 
@@ -346,14 +308,9 @@ impl Restore {
     }
 
     /// Fills the hidden area. Returns the number of steps, and what could not be restored.
-    pub(crate) async fn stage(
-        &self,
-        progress: &(dyn Fn(u64, u64) + Sync),
-    ) -> Result<(u64, Vec<String>)> {
-        let begin = BeginRestoreRequest {
-            restore: Some(self.id.clone()),
-            creates_environment: self.plan.creates_environment,
-        };
+    pub(crate) async fn stage(&self, progress: &(dyn Fn(u64, u64) + Sync)) -> Result<(u64, Vec<String>)> {
+        let begin =
+            BeginRestoreRequest { restore: Some(self.id.clone()), creates_environment: self.plan.creates_environment };
         let done = self.cluster.begin_restore(begin).await?.steps_done;
         for (name, tracked) in &self.collections {
             if let Some(definition) = tracked.early_definition() {
@@ -390,10 +347,8 @@ impl Restore {
             documents.push(doc! { "_id": format!("{ERASURE_PREFIX}{id}"), "erasure": erasure });
         }
         for (number, change) in self.unhandled.iter().enumerate() {
-            let change = bson::serialize_to_bson(change)
-                .map_err(|error| Error::Invalid(error.to_string()))?;
-            documents
-                .push(doc! { "_id": format!("{UNHANDLED_PREFIX}{number:08}"), "change": change });
+            let change = bson::serialize_to_bson(change).map_err(|error| Error::Invalid(error.to_string()))?;
+            documents.push(doc! { "_id": format!("{UNHANDLED_PREFIX}{number:08}"), "change": change });
         }
         documents.extend(Box::pin(self.list_undone()).await?);
         let marker = self.marker();
@@ -418,11 +373,7 @@ impl Restore {
 
     async fn finish(&self, steps: u64) -> Result<()> {
         if self.chain.env != CLUSTER {
-            if self
-                .notes
-                .iter()
-                .any(|note| note.kind == notes::OLD_CREDENTIALS)
-            {
+            if self.notes.iter().any(|note| note.kind == notes::OLD_CREDENTIALS) {
                 Box::pin(self.revoke_in_area()).await?;
             }
             Box::pin(self.write_later_payments()).await?;
@@ -440,17 +391,8 @@ impl Restore {
                 _ => break,
             }
         }
-        let ReconcileRestoreRequest {
-            restore,
-            source,
-            settings,
-        } = request;
-        let finish = FinishRestoreRequest {
-            restore,
-            steps,
-            source,
-            settings,
-        };
+        let ReconcileRestoreRequest { restore, source, settings } = request;
+        let finish = FinishRestoreRequest { restore, steps, source, settings };
         self.cluster.finish_restore(finish).await.map(drop)
     }
 
@@ -473,8 +415,7 @@ impl Restore {
     async fn load(&self, done: u64, progress: &(dyn Fn(u64, u64) + Sync)) -> Result<(u64, u64)> {
         let (loader, marker) = (&self.loader(0), self.marker());
         let names = self.collections.iter();
-        let mut names: HashMap<usize, &str> =
-            names.map(|(name, one)| (one.number, &**name)).collect();
+        let mut names: HashMap<usize, &str> = names.map(|(name, one)| (one.number, &**name)).collect();
         names.extend(self.owners.map(|number| (number, marker.as_str())));
         let mut pages = Vec::new();
         for (number, collection) in self.base.iter().enumerate() {
@@ -510,10 +451,7 @@ impl Restore {
         let mut segments = self.chain.read(self.links.clone());
         while let Some(events) = segments.try_next().await? {
             let mut changes = Vec::new();
-            for event in events
-                .into_iter()
-                .filter(|event| event.position <= self.end)
-            {
+            for event in events.into_iter().filter(|event| event.position <= self.end) {
                 let name = catalog.apply(&event).and_then(|number| names.get(&number));
                 let is_damaged = matches!(&event.kind, Kind::Put(item) if item.is_damaged());
                 damaged_files += u64::from(is_damaged && name.is_some());
@@ -566,18 +504,14 @@ async fn scan(
         let events = match events {
             Ok(events) => events,
             Err(error) => {
-                let what = format!(
-                    "the first changes after {}, which may include deletions and rules",
-                    shown(end_ms)
-                );
+                let what = format!("the first changes after {}, which may include deletions and rules", shown(end_ms));
                 losses.accept(error, &what)?;
                 continue;
             }
         };
         intact.push(link);
         for event in events {
-            let is_late = limit
-                .is_some_and(|(from, limit_ms)| event.position >= from && event.at_ms > limit_ms);
+            let is_late = limit.is_some_and(|(from, limit_ms)| event.position >= from && event.at_ms > limit_ms);
             if event.position > head.whole || (is_late && event.position > head.consistent) {
                 break 'links;
             }
@@ -590,11 +524,7 @@ async fn scan(
 }
 
 /// The description of each collection of `env`; `None` if it does not exist and may be created.
-async fn present(
-    cluster: &Retrying,
-    env: &str,
-    may_create: bool,
-) -> Result<Option<BTreeMap<String, RawDocumentBuf>>> {
+async fn present(cluster: &Retrying, env: &str, may_create: bool) -> Result<Option<BTreeMap<String, RawDocumentBuf>>> {
     match cluster.collections(env).await {
         Err(error) if error.has_code(Code::NotFound) && may_create => Ok(None),
         described => described.map(Some),
@@ -608,10 +538,7 @@ fn compare(
     is_whole: bool,
 ) -> Vec<CollectionPlan> {
     let count = |described: RawDocumentBuf| described.get_i64("count").map_or(0, i64::unsigned_abs);
-    let mut present: BTreeMap<_, _> = present
-        .into_iter()
-        .map(|(name, one)| (name, count(one)))
-        .collect();
+    let mut present: BTreeMap<_, _> = present.into_iter().map(|(name, one)| (name, count(one))).collect();
     let mut plans = Vec::new();
     for (name, tracked) in restored {
         let now = present.remove(name);
@@ -630,11 +557,8 @@ fn compare(
         documents_now,
         ..CollectionPlan::default()
     }));
-    let is_kept =
-        |name: &str| state::find(env, name).is_some_and(|row| row.is_kept() || env == CLUSTER);
-    plans.retain(|plan| {
-        !is_kept(&plan.name) || (plan.action == "create" && is_whole && env != CLUSTER)
-    });
+    let is_kept = |name: &str| state::find(env, name).is_some_and(|row| row.is_kept() || env == CLUSTER);
+    plans.retain(|plan| !is_kept(&plan.name) || (plan.action == "create" && is_whole && env != CLUSTER));
     plans.sort_by_key(|plan| (is_system(&plan.name), plan.name.clone()));
     plans
 }

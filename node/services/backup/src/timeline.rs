@@ -39,27 +39,15 @@ impl Relation {
 }
 
 pub(crate) fn anchor(change: ChangeHash) -> Option<Anchor> {
-    (!change.hash.is_empty()).then(|| Anchor {
-        position: position(change.position),
-        hash: ByteBuf::from(change.hash),
-    })
+    (!change.hash.is_empty()).then(|| Anchor { position: position(change.position), hash: ByteBuf::from(change.hash) })
 }
 
 pub(crate) async fn relation(cluster: &Retrying, chain: &Chain) -> Result<Relation> {
-    let Chain {
-        env, head, lineage, ..
-    } = chain;
+    let Chain { env, head, lineage, .. } = chain;
     // Where to look, the hash to expect, and where to continue if it is there.
     let mut checks = Vec::new();
-    for (anchor, read) in [
-        (&lineage.last_of_group, head.read),
-        (&lineage.last_archived, head.archived),
-    ] {
-        checks.extend(
-            anchor
-                .as_ref()
-                .map(|anchor| (anchor.position, Some(&anchor.hash), read)),
-        );
+    for (anchor, read) in [(&lineage.last_of_group, head.read), (&lineage.last_archived, head.archived)] {
+        checks.extend(anchor.as_ref().map(|anchor| (anchor.position, Some(&anchor.hash), read)));
     }
     // Release 0.2.0 stored no hashes, so only the existence of its last position can be checked.
     if lineage.taken_by == TakenBy::Unknown {
@@ -105,35 +93,21 @@ pub(crate) async fn present_branch(cluster: &Retrying, chains: &[Chain]) -> Resu
 
 /// Whether the cluster that a backup is from lacks its environment without having deleted it.
 pub(crate) fn is_lost(chain: &Chain, live: &DescribeHistoryResponse) -> bool {
-    live.level > 0
-        && live.cluster == chain.cluster()
-        && live.origin.is_empty()
-        && live.deletion.is_empty()
+    live.level > 0 && live.cluster == chain.cluster() && live.origin.is_empty() && live.deletion.is_empty()
 }
 
 /// The last backup of each timeline that `env` has left through a rollback, a clone or a recovery.
-pub async fn diverged(
-    repository: &Repository,
-    env: &str,
-    cluster: Arc<dyn Cluster>,
-) -> Result<Vec<StoredBackup>> {
+pub async fn diverged(repository: &Repository, env: &str, cluster: Arc<dyn Cluster>) -> Result<Vec<StoredBackup>> {
     let cluster = Retrying(cluster);
     let chains = Inventory::read(repository, env).await?.chains;
-    let (live, branch) = (
-        cluster.history(env, &[]).await?,
-        present_branch(&cluster, &chains).await?,
-    );
+    let (live, branch) = (cluster.history(env, &[]).await?, present_branch(&cluster, &chains).await?);
     // An origin ends with the time at which the environment was created.
     let created = live.origin.rsplit('/').next();
     let mut left = Vec::new();
     for end in ends(&chains) {
-        let is_same_env =
-            end.cluster() == live.cluster && end.head.origin.rsplit('/').next() == created;
+        let is_same_env = end.cluster() == live.cluster && end.head.origin.rsplit('/').next() == created;
         let is_current = end.head.origin == live.origin && end.lineage.branch == branch;
-        if (is_same_env || is_lost(end, &live))
-            && !is_current
-            && !relation(&cluster, end).await?.is_present()
-        {
+        if (is_same_env || is_lost(end, &live)) && !is_current && !relation(&cluster, end).await?.is_present() {
             left.push(end.stored());
         }
     }

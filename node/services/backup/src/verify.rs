@@ -28,15 +28,10 @@ pub async fn verify(repository: &Repository, env: &str) -> Result<Vec<Verified>>
     let (mut results, mut intact) = (Vec::new(), HashSet::new());
     for chain in inventory.chains {
         let problems = verify_chain(&chain, &mut intact).await?;
-        results.push(Verified {
-            id: chain.id,
-            problems,
-        });
+        results.push(Verified { id: chain.id, problems });
     }
-    results.extend(inventory.broken.into_iter().map(|broken| Verified {
-        id: broken.id,
-        problems: vec![broken.problem],
-    }));
+    results
+        .extend(inventory.broken.into_iter().map(|broken| Verified { id: broken.id, problems: vec![broken.problem] }));
     results.sort_by(|a, b| a.id.cmp(&b.id));
     Ok(results)
 }
@@ -56,10 +51,7 @@ async fn verify_chain(chain: &Chain, intact: &mut HashSet<Id>) -> Result<Vec<Str
         }
     }
     let reads = stream::iter(&references.blocks - intact).map(|id| async move {
-        let block = chain
-            .repository
-            .get::<Vec<ByteBuf>>(&object_path(&chain.env, &id))
-            .await;
+        let block = chain.repository.get::<Vec<ByteBuf>>(&object_path(&chain.env, &id)).await;
         block.map(|_| Some(id))
     });
     let mut reads = reads.buffer_unordered(REQUESTS_AT_ONCE);

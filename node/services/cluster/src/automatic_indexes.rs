@@ -144,33 +144,25 @@ impl Indexer {
     /// The replica of `env` on this node, if its group can take commands for automatic indexes now.
     fn replica(&self, env: &str) -> Option<Arc<GroupRuntime>> {
         let group = self.router.group(self.map.get().group_of(env)?)?;
-        let is_ready = self.router.has_replica_of(env)
-            && group.leader().is_some()
-            && group.database().level() >= FEATURE_LEVEL;
+        let is_ready =
+            self.router.has_replica_of(env) && group.leader().is_some() && group.database().level() >= FEATURE_LEVEL;
         is_ready.then_some(group)
     }
 
     fn is_enabled(&self, env: &str) -> bool {
-        (self.map.policy(env)).is_some_and(|policy| policy.allows(AUTO_INDEXES))
+        self.map.policy(env).is_some_and(|policy| policy.allows(AUTO_INDEXES))
     }
 
     async fn decide(&self, state: &mut State, demand: &Demand) -> Result<(), Failure> {
-        let Some(group) = self
-            .replica(&demand.env)
-            .filter(|_| self.is_enabled(&demand.env))
-        else {
+        let Some(group) = self.replica(&demand.env).filter(|_| self.is_enabled(&demand.env)) else {
             return Ok(());
         };
         let is_of_app = demand.requesters == Requesters::App;
         match (&demand.subject, find(&state.indexes, demand)) {
             (Subject::Missing(fields), None) => self.create(state, &group, demand, fields).await,
-            (Subject::Missing(_), Some(index)) if is_of_app && index.requester.is_some() => {
-                self.promote(index).await
-            }
+            (Subject::Missing(_), Some(index)) if is_of_app && index.requester.is_some() => self.promote(index).await,
             // A user's useless index keeps her place. She can thus cause no further build, nor have an index declined.
-            (Subject::Unused(_), Some(index))
-                if is_of_app && state.usage.never_helped(index, Instant::now()) =>
-            {
+            (Subject::Unused(_), Some(index)) if is_of_app && state.usage.never_helped(index, Instant::now()) => {
                 self.retire(index, Reason::NeverHelped).await
             }
             _ => Ok(()),
@@ -186,8 +178,7 @@ impl Indexer {
     ) -> Result<(), Failure> {
         let (env, collection) = (demand.env.as_str(), &*demand.collection);
         let estimate = |requester| {
-            let bytes =
-                (group.database()).automatic_index_bytes(env, collection, fields, requester)?;
+            let bytes = group.database().automatic_index_bytes(env, collection, fields, requester)?;
             Some((requester, bytes))
         };
         let admitted = match demand.requesters.user() {
@@ -204,11 +195,7 @@ impl Indexer {
             }
             return Ok(());
         }
-        let step = Step::Create {
-            fields: fields.to_vec(),
-            cause: demand.cause.clone(),
-            requester,
-        };
+        let step = Step::Create { fields: fields.to_vec(), cause: demand.cause.clone(), requester };
         // The request may take effect although it times out.
         if !state.requested.contains(demand) {
             if state.requested.len() >= REQUESTED_MAX {
@@ -231,31 +218,25 @@ impl Indexer {
         bytes: u64,
     ) -> Result<(), String> {
         let recorder = self.router.recorder();
-        let disk_bytes = recorder
-            .disk_total_bytes()
-            .ok_or("the node has not measured its disk yet")?;
+        let disk_bytes = recorder.disk_total_bytes().ok_or("the node has not measured its disk yet")?;
         disk::check_share(&state.indexes, requester.is_some(), bytes, disk_bytes)?;
         if state.rooms.is_none() {
             let reports = space::of_cluster(recorder, &self.peers).await;
-            let rooms = reports
-                .iter()
-                .filter_map(|one| Some((one.node, Room::of(one)?)));
+            let rooms = reports.iter().filter_map(|one| Some((one.node, Room::of(one)?)));
             state.rooms = Some(rooms.collect());
         }
         let needed = bytes.saturating_add(disk::unwritten_bytes(&state.indexes));
         let map = self.map.get();
-        (state.rooms.iter().flatten())
+        state
+            .rooms
+            .iter()
+            .flatten()
             .filter(|(node, _)| map.belongs(group.id(), *node))
             .try_for_each(|(_, room)| room.check_index(needed))
             .map_err(|failure| failure.message)
     }
 
-    async fn review(
-        &self,
-        usage: &mut Usage,
-        all: &[Status],
-        index: &Status,
-    ) -> Result<(), Failure> {
+    async fn review(&self, usage: &mut Usage, all: &[Status], index: &Status) -> Result<(), Failure> {
         let recorder = self.router.recorder();
         let Some(group) = self.replica(&index.env) else {
             return Ok(());
@@ -264,21 +245,16 @@ impl Indexer {
         let has_room = recorder.room().check_index(0).is_ok();
         if has_room && usage.must_record(index, now_ms(), Instant::now()) {
             let names = vec![index.name.clone()];
-            self.send(&index.env, &index.collection, Step::Used { names })
-                .await?;
+            self.send(&index.env, &index.collection, Step::Used { names }).await?;
             usage.recorded(index, Instant::now());
         }
         if !self.is_enabled(&index.env) {
             return Ok(());
         }
         if recorder.waste.is_needed_by_app(index) {
-            return if has_room {
-                self.promote(index).await
-            } else {
-                Ok(())
-            };
+            return if has_room { self.promote(index).await } else { Ok(()) };
         }
-        if (recorder.disk_total_bytes()).is_some_and(|disk| disk::has_outgrown(all, index, disk)) {
+        if recorder.disk_total_bytes().is_some_and(|disk| disk::has_outgrown(all, index, disk)) {
             return self.retire(index, Reason::TooLarge).await;
         }
         if group.is_leader() && usage.has_expired(index, self.clock.now_unix_ms(), Instant::now()) {
@@ -289,37 +265,21 @@ impl Indexer {
 
     /// Makes a user's index the app's. It keeps its cause.
     async fn promote(&self, index: &Status) -> Result<(), Failure> {
-        let step = Step::Create {
-            fields: index.fields.clone(),
-            cause: String::new(),
-            requester: None,
-        };
+        let step = Step::Create { fields: index.fields.clone(), cause: String::new(), requester: None };
         self.send(&index.env, &index.collection, step).await
     }
 
     async fn retire(&self, index: &Status, reason: Reason) -> Result<(), Failure> {
         let (env, collection) = (&*index.env, &*index.collection);
-        let step = Step::Retire {
-            name: index.name.clone(),
-            is_unhelpful: reason != Reason::Unused,
-        };
+        let step = Step::Retire { name: index.name.clone(), is_unhelpful: reason != Reason::Unused };
         self.send(env, collection, step).await?;
-        tracing::info!(
-            env,
-            collection,
-            index = index.name,
-            ?reason,
-            "removed an automatic index"
-        );
+        tracing::info!(env, collection, index = index.name, ?reason, "removed an automatic index");
         self.notice(kind::INDEX_RETIRED, index, now_ms());
         Ok(())
     }
 
     async fn send(&self, env: &str, collection: &str, step: Step) -> Result<(), Failure> {
-        let scope = Scope {
-            env: env.to_owned(),
-            request_id: String::new(),
-        };
+        let scope = Scope { env: env.to_owned(), request_id: String::new() };
         let op = step.into_op(collection)?;
         self.documents.run(&scope, op).await.map(drop)
     }
@@ -337,12 +297,12 @@ impl Indexer {
 
 /// The index that a demand is about, if it exists.
 fn find<'a>(indexes: &'a [Status], demand: &Demand) -> Option<&'a Status> {
-    (indexes.iter())
-        .filter(|index| *index.env == *demand.env && index.collection == demand.collection)
-        .find(|index| match &demand.subject {
+    indexes.iter().filter(|index| *index.env == *demand.env && index.collection == demand.collection).find(|index| {
+        match &demand.subject {
             Subject::Missing(fields) => index.fields == *fields,
             Subject::Unused(name) => index.name == *name,
-        })
+        }
+    })
 }
 
 /// Whether `interval` has passed since `last`, which is then set to now.
@@ -358,12 +318,7 @@ fn is_due(last: &mut Option<Instant>, interval: Duration) -> bool {
 type Key = (Arc<str>, Arc<str>, String, i64);
 
 fn key(index: &Status) -> Key {
-    (
-        index.env.clone(),
-        index.collection.clone(),
-        index.name.clone(),
-        index.created_ms,
-    )
+    (index.env.clone(), index.collection.clone(), index.name.clone(), index.created_ms)
 }
 
 #[cfg(test)]

@@ -47,19 +47,10 @@ impl Loads for LoadService {
     async fn report(&self, _: Request<LoadRequest>) -> Result<Response<LoadReport>, Status> {
         let router = self.0.clone();
         let report = tokio::task::spawn_blocking(move || {
-            let led = router
-                .groups()
-                .into_iter()
-                .filter(|group| group.is_leader());
-            LoadReport {
-                bytes: led.flat_map(|group| group.database().sizes()).collect(),
-                rates: router.rates(),
-            }
+            let led = router.groups().into_iter().filter(|group| group.is_leader());
+            LoadReport { bytes: led.flat_map(|group| group.database().sizes()).collect(), rates: router.rates() }
         });
-        report
-            .await
-            .map(Response::new)
-            .map_err(|error| Status::internal(error.to_string()))
+        report.await.map(Response::new).map_err(|error| Status::internal(error.to_string()))
     }
 }
 
@@ -86,9 +77,7 @@ impl Balancer {
     pub fn run(self, stop: watch::Receiver<bool>) -> BoxFuture<'static, ()> {
         Box::pin(async move {
             let pass = || async {
-                if !self.map.lifecycle().layout.balancer.automatic
-                    || !self.peers.router().leads_group(GroupId(0))
-                {
+                if !self.map.lifecycle().layout.balancer.automatic || !self.peers.router().leads_group(GroupId(0)) {
                     return None;
                 }
                 let mut maps = self.map.watch();
@@ -97,10 +86,7 @@ impl Balancer {
                     drop(tokio::time::timeout(IDLE_PAUSE, maps.changed()).await);
                 }
                 let status = round.err()?;
-                Some(format!(
-                    "a balancing step was postponed: {}",
-                    status.message()
-                ))
+                Some(format!("a balancing step was postponed: {}", status.message()))
             };
             every(ROUND_PAUSE, stop).cancel_on_stop().run(pass).await;
         })
@@ -118,16 +104,12 @@ impl Balancer {
             match &step.subject {
                 Subject::Environment(env) if moving < STEPS_MAX => {
                     moving += 1;
-                    if let (_, Some(changes)) =
-                        moves::prepare(&self.store, env, step.to as u32).await?
-                    {
+                    if let (_, Some(changes)) = moves::prepare(&self.store, env, step.to as u32).await? {
                         self.store.commit(changes).await.map_err(failed)?;
                     }
                 }
                 // A new leader would start the copy of a moving environment again.
-                Subject::Replica(group) | Subject::Leader(group)
-                    if moving == 0 && groups.len() < STEPS_MAX =>
-                {
+                Subject::Replica(group) | Subject::Leader(group) if moving == 0 && groups.len() < STEPS_MAX => {
                     groups.insert(*group);
                 }
                 _ => break,
@@ -140,26 +122,11 @@ impl Balancer {
     }
 
     async fn place(&self, id: u32, nodes: &[NodeId]) -> Result<(), Status> {
-        let stored = self
-            .store
-            .kept::<GroupRecord>(GROUPS, doc! { "_id": id })
-            .await
-            .map_err(failed)?
-            .pop();
-        let founders = stored
-            .map(|stored| stored.record.founders)
-            .unwrap_or_default();
+        let stored = self.store.kept::<GroupRecord>(GROUPS, doc! { "_id": id }).await.map_err(failed)?.pop();
+        let founders = stored.map(|stored| stored.record.founders).unwrap_or_default();
         let mut changes = Changes::default();
         changes
-            .put_numbered(
-                GROUPS,
-                id.into(),
-                &GroupRecord {
-                    id,
-                    founders,
-                    nodes: nodes.to_vec(),
-                },
-            )
+            .put_numbered(GROUPS, id.into(), &GroupRecord { id, founders, nodes: nodes.to_vec() })
             .map_err(failed)?;
         self.store.commit(changes).await.map_err(failed)?;
         tracing::info!(group = id, ?nodes, "group rebalanced");
@@ -178,16 +145,9 @@ impl Balancer {
         let planned = tokio::task::spawn_blocking(move || {
             let before = model(&map, &reports.into_iter().flatten().collect::<Vec<_>>());
             let mut after = before.clone();
-            Plan {
-                steps: after.balance(),
-                before,
-                after,
-                waiting_for,
-            }
+            Plan { steps: after.balance(), before, after, waiting_for }
         });
-        planned
-            .await
-            .map_err(|error| Status::internal(error.to_string()))
+        planned.await.map_err(|error| Status::internal(error.to_string()))
     }
 
     async fn report_of(&self, node: NodeId) -> Option<LoadReport> {
@@ -195,35 +155,21 @@ impl Balancer {
         let call = async {
             match node == router.recorder().node() {
                 true => LoadService(router.clone()).report(request).await.ok(),
-                false => LoadsClient::new(self.peers.connect(node).await.ok()?)
-                    .report(request)
-                    .await
-                    .ok(),
+                false => LoadsClient::new(self.peers.connect(node).await.ok()?).report(request).await.ok(),
             }
         };
-        Some(
-            tokio::time::timeout(REPORT_TIMEOUT, call)
-                .await
-                .ok()??
-                .into_inner(),
-        )
+        Some(tokio::time::timeout(REPORT_TIMEOUT, call).await.ok()??.into_inner())
     }
 }
 
 fn obstacle(shared: &SharedMap, statements: &Statements) -> Option<&'static str> {
     let map = shared.get();
-    if map
-        .nodes
-        .values()
-        .any(|node| node.leaving_since_ms.is_some())
-    {
+    if map.nodes.values().any(|node| node.leaving_since_ms.is_some()) {
         return Some("leaving_node");
     }
     let views = own_views_of_leaders(statements);
     let is_settled = (0..map.placements.len() as u32).all(|group| {
-        let voters = views
-            .get(&group)
-            .map(|view| view.voters.iter().copied().collect());
+        let voters = views.get(&group).map(|view| view.voters.iter().copied().collect());
         voters.is_some_and(|voters: BTreeSet<NodeId>| {
             votes::target(shared, GroupId(group), &voters)
                 .is_some_and(|target| voters_to_be(&target, &voters) == voters)
@@ -239,30 +185,20 @@ fn model(map: &SharedMap, reports: &[LoadReport]) -> Cluster {
         let last = lifecycle.layout.moves.get(name);
         let open = last.filter(|last| last.is_open());
         let is_resting = last.is_some_and(|last| {
-            now_ms() - last.began_at_ms < REST_MS
-                && (group.0 <= group_count || last.state == MoveState::Failed)
+            now_ms() - last.began_at_ms < REST_MS && (group.0 <= group_count || last.state == MoveState::Failed)
         });
         Environment {
             name: name.clone(),
             group: open.map_or(group.0, |open| open.to),
-            bytes: reports
-                .iter()
-                .filter_map(|report| report.bytes.get(name).copied())
-                .max()
-                .unwrap_or(0),
-            rate: reports
-                .iter()
-                .filter_map(|report| report.rates.get(name))
-                .sum(),
+            bytes: reports.iter().filter_map(|report| report.bytes.get(name).copied()).max().unwrap_or(0),
+            rate: reports.iter().filter_map(|report| report.rates.get(name)).sum(),
             is_fixed: open.is_some() || is_resting || lifecycle.restores.contains_key(name),
         }
     });
     let groups = (0..).zip(&map.placements).skip(1);
     Cluster {
         nodes: map.candidates(),
-        groups: groups
-            .map(|(group, placement)| (group, placement.nodes()))
-            .collect(),
+        groups: groups.map(|(group, placement)| (group, placement.nodes())).collect(),
         group_count,
         environments: environments.collect(),
     }

@@ -45,10 +45,7 @@ fn failed(origin: &Origin) -> impl Fn(Failure) -> Status {
 }
 
 fn scope(env: &str, origin: &Origin) -> Scope {
-    Scope {
-        env: env.to_owned(),
-        request_id: origin.request_id.clone(),
-    }
+    Scope { env: env.to_owned(), request_id: origin.request_id.clone() }
 }
 
 fn described(deleted: &DeletedEnv) -> DeletedEnvironment {
@@ -66,11 +63,7 @@ impl DeletionService {
     }
 
     /// The dropped collections, newest first, each with its name in the dropped area.
-    async fn dropped(
-        &self,
-        env: &str,
-        origin: &Origin,
-    ) -> Result<Vec<(String, DroppedCollection)>, Status> {
+    async fn dropped(&self, env: &str, origin: &Origin) -> Result<Vec<(String, DroppedCollection)>, Status> {
         let area = scope(&dropped_area(env), origin);
         let listed = self.documents.run(&area, Op::ListCollections).await;
         let OpReply::Described { documents } = listed.map_err(failed(origin))? else {
@@ -93,40 +86,20 @@ impl DeletionService {
     }
 
     /// The stored and the former name of a dropped collection.
-    async fn find_dropped(
-        &self,
-        env: &str,
-        id: &str,
-        origin: &Origin,
-    ) -> Result<(String, String), Status> {
+    async fn find_dropped(&self, env: &str, id: &str, origin: &Origin) -> Result<(String, String), Status> {
         let mut all = self.dropped(env, origin).await?.into_iter();
         let found = all.find(|(_, collection)| collection.id == id);
-        let missing = || {
-            Status::not_found(format!(
-                "environment `{env}` has no dropped collection with the id `{id}`"
-            ))
-        };
-        found
-            .map(|(stored, one)| (stored, one.name))
-            .ok_or_else(missing)
+        let missing = || Status::not_found(format!("environment `{env}` has no dropped collection with the id `{id}`"));
+        found.map(|(stored, one)| (stored, one.name)).ok_or_else(missing)
     }
 
     /// The record of a deleted environment, if it is in one of `states`.
-    async fn deleted(
-        &self,
-        name: &str,
-        states: &[Deletion],
-        origin: &Origin,
-    ) -> Result<Kept<DeletedEnv>, Status> {
+    async fn deleted(&self, name: &str, states: &[Deletion], origin: &Origin) -> Result<Kept<DeletedEnv>, Status> {
         let kept = self.store.kept_one::<DeletedEnv>(DELETED, name).await;
         let kept = kept.map_err(failed(origin))?;
-        let missing = || {
-            Status::not_found(format!(
-                "there is no deleted environment `{name}`; `yunbase env deleted` lists them"
-            ))
-        };
-        kept.filter(|kept| states.contains(&kept.record.state))
-            .ok_or_else(missing)
+        let missing =
+            || Status::not_found(format!("there is no deleted environment `{name}`; `yunbase env deleted` lists them"));
+        kept.filter(|kept| states.contains(&kept.record.state)).ok_or_else(missing)
     }
 
     /// Commits `changes` with their entry in the audit log.
@@ -134,9 +107,7 @@ impl DeletionService {
         let entry = self.authenticator.operators().audit().entry(origin, act);
         changes.tell(entry.map_err(failed(origin))?);
         if !self.store.commit(changes).await.map_err(failed(origin))? {
-            return Err(Status::aborted(
-                "the environment is being modified concurrently; retry",
-            ));
+            return Err(Status::aborted("the environment is being modified concurrently; retry"));
         }
         Ok(())
     }
@@ -150,15 +121,10 @@ impl Deletions for DeletionService {
     ) -> Result<Response<proto::ListDroppedCollectionsResponse>, Status> {
         let env = &request.get_ref().env;
         let method = "Deletions/ListDroppedCollections";
-        let call = self
-            .authenticator
-            .begin(&request, method, Action::SchemaView, env)
-            .await?;
+        let call = self.authenticator.begin(&request, method, Action::SchemaView, env).await?;
         let dropped = self.dropped(env, &call.origin).await?.into_iter();
         let collections = dropped.map(|(_, collection)| collection).collect();
-        Ok(Response::new(proto::ListDroppedCollectionsResponse {
-            collections,
-        }))
+        Ok(Response::new(proto::ListDroppedCollectionsResponse { collections }))
     }
 
     async fn restore_collection(
@@ -167,16 +133,9 @@ impl Deletions for DeletionService {
     ) -> Result<Response<proto::RestoreCollectionResponse>, Status> {
         let proto::RestoreCollectionRequest { env, id, name } = request.get_ref();
         let method = "Deletions/RestoreCollection";
-        let call = self
-            .authenticator
-            .begin(&request, method, Action::SchemaChange, env)
-            .await?;
+        let call = self.authenticator.begin(&request, method, Action::SchemaChange, env).await?;
         let (stored, former) = self.find_dropped(env, id, &call.origin).await?;
-        let to = if name.is_empty() {
-            former
-        } else {
-            name.clone()
-        };
+        let to = if name.is_empty() { former } else { name.clone() };
         if is_system(&to) {
             let message = format!("the name `{to}` is reserved for the system; choose another");
             return Err(Status::invalid_argument(message));
@@ -195,18 +154,11 @@ impl Deletions for DeletionService {
     ) -> Result<Response<proto::PurgeCollectionResponse>, Status> {
         let proto::PurgeCollectionRequest { env, id } = request.get_ref();
         let method = "Deletions/PurgeCollection";
-        let call = self
-            .authenticator
-            .begin(&request, method, Action::SchemaChange, env)
-            .await?;
+        let call = self.authenticator.begin(&request, method, Action::SchemaChange, env).await?;
         let (collection, former) = self.find_dropped(env, id, &call.origin).await?;
         let area = scope(&dropped_area(env), &call.origin);
-        let purged = self
-            .documents
-            .run(&area, Op::DropCollection { collection })
-            .await;
-        call.finish(Act::new("collection.purge", former), purged)
-            .await?;
+        let purged = self.documents.run(&area, Op::DropCollection { collection }).await;
+        call.finish(Act::new("collection.purge", former), purged).await?;
         Ok(Response::new(proto::PurgeCollectionResponse {}))
     }
 
@@ -215,10 +167,7 @@ impl Deletions for DeletionService {
         request: Request<proto::DeleteEnvironmentRequest>,
     ) -> Result<Response<DeletedEnvironment>, Status> {
         let method = "Deletions/DeleteEnvironment";
-        let origin = self
-            .authenticator
-            .authorize_on_cluster(&request, method, Action::EnvironmentChange)
-            .await?;
+        let origin = self.authenticator.authorize_on_cluster(&request, method, Action::EnvironmentChange).await?;
         let name = &request.get_ref().name;
         let kept = self.store.kept_one::<EnvRecord>(ENVIRONMENTS, name).await;
         let missing = || Status::not_found(format!("environment `{name}` does not exist"));
@@ -227,17 +176,10 @@ impl Deletions for DeletionService {
         changes.expect_id(ENVIRONMENTS, name, &kept);
         moves::exclude(&self.store, name, &mut changes).await?;
         changes.remove(ENVIRONMENTS, name);
-        let deleted = DeletedEnv {
-            name: name.clone(),
-            record: kept.record,
-            deleted_at_ms: now_ms(),
-            state: Deletion::Retained,
-        };
-        changes
-            .put(DELETED, name, &deleted)
-            .map_err(failed(&origin))?;
-        self.commit(changes, &origin, &Act::new("env.delete", name))
-            .await?;
+        let deleted =
+            DeletedEnv { name: name.clone(), record: kept.record, deleted_at_ms: now_ms(), state: Deletion::Retained };
+        changes.put(DELETED, name, &deleted).map_err(failed(&origin))?;
+        self.commit(changes, &origin, &Act::new("env.delete", name)).await?;
         Ok(Response::new(described(&deleted)))
     }
 
@@ -246,19 +188,12 @@ impl Deletions for DeletionService {
         request: Request<proto::ListDeletedEnvironmentsRequest>,
     ) -> Result<Response<proto::ListDeletedEnvironmentsResponse>, Status> {
         let method = "Deletions/ListDeletedEnvironments";
-        self.authenticator
-            .authorize_on_cluster(&request, method, Action::EnvironmentChange)
-            .await?;
+        self.authenticator.authorize_on_cluster(&request, method, Action::EnvironmentChange).await?;
         self.authenticator.catch_up().await;
         let lifecycle = self.map.lifecycle();
-        let retained = lifecycle
-            .deleted
-            .values()
-            .filter(|one| one.state == Deletion::Retained);
+        let retained = lifecycle.deleted.values().filter(|one| one.state == Deletion::Retained);
         let environments = retained.map(described).collect();
-        Ok(Response::new(proto::ListDeletedEnvironmentsResponse {
-            environments,
-        }))
+        Ok(Response::new(proto::ListDeletedEnvironmentsResponse { environments }))
     }
 
     async fn restore_environment(
@@ -266,20 +201,14 @@ impl Deletions for DeletionService {
         request: Request<proto::RestoreEnvironmentRequest>,
     ) -> Result<Response<proto::RestoreEnvironmentResponse>, Status> {
         let method = "Deletions/RestoreEnvironment";
-        let origin = self
-            .authenticator
-            .authorize_on_cluster(&request, method, Action::EnvironmentChange)
-            .await?;
+        let origin = self.authenticator.authorize_on_cluster(&request, method, Action::EnvironmentChange).await?;
         let name = &request.get_ref().name;
         let kept = self.deleted(name, &[Deletion::Retained], &origin).await?;
         let mut changes = Changes::default();
         changes.expect_id(DELETED, name, &kept);
         changes.remove(DELETED, name);
-        changes
-            .add(ENVIRONMENTS, name, &kept.record.record)
-            .map_err(failed(&origin))?;
-        self.commit(changes, &origin, &Act::new("env.restore", name))
-            .await?;
+        changes.add(ENVIRONMENTS, name, &kept.record.record).map_err(failed(&origin))?;
+        self.commit(changes, &origin, &Act::new("env.restore", name)).await?;
         Ok(Response::new(proto::RestoreEnvironmentResponse {}))
     }
 
@@ -288,37 +217,21 @@ impl Deletions for DeletionService {
         request: Request<proto::PurgeEnvironmentRequest>,
     ) -> Result<Response<proto::PurgeEnvironmentResponse>, Status> {
         let method = "Deletions/PurgeEnvironment";
-        let origin = self
-            .authenticator
-            .authorize_on_cluster(&request, method, Action::EnvironmentChange)
-            .await?;
+        let origin = self.authenticator.authorize_on_cluster(&request, method, Action::EnvironmentChange).await?;
         let name = &request.get_ref().name;
-        let kept = self
-            .deleted(name, &[Deletion::Retained, Deletion::Purging], &origin)
-            .await?;
+        let kept = self.deleted(name, &[Deletion::Retained, Deletion::Purging], &origin).await?;
         let mut changes = Changes::default();
         changes.expect_id(DELETED, name, &kept);
-        let purging = DeletedEnv {
-            state: Deletion::Purging,
-            ..kept.record
-        };
-        changes
-            .put(DELETED, name, &purging)
-            .map_err(failed(&origin))?;
-        self.commit(changes, &origin, &Act::new("env.purge", name))
-            .await?;
+        let purging = DeletedEnv { state: Deletion::Purging, ..kept.record };
+        changes.put(DELETED, name, &purging).map_err(failed(&origin))?;
+        self.commit(changes, &origin, &Act::new("env.purge", name)).await?;
 
         let is_purged = |_: &u64| {
             let lifecycle = self.map.lifecycle();
-            lifecycle
-                .deleted
-                .get(name)
-                .is_none_or(|one| one.state == Deletion::Purged)
+            lifecycle.deleted.get(name).is_none_or(|one| one.state == Deletion::Purged)
         };
         let mut changed = self.map.watch();
-        let is_late = tokio::time::timeout(PURGE_WAIT, changed.wait_for(is_purged))
-            .await
-            .is_err();
+        let is_late = tokio::time::timeout(PURGE_WAIT, changed.wait_for(is_purged)).await.is_err();
         match is_late {
             false => Ok(Response::new(proto::PurgeEnvironmentResponse {})),
             true => Err(Status::unavailable(format!(

@@ -47,9 +47,7 @@ pub struct Digests {
 
 impl Default for Digests {
     fn default() -> Self {
-        Self {
-            alone: Semaphore::new(1),
-        }
+        Self { alone: Semaphore::new(1) }
     }
 }
 
@@ -60,8 +58,7 @@ impl Digests {
             return Err(DigestError::NoReplica);
         }
         let deadline = Instant::now() + DIGEST_TIMEOUT;
-        let Ok(Ok(_turn)) = tokio::time::timeout_at(deadline.into(), self.alone.acquire()).await
-        else {
+        let Ok(Ok(_turn)) = tokio::time::timeout_at(deadline.into(), self.alone.acquire()).await else {
             return Err(DigestError::Late);
         };
         let (database, threads) = (group.database().clone(), group.scan_threads().clone());
@@ -73,9 +70,6 @@ impl Digests {
         let read = read.await?.map_err(|error| storage(&error))?;
         let (digest, progress) = read.ok_or(DigestError::Late)?;
         let applied = applied_index(progress.as_deref()).map_err(|error| storage(&error))?;
-        Ok(ReplicaState {
-            applied: applied.unwrap_or(0),
-            digest: Bytes::copy_from_slice(&digest),
-        })
+        Ok(ReplicaState { applied: applied.unwrap_or(0), digest: Bytes::copy_from_slice(&digest) })
     }
 }

@@ -72,12 +72,7 @@ impl Checker {
         Box::pin(async move {
             let (mut watches, mut watched) = (FuturesUnordered::new(), BTreeSet::new());
             loop {
-                let opened = self
-                    .peers
-                    .router()
-                    .groups()
-                    .into_iter()
-                    .filter(|group| watched.insert(group.id()));
+                let opened = self.peers.router().groups().into_iter().filter(|group| watched.insert(group.id()));
                 watches.extend(opened.map(|group| self.watch(group)));
                 tokio::select! {
                     Some(closed) = watches.next() => drop(watched.remove(&closed)),
@@ -120,9 +115,7 @@ impl Checker {
                 && let Ok(check) = Management::Check.encode("", now_ms())
             {
                 // If it fails, the next period has another.
-                group
-                    .propose(check.into(), Instant::now() + CALL_TIMEOUT)
-                    .await;
+                group.propose(check.into(), Instant::now() + CALL_TIMEOUT).await;
             }
         }
     }
@@ -164,10 +157,7 @@ impl Checker {
         let mut client = ReplicaChecksClient::new(self.peers.connect(node).await.ok()?);
         let answer = client.checked(CheckedRequest { group: group.0 }).await;
         let answer = answer.ok()?.into_inner();
-        Some(Checked {
-            at: (answer.log_index, answer.position),
-            digest: answer.digest[..].try_into().ok()?,
-        })
+        Some(Checked { at: (answer.log_index, answer.position), digest: answer.digest[..].try_into().ok()? })
     }
 
     async fn rebuild(&self, group: &GroupRuntime) {
@@ -192,10 +182,7 @@ impl Checker {
     }
 
     async fn record(&self, action: &'static str, group: GroupId) {
-        let origin = Origin {
-            by: format!("node:{}", self.host.node_id()),
-            ..Origin::default()
-        };
+        let origin = Origin { by: format!("node:{}", self.host.node_id()), ..Origin::default() };
         let act = Act::new(action, format!("group {}", group.0));
         self.audit.record(CLUSTER_ENV, &origin, act, OK).await;
     }
@@ -213,10 +200,7 @@ impl CheckService {
 
 #[tonic::async_trait]
 impl ReplicaChecks for CheckService {
-    async fn checked(
-        &self,
-        request: Request<CheckedRequest>,
-    ) -> Result<Response<CheckedResponse>, Status> {
+    async fn checked(&self, request: Request<CheckedRequest>) -> Result<Response<CheckedResponse>, Status> {
         let checked = self.group(request.get_ref().group)?.database().checked();
         let response = checked.map(|Checked { at, digest }| CheckedResponse {
             log_index: at.0,
@@ -226,10 +210,7 @@ impl ReplicaChecks for CheckService {
         Ok(Response::new(response.unwrap_or_default()))
     }
 
-    async fn rebuild(
-        &self,
-        request: Request<RebuildRequest>,
-    ) -> Result<Response<RebuildResponse>, Status> {
+    async fn rebuild(&self, request: Request<RebuildRequest>) -> Result<Response<RebuildResponse>, Status> {
         let RebuildRequest { group, node } = request.into_inner();
         let rebuilt = self.group(group)?.group().rebuild(node).await;
         rebuilt.map_err(|error| Status::unavailable(error.to_string()))?;
@@ -243,13 +224,9 @@ mod tests {
 
     #[test]
     fn only_a_majority_at_the_same_check_decides() {
-        let checked = |log_index, digest| Checked {
-            at: (log_index, 0),
-            digest: [digest; 32],
-        };
+        let checked = |log_index, digest| Checked { at: (log_index, 0), digest: [digest; 32] };
         let own = checked(5, 1);
-        let [same, other, third, old] =
-            [own, checked(5, 2), checked(5, 3), checked(4, 2)].map(Some);
+        let [same, other, third, old] = [own, checked(5, 2), checked(5, 3), checked(4, 2)].map(Some);
         assert_eq!(verdict(own, &[same, same, None]), Verdict::Agrees);
         assert_eq!(verdict(own, &[same, other, other]), Verdict::Diverged);
         assert_eq!(verdict(own, &[same, other, None]), Verdict::Open);

@@ -61,24 +61,18 @@ async fn encrypt(store: &ClusterStore, map: &SharedMap, key: &MasterKey) -> Resu
         return Ok(());
     }
     // Read before the members: a node that joins afterwards changes the settings, and the commit fails.
-    let kept = store
-        .kept_one::<SettingsRecord>(SETTINGS, SETTINGS_ID)
-        .await?;
+    let kept = store.kept_one::<SettingsRecord>(SETTINGS, SETTINGS_ID).await?;
     let Some(kept) = kept.filter(|kept| !is_encrypted(&kept.record.authority_key)) else {
         return Ok(());
     };
     let known = map.get();
     let reports = reports_of(store, known.nodes.keys()).await?;
     let has_key = |report: &NodeReport| report.master_key.as_deref() == Some(key.fingerprint());
-    if !(known.nodes.keys()).all(|node| reports.get(node).is_some_and(has_key)) {
+    if !known.nodes.keys().all(|node| reports.get(node).is_some_and(has_key)) {
         return Ok(());
     }
     changes.expect_id(SETTINGS, SETTINGS_ID, &kept);
-    changes.put(
-        SETTINGS,
-        SETTINGS_ID,
-        &kept.record.clone().encrypted(Some(key)),
-    )?;
+    changes.put(SETTINGS, SETTINGS_ID, &kept.record.clone().encrypted(Some(key)))?;
     if store.commit(changes).await? {
         tracing::info!("all nodes have the master key; the cluster's secrets are now encrypted");
     }
@@ -109,24 +103,14 @@ mod tests {
             authority_key: "plain-authority".into(),
         };
         store.insert(SETTINGS, &settings).await.unwrap();
-        ensure_key(&store, "AKID1", "plain-key", None, 0)
-            .await
-            .unwrap();
+        ensure_key(&store, "AKID1", "plain-key", None, 0).await.unwrap();
         for id in [1_i64, 2] {
             let node = doc! { "_id": id, "disk_id": "", "peer_address": "", "http_address": "", "zone": "", "joined_at_ms": 0_i64 };
             let node: NodeRecord = bson::deserialize_from_document(node).unwrap();
             store.insert(NODES, &node).await.unwrap();
         }
-        for (node, fingerprint, plain) in [
-            (1, key.fingerprint(), 3),
-            (2, "other", 3),
-            (2, key.fingerprint(), 0),
-        ] {
-            let report = NodeReport {
-                node,
-                master_key: Some(fingerprint.to_owned()),
-                ..NodeReport::default()
-            };
+        for (node, fingerprint, plain) in [(1, key.fingerprint(), 3), (2, "other", 3), (2, key.fingerprint(), 0)] {
+            let report = NodeReport { node, master_key: Some(fingerprint.to_owned()), ..NodeReport::default() };
             report.store(&store).await.unwrap();
             for _ in 0..2 {
                 encrypt(&store, &map, &key).await.unwrap();

@@ -25,12 +25,7 @@ pub struct FilesLeft {
 /// regardless of which node reports it, even one that no longer leads the group: uploads that the check could not see do
 /// not count any copy on the leaving node (`yunbase_files::blobs::departures`).
 pub fn files_left(map: &ClusterMap, statements: &Statements, node: NodeId) -> FilesLeft {
-    files_left_in(
-        map.environments.values().copied().collect(),
-        map,
-        statements,
-        node,
-    )
+    files_left_in(map.environments.values().copied().collect(), map, statements, node)
 }
 
 /// The same for the files of `groups`.
@@ -42,12 +37,7 @@ pub(super) fn files_left_in(
 ) -> FilesLeft {
     let reports = |id: &NodeId| statements.get(id)?.as_ref()?.chunks.as_ref();
     let mut audits: BTreeMap<u32, Vec<&GroupFiles>> = BTreeMap::new();
-    for audit in map
-        .nodes
-        .keys()
-        .filter_map(reports)
-        .flat_map(|report| &report.groups)
-    {
+    for audit in map.nodes.keys().filter_map(reports).flat_map(|report| &report.groups) {
         audits.entry(audit.group).or_default().push(audit);
     }
     let mut left = FilesLeft::default();
@@ -64,27 +54,18 @@ pub(super) fn files_left_in(
         left.older_uploads = left.older_uploads.max(uploads);
     }
     if !left.groups.is_empty() {
-        let staying = map
-            .nodes
-            .iter()
-            .filter(|(_, record)| record.leaving_since_ms.is_none());
-        left.problems = staying
-            .flat_map(|(id, _)| problems_of(*id, reports(id)))
-            .collect();
+        let staying = map.nodes.iter().filter(|(_, record)| record.leaving_since_ms.is_none());
+        left.problems = staying.flat_map(|(id, _)| problems_of(*id, reports(id))).collect();
     }
     left
 }
 
 fn problems_of(node: NodeId, report: Option<&ChunksReport>) -> Vec<String> {
     match report {
-        None => vec![format!(
-            "node {node} is unreachable; start it, or remove it too"
-        )],
+        None => vec![format!("node {node} is unreachable; start it, or remove it too")],
         Some(report) => {
             let problems = report.problems.iter();
-            problems
-                .map(|problem| format!("node {node}: {problem}"))
-                .collect()
+            problems.map(|problem| format!("node {node}: {problem}")).collect()
         }
     }
 }
@@ -93,21 +74,12 @@ fn problems_of(node: NodeId, report: Option<&ChunksReport>) -> Vec<String> {
 /// every chunk (no more nodes than replicas), or if the node is dead and has nothing to hand over.
 pub fn room_lacking(map: &ClusterMap, statements: &Statements, node: NodeId) -> u64 {
     let report = |id: &NodeId| statements.get(id)?.as_ref()?.chunks.as_ref();
-    let staying = map
-        .nodes
-        .iter()
-        .filter(|(id, record)| **id != node && record.leaving_since_ms.is_none());
-    let copies = map
-        .settings
-        .as_ref()
-        .map_or(1, |settings| settings.replicas);
+    let staying = map.nodes.iter().filter(|(id, record)| **id != node && record.leaving_since_ms.is_none());
+    let copies = map.settings.as_ref().map_or(1, |settings| settings.replicas);
     if staying.clone().count() < usize::try_from(copies).unwrap_or(1) {
         return 0;
     }
-    let free: u64 = staying
-        .filter_map(|(id, _)| report(id))
-        .map(|report| report.free_bytes)
-        .sum();
+    let free: u64 = staying.filter_map(|(id, _)| report(id)).map(|report| report.free_bytes).sum();
     let stored = report(&node).map_or(0, |report| report.stored_bytes);
     stored.saturating_sub(free)
 }
@@ -135,9 +107,7 @@ mod tests {
         let environments = [("a", 1), ("b", 2), ("c", 2)];
         ClusterMap {
             nodes: (1..=4).map(|id| (id as u64, node(id))).collect(),
-            environments: environments
-                .map(|(name, group)| (name.to_owned(), GroupId(group)))
-                .into(),
+            environments: environments.map(|(name, group)| (name.to_owned(), GroupId(group))).into(),
             settings: Some(SettingsRecord {
                 id: "cluster".into(),
                 cluster_id: "c".into(),
@@ -153,39 +123,21 @@ mod tests {
     }
 
     fn statement(groups: &[GroupFiles]) -> Option<InspectResponse> {
-        let chunks = ChunksReport {
-            groups: groups.to_vec(),
-            stored_bytes: 1000,
-            free_bytes: 400,
-            ..ChunksReport::default()
-        };
-        Some(InspectResponse {
-            chunks: Some(chunks),
-            ..InspectResponse::default()
-        })
+        let chunks =
+            ChunksReport { groups: groups.to_vec(), stored_bytes: 1000, free_bytes: 400, ..ChunksReport::default() };
+        Some(InspectResponse { chunks: Some(chunks), ..InspectResponse::default() })
     }
 
     fn audit(group: u32, without: &[u64], missing_copies: u64, older_uploads: u64) -> GroupFiles {
-        GroupFiles {
-            group,
-            without: without.to_vec(),
-            missing_copies,
-            older_uploads,
-        }
+        GroupFiles { group, without: without.to_vec(), missing_copies, older_uploads }
     }
 
     #[test]
     fn a_node_is_needed_until_an_audit_of_each_group_has_done_without_it() {
-        let of = |statements: [Option<InspectResponse>; 4]| {
-            files_left(&map(), &(1..).zip(statements).collect(), 4)
-        };
+        let of = |statements: [Option<InspectResponse>; 4]| files_left(&map(), &(1..).zip(statements).collect(), 4);
         let nothing = || statement(&[]);
         let left = of([nothing(), nothing(), nothing(), nothing()]);
-        assert_eq!(
-            left.groups,
-            [GroupId(1), GroupId(2)].into(),
-            "not looked yet"
-        );
+        assert_eq!(left.groups, [GroupId(1), GroupId(2)].into(), "not looked yet");
         let first = || statement(&[audit(1, &[4], 0, 0)]);
         let left = of([first(), statement(&[audit(2, &[], 7, 2)]), nothing(), None]);
         assert_eq!(left.groups, [GroupId(2)].into());

@@ -60,15 +60,11 @@ impl FitnessJob {
 
     async fn tick_forever(&self) {
         let (own, fitness, pulses) = (self.host.node_id(), self.map.fitness(), &self.peers.pulses);
-        let (mut judge, mut disk) = (
-            Judge::default(),
-            Disk::new(self.log.clone(), self.folder.clone()),
-        );
+        let (mut judge, mut disk) = (Judge::default(), Disk::new(self.log.clone(), self.folder.clone()));
         let (mut dialers, mut handovers) = (BTreeMap::new(), JoinSet::new());
         loop {
             let map = self.map.get();
-            let others: BTreeSet<NodeId> =
-                map.nodes.keys().copied().filter(|id| *id != own).collect();
+            let others: BTreeSet<NodeId> = map.nodes.keys().copied().filter(|id| *id != own).collect();
             let outcome = judge.step(&Observed {
                 own,
                 peers: pulses.tick(&others),
@@ -83,23 +79,14 @@ impl FitnessJob {
             // Dropping a set ends its task.
             dialers.retain(|node, _| others.contains(node));
             for node in others {
-                let dial = || {
-                    [pulses.clone().dial(node, self.endpoints.clone())]
-                        .into_iter()
-                        .collect::<JoinSet<()>>()
-                };
+                let dial = || [pulses.clone().dial(node, self.endpoints.clone())].into_iter().collect::<JoinSet<()>>();
                 dialers.entry(node).or_insert_with(dial);
             }
             while handovers.try_join_next().is_some() {}
             if handovers.is_empty() && !outcome.successors.is_empty() {
                 self.hand_over(&outcome.successors, &mut handovers);
             }
-            let before = fitness
-                .verdicts()
-                .nodes
-                .get(&own)
-                .cloned()
-                .unwrap_or_default();
+            let before = fitness.verdicts().nodes.get(&own).cloned().unwrap_or_default();
             let now = outcome.verdicts.nodes[&own].clone();
             fitness.publish(outcome.verdicts);
             log_changes(&before, &now);
@@ -126,29 +113,15 @@ impl FitnessJob {
 
 /// Group 0, and the groups that have an environment.
 fn groups(own: NodeId, map: &ClusterMap, router: &Router) -> Vec<Group> {
-    let needed: BTreeSet<GroupId> = map
-        .environments
-        .values()
-        .copied()
-        .chain([GroupId(0)])
-        .collect();
+    let needed: BTreeSet<GroupId> = map.environments.values().copied().chain([GroupId(0)]).collect();
     let group = |id: GroupId| {
-        let local = router
-            .group(id)
-            .filter(|local| local.is_replica() && map.belongs(id, own));
+        let local = router.group(id).filter(|local| local.is_replica() && map.belongs(id, own));
         let (voters, leader) = match local {
             Some(local) => (local.status().members.voters, local.leader()),
             None => (map.placement(id)?.voters.clone(), None),
         };
-        let reads_fail = router
-            .contact(id)
-            .is_some_and(|contact| contact.is_isolated());
-        (!voters.is_empty()).then_some(Group {
-            id: id.0,
-            voters,
-            leader,
-            reads_fail,
-        })
+        let reads_fail = router.contact(id).is_some_and(|contact| contact.is_isolated());
+        (!voters.is_empty()).then_some(Group { id: id.0, voters, leader, reads_fail })
     };
     needed.into_iter().filter_map(group).collect()
 }

@@ -8,9 +8,7 @@ use yunbase_base::call::{Failure, Retry};
 use yunbase_base::cluster::layout::{MOVES, MoveRecord, MoveState};
 use yunbase_base::cluster::lifecycle::{DELETED, DeletedEnv, Deletion, OpenRestore, RESTORES};
 use yunbase_base::cluster::map::SharedMap;
-use yunbase_base::cluster::records::{
-    ENVIRONMENTS, EnvRecord, KEYS, KeyRecord, SETTINGS, SETTINGS_ID, SettingsRecord,
-};
+use yunbase_base::cluster::records::{ENVIRONMENTS, EnvRecord, KEYS, KeyRecord, SETTINGS, SETTINGS_ID, SettingsRecord};
 use yunbase_base::cluster::store::ClusterStore;
 use yunbase_base::collections::check_env_name;
 use yunbase_base::error_code::ErrorCode;
@@ -28,35 +26,21 @@ pub async fn ensure_env(
     entry: Option<Entry>,
 ) -> Result<(bool, u32), Failure> {
     check_env_name(name)?;
-    if let Some(present) = store
-        .find::<EnvRecord>(ENVIRONMENTS, bson::doc! { "_id": name })
-        .await?
-        .into_iter()
-        .next()
-    {
+    if let Some(present) = store.find::<EnvRecord>(ENVIRONMENTS, bson::doc! { "_id": name }).await?.into_iter().next() {
         return Ok((false, u32::try_from(present.group).unwrap_or(0)));
     }
     let mut changes = Changes::default();
     if let Some(open) = store.kept_one::<OpenRestore>(RESTORES, name).await? {
         if open.record.holds_name() {
-            let message = format!(
-                "the name `{name}` has the data of a restore that has not completed; run the restore again"
-            );
-            return Err(Failure::new(
-                ErrorCode::ObjectAlreadyExist,
-                message,
-                Retry::Never,
-            ));
+            let message =
+                format!("the name `{name}` has the data of a restore that has not completed; run the restore again");
+            return Err(Failure::new(ErrorCode::ObjectAlreadyExist, message, Retry::Never));
         }
         changes.expect_id(RESTORES, name, &open);
     }
     let group = claim_name(store, map, name, &mut changes).await?;
-    let record = EnvRecord {
-        name: name.to_owned(),
-        group: i64::from(group),
-        created_at_ms: now_ms,
-        signing_keys: Vec::new(),
-    };
+    let record =
+        EnvRecord { name: name.to_owned(), group: i64::from(group), created_at_ms: now_ms, signing_keys: Vec::new() };
     changes.add(ENVIRONMENTS, name, &record)?;
     changes.remove(DELETED, name);
     if let Some(entry) = entry {
@@ -82,11 +66,7 @@ pub async fn claim_name(
             let message = format!(
                 "the name `{name}` belongs to a deleted environment; run `yunbase env restore {name}` or `yunbase env purge {name} --yes`"
             );
-            return Err(Failure::new(
-                ErrorCode::ObjectAlreadyExist,
-                message,
-                Retry::Never,
-            ));
+            return Err(Failure::new(ErrorCode::ObjectAlreadyExist, message, Retry::Never));
         }
     }
     // An unfinished restore has already written to a group.
@@ -137,7 +117,7 @@ pub async fn ensure_bootstrap_key(
     }
     // This node's map may not show yet that a new cluster uses a master key.
     let settings = store.kept_one::<SettingsRecord>(SETTINGS, SETTINGS_ID);
-    let encrypts = (settings.await?).is_some_and(|kept| is_encrypted(&kept.record.authority_key));
+    let encrypts = settings.await?.is_some_and(|kept| is_encrypted(&kept.record.authority_key));
     let secret = match map.master_key().filter(|_| encrypts) {
         Some(key) => key.encrypt(&key_place(id), secret),
         None => secret.to_owned(),
@@ -148,11 +128,7 @@ pub async fn ensure_bootstrap_key(
 
 /// Gives an environment a preset, unless it has a policy already.
 pub async fn ensure_preset(store: &ClusterStore, env: &str, preset: Preset) -> Result<(), Failure> {
-    let record = PolicyRecord {
-        env: env.to_owned(),
-        preset,
-        overrides: Vec::new(),
-    };
+    let record = PolicyRecord { env: env.to_owned(), preset, overrides: Vec::new() };
     let mut changes = Changes::default();
     changes.add(POLICIES, env, &record)?;
     store.commit(changes).await.map(drop)

@@ -6,12 +6,10 @@ use std::time::Duration;
 use tokio::time::{Instant, sleep};
 use yunbase_base::cluster::map::ClusterMap;
 use yunbase_base::fitness::{Fault, Fitness, Verdicts};
-use yunbase_net::peer_proto::{
-    AttacksReport, ChunksReport, FunctionsReport, InspectResponse, Replica,
-};
+use yunbase_net::peer_proto::{AttacksReport, ChunksReport, FunctionsReport, InspectResponse, Replica};
 use yunbase_protocol::proto::{
-    AttacksStatus, ChunksStatus, FunctionsStatus, GroupStatus, NodeStatus, ProtectionStatus,
-    ReplicaStatus, StatusResponse, SucceededAttack,
+    AttacksStatus, ChunksStatus, FunctionsStatus, GroupStatus, NodeStatus, ProtectionStatus, ReplicaStatus,
+    StatusResponse, SucceededAttack,
 };
 
 use super::files_left::files_left;
@@ -41,9 +39,7 @@ pub fn best_views(statements: &Statements) -> BTreeMap<u32, &Replica> {
 /// Each group's report from its leader, unless a node knows a later term.
 pub fn own_views_of_leaders(statements: &Statements) -> BTreeMap<u32, &Replica> {
     let best = best_reports(statements).into_iter();
-    best.filter(|(_, (node, view))| view.leader == *node)
-        .map(|(group, (_, view))| (group, view))
-        .collect()
+    best.filter(|(_, (node, view))| view.leader == *node).map(|(group, (_, view))| (group, view)).collect()
 }
 
 /// The most reliable report per group, and its node.
@@ -65,11 +61,7 @@ fn best_reports(statements: &Statements) -> BTreeMap<u32, (u64, &Replica)> {
 ///
 /// A group has no leader for a moment during every planned transfer of leadership. Requests wait for the new leader, so
 /// reporting that moment as an outage would be a false alarm. So would a fault of the connections to a node that has just started.
-pub async fn settled_status<F>(
-    map: &ClusterMap,
-    fitness: &Fitness,
-    inspect_all: impl Fn() -> F,
-) -> StatusResponse
+pub async fn settled_status<F>(map: &ClusterMap, fitness: &Fitness, inspect_all: impl Fn() -> F) -> StatusResponse
 where
     F: Future<Output = Statements>,
 {
@@ -79,8 +71,7 @@ where
         let is_electing = !status.healthy && status.groups.iter().all(has_quorum);
         let verdicts = fitness.verdicts();
         let mut faults = verdicts.nodes.values().flat_map(|one| one.faults.keys());
-        let is_connecting =
-            status.healthy && faults.any(|fault| matches!(fault, Fault::Peers | Fault::Network));
+        let is_connecting = status.healthy && faults.any(|fault| matches!(fault, Fault::Peers | Fault::Network));
         if !(is_electing || is_connecting) || Instant::now() >= deadline {
             return with_faults(status, &verdicts);
         }
@@ -91,31 +82,20 @@ where
 /// Adds the faults of the nodes to the sentence. The console looks for the words `node N is unfit (FAULT)`.
 fn with_faults(mut status: StatusResponse, verdicts: &Verdicts) -> StatusResponse {
     let faults = verdicts.nodes.iter().flat_map(|(node, one)| {
-        one.faults.iter().map(move |(fault, detail)| {
-            format!("node {node} is unfit ({}): {detail}", fault.as_str())
-        })
+        one.faults.iter().map(move |(fault, detail)| format!("node {node} is unfit ({}): {detail}", fault.as_str()))
     });
     let faults = faults.collect::<Vec<_>>().join("; ");
     if faults.is_empty() {
         return status;
     }
-    let syncs = |node| {
-        verdicts
-            .nodes
-            .get(&node)
-            .is_none_or(|one| !one.faults.contains_key(&Fault::Disk))
-    };
-    let stalled = status
-        .groups
-        .iter()
-        .filter(|group| has_quorum(group) && !has_quorum_of(group, syncs));
+    let syncs = |node| verdicts.nodes.get(&node).is_none_or(|one| !one.faults.contains_key(&Fault::Disk));
+    let stalled = status.groups.iter().filter(|group| has_quorum(group) && !has_quorum_of(group, syncs));
     let stalled: Vec<String> = stalled.map(|group| group.id.to_string()).collect();
     status.healthy &= stalled.is_empty();
     status.sentence = match status.sentence.split_once(": ") {
-        _ if !stalled.is_empty() => format!(
-            "unavailable: too few nodes can store writes in {}; {faults}",
-            named("group", &stalled)
-        ),
+        _ if !stalled.is_empty() => {
+            format!("unavailable: too few nodes can store writes in {}; {faults}", named("group", &stalled))
+        }
         Some(("healthy" | "repairing", _)) => format!("degraded: {faults}"),
         _ => format!("{}; {faults}", status.sentence),
     };
@@ -124,24 +104,15 @@ fn with_faults(mut status: StatusResponse, verdicts: &Verdicts) -> StatusRespons
 
 /// Merges the reports of all nodes (`None` = unreachable).
 pub fn assemble(map: &ClusterMap, statements: &Statements) -> StatusResponse {
-    let reachable: BTreeSet<u64> = statements
-        .iter()
-        .filter(|(_, statement)| statement.is_some())
-        .map(|(node, _)| *node)
-        .collect();
+    let reachable: BTreeSet<u64> =
+        statements.iter().filter(|(_, statement)| statement.is_some()).map(|(node, _)| *node).collect();
     let mut views: BTreeMap<u32, BTreeMap<u64, &Replica>> = BTreeMap::new();
     for (node, statement) in statements {
         for replica in statement.iter().flat_map(|statement| &statement.replicas) {
-            views
-                .entry(replica.group)
-                .or_default()
-                .insert(*node, replica);
+            views.entry(replica.group).or_default().insert(*node, replica);
         }
     }
-    let groups: Vec<GroupStatus> = views
-        .iter()
-        .map(|(id, views)| group_status(map, *id, views, &reachable))
-        .collect();
+    let groups: Vec<GroupStatus> = views.iter().map(|(id, views)| group_status(map, *id, views, &reachable)).collect();
     let nodes = map.nodes.iter().map(|(id, node)| {
         let statement = statements.get(id).and_then(Option::as_ref);
         NodeStatus {
@@ -150,19 +121,13 @@ pub fn assemble(map: &ClusterMap, statements: &Statements) -> StatusResponse {
             peer_address: node.peer_address.clone(),
             zone: node.zone.clone(),
             reachable: statement.is_some(),
-            version: statement
-                .map(|statement| statement.version.clone())
-                .unwrap_or_default(),
+            version: statement.map(|statement| statement.version.clone()).unwrap_or_default(),
             uptime_s: statement.map_or(0, |statement| statement.uptime_s),
             resident_bytes: statement.map_or(0, |statement| statement.resident_bytes),
             groups_led: groups.iter().filter(|group| group.leader == *id).count() as u32,
             leaving: node.leaving_since_ms.is_some(),
-            chunks: statement
-                .and_then(|statement| statement.chunks.clone())
-                .map(chunks_status),
-            functions: statement
-                .and_then(|statement| statement.functions.clone())
-                .map(functions_status),
+            chunks: statement.and_then(|statement| statement.chunks.clone()).map(chunks_status),
+            functions: statement.and_then(|statement| statement.functions.clone()).map(functions_status),
         }
     });
     let nodes: Vec<NodeStatus> = nodes.collect();
@@ -170,18 +135,8 @@ pub fn assemble(map: &ClusterMap, statements: &Statements) -> StatusResponse {
     if healthy && let Some(moving) = judge_leaving(map, statements) {
         sentence = format!("{sentence}; {moving}");
     }
-    let cluster_id = map
-        .settings
-        .as_ref()
-        .map(|settings| settings.cluster_id.clone())
-        .unwrap_or_default();
-    StatusResponse {
-        cluster_id,
-        healthy,
-        sentence,
-        nodes,
-        groups,
-    }
+    let cluster_id = map.settings.as_ref().map(|settings| settings.cluster_id.clone()).unwrap_or_default();
+    StatusResponse { cluster_id, healthy, sentence, nodes, groups }
 }
 
 fn chunks_status(report: ChunksReport) -> ChunksStatus {
@@ -223,10 +178,7 @@ fn functions_status(report: FunctionsReport) -> FunctionsStatus {
 
 fn attacks_status(report: AttacksReport) -> AttacksStatus {
     let succeeded = report.succeeded.into_iter();
-    let succeeded = succeeded.map(|attack| SucceededAttack {
-        name: attack.name,
-        detail: attack.detail,
-    });
+    let succeeded = succeeded.map(|attack| SucceededAttack { name: attack.name, detail: attack.detail });
     AttacksStatus {
         tried: report.tried,
         stopped: report.stopped,
@@ -235,27 +187,13 @@ fn attacks_status(report: AttacksReport) -> AttacksStatus {
     }
 }
 
-fn group_status(
-    map: &ClusterMap,
-    id: u32,
-    views: &BTreeMap<u64, &Replica>,
-    reachable: &BTreeSet<u64>,
-) -> GroupStatus {
+fn group_status(map: &ClusterMap, id: u32, views: &BTreeMap<u64, &Replica>, reachable: &BTreeSet<u64>) -> GroupStatus {
     // Prefer the latest term, then a leader over a follower.
-    let best = views
-        .iter()
-        .max_by_key(|(node, view)| (view.term, view.leader == **node, view.committed));
+    let best = views.iter().max_by_key(|(node, view)| (view.term, view.leader == **node, view.committed));
     let Some((_, best)) = best else {
-        return GroupStatus {
-            id,
-            ..GroupStatus::default()
-        };
+        return GroupStatus { id, ..GroupStatus::default() };
     };
-    let leader = if reachable.contains(&best.leader) {
-        best.leader
-    } else {
-        0
-    };
+    let leader = if reachable.contains(&best.leader) { best.leader } else { 0 };
     let committed = views.values().map(|view| view.committed).max().unwrap_or(0);
     let replica = |node: &u64, voter: bool| {
         let applied = views.get(node).map_or(0, |view| view.applied);
@@ -273,20 +211,9 @@ fn group_status(
         .map(|node| replica(node, true))
         .chain(best.learners.iter().map(|node| replica(node, false)))
         .collect();
-    let environments = map
-        .environments
-        .iter()
-        .filter(|(_, group)| group.0 == id)
-        .map(|(name, _)| name.clone())
-        .collect();
-    GroupStatus {
-        id,
-        leader,
-        term: best.term,
-        committed,
-        replicas,
-        environments,
-    }
+    let environments =
+        map.environments.iter().filter(|(_, group)| group.0 == id).map(|(name, _)| name.clone()).collect();
+    GroupStatus { id, leader, term: best.term, committed, replicas, environments }
 }
 
 fn has_quorum(group: &GroupStatus) -> bool {
@@ -295,31 +222,17 @@ fn has_quorum(group: &GroupStatus) -> bool {
 
 fn has_quorum_of(group: &GroupStatus, counts: impl Fn(u64) -> bool) -> bool {
     let voters = || group.replicas.iter().filter(|replica| replica.voter);
-    voters()
-        .filter(|replica| replica.reachable && counts(replica.node))
-        .count()
-        * 2
-        > voters().count()
+    voters().filter(|replica| replica.reachable && counts(replica.node)).count() * 2 > voters().count()
 }
 
 fn judge(nodes: &[NodeStatus], groups: &[GroupStatus]) -> (bool, String) {
-    let down: Vec<String> = nodes
-        .iter()
-        .filter(|node| !node.reachable)
-        .map(|node| node.id.to_string())
-        .collect();
-    let without_quorum: Vec<String> = groups
-        .iter()
-        .filter(|group| !has_quorum(group))
-        .map(|group| group.id.to_string())
-        .collect();
+    let down: Vec<String> = nodes.iter().filter(|node| !node.reachable).map(|node| node.id.to_string()).collect();
+    let without_quorum: Vec<String> =
+        groups.iter().filter(|group| !has_quorum(group)).map(|group| group.id.to_string()).collect();
     let leaderless = groups.iter().filter(|group| group.leader == 0).count();
     let is_full = |chunks: &ChunksStatus| chunks.problems.iter().any(|one| one == DISK_FULL);
-    let full: Vec<String> = nodes
-        .iter()
-        .filter(|node| node.chunks.as_ref().is_some_and(is_full))
-        .map(|node| node.id.to_string())
-        .collect();
+    let full: Vec<String> =
+        nodes.iter().filter(|node| node.chunks.as_ref().is_some_and(is_full)).map(|node| node.id.to_string()).collect();
     let sentence = if !without_quorum.is_empty() {
         format!(
             "unavailable: no quorum in {}; start {}, or run `yunbase cluster recover` on a surviving node if the loss is permanent",
@@ -327,20 +240,14 @@ fn judge(nodes: &[NodeStatus], groups: &[GroupStatus]) -> (bool, String) {
             named("node", &down)
         )
     } else if leaderless > 0 {
-        format!(
-            "electing: {leaderless} of {} groups currently have no leader",
-            groups.len()
-        )
+        format!("electing: {leaderless} of {} groups currently have no leader", groups.len())
     } else if !full.is_empty() {
         format!(
             "degraded: the disk is full on {}, where new data is refused; delete files outside the data directory, delete and purge data, or enlarge the disk",
             named("node", &full)
         )
     } else if !down.is_empty() {
-        format!(
-            "degraded: {} cannot be reached; all groups are available, with fewer replicas",
-            named("node", &down)
-        )
+        format!("degraded: {} cannot be reached; all groups are available, with fewer replicas", named("node", &down))
     } else if let Some(sentence) = judge_chunks(nodes) {
         sentence
     } else {
@@ -362,10 +269,7 @@ fn named(what: &str, ids: &[String]) -> String {
 
 /// What nodes that are being removed still have to hand over.
 fn judge_leaving(map: &ClusterMap, statements: &Statements) -> Option<String> {
-    let leaving = map
-        .nodes
-        .iter()
-        .filter(|(_, record)| record.leaving_since_ms.is_some());
+    let leaving = map.nodes.iter().filter(|(_, record)| record.leaving_since_ms.is_some());
     let descriptions = leaving.map(|(id, _)| {
         let left = files_left(map, statements, *id);
         match left.groups.is_empty() {
@@ -380,11 +284,7 @@ fn judge_leaving(map: &ClusterMap, statements: &Statements) -> Option<String> {
 /// File storage problems while all nodes are reachable.
 fn judge_chunks(nodes: &[NodeStatus]) -> Option<String> {
     let with = |wrong: fn(&ChunksStatus) -> bool| -> Vec<String> {
-        nodes
-            .iter()
-            .filter(|node| node.chunks.as_ref().is_some_and(wrong))
-            .map(|node| node.id.to_string())
-            .collect()
+        nodes.iter().filter(|node| node.chunks.as_ref().is_some_and(wrong)).map(|node| node.id.to_string()).collect()
     };
     let lost = nodes.iter().filter_map(|node| node.chunks.as_ref());
     let lost: u64 = lost.map(|chunks| chunks.lost_chunks).sum();
@@ -402,9 +302,7 @@ fn judge_chunks(nodes: &[NodeStatus]) -> Option<String> {
         ));
     }
     if !missing.is_empty() {
-        return Some(
-            "repairing: some file chunks are under-replicated; all groups are available".to_owned(),
-        );
+        return Some("repairing: some file chunks are under-replicated; all groups are available".to_owned());
     }
     None
 }
@@ -417,15 +315,8 @@ mod tests {
     use super::*;
 
     fn statement(leader: u64) -> InspectResponse {
-        let replica = Replica {
-            group: 1,
-            term: 3,
-            leader,
-            committed: 9,
-            applied: 7,
-            voters: vec![1, 2, 3],
-            learners: vec![],
-        };
+        let replica =
+            Replica { group: 1, term: 3, leader, committed: 9, applied: 7, voters: vec![1, 2, 3], learners: vec![] };
         InspectResponse {
             version: "0".into(),
             uptime_s: 1,
@@ -448,67 +339,37 @@ mod tests {
             storage_weight: None,
             chunk_disks: Vec::new(),
         };
-        ClusterMap {
-            nodes: (1..=3).map(|id| (id as u64, node(id))).collect(),
-            ..ClusterMap::default()
-        }
+        ClusterMap { nodes: (1..=3).map(|id| (id as u64, node(id))).collect(), ..ClusterMap::default() }
     }
 
     #[test]
     fn the_sentence_says_how_it_is() {
-        let all = BTreeMap::from([
-            (1, Some(statement(1))),
-            (2, Some(statement(1))),
-            (3, Some(statement(1))),
-        ]);
+        let all = BTreeMap::from([(1, Some(statement(1))), (2, Some(statement(1))), (3, Some(statement(1)))]);
         let status = assemble(&map(), &all);
-        assert!(
-            status.healthy && status.sentence.starts_with("healthy"),
-            "{}",
-            status.sentence
-        );
+        assert!(status.healthy && status.sentence.starts_with("healthy"), "{}", status.sentence);
         assert_eq!(status.groups[0].replicas[0].lag, 2);
 
-        let one_down =
-            BTreeMap::from([(1, Some(statement(1))), (2, Some(statement(1))), (3, None)]);
+        let one_down = BTreeMap::from([(1, Some(statement(1))), (2, Some(statement(1))), (3, None)]);
         let status = assemble(&map(), &one_down);
-        assert!(
-            status.healthy && status.sentence.starts_with("degraded: node 3"),
-            "{}",
-            status.sentence
-        );
+        assert!(status.healthy && status.sentence.starts_with("degraded: node 3"), "{}", status.sentence);
 
         let mut full = all.clone();
-        full.get_mut(&2).unwrap().as_mut().unwrap().chunks = Some(ChunksReport {
-            problems: vec![DISK_FULL.to_owned()],
-            ..ChunksReport::default()
-        });
+        full.get_mut(&2).unwrap().as_mut().unwrap().chunks =
+            Some(ChunksReport { problems: vec![DISK_FULL.to_owned()], ..ChunksReport::default() });
         let sentence = assemble(&map(), &full).sentence;
         assert!(sentence.starts_with("degraded: the disk is full on node 2,"));
 
-        let leader_down =
-            BTreeMap::from([(1, None), (2, Some(statement(1))), (3, Some(statement(1)))]);
-        assert!(
-            assemble(&map(), &leader_down)
-                .sentence
-                .starts_with("electing")
-        );
+        let leader_down = BTreeMap::from([(1, None), (2, Some(statement(1))), (3, Some(statement(1)))]);
+        assert!(assemble(&map(), &leader_down).sentence.starts_with("electing"));
 
         let two_down = BTreeMap::from([(1, Some(statement(1))), (2, None), (3, None)]);
         let status = assemble(&map(), &two_down);
-        assert!(
-            !status.healthy && status.sentence.starts_with("unavailable"),
-            "{}",
-            status.sentence
-        );
+        assert!(!status.healthy && status.sentence.starts_with("unavailable"), "{}", status.sentence);
 
         let mut leaving = map();
         leaving.nodes.get_mut(&3).unwrap().leaving_since_ms = Some(1);
         let sentence = assemble(&leaving, &all).sentence;
-        assert!(
-            sentence.ends_with("; node 3 is being removed"),
-            "{sentence}"
-        );
+        assert!(sentence.ends_with("; node 3 is being removed"), "{sentence}");
         leaving.environments.insert("a".into(), GroupId(1));
         let sentence = assemble(&leaving, &all).sentence;
         assert!(sentence.ends_with("files may still need it"), "{sentence}");
@@ -517,27 +378,14 @@ mod tests {
     #[test]
     fn a_hung_disk_is_named_and_counts_for_no_quorum() {
         let mut verdicts = Verdicts::default();
-        verdicts
-            .nodes
-            .entry(1)
-            .or_default()
-            .faults
-            .insert(Fault::Disk, "it hangs".into());
+        verdicts.nodes.entry(1).or_default().faults.insert(Fault::Disk, "it hangs".into());
         for (third, is_healthy, beginning) in [
             (Some(statement(2)), true, "degraded:"),
-            (
-                None,
-                false,
-                "unavailable: too few nodes can store writes in group 1;",
-            ),
+            (None, false, "unavailable: too few nodes can store writes in group 1;"),
         ] {
-            let all =
-                BTreeMap::from([(1, Some(statement(2))), (2, Some(statement(2))), (3, third)]);
+            let all = BTreeMap::from([(1, Some(statement(2))), (2, Some(statement(2))), (3, third)]);
             let status = with_faults(assemble(&map(), &all), &verdicts);
-            assert_eq!(
-                status.sentence,
-                format!("{beginning} node 1 is unfit (disk): it hangs")
-            );
+            assert_eq!(status.sentence, format!("{beginning} node 1 is unfit (disk): it hangs"));
             assert_eq!(status.healthy, is_healthy);
         }
     }

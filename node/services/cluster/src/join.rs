@@ -64,15 +64,7 @@ impl MembershipService {
         now_ms: fn() -> i64,
     ) -> Self {
         let peer_auth = PeerAuth::new(map.clone());
-        Self {
-            store,
-            map,
-            peers,
-            peer_auth,
-            invitations: Invitations::default(),
-            audit,
-            now_ms,
-        }
+        Self { store, map, peers, peer_auth, invitations: Invitations::default(), audit, now_ms }
     }
 
     async fn check_token(&self, secret: &str) -> Result<(), Status> {
@@ -91,28 +83,14 @@ impl MembershipService {
     /// The record of the node with this disk. If there is none, creates it with an audit entry.
     async fn admit(&self, request: &JoinRequest, from: String) -> Result<NodeRecord, Failure> {
         let by_disk = bson::doc! { "disk_id": &request.disk_id };
-        if let Some(known) = self
-            .store
-            .find::<NodeRecord>(NODES, by_disk)
-            .await?
-            .into_iter()
-            .next()
-        {
+        if let Some(known) = self.store.find::<NodeRecord>(NODES, by_disk).await?.into_iter().next() {
             return Ok(known);
         }
         // The id is allocated before the record is written, so a crash can waste an id but never reuse one.
         let next = bson::doc! { "$inc": { "next_node_id": 1_i64 } };
-        let settings = self
-            .store
-            .update::<SettingsRecord>(SETTINGS, SETTINGS_ID, next)
-            .await?
-            .ok_or_else(|| {
-                Failure::new(
-                    ErrorCode::ResourceNotInitial,
-                    "the cluster has not been bootstrapped yet",
-                    Retry::Safe,
-                )
-            })?;
+        let settings = self.store.update::<SettingsRecord>(SETTINGS, SETTINGS_ID, next).await?.ok_or_else(|| {
+            Failure::new(ErrorCode::ResourceNotInitial, "the cluster has not been bootstrapped yet", Retry::Safe)
+        })?;
         let record = NodeRecord {
             id: settings.next_node_id - 1,
             disk_id: request.disk_id.clone(),
@@ -124,11 +102,7 @@ impl MembershipService {
             storage_weight: None,
             chunk_disks: Vec::new(),
         };
-        let origin = Origin {
-            by: format!("node:{}", record.id),
-            from,
-            request_id: yunbase_base::ids::request_id(),
-        };
+        let origin = Origin { by: format!("node:{}", record.id), from, request_id: yunbase_base::ids::request_id() };
         let act = Act::new("cluster.join", format!("node {}", record.id))
             .with(format!("peer address {}", record.peer_address));
         let mut changes = Changes::default();
@@ -137,11 +111,7 @@ impl MembershipService {
         if self.store.commit(changes).await? {
             return Ok(record);
         }
-        Err(Failure::new(
-            ErrorCode::ServerTimeout,
-            "another node has taken this id; retry",
-            Retry::Safe,
-        ))
+        Err(Failure::new(ErrorCode::ServerTimeout, "another node has taken this id; retry", Retry::Safe))
     }
 }
 
@@ -152,16 +122,11 @@ impl Membership for MembershipService {
         let (metadata, _, request) = request.into_parts();
         let map = self.map.get();
         let settings = map.settings.as_ref().ok_or_else(not_founded)?;
-        if !self
-            .invitations
-            .admits(&request.secret, &request.disk_id, Instant::now())
-        {
+        if !self.invitations.admits(&request.secret, &request.disk_id, Instant::now()) {
             self.check_token(&request.secret).await?;
         }
         if !is_disk_id(&request.disk_id) || request.peer_address.is_empty() {
-            return Err(Status::invalid_argument(
-                "a joining node must specify its disk and its peer address",
-            ));
+            return Err(Status::invalid_argument("a joining node must specify its disk and its peer address"));
         }
         check_protocol(&metadata)?;
         check_level(&metadata, self.map.lifecycle().level())?;
@@ -172,26 +137,16 @@ impl Membership for MembershipService {
             let node = u64::try_from(removed.record.id).unwrap_or(0);
             return Err(Status::permission_denied(WasRemoved(node).to_string()));
         }
-        self.invitations
-            .discard_keys(&request.secret, Instant::now());
-        let record = self
-            .admit(&request, from.unwrap_or_default())
-            .await
-            .map_err(unavailable)?;
-        let node_id = u64::try_from(record.id)
-            .map_err(|_| Status::internal("the cluster map contains a negative node id"))?;
-        let authority = Authority {
-            certificate: settings.authority_certificate.clone(),
-            key: settings.authority_key.clone(),
-        };
+        self.invitations.discard_keys(&request.secret, Instant::now());
+        let record = self.admit(&request, from.unwrap_or_default()).await.map_err(unavailable)?;
+        let node_id =
+            u64::try_from(record.id).map_err(|_| Status::internal("the cluster map contains a negative node id"))?;
+        let authority =
+            Authority { certificate: settings.authority_certificate.clone(), key: settings.authority_key.clone() };
         let certificate = authority
             .sign(&request.certificate_request, &settings.cluster_id, node_id)
             .map_err(|error| Status::invalid_argument(error.to_string()))?;
-        tracing::info!(
-            node = node_id,
-            peer = request.peer_address,
-            "node joined the cluster"
-        );
+        tracing::info!(node = node_id, peer = request.peer_address, "node joined the cluster");
         let mut response = Response::new(JoinResponse {
             cluster_id: settings.cluster_id.clone(),
             node_id,
@@ -202,25 +157,17 @@ impl Membership for MembershipService {
         Ok(response)
     }
 
-    async fn inspect(
-        &self,
-        request: Request<InspectRequest>,
-    ) -> Result<Response<InspectResponse>, Status> {
+    async fn inspect(&self, request: Request<InspectRequest>) -> Result<Response<InspectResponse>, Status> {
         // Only `join` is open to non-members; replicas and versions are private.
         self.peer_auth.admit(request.extensions())?;
         Ok(Response::new(self.peers.inspect()))
     }
 
-    async fn digest(
-        &self,
-        request: Request<DigestRequest>,
-    ) -> Result<Response<DigestResponse>, Status> {
+    async fn digest(&self, request: Request<DigestRequest>) -> Result<Response<DigestResponse>, Status> {
         self.peer_auth.admit(request.extensions())?;
         let group = GroupId(request.into_inner().group);
         match self.peers.own_digest(group).await {
-            Ok(ReplicaState { applied, digest }) => {
-                Ok(Response::new(DigestResponse { applied, digest }))
-            }
+            Ok(ReplicaState { applied, digest }) => Ok(Response::new(DigestResponse { applied, digest })),
             Err(error @ DigestError::NoReplica) => Err(Status::not_found(error.to_string())),
             Err(error @ DigestError::Late) => Err(Status::deadline_exceeded(error.to_string())),
             Err(error) => Err(Status::internal(error.to_string())),
@@ -232,10 +179,7 @@ fn not_founded() -> Status {
     Status::unavailable("the cluster has not been bootstrapped yet")
 }
 
-#[allow(
-    clippy::needless_pass_by_value,
-    reason = "its shape is that of `map_err`"
-)]
+#[allow(clippy::needless_pass_by_value, reason = "its shape is that of `map_err`")]
 fn unavailable(failure: Failure) -> Status {
     Status::unavailable(failure.to_string())
 }
@@ -253,9 +197,7 @@ const LEVEL_KEY: &str = "yunbase-feature-level";
 /// Refuses a node that could not apply the cluster's logs.
 #[allow(clippy::result_large_err)] // The error type of tonic's services.
 fn check_level(metadata: &MetadataMap, active: u32) -> Result<(), Status> {
-    let stated = metadata
-        .get(LEVEL_KEY)
-        .and_then(|value| value.to_str().ok()?.parse().ok());
+    let stated = metadata.get(LEVEL_KEY).and_then(|value| value.to_str().ok()?.parse().ok());
     match stated.unwrap_or(FIRST_LEVEL) {
         theirs if theirs >= active => Ok(()),
         theirs => Err(Status::permission_denied(format!(
@@ -294,10 +236,7 @@ fn check_master_key(metadata: &MetadataMap, active: Option<&MasterKey>) -> Resul
 /// Refuses a join between nodes that could not replicate to each other.
 #[allow(clippy::result_large_err)] // The error type of tonic's services.
 pub fn check_protocol(metadata: &MetadataMap) -> Result<(), Status> {
-    let theirs = metadata
-        .get(PROTOCOL_KEY)
-        .and_then(|value| value.to_str().ok())
-        .unwrap_or("1");
+    let theirs = metadata.get(PROTOCOL_KEY).and_then(|value| value.to_str().ok()).unwrap_or("1");
     if theirs.parse() == Ok(PROTOCOL) {
         return Ok(());
     }

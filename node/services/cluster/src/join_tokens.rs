@@ -44,11 +44,7 @@ struct TokenRecord {
 
 impl From<TokenRecord> for JoinTokenInfo {
     fn from(record: TokenRecord) -> Self {
-        Self {
-            id: record.id,
-            created_at_ms: record.created_at_ms,
-            expires_at_ms: record.expires_at_ms,
-        }
+        Self { id: record.id, created_at_ms: record.created_at_ms, expires_at_ms: record.expires_at_ms }
     }
 }
 
@@ -63,30 +59,19 @@ pub(crate) async fn is_valid(
     secret: &str,
     now_ms: i64,
 ) -> Result<bool, Failure> {
-    let settings = store
-        .kept_one::<SettingsRecord>(SETTINGS, SETTINGS_ID)
-        .await?;
-    let permanent =
-        settings.and_then(|kept| map.decrypt(JOIN_PLACE, &kept.record.join_secret).ok());
+    let settings = store.kept_one::<SettingsRecord>(SETTINGS, SETTINGS_ID).await?;
+    let permanent = settings.and_then(|kept| map.decrypt(JOIN_PLACE, &kept.record.join_secret).ok());
     if permanent.is_some_and(|permanent| permanent.as_bytes().ct_eq(secret.as_bytes()).into()) {
         return Ok(true);
     }
     let valid = doc! { "secret_hash": hash(secret), "expires_at_ms": { "$gt": now_ms } };
-    Ok(!store
-        .kept::<TokenRecord>(JOIN_TOKENS, valid)
-        .await?
-        .is_empty())
+    Ok(!store.kept::<TokenRecord>(JOIN_TOKENS, valid).await?.is_empty())
 }
 
 /// The permanent token.
 pub async fn permanent(store: &ClusterStore) -> Result<JoinTokenInfo, Failure> {
-    let kept = store
-        .kept_one::<TokenRecord>(JOIN_TOKENS, PERMANENT)
-        .await?;
-    Ok(JoinTokenInfo {
-        id: PERMANENT.to_owned(),
-        ..kept.map(|kept| kept.record).unwrap_or_default().into()
-    })
+    let kept = store.kept_one::<TokenRecord>(JOIN_TOKENS, PERMANENT).await?;
+    Ok(JoinTokenInfo { id: PERMANENT.to_owned(), ..kept.map(|kept| kept.record).unwrap_or_default().into() })
 }
 
 /// The service.
@@ -99,11 +84,7 @@ pub struct JoinTokenService {
 impl JoinTokenService {
     /// A service over the cluster's documents.
     pub fn new(store: ClusterStore, map: SharedMap, authenticator: Authenticator) -> Self {
-        Self {
-            store,
-            map,
-            authenticator,
-        }
+        Self { store, map, authenticator }
     }
 
     /// The service as tonic mounts it.
@@ -118,12 +99,7 @@ impl JoinTokenService {
     }
 
     /// Commits `changes` together with their entry in the audit log.
-    async fn commit(
-        &self,
-        mut changes: Changes,
-        origin: &Origin,
-        act: &Act,
-    ) -> Result<(), Failure> {
+    async fn commit(&self, mut changes: Changes, origin: &Origin, act: &Act) -> Result<(), Failure> {
         changes.tell(self.authenticator.operators().audit().entry(origin, act)?);
         if self.store.commit(changes).await? {
             return Ok(());
@@ -132,11 +108,7 @@ impl JoinTokenService {
         Err(Failure::new(ErrorCode::ServerTimeout, message, Retry::Safe))
     }
 
-    async fn create(
-        &self,
-        origin: &Origin,
-        lifetime_s: u32,
-    ) -> Result<proto::CreateJoinTokenResponse, Failure> {
+    async fn create(&self, origin: &Origin, lifetime_s: u32) -> Result<proto::CreateJoinTokenResponse, Failure> {
         let invalid = |message| Failure::new(ErrorCode::InvalidParam, message, Retry::Never);
         if !(1..=LIFETIME_S_MAX).contains(&lifetime_s) {
             return Err(invalid(format!(
@@ -160,18 +132,10 @@ impl JoinTokenService {
         };
         let mut changes = Changes::default();
         changes.add(JOIN_TOKENS, &record.id, &record)?;
-        let act =
-            Act::new("cluster.join_token", &record.id).with(format!("valid for {lifetime_s} s"));
+        let act = Act::new("cluster.join_token", &record.id).with(format!("valid for {lifetime_s} s"));
         self.commit(changes, origin, &act).await?;
-        let token = JoinToken {
-            cluster_id: settings.cluster_id,
-            secret,
-            authority: settings.authority_certificate,
-        };
-        Ok(proto::CreateJoinTokenResponse {
-            token: token.encode(),
-            info: Some(record.into()),
-        })
+        let token = JoinToken { cluster_id: settings.cluster_id, secret, authority: settings.authority_certificate };
+        Ok(proto::CreateJoinTokenResponse { token: token.encode(), info: Some(record.into()) })
     }
 
     /// Whether there was such a token.
@@ -180,15 +144,9 @@ impl JoinTokenService {
         if id == PERMANENT {
             let kept = self.store.kept_one::<SettingsRecord>(SETTINGS, SETTINGS_ID);
             let kept = kept.await?.ok_or_else(not_founded)?;
-            let settings = SettingsRecord {
-                join_secret: self.map.encrypt(JOIN_PLACE, &random_id()),
-                ..kept.record.clone()
-            };
-            let replaced = TokenRecord {
-                id: PERMANENT.to_owned(),
-                created_at_ms: now_ms(),
-                ..TokenRecord::default()
-            };
+            let settings =
+                SettingsRecord { join_secret: self.map.encrypt(JOIN_PLACE, &random_id()), ..kept.record.clone() };
+            let replaced = TokenRecord { id: PERMANENT.to_owned(), created_at_ms: now_ms(), ..TokenRecord::default() };
             changes.expect_id(SETTINGS, SETTINGS_ID, &kept);
             changes.put(SETTINGS, SETTINGS_ID, &settings)?;
             changes.put(JOIN_TOKENS, PERMANENT, &replaced)?;
@@ -214,10 +172,7 @@ impl JoinTokens for JoinTokenService {
         request: Request<proto::CreateJoinTokenRequest>,
     ) -> Result<Response<proto::CreateJoinTokenResponse>, Status> {
         let method = "JoinTokens/CreateJoinToken";
-        let origin = self
-            .authenticator
-            .authorize_on_cluster(&request, method, Action::ClusterChange)
-            .await?;
+        let origin = self.authenticator.authorize_on_cluster(&request, method, Action::ClusterChange).await?;
         let created = self.create(&origin, request.get_ref().lifetime_s).await;
         let created = created.map_err(|failure| status_of(failure, &origin.request_id))?;
         Ok(Response::new(created))
@@ -244,10 +199,7 @@ impl JoinTokens for JoinTokenService {
         request: Request<proto::RevokeJoinTokenRequest>,
     ) -> Result<Response<proto::RevokeJoinTokenResponse>, Status> {
         let method = "JoinTokens/RevokeJoinToken";
-        let origin = self
-            .authenticator
-            .authorize_on_cluster(&request, method, Action::ClusterChange)
-            .await?;
+        let origin = self.authenticator.authorize_on_cluster(&request, method, Action::ClusterChange).await?;
         let id = &request.get_ref().id;
         match self.revoke(&origin, id).await {
             Ok(true) => Ok(Response::new(proto::RevokeJoinTokenResponse {})),

@@ -35,10 +35,7 @@ impl Reachability {
         };
         let quorums = voters.iter();
         let quorums = quorums.map(|(group, voters)| (*group, has_quorum(voters)));
-        Self {
-            quorums: quorums.collect(),
-            nodes,
-        }
+        Self { quorums: quorums.collect(), nodes }
     }
 
     fn groups_without_quorum(&self) -> Vec<u32> {
@@ -90,10 +87,7 @@ pub fn run(
 
 async fn observe(peers: &PeerCalls, silent_since: &mut BTreeMap<NodeId, Instant>) -> Reachability {
     let verdicts = peers.fitness().verdicts();
-    let responded = verdicts
-        .nodes
-        .iter()
-        .map(|(node, one)| (*node, !one.is_silent));
+    let responded = verdicts.nodes.iter().map(|(node, one)| (*node, !one.is_silent));
     let mut responded: BTreeMap<NodeId, bool> = responded.collect();
     // A program that calls `run` itself has no job that computes verdicts.
     if responded.is_empty() {
@@ -106,12 +100,7 @@ async fn observe(peers: &PeerCalls, silent_since: &mut BTreeMap<NodeId, Instant>
 
     silent_since.retain(|node, _| responded.get(node) == Some(&false));
     let nodes = responded.into_iter().map(|(node, responded)| {
-        let mut silence = || {
-            silent_since
-                .entry(node)
-                .or_insert_with(Instant::now)
-                .elapsed()
-        };
+        let mut silence = || silent_since.entry(node).or_insert_with(Instant::now).elapsed();
         (node, responded || silence() < SILENCE_MAX)
     });
     Reachability::new(nodes.collect(), &voters)

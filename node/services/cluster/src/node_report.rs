@@ -27,12 +27,7 @@ pub struct Issue {
 impl Issue {
     /// An issue without a subject.
     pub fn new(check: &str, problem: impl Into<String>, fix: impl Into<String>) -> Self {
-        Self {
-            check: check.to_owned(),
-            subject: String::new(),
-            problem: problem.into(),
-            fix: fix.into(),
-        }
+        Self { check: check.to_owned(), subject: String::new(), problem: problem.into(), fix: fix.into() }
     }
 
     /// The issue with a subject.
@@ -78,7 +73,5 @@ pub async fn reports_of(
     let ids: Vec<i64> = nodes.map(|node| node.cast_signed()).collect();
     let kept = store.kept::<NodeReport>(NODE_REPORTS, doc! { "_id": { "$in": ids } });
     let reports = kept.await?.into_iter().map(|kept| kept.record);
-    Ok(reports
-        .map(|report| (report.node.cast_unsigned(), report))
-        .collect())
+    Ok(reports.map(|report| (report.node.cast_unsigned(), report)).collect())
 }

@@ -10,9 +10,7 @@ use yunbase_consensus::{DiskRoom, GroupId, NodeId};
 use yunbase_faas::NodeFunctions;
 use yunbase_files::status::StatusBoard;
 use yunbase_net::peer_proto::membership_client::MembershipClient;
-use yunbase_net::peer_proto::{
-    DigestRequest, DigestResponse, InspectRequest, InspectResponse, Replica,
-};
+use yunbase_net::peer_proto::{DigestRequest, DigestResponse, InspectRequest, InspectResponse, Replica};
 use yunbase_net::peers::PeerAddresses;
 use yunbase_router::Router;
 
@@ -82,23 +80,15 @@ impl PeerCalls {
             if node == self.node_id {
                 return (node, Some(self.inspect()));
             }
-            (
-                node,
-                self.unless_silent(node, self.ask(node)).await.flatten(),
-            )
+            (node, self.unless_silent(node, self.ask(node)).await.flatten())
         });
-        futures::future::join_all(requests)
-            .await
-            .into_iter()
-            .collect()
+        futures::future::join_all(requests).await.into_iter().collect()
     }
 
     async fn unless_silent<T>(&self, node: NodeId, request: impl Future<Output = T>) -> Option<T> {
         let silent = async {
             tokio::time::sleep(INSPECT_TIMEOUT).await;
-            self.fitness()
-                .until(|fitness| fitness.is_silent(node))
-                .await;
+            self.fitness().until(|fitness| fitness.is_silent(node)).await;
         };
         tokio::select! {
             response = Box::pin(request) => Some(response),
@@ -179,11 +169,7 @@ impl Inspect for PeerCalls {
             .map(|status| Replica {
                 group: status.group.0,
                 term: status.leadership.term,
-                leader: status
-                    .leadership
-                    .leader
-                    .as_ref()
-                    .map_or(0, |(node, _)| *node),
+                leader: status.leadership.leader.as_ref().map_or(0, |(node, _)| *node),
                 committed: status.committed.unwrap_or(0),
                 applied: status.applied.unwrap_or(0),
                 voters: status.members.voters.iter().copied().collect(),
@@ -192,7 +178,7 @@ impl Inspect for PeerCalls {
             .collect();
         let mut chunks = self.chunks.get();
         let groups = self.router.groups();
-        if (groups.iter()).any(|group| group.group().disk_room() != DiskRoom::Enough) {
+        if groups.iter().any(|group| group.group().disk_room() != DiskRoom::Enough) {
             chunks.problems.push(DISK_FULL.to_owned());
         }
         InspectResponse {

@@ -53,11 +53,7 @@ impl PeerPort {
             .http2_keepalive_timeout(Some(Duration::from_secs(5)))
             .initial_stream_window_size(8 << 20)
             .initial_connection_window_size(16 << 20);
-        Ok(Self {
-            server,
-            auth: PeerAuth::new(map),
-            stopping,
-        })
+        Ok(Self { server, auth: PeerAuth::new(map), stopping })
     }
 
     /// Serves Raft, forwarded requests and membership.

@@ -90,18 +90,13 @@ async fn collections(store: &SystemStore, scope: &Scope) -> Result<Vec<String>, 
 impl Erasure {
     /// The collections of `scope` that may have documents of the person. The account is last, so that an erasure that fails
     /// can be repeated with the same id.
-    pub async fn holdings(
-        &self,
-        store: &SystemStore,
-        scope: &Scope,
-    ) -> Result<Vec<Holding>, Failure> {
+    pub async fn holdings(&self, store: &SystemStore, scope: &Scope) -> Result<Vec<Holding>, Failure> {
         let (subject, names) = (&self.subject, collections(store, scope).await?);
         // In restored data, a kept collection may have had another name. It is then one that the erasure did not know.
         let is_restored = manage::owner_of(&scope.env).is_some();
         let lacks_kept = is_restored && self.keep.iter().any(|kept| !names.contains(kept));
         let is_kept = |name: &str| {
-            self.keep.iter().any(|kept| kept == name)
-                || (lacks_kept && !self.others.iter().any(|other| other == name))
+            self.keep.iter().any(|kept| kept == name) || (lacks_kept && !self.others.iter().any(|other| other == name))
         };
         let of_app = |scope: &Scope, stored_name: &str, name: &str| Holding {
             name: name.to_owned(),
@@ -119,13 +114,9 @@ impl Erasure {
         let own = names.iter().filter(|name| !is_system(name));
         let mut holdings: Vec<Holding> = own.map(|name| of_app(scope, name, name)).collect();
         if !is_restored {
-            let area = Scope {
-                env: dropped_area(&scope.env),
-                ..scope.clone()
-            };
+            let area = Scope { env: dropped_area(&scope.env), ..scope.clone() };
             for stored in collections(store, &area).await? {
-                holdings
-                    .extend(Dropped::parse(&stored).map(|one| of_app(&area, &stored, one.name)));
+                holdings.extend(Dropped::parse(&stored).map(|one| of_app(&area, &stored, one.name)));
             }
         }
 
@@ -134,24 +125,13 @@ impl Erasure {
         rows.sort_by_key(|row| matches!(row.user, User::Account(_)));
         for row in rows {
             let (filter, treatment, is_exported) = match row.user {
-                User::Account(select) | User::Content(select) => {
-                    (select(subject), Treatment::Remove, true)
-                }
+                User::Account(select) | User::Content(select) => (select(subject), Treatment::Remove, true),
                 User::Residue(select) => (select(subject), Treatment::Remove, false),
-                User::Items(list) => (
-                    subject.by_uid(&format!("{list}.user")),
-                    Treatment::RemoveItems(list),
-                    false,
-                ),
+                User::Items(list) => (subject.by_uid(&format!("{list}.user")), Treatment::RemoveItems(list), false),
                 User::Retain(select, reason) => (select(subject), Treatment::Retain(reason), true),
                 _ => continue,
             };
-            holdings.push(Holding {
-                is_exported,
-                treatment,
-                filter,
-                ..of_app(scope, row.name, row.name)
-            });
+            holdings.push(Holding { is_exported, treatment, filter, ..of_app(scope, row.name, row.name) });
         }
         Ok(holdings)
     }
@@ -161,37 +141,21 @@ impl Erasure {
         let update = match holding.treatment {
             Treatment::Retain(_) => return Ok(()),
             Treatment::Remove => None,
-            Treatment::RemoveItems(list) => {
-                Some(doc! { "$pull": { list: self.subject.by_uid("user") } })
-            }
-            Treatment::Detach => {
-                Some(doc! { "$set": { "_openid": format!("erased:{}", self.id) } })
-            }
+            Treatment::RemoveItems(list) => Some(doc! { "$pull": { list: self.subject.by_uid("user") } }),
+            Treatment::Detach => Some(doc! { "$set": { "_openid": format!("erased:{}", self.id) } }),
         };
         let mut after = Vec::new();
         loop {
             let (found, next) = holding.page(store, &doc! { "_id": 1 }, after).await?;
-            let ids: Vec<Bson> = found
-                .into_iter()
-                .filter_map(|mut one| one.remove("_id"))
-                .collect();
+            let ids: Vec<Bson> = found.into_iter().filter_map(|mut one| one.remove("_id")).collect();
             if !ids.is_empty() {
                 let filter = raw(&doc! { "_id": { "$in": ids }, "$and": [&holding.filter] })?;
                 let (collection, multi) = (holding.stored_name.clone(), true);
                 let op = match &update {
-                    None => Op::Remove {
-                        collection,
-                        filter,
-                        multi,
-                    },
+                    None => Op::Remove { collection, filter, multi },
                     Some(update) => Op::Update {
                         collection,
-                        update: UpdateOp {
-                            filter,
-                            update: raw(update)?,
-                            multi,
-                            ..UpdateOp::default()
-                        },
+                        update: UpdateOp { filter, update: raw(update)?, multi, ..UpdateOp::default() },
                     },
                 };
                 or_empty(store.run(&holding.scope, op).await.map(drop))?;
@@ -207,19 +171,11 @@ impl Erasure {
 impl Holding {
     /// The number of the person's documents.
     pub async fn count(&self, store: &SystemStore) -> Result<u64, Failure> {
-        let op = Op::Count {
-            collection: self.stored_name.clone(),
-            filter: raw(&self.filter)?,
-        };
-        or_empty(
-            store
-                .run(&self.scope, op)
-                .await
-                .and_then(|reply| match reply {
-                    OpReply::Counted { count } => Ok(count),
-                    _ => Err(unexpected()),
-                }),
-        )
+        let op = Op::Count { collection: self.stored_name.clone(), filter: raw(&self.filter)? };
+        or_empty(store.run(&self.scope, op).await.and_then(|reply| match reply {
+            OpReply::Counted { count } => Ok(count),
+            _ => Err(unexpected()),
+        }))
     }
 
     /// A page of the person's documents, and where the next begins.
@@ -236,16 +192,8 @@ impl Holding {
             after,
             ..FindOp::default()
         };
-        let found = store.find(
-            &self.scope,
-            &self.stored_name,
-            find,
-            ReadLevel::Linearizable,
-        );
+        let found = store.find(&self.scope, &self.stored_name, find, ReadLevel::Linearizable);
         let (documents, next) = found.await?;
-        Ok((
-            documents.iter().map(record).collect::<Result<_, _>>()?,
-            next,
-        ))
+        Ok((documents.iter().map(record).collect::<Result<_, _>>()?, next))
     }
 }

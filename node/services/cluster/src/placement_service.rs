@@ -6,9 +6,7 @@ use tonic::{Request, Response, Status};
 use yunbase_auth::grpc::Authenticator;
 use yunbase_base::audit::record::{Act, Origin};
 use yunbase_base::cluster::balance::{Step, Subject};
-use yunbase_base::cluster::layout::{
-    BALANCER, BalancerRecord, GROUPS, GroupRecord, MoveRecord, MoveState,
-};
+use yunbase_base::cluster::layout::{BALANCER, BalancerRecord, GROUPS, GroupRecord, MoveRecord, MoveState};
 use yunbase_base::cluster::placement::place;
 use yunbase_base::cluster::records::{SETTINGS, SETTINGS_ID, SettingsRecord};
 use yunbase_base::roles::{Action, Place};
@@ -42,47 +40,25 @@ impl PlacementService {
     }
 
     /// Also brings this node's map up to date.
-    async fn authorize<T>(
-        &self,
-        request: &Request<T>,
-        method: &str,
-        action: Action,
-    ) -> Result<Origin, Status> {
+    async fn authorize<T>(&self, request: &Request<T>, method: &str, action: Action) -> Result<Origin, Status> {
         let method = format!("/yunbase.v1.Placement/{method}");
-        let (_, origin) = self
-            .authenticator
-            .authorize(request, &method, action, Place::Cluster)
-            .await?;
+        let (_, origin) = self.authenticator.authorize(request, &method, action, Place::Cluster).await?;
         self.authenticator.catch_up().await;
         Ok(origin)
     }
 
     async fn commit(&self, mut changes: Changes, origin: &Origin, act: &Act) -> Result<(), Status> {
-        changes.tell(
-            self.authenticator
-                .operators()
-                .audit()
-                .entry(origin, act)
-                .map_err(failed)?,
-        );
+        changes.tell(self.authenticator.operators().audit().entry(origin, act).map_err(failed)?);
         match self.balancer.store.commit(changes).await.map_err(failed)? {
             true => Ok(()),
-            false => Err(Status::aborted(
-                "the cluster was changed concurrently; retry",
-            )),
+            false => Err(Status::aborted("the cluster was changed concurrently; retry")),
         }
     }
 
     /// The commit that changes the balancer's settings.
     async fn configure(&self, change: impl FnOnce(&mut BalancerRecord)) -> Result<Changes, Status> {
         let (mut changes, mut record) = (Changes::default(), BalancerRecord::default());
-        match self
-            .balancer
-            .store
-            .kept_one(BALANCER, BALANCER)
-            .await
-            .map_err(failed)?
-        {
+        match self.balancer.store.kept_one(BALANCER, BALANCER).await.map_err(failed)? {
             Some(stored) => {
                 changes.expect_id(BALANCER, BALANCER, &stored);
                 record = stored.record;
@@ -98,12 +74,8 @@ impl PlacementService {
     /// Makes `changes` create the groups up to `count`, and returns how many are missing.
     async fn add_groups(&self, count: u32, changes: &mut Changes) -> Result<u32, Status> {
         let Balancer { peers, map, store } = &self.balancer;
-        let settings = store
-            .kept_one::<SettingsRecord>(SETTINGS, SETTINGS_ID)
-            .await
-            .map_err(failed)?;
-        let mut settings = settings
-            .ok_or_else(|| Status::unavailable("the cluster is still being created; retry"))?;
+        let settings = store.kept_one::<SettingsRecord>(SETTINGS, SETTINGS_ID).await.map_err(failed)?;
+        let mut settings = settings.ok_or_else(|| Status::unavailable("the cluster is still being created; retry"))?;
         let sole_voter = BTreeSet::from_iter(votes::sole_voter(peers.router(), map));
         let (map, existing) = (map.get(), settings.record.groups as u32);
         let nodes = map.candidates();
@@ -118,62 +90,34 @@ impl PlacementService {
             return Ok(0);
         }
         moves::exclude_removals(store, changes).await?;
-        if let Some((node, _)) = peers
-            .inspect_all()
-            .await
-            .iter()
-            .find(|(_, statement)| statement.is_none())
-        {
+        if let Some((node, _)) = peers.inspect_all().await.iter().find(|(_, statement)| statement.is_none()) {
             return Err(Status::unavailable(format!(
                 "node {node} is unreachable; start or remove it before adding groups"
             )));
         }
         for id in existing + 1..=count {
             let placement = place(GroupId(id), &nodes, map.replicas());
-            let voters = votes::keep_sole_voter(placement, nodes.len(), &sole_voter)
-                .voters
-                .into_iter();
-            let founders = voters
-                .map(|node| (node, map.nodes[&node].peer_address.clone()))
-                .collect();
+            let voters = votes::keep_sole_voter(placement, nodes.len(), &sole_voter).voters.into_iter();
+            let founders = voters.map(|node| (node, map.nodes[&node].peer_address.clone())).collect();
             changes
-                .add_numbered(
-                    GROUPS,
-                    id.into(),
-                    &GroupRecord {
-                        id,
-                        founders,
-                        nodes: Vec::new(),
-                    },
-                )
+                .add_numbered(GROUPS, id.into(), &GroupRecord { id, founders, nodes: Vec::new() })
                 .map_err(failed)?;
         }
         changes.expect_id(SETTINGS, SETTINGS_ID, &settings);
         settings.record.groups = count.into();
-        changes
-            .put(SETTINGS, SETTINGS_ID, &settings.record)
-            .map_err(failed)?;
+        changes.put(SETTINGS, SETTINGS_ID, &settings.record).map_err(failed)?;
         Ok(count - existing)
     }
 }
 
 #[tonic::async_trait]
 impl Placement for PlacementService {
-    async fn get_balance(
-        &self,
-        request: Request<proto::GetBalanceRequest>,
-    ) -> Result<Response<Balance>, Status> {
-        self.authorize(&request, "GetBalance", Action::ClusterView)
-            .await?;
+    async fn get_balance(&self, request: Request<proto::GetBalanceRequest>) -> Result<Response<Balance>, Status> {
+        self.authorize(&request, "GetBalance", Action::ClusterView).await?;
         let plan = self.balancer.plan().await?;
         let groups = plan.before.groups.into_iter();
-        let mut groups: Vec<GroupLoad> = groups
-            .map(|(group, nodes)| GroupLoad {
-                group,
-                nodes,
-                ..GroupLoad::default()
-            })
-            .collect();
+        let mut groups: Vec<GroupLoad> =
+            groups.map(|(group, nodes)| GroupLoad { group, nodes, ..GroupLoad::default() }).collect();
         for env in &plan.before.environments {
             if let Ok(at) = groups.binary_search_by_key(&env.group, |load| load.group) {
                 groups[at].environments += 1;
@@ -194,17 +138,10 @@ impl Placement for PlacementService {
         &self,
         request: Request<proto::SetBalancingRequest>,
     ) -> Result<Response<proto::SetBalancingResponse>, Status> {
-        let origin = self
-            .authorize(&request, "SetBalancing", Action::ClusterChange)
-            .await?;
+        let origin = self.authorize(&request, "SetBalancing", Action::ClusterChange).await?;
         let automatic = request.get_ref().automatic;
-        let changes = self
-            .configure(|record| record.automatic = automatic)
-            .await?;
-        let act = Act::new(
-            "cluster.set_balancing",
-            if automatic { "on" } else { "off" },
-        );
+        let changes = self.configure(|record| record.automatic = automatic).await?;
+        let act = Act::new("cluster.set_balancing", if automatic { "on" } else { "off" });
         self.commit(changes, &origin, &act).await?;
         Ok(Response::new(proto::SetBalancingResponse {}))
     }
@@ -213,21 +150,12 @@ impl Placement for PlacementService {
         &self,
         request: Request<proto::SetGroupCountRequest>,
     ) -> Result<Response<proto::SetGroupCountResponse>, Status> {
-        let origin = self
-            .authorize(&request, "SetGroupCount", Action::ClusterChange)
-            .await?;
+        let origin = self.authorize(&request, "SetGroupCount", Action::ClusterChange).await?;
         let proto::SetGroupCountRequest { count, dry_run } = request.into_inner();
-        let mut changes = self
-            .configure(|record| record.group_count = Some(count))
-            .await?;
+        let mut changes = self.configure(|record| record.group_count = Some(count)).await?;
         let created = self.add_groups(count, &mut changes).await?;
         if !dry_run {
-            self.commit(
-                changes,
-                &origin,
-                &Act::new("cluster.set_groups", count.to_string()),
-            )
-            .await?;
+            self.commit(changes, &origin, &Act::new("cluster.set_groups", count.to_string())).await?;
         }
         Ok(Response::new(proto::SetGroupCountResponse { created }))
     }
@@ -236,21 +164,11 @@ impl Placement for PlacementService {
         &self,
         request: Request<proto::MoveEnvironmentRequest>,
     ) -> Result<Response<EnvironmentMove>, Status> {
-        let origin = self
-            .authorize(&request, "MoveEnvironment", Action::ClusterChange)
-            .await?;
-        let proto::MoveEnvironmentRequest {
-            env,
-            group,
-            dry_run,
-        } = request.into_inner();
+        let origin = self.authorize(&request, "MoveEnvironment", Action::ClusterChange).await?;
+        let proto::MoveEnvironmentRequest { env, group, dry_run } = request.into_inner();
         let Balancer { map, store, .. } = &self.balancer;
         let layout = &map.lifecycle().layout;
-        if let Some(open) = layout
-            .moves
-            .get(&env)
-            .filter(|last| last.is_open() && last.to == group)
-        {
+        if let Some(open) = layout.moves.get(&env).filter(|last| last.is_open() && last.to == group) {
             return Ok(Response::new(wire_move(open)));
         }
         let count = layout.group_count(&map.get());
@@ -261,12 +179,7 @@ impl Placement for PlacementService {
         }
         let (record, changes) = moves::prepare(store, &env, group).await?;
         if let Some(changes) = changes.filter(|_| !dry_run) {
-            self.commit(
-                changes,
-                &origin,
-                &Act::new("env.move", &env).with(format!("to group {group}")),
-            )
-            .await?;
+            self.commit(changes, &origin, &Act::new("env.move", &env).with(format!("to group {group}"))).await?;
         }
         Ok(Response::new(wire_move(&record)))
     }
@@ -275,15 +188,10 @@ impl Placement for PlacementService {
         &self,
         request: Request<proto::ListMovesRequest>,
     ) -> Result<Response<proto::ListMovesResponse>, Status> {
-        self.authorize(&request, "ListMoves", Action::ClusterView)
-            .await?;
+        self.authorize(&request, "ListMoves", Action::ClusterView).await?;
         let (env, lifecycle) = (&request.get_ref().env, self.balancer.map.lifecycle());
-        let mut moves: Vec<_> = lifecycle
-            .layout
-            .moves
-            .values()
-            .filter(|one| env.is_empty() || one.env == *env)
-            .collect();
+        let mut moves: Vec<_> =
+            lifecycle.layout.moves.values().filter(|one| env.is_empty() || one.env == *env).collect();
         moves.sort_by_key(|one| std::cmp::Reverse((one.is_open(), one.began_at_ms)));
         let moves = moves.into_iter().take(LISTED_MAX).map(wire_move).collect();
         Ok(Response::new(proto::ListMovesResponse { moves }))
@@ -296,13 +204,7 @@ fn wire_step(Step { subject, from, to }: Step) -> BalanceStep {
         Subject::Replica(group) => ("replica", String::new(), group),
         Subject::Leader(group) => ("leader", String::new(), group),
     };
-    BalanceStep {
-        kind: kind.to_owned(),
-        env,
-        group,
-        from,
-        to,
-    }
+    BalanceStep { kind: kind.to_owned(), env, group, from, to }
 }
 
 fn wire_move(record: &MoveRecord) -> EnvironmentMove {

@@ -29,15 +29,10 @@ const CAUGHT_UP_SILENCE_MAX: Duration = Duration::from_secs(2);
 const LEADER_REST: Duration = Duration::from_secs(10);
 
 /// Runs until `stop` says so.
-pub fn run(
-    router: Arc<Router>,
-    map: SharedMap,
-    mut stop: watch::Receiver<bool>,
-) -> BoxFuture<'static, ()> {
+pub fn run(router: Arc<Router>, map: SharedMap, mut stop: watch::Receiver<bool>) -> BoxFuture<'static, ()> {
     Box::pin(async move {
         let mut changes = map.watch();
-        let mut elected: std::collections::HashMap<(GroupId, u64), Instant> =
-            std::collections::HashMap::new();
+        let mut elected: std::collections::HashMap<(GroupId, u64), Instant> = std::collections::HashMap::new();
         // The membership of each group, and the end of the log when it was first seen.
         let mut memberships = BTreeMap::new();
         loop {
@@ -46,15 +41,11 @@ pub fn run(
             let groups = router.groups();
             let leading: Vec<_> = groups.iter().filter(|group| group.is_leader()).collect();
             elected.retain(|(id, term), _| {
-                leading
-                    .iter()
-                    .any(|group| group.id() == *id && group.status().leadership.term == *term)
+                leading.iter().any(|group| group.id() == *id && group.status().leadership.term == *term)
             });
             for group in leading {
                 let status = group.status();
-                let since = *elected
-                    .entry((group.id(), status.leadership.term))
-                    .or_insert_with(Instant::now);
+                let since = *elected.entry((group.id(), status.leadership.term)).or_insert_with(Instant::now);
                 let present = (status.members.version, status.last_log);
                 let seen = memberships.entry(group.id()).or_insert(present);
                 if seen.0 != present.0 || seen.1 > present.1 {
@@ -82,10 +73,7 @@ fn is_advisable(step: &Step, verdicts: &Verdicts) -> bool {
     let Step::TransferLeader(to) = step else {
         return true;
     };
-    let both = verdicts
-        .nodes
-        .get(to)
-        .zip(verdicts.nodes.get(&verdicts.own));
+    let both = verdicts.nodes.get(to).zip(verdicts.nodes.get(&verdicts.own));
     both.is_none_or(|(to, own)| to.is_fit() && to.bad_links <= own.bad_links)
 }
 
@@ -94,23 +82,13 @@ pub(crate) fn caught_up(status: &GroupStatus) -> BTreeSet<NodeId> {
     let followers = status.followers.iter().filter(|(_, follower)| {
         follower.lag <= CAUGHT_UP_LAG_MAX
             && follower.matched.is_some()
-            && follower
-                .silent_for
-                .is_some_and(|silence| silence < CAUGHT_UP_SILENCE_MAX)
+            && follower.silent_for.is_some_and(|silence| silence < CAUGHT_UP_SILENCE_MAX)
     });
-    followers
-        .map(|(node, _)| *node)
-        .chain([status.node])
-        .collect()
+    followers.map(|(node, _)| *node).chain([status.node]).collect()
 }
 
 /// The log up to `members_index` contains the present membership.
-fn wanted(
-    map: &SharedMap,
-    status: &GroupStatus,
-    members_index: Option<u64>,
-    rested: bool,
-) -> Option<Step> {
+fn wanted(map: &SharedMap, status: &GroupStatus, members_index: Option<u64>, rested: bool) -> Option<Step> {
     if status.role != Role::Leader || status.members.changing || map.get().nodes.is_empty() {
         return None;
     }
@@ -140,33 +118,17 @@ async fn take(group: &GroupRuntime, map: &ClusterMap, status: &GroupStatus, step
             let Some(record) = map.nodes.get(node) else {
                 return;
             };
-            let peer = Peer {
-                address: record.peer_address.clone(),
-            };
-            group
-                .group()
-                .change_members(
-                    MembershipChange::AddLearner(*node, peer),
-                    expected,
-                    deadline,
-                )
-                .await
-                .map(drop)
+            let peer = Peer { address: record.peer_address.clone() };
+            group.group().change_members(MembershipChange::AddLearner(*node, peer), expected, deadline).await.map(drop)
         }
         Step::SetVoters(voters) => group
             .group()
-            .change_members(
-                MembershipChange::ReplaceVoters(voters.clone()),
-                expected,
-                deadline,
-            )
+            .change_members(MembershipChange::ReplaceVoters(voters.clone()), expected, deadline)
             .await
             .map(drop),
-        Step::Remove(node) => group
-            .group()
-            .change_members(MembershipChange::Remove([*node].into()), expected, deadline)
-            .await
-            .map(drop),
+        Step::Remove(node) => {
+            group.group().change_members(MembershipChange::Remove([*node].into()), expected, deadline).await.map(drop)
+        }
         Step::TransferLeader(node) => group.group().transfer_leader(*node, deadline).await,
         Step::HandOver(node, voters) => {
             let handing = tokio::time::Instant::now() + HANDOVER_TIMEOUT;

@@ -127,9 +127,7 @@ pub fn check(
         return Err(RemovalError::Unknown { node });
     }
     let answers = |id: &NodeId| statements.get(id).is_some_and(Option::is_some);
-    let leaving = nodes
-        .iter()
-        .find(|(id, record)| record.leaving_since_ms.is_some() && **id != node);
+    let leaving = nodes.iter().find(|(id, record)| record.leaving_since_ms.is_some() && **id != node);
     // A leaving node's handover may wait on a dead node, so the dead one must be removable too.
     if let Some((other, _)) = leaving
         && answers(&node)
@@ -140,10 +138,7 @@ pub fn check(
     let staying: Vec<Candidate> = nodes
         .iter()
         .filter(|(id, record)| **id != node && record.leaving_since_ms.is_none())
-        .map(|(id, record)| Candidate {
-            id: *id,
-            zone: record.zone.clone(),
-        })
+        .map(|(id, record)| Candidate { id: *id, zone: record.zone.clone() })
         .collect();
     if staying.is_empty() {
         return Err(RemovalError::LastNode { node });
@@ -155,39 +150,23 @@ pub fn check(
         };
         let now: BTreeSet<NodeId> = view.voters.iter().copied().collect();
         // The balancer may have chosen the present nodes of a data group.
-        let present = map
-            .placement(group)
-            .filter(|_| group.0 > 0)
-            .map(Placement::nodes)
-            .unwrap_or_default();
+        let present = map.placement(group).filter(|_| group.0 > 0).map(Placement::nodes).unwrap_or_default();
         let target = place_preferring(group, &staying, map.replicas(), &present);
         let then = voters_to_be(&keep_sole_voter(target, staying.len(), &now), &now);
         // Both majorities must agree to the change.
         for voters in [&now, &then] {
             let alive: BTreeSet<NodeId> = voters.iter().copied().filter(answers).collect();
             if alive.len() * 2 <= voters.len() {
-                return Err(RemovalError::WouldLoseQuorum {
-                    node,
-                    group,
-                    voters: voters.clone(),
-                    alive,
-                });
+                return Err(RemovalError::WouldLoseQuorum { node, group, voters: voters.clone(), alive });
             }
         }
         if let Some(substitute) = then.difference(&now).find(|id| !answers(id)) {
-            return Err(RemovalError::NoSubstitute {
-                node,
-                group,
-                substitute: *substitute,
-            });
+            return Err(RemovalError::NoSubstitute { node, group, substitute: *substitute });
         }
     }
     match room_lacking(map, statements, node) {
         0 => Ok(()),
-        lacking_bytes => Err(RemovalError::NoRoom {
-            node,
-            lacking_mib: lacking_bytes.div_ceil(1 << 20),
-        }),
+        lacking_bytes => Err(RemovalError::NoRoom { node, lacking_mib: lacking_bytes.div_ceil(1 << 20) }),
     }
 }
 
@@ -205,10 +184,8 @@ pub async fn remove(
     let Some(records) = nodes_unless_removed(store, id).await? else {
         return Ok(Removal::Removed);
     };
-    let nodes: BTreeMap<NodeId, NodeRecord> = records
-        .iter()
-        .filter_map(|kept| Some((u64::try_from(kept.record.id).ok()?, kept.record.clone())))
-        .collect();
+    let nodes: BTreeMap<NodeId, NodeRecord> =
+        records.iter().filter_map(|kept| Some((u64::try_from(kept.record.id).ok()?, kept.record.clone()))).collect();
     let statements = peers.inspect_all().await;
     let mut record = match nodes.get(&node) {
         Some(record) if record.leaving_since_ms.is_some() => {
@@ -238,10 +215,7 @@ pub async fn remove(
 }
 
 /// The records of all nodes; `None` when node `id` has been removed.
-async fn nodes_unless_removed(
-    store: &ClusterStore,
-    id: i64,
-) -> Result<Option<Vec<Kept<NodeRecord>>>, Failure> {
+async fn nodes_unless_removed(store: &ClusterStore, id: i64) -> Result<Option<Vec<Kept<NodeRecord>>>, Failure> {
     // Read in the order in which a record moves; otherwise one that moves between the reads would be missed.
     let records = store.kept(NODES, bson::doc! {}).await?;
     let gone = store.kept::<RemovedNode>(REMOVED_NODES, bson::doc! { "_id": id });
@@ -249,16 +223,12 @@ async fn nodes_unless_removed(
 }
 
 fn progress(map: &ClusterMap, statements: &Statements, node: NodeId) -> Removal {
-    Removal::Leaving {
-        groups: remaining(map, statements, node),
-        files: files_left(map, statements, node),
-    }
+    Removal::Leaving { groups: remaining(map, statements, node), files: files_left(map, statements, node) }
 }
 
 /// Whether neither groups nor files need a leaving node any longer.
 fn may_finish(map: &ClusterMap, statements: &Statements, node: NodeId) -> bool {
-    remaining(map, statements, node).is_empty()
-        && files_left(map, statements, node).groups.is_empty()
+    remaining(map, statements, node).is_empty() && files_left(map, statements, node).groups.is_empty()
 }
 
 /// The groups that still include `node`, or whose leader has not confirmed otherwise. It may stay a learner of group 0.
@@ -294,9 +264,7 @@ pub fn run(
                 .filter(|(_, record)| record.leaving_since_ms.is_some())
                 .map(|(id, _)| *id)
                 .collect();
-            let leads = router
-                .group(GroupId(0))
-                .is_some_and(|group| group.is_leader());
+            let leads = router.group(GroupId(0)).is_some_and(|group| group.is_leader());
             if leaving.is_empty() || current.placements.is_empty() || !leads {
                 return errors;
             }
@@ -312,9 +280,7 @@ pub fn run(
                     Ok(true) => tracing::info!(node, "node removed from the cluster"),
                     // Another leader was faster, or will be.
                     Ok(false) => {}
-                    Err(failure) => errors.push(format!(
-                        "failed to complete the removal of node {node}: {failure}"
-                    )),
+                    Err(failure) => errors.push(format!("failed to complete the removal of node {node}: {failure}")),
                 }
             }
             errors
@@ -331,11 +297,7 @@ async fn finish(store: &ClusterStore, node: NodeId, now_ms: i64) -> Result<bool,
     let Some(kept) = found.first() else {
         return Ok(false);
     };
-    let removed = RemovedNode {
-        id,
-        disk_id: kept.record.disk_id.clone(),
-        removed_at_ms: now_ms,
-    };
+    let removed = RemovedNode { id, disk_id: kept.record.disk_id.clone(), removed_at_ms: now_ms };
     let mut changes = Changes::default();
     changes.expect(NODES, kept)?;
     changes.remove_numbered(NODES, id);

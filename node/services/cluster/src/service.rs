@@ -21,11 +21,10 @@ use yunbase_consensus::{GroupId, MembershipError};
 use yunbase_net::tls::JoinToken;
 use yunbase_protocol::proto::cluster_server::{Cluster, ClusterServer};
 use yunbase_protocol::proto::{
-    CreateEnvironmentRequest, CreateEnvironmentResponse, CreateKeyRequest, CreateKeyResponse,
-    DeleteKeyRequest, DeleteKeyResponse, Denial, DigestRequest, DigestResponse, Environment,
-    JoinTokenRequest, JoinTokenResponse, Key, ListEnvironmentsRequest, ListEnvironmentsResponse,
-    ListKeysRequest, ListKeysResponse, RecentDenialsRequest, RecentDenialsResponse,
-    RemoveNodeRequest, RemoveNodeResponse, ReplicaDigest, StatusRequest, StatusResponse,
+    CreateEnvironmentRequest, CreateEnvironmentResponse, CreateKeyRequest, CreateKeyResponse, DeleteKeyRequest,
+    DeleteKeyResponse, Denial, DigestRequest, DigestResponse, Environment, JoinTokenRequest, JoinTokenResponse, Key,
+    ListEnvironmentsRequest, ListEnvironmentsResponse, ListKeysRequest, ListKeysResponse, RecentDenialsRequest,
+    RecentDenialsResponse, RemoveNodeRequest, RemoveNodeResponse, ReplicaDigest, StatusRequest, StatusResponse,
     TransferLeaderRequest, TransferLeaderResponse, remove_node_response,
 };
 
@@ -61,15 +60,7 @@ impl ClusterService {
         now_ms: fn() -> i64,
     ) -> Self {
         let keys: Arc<dyn KeyDirectory> = Arc::new(map.clone());
-        Self {
-            store,
-            map,
-            keys,
-            peers,
-            auth,
-            authenticator,
-            now_ms,
-        }
+        Self { store, map, keys, peers, auth, authenticator, now_ms }
     }
 
     /// The service as tonic mounts it.
@@ -90,22 +81,13 @@ impl ClusterService {
             let prepared = self.auth.prepare(&scope).await;
             prepared.map_err(|error| error.to_string())
         };
-        tokio::time::timeout(PREPARE_TIMEOUT, prepared)
-            .await
-            .map_err(|_| "timed out".to_owned())?
+        tokio::time::timeout(PREPARE_TIMEOUT, prepared).await.map_err(|_| "timed out".to_owned())?
     }
 
     /// Authorizes a partial view.
-    async fn admit_to_see<T>(
-        &self,
-        request: &Request<T>,
-        method: &str,
-        action: Action,
-    ) -> Result<Access, Status> {
+    async fn admit_to_see<T>(&self, request: &Request<T>, method: &str, action: Action) -> Result<Access, Status> {
         let method = format!("/yunbase.v1.Cluster/{method}");
-        let authorized = self
-            .authenticator
-            .authorize(request, &method, action, Place::Anywhere);
+        let authorized = self.authenticator.authorize(request, &method, action, Place::Anywhere);
         Ok(authorized.await?.0.access)
     }
 
@@ -125,11 +107,9 @@ fn status_of(failure: Failure) -> Status {
     match failure.known_code() {
         Some(ErrorCode::InvalidParam) => Status::invalid_argument(text),
         Some(ErrorCode::ObjectAlreadyExist) => Status::already_exists(text),
-        Some(
-            ErrorCode::ServerTimeout
-            | ErrorCode::ResourceNotInitial
-            | ErrorCode::ResourceInsufficient,
-        ) => Status::unavailable(text),
+        Some(ErrorCode::ServerTimeout | ErrorCode::ResourceNotInitial | ErrorCode::ResourceInsufficient) => {
+            Status::unavailable(text)
+        }
         _ => Status::internal(text),
     }
 }
@@ -156,38 +136,23 @@ fn not_removed(error: RemovalError) -> Status {
 
 #[tonic::async_trait]
 impl Cluster for ClusterService {
-    async fn status(
-        &self,
-        request: Request<StatusRequest>,
-    ) -> Result<Response<StatusResponse>, Status> {
-        let access = self
-            .admit_to_see(&request, "Status", Action::ClusterView)
-            .await?;
-        let mut status = settled_status(&self.map.get(), self.map.fitness(), || {
-            self.peers.inspect_all()
-        })
-        .await;
+    async fn status(&self, request: Request<StatusRequest>) -> Result<Response<StatusResponse>, Status> {
+        let access = self.admit_to_see(&request, "Status", Action::ClusterView).await?;
+        let mut status = settled_status(&self.map.get(), self.map.fitness(), || self.peers.inspect_all()).await;
         for group in &mut status.groups {
             group.environments.retain(|env| sees(&access, env));
         }
         Ok(Response::new(status))
     }
 
-    async fn join_token(
-        &self,
-        request: Request<JoinTokenRequest>,
-    ) -> Result<Response<JoinTokenResponse>, Status> {
-        let origin = self
-            .authenticator
-            .authorize_on_cluster(&request, "Cluster/JoinToken", Action::ClusterChange)
-            .await?;
+    async fn join_token(&self, request: Request<JoinTokenRequest>) -> Result<Response<JoinTokenResponse>, Status> {
+        let origin =
+            self.authenticator.authorize_on_cluster(&request, "Cluster/JoinToken", Action::ClusterChange).await?;
         // Another node may just have replaced the token.
         self.authenticator.catch_up().await;
         let map = self.map.get();
-        let settings = map
-            .settings
-            .as_ref()
-            .ok_or_else(|| Status::unavailable("the cluster has not been bootstrapped yet"))?;
+        let settings =
+            map.settings.as_ref().ok_or_else(|| Status::unavailable("the cluster has not been bootstrapped yet"))?;
         let token = JoinToken {
             cluster_id: settings.cluster_id.clone(),
             secret: settings.join_secret.clone(),
@@ -196,9 +161,7 @@ impl Cluster for ClusterService {
         // The holder of the token can add any machine to the cluster.
         let act = Act::new("cluster.join_token", "");
         self.audit().record(CLUSTER_ENV, &origin, act, OK).await;
-        Ok(Response::new(JoinTokenResponse {
-            token: token.encode(),
-        }))
+        Ok(Response::new(JoinTokenResponse { token: token.encode() }))
     }
 
     async fn create_environment(
@@ -206,19 +169,12 @@ impl Cluster for ClusterService {
         request: Request<CreateEnvironmentRequest>,
     ) -> Result<Response<CreateEnvironmentResponse>, Status> {
         let method = "Cluster/CreateEnvironment";
-        let origin = self
-            .authenticator
-            .authorize_on_cluster(&request, method, Action::EnvironmentChange)
-            .await?;
+        let origin = self.authenticator.authorize_on_cluster(&request, method, Action::EnvironmentChange).await?;
         let name = request.into_inner().name;
-        let entry = self
-            .audit()
-            .entry(&origin, &Act::new("env.create", &name))
+        let entry = self.audit().entry(&origin, &Act::new("env.create", &name)).map_err(status_of)?;
+        let (created, group) = founding::ensure_env(&self.store, &self.map, &name, (self.now_ms)(), Some(entry))
+            .await
             .map_err(status_of)?;
-        let (created, group) =
-            founding::ensure_env(&self.store, &self.map, &name, (self.now_ms)(), Some(entry))
-                .await
-                .map_err(status_of)?;
         if created && let Err(reason) = self.prepare_login(&name).await {
             // The first sign-in will do it.
             tracing::info!(env = name, reason, "failed to prepare login");
@@ -230,44 +186,27 @@ impl Cluster for ClusterService {
         &self,
         request: Request<ListEnvironmentsRequest>,
     ) -> Result<Response<ListEnvironmentsResponse>, Status> {
-        let access = self
-            .admit_to_see(&request, "ListEnvironments", Action::ClusterView)
-            .await?;
+        let access = self.admit_to_see(&request, "ListEnvironments", Action::ClusterView).await?;
         let map = self.map.get();
         let environments = map
             .environments
             .iter()
             .filter(|(name, _)| sees(&access, name))
-            .map(|(name, group)| Environment {
-                name: name.clone(),
-                group: group.0,
-            })
+            .map(|(name, group)| Environment { name: name.clone(), group: group.0 })
             .collect();
         Ok(Response::new(ListEnvironmentsResponse { environments }))
     }
 
-    async fn create_key(
-        &self,
-        request: Request<CreateKeyRequest>,
-    ) -> Result<Response<CreateKeyResponse>, Status> {
-        let origin = self
-            .authenticator
-            .authorize_on_cluster(&request, "Cluster/CreateKey", Action::KeyChange)
-            .await?;
-        let CreateKeyRequest {
-            env,
-            temporary_hours,
-        } = request.into_inner();
+    async fn create_key(&self, request: Request<CreateKeyRequest>) -> Result<Response<CreateKeyResponse>, Status> {
+        let origin = self.authenticator.authorize_on_cluster(&request, "Cluster/CreateKey", Action::KeyChange).await?;
+        let CreateKeyRequest { env, temporary_hours } = request.into_inner();
         let env = Some(env).filter(|env| !env.is_empty());
         if let Some(env) = &env
             && !self.keys.has_env(env)
         {
-            return Err(Status::not_found(format!(
-                "environment `{env}` does not exist"
-            )));
+            return Err(Status::not_found(format!("environment `{env}` does not exist")));
         }
-        let life =
-            (temporary_hours > 0).then(|| Duration::from_secs(u64::from(temporary_hours) * 3600));
+        let life = (temporary_hours > 0).then(|| Duration::from_secs(u64::from(temporary_hours) * 3600));
         let key = keys::create_encrypted(
             &self.store,
             self.audit(),
@@ -286,13 +225,8 @@ impl Cluster for ClusterService {
         }))
     }
 
-    async fn list_keys(
-        &self,
-        request: Request<ListKeysRequest>,
-    ) -> Result<Response<ListKeysResponse>, Status> {
-        let access = self
-            .admit_to_see(&request, "ListKeys", Action::KeyView)
-            .await?;
+    async fn list_keys(&self, request: Request<ListKeysRequest>) -> Result<Response<ListKeysResponse>, Status> {
+        let access = self.admit_to_see(&request, "ListKeys", Action::KeyView).await?;
         // A client that has just created or revoked a key, possibly on another node, expects to see the change here.
         self.authenticator.catch_up().await;
         let place = |env: &Option<String>| match env {
@@ -314,18 +248,10 @@ impl Cluster for ClusterService {
         Ok(Response::new(ListKeysResponse { keys }))
     }
 
-    async fn delete_key(
-        &self,
-        request: Request<DeleteKeyRequest>,
-    ) -> Result<Response<DeleteKeyResponse>, Status> {
-        let origin = self
-            .authenticator
-            .authorize_on_cluster(&request, "Cluster/DeleteKey", Action::KeyChange)
-            .await?;
+    async fn delete_key(&self, request: Request<DeleteKeyRequest>) -> Result<Response<DeleteKeyResponse>, Status> {
+        let origin = self.authenticator.authorize_on_cluster(&request, "Cluster/DeleteKey", Action::KeyChange).await?;
         let id = request.into_inner().secret_id;
-        let deleted = keys::delete(&self.store, self.audit(), &origin, &id)
-            .await
-            .map_err(status_of)?;
+        let deleted = keys::delete(&self.store, self.audit(), &origin, &id).await.map_err(status_of)?;
         if !deleted {
             // Another node may just have deleted it.
             self.authenticator.catch_up().await;
@@ -337,10 +263,8 @@ impl Cluster for ClusterService {
         &self,
         request: Request<TransferLeaderRequest>,
     ) -> Result<Response<TransferLeaderResponse>, Status> {
-        let origin = self
-            .authenticator
-            .authorize_on_cluster(&request, "Cluster/TransferLeader", Action::ClusterChange)
-            .await?;
+        let origin =
+            self.authenticator.authorize_on_cluster(&request, "Cluster/TransferLeader", Action::ClusterChange).await?;
         let TransferLeaderRequest { group, node } = request.into_inner();
         let runtime = self.peers.router().group(GroupId(group)).ok_or_else(|| {
             match self.map.get().placement(GroupId(group)) {
@@ -352,37 +276,23 @@ impl Cluster for ClusterService {
         })?;
         let deadline = tokio::time::Instant::now() + TRANSFER_TIMEOUT;
         let outcome = runtime.group().transfer_leader(node, deadline).await;
-        let act = Act::new("cluster.transfer_leader", format!("group {group}"))
-            .with(format!("to node {node}"));
-        let code = if outcome.is_ok() {
-            OK
-        } else {
-            ErrorCode::OperationFail.as_str()
-        };
+        let act = Act::new("cluster.transfer_leader", format!("group {group}")).with(format!("to node {node}"));
+        let code = if outcome.is_ok() { OK } else { ErrorCode::OperationFail.as_str() };
         self.audit().record(CLUSTER_ENV, &origin, act, code).await;
         match outcome {
             Ok(()) => Ok(Response::new(TransferLeaderResponse {})),
-            Err(MembershipError::NotLeader { leader }) => {
-                Err(Status::failed_precondition(format!(
-                    "this node is not the leader of group {group}; retry {}",
-                    leader.map_or("later".to_owned(), |(id, _)| format!("on node {id}"))
-                )))
-            }
-            Err(error @ MembershipError::UnknownMember { .. }) => {
-                Err(Status::not_found(error.to_string()))
-            }
+            Err(MembershipError::NotLeader { leader }) => Err(Status::failed_precondition(format!(
+                "this node is not the leader of group {group}; retry {}",
+                leader.map_or("later".to_owned(), |(id, _)| format!("on node {id}"))
+            ))),
+            Err(error @ MembershipError::UnknownMember { .. }) => Err(Status::not_found(error.to_string())),
             Err(error) => Err(Status::unavailable(error.to_string())),
         }
     }
 
-    async fn remove_node(
-        &self,
-        request: Request<RemoveNodeRequest>,
-    ) -> Result<Response<RemoveNodeResponse>, Status> {
-        let origin = self
-            .authenticator
-            .authorize_on_cluster(&request, "Cluster/RemoveNode", Action::ClusterChange)
-            .await?;
+    async fn remove_node(&self, request: Request<RemoveNodeRequest>) -> Result<Response<RemoveNodeResponse>, Status> {
+        let origin =
+            self.authenticator.authorize_on_cluster(&request, "Cluster/RemoveNode", Action::ClusterChange).await?;
         let RemoveNodeRequest { node, dry_run } = request.into_inner();
         let entry = match dry_run {
             true => None,
@@ -412,13 +322,8 @@ impl Cluster for ClusterService {
         }))
     }
 
-    async fn digest(
-        &self,
-        request: Request<DigestRequest>,
-    ) -> Result<Response<DigestResponse>, Status> {
-        self.authenticator
-            .authorize_on_cluster(&request, "Cluster/Digest", Action::ClusterView)
-            .await?;
+    async fn digest(&self, request: Request<DigestRequest>) -> Result<Response<DigestResponse>, Status> {
+        self.authenticator.authorize_on_cluster(&request, "Cluster/Digest", Action::ClusterView).await?;
         let group = request.into_inner().group;
         let statements = self.peers.inspect_all().await;
         let members: Vec<u64> = match best_views(&statements).get(&group) {
@@ -428,31 +333,18 @@ impl Cluster for ClusterService {
         let requests = members.into_iter().map(|node| async move {
             let state = self.peers.digest_of(node, GroupId(group)).await;
             match state {
-                Ok(ReplicaState { applied, digest }) => ReplicaDigest {
-                    node,
-                    applied,
-                    digest,
-                    problem: String::new(),
-                },
-                Err(problem) => ReplicaDigest {
-                    node,
-                    problem,
-                    ..ReplicaDigest::default()
-                },
+                Ok(ReplicaState { applied, digest }) => ReplicaDigest { node, applied, digest, problem: String::new() },
+                Err(problem) => ReplicaDigest { node, problem, ..ReplicaDigest::default() },
             }
         });
-        Ok(Response::new(DigestResponse {
-            replicas: futures::future::join_all(requests).await,
-        }))
+        Ok(Response::new(DigestResponse { replicas: futures::future::join_all(requests).await }))
     }
 
     async fn recent_denials(
         &self,
         request: Request<RecentDenialsRequest>,
     ) -> Result<Response<RecentDenialsResponse>, Status> {
-        let access = self
-            .admit_to_see(&request, "RecentDenials", Action::UserView)
-            .await?;
+        let access = self.admit_to_see(&request, "RecentDenials", Action::UserView).await?;
         let RecentDenialsRequest { env, count_max } = request.into_inner();
         let count_max = match count_max {
             0 => usize::MAX,

@@ -46,13 +46,8 @@ pub fn run(
                 _ = stop.wait_for(|stopping| *stopping) => return,
             }
             let known = map.get();
-            let stays = known
-                .nodes
-                .get(&node)
-                .is_some_and(|record| record.leaving_since_ms.is_none());
-            let is_led = router
-                .group(GroupId(0))
-                .is_some_and(|group| group.leader().is_some());
+            let stays = known.nodes.get(&node).is_some_and(|record| record.leaving_since_ms.is_none());
+            let is_led = router.group(GroupId(0)).is_some_and(|group| group.leader().is_some());
             doubts = !stays || !is_led;
         }
     })

@@ -31,33 +31,17 @@ const LAG_MAX: u64 = 1000;
 fn stop_blocked_by(status: &StatusResponse, verdicts: &Verdicts, node: u64) -> Option<String> {
     let others = || verdicts.nodes.iter().filter(|(id, _)| **id != node);
     // Two nodes that cannot reach each other are no quorum.
-    let fault_of = |one: &Verdict| {
-        one.faults
-            .keys()
-            .copied()
-            .find(|fault| *fault != Fault::Runtime)
-    };
-    let is_sound = |id| {
-        verdicts
-            .nodes
-            .get(&id)
-            .is_none_or(|one| one.is_fit() && fault_of(one).is_none())
-    };
+    let fault_of = |one: &Verdict| one.faults.keys().copied().find(|fault| *fault != Fault::Runtime);
+    let is_sound = |id| verdicts.nodes.get(&id).is_none_or(|one| one.is_fit() && fault_of(one).is_none());
     for group in &status.groups {
         let voters = group.replicas.iter().filter(|replica| replica.voter);
         let voters: Vec<&ReplicaStatus> = voters.collect();
         let staying = voters.iter().filter(|voter| voter.node != node);
-        let ready = staying
-            .clone()
-            .filter(|voter| voter.reachable && voter.lag <= LAG_MAX && is_sound(voter.node));
+        let ready = staying.clone().filter(|voter| voter.reachable && voter.lag <= LAG_MAX && is_sound(voter.node));
         let (ready, needed) = (ready.count(), voters.len() / 2 + 1);
         if staying.count() < voters.len() && ready < needed {
-            let unfit = others().find_map(|(id, one)| {
-                Some(format!(
-                    "; node {id} is unfit ({})",
-                    fault_of(one)?.as_str()
-                ))
-            });
+            let unfit =
+                others().find_map(|(id, one)| Some(format!("; node {id} is unfit ({})", fault_of(one)?.as_str())));
             return Some(format!(
                 "group {} needs {needed} voters for a quorum, but would have {ready} that are reachable and up to date{}",
                 group.id,
@@ -103,21 +87,13 @@ impl UpgradeService {
         let nodes = status.nodes.iter().map(|node| NodeUpgrade {
             id: node.id,
             version: node.version.clone(),
-            level: reports
-                .get(&node.id)
-                .map_or(0, |one| one.level)
-                .max(FIRST_LEVEL),
-            stop_blocked_by: stop_blocked_by(&status, &self.map.fitness().verdicts(), node.id)
-                .unwrap_or_default(),
+            level: reports.get(&node.id).map_or(0, |one| one.level).max(FIRST_LEVEL),
+            stop_blocked_by: stop_blocked_by(&status, &self.map.fitness().verdicts(), node.id).unwrap_or_default(),
         });
         let nodes: Vec<NodeUpgrade> = nodes.collect();
         Ok(UpgradeStatus {
             level: self.map.lifecycle().level(),
-            available_level: nodes
-                .iter()
-                .map(|node| node.level)
-                .min()
-                .unwrap_or(FIRST_LEVEL),
+            available_level: nodes.iter().map(|node| node.level).min().unwrap_or(FIRST_LEVEL),
             nodes,
         })
     }
@@ -151,11 +127,7 @@ impl UpgradeService {
     /// Returns `false` if the level was changed concurrently.
     async fn raise(&self, origin: &Origin, level: u32) -> Result<bool, Failure> {
         let mut changes = Changes::default();
-        match self
-            .store
-            .kept_one::<LevelRecord>(FEATURE_LEVEL, FEATURE_LEVEL)
-            .await?
-        {
+        match self.store.kept_one::<LevelRecord>(FEATURE_LEVEL, FEATURE_LEVEL).await? {
             Some(kept) if kept.record.level >= level => return Ok(false),
             Some(kept) => changes.expect_id(FEATURE_LEVEL, FEATURE_LEVEL, &kept),
             None => changes.expect_none(FEATURE_LEVEL, FEATURE_LEVEL),
@@ -175,14 +147,9 @@ impl Upgrades for UpgradeService {
         request: Request<proto::GetUpgradeStatusRequest>,
     ) -> Result<Response<UpgradeStatus>, Status> {
         let method = "/yunbase.v1.Upgrades/GetUpgradeStatus";
-        let (_, origin) = self
-            .authenticator
-            .authorize(&request, method, Action::ClusterView, Place::Anywhere)
-            .await?;
+        let (_, origin) = self.authenticator.authorize(&request, method, Action::ClusterView, Place::Anywhere).await?;
         let status = self.status().await;
-        Ok(Response::new(status.map_err(|failure| {
-            status_of(failure, &origin.request_id)
-        })?))
+        Ok(Response::new(status.map_err(|failure| status_of(failure, &origin.request_id))?))
     }
 
     async fn finalize_upgrade(
@@ -210,14 +177,8 @@ impl Upgrades for UpgradeService {
         if status.level == IMPLYING_LEVEL && !self.store_implied_switches().await.map_err(failed)? {
             return Err(Status::aborted("a policy was changed concurrently; retry"));
         }
-        if !self
-            .raise(&origin, status.available_level)
-            .await
-            .map_err(failed)?
-        {
-            return Err(Status::aborted(
-                "the feature level was changed concurrently; retry",
-            ));
+        if !self.raise(&origin, status.available_level).await.map_err(failed)? {
+            return Err(Status::aborted("the feature level was changed concurrently; retry"));
         }
         self.authenticator.catch_up().await;
         status.level = status.available_level;
@@ -235,33 +196,20 @@ mod tests {
     fn a_node_can_stop_only_if_a_current_majority_remains() {
         // Whether each node votes and is reachable, and its lag.
         let can_stop_with = |replicas: &[(bool, bool, u64)], verdicts: &Verdicts, node| {
-            let replicas =
-                (1..)
-                    .zip(replicas)
-                    .map(|(node, &(voter, reachable, lag))| ReplicaStatus {
-                        node,
-                        voter,
-                        reachable,
-                        lag,
-                        applied: 0,
-                    });
-            let group = GroupStatus {
-                replicas: replicas.collect(),
-                ..GroupStatus::default()
-            };
-            let status = StatusResponse {
-                groups: vec![group],
-                ..StatusResponse::default()
-            };
+            let replicas = (1..).zip(replicas).map(|(node, &(voter, reachable, lag))| ReplicaStatus {
+                node,
+                voter,
+                reachable,
+                lag,
+                applied: 0,
+            });
+            let group = GroupStatus { replicas: replicas.collect(), ..GroupStatus::default() };
+            let status = StatusResponse { groups: vec![group], ..StatusResponse::default() };
             stop_blocked_by(&status, verdicts, node).is_none()
         };
         let can_stop = |replicas: &[_], node| can_stop_with(replicas, &Verdicts::default(), node);
-        let (up, down, late, learner) = (
-            (true, true, 0),
-            (true, false, 0),
-            (true, true, LAG_MAX + 1),
-            (false, true, 0),
-        );
+        let (up, down, late, learner) =
+            ((true, true, 0), (true, false, 0), (true, true, LAG_MAX + 1), (false, true, 0));
         assert!(can_stop(&[up, up, up], 1));
         assert!(!can_stop(&[up, up, down], 1));
         assert!(can_stop(&[up, up, down], 3));
@@ -269,14 +217,7 @@ mod tests {
         assert!(!can_stop(&[up, learner], 1));
         assert!(can_stop(&[up, learner], 2));
         let mut hung = Verdicts::default();
-        hung.nodes
-            .entry(1)
-            .or_default()
-            .faults
-            .insert(Fault::Disk, String::new());
-        assert_eq!(
-            [1, 2].map(|node| can_stop_with(&[up, up, up], &hung, node)),
-            [true, false]
-        );
+        hung.nodes.entry(1).or_default().faults.insert(Fault::Disk, String::new());
+        assert_eq!([1, 2].map(|node| can_stop_with(&[up, up, up], &hung, node)), [true, false]);
     }
 }

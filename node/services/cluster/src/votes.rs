@@ -14,11 +14,7 @@ use yunbase_router::Router;
 const FEATURE_LEVEL: u32 = 4;
 
 /// Where `group` belongs, given its present `voters`.
-pub(crate) fn target(
-    map: &SharedMap,
-    group: GroupId,
-    voters: &BTreeSet<NodeId>,
-) -> Option<Placement> {
+pub(crate) fn target(map: &SharedMap, group: GroupId, voters: &BTreeSet<NodeId>) -> Option<Placement> {
     let current = map.get();
     let placement = current.placement(group)?.clone();
     Some(match map.lifecycle().level() >= FEATURE_LEVEL {
@@ -28,11 +24,7 @@ pub(crate) fn target(
 }
 
 /// With fewer than three nodes, the only voter of a group keeps its vote for as long as it has a replica.
-pub(crate) fn keep_sole_voter(
-    mut placement: Placement,
-    node_count: usize,
-    voters: &BTreeSet<NodeId>,
-) -> Placement {
+pub(crate) fn keep_sole_voter(mut placement: Placement, node_count: usize, voters: &BTreeSet<NodeId>) -> Placement {
     if node_count < 3 && voters.len() == 1 && *voters == placement.learners {
         std::mem::swap(&mut placement.voters, &mut placement.learners);
         placement.preferred_leader = voters.first().copied();
@@ -41,12 +33,7 @@ pub(crate) fn keep_sole_voter(
 }
 
 /// Whether `node` is about to get a vote in `group`. It is not while another future voter is silent.
-pub fn awaits_vote(
-    map: &SharedMap,
-    group: GroupId,
-    voters: &BTreeSet<NodeId>,
-    node: NodeId,
-) -> bool {
+pub fn awaits_vote(map: &SharedMap, group: GroupId, voters: &BTreeSet<NodeId>, node: NodeId) -> bool {
     target(map, group, voters).is_some_and(|target| {
         let future = &target.voters - voters;
         let is_absent = |other: &NodeId| *other != node && map.fitness().is_silent(*other);
@@ -79,23 +66,11 @@ mod tests {
     use super::*;
 
     /// The voters that the next step gives `group`, of which all `nodes` are members.
-    fn next_voters(
-        group: u32,
-        nodes: &[NodeId],
-        voters: &[NodeId],
-        caught_up: &[NodeId],
-    ) -> Vec<NodeId> {
+    fn next_voters(group: u32, nodes: &[NodeId], voters: &[NodeId], caught_up: &[NodeId]) -> Vec<NodeId> {
         let set = |ids: &[NodeId]| ids.iter().copied().collect::<BTreeSet<_>>();
-        let candidate = |&id: &NodeId| Candidate {
-            id,
-            zone: String::new(),
-        };
+        let candidate = |&id: &NodeId| Candidate { id, zone: String::new() };
         let candidates: Vec<_> = nodes.iter().map(candidate).collect();
-        let target = keep_sole_voter(
-            place(GroupId(group), &candidates, 3),
-            nodes.len(),
-            &set(voters),
-        );
+        let target = keep_sole_voter(place(GroupId(group), &candidates, 3), nodes.len(), &set(voters));
         assert_eq!(set(&target.nodes()), set(nodes), "every node has a copy");
         let members = Members {
             voters: set(voters),
@@ -131,11 +106,7 @@ mod tests {
     #[test]
     fn a_node_works_alone_only_with_every_vote() {
         let of = |groups: [&[NodeId]; 2]| {
-            common_voter(
-                groups
-                    .into_iter()
-                    .map(|voters| Some(voters.iter().copied().collect())),
-            )
+            common_voter(groups.into_iter().map(|voters| Some(voters.iter().copied().collect())))
         };
         assert_eq!(of([&[1], &[1]]), Some(1));
         assert_eq!(of([&[2], &[1]]), None);

@@ -33,8 +33,7 @@ const WITHOUT_NOTICE: &str = "YUNBASE_CALL_WITHOUT_NOTICE";
 /// The remedy in the worker's error for an undefined condition.
 const OPENID_REMEDY: &str = "set the variable OPENID_OPTIONAL to true";
 /// `doctor` recognizes these words, and then offers no edit that opens the function.
-const CALLBACK_REASON: &str =
-    ", because it is a callback of WeChat, through which users could forge payments";
+const CALLBACK_REASON: &str = ", because it is a callback of WeChat, through which users could forge payments";
 
 /// Whether the source text of `function` decides who may call it.
 fn is_guarded_by_source(policy: &Policy, function: &str) -> bool {
@@ -52,25 +51,14 @@ pub(crate) fn refusal(problem: &str, function: &str, entry: &str) -> Failure {
         USERS_ANY_EVENT => "it checks SOURCE itself, or never acts on such an event".to_owned(),
         sender => format!("`{sender}` does not pass on a user's data as the event"),
     };
-    denied(format!(
-        "{problem}; if {condition}, list \"{entry}\" among the `callers` of `{function}` in yunbase.json"
-    ))
+    denied(format!("{problem}; if {condition}, list \"{entry}\" among the `callers` of `{function}` in yunbase.json"))
 }
 
 impl Parts {
     /// `None` if the function [`is_guarded_by_source`].
-    fn verdict(
-        &self,
-        policy: &Policy,
-        call: &FunctionCall,
-        sender: Option<&str>,
-    ) -> Option<Verdict> {
+    fn verdict(&self, policy: &Policy, call: &FunctionCall, sender: Option<&str>) -> Option<Verdict> {
         (!is_guarded_by_source(policy, &call.function)).then(|| {
-            let link = Link {
-                initiator: self.identities.initiator(call),
-                is_nested: call.depth > 0,
-                sender,
-            };
+            let link = Link { initiator: self.identities.initiator(call), is_nested: call.depth > 0, sender };
             Verdict::of(link, policy.callers(&call.function))
         })
     }
@@ -83,10 +71,7 @@ impl Parts {
         resolved: &Resolved,
     ) -> Result<(), Failure> {
         let (version, sender) = (&resolved.runnable.version, resolved.sender.as_deref());
-        let (function, policy) = (
-            &call.function,
-            self.map.policy(&call.env).unwrap_or_default(),
-        );
+        let (function, policy) = (&call.function, self.map.policy(&call.env).unwrap_or_default());
         let verdict = self.verdict(&policy, call, sender);
         if verdict == Some(Verdict::Refused) {
             let caller = sender.map_or("users".to_owned(), |name| format!("`{name}`"));
@@ -121,9 +106,7 @@ impl Parts {
         version: &VersionRecord,
     ) -> Result<Option<Handler>, Failure> {
         let function = &version.function;
-        if policy.allows(INVOKE_TRIGGERED)
-            || policy.invoke_rule(function, false).0 != INVOKE_DEFAULT
-        {
+        if policy.allows(INVOKE_TRIGGERED) || policy.invoke_rule(function, false).0 != INVOKE_DEFAULT {
             return Ok(None);
         }
         if is_guarded_by_source(policy, function) {
@@ -141,54 +124,38 @@ impl Parts {
         deadline: Instant,
     ) -> Result<Prepared, Failure> {
         let (runnable, sender) = (&*resolved.runnable, resolved.sender.as_deref());
-        let (function, policy) = (
-            &call.function,
-            self.map.policy(&call.env).unwrap_or_default(),
-        );
+        let (function, policy) = (&call.function, self.map.policy(&call.env).unwrap_or_default());
         let (is_trusted, without_notice) = match self.verdict(&policy, call, sender) {
             Some(verdict) => {
                 // The branch for failed payments would close every order whose number equals `undefined`.
-                let lacks_notice = verdict == Verdict::NoImitation
-                    && policy
-                        .callers(function)
-                        .is_some_and(|list| list.admits(WECHAT));
-                (
-                    verdict == Verdict::Trusted,
-                    lacks_notice.then_some("writes"),
-                )
+                let lacks_notice =
+                    verdict == Verdict::NoImitation && policy.callers(function).is_some_and(|list| list.admits(WECHAT));
+                (verdict == Verdict::Trusted, lacks_notice.then_some("writes"))
             }
             None => {
-                let lacks_notice = self
-                    .lacks_subject(&scope_of(call), call, &runnable.version)
-                    .await?;
+                let lacks_notice = self.lacks_subject(&scope_of(call), call, &runnable.version).await?;
                 (!self.is_clients_event(call), lacks_notice.then_some("true"))
             }
         };
         let is_older = runnable.compatibility < Compatibility::V0_6;
         let is_optional = is_openid_optional(&runnable.worker.environment);
         let keeps_claim = is_trusted || (is_older && is_optional && call.depth > 0);
-        let wraps_info = async {
-            Ok(!is_older
-                || (!is_optional && self.reads_id_in_event(&call.env, &runnable.version).await?))
-        };
-        let built = (self.identities).invocation(call, runnable, keeps_claim, wraps_info, deadline);
+        let wraps_info =
+            async { Ok(!is_older || (!is_optional && self.reads_id_in_event(&call.env, &runnable.version).await?)) };
+        let built = self.identities.invocation(call, runnable, keeps_claim, wraps_info, deadline);
         let mut prepared = built.await?;
         if let Some(sender) = sender.filter(|_| prepared.has_lost_claim) {
             let problem = "`openId` and `appId` were removed from `userInfo`, because a user may have chosen them";
             self.trace_refusal(call, USER_INFO, &refusal(problem, function, sender));
         }
-        (prepared.invocation.identity)
-            .extend(without_notice.map(|value| (WITHOUT_NOTICE, value.to_owned())));
+        prepared.invocation.identity.extend(without_notice.map(|value| (WITHOUT_NOTICE, value.to_owned())));
         Ok(prepared)
     }
 
     /// Lets `doctor` name a function whose undefined condition was refused. The function may have caught and logged the error.
     pub(crate) fn trace_undefined_condition(&self, call: &FunctionCall, record: &LogRecord) {
         let lines = record.lines.iter().map(|line| &line.text);
-        if lines
-            .chain([&record.message])
-            .any(|text| text.contains(OPENID_REMEDY))
-        {
+        if lines.chain([&record.message]).any(|text| text.contains(OPENID_REMEDY)) {
             let message = "a database condition was undefined in a call without an OPENID";
             self.trace_refusal(call, CONDITION, &denied(message.to_owned()));
         }

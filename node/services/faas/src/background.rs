@@ -37,10 +37,7 @@ pub(crate) struct Background {
 impl Background {
     /// For reads and writes on behalf of `request_id`.
     pub(super) fn scope(env: &str, request_id: &str) -> Scope {
-        Scope {
-            env: env.to_owned(),
-            request_id: request_id.to_owned(),
-        }
+        Scope { env: env.to_owned(), request_id: request_id.to_owned() }
     }
 }
 
@@ -52,10 +49,7 @@ pub(super) struct Tasks<K> {
 
 impl<K> Default for Tasks<K> {
     fn default() -> Self {
-        Self {
-            tasks: JoinSet::new(),
-            by_key: HashMap::new(),
-        }
+        Self { tasks: JoinSet::new(), by_key: HashMap::new() }
     }
 }
 
@@ -98,10 +92,7 @@ pub(super) struct Backoff {
 impl Backoff {
     /// The pauses for the task called `name`.
     pub(super) fn of(name: &str) -> Self {
-        Self {
-            next: RETRY_PAUSE_MIN,
-            salt: blake3::hash(name.as_bytes()),
-        }
+        Self { next: RETRY_PAUSE_MIN, salt: blake3::hash(name.as_bytes()) }
     }
 
     /// The next delay: 50% to 100% of the current backoff.
@@ -124,9 +115,7 @@ pub(super) fn time_text(ms: i64) -> String {
 pub(super) fn check_name(name: &str) -> Result<(), String> {
     let is_fine = name.starts_with(|first: char| first.is_ascii_alphabetic())
         && name.len() <= 60
-        && name
-            .bytes()
-            .all(|byte| byte.is_ascii_alphanumeric() || matches!(byte, b'-' | b'_'));
+        && name.bytes().all(|byte| byte.is_ascii_alphanumeric() || matches!(byte, b'-' | b'_'));
     if is_fine {
         return Ok(());
     }
@@ -160,18 +149,10 @@ mod tests {
         let scope = scope(ENV);
         let read = store.get::<TimerRecord>(&scope, TIMERS, &first.id).await;
         let read = read.unwrap().unwrap();
-        let taken = TimerRecord {
-            taken: Some(first.due),
-            ..first.clone()
-        };
+        let taken = TimerRecord { taken: Some(first.due), ..first.clone() };
         let swap = |kept, record| {
             let (store, scope, id) = (store.clone(), scope.clone(), first.id.clone());
-            async move {
-                store
-                    .swap(&scope, TIMERS, &id, &kept, record)
-                    .await
-                    .unwrap()
-            }
+            async move { store.swap(&scope, TIMERS, &id, &kept, record).await.unwrap() }
         };
         let second = swap(read.clone(), taken.clone()).await.unwrap();
         assert!(swap(second, first.clone()).await.is_some());

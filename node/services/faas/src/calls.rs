@@ -111,12 +111,7 @@ impl Calls {
     }
 
     /// Finds the version that `call` runs, and applies the limit on depth and the rules of access.
-    async fn admit(
-        &self,
-        scope: &Scope,
-        call: &FunctionCall,
-        sender: Option<String>,
-    ) -> Result<Resolved, Failure> {
+    async fn admit(&self, scope: &Scope, call: &FunctionCall, sender: Option<String>) -> Result<Resolved, Failure> {
         if call.depth >= DEPTH_MAX {
             let message = format!(
                 "function call depth reached the limit of {DEPTH_MAX}; check for a loop of functions that call each other"
@@ -126,7 +121,7 @@ impl Calls {
         }
         let is_client = is_client(call);
         let named = named_version(call.qualifier.as_deref());
-        let found = (self.0.registry).find(scope, &call.function, named.filter(|_| !is_client));
+        let found = self.0.registry.find(scope, &call.function, named.filter(|_| !is_client));
         let runnable = found.await?;
         let version = &runnable.version;
         // A retired version may lack a check that the live one has.
@@ -163,7 +158,7 @@ impl Calls {
             return (self.run_once(&scope, call, &resolved, arrival).await, false);
         }
         let arrived = parent.informed.unwrap_or(arrival.at);
-        let (outcome, observed) = (self.run(call, &resolved, arrived, parent.fence.as_ref())).await;
+        let (outcome, observed) = self.run(call, &resolved, arrived, parent.fence.as_ref()).await;
         (outcome, observed.is_repeatable)
     }
 
@@ -211,20 +206,12 @@ impl Calls {
         }
         let scope = scope_of(call);
         let qualifier = call.qualifier.as_deref();
-        let runnable = match self
-            .0
-            .registry
-            .find(&scope, &call.function, qualifier)
-            .await
-        {
+        let runnable = match self.0.registry.find(&scope, &call.function, qualifier).await {
             Ok(runnable) => runnable,
             Err(failure) => return Ran::Answered(Err(failure)),
         };
         let (arrived, mut observed) = (Instant::now(), Observed::default());
-        let resolved = Resolved {
-            runnable,
-            sender: context.sender,
-        };
+        let resolved = Resolved { runnable, sender: context.sender };
         let Some(attempt) = context.attempt else {
             return Box::pin(self.run_here(call, &resolved, arrived, None, &mut observed)).await;
         };
@@ -297,11 +284,7 @@ impl Calls {
         let started_at_ms = parts.clock.now_unix_ms();
         let begun = self.begun(call, runnable, started_at_ms);
         let environment = Incarnation::of(&parts.map, &call.env);
-        let late_output = self.late_output(
-            environment.clone(),
-            (begun.clone(), call.caller.clone()),
-            code.clone(),
-        );
+        let late_output = self.late_output(environment.clone(), (begun.clone(), call.caller.clone()), code.clone());
         let called = runner.call_observed(&runnable.worker, invocation, Some(late_output), arrived);
         let mut outcome;
         (outcome, *observed) = called.await;
@@ -312,9 +295,7 @@ impl Calls {
         }
         let slow = SlowCall::of(scans, &outcome, *observed);
         let is_logged = match &outcome {
-            Err(error) if matches!(error.reason, Reason::Overloaded(_)) => {
-                parts.refusals.is_logged(started_at_ms)
-            }
+            Err(error) if matches!(error.reason, Reason::Overloaded(_)) => parts.refusals.is_logged(started_at_ms),
             _ => true,
         };
         let (ended, mut outcome) = match outcome {
@@ -322,10 +303,7 @@ impl Calls {
                 let (result, version) = (well_formed_bytes(result), runnable.version.number);
                 (ended, Ok(FunctionAnswer { result, version }))
             }
-            Err(CallError {
-                reason: Reason::Unavailable(why),
-                ended: None,
-            }) => return Ran::Unable(why),
+            Err(CallError { reason: Reason::Unavailable(why), ended: None }) => return Ran::Unable(why),
             Err(error) => {
                 let mut ended = error.ended.map(|ended| *ended).unwrap_or_default();
                 // The log gets the stack. The caller gets only the message.
@@ -343,10 +321,9 @@ impl Calls {
         };
         let mut record = match &outcome {
             Ok(_) => completed(begun, ended, OK),
-            Err(failure) => LogRecord {
-                message: failure.message.clone(),
-                ..completed(begun, ended, failure.code.as_ref())
-            },
+            Err(failure) => {
+                LogRecord { message: failure.message.clone(), ..completed(begun, ended, failure.code.as_ref()) }
+            }
         };
         if let Some(code) = &code {
             code.mask_record(&mut record);
@@ -362,9 +339,7 @@ impl Calls {
         }
         parts.trace_undefined_condition(call, &record);
         parts.metrics.count(&call.env, &record);
-        parts
-            .recorder
-            .function_ended(&call.env, &ended_call(&record));
+        parts.recorder.function_ended(&call.env, &ended_call(&record));
         if is_logged {
             parts.log.add_for(&call.env, record, &call.caller);
         }
@@ -414,11 +389,7 @@ pub(crate) struct Incarnation {
 
 impl Incarnation {
     pub(crate) fn of(map: &SharedMap, name: &str) -> Self {
-        Self {
-            map: map.clone(),
-            name: name.to_owned(),
-            identity: map.env_identity(name),
-        }
+        Self { map: map.clone(), name: name.to_owned(), identity: map.env_identity(name) }
     }
 
     pub(crate) fn is_current(&self) -> bool {
@@ -441,10 +412,7 @@ fn is_notice(call: &FunctionCall) -> bool {
 }
 
 pub(crate) fn scope_of(call: &FunctionCall) -> Scope {
-    Scope {
-        env: call.env.clone(),
-        request_id: call.request_id.clone(),
-    }
+    Scope { env: call.env.clone(), request_id: call.request_id.clone() }
 }
 
 fn signed(value: u64) -> i64 {
@@ -466,29 +434,19 @@ pub(crate) fn completed(begun: LogRecord, ended: Ended, outcome: &str) -> LogRec
 impl CallFunctions for Calls {
     fn queue_delay(&self, env: &str, function: &str) -> Duration {
         let (prefix, runner) = (worker_prefix(env, function), self.0.engine.started());
-        runner.map_or(Duration::ZERO, |runner| {
-            runner.queue_delay(|version| version.id.starts_with(&prefix))
-        })
+        runner.map_or(Duration::ZERO, |runner| runner.queue_delay(|version| version.id.starts_with(&prefix)))
     }
 
     fn shed(&self, env: &str, function: &str, forecast: Forecast) -> Option<Bottleneck> {
         let (prefix, runner) = (worker_prefix(env, function), self.0.engine.started()?);
-        runner.shed(
-            function,
-            |version| version.id.starts_with(&prefix),
-            forecast,
-        )
+        runner.shed(function, |version| version.id.starts_with(&prefix), forecast)
     }
 
     fn call(&self, call: FunctionCall) -> BoxFuture<'_, Result<FunctionAnswer, Failure>> {
         self.call_as(call, Arrival::now())
     }
 
-    fn call_as(
-        &self,
-        call: FunctionCall,
-        arrival: Arrival,
-    ) -> BoxFuture<'_, Result<FunctionAnswer, Failure>> {
+    fn call_as(&self, call: FunctionCall, arrival: Arrival) -> BoxFuture<'_, Result<FunctionAnswer, Failure>> {
         self.call_from(None, call, arrival)
     }
 
@@ -508,16 +466,12 @@ impl CallFunctions for Calls {
         let retried_in = (call.once && arrival.attempt.is_some()).then(|| scope_of(&call));
         let connected = (is_client(&call) && call.source == Source::Call).then(|| Arc::new(()));
         let caller = connected.as_ref().map(Arc::downgrade);
-        let parent = Parent {
-            fence: CallFence::current(),
-            informed: sender.as_ref().and_then(|_| shared_barrier::sent_at()),
-        };
+        let parent =
+            Parent { fence: CallFence::current(), informed: sender.as_ref().and_then(|_| shared_barrier::sent_at()) };
         let (calls, is_whole_request) = (self.clone(), parent.informed.is_some());
         // Spawned, so that a started function finishes and is logged even if its caller disconnects.
         let running = tokio::spawn(async move {
-            let (outcome, is_read_only) = CALLER
-                .scope(caller, calls.answer(&call, sender, &arrival, parent))
-                .await;
+            let (outcome, is_read_only) = CALLER.scope(caller, calls.answer(&call, sender, &arrival, parent)).await;
             span::record(calls.parts(), &call, arrival, &outcome);
             drop(work);
             (outcome, is_read_only)
@@ -556,9 +510,7 @@ pub(crate) fn failure_of(reason: &Reason) -> Failure {
         Reason::TimedOut(_) => (ErrorCode::FunctionTimeLimitExceeded, Retry::Never),
         Reason::OutOfMemory(_) => (ErrorCode::FunctionMemoryLimitExceeded, Retry::Never),
         Reason::EventTooLarge { .. } => (ErrorCode::FunctionParamInvalid, Retry::Never),
-        Reason::Overloaded(_) | Reason::NotStarted(_) => {
-            (ErrorCode::FunctionExceedResourceLimit, Retry::Safe)
-        }
+        Reason::Overloaded(_) | Reason::NotStarted(_) => (ErrorCode::FunctionExceedResourceLimit, Retry::Safe),
         Reason::Unavailable(_) => (ErrorCode::FunctionStatusAbnormal, Retry::Safe),
         Reason::CutOff => (ErrorCode::FunctionStatusAbnormal, Retry::SameSequence),
     };

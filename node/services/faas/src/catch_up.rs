@@ -163,11 +163,7 @@ impl CatchUp {
                         end = tokio::task::spawn_blocking(last).await.ok().flatten();
                     }
                     let progress = &self.background.progress;
-                    let passed = |end| {
-                        triggers
-                            .iter()
-                            .all(|one| progress.has_passed(env, one, end))
-                    };
+                    let passed = |end| triggers.iter().all(|one| progress.has_passed(env, one, end));
                     if end.is_some_and(passed) {
                         return;
                     }

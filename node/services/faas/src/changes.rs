@@ -64,17 +64,10 @@ use crate::record::{ChangeRecord, ChangeTrigger};
 /// Validates a trigger.
 pub(crate) fn check(trigger: &ChangeTrigger) -> Result<(), String> {
     check_name(&trigger.name)?;
-    if trigger.collection.is_empty()
-        || (trigger.collection.starts_with('_') && trigger.collection != ERASURES)
-    {
-        return Err(format!(
-            "the collection name must not be empty or begin with `_`, except for `{ERASURES}`"
-        ));
+    if trigger.collection.is_empty() || (trigger.collection.starts_with('_') && trigger.collection != ERASURES) {
+        return Err(format!("the collection name must not be empty or begin with `_`, except for `{ERASURES}`"));
     }
-    let unknown = trigger
-        .kinds
-        .iter()
-        .find(|kind| !KINDS.contains(&kind.as_str()));
+    let unknown = trigger.kinds.iter().find(|kind| !KINDS.contains(&kind.as_str()));
     if trigger.kinds.is_empty() || unknown.is_some() {
         return Err("kinds must be chosen from `insert`, `update` and `delete`".to_owned());
     }
@@ -85,11 +78,7 @@ pub(crate) fn check(trigger: &ChangeTrigger) -> Result<(), String> {
 }
 
 /// The current change log position of `env`, where a new trigger starts.
-pub async fn position(
-    execute: &dyn Execute,
-    env: &str,
-    deadline: Instant,
-) -> Result<String, Failure> {
+pub async fn position(execute: &dyn Execute, env: &str, deadline: Instant) -> Result<String, Failure> {
     // Any read would do; this one needs no collection.
     let call = Call {
         caller: Caller::System,
@@ -118,9 +107,7 @@ pub(crate) fn record(
         id: format!("{function}/{}", trigger.name),
         function: function.to_owned(),
         trigger: trigger.clone(),
-        position: before
-            .map_or(position, |before| &before.position)
-            .to_owned(),
+        position: before.map_or(position, |before| &before.position).to_owned(),
     }
 }
 
@@ -139,18 +126,11 @@ pub(crate) async fn run(background: Arc<Background>, mut stopping: watch::Receiv
     loop {
         tasks.sweep();
         let led = background.lead.led();
-        logs.retain(|group, log| {
-            led.iter()
-                .any(|led| led.group == *group && log.is_of(&led.log))
-        });
+        logs.retain(|group, log| led.iter().any(|led| led.group == *group && log.is_of(&led.log)));
         for led in led {
-            let log = logs
-                .entry(led.group)
-                .or_insert_with(|| SharedLog::new(led.log.clone()));
+            let log = logs.entry(led.group).or_insert_with(|| SharedLog::new(led.log.clone()));
             let env = led.env.clone();
-            tasks.start(env, || {
-                environment::follow(background.clone(), led, log.clone())
-            });
+            tasks.start(env, || environment::follow(background.clone(), led, log.clone()));
         }
         tokio::select! {
             () = tokio::time::sleep(LOOK_PAUSE) => {}

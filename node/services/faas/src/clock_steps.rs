@@ -33,11 +33,7 @@ pub(super) struct Latest(pub(super) Arc<ClockSteps>);
 
 impl Baseline {
     fn in_time(unix_ms: i64) -> Self {
-        Self {
-            unix_ms,
-            at: Instant::now(),
-            step_seen_at: None,
-        }
+        Self { unix_ms, at: Instant::now(), step_seen_at: None }
     }
 }
 
@@ -56,16 +52,8 @@ impl ClockSteps {
         let steady = baseline.unix_ms.saturating_add(passed);
         if wall.abs_diff(steady) < CLOCK_STEP_MIN_MS {
             baseline.step_seen_at = None;
-        } else if baseline
-            .step_seen_at
-            .get_or_insert_with(Instant::now)
-            .elapsed()
-            >= CLOCK_STEPOUT
-        {
-            tracing::warn!(
-                by_ms = wall.saturating_sub(steady),
-                "the system clock jumped; timers follow the new time"
-            );
+        } else if baseline.step_seen_at.get_or_insert_with(Instant::now).elapsed() >= CLOCK_STEPOUT {
+            tracing::warn!(by_ms = wall.saturating_sub(steady), "the system clock jumped; timers follow the new time");
             *baseline = Baseline::in_time(wall);
         } else {
             return (wall.min(steady), wall.max(steady));

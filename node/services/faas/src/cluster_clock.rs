@@ -14,8 +14,7 @@ use tokio::sync::watch;
 use tokio::time::{Instant, sleep, timeout};
 use yunbase_base::clock::Clock;
 use yunbase_base::functions::limits::{
-    CLOCK_ANSWER_LIFE, CLOCK_ANSWER_TIME, CLOCK_POLL, CLOCK_STEP_MIN_MS, CLOCK_STEPOUT,
-    CLOCK_WARNING_MS, LOOK_PAUSE,
+    CLOCK_ANSWER_LIFE, CLOCK_ANSWER_TIME, CLOCK_POLL, CLOCK_STEP_MIN_MS, CLOCK_STEPOUT, CLOCK_WARNING_MS, LOOK_PAUSE,
 };
 
 /// The clocks of the other nodes.
@@ -38,12 +37,7 @@ pub(super) struct ClusterClock {
 impl ClusterClock {
     /// Goes by `own` until it [runs](Self::run).
     pub(super) fn new(own: Arc<dyn Clock>, others: Arc<dyn PeerClocks>) -> Arc<Self> {
-        Arc::new(Self {
-            own,
-            others,
-            answers: Mutex::default(),
-            is_compared: watch::Sender::new(false),
-        })
+        Arc::new(Self { own, others, answers: Mutex::default(), is_compared: watch::Sender::new(false) })
     }
 
     /// The clock that is reported to other nodes. Never the median: each clock has one vote.
@@ -106,9 +100,11 @@ impl Clock for ClusterClock {
     fn now_unix_ms(&self) -> i64 {
         let own = self.own.now_unix_ms();
         let mut times = vec![own];
-        times.extend(self.answers.lock().values().map(|(unix_ms, at)| {
-            unix_ms.saturating_add(i64::try_from(at.elapsed().as_millis()).unwrap_or(i64::MAX))
-        }));
+        times.extend(
+            self.answers.lock().values().map(|(unix_ms, at)| {
+                unix_ms.saturating_add(i64::try_from(at.elapsed().as_millis()).unwrap_or(i64::MAX))
+            }),
+        );
         times.sort_unstable();
         let median = times[(times.len() - 1) / 2];
         // If the clocks agree, prefer the local one: it has no delay.
@@ -157,10 +153,7 @@ mod tests {
     }
 
     async fn compared(ahead_ms: &[Option<i64>]) -> (Arc<Clocks>, Arc<ClusterClock>) {
-        let clocks = Arc::new(Clocks {
-            began: Instant::now(),
-            ahead_ms: Mutex::new(ahead_ms.to_vec()),
-        });
+        let clocks = Arc::new(Clocks { began: Instant::now(), ahead_ms: Mutex::new(ahead_ms.to_vec()) });
         let clock = ClusterClock::new(clocks.clone(), clocks.clone());
         let follower = clock.clone();
         tokio::spawn(async move { follower.follow().await });

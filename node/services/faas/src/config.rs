@@ -5,8 +5,8 @@ use std::collections::BTreeMap;
 use yunbase_base::call::{Failure, Retry};
 use yunbase_base::error_code::ErrorCode;
 use yunbase_base::functions::limits::{
-    CONCURRENCY_MAX, MEMORY_MIB, MEMORY_MIB_MAX, MEMORY_MIB_MIN, PATHS_MAX, TIMEOUT_S,
-    TIMEOUT_S_MAX, TRIGGERS_MAX, VARIABLES_BYTES_MAX,
+    CONCURRENCY_MAX, MEMORY_MIB, MEMORY_MIB_MAX, MEMORY_MIB_MIN, PATHS_MAX, TIMEOUT_S, TIMEOUT_S_MAX, TRIGGERS_MAX,
+    VARIABLES_BYTES_MAX,
 };
 use yunbase_base::functions::paths::{AUTH_PREFIX, bare, other_form};
 use yunbase_base::functions::server;
@@ -73,10 +73,7 @@ pub(crate) fn check_variables<'a>(
     for (name, value_bytes) in variables {
         bytes += name.len() + value_bytes;
         let plain = |byte: u8| byte.is_ascii_alphanumeric() || byte == b'_';
-        if name.is_empty()
-            || !name.bytes().all(plain)
-            || name.starts_with(|c: char| c.is_ascii_digit())
-        {
+        if name.is_empty() || !name.bytes().all(plain) || name.starts_with(|c: char| c.is_ascii_digit()) {
             return Err(refused(format!(
                 "invalid variable name `{name}` in function `{function}`: use letters, digits and `_`, not beginning with a digit"
             )));
@@ -118,10 +115,7 @@ impl PathOwners {
 }
 
 /// The settings of a version, with defaults applied.
-pub(crate) fn config_of(
-    function: &str,
-    requested: proto::FunctionConfig,
-) -> Result<VersionConfig, Failure> {
+pub(crate) fn config_of(function: &str, requested: proto::FunctionConfig) -> Result<VersionConfig, Failure> {
     let bad = |what: String| refused(format!("function `{function}`: {what}"));
     let handler = match requested.handler.as_str() {
         "" => "index.main",
@@ -137,54 +131,22 @@ pub(crate) fn config_of(
         .filter(|(module, member)| is_module(module) && is_member(member))
         .or(is_server.then_some((handler, "")))
         .ok_or_else(|| {
-            bad(format!(
-                "invalid handler `{handler}`: use a module and its export, such as `index.main`"
-            ))
+            bad(format!("invalid handler `{handler}`: use a module and its export, such as `index.main`"))
         })?;
     let number = |value: u32, default: u32, least: u32, most: u32, what: &str| match value {
         0 => Ok(i64::from(default)),
         value if (least..=most).contains(&value) => Ok(i64::from(value)),
-        value => Err(bad(format!(
-            "{what} is {value}; it must be between {least} and {most}"
-        ))),
+        value => Err(bad(format!("{what} is {value}; it must be between {least} and {most}"))),
     };
     let config = VersionConfig {
         module: module.to_owned(),
         member: member.to_owned(),
-        timeout_s: number(
-            requested.timeout_s,
-            timeout_s,
-            1,
-            TIMEOUT_S_MAX,
-            "the timeout in seconds",
-        )?,
-        memory_mib: number(
-            requested.memory_mib,
-            MEMORY_MIB,
-            MEMORY_MIB_MIN,
-            MEMORY_MIB_MAX,
-            "the memory in MiB",
-        )?,
-        concurrency: number(
-            requested.concurrency,
-            concurrency,
-            1,
-            concurrency_max,
-            "the concurrency",
-        )?,
-        timers: requested
-            .timers
-            .into_iter()
-            .map(timer_of)
-            .collect::<Result<_, _>>()
-            .map_err(bad)?,
+        timeout_s: number(requested.timeout_s, timeout_s, 1, TIMEOUT_S_MAX, "the timeout in seconds")?,
+        memory_mib: number(requested.memory_mib, MEMORY_MIB, MEMORY_MIB_MIN, MEMORY_MIB_MAX, "the memory in MiB")?,
+        concurrency: number(requested.concurrency, concurrency, 1, concurrency_max, "the concurrency")?,
+        timers: requested.timers.into_iter().map(timer_of).collect::<Result<_, _>>().map_err(bad)?,
         changes: requested.changes.into_iter().map(change_of).collect(),
-        http_paths: requested
-            .http_paths
-            .iter()
-            .map(|path| path_of(path))
-            .collect::<Result<_, _>>()
-            .map_err(bad)?,
+        http_paths: requested.http_paths.iter().map(|path| path_of(path)).collect::<Result<_, _>>().map_err(bad)?,
         allowed_hosts: requested.allowed_hosts,
     };
     check(&config).map_err(bad)?;
@@ -211,9 +173,7 @@ fn check(config: &VersionConfig) -> Result<(), String> {
         }
     }
     if let Some(host) = config.allowed_hosts.iter().find(|host| !is_host(host)) {
-        return Err(format!(
-            "invalid host `{host}`: use `host`, `*.host` or `host:port`"
-        ));
+        return Err(format!("invalid host `{host}`: use `host`, `*.host` or `host:port`"));
     }
     for timer in &config.timers {
         timers::check(timer).map_err(|why| format!("timer `{}`: {why}", timer.name))?;
@@ -248,9 +208,7 @@ fn timer_of(requested: proto::TimerTrigger) -> Result<Timer, String> {
             "" | "once" => Missed::Once,
             "skip" => Missed::Skip,
             other => {
-                return Err(format!(
-                    "invalid policy for missed runs `{other}`: use `once` or `skip`"
-                ));
+                return Err(format!("invalid policy for missed runs `{other}`: use `once` or `skip`"));
             }
         },
         time_zone: match requested.time_zone.is_empty() {
@@ -288,20 +246,14 @@ fn path_of(path: &str) -> Result<String, String> {
 }
 
 fn bare_path_of(path: &str) -> Result<String, String> {
-    if let Some(prefix) = path
-        .strip_suffix("/*")
-        .filter(|prefix| !prefix.contains('*'))
-    {
+    if let Some(prefix) = path.strip_suffix("/*").filter(|prefix| !prefix.contains('*')) {
         return bare_path_of(prefix).map(|prefix| other_form(&prefix));
     }
     let plain = |byte: u8| byte.is_ascii_alphanumeric() || b"-_.~/".contains(&byte);
     let inside = path.trim_matches('/');
     if inside.len() > TEXT_BYTES_MAX
         || !path.bytes().all(plain)
-        || (!inside.is_empty()
-            && inside
-                .split('/')
-                .any(|part| matches!(part, "" | "." | "..")))
+        || (!inside.is_empty() && inside.split('/').any(|part| matches!(part, "" | "." | "..")))
     {
         return Err(format!(
             "invalid path `{path}`: use letters, digits, `-`, `_`, `.` and `~`, with `/` between segments, and optionally `/*` at the end"
@@ -323,61 +275,19 @@ mod tests {
     #[test]
     fn what_is_left_out_is_as_in_the_original() {
         let config = config_of("f", requested()).expect("good");
-        assert_eq!(
-            (config.module.as_str(), config.member.as_str()),
-            ("index", "main")
-        );
-        assert_eq!(
-            (config.timeout_s, config.memory_mib, config.concurrency),
-            (5, 256, 1)
-        );
+        assert_eq!((config.module.as_str(), config.member.as_str()), ("index", "main"));
+        assert_eq!((config.timeout_s, config.memory_mib, config.concurrency), (5, 256, 1));
     }
 
     #[test]
     fn what_is_wrong_is_refused_by_name() {
         for (config, named) in [
-            (
-                proto::FunctionConfig {
-                    handler: "main".into(),
-                    ..requested()
-                },
-                "`main`",
-            ),
-            (
-                proto::FunctionConfig {
-                    handler: "../x.main".into(),
-                    ..requested()
-                },
-                "`../x.main`",
-            ),
-            (
-                proto::FunctionConfig {
-                    timeout_s: 901,
-                    ..requested()
-                },
-                "901",
-            ),
-            (
-                proto::FunctionConfig {
-                    memory_mib: 1,
-                    ..requested()
-                },
-                "memory",
-            ),
-            (
-                proto::FunctionConfig {
-                    http_paths: vec!["/a/../b".into()],
-                    ..requested()
-                },
-                "/a/../b",
-            ),
-            (
-                proto::FunctionConfig {
-                    allowed_hosts: vec!["a b".into()],
-                    ..requested()
-                },
-                "`a b`",
-            ),
+            (proto::FunctionConfig { handler: "main".into(), ..requested() }, "`main`"),
+            (proto::FunctionConfig { handler: "../x.main".into(), ..requested() }, "`../x.main`"),
+            (proto::FunctionConfig { timeout_s: 901, ..requested() }, "901"),
+            (proto::FunctionConfig { memory_mib: 1, ..requested() }, "memory"),
+            (proto::FunctionConfig { http_paths: vec!["/a/../b".into()], ..requested() }, "/a/../b"),
+            (proto::FunctionConfig { allowed_hosts: vec!["a b".into()], ..requested() }, "`a b`"),
         ] {
             let refused = config_of("f", config).expect_err(named);
             assert!(refused.message.contains(named), "{refused}");
@@ -386,12 +296,7 @@ mod tests {
             assert!(check_name(name).is_err(), "{name}");
         }
         assert_eq!(check_name("get-user_2"), Ok(()));
-        for (name, good) in [
-            ("KEY", true),
-            ("TCB_ENV", false),
-            ("1A", false),
-            ("A-B", false),
-        ] {
+        for (name, good) in [("KEY", true), ("TCB_ENV", false), ("1A", false), ("A-B", false)] {
             let name = name.to_owned();
             let checked = check_variables("f", [(&name, 1)].into_iter());
             assert_eq!(checked.is_ok(), good, "{name}");

@@ -72,9 +72,7 @@ impl DeadLetters {
             let has_more = read.len() > count;
             letters.extend(read.into_iter().take(count).map(shown));
             let last = letters.last().filter(|_| has_more);
-            cursor = last.map_or_else(String::new, |last| {
-                format!("{}/{}", last.created_at_ms, last.id)
-            });
+            cursor = last.map_or_else(String::new, |last| format!("{}/{}", last.created_at_ms, last.id));
             if !has_more || letters.len() == limit {
                 break;
             }
@@ -99,11 +97,8 @@ impl DeadLetters {
     ) -> Result<Vec<DeadLetter>, Failure> {
         let mut filter = of_function(function);
         if !cursor.is_empty() {
-            let parts = cursor
-                .split_once('/')
-                .and_then(|(ms, id)| Some((ms.parse().ok()?, id)));
-            let (ms, id) =
-                parts.ok_or_else(|| refused("`after` must be the `next` of the previous page"))?;
+            let parts = cursor.split_once('/').and_then(|(ms, id)| Some((ms.parse().ok()?, id)));
+            let (ms, id) = parts.ok_or_else(|| refused("`after` must be the `next` of the previous page"))?;
             let at = DateTime::from_millis(ms);
             filter.extend(doc! { "at": { "$gte": at }, "$or": [{ "at": { "$gt": at } }, { "_id": { "$gt": id } }] });
         }
@@ -113,7 +108,7 @@ impl DeadLetters {
             limit: Some(count as u64),
             ..FindOp::default()
         };
-        let found = (self.0.store).find(scope, DEAD_LETTERS, find, ReadLevel::Linearizable);
+        let found = self.0.store.find(scope, DEAD_LETTERS, find, ReadLevel::Linearizable);
         found.await?.0.iter().map(record).collect()
     }
 
@@ -132,25 +127,15 @@ impl DeadLetters {
         }
         let position = id.rsplit('/').next().unwrap_or(id);
         let change = (&*letter.function, &*letter.trigger, position);
-        let call = attempt(
-            &scope.env,
-            change,
-            letter.attempts,
-            letter.event.clone().into(),
-        );
+        let call = attempt(&scope.env, change, letter.attempts, letter.event.clone().into());
         let error = match self.0.functions.call(call).await {
             Ok(_) => {
-                store
-                    .remove_all(scope, DEAD_LETTERS, doc! { "_id": id })
-                    .await?;
+                store.remove_all(scope, DEAD_LETTERS, doc! { "_id": id }).await?;
                 String::new()
             }
             Err(failure) if failure.retry == Retry::Never => {
-                let failed = DeadLetter {
-                    message: failure.to_string(),
-                    attempts: letter.attempts + 1,
-                    ..letter.clone()
-                };
+                let failed =
+                    DeadLetter { message: failure.to_string(), attempts: letter.attempts + 1, ..letter.clone() };
                 // If the letter has changed, a concurrent request has recorded this attempt or discarded it.
                 store.swap(scope, DEAD_LETTERS, id, &kept, failed).await?;
                 failure.to_string()
@@ -164,17 +149,10 @@ impl DeadLetters {
     async fn discard(&self, scope: &Scope, ids: &[String]) -> Result<u64, Failure> {
         if !(1..=PAGE_MAX).contains(&ids.len()) {
             let count = ids.len();
-            return Err(refused(format!(
-                "`ids` has {count} entries; send 1 to {PAGE_MAX} in each request"
-            )));
+            return Err(refused(format!("`ids` has {count} entries; send 1 to {PAGE_MAX} in each request")));
         }
         let filter = doc! { "_id": { "$in": ids } };
-        or_empty(
-            self.0
-                .store
-                .remove(scope, DEAD_LETTERS, &filter, true)
-                .await,
-        )
+        or_empty(self.0.store.remove(scope, DEAD_LETTERS, &filter, true).await)
     }
 }
 
@@ -189,10 +167,7 @@ fn shown(letter: DeadLetter) -> yunbase_proto::DeadLetter {
         retryable: is_retryable(&letter),
         collection: event["Collection"].as_str().unwrap_or_default().to_owned(),
         operation: event["Operation"].as_str().unwrap_or("lost").to_owned(),
-        document_id: event
-            .get("DocumentId")
-            .map(Value::to_string)
-            .unwrap_or_default(),
+        document_id: event.get("DocumentId").map(Value::to_string).unwrap_or_default(),
         attempts: u32::try_from(letter.attempts).unwrap_or(u32::MAX),
         created_at_ms: letter.at.timestamp_millis(),
         id: letter.id,

@@ -32,8 +32,7 @@ use crate::hosts::Hosts;
 use crate::packages::Packages;
 use crate::peer_client::PeerClient;
 use crate::record::{
-    CHANGES, ChangeRecord, FUNCTIONS, FunctionRecord, TIMERS, TimerRecord, VersionConfig,
-    VersionRecord,
+    CHANGES, ChangeRecord, FUNCTIONS, FunctionRecord, TIMERS, TimerRecord, VersionConfig, VersionRecord,
 };
 use crate::registry::{Registry, no_function, version_id};
 use crate::secrets::Secrets;
@@ -51,8 +50,7 @@ use yunbase_base::error_code::ErrorCode;
 const RECORDS_MAX: usize = 1000;
 
 /// Where the change log of an environment is now.
-pub(crate) type PositionOf =
-    Arc<dyn Fn(String) -> BoxFuture<'static, Result<String, Failure>> + Send + Sync>;
+pub(crate) type PositionOf = Arc<dyn Fn(String) -> BoxFuture<'static, Result<String, Failure>> + Send + Sync>;
 
 /// Deploys functions, and gets nodes ready for them.
 #[derive(Clone)]
@@ -121,13 +119,8 @@ impl Deployer {
         }
         let mut names: Vec<&str> = deployments.iter().map(|one| one.name.as_str()).collect();
         names.sort_unstable();
-        if names.is_empty()
-            || names.len() > DEPLOYED_MAX
-            || names.windows(2).any(|two| two[0] == two[1])
-        {
-            return Err(refused(format!(
-                "a deploy must contain 1 to {DEPLOYED_MAX} functions, without duplicates"
-            )));
+        if names.is_empty() || names.len() > DEPLOYED_MAX || names.windows(2).any(|two| two[0] == two[1]) {
+            return Err(refused(format!("a deploy must contain 1 to {DEPLOYED_MAX} functions, without duplicates")));
         }
         let mut owners = PathOwners::default();
         for Deployment { name, config, .. } in &deployments {
@@ -146,8 +139,7 @@ impl Deployer {
         let mut uploads = overlapped(steps);
         for deployment in &deployments {
             let before = self.before(scope, &deployment.name).await?;
-            self.check_base(scope, deployment, before.function.as_ref())
-                .await?;
+            self.check_base(scope, deployment, before.function.as_ref()).await?;
             added += usize::from(before.function.is_none());
             let upload = uploads.next().await.unwrap_or(Ok(None));
             let upload = upload.map_err(|failure| about(&deployment.name, failure))?;
@@ -155,29 +147,20 @@ impl Deployer {
                 Code::Made(package) => Some(package.clone()),
                 Code::Live | Code::File { .. } => upload.map(|upload| upload.take(&mut commit)),
             };
-            let live = self
-                .version(scope, deployment, package, &before, by, &mut commit)
-                .await?;
-            let replaced = before
-                .function
-                .as_ref()
-                .map_or(0, |kept| kept.record.version);
+            let live = self.version(scope, deployment, package, &before, by, &mut commit).await?;
+            let replaced = before.function.as_ref().map_or(0, |kept| kept.record.version);
             let record = &live.version;
             commit.put(VERSIONS, &record.id, &NewVersion { record, replaced })?;
             commit.expect_none(VERSIONS, &live.version.id);
-            self.put_live(scope, &live, &before, &position, &mut commit)
-                .await?;
-            self.prune_versions(scope, &live, replaced, &mut commit)
-                .await?;
+            self.put_live(scope, &live, &before, &position, &mut commit).await?;
+            self.prune_versions(scope, &live, replaced, &mut commit).await?;
             lives.push(live);
         }
         if added > 0 {
             self.check_count(scope, added).await?;
         }
         let commit = (!dry_run).then_some(commit);
-        let mut warnings = self
-            .activate(scope, &lives, commit, Requirement::Loaded)
-            .await?;
+        let mut warnings = self.activate(scope, &lives, commit, Requirement::Loaded).await?;
         for Live { function, version } in &lives {
             // The versions are live, so a failure to search them must not fail the deploy.
             if let Ok(Some(library)) = self.0.packages.context_loser(&scope.env, version).await {
@@ -220,13 +203,7 @@ impl Deployer {
         commit.expect_id(FUNCTIONS, name, &kept);
         commit.put(FUNCTIONS, name, &function)?;
         let live = Live { function, version };
-        self.activate(
-            scope,
-            std::slice::from_ref(&live),
-            Some(commit),
-            Requirement::Loaded,
-        )
-        .await?;
+        self.activate(scope, std::slice::from_ref(&live), Some(commit), Requirement::Loaded).await?;
         Ok(live)
     }
 
@@ -242,14 +219,8 @@ impl Deployer {
         for version in self.versions(scope, name).await? {
             commit.remove(VERSIONS, &version.id);
         }
-        before
-            .timers
-            .keys()
-            .for_each(|id| commit.remove(TIMERS, id));
-        before
-            .changes
-            .keys()
-            .for_each(|id| commit.remove(CHANGES, id));
+        before.timers.keys().for_each(|id| commit.remove(TIMERS, id));
+        before.changes.keys().for_each(|id| commit.remove(CHANGES, id));
         before.paths.iter().for_each(|id| commit.remove(PATHS, id));
         if !self.0.store.commit(scope, commit).await? {
             return Err(conflict(name));
@@ -279,30 +250,18 @@ impl Deployer {
         let functions: Vec<FunctionRecord> = self.all(scope, FUNCTIONS, doc! {}, &[]).await?;
         let versions = functions.into_iter().map(|function| async move {
             let id = version_id(&function.name, function.version);
-            let version = self
-                .0
-                .store
-                .get::<VersionRecord>(scope, VERSIONS, &id)
-                .await?;
-            Ok::<_, Failure>(version.map(|version| Live {
-                function,
-                version: version.record,
-            }))
+            let version = self.0.store.get::<VersionRecord>(scope, VERSIONS, &id).await?;
+            Ok::<_, Failure>(version.map(|version| Live { function, version: version.record }))
         });
         let lives = futures::future::try_join_all(versions).await?;
         Ok(lives.into_iter().flatten().collect())
     }
 
     /// The versions of a function, without their contents, the newest first.
-    pub(crate) async fn versions(
-        &self,
-        scope: &Scope,
-        name: &str,
-    ) -> Result<Vec<VersionRecord>, Failure> {
+    pub(crate) async fn versions(&self, scope: &Scope, name: &str) -> Result<Vec<VersionRecord>, Failure> {
         let of_function = doc! { "function": name };
-        let mut versions: Vec<VersionRecord> = self
-            .all(scope, VERSIONS, of_function, &["content", LAST_VARIABLES])
-            .await?;
+        let mut versions: Vec<VersionRecord> =
+            self.all(scope, VERSIONS, of_function, &["content", LAST_VARIABLES]).await?;
         versions.sort_by_key(|version| std::cmp::Reverse(version.number));
         Ok(versions)
     }
@@ -316,14 +275,7 @@ impl Deployer {
     ) -> Result<Vec<T>, Failure> {
         let (mut records, mut after) = (Vec::new(), Vec::new());
         loop {
-            let page = self.0.store.page(
-                scope,
-                collection,
-                filter.clone(),
-                without,
-                after,
-                RECORDS_MAX,
-            );
+            let page = self.0.store.page(scope, collection, filter.clone(), without, after, RECORDS_MAX);
             let page = page.await?;
             records.extend(page.records);
             if page.next.is_empty() {
@@ -340,18 +292,11 @@ impl Deployer {
         let changes = self.all::<ChangeRecord>(scope, CHANGES, of_function.clone(), &[]);
         let paths = self.all::<PathRecord>(scope, PATHS, of_function, &[]);
         let function = self.0.store.get(scope, FUNCTIONS, name);
-        let (function, timers, changes, paths) =
-            futures::try_join!(function, timers, changes, paths)?;
+        let (function, timers, changes, paths) = futures::try_join!(function, timers, changes, paths)?;
         Ok(Before {
             function,
-            timers: timers
-                .into_iter()
-                .map(|one| (one.id.clone(), one))
-                .collect(),
-            changes: changes
-                .into_iter()
-                .map(|one| (one.id.clone(), one))
-                .collect(),
+            timers: timers.into_iter().map(|one| (one.id.clone(), one)).collect(),
+            changes: changes.into_iter().map(|one| (one.id.clone(), one)).collect(),
             paths: paths.into_iter().map(|one| one.path).collect(),
         })
     }
@@ -369,14 +314,8 @@ impl Deployer {
         }
         let name = &deployment.name;
         let id = version_id(name, live);
-        let version = self
-            .0
-            .store
-            .get::<VersionRecord>(scope, VERSIONS, &id)
-            .await?;
-        let by = version.map_or_else(String::new, |version| {
-            format!(", deployed by {}", version.record.created_by)
-        });
+        let version = self.0.store.get::<VersionRecord>(scope, VERSIONS, &id).await?;
+        let by = version.map_or_else(String::new, |version| format!(", deployed by {}", version.record.created_by));
         let message = match live {
             0 => format!("function `{name}` was deleted concurrently; deploy it again"),
             live => format!(
@@ -384,20 +323,13 @@ impl Deployer {
                 deployment.base
             ),
         };
-        Err(Failure::new(
-            ErrorCode::FunctionConflict,
-            message,
-            Retry::Never,
-        ))
+        Err(Failure::new(ErrorCode::FunctionConflict, message, Retry::Never))
     }
 
     async fn check_count(&self, scope: &Scope, added: usize) -> Result<(), Failure> {
-        let there =
-            self.all::<bson::Document>(scope, FUNCTIONS, doc! {}, &["variables", "secrets"]);
+        let there = self.all::<bson::Document>(scope, FUNCTIONS, doc! {}, &["variables", "secrets"]);
         if there.await?.len() + added > FUNCTIONS_MAX {
-            return Err(refused(format!(
-                "an environment can have at most {FUNCTIONS_MAX} functions"
-            )));
+            return Err(refused(format!("an environment can have at most {FUNCTIONS_MAX} functions")));
         }
         Ok(())
     }
@@ -453,15 +385,9 @@ impl Deployer {
                 }
             }
             None => {
-                let live = self
-                    .0
-                    .store
-                    .get::<VersionRecord>(scope, VERSIONS, &live_id)
-                    .await?;
+                let live = self.0.store.get::<VersionRecord>(scope, VERSIONS, &live_id).await?;
                 let live = live.ok_or_else(|| {
-                    refused(format!(
-                        "function `{name}` does not exist yet; its first deploy requires a package"
-                    ))
+                    refused(format!("function `{name}` does not exist yet; its first deploy requires a package"))
                 })?;
                 commit.expect_id(VERSIONS, &live_id, &live);
                 live.record
@@ -477,11 +403,7 @@ impl Deployer {
 
     /// The record of a function that is about to change.
     fn changed(&self, function: &FunctionRecord) -> FunctionRecord {
-        FunctionRecord {
-            generation: new_generation(),
-            updated_at_ms: self.0.clock.now_unix_ms(),
-            ..function.clone()
-        }
+        FunctionRecord { generation: new_generation(), updated_at_ms: self.0.clock.now_unix_ms(), ..function.clone() }
     }
 
     /// Adds a version's activation, timers, triggers and paths to `commit`.
@@ -510,9 +432,7 @@ impl Deployer {
             match timers::record(name, timer, earlier.as_ref(), now_ms) {
                 Some(record) if Some(&record) == earlier.as_ref() => {}
                 Some(record) => commit.put(TIMERS, &record.id, &record)?,
-                None => earlier
-                    .iter()
-                    .for_each(|gone| commit.remove(TIMERS, &gone.id)),
+                None => earlier.iter().for_each(|gone| commit.remove(TIMERS, &gone.id)),
             }
         }
         for trigger in &config.changes {
@@ -543,10 +463,7 @@ impl Deployer {
                 }
                 commit.expect_none(PATHS, &form);
             }
-            let record = PathRecord {
-                path: path.clone(),
-                function: name.clone(),
-            };
+            let record = PathRecord { path: path.clone(), function: name.clone() };
             commit.put(PATHS, path, &record)?;
         }
         let gone = before.paths.iter().filter(|path| !paths.contains(path));
@@ -578,10 +495,7 @@ impl Deployer {
         commit: Option<Changes>,
         requirement: Requirement,
     ) -> Result<Vec<String>, Failure> {
-        let names: Vec<String> = lives
-            .iter()
-            .map(|live| live.function.name.clone())
-            .collect();
+        let names: Vec<String> = lives.iter().map(|live| live.function.name.clone()).collect();
         let put = async {
             let warnings = self.prepare(scope, lives, requirement).await?;
             if let Some(commit) = commit
@@ -628,9 +542,7 @@ fn about(name: &str, failure: Failure) -> Failure {
 
 fn check_all_variables(function: &FunctionRecord) -> Result<(), Failure> {
     let variables = function.variables.iter();
-    let all = variables
-        .chain(&function.secrets)
-        .map(|(name, value)| (name, value.len()));
+    let all = variables.chain(&function.secrets).map(|(name, value)| (name, value.len()));
     check_variables(&function.name, all)
 }
 

@@ -39,10 +39,7 @@ pub(crate) async fn describe(
     let mut deployed = Vec::new();
     for live in lives {
         let mut exposure = match examined.contains(&live.version.function) {
-            true => parts
-                .exposures(scope, std::slice::from_ref(&live), false)
-                .await?
-                .pop(),
+            true => parts.exposures(scope, std::slice::from_ref(&live), false).await?.pop(),
             false => None,
         };
         if let Some(exposure) = &mut exposure

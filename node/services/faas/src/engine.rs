@@ -81,11 +81,7 @@ impl EngineOptions {
             package.join("bin").join(NODE)
         });
         let mut found = installed.filter(|path| path.is_file());
-        found
-            .next()
-            .or_else(of_npx)
-            .or_else(on_path)
-            .unwrap_or_else(|| PathBuf::from(NODE))
+        found.next().or_else(of_npx).or_else(on_path).unwrap_or_else(|| PathBuf::from(NODE))
     }
 }
 
@@ -99,9 +95,7 @@ fn of_npx() -> Option<PathBuf> {
 /// A sandbox has no PATH, so the binary is looked up here.
 fn on_path() -> Option<PathBuf> {
     let folders = std::env::var_os("PATH")?;
-    std::env::split_paths(&folders)
-        .map(|folder| folder.join(NODE))
-        .find(|path| path.is_file())
+    std::env::split_paths(&folders).map(|folder| folder.join(NODE)).find(|path| path.is_file())
 }
 
 /// Starts the runner and keeps it.

@@ -109,9 +109,7 @@ struct Running<'a>(&'a Fences, &'a Arc<CallFence>);
 
 impl Fences {
     pub(crate) fn new(store: SystemStore, is_isolated: IsIsolated) -> Arc<Self> {
-        let ended = Cache::builder()
-            .max_capacity(ENDED_KEYS_MAX)
-            .time_to_live(BACKGROUND_CALL_TIME);
+        let ended = Cache::builder().max_capacity(ENDED_KEYS_MAX).time_to_live(BACKGROUND_CALL_TIME);
         Arc::new(Self {
             store,
             is_isolated,
@@ -155,16 +153,14 @@ impl Fences {
     ) -> (Result<FunctionAnswer, Failure>, Observed) {
         let _running = Running(self, fence);
         let ((outcome, observed), was_paused) = noticing_pauses(attempt).await;
-        let is_harmless = observed.is_repeatable
-            || matches!(&outcome, Err(failure) if failure.retry == Retry::Safe);
+        let is_harmless = observed.is_repeatable || matches!(&outcome, Err(failure) if failure.retry == Retry::Safe);
         let may_release = is_harmless || fence.check().await.is_ok();
         let mut state = fence.state.lock();
         let is_suspect = match &outcome {
             // The function may have caught the error of a query.
             Ok(_) => observed.is_repeatable && state.stalled >= FAILING_STALL,
             Err(failure) if failure.retry == Retry::Never => {
-                state.stalled >= STALL
-                    || (was_paused && failure.code == ErrorCode::FunctionTimeLimitExceeded)
+                state.stalled >= STALL || (was_paused && failure.code == ErrorCode::FunctionTimeLimitExceeded)
             }
             Err(_) => false,
         };
@@ -243,11 +239,7 @@ impl CallFence {
     async fn record(&self, since: Instant) -> Result<Option<RunRecord>, Failure> {
         let read = shared_barrier::scope(async {
             shared_barrier::declare_read_only();
-            Box::pin(
-                self.store
-                    .get::<RunRecord>(&self.scope, RUNS, &self.attempt.id),
-            )
-            .await
+            Box::pin(self.store.get::<RunRecord>(&self.scope, RUNS, &self.attempt.id)).await
         });
         let mut read = pin!(shared_barrier::backdated(since.into_std(), read));
         let mut waited = Duration::ZERO;
@@ -271,7 +263,7 @@ impl CallFence {
         match state.verdict {
             Some(Verdict::Replaced) => Err(taken_over()),
             Some(Verdict::Released) => Ok(true),
-            None => Ok((state.confirmed).is_some_and(|at| at.elapsed() < CONFIRMED_FOR)),
+            None => Ok(state.confirmed.is_some_and(|at| at.elapsed() < CONFIRMED_FOR)),
         }
     }
 }
@@ -287,8 +279,7 @@ impl Fence for CallFence {
                 let (since, own) = (Instant::now(), &self.attempt);
                 let record = Box::pin(self.record(since)).await?;
                 let mut state = self.state.lock();
-                if record.is_none_or(|run| (run.node as u64, run.attempt) == (own.node, own.number))
-                {
+                if record.is_none_or(|run| (run.node as u64, run.attempt) == (own.node, own.number)) {
                     state.confirmed = state.confirmed.max(Some(since));
                 } else {
                     state.verdict.get_or_insert(Verdict::Replaced);
@@ -300,7 +291,8 @@ impl Fence for CallFence {
 }
 
 fn cut_off() -> Failure {
-    let message = "this node lost contact with its cluster during the call; retry on another node with the same idempotency key";
+    let message =
+        "this node lost contact with its cluster during the call; retry on another node with the same idempotency key";
     Failure::new(ErrorCode::ServerTimeout, message, Retry::SameSequence)
 }
 

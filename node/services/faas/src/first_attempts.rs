@@ -35,13 +35,8 @@ pub(crate) struct FirstAttempt<'a> {
 
 impl Default for FirstAttempts {
     fn default() -> Self {
-        let closed = Cache::builder()
-            .max_capacity(CLOSED_MAX)
-            .time_to_live(CLOSED_LIFE);
-        Self {
-            running: Mutex::default(),
-            closed: closed.eviction_policy(EvictionPolicy::lru()).build(),
-        }
+        let closed = Cache::builder().max_capacity(CLOSED_MAX).time_to_live(CLOSED_LIFE);
+        Self { running: Mutex::default(), closed: closed.eviction_policy(EvictionPolicy::lru()).build() }
     }
 }
 
@@ -70,9 +65,7 @@ impl FirstAttempt<'_> {
     /// Whether a later attempt waits for its outcome.
     pub(crate) fn is_awaited(&self) -> bool {
         let running = self.all.running.lock();
-        running
-            .get(self.key)
-            .is_some_and(|ended| !ended.is_closed())
+        running.get(self.key).is_some_and(|ended| !ended.is_closed())
     }
 
     /// Ends an attempt whose outcome has been stored.

@@ -63,19 +63,12 @@ impl Handler {
 }
 
 fn matching(filter: RawDocumentBuf) -> FindOp {
-    FindOp {
-        filter,
-        ..FindOp::default()
-    }
+    FindOp { filter, ..FindOp::default() }
 }
 
 impl Registry {
     /// The roles that records give to `function`.
-    pub(crate) async fn handlers_of(
-        &self,
-        scope: &Scope,
-        function: &str,
-    ) -> Result<Vec<Handler>, Failure> {
+    pub(crate) async fn handlers_of(&self, scope: &Scope, function: &str) -> Result<Vec<Handler>, Failure> {
         let callback = matching(rawdoc! { "_id": format!("callback/{function}") });
         let is_callback = !self.documents(scope, ORDERS, callback).await?.is_empty();
         let is_sender = self.sends_codes(scope, function).await?;
@@ -91,9 +84,7 @@ impl Registry {
     pub(crate) async fn sends_codes(&self, scope: &Scope, function: &str) -> Result<bool, Failure> {
         for channel in CODE_CHANNELS {
             if let Some(sender) = self.document(scope, SENDERS, channel).await?
-                && sender
-                    .get_str("provider")
-                    .is_ok_and(|one| one == "function")
+                && sender.get_str("provider").is_ok_and(|one| one == "function")
                 && sender.get_str("function").is_ok_and(|one| one == function)
             {
                 return Ok(true);
@@ -120,8 +111,7 @@ impl Registry {
     pub(crate) async fn callbacks(&self, scope: &Scope) -> Result<BTreeSet<String>, Failure> {
         let all = matching(rawdoc! { "_id": { "$gt": "callback/", "$lt": "callback0" } });
         let records = self.documents(scope, ORDERS, all).await?;
-        let names =
-            (records.iter()).filter_map(|one| one.get_str("_id").ok()?.strip_prefix("callback/"));
+        let names = records.iter().filter_map(|one| one.get_str("_id").ok()?.strip_prefix("callback/"));
         Ok(names.map(str::to_owned).collect())
     }
 }

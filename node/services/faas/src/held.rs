@@ -26,11 +26,7 @@ pub struct Held {
 impl Held {
     pub(crate) fn new(map: SharedMap, engine: Engine) -> Self {
         let cache = Cache::builder().max_capacity(FUNCTIONS_MAX);
-        Self {
-            map,
-            engine,
-            refused: cache.time_to_live(REMEMBERED_FOR).build(),
-        }
+        Self { map, engine, refused: cache.time_to_live(REMEMBERED_FOR).build() }
     }
 
     /// Adds the cause and the remedy to the `message` of a refused call, if most of the function's busy instances are held.
@@ -53,9 +49,7 @@ impl Held {
     pub fn list(&self) -> Vec<(String, String, Holder)> {
         let mut all = Vec::from_iter(&self.refused);
         all.sort_by(|one, other| one.0.cmp(&other.0));
-        let owned = all
-            .iter()
-            .map(|(key, holder)| (key.0.clone(), key.1.clone(), *holder));
+        let owned = all.iter().map(|(key, holder)| (key.0.clone(), key.1.clone(), *holder));
         owned.collect()
     }
 }

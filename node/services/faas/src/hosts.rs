@@ -89,11 +89,8 @@ impl Host for VersionHost {
 
     fn printed(&self, output: Ended, exit: Option<&Reason>) {
         let now_ms = self.parts.clock.now_unix_ms();
-        let begun = LogRecord::begun(
-            (OUTPUT_ID, Source::Http),
-            (&self.function, self.number),
-            (self.parts.node, now_ms),
-        );
+        let begun =
+            LogRecord::begun((OUTPUT_ID, Source::Http), (&self.function, self.number), (self.parts.node, now_ms));
         let record = match exit.map(failure_of) {
             None => completed(begun, output, OK),
             Some(failure) => LogRecord {

@@ -46,9 +46,7 @@ const UNKNOWN_SOURCE: &str = "wx_unknown";
 
 /// Whether a function with these variables declares that it handles callers without an OPENID; see `openid.js`.
 pub(crate) fn is_openid_optional(variables: &BTreeMap<String, String>) -> bool {
-    variables
-        .get("OPENID_OPTIONAL")
-        .is_some_and(|value| value == "true")
+    variables.get("OPENID_OPTIONAL").is_some_and(|value| value == "true")
 }
 
 /// The ids of the keys that a call has.
@@ -84,17 +82,8 @@ impl Identities {
         auth: Option<Arc<Auth>>,
         clock: Arc<dyn Clock>,
     ) -> Self {
-        let known = Cache::builder()
-            .max_capacity(KNOWN_MAX)
-            .time_to_live(KNOWN_LIFE)
-            .build();
-        Self {
-            keys,
-            permissions,
-            auth,
-            clock,
-            known,
-        }
+        let known = Cache::builder().max_capacity(KNOWN_MAX).time_to_live(KNOWN_LIFE).build();
+        Self { keys, permissions, auth, clock, known }
     }
 
     /// Prepares `call`, which may take until `deadline`.
@@ -138,10 +127,7 @@ impl Identities {
         let wechat_user = user.filter(|user| user.login_type == LoginType::Wechat);
         let mut identity = variables(call, user, &known, &grant.source);
         // The event cannot hold her ids. A function that has her OPENID would take an undefined id from this one for an optional filter.
-        if wechat_user.is_some()
-            && !text.starts_with(b"{")
-            && runnable.compatibility >= Compatibility::V0_6
-        {
+        if wechat_user.is_some() && !text.starts_with(b"{") && runnable.compatibility >= Compatibility::V0_6 {
             if call.depth > 0 {
                 let message = format!(
                     "`{}` would get no OPENID in its event, which is not an object; pass an object as `data`",
@@ -172,24 +158,18 @@ impl Identities {
             identity,
             deadline,
         };
-        Ok(Prepared {
-            invocation,
-            key,
-            has_lost_claim,
-        })
+        Ok(Prepared { invocation, key, has_lost_claim })
     }
 
     pub(crate) fn initiator(&self, call: &FunctionCall) -> Initiator {
         match &call.caller {
             Caller::User(user) if payer::appid(user).is_some() => Initiator::Wechat,
             Caller::User(_) => Initiator::User,
-            Caller::Administrator { .. } | Caller::System => {
-                match &*self.first_source(call, None) {
-                    "wx_paycallback" | "wx_push" => Initiator::Wechat,
-                    source if is_privileged(call, source) => Initiator::Owner,
-                    _ => Initiator::User,
-                }
-            }
+            Caller::Administrator { .. } | Caller::System => match &*self.first_source(call, None) {
+                "wx_paycallback" | "wx_push" => Initiator::Wechat,
+                source if is_privileged(call, source) => Initiator::Owner,
+                _ => Initiator::User,
+            },
         }
     }
 
@@ -202,15 +182,11 @@ impl Identities {
     ) -> Option<KeyInUse> {
         let (function, id) = (call.function.as_str(), call.request_id.as_str());
         let without_caller = Grant {
-            right: Right {
-                env: call.env.clone(),
-                user: None,
-                ..grant.right
-            },
+            right: Right { env: call.env.clone(), user: None, ..grant.right },
             source: UNKNOWN_SOURCE.to_owned(),
             openapi: grant.openapi.clone(),
         };
-        let key = (self.keys).issue_to(Some(function), &without_caller, Some(id))?;
+        let key = self.keys.issue_to(Some(function), &without_caller, Some(id))?;
         identity.insert(KEY_WITHOUT_CALLER, [key.id, key.secret].join("."));
         let (key, in_use) = self.keys.issue_in_use(function, grant, id)?;
         identity.insert("TENCENTCLOUD_SECRETID", key.id);
@@ -230,13 +206,9 @@ impl Identities {
     /// Looks up a user's other ids. A function must not run without them: it could take its caller for a new user.
     async fn known_as(&self, call: &FunctionCall, user: &EndUser) -> Result<KnownAs, Failure> {
         if let Some(appid) = payer::appid(user) {
-            return Ok(KnownAs {
-                appid: Some(appid.to_owned()),
-                ..KnownAs::default()
-            });
+            return Ok(KnownAs { appid: Some(appid.to_owned()), ..KnownAs::default() });
         }
-        let (Some(auth), LoginType::Wechat | LoginType::Custom) = (&self.auth, user.login_type)
-        else {
+        let (Some(auth), LoginType::Wechat | LoginType::Custom) = (&self.auth, user.login_type) else {
             return Ok(KnownAs::default());
         };
         // Linking a WeChat account changes the openid together with the other ids.
@@ -272,17 +244,10 @@ fn variables(
     let mut tcb: Vec<(&str, String)> = vec![
         ("TCB_ENV", call.env.clone()),
         ("TCB_SEQID", call.request_id.clone()),
-        (
-            "TCB_SOURCE",
-            first_source.to_owned() + &",scf".repeat(call.depth.into()),
-        ),
+        ("TCB_SOURCE", first_source.to_owned() + &",scf".repeat(call.depth.into())),
         ("TCB_SOURCE_IP", address.clone()),
     ];
-    let client_ip = if address.contains(':') {
-        "WX_CLIENTIPV6"
-    } else {
-        "WX_CLIENTIP"
-    };
+    let client_ip = if address.contains(':') { "WX_CLIENTIPV6" } else { "WX_CLIENTIP" };
     // Never empty: without a name in this family, `getWXContext()` does not even return the environment.
     let mut wechat: Vec<(&str, String)> = vec![(client_ip, address)];
     if let Some(user) = user {
@@ -305,11 +270,8 @@ fn variables(
         let names: Vec<&str> = family.iter().map(|(name, _)| *name).collect();
         names.join(",")
     };
-    let others = [
-        ("TCB_CONTEXT_KEYS", names(&tcb)),
-        ("WX_CONTEXT_KEYS", names(&wechat)),
-        ("SCF_NAMESPACE", call.env.clone()),
-    ];
+    let others =
+        [("TCB_CONTEXT_KEYS", names(&tcb)), ("WX_CONTEXT_KEYS", names(&wechat)), ("SCF_NAMESPACE", call.env.clone())];
     tcb.into_iter().chain(wechat).chain(others).collect()
 }
 
@@ -323,9 +285,7 @@ fn is_privileged(call: &FunctionCall, first_source: &str) -> bool {
 fn source(call: &FunctionCall, user: Option<&EndUser>) -> &'static str {
     let by_wechat = user.is_some_and(|user| user.login_type == LoginType::Wechat);
     match call.source {
-        Source::Call if call.caller == Caller::System && call.request_id.starts_with("push-") => {
-            "wx_push"
-        }
+        Source::Call if call.caller == Caller::System && call.request_id.starts_with("push-") => "wx_push",
         Source::Call if user.and_then(payer::appid).is_some() => "wx_paycallback",
         Source::Call if by_wechat => "wx_client",
         Source::Call if user.is_some() => "web_client",
@@ -448,12 +408,7 @@ mod tests {
     }
 
     fn user(login_type: LoginType) -> EndUser {
-        EndUser {
-            uid: "u1".into(),
-            openid: "o1".into(),
-            login_type,
-            session: "s".into(),
-        }
+        EndUser { uid: "u1".into(), openid: "o1".into(), login_type, session: "s".into() }
     }
 
     #[tokio::test]
@@ -479,21 +434,14 @@ mod tests {
     fn who_asks_is_told_in_the_variables_that_the_sdks_read() {
         let user = user(LoginType::Wechat);
         let call = call("{}", Caller::User(Arc::new(user.clone())));
-        let known = KnownAs {
-            appid: Some("wx1".into()),
-            unionid: Some("un1".into()),
-            custom_id: None,
-        };
+        let known = KnownAs { appid: Some("wx1".into()), unionid: Some("un1".into()), custom_id: None };
         let actual = variables(&call, Some(&user), &known, "wx_client");
         for (name, value) in [
             ("WX_OPENID", "o1"),
             ("WX_APPID", "wx1"),
             ("WX_UNIONID", "un1"),
             ("WX_CLIENTIP", "10.1.2.3"),
-            (
-                "WX_CONTEXT_KEYS",
-                "WX_CLIENTIP,WX_OPENID,WX_APPID,WX_UNIONID",
-            ),
+            ("WX_CONTEXT_KEYS", "WX_CLIENTIP,WX_OPENID,WX_APPID,WX_UNIONID"),
             ("TCB_UUID", "u1"),
             ("TCB_SOURCE", "wx_client"),
         ] {
@@ -518,16 +466,10 @@ mod tests {
         };
         let info = json!({ "appId": "", "openId": "o1" });
         let forged = r#"{"a":1,"userInfo":{"openId":"other"}}"#;
-        assert_eq!(
-            of(forged, Some(&wechat)),
-            json!({ "a": 1, "userInfo": info })
-        );
+        assert_eq!(of(forged, Some(&wechat)), json!({ "a": 1, "userInfo": info }));
         assert_eq!(of(" { } ", Some(&wechat)), json!({ "userInfo": info }));
         assert_eq!(
-            of(
-                r#"{"userInfo": {"nickName":"Ann","openId":"x"} }"#,
-                Some(&wechat)
-            ),
+            of(r#"{"userInfo": {"nickName":"Ann","openId":"x"} }"#, Some(&wechat)),
             json!({ "userInfo": { "nickName": "Ann", "appId": "", "openId": "o1" } })
         );
         for sent in [json!(""), json!("{}"), json!(0), json!(true), json!([{}])] {
@@ -552,26 +494,12 @@ mod tests {
 
     #[test]
     fn a_chain_of_unknown_origin_counts_as_a_users() {
-        let (keys, clock) = (
-            FunctionKeys::fixed([2; 32]),
-            yunbase_base::testing::Fixture::new(),
-        );
+        let (keys, clock) = (FunctionKeys::fixed([2; 32]), yunbase_base::testing::Fixture::new());
         let identities = Identities::new(keys.clone(), Permissions::new("".into()), None, clock);
         let function = |source: &str| {
-            let right = Right {
-                env: "demo".into(),
-                until_ms: 0,
-                depth: 1,
-                user: None,
-            };
-            let grant = Grant {
-                right,
-                source: source.into(),
-                openapi: Vec::new(),
-            };
-            Caller::Administrator {
-                key_id: keys.issue_grant(&grant).unwrap().id,
-            }
+            let right = Right { env: "demo".into(), until_ms: 0, depth: 1, user: None };
+            let grant = Grant { right, source: source.into(), openapi: Vec::new() };
+            Caller::Administrator { key_id: keys.issue_grant(&grant).unwrap().id }
         };
         let ann = || Caller::User(user(LoginType::Wechat).into());
         let notice = call(r#"{"userInfo":{"appId":"a","openId":"o"}}"#, Caller::System);
@@ -586,10 +514,7 @@ mod tests {
             (Caller::System, 0, Initiator::Wechat),
             (payer, 1, Initiator::Wechat),
         ] {
-            let call = FunctionCall {
-                depth,
-                ..call("{}", caller)
-            };
+            let call = FunctionCall { depth, ..call("{}", caller) };
             assert_eq!(identities.initiator(&call), expected, "{call:?}");
         }
     }

@@ -74,12 +74,8 @@ impl InUse {
             (used.calls, *last) = (used.calls.saturating_add(1), now);
             package.clone_into(&mut used.package);
         } else if counted.len() < COUNTED_MAX {
-            let used = Used {
-                env: env.to_owned(),
-                function: function.to_owned(),
-                package: package.to_owned(),
-                calls: 1,
-            };
+            let used =
+                Used { env: env.to_owned(), function: function.to_owned(), package: package.to_owned(), calls: 1 };
             counted.insert(key.to_owned(), (used, now));
         }
     }
@@ -144,12 +140,7 @@ mod tests {
         let file = folder.path().join("in-use");
         let in_use = InUse::open(file.clone());
         for number in (0..=LISTED_MAX).chain([9, 7, 9]) {
-            in_use.add(
-                &format!("demo/f{number}"),
-                "demo",
-                &format!("f{number}"),
-                "",
-            );
+            in_use.add(&format!("demo/f{number}"), "demo", &format!("f{number}"), "");
         }
         in_use.write(in_use.list()).await;
         let listed = InUse::open(file.clone()).list();

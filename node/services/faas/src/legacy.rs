@@ -124,11 +124,7 @@ impl Parts {
         let mut roles = Vec::new();
         let mut handlers = self.registry.handlers_of(scope, &version.function).await?;
         let named = self.callbacks_without_orders(scope, version).await?;
-        handlers.extend(
-            named
-                .contains(&version.function)
-                .then_some(Handler::Payment),
-        );
+        handlers.extend(named.contains(&version.function).then_some(Handler::Payment));
         for handler in handlers {
             let (code, is_payment) = (code().await?, handler == Handler::Payment);
             let is_recognized = handler.is_recognized_by(&code, version.config.is_server());
@@ -139,9 +135,7 @@ impl Parts {
             }
             let protection = if is_recognized && !is_checkout {
                 Protection::Status
-            } else if is_checkout
-                || (is_payment && !self.is_meant_as_callback(scope, version).await?)
-            {
+            } else if is_checkout || (is_payment && !self.is_meant_as_callback(scope, version).await?) {
                 Protection::Open
             } else {
                 Protection::Closed
@@ -152,8 +146,7 @@ impl Parts {
             let code = code().await?;
             let serves_users = code.has(Sign::Dispatches) || code.has(Sign::PlacesOrders);
             roles.extend(
-                (takes_notices(&code) && !serves_users)
-                    .then_some((Handler::Payment, Protection::ClosedCallee)),
+                (takes_notices(&code) && !serves_users).then_some((Handler::Payment, Protection::ClosedCallee)),
             );
         }
         Ok(roles.into_iter().max_by_key(|(_, protection)| *protection))
@@ -171,15 +164,10 @@ mod tests {
             ("if (event.action === 'list') return list()", true),
             ("const { op } = event; actions[op]()", true),
             ("require('tcb-router')", true),
-            (
-                "if (event.attach === 'vip' && order.kind === 'a') grant()",
-                false,
-            ),
+            ("if (event.attach === 'vip' && order.kind === 'a') grant()", false),
             ("", false),
         ] {
-            let code = Mentions::of(&format!(
-                "{source}; event.resultCode === 'SUCCESS' ? pay() : cancel()"
-            ));
+            let code = Mentions::of(&format!("{source}; event.resultCode === 'SUCCESS' ? pay() : cancel()"));
             assert_eq!(Payment.is_recognized_by(&code, false), expected, "{source}");
         }
     }
@@ -187,54 +175,18 @@ mod tests {
     #[test]
     fn only_code_that_tests_the_source_or_a_refused_member_is_protected() {
         for (handler, source, expected) in [
-            (
-                Payment,
-                "if (SOURCE !== 'wx_paycallback') return list()",
-                true,
-            ),
-            (
-                Payment,
-                "if (notice?.resultCode == \"SUCCESS\") pay()",
-                true,
-            ),
-            (
-                Payment,
-                "'SUCCESS'===e.returnCode?pay():cloudPay.unifiedOrder()",
-                true,
-            ),
+            (Payment, "if (SOURCE !== 'wx_paycallback') return list()", true),
+            (Payment, "if (notice?.resultCode == \"SUCCESS\") pay()", true),
+            (Payment, "'SUCCESS'===e.returnCode?pay():cloudPay.unifiedOrder()", true),
             (Payment, "if (event.resultCode) pay()", true),
             (Payment, "if (event.resultCode === codes.OK) pay()", true),
-            (
-                Payment,
-                "pay(event.outTradeNo, event.resultCode); return { returnCode: 'SUCCESS' }",
-                false,
-            ),
-            (
-                Payment,
-                "if (event.resultCode === 'FAIL') return; pay()",
-                false,
-            ),
-            (
-                Payment,
-                " // if (event.resultCode !== 'SUCCESS') return\npay()",
-                false,
-            ),
-            (
-                Payment,
-                "/*\nif (SOURCE !== 'wx_paycallback') return\n*/ pay()",
-                false,
-            ),
-            (
-                Payment,
-                "const made = cloudPay.refund(); if (made.resultCode === 'SUCCESS') log()",
-                false,
-            ),
+            (Payment, "pay(event.outTradeNo, event.resultCode); return { returnCode: 'SUCCESS' }", false),
+            (Payment, "if (event.resultCode === 'FAIL') return; pay()", false),
+            (Payment, " // if (event.resultCode !== 'SUCCESS') return\npay()", false),
+            (Payment, "/*\nif (SOURCE !== 'wx_paycallback') return\n*/ pay()", false),
+            (Payment, "const made = cloudPay.refund(); if (made.resultCode === 'SUCCESS') log()", false),
             (Payment, "if (event.refundStatus) return; pay()", false),
-            (
-                Payment,
-                "if (event.resultCode && event.resultCode !== 'SUCCESS') return",
-                false,
-            ),
+            (Payment, "if (event.resultCode && event.resultCode !== 'SUCCESS') return", false),
             (Push, "switch (event.MsgType) {}", true),
             (Push, "if (Event === 'wxa_media_check') approve()", true),
             (Push, "log(event.Event); approve(event.trace_id)", false),

@@ -20,9 +20,7 @@ use tokio::sync::{Notify, watch};
 use yunbase_base::call::{Caller, Failure, ReadLevel, Retry};
 use yunbase_base::clock::Clock;
 use yunbase_base::error_code::ErrorCode;
-use yunbase_base::functions::limits::{
-    LOG_BATCH_BYTES, LOG_BYTES_MAX, LOG_CALLS_MAX, LOG_PAUSE, RETRY_PAUSE_MIN,
-};
+use yunbase_base::functions::limits::{LOG_BATCH_BYTES, LOG_BYTES_MAX, LOG_CALLS_MAX, LOG_PAUSE, RETRY_PAUSE_MIN};
 use yunbase_base::system_store::{Scope, SystemStore, record};
 use yunbase_docdb_core::op::FindOp;
 
@@ -178,10 +176,7 @@ impl CallLog {
             (std::mem::take(&mut waiting.calls), dropped)
         };
         if dropped > 0 {
-            tracing::warn!(
-                dropped,
-                "function calls are missing from the log because the database did not accept them"
-            );
+            tracing::warn!(dropped, "function calls are missing from the log because the database did not accept them");
         }
         let mut by_env: BTreeMap<String, Vec<Entry>> = BTreeMap::new();
         for entry in calls {
@@ -207,16 +202,10 @@ impl CallLog {
 
     /// Writes a batch; returns the entries to retry.
     async fn insert(&self, env: &str, entries: Vec<Entry>) -> Vec<Entry> {
-        let scope = Scope {
-            env: env.to_owned(),
-            request_id: "function-log".to_owned(),
-        };
+        let scope = Scope { env: env.to_owned(), request_id: "function-log".to_owned() };
         let now_ms = self.0.clock.now_unix_ms();
         let count = self.0.written.fetch_add(1, Ordering::Relaxed);
-        let calls = entries.iter().map(|entry| WrittenCall {
-            call: &entry.call,
-            user: entry.user.as_deref(),
-        });
+        let calls = entries.iter().map(|entry| WrittenCall { call: &entry.call, user: entry.user.as_deref() });
         let batch = Written {
             _id: format!("{now_ms:013}-{}-{count:08x}", self.0.node),
             at: bson::DateTime::from_millis(now_ms),
@@ -342,10 +331,7 @@ impl CallLog {
             limit: Some(PAGE),
             ..FindOp::default()
         };
-        let found = self
-            .0
-            .store
-            .find(scope, LOGS, find, ReadLevel::Linearizable);
+        let found = self.0.store.find(scope, LOGS, find, ReadLevel::Linearizable);
         let (documents, _) = found.await?;
         documents.iter().map(record).collect()
     }
@@ -390,9 +376,7 @@ impl LogQuery {
         (self.function.is_empty() || call.function == self.function)
             && (self.request_id.is_empty() || call.request_id == self.request_id)
             && !(self.failures && call.outcome == OK)
-            && (self.text.is_empty()
-                || holds(&call.message)
-                || call.lines.iter().any(|line| holds(&line.text)))
+            && (self.text.is_empty() || holds(&call.message) || call.lines.iter().any(|line| holds(&line.text)))
     }
 }
 
@@ -414,11 +398,7 @@ impl LogCursor {
 
 /// Sorts calls from all nodes by end time.
 fn by_time(mut calls: Vec<LogRecord>) -> Vec<LogRecord> {
-    calls.sort_by_key(|call| {
-        call.started_at_ms
-            .saturating_mul(1000)
-            .saturating_add(call.took_us)
-    });
+    calls.sort_by_key(|call| call.started_at_ms.saturating_mul(1000).saturating_add(call.took_us));
     calls
 }
 
@@ -468,11 +448,7 @@ mod tests {
             source: Source::Call,
             cold: false,
             memory_kib: 1,
-            lines: vec![LogLine {
-                at_ms: number,
-                level: Level::Info,
-                text: text.into(),
-            }],
+            lines: vec![LogLine { at_ms: number, level: Level::Info, text: text.into() }],
             cut_bytes: 0,
             node: 1,
         }
@@ -487,34 +463,18 @@ mod tests {
         let bed = Fixture::new();
         let store = store::open(bed.clone(), Duration::from_secs(5));
         let log = CallLog::new(store, Arc::new(SystemClock), 1);
-        let scope = Scope {
-            env: ENV.into(),
-            request_id: "t".into(),
-        };
-        for (number, (function, text)) in [("a", "one"), ("b", "two"), ("a", "bad"), ("a", "one")]
-            .into_iter()
-            .enumerate()
+        let scope = Scope { env: ENV.into(), request_id: "t".into() };
+        for (number, (function, text)) in
+            [("a", "one"), ("b", "two"), ("a", "bad"), ("a", "one")].into_iter().enumerate()
         {
             log.add(ENV, call(number as i64, function, text));
             log.write().await;
         }
         let all = LogQuery::default();
-        let of_a = LogQuery {
-            function: "a".into(),
-            ..all.clone()
-        };
-        let failures = LogQuery {
-            failures: true,
-            ..all.clone()
-        };
-        let with_text = LogQuery {
-            text: "on".into(),
-            ..all.clone()
-        };
-        let of_request = LogQuery {
-            request_id: "r1".into(),
-            ..all.clone()
-        };
+        let of_a = LogQuery { function: "a".into(), ..all.clone() };
+        let failures = LogQuery { failures: true, ..all.clone() };
+        let with_text = LogQuery { text: "on".into(), ..all.clone() };
+        let of_request = LogQuery { request_id: "r1".into(), ..all.clone() };
         for (query, limit, expected) in [
             (&all, 9, vec!["r0", "r1", "r2", "r3"]),
             (&all, 2, vec!["r2", "r3"]),
@@ -542,10 +502,7 @@ mod tests {
         let bed = Fixture::new();
         let store = store::open(bed.clone(), Duration::from_secs(5));
         let log = CallLog::new(store, Arc::new(SystemClock), 1);
-        let scope = Scope {
-            env: ENV.into(),
-            request_id: "t".into(),
-        };
+        let scope = Scope { env: ENV.into(), request_id: "t".into() };
         for (number, text) in [(1, "first"), (2, "other"), (1, "late")] {
             log.add(ENV, call(number, "a", text));
             log.write().await;
@@ -565,10 +522,7 @@ mod tests {
         let bed = Fixture::new();
         let store = store::open(bed.clone(), Duration::from_secs(5));
         let log = CallLog::new(store, bed.clone(), 1);
-        let scope = Scope {
-            env: ENV.into(),
-            request_id: "t".into(),
-        };
+        let scope = Scope { env: ENV.into(), request_id: "t".into() };
         for number in 0..250 {
             let text = if number % 50 == 0 { "bad" } else { "fine" };
             log.add(ENV, call(number, "a", text));
@@ -576,10 +530,7 @@ mod tests {
             // Three batches share each millisecond.
             bed.pass(i64::from(number % 3 == 2));
         }
-        let mut query = LogQuery {
-            failures: true,
-            ..LogQuery::default()
-        };
+        let mut query = LogQuery { failures: true, ..LogQuery::default() };
         let mut parts = Vec::new();
         loop {
             let mut cursor = LogCursor::default();
@@ -604,11 +555,7 @@ mod tests {
 
     #[tokio::test]
     async fn what_is_refused_for_good_is_in_nobodys_way() {
-        for (retry, waits, drops) in [
-            (Retry::Never, 0, 3),
-            (Retry::Safe, 3, 0),
-            (Retry::SameSequence, 3, 0),
-        ] {
+        for (retry, waits, drops) in [(Retry::Never, 0, 3), (Retry::Safe, 3, 0), (Retry::SameSequence, 3, 0)] {
             let store = store::open(Arc::new(Refusing(retry)), Duration::from_secs(5));
             let log = CallLog::new(store, Arc::new(SystemClock), 1);
             for number in 0..3 {
@@ -619,12 +566,7 @@ mod tests {
             assert_eq!((waiting.calls.len(), waiting.dropped), (waits, drops));
             let bytes: usize = waiting.calls.iter().map(|entry| entry.bytes).sum();
             assert_eq!(waiting.bytes, bytes);
-            assert!(
-                waiting
-                    .calls
-                    .iter()
-                    .is_sorted_by_key(|e| e.call.started_at_ms)
-            );
+            assert!(waiting.calls.iter().is_sorted_by_key(|e| e.call.started_at_ms));
         }
     }
 
@@ -643,12 +585,7 @@ mod tests {
     fn what_cannot_be_written_is_bounded_and_counted() {
         let mut waiting = Waiting::default();
         for number in 0..LOG_CALLS_MAX as i64 + 5 {
-            waiting.push(Entry {
-                user: None,
-                env: ENV.into(),
-                call: call(number, "a", ""),
-                bytes: 1,
-            });
+            waiting.push(Entry { user: None, env: ENV.into(), call: call(number, "a", ""), bytes: 1 });
         }
         assert_eq!((waiting.calls.len(), waiting.dropped), (LOG_CALLS_MAX, 5));
         let oldest = waiting.calls.front().map(|entry| entry.call.started_at_ms);

@@ -36,10 +36,8 @@ const OUTCOMES: [&str; 7] = [
 /// The catch-all label for outcomes and functions. It has no environment, so it cannot collide with a real function.
 const OTHER: &str = "other";
 /// Histogram buckets in seconds, from an empty warm call to the maximum call duration.
-const DURATIONS_S: [f64; 16] = [
-    0.0005, 0.001, 0.0025, 0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1.0, 2.5, 5.0, 15.0, 60.0,
-    900.0,
-];
+const DURATIONS_S: [f64; 16] =
+    [0.0005, 0.001, 0.0025, 0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1.0, 2.5, 5.0, 15.0, 60.0, 900.0];
 
 #[derive(Debug, Clone, PartialEq, Eq, Hash, EncodeLabelSet)]
 struct FunctionLabel {
@@ -108,10 +106,7 @@ impl CallMetrics {
         match calls.find(|(source, known, _)| *source == call.source && *known == outcome) {
             Some((_, _, counter)) => counter.inc(),
             None => {
-                let label = OutcomeLabel {
-                    source: call.source.as_str(),
-                    outcome,
-                };
+                let label = OutcomeLabel { source: call.source.as_str(), outcome };
                 let label = (series.label.clone(), label);
                 let counter = self.calls.get_or_create_owned(&label);
                 series.calls.push((call.source, outcome, counter.clone()));
@@ -134,16 +129,10 @@ impl CallMetrics {
         let label = if place < MEASURED_MAX {
             let places = measured.places.entry(env.to_owned()).or_default();
             places.insert(function.to_owned(), place);
-            FunctionLabel {
-                env: env.to_owned(),
-                function: function.to_owned(),
-            }
+            FunctionLabel { env: env.to_owned(), function: function.to_owned() }
         } else {
             measured.others = Some(place);
-            FunctionLabel {
-                env: String::new(),
-                function: OTHER.to_owned(),
-            }
+            FunctionLabel { env: String::new(), function: OTHER.to_owned() }
         };
         measured.functions.push(Series {
             calls: Vec::new(),
@@ -173,26 +162,10 @@ impl CallMetrics {
             self.cold_starts.clone(),
         );
         for (name, help, count) in [
-            (
-                "function_workers_prewarmed",
-                "Worker processes with no function loaded",
-                facts.prewarmed,
-            ),
-            (
-                "function_workers_assigned",
-                "Worker processes with a function loaded",
-                facts.assigned,
-            ),
-            (
-                "function_calls_running",
-                "Function calls currently running",
-                facts.running,
-            ),
-            (
-                "function_calls_waiting",
-                "Function calls waiting for a worker",
-                facts.waiting,
-            ),
+            ("function_workers_prewarmed", "Worker processes with no function loaded", facts.prewarmed),
+            ("function_workers_assigned", "Worker processes with a function loaded", facts.assigned),
+            ("function_calls_running", "Function calls currently running", facts.running),
+            ("function_calls_waiting", "Function calls waiting for a worker", facts.waiting),
         ] {
             let gauge: Gauge<i64, AtomicI64> = Gauge::default();
             gauge.set(i64::try_from(count).unwrap_or(i64::MAX));
@@ -237,10 +210,7 @@ mod tests {
 
     fn page(metrics: &CallMetrics) -> String {
         let mut registry = Registry::default();
-        let facts = RunnerFacts {
-            waiting: 3,
-            ..RunnerFacts::default()
-        };
+        let facts = RunnerFacts { waiting: 3, ..RunnerFacts::default() };
         metrics.register(&mut registry, &facts);
         let mut text = String::new();
         encode(&mut text, &registry).expect("encode");
@@ -288,9 +258,7 @@ mod tests {
         assert_holds(
             &page,
             &[
-                &format!(
-                    r#"function_calls_total{{env="shop",function="f{last}",source="http",outcome="ok"}} 2"#
-                ),
+                &format!(r#"function_calls_total{{env="shop",function="f{last}",source="http",outcome="ok"}} 2"#),
                 r#"function_calls_total{env="",function="other",source="http",outcome="ok"} 10"#,
             ],
         );
@@ -302,20 +270,14 @@ mod tests {
     fn every_failure_of_a_call_has_a_label() {
         let text = String::new;
         for reason in [
-            Reason::Threw {
-                message: text(),
-                stack: text(),
-            },
+            Reason::Threw { message: text(), stack: text() },
             Reason::NotLoaded(text()),
             Reason::TimedOut(Duration::ZERO),
             Reason::OutOfMemory(1),
             Reason::Exited(text()),
             Reason::CutOff,
             Reason::BadResult(text()),
-            Reason::EventTooLarge {
-                bytes: 2,
-                bytes_max: 1,
-            },
+            Reason::EventTooLarge { bytes: 2, bytes_max: 1 },
             Reason::Overloaded(text()),
             Reason::NotStarted(text()),
             Reason::Unavailable(text()),

@@ -21,10 +21,10 @@ impl Checker {
         variables: &BTreeMap<String, String>,
     ) -> BTreeSet<String> {
         // A node stops at the first fault, and a project tends to repeat that of a schedule.
-        let timers = config.timers.iter().map(|timer| FunctionConfig {
-            timers: vec![timer.clone()],
-            ..FunctionConfig::default()
-        });
+        let timers = config
+            .timers
+            .iter()
+            .map(|timer| FunctionConfig { timers: vec![timer.clone()], ..FunctionConfig::default() });
         let variables = variables.iter().map(|(name, value)| (name, value.len()));
         let own = format!("function `{name}`: ");
         timers

@@ -58,11 +58,7 @@ struct Inner {
 
 impl Packages {
     /// The packages below `folder`, for workers that have at least the isolation `isolation_min`.
-    pub(crate) fn open(
-        files: Files,
-        folder: PathBuf,
-        isolation_min: Isolation,
-    ) -> std::io::Result<Self> {
+    pub(crate) fn open(files: Files, folder: PathBuf, isolation_min: Isolation) -> std::io::Result<Self> {
         Ok(Self(Arc::new(Inner {
             files,
             cache: PackageCache::open(folder)?,
@@ -168,11 +164,7 @@ impl Packages {
     }
 
     /// Unpacks a package into the cache, with no handler check. It shares files with the packages whose digests are `neighbors`.
-    async fn unpack(
-        &self,
-        package: Arc<PackageFile>,
-        neighbors: &[String],
-    ) -> Result<Summary, Failure> {
+    async fn unpack(&self, package: Arc<PackageFile>, neighbors: &[String]) -> Result<Summary, Failure> {
         let inner = self.0.clone();
         let folder = &inner.cache.folder;
         let others: Vec<PathBuf> = neighbors.iter().map(|digest| folder.join(digest)).collect();
@@ -194,9 +186,7 @@ impl Packages {
         on_thread(move || {
             package::check_function(&place, &module).map_err(refused)?;
             let setting = sharing::setting(&place).map_err(|error| failed(&error))?;
-            setting
-                .map(drop)
-                .map_err(|why| refused(PackageError::Refused(why)))
+            setting.map(drop).map_err(|why| refused(PackageError::Refused(why)))
         })
         .await
     }

@@ -22,9 +22,9 @@ use yunbase_net::peer_proto::first_attempts_server::FirstAttempts;
 use yunbase_net::peer_proto::functions_client::FunctionsClient;
 use yunbase_net::peer_proto::functions_server::Functions;
 use yunbase_net::peer_proto::{
-    AwaitFirstAttemptRequest, AwaitFirstAttemptResponse, PrepareFunctionsRequest,
-    PrepareFunctionsResponse, ReadClockRequest, ReadClockResponse, RunFunctionRequest,
-    RunFunctionResponse, SettleFunctionsRequest, SettleFunctionsResponse,
+    AwaitFirstAttemptRequest, AwaitFirstAttemptResponse, PrepareFunctionsRequest, PrepareFunctionsResponse,
+    ReadClockRequest, ReadClockResponse, RunFunctionRequest, RunFunctionResponse, SettleFunctionsRequest,
+    SettleFunctionsResponse,
 };
 use yunbase_net::peers::{EndpointFactory, PeerChannels};
 
@@ -72,20 +72,12 @@ pub(crate) struct Context {
 }
 
 impl Context {
-    pub(crate) fn of(
-        call: &FunctionCall,
-        attempt: Option<Attempt>,
-        sender: Option<String>,
-    ) -> Self {
+    pub(crate) fn of(call: &FunctionCall, attempt: Option<Attempt>, sender: Option<String>) -> Self {
         let key_id = match &call.caller {
             Caller::Administrator { key_id } if call.depth > 0 => Some(key_id.clone()),
             _ => None,
         };
-        Self {
-            attempt,
-            sender,
-            key_id,
-        }
+        Self { attempt, sender, key_id }
     }
 }
 
@@ -125,11 +117,7 @@ pub(crate) struct PeerClient {
 
 impl PeerClient {
     pub(crate) fn new(node: u64, map: SharedMap, endpoints: EndpointFactory) -> Self {
-        Self {
-            node,
-            map,
-            channels: PeerChannels::new(endpoints, connect),
-        }
+        Self { node, map, channels: PeerChannels::new(endpoints, connect) }
     }
 
     /// The other nodes, rotated randomly to spread the calls.
@@ -176,8 +164,7 @@ impl PeerClient {
         call: &FunctionCall,
         context: &Context,
     ) -> Option<Result<FunctionAnswer, Failure>> {
-        self.run_on(self.with_runtime(), call, context, &mut Vec::new())
-            .await
+        self.run_on(self.with_runtime(), call, context, &mut Vec::new()).await
     }
 
     /// Forwards a call to any peer; `why` is the reason it cannot run here.
@@ -188,21 +175,14 @@ impl PeerClient {
         why: &str,
     ) -> Result<FunctionAnswer, Failure> {
         self.map.fitness().need_runtime();
-        let (nodes, mut reasons) = (
-            self.candidates(),
-            vec![format!("node {}: {why}", self.node)],
-        );
+        let (nodes, mut reasons) = (self.candidates(), vec![format!("node {}: {why}", self.node)]);
         for node in self.nodes().iter().filter(|node| !nodes.contains(node)) {
             reasons.push(format!("node {node} is unreachable"));
         }
         let outcome = self.run_on(nodes, call, context, &mut reasons).await;
         outcome.unwrap_or_else(|| {
             let message = format!("{NO_NODE} ({})", reasons.join("; "));
-            Err(Failure::new(
-                ErrorCode::FunctionStatusAbnormal,
-                message,
-                Retry::Safe,
-            ))
+            Err(Failure::new(ErrorCode::FunctionStatusAbnormal, message, Retry::Safe))
         })
     }
 
@@ -236,8 +216,7 @@ impl PeerClient {
             };
             // A started function runs to completion even if its caller stops waiting.
             let until = call.deadline.max(Instant::now() + BACKGROUND_CALL_TIME);
-            let answer =
-                tokio::time::timeout_at(until.into(), client.run(request_of(call, context)));
+            let answer = tokio::time::timeout_at(until.into(), client.run(request_of(call, context)));
             let timed_out = |_| Err(Status::deadline_exceeded("request timed out"));
             let answer = tokio::select! {
                 biased;
@@ -256,15 +235,8 @@ impl PeerClient {
                     reasons.push(format!("node {node} is unreachable"));
                 }
                 Err(status) => {
-                    let message = format!(
-                        "node {node} failed while running the function: {}",
-                        status.message()
-                    );
-                    return Some(Err(Failure::new(
-                        ErrorCode::SysErr,
-                        message,
-                        Retry::SameSequence,
-                    )));
+                    let message = format!("node {node} failed while running the function: {}", status.message());
+                    return Some(Err(Failure::new(ErrorCode::SysErr, message, Retry::SameSequence)));
                 }
             }
         }
@@ -272,19 +244,12 @@ impl PeerClient {
     }
 
     /// Prepares the other nodes; returns their responses.
-    pub(crate) async fn prepare(
-        &self,
-        env: &str,
-        functions: &[Prepared],
-    ) -> Vec<PrepareFunctionsResponse> {
+    pub(crate) async fn prepare(&self, env: &str, functions: &[Prepared]) -> Vec<PrepareFunctionsResponse> {
         let encoded = functions.iter().filter_map(|prepared| {
             let bytes = bson::serialize_to_vec(prepared).ok()?;
             Some(Bytes::from(bytes))
         });
-        let request = PrepareFunctionsRequest {
-            env: env.to_owned(),
-            functions: encoded.collect(),
-        };
+        let request = PrepareFunctionsRequest { env: env.to_owned(), functions: encoded.collect() };
         let requests = self.nodes().into_iter().map(|node| {
             let request = request.clone();
             async move {
@@ -322,9 +287,7 @@ impl PeerClient {
             let Ok(mut client) = self.channels.get(node).map(FirstAttemptsClient::new) else {
                 break;
             };
-            let request = AwaitFirstAttemptRequest {
-                key: key.to_owned(),
-            };
+            let request = AwaitFirstAttemptRequest { key: key.to_owned() };
             let Err(status) = client.await_first_attempt(request).await else {
                 return true;
             };
@@ -339,10 +302,7 @@ impl PeerClient {
     /// Waits until all reachable peers serve the live versions.
     pub(crate) async fn settle(&self, env: &str, functions: &[String]) {
         let requests = self.nodes().into_iter().map(|node| {
-            let request = SettleFunctionsRequest {
-                env: env.to_owned(),
-                functions: functions.to_vec(),
-            };
+            let request = SettleFunctionsRequest { env: env.to_owned(), functions: functions.to_vec() };
             async move {
                 if let Ok(mut client) = self.client(node) {
                     // A node that does not respond is not serving calls either, or sees the change a moment later.
@@ -374,10 +334,7 @@ impl PeerClocks for PeerClient {
 }
 
 fn warning(text: String) -> PrepareFunctionsResponse {
-    PrepareFunctionsResponse {
-        refusals: Vec::new(),
-        warnings: vec![text],
-    }
+    PrepareFunctionsResponse { refusals: Vec::new(), warnings: vec![text] }
 }
 
 /// Whether a call failed to connect, and so was never sent.
@@ -404,14 +361,13 @@ fn is_unsent(status: &Status) -> bool {
 fn request_of(call: &FunctionCall, context: &Context) -> Request<RunFunctionRequest> {
     let context = serde_json::to_vec(context).unwrap_or_default();
     let mut request = Request::new(wire_of(call));
-    (request.metadata_mut()).insert_bin(CONTEXT, MetadataValue::from_bytes(&context));
+    request.metadata_mut().insert_bin(CONTEXT, MetadataValue::from_bytes(&context));
     request
 }
 
 fn forwarded(request: Request<RunFunctionRequest>) -> Result<(FunctionCall, Context), String> {
     let context = request.metadata().get_bin(CONTEXT);
-    let context =
-        context.and_then(|value| serde_json::from_slice::<Context>(&value.to_bytes().ok()?).ok());
+    let context = context.and_then(|value| serde_json::from_slice::<Context>(&value.to_bytes().ok()?).ok());
     let mut context = context.unwrap_or_default();
     let mut call = call_of(request.into_inner())?;
     if let Some(key_id) = context.key_id.take() {
@@ -439,10 +395,7 @@ fn wire_of(call: &FunctionCall) -> RunFunctionRequest {
         source: source.as_str().to_owned(),
         user: user.into(),
         depth: u32::from(call.depth),
-        address: call
-            .address
-            .map(|address| address.to_string())
-            .unwrap_or_default(),
+        address: call.address.map(|address| address.to_string()).unwrap_or_default(),
         request_id: call.request_id.clone(),
         remaining_ms: u64::try_from(left.as_millis()).unwrap_or(u64::MAX),
     }
@@ -479,10 +432,7 @@ fn ran(response: RunFunctionResponse) -> Ran {
         return Ran::Unable(response.message);
     }
     if response.code.is_empty() {
-        return Ran::Answered(Ok(FunctionAnswer {
-            result: response.result,
-            version: response.version,
-        }));
+        return Ran::Answered(Ok(FunctionAnswer { result: response.result, version: response.version }));
     }
     let retry = match response.retry {
         0 => Retry::Never,
@@ -494,11 +444,9 @@ fn ran(response: RunFunctionResponse) -> Ran {
 
 fn to_response(ran: Ran) -> RunFunctionResponse {
     match ran {
-        Ran::Answered(Ok(answer)) => RunFunctionResponse {
-            result: answer.result,
-            version: answer.version,
-            ..RunFunctionResponse::default()
-        },
+        Ran::Answered(Ok(answer)) => {
+            RunFunctionResponse { result: answer.result, version: answer.version, ..RunFunctionResponse::default() }
+        }
         Ran::Answered(Err(failure)) => RunFunctionResponse {
             code: failure.code.into_owned(),
             message: failure.message,
@@ -509,11 +457,7 @@ fn to_response(ran: Ran) -> RunFunctionResponse {
             },
             ..RunFunctionResponse::default()
         },
-        Ran::Unable(why) => RunFunctionResponse {
-            unable: true,
-            message: why,
-            ..RunFunctionResponse::default()
-        },
+        Ran::Unable(why) => RunFunctionResponse { unable: true, message: why, ..RunFunctionResponse::default() },
     }
 }
 
@@ -528,24 +472,15 @@ pub struct PeerFunctions {
 impl PeerFunctions {
     /// Answers with this node's calls, packages and clock.
     pub fn new(calls: Calls, deployer: Deployer, clock: Arc<dyn Clock>) -> Self {
-        Self {
-            calls,
-            deployer,
-            clock,
-        }
+        Self { calls, deployer, clock }
     }
 }
 
 #[tonic::async_trait]
 impl Functions for PeerFunctions {
-    async fn run(
-        &self,
-        request: Request<RunFunctionRequest>,
-    ) -> Result<Response<RunFunctionResponse>, Status> {
+    async fn run(&self, request: Request<RunFunctionRequest>) -> Result<Response<RunFunctionResponse>, Status> {
         let (call, context) = forwarded(request).map_err(Status::invalid_argument)?;
-        Ok(Response::new(to_response(
-            self.calls.run_forwarded(&call, context).await,
-        )))
+        Ok(Response::new(to_response(self.calls.run_forwarded(&call, context).await)))
     }
 
     async fn prepare(
@@ -553,11 +488,8 @@ impl Functions for PeerFunctions {
         request: Request<PrepareFunctionsRequest>,
     ) -> Result<Response<PrepareFunctionsResponse>, Status> {
         let request = request.into_inner();
-        let functions: Result<Vec<Prepared>, _> = request
-            .functions
-            .iter()
-            .map(|bytes| bson::deserialize_from_slice(bytes))
-            .collect();
+        let functions: Result<Vec<Prepared>, _> =
+            request.functions.iter().map(|bytes| bson::deserialize_from_slice(bytes)).collect();
         let functions = functions.map_err(|error| Status::invalid_argument(error.to_string()))?;
         let report = self.deployer.prepare_here(&request.env, &functions).await;
         Ok(Response::new(report))
@@ -574,10 +506,7 @@ impl Functions for PeerFunctions {
         Ok(Response::new(SettleFunctionsResponse {}))
     }
 
-    async fn read_clock(
-        &self,
-        _: Request<ReadClockRequest>,
-    ) -> Result<Response<ReadClockResponse>, Status> {
+    async fn read_clock(&self, _: Request<ReadClockRequest>) -> Result<Response<ReadClockResponse>, Status> {
         let unix_ms = self.clock.now_unix_ms();
         Ok(Response::new(ReadClockResponse { unix_ms }))
     }
@@ -589,11 +518,7 @@ impl FirstAttempts for PeerFunctions {
         &self,
         request: Request<AwaitFirstAttemptRequest>,
     ) -> Result<Response<AwaitFirstAttemptResponse>, Status> {
-        self.calls
-            .parts()
-            .first_attempts
-            .close(&request.get_ref().key)
-            .await;
+        self.calls.parts().first_attempts.close(&request.get_ref().key).await;
         Ok(Response::new(AwaitFirstAttemptResponse {}))
     }
 }

@@ -25,10 +25,7 @@ pub(crate) struct Permissions {
 impl Permissions {
     /// For packages that are unpacked into `packages`, each in a folder named by its digest.
     pub(crate) fn new(packages: PathBuf) -> Self {
-        Self {
-            packages,
-            by_digest: Cache::new(PACKAGES_MAX),
-        }
+        Self { packages, by_digest: Cache::new(PACKAGES_MAX) }
     }
 
     /// The methods that the package lists. It must be unpacked.

@@ -75,19 +75,11 @@ pub(crate) struct Registry {
 }
 
 fn cache<T: Clone + Send + Sync + 'static>() -> Cache<String, T> {
-    Cache::builder()
-        .max_capacity(KNOWN_MAX)
-        .time_to_idle(KNOWN_LIFE)
-        .build()
+    Cache::builder().max_capacity(KNOWN_MAX).time_to_idle(KNOWN_LIFE).build()
 }
 
 impl Registry {
-    pub(crate) fn new(
-        map: SharedMap,
-        store: SystemStore,
-        secrets: Secrets,
-        has_replica: HasReplica,
-    ) -> Self {
+    pub(crate) fn new(map: SharedMap, store: SystemStore, secrets: Secrets, has_replica: HasReplica) -> Self {
         Self {
             map,
             paths: Paths::new(store.clone()),
@@ -113,11 +105,7 @@ impl Registry {
     }
 
     /// Awaits a linearizable read, and records that it has brought the local replica up to date.
-    async fn confirm_by<T>(
-        &self,
-        scope: &Scope,
-        read: impl Future<Output = Result<T, Failure>>,
-    ) -> Result<T, Failure> {
+    async fn confirm_by<T>(&self, scope: &Scope, read: impl Future<Output = Result<T, Failure>>) -> Result<T, Failure> {
         let (began, is_local) = (Instant::now(), (self.has_replica)(&scope.env));
         let found = read.await?;
         if is_local {
@@ -149,11 +137,7 @@ impl Registry {
     }
 
     /// The longest path of a function that matches `path`.
-    pub(crate) async fn route(
-        &self,
-        scope: &Scope,
-        path: &str,
-    ) -> Result<Option<PathRecord>, Failure> {
+    pub(crate) async fn route(&self, scope: &Scope, path: &str) -> Result<Option<PathRecord>, Failure> {
         let (level, is_confirmed) = (self.read_level(scope), self.is_confirmed(scope));
         let lookup = |level| self.paths.route_at(scope, path, level);
         let found = lookup(level).await?;
@@ -194,20 +178,12 @@ impl Registry {
         }
         let function: FunctionRecord = record(&document)?;
         let runnable = self.runnable(scope, &function, function.version).await?;
-        let live = Live {
-            document,
-            runnable: runnable.clone(),
-        };
+        let live = Live { document, runnable: runnable.clone() };
         self.live.insert(key, Arc::new(live));
         Ok(runnable)
     }
 
-    async fn runnable(
-        &self,
-        scope: &Scope,
-        function: &FunctionRecord,
-        number: i64,
-    ) -> Result<Arc<Runnable>, Failure> {
+    async fn runnable(&self, scope: &Scope, function: &FunctionRecord, number: i64) -> Result<Arc<Runnable>, Failure> {
         let compatibility = worker_compatibility(&self.map, &scope.env);
         let id = worker_id(&scope.env, function, number, compatibility);
         if let Some(known) = self.known.get(&id) {
@@ -218,7 +194,7 @@ impl Registry {
         let found = found.await?;
         let found = found.ok_or_else(|| no_version(&function.name, &number.to_string()))?;
         let runnable = Arc::new(self.make(&scope.env, function, found.record)?);
-        (self.known).insert(runnable.worker.id.clone(), runnable.clone());
+        self.known.insert(runnable.worker.id.clone(), runnable.clone());
         Ok(runnable)
     }
 
@@ -239,12 +215,9 @@ impl Registry {
         let mut environment = function.variables.clone();
         environment.extend(secrets);
         // Set last, so they always win.
-        for (name, value) in [
-            ("TENCENTCLOUD_RUNENV", "SCF"),
-            ("TENCENTCLOUD_REGION", REGION),
-            ("SCF_NAMESPACE", env),
-            ("TCB_ENV", env),
-        ] {
+        for (name, value) in
+            [("TENCENTCLOUD_RUNENV", "SCF"), ("TENCENTCLOUD_REGION", REGION), ("SCF_NAMESPACE", env), ("TCB_ENV", env)]
+        {
             environment.insert(name.to_owned(), value.to_owned());
         }
         let compatibility = worker_compatibility(&self.map, env);
@@ -288,12 +261,7 @@ pub(crate) fn version_id(function: &str, number: i64) -> String {
 
 /// The id that distinguishes the workers of a function's versions. Only the generation distinguishes versions with the
 /// same number: a rejected deployment and the next one, or a deleted function and its successor.
-pub(crate) fn worker_id(
-    env: &str,
-    function: &FunctionRecord,
-    number: i64,
-    compatibility: Compatibility,
-) -> String {
+pub(crate) fn worker_id(env: &str, function: &FunctionRecord, number: i64, compatibility: Compatibility) -> String {
     let (prefix, generation) = (worker_prefix(env, &function.name), function.generation);
     match compatibility {
         Compatibility::Unset => format!("{prefix}{number}.{generation}"),
@@ -327,11 +295,7 @@ pub(crate) fn no_function(name: &str) -> Failure {
 }
 
 pub(crate) fn no_version(function: &str, number: &str) -> Failure {
-    let number: String = number
-        .chars()
-        .filter(|c| !c.is_control())
-        .take(32)
-        .collect();
+    let number: String = number.chars().filter(|c| !c.is_control()).take(32).collect();
     let message = format!("function `{function}` has no version `{number}`");
     Failure::new(ErrorCode::FunctionQualifierNotFound, message, Retry::Never)
 }

@@ -43,11 +43,7 @@ struct Dated {
 }
 
 /// Runs until the node stops.
-pub(crate) async fn run(
-    background: Arc<Background>,
-    map: SharedMap,
-    stopping: watch::Receiver<bool>,
-) {
+pub(crate) async fn run(background: Arc<Background>, map: SharedMap, stopping: watch::Receiver<bool>) {
     // How far `results::discard` has come in each environment that this node leads.
     let positions = Mutex::new(HashMap::<String, results::Progress>::new());
     let pass = || async {
@@ -58,16 +54,11 @@ pub(crate) async fn run(
             trim_environment(&background.store, &led.env, &mut errors).await;
             let scope = Background::scope(&led.env, "function-result-retention");
             let mut progress = earlier.remove(&scope.env).unwrap_or_default();
-            let limit = map
-                .policy(&scope.env)
-                .and_then(|policy| policy.limit(ENV_RESULT_BYTES));
+            let limit = map.policy(&scope.env).and_then(|policy| policy.limit(ENV_RESULT_BYTES));
             let (store, now_ms) = (&background.store, background.clock.now_unix_ms());
             let discarded = results::discard(store, &scope, &mut progress, now_ms, limit);
             if let Err(failure) = discarded.await {
-                errors.push(format!(
-                    "failed to discard old results of {}: {failure}",
-                    scope.env
-                ));
+                errors.push(format!("failed to discard old results of {}: {failure}", scope.env));
             }
             positions.insert(scope.env, progress);
         }
@@ -87,20 +78,13 @@ async fn trim_environment(store: &SystemStore, env: &str, errors: &mut Vec<Strin
                 "dead letters exceeded their size limit, and the oldest were removed; fix the failing trigger"
             ),
             Ok(_) => {}
-            Err(failure) => errors.push(format!(
-                "failed to remove old records from {collection} of {env}: {failure}"
-            )),
+            Err(failure) => errors.push(format!("failed to remove old records from {collection} of {env}: {failure}")),
         }
     }
 }
 
 /// Removes the oldest records until `collection` has at most `bytes_max` bytes, and returns how many.
-async fn trim(
-    store: &SystemStore,
-    scope: &Scope,
-    collection: &str,
-    bytes_max: i64,
-) -> Result<u64, Failure> {
+async fn trim(store: &SystemStore, scope: &Scope, collection: &str, bytes_max: i64) -> Result<u64, Failure> {
     let (mut removed, mut from) = (0, bson::DateTime::from_millis(0));
     loop {
         // Measured for each step, because expiry or a new leader may be removing records too.
@@ -137,14 +121,8 @@ async fn trim(
 }
 
 /// The number and bytes of a collection's documents, which the database keeps count of.
-async fn describe(
-    store: &SystemStore,
-    scope: &Scope,
-    collection: &str,
-) -> Result<Described, Failure> {
-    let op = Op::DescribeCollections {
-        collections: vec![collection.to_owned()],
-    };
+async fn describe(store: &SystemStore, scope: &Scope, collection: &str) -> Result<Described, Failure> {
+    let op = Op::DescribeCollections { collections: vec![collection.to_owned()] };
     let OpReply::Described { documents } = store.run(scope, op).await? else {
         return Err(unexpected());
     };

@@ -122,14 +122,8 @@ impl Runs {
     }
 
     /// Takes over numbered calls sooner from nodes for which `is_silent` holds.
-    pub(crate) fn with_silence(
-        self,
-        is_silent: impl Fn(u64) -> bool + Send + Sync + 'static,
-    ) -> Self {
-        Self {
-            is_silent: Box::new(is_silent),
-            ..self
-        }
+    pub(crate) fn with_silence(self, is_silent: impl Fn(u64) -> bool + Send + Sync + 'static) -> Self {
+        Self { is_silent: Box::new(is_silent), ..self }
     }
 
     fn renewal_interval(&self, kind: KeyKind) -> Duration {
@@ -159,10 +153,7 @@ impl Runs {
         loop {
             match self.claim(scope, call, kind, &mut seen).await? {
                 Claim::Own(record) => {
-                    let running = run(Claimed {
-                        attempt: record.attempt,
-                        is_takeover: seen.is_some(),
-                    });
+                    let running = run(Claimed { attempt: record.attempt, is_takeover: seen.is_some() });
                     return self.run(scope, call, kind, record, running).await;
                 }
                 Claim::Ended(outcome) => return to_result(outcome),
@@ -185,10 +176,7 @@ impl Runs {
         scope: &Scope,
         call: &FunctionCall,
     ) -> Result<Option<Result<FunctionAnswer, Failure>>, Failure> {
-        let found = self
-            .store
-            .get::<RunRecord>(scope, RUNS, &id_of(call))
-            .await?;
+        let found = self.store.get::<RunRecord>(scope, RUNS, &id_of(call)).await?;
         Ok(found.and_then(|found| found.record.outcome).map(to_result))
     }
 
@@ -199,9 +187,7 @@ impl Runs {
         call: &FunctionCall,
         outcome: &Result<FunctionAnswer, Failure>,
     ) -> Result<(), Failure> {
-        let ended = self
-            .ended(call, KeyKind::Numbered, UNCLAIMED, outcome)
-            .await;
+        let ended = self.ended(call, KeyKind::Numbered, UNCLAIMED, outcome).await;
         if ended.record.outcome.is_some() {
             self.store.insert(scope, RUNS, &ended).await?;
         }
@@ -239,10 +225,7 @@ impl Runs {
                 explicit_bytes = Some(bytes as i64);
             }
         }
-        Ended {
-            record,
-            explicit_bytes,
-        }
+        Ended { record, explicit_bytes }
     }
 
     /// Claims the call if it is free. A request that only waits for the outcome writes nothing.
@@ -257,9 +240,7 @@ impl Runs {
         let id = id.as_str();
         let found = self.store.get::<RunRecord>(scope, RUNS, id).await?;
         let found = found.map(|found| found.record);
-        let is_new = found
-            .as_ref()
-            .is_none_or(|run| run.outcome.is_none() && run.lease_ms == FREE);
+        let is_new = found.as_ref().is_none_or(|run| run.outcome.is_none() && run.lease_ms == FREE);
         if is_new
             && kind == KeyKind::Explicit
             && let Some(admission) = self.admission.get()
@@ -304,11 +285,7 @@ impl Runs {
                 seen.since.elapsed() >= period
             }
             _ => {
-                *seen = Some(Seen {
-                    attempt: found.attempt,
-                    lease_ms: found.lease_ms,
-                    since: Instant::now(),
-                });
+                *seen = Some(Seen { attempt: found.attempt, lease_ms: found.lease_ms, since: Instant::now() });
                 false
             }
         }
@@ -343,10 +320,7 @@ impl Runs {
             Ok(outcome)
         };
         let renewals = async {
-            while timeout(self.renewal_interval(kind), &mut has_finished)
-                .await
-                .is_err()
-            {
+            while timeout(self.renewal_interval(kind), &mut has_finished).await.is_err() {
                 let renewed = self.record(&claimed.id, claimed.attempt);
                 match self.put(scope, &claimed, &renewed).await {
                     Ok(true) => {}
@@ -377,16 +351,9 @@ impl Runs {
     }
 
     /// Replaces this node's claim with `record`; `false` if the claim was lost.
-    async fn put(
-        &self,
-        scope: &Scope,
-        claimed: &RunRecord,
-        record: &(impl Serialize + Sync),
-    ) -> Result<bool, Failure> {
+    async fn put(&self, scope: &Scope, claimed: &RunRecord, record: &(impl Serialize + Sync)) -> Result<bool, Failure> {
         let own = doc! { "_id": &claimed.id, "attempt": claimed.attempt, "node": self.node };
-        self.store
-            .replace(scope, RUNS, &claimed.id, own, record, false)
-            .await
+        self.store.replace(scope, RUNS, &claimed.id, own, record, false).await
     }
 }
 
@@ -396,38 +363,28 @@ fn stored(call: &FunctionCall, outcome: &Result<FunctionAnswer, Failure>) -> Opt
         Ok(answer) => Some(RunOutcome::Returned {
             result: match call.source {
                 // A trigger needs to know only that its call succeeded.
-                Source::Timer | Source::Change if answer.result.len() > SMALL_BYTES_MAX => {
-                    "null".to_owned()
-                }
+                Source::Timer | Source::Change if answer.result.len() > SMALL_BYTES_MAX => "null".to_owned(),
                 _ => String::from_utf8_lossy(&answer.result).into_owned(),
             },
             version: answer.version,
         }),
-        Err(failure) if failure.retry == Retry::Never => Some(RunOutcome::Failed {
-            code: failure.code.clone().into_owned(),
-            message: failure.message.clone(),
-        }),
+        Err(failure) if failure.retry == Retry::Never => {
+            Some(RunOutcome::Failed { code: failure.code.clone().into_owned(), message: failure.message.clone() })
+        }
         Err(_) => None,
     }
 }
 
 fn to_result(outcome: RunOutcome) -> Result<FunctionAnswer, Failure> {
     match outcome {
-        RunOutcome::Returned { result, version } => Ok(FunctionAnswer {
-            result: result.into(),
-            version,
-        }),
+        RunOutcome::Returned { result, version } => Ok(FunctionAnswer { result: result.into(), version }),
         RunOutcome::Failed { code, message } => Err(Failure::new(code, message, Retry::Never)),
     }
 }
 
 pub(crate) fn taken_over() -> Failure {
     let message = "another node has taken over the call; retry with the same request id";
-    Failure::new(
-        ErrorCode::FunctionStatusAbnormal,
-        message,
-        Retry::SameSequence,
-    )
+    Failure::new(ErrorCode::FunctionStatusAbnormal, message, Retry::SameSequence)
 }
 
 #[cfg(test)]
@@ -467,17 +424,11 @@ pub(crate) mod tests {
 
     fn runs(bed: &Arc<impl Execute>, node: u64, lease: Duration) -> Runs {
         let store = store::open(bed.clone(), Duration::from_secs(5));
-        Runs {
-            lease,
-            ..Runs::new(store, Arc::new(SystemClock), node)
-        }
+        Runs { lease, ..Runs::new(store, Arc::new(SystemClock), node) }
     }
 
     pub(crate) fn scope() -> Scope {
-        Scope {
-            env: ENV.into(),
-            request_id: "test".into(),
-        }
+        Scope { env: ENV.into(), request_id: "test".into() }
     }
 
     pub(crate) fn call(request_id: &str) -> FunctionCall {
@@ -497,10 +448,7 @@ pub(crate) mod tests {
     }
 
     pub(crate) fn answer(text: &str) -> FunctionAnswer {
-        FunctionAnswer {
-            result: text.to_owned().into(),
-            version: 1,
-        }
+        FunctionAnswer { result: text.to_owned().into(), version: 1 }
     }
 
     #[tokio::test(start_paused = true)]
@@ -526,10 +474,7 @@ pub(crate) mod tests {
         let runs = runs(&bed, 1, LEASE);
         for _ in 0..2 {
             let outcome = runs.once(&scope(), &call("r2"), Explicit, failed).await;
-            assert_eq!(
-                outcome.map_err(|failure| failure.code),
-                Err("FAILED".into())
-            );
+            assert_eq!(outcome.map_err(|failure| failure.code), Err("FAILED".into()));
         }
         let outcome = runs.once(&scope(), &call("r1"), Explicit, never).await;
         assert_eq!(outcome, Ok(answer("0")));
@@ -547,9 +492,7 @@ pub(crate) mod tests {
                 session: "s".into(),
             }))
         };
-        let administrator = |key_id: &str| Caller::Administrator {
-            key_id: key_id.into(),
-        };
+        let administrator = |key_id: &str| Caller::Administrator { key_id: key_id.into() };
         let callers = [
             (user("a"), "r"),
             (user("b"), "r"),
@@ -559,10 +502,7 @@ pub(crate) mod tests {
             (administrator("k1"), "r"),
             (Caller::System, "r"),
         ];
-        let request = |caller: &Caller, request_id: &str| FunctionCall {
-            caller: caller.clone(),
-            ..call(request_id)
-        };
+        let request = |caller: &Caller, request_id: &str| FunctionCall { caller: caller.clone(), ..call(request_id) };
         for (number, (caller, request_id)) in callers.iter().enumerate() {
             let own = answer(&number.to_string());
             let run = |_| std::future::ready(Ok(own.clone()));
@@ -583,10 +523,7 @@ pub(crate) mod tests {
         let lease = Duration::from_millis(150);
         let dead = runs(&bed, 1, lease);
         let first = call("r1");
-        let claimed = dead
-            .claim(&scope(), &first, Explicit, &mut None)
-            .await
-            .expect("asked");
+        let claimed = dead.claim(&scope(), &first, Explicit, &mut None).await.expect("asked");
         let Claim::Own(claimed) = claimed else {
             panic!("nobody else asks");
         };
@@ -597,10 +534,7 @@ pub(crate) mod tests {
         // The node was only slow; its late result is discarded.
         let late = std::future::ready(Ok(answer("first")));
         let late = dead.run(&scope(), &first, Explicit, claimed, late).await;
-        assert_eq!(
-            late.map_err(|failure| failure.retry),
-            Err(Retry::SameSequence)
-        );
+        assert_eq!(late.map_err(|failure| failure.retry), Err(Retry::SameSequence));
 
         let full = |_| async { Err(Failure::new("FULL", "no worker", Retry::Safe)) };
         let refused = next.once(&scope(), &call("r2"), Explicit, full).await;
@@ -620,10 +554,7 @@ pub(crate) mod tests {
             (3, KeyKind::Numbered, 7, false),
             (2, Explicit, 7, false),
         ] {
-            let found = RunRecord {
-                node,
-                ..runs.record("r", 2)
-            };
+            let found = RunRecord { node, ..runs.record("r", 2) };
             let mut seen = Some(Seen {
                 attempt: found.attempt,
                 lease_ms: found.lease_ms,
@@ -637,10 +568,7 @@ pub(crate) mod tests {
     async fn a_long_call_keeps_its_claim_whatever_clocks_say_and_who_waits_writes_nothing() {
         let bed = Fixture::new();
         let lease = Duration::from_millis(300);
-        let watched = Arc::new(Counted {
-            bed: bed.clone(),
-            writes: AtomicU32::new(0),
-        });
+        let watched = Arc::new(Counted { bed: bed.clone(), writes: AtomicU32::new(0) });
         let (mut first, mut second) = (runs(&bed, 1, lease), runs(&watched, 2, lease));
         let now_ms = SystemClock.now_unix_ms();
         first.clock = Arc::new(Virtual(now_ms, Instant::now()));

@@ -44,10 +44,7 @@ impl SandboxSelfTest {
 }
 
 fn report_of(outcomes: Result<Vec<ProbeOutcome>, SandboxError>) -> AttacksReport {
-    let failed = |problem: String| AttacksReport {
-        problem,
-        ..AttacksReport::default()
-    };
+    let failed = |problem: String| AttacksReport { problem, ..AttacksReport::default() };
     let outcomes = match outcomes {
         Ok(outcomes) => outcomes,
         Err(error) => return failed(error.to_string()),
@@ -59,17 +56,9 @@ fn report_of(outcomes: Result<Vec<ProbeOutcome>, SandboxError>) -> AttacksReport
     let count = |count: usize| u32::try_from(count).unwrap_or(u32::MAX);
     let tried = count(outcomes.len());
     let succeeded = outcomes.into_iter().filter(|outcome| !outcome.blocked);
-    let succeeded = succeeded.map(|outcome| SucceededAttack {
-        name: outcome.name,
-        detail: outcome.detail,
-    });
+    let succeeded = succeeded.map(|outcome| SucceededAttack { name: outcome.name, detail: outcome.detail });
     let succeeded: Vec<_> = succeeded.collect();
-    AttacksReport {
-        tried,
-        stopped: tried - count(succeeded.len()),
-        succeeded,
-        problem: String::new(),
-    }
+    AttacksReport { tried, stopped: tried - count(succeeded.len()), succeeded, problem: String::new() }
 }
 
 fn tell(report: &AttacksReport, isolation: Isolation) {
@@ -80,10 +69,7 @@ fn tell(report: &AttacksReport, isolation: Isolation) {
     // With weaker isolation some succeed, and the node has already reported that.
     if isolation >= Isolation::Namespaces && !report.succeeded.is_empty() {
         let succeeded: Vec<_> = report.succeeded.iter().map(|it| it.name.as_str()).collect();
-        tracing::warn!(
-            ?succeeded,
-            "the function sandbox failed its self-test: some attacks were not blocked"
-        );
+        tracing::warn!(?succeeded, "the function sandbox failed its self-test: some attacks were not blocked");
     }
 }
 
@@ -92,11 +78,7 @@ mod tests {
     use super::*;
 
     fn outcome(name: &str, blocked: bool) -> ProbeOutcome {
-        ProbeOutcome {
-            name: name.into(),
-            blocked,
-            detail: "d".into(),
-        }
+        ProbeOutcome { name: name.into(), blocked, detail: "d".into() }
     }
 
     #[test]
@@ -105,10 +87,7 @@ mod tests {
         let expected = AttacksReport {
             tried: 2,
             stopped: 1,
-            succeeded: vec![SucceededAttack {
-                name: "b".into(),
-                detail: "d".into(),
-            }],
+            succeeded: vec![SucceededAttack { name: "b".into(), detail: "d".into() }],
             problem: String::new(),
         };
         assert_eq!(report, expected);

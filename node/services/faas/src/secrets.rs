@@ -21,24 +21,12 @@ impl Secrets {
     }
 
     /// Encrypts the secret `name` of a function.
-    pub(crate) fn close(
-        &self,
-        env: &str,
-        function: &str,
-        name: &str,
-        value: &str,
-    ) -> Result<String, Failure> {
+    pub(crate) fn close(&self, env: &str, function: &str, name: &str, value: &str) -> Result<String, Failure> {
         self.0.encrypt(env, &format!("{function}/{name}"), value)
     }
 
     /// Decrypts it.
-    pub(crate) fn open(
-        &self,
-        env: &str,
-        function: &str,
-        name: &str,
-        closed: &str,
-    ) -> Result<String, Failure> {
+    pub(crate) fn open(&self, env: &str, function: &str, name: &str, closed: &str) -> Result<String, Failure> {
         let opened = self.0.decrypt(env, &format!("{function}/{name}"), closed);
         opened.map_err(|mut failure| {
             if failure.code == ErrorCode::SysErr {

@@ -84,16 +84,9 @@ impl FunctionService {
     }
 
     /// Finishes a call that makes another version live.
-    async fn finish_deployment<T>(
-        &self,
-        call: &Call,
-        act: Act,
-        outcome: Result<T, Failure>,
-    ) -> Result<T, Status> {
+    async fn finish_deployment<T>(&self, call: &Call, act: Act, outcome: Result<T, Failure>) -> Result<T, Status> {
         if outcome.is_ok() {
-            let Parts {
-                recorder, clock, ..
-            } = self.calls.parts();
+            let Parts { recorder, clock, .. } = self.calls.parts();
             recorder.deployed(&call.scope.env, &act.target, clock.now_unix_ms());
         }
         call.finish(act, outcome).await
@@ -130,17 +123,9 @@ impl FunctionService {
         request_id: &str,
         since_ms: i64,
     ) -> Result<Vec<proto::FunctionLogEntry>, Failure> {
-        let query = LogQuery {
-            request_id: request_id.to_owned(),
-            since_ms,
-            ..LogQuery::default()
-        };
+        let query = LogQuery { request_id: request_id.to_owned(), since_ms, ..LogQuery::default() };
         let mut cursor = LogCursor::default();
-        let found = self
-            .calls
-            .parts()
-            .log
-            .last(scope, &query, TRACED_ENTRIES_MAX, &mut cursor);
+        let found = self.calls.parts().log.last(scope, &query, TRACED_ENTRIES_MAX, &mut cursor);
         Ok(found.await?.into_iter().map(shown_call).collect())
     }
 
@@ -161,20 +146,12 @@ impl FunctionService {
 
     /// Waits briefly for the log entry of a call that has just ended.
     async fn entry(&self, scope: &Scope, function: &str, request_id: &str) -> Option<LogRecord> {
-        let query = LogQuery {
-            function: function.to_owned(),
-            request_id: request_id.to_owned(),
-            ..LogQuery::default()
-        };
+        let query =
+            LogQuery { function: function.to_owned(), request_id: request_id.to_owned(), ..LogQuery::default() };
         let wait_until = Instant::now() + ENTRY_WAIT;
         loop {
             let mut log_cursor = LogCursor::default();
-            let found = self
-                .calls
-                .parts()
-                .log
-                .last(scope, &query, 1, &mut log_cursor)
-                .await;
+            let found = self.calls.parts().log.last(scope, &query, 1, &mut log_cursor).await;
             match found {
                 Ok(mut calls) if !calls.is_empty() => return calls.pop(),
                 Ok(_) if Instant::now() < wait_until => {
@@ -212,10 +189,7 @@ impl Functions for FunctionService {
         request: Request<proto::DeployFunctionsRequest>,
     ) -> Result<Response<proto::DeployFunctionsResponse>, Status> {
         let env = &request.get_ref().env;
-        let call = self
-            .authenticator
-            .begin(&request, "Functions/Deploy", Action::FunctionChange, env)
-            .await?;
+        let call = self.authenticator.begin(&request, "Functions/Deploy", Action::FunctionChange, env).await?;
         let args = request.into_inner();
         let names: Vec<String> = args.functions.iter().map(|one| one.name.clone()).collect();
         let deployed = async {
@@ -223,9 +197,7 @@ impl Functions for FunctionService {
             let deployments = deployments.collect::<Result<_, _>>()?;
             let by = &call.origin.by;
             let deployer = &self.deployer;
-            deployer
-                .deploy(&call.scope, deployments, by, args.dry_run)
-                .await
+            deployer.deploy(&call.scope, deployments, by, args.dry_run).await
         };
         let deployed = deployed.await;
         let (lives, warnings) = match args.dry_run {
@@ -236,10 +208,7 @@ impl Functions for FunctionService {
             }
         };
         let shown = lives.into_iter().map(|live| self.shown(live, true));
-        Ok(Response::new(proto::DeployFunctionsResponse {
-            functions: shown.collect(),
-            warnings,
-        }))
+        Ok(Response::new(proto::DeployFunctionsResponse { functions: shown.collect(), warnings }))
     }
 
     async fn list(
@@ -247,10 +216,7 @@ impl Functions for FunctionService {
         request: Request<proto::ListFunctionsRequest>,
     ) -> Result<Response<proto::ListFunctionsResponse>, Status> {
         let env = &request.get_ref().env;
-        let call = self
-            .authenticator
-            .begin(&request, "Functions/List", Action::SchemaView, env)
-            .await?;
+        let call = self.authenticator.begin(&request, "Functions/List", Action::SchemaView, env).await?;
         let lives = self.deployer.list(&call.scope).await;
         let lives = lives.map_err(|failure| call.status(failure))?;
         let now_ms = self.calls.parts().clock.now_unix_ms();
@@ -260,9 +226,7 @@ impl Functions for FunctionService {
             show_timers_ahead(&mut function, &ahead);
             function
         });
-        let mut response = Response::new(proto::ListFunctionsResponse {
-            functions: shown.collect(),
-        });
+        let mut response = Response::new(proto::ListFunctionsResponse { functions: shown.collect() });
         let processor = MetadataValue::from_static(local_processor());
         response.metadata_mut().insert(PROCESSOR_HEADER, processor);
         let node = self.calls.parts().engine.node_binary();
@@ -278,14 +242,10 @@ impl Functions for FunctionService {
     ) -> Result<Response<proto::DescribeFunctionResponse>, Status> {
         let args = request.get_ref();
         let method = "Functions/Describe";
-        let call = self
-            .authenticator
-            .begin(&request, method, Action::SchemaView, &args.env)
-            .await?;
+        let call = self.authenticator.begin(&request, method, Action::SchemaView, &args.env).await?;
         let described = async {
             let live = self.deployer.live(&call.scope, &args.name).await?;
-            let (function, version) =
-                live.ok_or_else(|| crate::registry::no_function(&args.name))?;
+            let (function, version) = live.ok_or_else(|| crate::registry::no_function(&args.name))?;
             let versions = self.deployer.versions(&call.scope, &args.name).await?;
             let function = function.record;
             Ok((Live { function, version }, versions))
@@ -297,13 +257,8 @@ impl Functions for FunctionService {
         let mut function = Self::shown_at(live, reads_data(&call), now_ms);
         show_timers_ahead(&mut function, &ahead);
         // These keep the times of the schedule. `deploy` finds a timer that is ahead by the difference.
-        let versions = versions
-            .into_iter()
-            .map(|version| shown_version(version, now_ms));
-        Ok(Response::new(proto::DescribeFunctionResponse {
-            function: Some(function),
-            versions: versions.collect(),
-        }))
+        let versions = versions.into_iter().map(|version| shown_version(version, now_ms));
+        Ok(Response::new(proto::DescribeFunctionResponse { function: Some(function), versions: versions.collect() }))
     }
 
     async fn source(
@@ -312,10 +267,7 @@ impl Functions for FunctionService {
     ) -> Result<Response<proto::FunctionSourceResponse>, Status> {
         let args = request.get_ref();
         // Code can be as sensitive as documents, and may contain hard-coded keys.
-        let call = self
-            .authenticator
-            .begin(&request, "Functions/Source", Action::DataRead, &args.env)
-            .await?;
+        let call = self.authenticator.begin(&request, "Functions/Source", Action::DataRead, &args.env).await?;
         let number = i64::try_from(args.number).unwrap_or(i64::MAX);
         let scope = &call.scope;
         let read = self.deployer.source(scope, &args.name, number).await;
@@ -329,10 +281,7 @@ impl Functions for FunctionService {
     ) -> Result<Response<proto::DeployFunctionsResponse>, Status> {
         let env = &request.get_ref().env;
         let method = "Functions/DeploySource";
-        let call = self
-            .authenticator
-            .begin(&request, method, Action::FunctionChange, env)
-            .await?;
+        let call = self.authenticator.begin(&request, method, Action::FunctionChange, env).await?;
         let args = request.into_inner();
         let act = Act::new("function.deploy", &args.name);
         let deployed = async {
@@ -341,10 +290,7 @@ impl Functions for FunctionService {
             self.deployer.deploy_source(scope, deployment, by).await
         };
         let (live, warnings) = self.finish_deployment(&call, act, deployed.await).await?;
-        Ok(Response::new(proto::DeployFunctionsResponse {
-            functions: vec![self.shown(live, true)],
-            warnings,
-        }))
+        Ok(Response::new(proto::DeployFunctionsResponse { functions: vec![self.shown(live, true)], warnings }))
     }
 
     async fn rollback(
@@ -352,21 +298,13 @@ impl Functions for FunctionService {
         request: Request<proto::RollbackFunctionRequest>,
     ) -> Result<Response<proto::RollbackFunctionResponse>, Status> {
         let env = &request.get_ref().env;
-        let call = self
-            .authenticator
-            .begin(&request, "Functions/Rollback", Action::FunctionChange, env)
-            .await?;
+        let call = self.authenticator.begin(&request, "Functions/Rollback", Action::FunctionChange, env).await?;
         let args = request.into_inner();
         let number = i64::try_from(args.number).unwrap_or(i64::MAX);
-        let rolled = self
-            .deployer
-            .rollback(&call.scope, &args.name, number)
-            .await;
+        let rolled = self.deployer.rollback(&call.scope, &args.name, number).await;
         let act = Act::new("function.rollback", &args.name);
         let live = self.finish_deployment(&call, act, rolled).await?;
-        Ok(Response::new(proto::RollbackFunctionResponse {
-            function: Some(self.shown(live, true)),
-        }))
+        Ok(Response::new(proto::RollbackFunctionResponse { function: Some(self.shown(live, true)) }))
     }
 
     async fn delete(
@@ -374,10 +312,7 @@ impl Functions for FunctionService {
         request: Request<proto::DeleteFunctionRequest>,
     ) -> Result<Response<proto::DeleteFunctionResponse>, Status> {
         let env = &request.get_ref().env;
-        let call = self
-            .authenticator
-            .begin(&request, "Functions/Delete", Action::FunctionChange, env)
-            .await?;
+        let call = self.authenticator.begin(&request, "Functions/Delete", Action::FunctionChange, env).await?;
         let name = request.into_inner().name;
         let deleted = self.deployer.delete(&call.scope, &name).await;
         let act = Act::new("function.delete", &name);
@@ -390,10 +325,7 @@ impl Functions for FunctionService {
         request: Request<proto::ConfigureFunctionRequest>,
     ) -> Result<Response<proto::ConfigureFunctionResponse>, Status> {
         let env = &request.get_ref().env;
-        let call = self
-            .authenticator
-            .begin(&request, "Functions/Configure", Action::FunctionChange, env)
-            .await?;
+        let call = self.authenticator.begin(&request, "Functions/Configure", Action::FunctionChange, env).await?;
         let args = request.into_inner();
         let variables: BTreeMap<String, String> = args.variables.into_iter().collect();
         let secrets: BTreeMap<String, String> = args.secrets.into_iter().collect();
@@ -401,13 +333,9 @@ impl Functions for FunctionService {
         let named = variables.keys().chain(secrets.keys()).chain(&args.removed);
         let named: Vec<&str> = named.map(String::as_str).collect();
         let act = Act::new("function.configure", &args.name).with(named.join(","));
-        let configured =
-            self.deployer
-                .configure(&call.scope, &args.name, variables, &secrets, &args.removed);
+        let configured = self.deployer.configure(&call.scope, &args.name, variables, &secrets, &args.removed);
         let live = call.finish(act, configured.await).await?;
-        Ok(Response::new(proto::ConfigureFunctionResponse {
-            function: Some(self.shown(live, true)),
-        }))
+        Ok(Response::new(proto::ConfigureFunctionResponse { function: Some(self.shown(live, true)) }))
     }
 
     async fn invoke(
@@ -415,10 +343,7 @@ impl Functions for FunctionService {
         request: Request<proto::InvokeFunctionRequest>,
     ) -> Result<Response<proto::InvokeFunctionResponse>, Status> {
         let env = &request.get_ref().env;
-        let call = self
-            .authenticator
-            .begin(&request, "Functions/Invoke", Action::DataWrite, env)
-            .await?;
+        let call = self.authenticator.begin(&request, "Functions/Invoke", Action::DataWrite, env).await?;
         let address = address_of(&request);
         let args = request.into_inner();
         let request_id = match args.request_id.is_empty() {
@@ -435,9 +360,7 @@ impl Functions for FunctionService {
         let outcome = self.calls.call(FunctionCall {
             env: call.scope.env.clone(),
             function: args.name.clone(),
-            qualifier: Some(args.number)
-                .filter(|number| *number > 0)
-                .map(|n| n.to_string()),
+            qualifier: Some(args.number).filter(|number| *number > 0).map(|n| n.to_string()),
             event: args.event,
             source: Source::Invoke,
             caller: call.admitted.caller.clone(),
@@ -452,23 +375,14 @@ impl Functions for FunctionService {
             .map_err(crate::peer_client::without_waiting)
             .map_err(|failure| status_of(failure, &request_id))?;
         let entry = self.entry(&call.scope, &args.name, &request_id).await;
-        Ok(Response::new(proto::InvokeFunctionResponse {
-            result: answer.result,
-            entry: entry.map(shown_call),
-        }))
+        Ok(Response::new(proto::InvokeFunctionResponse { result: answer.result, entry: entry.map(shown_call) }))
     }
 
     type LogsStream = Entries;
 
-    async fn logs(
-        &self,
-        request: Request<proto::FunctionLogsRequest>,
-    ) -> Result<Response<Self::LogsStream>, Status> {
+    async fn logs(&self, request: Request<proto::FunctionLogsRequest>) -> Result<Response<Self::LogsStream>, Status> {
         let env = &request.get_ref().env;
-        let call = self
-            .authenticator
-            .begin(&request, "Functions/Logs", Action::DataRead, env)
-            .await?;
+        let call = self.authenticator.begin(&request, "Functions/Logs", Action::DataRead, env).await?;
         let args = request.into_inner();
         let follows = args.follow;
         let (query, limit) = log_query(args, 0);

@@ -156,8 +156,7 @@ impl Sharing {
         let folder = self.0.packages.folder_of(&version.digest);
         let known = self.0.allowed.get(&version.digest);
         if known.is_none() && !folder.is_dir() && Instant::now() < deadline {
-            let (packages, env, version) =
-                (self.0.packages.clone(), env.to_owned(), version.clone());
+            let (packages, env, version) = (self.0.packages.clone(), env.to_owned(), version.clone());
             let fetching = tokio::spawn(async move { packages.ready(&env, &version).await });
             // The fetch goes on, and a later listing finds the package.
             let _ = tokio::time::timeout_at(deadline.into(), fetching).await;
@@ -200,9 +199,7 @@ impl Sharing {
     fn environments(&self) -> HashMap<String, (bool, Compatibility)> {
         let map = self.0.map.get();
         let names = map.environments.keys();
-        names
-            .map(|env| (env.clone(), (self.is_on(env), self.compatibility(env))))
-            .collect()
+        names.map(|env| (env.clone(), (self.is_on(env), self.compatibility(env)))).collect()
     }
 
     /// Unless `retires_all`, spares the functions that are known to have their own processes in both modes.
@@ -212,8 +209,7 @@ impl Sharing {
         };
         let prefix = format!("{env}/");
         runner.retire(|version| {
-            let may_share =
-                !version.member.is_empty() && self.0.allowed.get(&version.package) != Some(false);
+            let may_share = !version.member.is_empty() && self.0.allowed.get(&version.package) != Some(false);
             version.id.starts_with(&prefix) && (retires_all || may_share)
         });
     }
@@ -264,18 +260,9 @@ mod tests {
             let owned = |&(name, value): &(&str, &str)| (name.to_owned(), value.to_owned());
             digest_of(&secrets.iter().map(owned).collect())
         };
-        let sets: [&[(&str, &str)]; 6] = [
-            &[],
-            &[("A", "")],
-            &[("A", "BC")],
-            &[("AB", "C")],
-            &[("B", "BC")],
-            &[("A", "BC"), ("B", "BC")],
-        ];
-        assert_eq!(
-            std::collections::HashSet::from(sets.map(digest)).len(),
-            sets.len()
-        );
+        let sets: [&[(&str, &str)]; 6] =
+            [&[], &[("A", "")], &[("A", "BC")], &[("AB", "C")], &[("B", "BC")], &[("A", "BC"), ("B", "BC")]];
+        assert_eq!(std::collections::HashSet::from(sets.map(digest)).len(), sets.len());
         assert_eq!(sets.map(digest), sets.map(digest));
     }
 
@@ -290,10 +277,7 @@ mod tests {
         assert_eq!(with("config.json", "[]"), Ok(true));
         let invalid = with("config.json", r#"{"sharedWorker": 0}"#).unwrap_err();
         assert_eq!(invalid, "config.json: `sharedWorker` must be true or false");
-        assert_eq!(
-            with("config.json", r#"{"sharedWorker": false,}"#),
-            Ok(false)
-        );
+        assert_eq!(with("config.json", r#"{"sharedWorker": false,}"#), Ok(false));
         assert_eq!(with(OVERRIDES_FILE, r#"{"sharedWorker": true}"#), Ok(true));
     }
 }

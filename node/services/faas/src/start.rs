@@ -109,22 +109,12 @@ impl NodeFunctions {
             let map = this.calls.parts().map.clone();
             Box::pin(retention::run(this.background, map, stop))
         }),
-        ("function-packages", |this, stop| {
-            Box::pin(this.packages.run(this.engine, stop))
-        }),
-        ("function-sharing", |this, stop| {
-            Box::pin(this.calls.parts().sharing.clone().run(stop))
-        }),
-        ("function-warm-up", |this, stop| {
-            Box::pin(this.keep_warm(stop))
-        }),
-        ("cluster-clock", |this, stop| {
-            Box::pin(this.cluster_clock.run(stop))
-        }),
+        ("function-packages", |this, stop| Box::pin(this.packages.run(this.engine, stop))),
+        ("function-sharing", |this, stop| Box::pin(this.calls.parts().sharing.clone().run(stop))),
+        ("function-warm-up", |this, stop| Box::pin(this.keep_warm(stop))),
+        ("cluster-clock", |this, stop| Box::pin(this.cluster_clock.run(stop))),
         ("timers", |this, stop| Box::pin(this.run_timers(stop))),
-        ("triggers", |this, stop| {
-            Box::pin(changes::run(this.background, stop))
-        }),
+        ("triggers", |this, stop| Box::pin(changes::run(this.background, stop))),
     ];
 
     /// Functions over these parts.
@@ -156,12 +146,8 @@ impl NodeFunctions {
         let registry = Registry::new(map.clone(), store.clone(), secrets.clone(), has_replica);
         let permissions = Permissions::new(options.packages());
         let packages = Packages::open(files, options.packages(), options.isolation_min);
-        let packages = packages.with_context(|| {
-            format!(
-                "failed to open the packages in {}",
-                options.packages().display()
-            )
-        })?;
+        let packages =
+            packages.with_context(|| format!("failed to open the packages in {}", options.packages().display()))?;
         let in_use = InUse::open(options.folder.join("in-use"));
         let warm_up = Arc::new(WarmUp::of(in_use.list()));
         let engine = Engine::new(options, map.clone(), gateway);
@@ -191,12 +177,7 @@ impl NodeFunctions {
             engine: engine.clone(),
             sharing: sharing.clone(),
             in_use,
-            identities: Identities::new(
-                keys.clone(),
-                permissions,
-                Some(auth),
-                Arc::new(Latest(steps.clone())),
-            ),
+            identities: Identities::new(keys.clone(), permissions, Some(auth), Arc::new(Latest(steps.clone()))),
             runs: Runs::new(store.clone(), clock.clone(), node).with_silence(is_silent),
             fences: Fences::new(store.clone(), isolation_of(node, map.clone())),
             drain: Arc::default(),
@@ -242,18 +223,7 @@ impl NodeFunctions {
             position,
             clock: cluster_clock.clone(),
         });
-        Ok(Self {
-            calls,
-            deployer,
-            engine,
-            packages,
-            log,
-            keys,
-            paths,
-            background,
-            cluster_clock,
-            warm_up,
-        })
+        Ok(Self { calls, deployer, engine, packages, log, keys, paths, background, cluster_clock, warm_up })
     }
 
     /// Subjects all calls to the invoke rules and quotas of `admission`. Only the first call has an effect.
@@ -264,10 +234,7 @@ impl NodeFunctions {
 
     /// Starts the background tasks.
     pub fn start(&self, stopping: &watch::Receiver<bool>) -> Vec<JoinHandle<()>> {
-        Self::JOBS
-            .iter()
-            .map(|(_, start)| tokio::spawn(start(self.clone(), stopping.clone())))
-            .collect()
+        Self::JOBS.iter().map(|(_, start)| tokio::spawn(start(self.clone(), stopping.clone()))).collect()
     }
 
     /// Waits for the clock comparison first: times skipped by a wrong clock are lost.
@@ -311,19 +278,12 @@ impl NodeFunctions {
 
     /// The functions of an environment, or `only` that one, each with the reason why it has its own processes on this node.
     #[doc(hidden)]
-    pub async fn sharing(
-        &self,
-        scope: &Scope,
-        only: Option<&str>,
-    ) -> Result<Vec<(String, Option<Alone>)>, Failure> {
+    pub async fn sharing(&self, scope: &Scope, only: Option<&str>) -> Result<Vec<(String, Option<Alone>)>, Failure> {
         let lives = match only {
             None => self.deployer.list(scope).await?,
             Some(name) => {
                 let live = self.deployer.live(scope, name).await?;
-                let live = live.map(|(kept, version)| Live {
-                    function: kept.record,
-                    version,
-                });
+                let live = live.map(|(kept, version)| Live { function: kept.record, version });
                 live.into_iter().collect()
             }
         };
@@ -332,11 +292,7 @@ impl NodeFunctions {
 
     /// The backend through which endpoints call functions.
     pub fn door(&self) -> FunctionBackend {
-        FunctionBackend {
-            calls: Arc::new(self.calls.clone()),
-            keys: self.keys.clone(),
-            paths: self.paths.clone(),
-        }
+        FunctionBackend { calls: Arc::new(self.calls.clone()), keys: self.keys.clone(), paths: self.paths.clone() }
     }
 
     /// Runs functions.
@@ -364,33 +320,21 @@ impl NodeFunctions {
 
     /// Describes the live functions of an environment for `doctor`. `with_openid` also searches their code.
     #[doc(hidden)]
-    pub async fn exposures(
-        &self,
-        scope: &Scope,
-        with_openid: bool,
-    ) -> Result<Vec<Exposure>, Failure> {
+    pub async fn exposures(&self, scope: &Scope, with_openid: bool) -> Result<Vec<Exposure>, Failure> {
         let functions = self.deployer.list(scope).await?;
         Box::pin(self.calls.parts().exposures(scope, &functions, with_openid)).await
     }
 
     /// The live functions of an environment, with the exposure of those in `examined`.
     #[doc(hidden)]
-    pub async fn deployed(
-        &self,
-        scope: &Scope,
-        examined: &[String],
-    ) -> Result<Vec<Deployed>, Failure> {
+    pub async fn deployed(&self, scope: &Scope, examined: &[String]) -> Result<Vec<Deployed>, Failure> {
         let lives = self.deployer.list(scope).await?;
         Box::pin(describe(self.calls.parts(), scope, lives, examined)).await
     }
 
     /// The role, such as payment callback, for which a function has the invoke rule of triggered functions.
     #[doc(hidden)]
-    pub async fn closed_as(
-        &self,
-        scope: &Scope,
-        name: &str,
-    ) -> Result<Option<crate::Handler>, Failure> {
+    pub async fn closed_as(&self, scope: &Scope, name: &str) -> Result<Option<crate::Handler>, Failure> {
         let parts = self.calls.parts();
         let policy = parts.map.policy(&scope.env).unwrap_or_default();
         match self.deployer.live(scope, name).await? {
@@ -401,10 +345,7 @@ impl NodeFunctions {
 
     /// The functions that payment notices or pushed messages have reached.
     #[doc(hidden)]
-    pub fn notice_receivers<'a>(
-        &'a self,
-        scope: &'a Scope,
-    ) -> BoxFuture<'a, Result<BTreeSet<String>, Failure>> {
+    pub fn notice_receivers<'a>(&'a self, scope: &'a Scope) -> BoxFuture<'a, Result<BTreeSet<String>, Failure>> {
         Box::pin(self.calls.parts().notice_receivers(scope))
     }
 
@@ -443,11 +384,7 @@ impl NodeFunctions {
 
     /// The peer service.
     pub fn peer_service(&self) -> PeerFunctions {
-        PeerFunctions::new(
-            self.calls.clone(),
-            self.deployer.clone(),
-            self.cluster_clock.own(),
-        )
+        PeerFunctions::new(self.calls.clone(), self.deployer.clone(), self.cluster_clock.own())
     }
 
     /// How functions run here.
@@ -477,7 +414,7 @@ impl NodeFunctions {
     /// Whether an answered call has work in progress, or a timer that is due before `deadline`.
     #[doc(hidden)]
     pub fn has_unawaited_work(&self, deadline: Instant) -> bool {
-        (self.engine.started()).is_some_and(|runner| runner.has_unawaited_work(deadline))
+        self.engine.started().is_some_and(|runner| runner.has_unawaited_work(deadline))
     }
 
     /// Writes the log entries of the calls that have ended. Returns whether all were written.

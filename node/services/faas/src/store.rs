@@ -31,10 +31,7 @@ pub(crate) fn open(execute: Arc<dyn Execute>, timeout: Duration) -> SystemStore 
             ],
             RUNS => vec![Index::expiry("at", RUN_LIFE)],
             TIMERS => vec![Index::of("by_due", &["due"])],
-            DEAD_LETTERS => vec![
-                Index::expiry("at", DEAD_LETTER_LIFE),
-                Index::of("by_function", &["function", "at"]),
-            ],
+            DEAD_LETTERS => vec![Index::expiry("at", DEAD_LETTER_LIFE), Index::of("by_function", &["function", "at"])],
             NOTICE_RECEIVERS => vec![Index::expiry("at", RECEIVER_LIFE)],
             _ => Vec::new(),
         },

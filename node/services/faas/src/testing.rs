@@ -78,22 +78,12 @@ impl Kit {
             allowed_networks: Vec::new(),
         };
         let permissions = Permissions::new(options.packages());
-        let packages = Packages::open(
-            stage.door.files.clone(),
-            options.packages(),
-            options.isolation_min,
-        )
-        .unwrap();
+        let packages = Packages::open(stage.door.files.clone(), options.packages(), options.isolation_min).unwrap();
         let engine = Engine::new(options, SharedMap::default(), Arc::new(Nobody));
         engine.stop(Instant::now()).await;
         let store = store::open(documents.clone(), Duration::from_secs(5));
         let secrets = Secrets::fixed([1; 32]);
-        let registry = Registry::new(
-            SharedMap::default(),
-            store.clone(),
-            secrets.clone(),
-            Arc::new(|_: &str| true),
-        );
+        let registry = Registry::new(SharedMap::default(), store.clone(), secrets.clone(), Arc::new(|_: &str| true));
         let nobody = |_: u64| Err("there is one node".to_owned());
         let others = Arc::new(PeerClient::new(1, SharedMap::default(), Arc::new(nobody)));
         let start = |_: String| -> BoxFuture<'static, Result<String, Failure>> {
@@ -147,14 +137,7 @@ impl Kit {
             position: Arc::new(start),
             clock: documents.clone(),
         });
-        Self {
-            documents,
-            store,
-            deployer,
-            stage,
-            folder,
-            calls,
-        }
+        Self { documents, store, deployer, stage, folder, calls }
     }
 
     #[cfg(test)]

@@ -57,20 +57,13 @@ pub struct TimerAhead {
 
 fn is_ahead(record: &TimerRecord, now_ms: i64) -> bool {
     let expected = next(&record.timer, now_ms.saturating_add(AHEAD_MIN_MS), 1);
-    (expected.first()).is_some_and(|expected| *expected < record.due.timestamp_millis())
+    expected.first().is_some_and(|expected| *expected < record.due.timestamp_millis())
 }
 
 /// The timers of an environment that are ahead at `now_ms`.
-pub(crate) async fn ahead(
-    registry: &Registry,
-    scope: &Scope,
-    now_ms: i64,
-) -> Result<Vec<TimerAhead>, Failure> {
+pub(crate) async fn ahead(registry: &Registry, scope: &Scope, now_ms: i64) -> Result<Vec<TimerAhead>, Failure> {
     let soon = DateTime::from_millis(now_ms.saturating_add(AHEAD_MIN_MS));
-    let find = FindOp {
-        filter: rawdoc! { "due": { "$gt": soon } },
-        ..FindOp::default()
-    };
+    let find = FindOp { filter: rawdoc! { "due": { "$gt": soon } }, ..FindOp::default() };
     let mut found = Vec::new();
     for document in registry.documents(scope, TIMERS, find).await? {
         let record: TimerRecord = system_store::record(&document)?;
@@ -89,9 +82,7 @@ pub(crate) async fn ahead(
 pub(crate) fn check(timer: &Timer) -> Result<(), String> {
     check_name(&timer.name)?;
     if timer.message.len() > TIMER_MESSAGE_BYTES_MAX {
-        return Err(format!(
-            "the message exceeds {TIMER_MESSAGE_BYTES_MAX} bytes"
-        ));
+        return Err(format!("the message exceeds {TIMER_MESSAGE_BYTES_MAX} bytes"));
     }
     match Schedule::parse(&timer.cron, &timer.time_zone)?.next(0) {
         Some(_) => Ok(()),
@@ -104,22 +95,14 @@ pub(crate) fn next(timer: &Timer, after_ms: i64, count: usize) -> Vec<i64> {
     let Ok(schedule) = Schedule::parse(&timer.cron, &timer.time_zone) else {
         return Vec::new();
     };
-    std::iter::successors(schedule.next(after_ms), |due| schedule.next(*due))
-        .take(count)
-        .collect()
+    std::iter::successors(schedule.next(after_ms), |due| schedule.next(*due)).take(count).collect()
 }
 
 /// The record that a deployment writes for a timer; `None` if it never runs again. A timer with an unchanged schedule
 /// continues from `before`, unless that is ahead.
-pub(crate) fn record(
-    function: &str,
-    timer: &Timer,
-    before: Option<&TimerRecord>,
-    now_ms: i64,
-) -> Option<TimerRecord> {
+pub(crate) fn record(function: &str, timer: &Timer, before: Option<&TimerRecord>, now_ms: i64) -> Option<TimerRecord> {
     let times = |timer: &Timer| (timer.cron.clone(), timer.time_zone.clone());
-    let before =
-        before.filter(|before| times(&before.timer) == times(timer) && !is_ahead(before, now_ms));
+    let before = before.filter(|before| times(&before.timer) == times(timer) && !is_ahead(before, now_ms));
     Some(TimerRecord {
         id: format!("{function}/{}", timer.name),
         function: function.to_owned(),

@@ -60,13 +60,7 @@ impl Fixture {
     }
 
     /// Writes a record of the system, as a deploy does.
-    pub(super) async fn put<T: Serialize>(
-        self: &Arc<Self>,
-        env: &str,
-        collection: &str,
-        id: &str,
-        record: &T,
-    ) {
+    pub(super) async fn put<T: Serialize>(self: &Arc<Self>, env: &str, collection: &str, id: &str, record: &T) {
         let (store, scope) = (self.store(), scope(env));
         let present = bson::doc! { "_id": id };
         let put = store.replace(&scope, collection, id, present, record, true);
@@ -87,10 +81,7 @@ impl Fixture {
 }
 
 pub(super) fn scope(env: &str) -> Scope {
-    Scope {
-        env: env.to_owned(),
-        request_id: "test".to_owned(),
-    }
+    Scope { env: env.to_owned(), request_id: "test".to_owned() }
 }
 
 impl Execute for Fixture {
@@ -120,12 +111,7 @@ impl GroupLog for Fixture {
         self.news.subscribe()
     }
 
-    fn changes(
-        &self,
-        after: Position,
-        count_max: usize,
-        bytes_max: usize,
-    ) -> Result<Changes, ChangesError> {
+    fn changes(&self, after: Position, count_max: usize, bytes_max: usize) -> Result<Changes, ChangesError> {
         let oldest = *self.trimmed_to.lock();
         if after < oldest {
             return Err(ChangesError::TooOld { oldest });
@@ -180,10 +166,7 @@ impl Node {
         functions: &Arc<Functions>,
         start: fn(Arc<Background>, watch::Receiver<bool>) -> BoxFuture<'static, ()>,
     ) -> Self {
-        let belief = Arc::new(Belief {
-            bed: bed.clone(),
-            leads: AtomicBool::new(false),
-        });
+        let belief = Arc::new(Belief { bed: bed.clone(), leads: AtomicBool::new(false) });
         let background = Arc::new(Background {
             store: bed.store(),
             functions: functions.clone(),
@@ -192,13 +175,7 @@ impl Node {
             payments: std::sync::OnceLock::new(),
             progress: Progress::default(),
         });
-        let mut node = Self {
-            belief,
-            background,
-            process: None,
-            start,
-            stopping: watch::Sender::new(false),
-        };
+        let mut node = Self { belief, background, process: None, start, stopping: watch::Sender::new(false) };
         node.restart();
         node
     }
@@ -338,23 +315,12 @@ impl Functions {
             runs[number].ended = Some(Instant::now());
             runs[number].succeeded = succeeded;
             settle.send_replace(Some(match succeeded {
-                true => Ok(FunctionAnswer {
-                    result: "null".into(),
-                    version: 1,
-                }),
-                false => Err(Failure::new(
-                    "FUNCTION_INVOCATION_FAILED",
-                    "it threw",
-                    Retry::Never,
-                )),
+                true => Ok(FunctionAnswer { result: "null".into(), version: 1 }),
+                false => Err(Failure::new("FUNCTION_INVOCATION_FAILED", "it threw", Retry::Never)),
             }));
         });
         if let Behaviour::Silent = behaviour {
-            return Err(Failure::new(
-                "SERVER_TIMEOUT",
-                "ask again",
-                Retry::SameSequence,
-            ));
+            return Err(Failure::new("SERVER_TIMEOUT", "ask again", Retry::SameSequence));
         }
         Ok(outcome)
     }

@@ -30,15 +30,8 @@ impl Triggers {
     }
 
     /// The database triggers of the live versions.
-    pub fn of_changes<'a>(
-        &'a self,
-        scope: &'a Scope,
-    ) -> BoxFuture<'a, Result<Vec<ChangeRecord>, Failure>> {
-        Box::pin(stored_triggers(
-            &self.0.store,
-            &scope.env,
-            ReadLevel::Linearizable,
-        ))
+    pub fn of_changes<'a>(&'a self, scope: &'a Scope) -> BoxFuture<'a, Result<Vec<ChangeRecord>, Failure>> {
+        Box::pin(stored_triggers(&self.0.store, &scope.env, ReadLevel::Linearizable))
     }
 
     /// The number of dead letters.

@@ -145,46 +145,20 @@ impl StorageAccess {
         };
         let after = raw(&announced(path, owner))?;
         let trial = match action {
-            Action::Read | Action::Delete => Trial {
-                action,
-                before: before.as_deref(),
-                after: None,
-                data: None,
-            },
-            Action::Create => Trial {
-                action,
-                before: None,
-                after: Some(&*after),
-                data: None,
-            },
-            Action::Update => Trial {
-                action,
-                before: before.as_deref(),
-                after: None,
-                data: Some(&*after),
-            },
+            Action::Read | Action::Delete => Trial { action, before: before.as_deref(), after: None, data: None },
+            Action::Create => Trial { action, before: None, after: Some(&*after), data: None },
+            Action::Update => Trial { action, before: before.as_deref(), after: None, data: Some(&*after) },
         };
         if trial.before.is_none() && trial.after.is_none() {
             return Err(StorageError::NotFound(path.to_string()));
         }
-        let asker = Principal {
-            user,
-            now_ms: now_ms(),
-        };
-        let documents = EnvironmentDocuments {
-            access: self,
-            scope,
-        };
-        let verdict = test(rules, asker, trial, &documents)
-            .await
-            .map_err(of_rules)?;
+        let asker = Principal { user, now_ms: now_ms() };
+        let documents = EnvironmentDocuments { access: self, scope };
+        let verdict = test(rules, asker, trial, &documents).await.map_err(of_rules)?;
         if verdict.allowed {
             return Ok(());
         }
-        Err(StorageError::Denied(format!(
-            "denied by the storage rules: {}",
-            verdict.reason
-        )))
+        Err(StorageError::Denied(format!("denied by the storage rules: {}", verdict.reason)))
     }
 
     /// Whether `rules` let every user read `record`, whoever asks and whenever.
@@ -197,10 +171,7 @@ impl StorageAccess {
         if record.is_private() {
             return Ok(false);
         }
-        let documents = EnvironmentDocuments {
-            access: self,
-            scope,
-        };
+        let documents = EnvironmentDocuments { access: self, scope };
         let document = document_of(record)?;
         let verdict = everyone_reads(rules, &document, &documents).await;
         verdict.map_err(of_rules)
@@ -221,9 +192,7 @@ impl StorageAccess {
         if access.is_empty() {
             return Ok(self.default.clone());
         }
-        self.compiled
-            .compiled(&scope.env, FILES, version, &access)
-            .map_err(of_rules)
+        self.compiled.compiled(&scope.env, FILES, version, &access).map_err(of_rules)
     }
 
     /// The access document; empty when none was set, which means READONLY.
@@ -233,10 +202,7 @@ impl StorageAccess {
 
     /// Sets the access document: effective on every node when this returns. Empty = as if none had ever been set.
     pub async fn set(&self, scope: &Scope, access: RawDocumentBuf) -> StorageResult<()> {
-        let op = Op::SetAccess {
-            collection: FILES.to_owned(),
-            access,
-        };
+        let op = Op::SetAccess { collection: FILES.to_owned(), access };
         self.run(scope, op).await?;
         Ok(())
     }
@@ -279,9 +245,7 @@ impl Files {
 }
 
 fn get_access() -> Op {
-    Op::GetAccess {
-        collection: FILES.to_owned(),
-    }
+    Op::GetAccess { collection: FILES.to_owned() }
 }
 
 /// The version and the access document in the reply to [`get_access`].
@@ -296,15 +260,9 @@ fn access_document(reply: Result<OpReply, Failure>) -> StorageResult<(u64, RawDo
         Err(failure) => return Err(failure.into()),
     };
     let document = documents.first().ok_or_else(unexpected)?;
-    let version = document
-        .get_i64("version")
-        .ok()
-        .and_then(|version| u64::try_from(version).ok())
-        .ok_or_else(unexpected)?;
-    let access = document
-        .get_document("access")
-        .map_err(|_| unexpected())?
-        .to_owned();
+    let version =
+        document.get_i64("version").ok().and_then(|version| u64::try_from(version).ok()).ok_or_else(unexpected)?;
+    let access = document.get_document("access").map_err(|_| unexpected())?.to_owned();
     Ok((version, access))
 }
 
@@ -321,17 +279,11 @@ impl Documents for EnvironmentDocuments<'_> {
         id: &'a Bson,
     ) -> BoxFuture<'a, Result<Option<RawDocumentBuf>, Failure>> {
         Box::pin(async move {
-            let filter =
-                RawDocumentBuf::try_from(&doc! { "_id": id.clone() }).map_err(|error| {
-                    Failure::new(ErrorCode::InvalidParam, error.to_string(), Retry::Never)
-                })?;
+            let filter = RawDocumentBuf::try_from(&doc! { "_id": id.clone() })
+                .map_err(|error| Failure::new(ErrorCode::InvalidParam, error.to_string(), Retry::Never))?;
             let op = Op::Find {
                 collection: collection.to_owned(),
-                find: FindOp {
-                    filter,
-                    limit: Some(1),
-                    ..FindOp::default()
-                },
+                find: FindOp { filter, limit: Some(1), ..FindOp::default() },
             };
             match self.access.run(self.scope, op).await {
                 Ok(OpReply::Found { documents, .. }) => Ok(documents.into_iter().next()),
@@ -351,14 +303,9 @@ fn document_of(record: &FileRecord) -> StorageResult<RawDocumentBuf> {
     own(&mut document, record.owner.as_deref());
     document.insert("size", record.size);
     document.insert("type", record.content_type.as_str());
-    document.insert(
-        "modifiedAt",
-        bson::DateTime::from_millis(record.modified_at_ms),
-    );
-    let metadata: Document = record
-        .user_metadata()
-        .map(|(name, value)| (name.clone(), Bson::String(value.clone())))
-        .collect();
+    document.insert("modifiedAt", bson::DateTime::from_millis(record.modified_at_ms));
+    let metadata: Document =
+        record.user_metadata().map(|(name, value)| (name.clone(), Bson::String(value.clone()))).collect();
     document.insert("metadata", metadata);
     raw(&document)
 }

@@ -22,26 +22,12 @@ pub const UNTIL: &str = "t";
 pub const TICKET: &str = "ticket";
 
 /// What is escaped: all that has a meaning in some part of a URL, or none in any.
-const ESCAPED: &AsciiSet = &NON_ALPHANUMERIC
-    .remove(b'-')
-    .remove(b'_')
-    .remove(b'.')
-    .remove(b'~')
-    .remove(b'/');
+const ESCAPED: &AsciiSet = &NON_ALPHANUMERIC.remove(b'-').remove(b'_').remove(b'.').remove(b'~').remove(b'/');
 /// What JavaScript's `encodeURIComponent` escapes, except `/`.
-const CLIENT_ESCAPED: &AsciiSet = &ESCAPED
-    .remove(b'!')
-    .remove(b'\'')
-    .remove(b'(')
-    .remove(b')')
-    .remove(b'*');
+const CLIENT_ESCAPED: &AsciiSet = &ESCAPED.remove(b'!').remove(b'\'').remove(b'(').remove(b')').remove(b'*');
 /// What no client could escape later, because it ends the path of a URL or is taken for `/`; and the character of escapes.
 const ENDINGS: [char; 3] = ['?', '#', '\\'];
-const ENDINGS_ESCAPED: &AsciiSet = &percent_encoding::CONTROLS
-    .add(b'?')
-    .add(b'#')
-    .add(b'\\')
-    .add(b'%');
+const ENDINGS_ESCAPED: &AsciiSet = &percent_encoding::CONTROLS.add(b'?').add(b'#').add(b'\\').add(b'%');
 
 /// The address of a file, escaped: to upload to, and to read from where everyone may.
 pub fn plain(origin: &str, env: &str, path: &FilePath) -> String {
@@ -80,9 +66,7 @@ pub fn signed(address: &str, signature: &str, until_s: i64) -> String {
 /// What `path`, of a URL, may mean, likeliest first.
 pub fn readings(path: &str) -> Result<Vec<String>, StorageError> {
     let once = percent_decode_str(path).decode_utf8().map_err(|_| {
-        StorageError::Invalid(
-            "the URL path is not UTF-8; percent-encode each byte of its UTF-8 form".to_owned(),
-        )
+        StorageError::Invalid("the URL path is not UTF-8; percent-encode each byte of its UTF-8 form".to_owned())
     })?;
     let mut readings = vec![once.to_string()];
     if let Ok(twice) = percent_decode_str(&once).decode_utf8()
@@ -113,9 +97,7 @@ mod tests {
     /// The path below the environment as a server gets it.
     fn arrived(address: &str) -> String {
         let path = address.split(['?', '#']).next().unwrap().replace('\\', "/");
-        path.strip_prefix("http://h/storage/demo/")
-            .unwrap()
-            .to_owned()
+        path.strip_prefix("http://h/storage/demo/").unwrap().to_owned()
     }
 
     #[test]
@@ -135,18 +117,10 @@ mod tests {
             let path = FilePath::parse(name).unwrap();
             let unescaped = signed(&plain_unescaped("http://h", "demo", &path), "ab", 5);
             let escaped = signed(&plain("http://h", "demo", &path), "ab", 5);
-            for address in [
-                unescaped.clone(),
-                encode_uri(&unescaped),
-                escaped.clone(),
-                encode_uri(&escaped),
-            ] {
+            for address in [unescaped.clone(), encode_uri(&unescaped), escaped.clone(), encode_uri(&escaped)] {
                 assert!(address.ends_with("?sign=ab&t=5"), "{address}");
                 let means = readings(&arrived(&address)).unwrap();
-                assert!(
-                    means.iter().any(|path| path == name),
-                    "{address}: {means:?}"
-                );
+                assert!(means.iter().any(|path| path == name), "{address}: {means:?}");
             }
             // Without a signature only the first is looked at.
             assert_eq!(readings(&arrived(&escaped)).unwrap()[0], name);

@@ -39,8 +39,7 @@ fn content_of(collection: &str, document: &RawDocument) -> StorageResult<Option<
         _ if NAMING_CHUNKS.contains(&collection) => bson::deserialize_from_slice(bytes),
         _ => return Ok(None),
     };
-    let malformed =
-        |error| StorageError::Invalid(format!("a manifest in {collection} is malformed: {error}"));
+    let malformed = |error| StorageError::Invalid(format!("a manifest in {collection} is malformed: {error}"));
     Ok(Some(manifest.map_err(malformed)?.content))
 }
 
@@ -68,16 +67,9 @@ impl Files {
         self.read_block_boxed(extent, block).await
     }
 
-    fn read_block_boxed<'a>(
-        &'a self,
-        extent: &'a Extent,
-        block: u32,
-    ) -> BoxFuture<'a, StorageResult<Vec<Bytes>>> {
+    fn read_block_boxed<'a>(&'a self, extent: &'a Extent, block: u32) -> BoxFuture<'a, StorageResult<Vec<Bytes>>> {
         Box::pin(async move {
-            let content = Content {
-                pieces: extent.pieces.to_vec(),
-                are_lists: extent.is_list,
-            };
+            let content = Content { pieces: extent.pieces.to_vec(), are_lists: extent.is_list };
             self.blobs().note_backup(0);
             let mut parts = self.blobs().parts(&content)?;
             let (list, pieces) = parts.next().await?.unwrap_or_default();
@@ -119,11 +111,7 @@ impl Files {
     }
 
     /// Keeps the chunks that a document references until the result is dropped. Fails if one is missing.
-    pub async fn pin_document(
-        &self,
-        collection: &str,
-        document: &RawDocument,
-    ) -> StorageResult<Option<PinnedContent>> {
+    pub async fn pin_document(&self, collection: &str, document: &RawDocument) -> StorageResult<Option<PinnedContent>> {
         self.pin_document_boxed(collection, document).await
     }
 

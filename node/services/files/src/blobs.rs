@@ -100,18 +100,10 @@ struct Inner {
 
 impl Blobs {
     /// The chunks of a cluster, seen from `node`.
-    pub fn new(
-        node: u64,
-        store: Store,
-        layout: SharedLayout,
-        peers: ChunkPeers,
-        limits: BlobLimits,
-    ) -> Self {
+    pub fn new(node: u64, store: Store, layout: SharedLayout, peers: ChunkPeers, limits: BlobLimits) -> Self {
         let cache = Cache::builder()
             .max_capacity(limits.remote_cache_bytes)
-            .weigher(|_: &ChunkHash, bytes: &Bytes| {
-                u32::try_from(bytes.len() + 128).unwrap_or(u32::MAX)
-            })
+            .weigher(|_: &ChunkHash, bytes: &Bytes| u32::try_from(bytes.len() + 128).unwrap_or(u32::MAX))
             .build();
         Self {
             inner: Arc::new(Inner {
@@ -147,8 +139,7 @@ impl Blobs {
     /// Whether a peer is asked last and not waited for: it is unfit, or has just failed a transfer, which shows sooner.
     fn is_suspect(&self, node: u64) -> bool {
         let inner = &self.inner;
-        node != inner.node
-            && (!inner.layout.map.fitness().is_fit(node) || inner.peers.is_suspect(node))
+        node != inner.node && (!inner.layout.map.fitness().is_fit(node) || inner.peers.is_suspect(node))
     }
 
     /// The store of this node.

@@ -3,9 +3,7 @@
 //! Proxies and CDNs store a response by its URL, often even if the request had credentials, and serve it after its signature
 //! has expired. Only `private` and `no-store` stop them.
 
-use axum::http::header::{
-    ACCESS_CONTROL_ALLOW_ORIGIN, ACCESS_CONTROL_EXPOSE_HEADERS, CACHE_CONTROL, ETAG,
-};
+use axum::http::header::{ACCESS_CONTROL_ALLOW_ORIGIN, ACCESS_CONTROL_EXPOSE_HEADERS, CACHE_CONTROL, ETAG};
 use axum::http::{HeaderMap, HeaderValue};
 use axum::response::Response;
 use yunbase_net::own_cors;

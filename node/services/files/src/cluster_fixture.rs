@@ -204,9 +204,7 @@ impl Fixture {
             ..StoreOptions::default()
         };
         let dirs = [dir.clone()];
-        let store = Store::open_with_edges(&dirs, options, self.clock.clone())
-            .await
-            .expect("the store opens");
+        let store = Store::open_with_edges(&dirs, options, self.clock.clone()).await.expect("the store opens");
         let addresses = self.addresses.clone();
         let limits = BlobLimits {
             call_timeout: self.call_timeout,
@@ -235,9 +233,7 @@ impl Fixture {
             GRACE,
         );
         let service = ChunkService::new(blobs, files.collector().clone());
-        let listener = tokio::net::TcpListener::bind("127.0.0.1:0")
-            .await
-            .expect("a port");
+        let listener = tokio::net::TcpListener::bind("127.0.0.1:0").await.expect("a port");
         let address = listener.local_addr().expect("an address");
         self.addresses.lock().insert(id, address);
         let (stop, stopped) = oneshot::channel();
@@ -247,18 +243,12 @@ impl Fixture {
         let is_mute = Arc::new(AtomicBool::new(false));
         let fault: Arc<Mutex<Option<Fault>>> = Arc::default();
         let (mute, faulty) = (is_mute.clone(), fault.clone());
-        let routes = Routes::new(service)
-            .add_service(activity)
-            .into_axum_router();
+        let routes = Routes::new(service).add_service(activity).into_axum_router();
         let routes = routes.layer(from_fn(move |request: Request, next: Next| {
             let is_refused = mute.load(Ordering::SeqCst) && request.uri().path().ends_with("/Pin");
             let path = request.uri().path();
-            let syncs = ["/Put", "/Pin", "/Fetch"]
-                .iter()
-                .any(|name| path.ends_with(name));
-            let fault = faulty
-                .lock()
-                .filter(|fault| syncs || *fault == Fault::Silent);
+            let syncs = ["/Put", "/Pin", "/Fetch"].iter().any(|name| path.ends_with(name));
+            let fault = faulty.lock().filter(|fault| syncs || *fault == Fault::Silent);
             async move {
                 match fault {
                     Some(Fault::Silent | Fault::HungDisk) => std::future::pending().await,
@@ -274,14 +264,7 @@ impl Fixture {
         let server = tokio::spawn(async move {
             let _ = serving.await;
         });
-        FixtureNode {
-            id,
-            files,
-            dir,
-            is_mute,
-            fault,
-            server: Some((stop, server)),
-        }
+        FixtureNode { id, files, dir, is_mute, fault, server: Some((stop, server)) }
     }
 
     pub fn set_fault(&self, at: usize, fault: Option<Fault>) {
@@ -319,10 +302,7 @@ impl Fixture {
     /// Makes missing copies of everything, and returns what was found.
     pub async fn audit(&self) -> crate::blobs::replica_check::VerifyReport {
         let auditor = self.nodes[0].files.auditor();
-        auditor
-            .verify(ENV, false, |_| {})
-            .await
-            .expect("an audit gets through")
+        auditor.verify(ENV, false, |_| {}).await.expect("an audit gets through")
     }
 
     /// Carries on what the database does in the background, to its end.
@@ -334,10 +314,7 @@ impl Fixture {
     pub async fn forget_deleted(&self) {
         let store = &self.nodes[0].files.inner().store;
         let all = bson::Document::new();
-        store
-            .remove_all(&scope(), crate::record::DELETED_FILES, all)
-            .await
-            .expect("removed");
+        store.remove_all(&scope(), crate::record::DELETED_FILES, all).await.expect("removed");
     }
 
     /// Has every node collect; says how many chunks were deleted.
@@ -351,10 +328,7 @@ impl Fixture {
 }
 
 pub fn scope() -> Scope {
-    Scope {
-        env: ENV.to_owned(),
-        request_id: "test".to_owned(),
-    }
+    Scope { env: ENV.to_owned(), request_id: "test".to_owned() }
 }
 
 pub fn new_file(path: &str) -> NewFile {
@@ -382,11 +356,7 @@ pub async fn read(files: &Files, record: &FileRecord) -> StorageResult<Vec<u8>> 
     read_range(files, record, 0..record.bytes()).await
 }
 
-pub async fn read_range(
-    files: &Files,
-    record: &FileRecord,
-    range: std::ops::Range<u64>,
-) -> StorageResult<Vec<u8>> {
+pub async fn read_range(files: &Files, record: &FileRecord, range: std::ops::Range<u64>) -> StorageResult<Vec<u8>> {
     use futures::StreamExt as _;
     let mut body = files.open(record, range);
     let mut content = Vec::new();

@@ -66,13 +66,7 @@ impl Files {
     }
 
     /// Deleted files whose paths begin with `prefix`, behind the `next` of an earlier page.
-    pub async fn deleted(
-        &self,
-        scope: &Scope,
-        prefix: &str,
-        after: &str,
-        limit: usize,
-    ) -> StorageResult<DeletedPage> {
+    pub async fn deleted(&self, scope: &Scope, prefix: &str, after: &str, limit: usize) -> StorageResult<DeletedPage> {
         let limit = limit.clamp(1, LIST_FILES_MAX);
         let mut page = DeletedPage::default();
         let mut after = after.to_owned();

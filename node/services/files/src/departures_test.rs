@@ -32,10 +32,7 @@ async fn what_a_leaving_node_has_is_copied_to_others_and_it_gets_nothing_new() {
     bed.restart(0, true).await;
     bed.set_members_leaving(1..=4, &[4]);
     let found = bed.audit().await;
-    assert!(
-        found.missing_copies > 0 && found.unmade_copies == 0,
-        "{found:?}"
-    );
+    assert!(found.missing_copies > 0 && found.unmade_copies == 0, "{found:?}");
     let hashes = chunks_of(&record);
     for at in 0..3 {
         assert_eq!(count(&bed, at, &hashes).await, hashes.len(), "place {at}");
@@ -63,10 +60,7 @@ async fn a_leaving_node_is_waited_for_when_only_it_can_have_chunks() {
     assert!(silent.unmade_copies > 0, "{silent:?}");
     bed.restart(2, false).await;
     let back = bed.audit().await;
-    assert!(
-        back.repaired_copies > 0 && back.unmade_copies == 0,
-        "{back:?}"
-    );
+    assert!(back.repaired_copies > 0 && back.unmade_copies == 0, "{back:?}");
     bed.stop(2).await;
     let without = read(&bed.nodes[1].files, &record).await;
     assert_eq!(without.as_deref(), Ok(&content[..]));

@@ -81,10 +81,7 @@ impl Files {
     /// How many files of an environment have the content of `record`: those are equal that were cut into the same chunks.
     async fn same_content(&self, scope: &Scope, record: &FileRecord) -> Option<u64> {
         let counted = async {
-            let pieces = Binary {
-                subtype: BinarySubtype::Generic,
-                bytes: record.content.pieces.clone(),
-            };
+            let pieces = Binary { subtype: BinarySubtype::Generic, bytes: record.content.pieces.clone() };
             let op = Op::Count {
                 collection: FILES.to_owned(),
                 filter: raw(&doc! { "size": record.size, "content.pieces": pieces })?,
@@ -96,11 +93,7 @@ impl Files {
             }
         };
         let counted: Result<u64, Failure> = counted.await;
-        counted
-            .inspect_err(
-                |failure| tracing::debug!(%failure, "failed to count files with the same content"),
-            )
-            .ok()
+        counted.inspect_err(|failure| tracing::debug!(%failure, "failed to count files with the same content")).ok()
     }
 }
 
@@ -120,10 +113,7 @@ mod tests {
             put.expect("stored")
         };
         let first = put(new_file("a"), &content).await;
-        let of_s3 = NewFile {
-            md5_etag: true,
-            ..new_file("b")
-        };
+        let of_s3 = NewFile { md5_etag: true, ..new_file("b") };
         assert_ne!(put(of_s3, &content).await.etag, first.etag);
         put(new_file("same-size"), &noise(100_000, 2)).await;
         let empty = put(new_file("empty"), &[]).await;

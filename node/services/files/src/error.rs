@@ -38,9 +38,7 @@ pub enum StorageError {
     #[error("{0}")]
     BadContent(String),
     /// The caller names a chunk whose content it has not shown to have, whether there is such a chunk or not.
-    #[error(
-        "chunk {0} was neither found nor sent in this upload; query the missing chunks and send them"
-    )]
+    #[error("chunk {0} was neither found nor sent in this upload; query the missing chunks and send them")]
     Unproven(ChunkHash),
     /// The content did not arrive in time, or its sender went away.
     #[error("{0}")]
@@ -78,9 +76,7 @@ impl StorageError {
             Self::Denied(_) => ErrorCode::StorageExceedAuthority.as_str(),
             Self::Invalid(_) => ErrorCode::InvalidParam.as_str(),
             Self::TooLarge { .. } => ErrorCode::ExceedRequestSizeLimit.as_str(),
-            Self::BadContent(_) | Self::Unproven(_) | Self::Aborted(_) => {
-                ErrorCode::StorageRequestFail.as_str()
-            }
+            Self::BadContent(_) | Self::Unproven(_) | Self::Aborted(_) => ErrorCode::StorageRequestFail.as_str(),
             Self::TooMany(_) => ErrorCode::ExceedConcurrentRequestLimit.as_str(),
             Self::Full(_) => ErrorCode::ResourceInsufficient.as_str(),
             Self::Unavailable(_) => ErrorCode::ResourceUnavailable.as_str(),
@@ -92,9 +88,7 @@ impl StorageError {
     /// Whether to try again may help.
     pub fn retry(&self) -> Retry {
         match self {
-            Self::Aborted(_) | Self::TooMany(_) | Self::Unavailable(_) | Self::Damaged(_) => {
-                Retry::Safe
-            }
+            Self::Aborted(_) | Self::TooMany(_) | Self::Unavailable(_) | Self::Damaged(_) => Retry::Safe,
             Self::Database(failure) => failure.retry,
             _ => Retry::Never,
         }

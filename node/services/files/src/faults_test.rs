@@ -19,9 +19,7 @@ async fn upload(files: &Files, content: &[u8]) -> StorageResult<FileRecord> {
         files.blobs().pin_all(UploadId(9), &hashes).await?;
         Ok(record)
     };
-    tokio::time::timeout(WAIT_MAX, Box::pin(steps))
-        .await
-        .expect("no wait for the faulty peer")
+    tokio::time::timeout(WAIT_MAX, Box::pin(steps)).await.expect("no wait for the faulty peer")
 }
 
 async fn assert_downloads(files: &Files, record: &FileRecord, content: &[u8]) {
@@ -53,10 +51,7 @@ async fn one_faulty_node_of_three_holds_up_no_transfer() {
 #[tokio::test(flavor = "multi_thread")]
 async fn of_two_nodes_only_the_sole_voter_stores_an_upload_alone() {
     let cluster = Fixture::patient(2).await;
-    let (first, second) = (
-        cluster.nodes[0].files.clone(),
-        cluster.nodes[1].files.clone(),
-    );
+    let (first, second) = (cluster.nodes[0].files.clone(), cluster.nodes[1].files.clone());
     cluster.set_fault(1, Some(Fault::Full));
     assert!(upload(&first, b"both nodes vote").await.is_err());
     cluster.set_fault(1, None);
@@ -80,8 +75,5 @@ async fn of_two_nodes_only_the_sole_voter_stores_an_upload_alone() {
     }
     cluster.set_fault(1, None);
     let found = cluster.audit().await;
-    assert!(
-        found.repaired_copies > 0 && found.unmade_copies == 0,
-        "{found:?}"
-    );
+    assert!(found.repaired_copies > 0 && found.unmade_copies == 0, "{found:?}");
 }

@@ -17,27 +17,19 @@ pub struct FileId {
 impl FileId {
     /// The id of a file.
     pub fn new(env: &str, path: FilePath) -> Self {
-        Self {
-            env: env.to_owned(),
-            path,
-        }
+        Self { env: env.to_owned(), path }
     }
 
     /// Reads an id. The bucket is not looked at: an environment has one.
     pub fn parse(text: &str) -> Result<Self, StorageError> {
-        let parts = text
-            .strip_prefix("cloud://")
-            .and_then(|rest| rest.split_once('/'));
+        let parts = text.strip_prefix("cloud://").and_then(|rest| rest.split_once('/'));
         let Some((authority, path)) = parts else {
             return Err(StorageError::Invalid(
                 "a file id must have the form `cloud://environment.bucket/path`".to_owned(),
             ));
         };
         let env = authority.split_once('.').map_or(authority, |(env, _)| env);
-        Ok(Self {
-            env: env.to_owned(),
-            path: FilePath::parse(path)?,
-        })
+        Ok(Self { env: env.to_owned(), path: FilePath::parse(path)? })
     }
 }
 
@@ -59,13 +51,7 @@ mod tests {
         assert_eq!(FileId::parse(&id.to_string()), Ok(id));
         let other = FileId::parse("cloud://demo.6465-demo-1250000000/x").expect("good");
         assert_eq!((other.env.as_str(), other.path.as_str()), ("demo", "x"));
-        for bad in [
-            "",
-            "demo/a",
-            "cloud://demo",
-            "cloud://demo.b/",
-            "cloud://demo.b/../a",
-        ] {
+        for bad in ["", "demo/a", "cloud://demo", "cloud://demo.b/", "cloud://demo.b/../a"] {
             assert!(FileId::parse(bad).is_err(), "{bad}");
         }
     }

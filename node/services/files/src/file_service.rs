@@ -29,11 +29,7 @@ pub struct FileService {
 impl FileService {
     /// Creates the service.
     pub fn new(files: Files, links: Links, access: StorageAccess) -> Arc<Self> {
-        Arc::new(Self {
-            files,
-            links,
-            access,
-        })
+        Arc::new(Self { files, links, access })
     }
 
     /// The file at `path`, if there is one and `caller` may do `action` with it. That there is none, everybody learns.
@@ -50,9 +46,7 @@ impl FileService {
         }
         let record = self.files.stat(scope, path).await?;
         let record = record.ok_or_else(|| StorageError::NotFound(path.to_string()))?;
-        self.access
-            .check(scope, caller, action, path, Some(&record))
-            .await?;
+        self.access.check(scope, caller, action, path, Some(&record)).await?;
         Ok(record)
     }
 
@@ -84,10 +78,7 @@ mod tests {
 
     #[test]
     fn ids_name_files_of_their_environment_alone() {
-        let scope = Scope {
-            env: "demo".to_owned(),
-            request_id: "r".to_owned(),
-        };
+        let scope = Scope { env: "demo".to_owned(), request_id: "r".to_owned() };
         let path = FileService::path_of(&scope, "cloud://demo.any-bucket/a/b").unwrap();
         assert_eq!(path.as_str(), "a/b");
         for bad in ["cloud://other.other/a", "cloud://demo.demo/../a", "a/b", ""] {

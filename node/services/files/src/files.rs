@@ -110,12 +110,7 @@ impl Files {
         limits: StorageLimits,
         grace: Duration,
     ) -> Self {
-        let store = store::open(
-            execute,
-            limits.request_timeout,
-            limits.retention,
-            limits.parts_life,
-        );
+        let store = store::open(execute, limits.request_timeout, limits.retention, limits.parts_life);
         let manifests = Manifests::new(store.clone());
         let auditor = Arc::new(Auditor::new(blobs.clone(), manifests.clone(), map.clone()));
         let seal = TokenSigner::of_cluster(map.clone());
@@ -198,8 +193,7 @@ impl Files {
         describe: impl FnOnce(&B, &mut BTreeMap<String, String>) + Send,
     ) -> StorageResult<FileRecord> {
         let confirm = std::future::ready(Ok(()));
-        self.put_confirmed(scope, new, body, describe, confirm)
-            .await
+        self.put_confirmed(scope, new, body, describe, confirm).await
     }
 
     /// Like [`Self::put_described`]. `confirm` runs between the end of the body and the commit, and its error refuses the
@@ -231,10 +225,7 @@ impl Files {
     ) -> StorageResult<FileRecord> {
         check(&new)?;
         // Counted as they arrive: the chunks of an upload that never ends take space too.
-        let metered = Metered {
-            meter: self.meter(scope, new.owner.as_deref()).await?,
-            body: &mut body,
-        };
+        let metered = Metered { meter: self.meter(scope, new.owner.as_deref()).await?, body: &mut body };
         let options = WriteOptions {
             bytes_max: new.bytes_max.min(self.inner.limits.file_bytes_max),
             md5: new.md5_etag || new.md5.is_some(),
@@ -242,8 +233,7 @@ impl Files {
         let written = self.inner.blobs.write(metered, options).await?;
         if new.md5.is_some() && new.md5 != written.md5 {
             return Err(StorageError::BadContent(
-                "the MD5 of the content does not match the declared MD5; send the content again"
-                    .to_owned(),
+                "the MD5 of the content does not match the declared MD5; send the content again".to_owned(),
             ));
         }
         describe(&body, &mut new.metadata);
@@ -269,24 +259,13 @@ impl Files {
     }
 
     /// Deletes a file; `false` when there was none. It can be restored for a while.
-    pub async fn delete(
-        &self,
-        scope: &Scope,
-        path: &FilePath,
-        condition: Condition,
-    ) -> StorageResult<bool> {
+    pub async fn delete(&self, scope: &Scope, path: &FilePath, condition: Condition) -> StorageResult<bool> {
         for _ in 0..ATTEMPTS_MAX {
-            let found = self
-                .inner
-                .store
-                .get::<FileRecord>(scope, FILES, path.as_str())
-                .await?;
+            let found = self.inner.store.get::<FileRecord>(scope, FILES, path.as_str()).await?;
             let Some(kept) = found else {
                 return match condition {
                     Condition::None | Condition::Absent => Ok(false),
-                    Condition::Version(_) | Condition::Etag(_) => {
-                        Err(StorageError::ConditionFailed(path.to_string()))
-                    }
+                    Condition::Version(_) | Condition::Etag(_) => Err(StorageError::ConditionFailed(path.to_string())),
                 };
             };
             if !holds(&condition, &kept.record) {
@@ -302,8 +281,7 @@ impl Files {
             let mut changes = Changes::default();
             changes.expect_id(FILES, path.as_str(), &kept);
             changes.remove(FILES, path.as_str());
-            if !self.inner.limits.retention.is_zero() && !path.as_str().starts_with(STAGED_PACKAGES)
-            {
+            if !self.inner.limits.retention.is_zero() && !path.as_str().starts_with(STAGED_PACKAGES) {
                 changes.put(DELETED_FILES, &deleted.id, &deleted)?;
             }
             if self.inner.store.commit(scope, changes).await? {
@@ -315,13 +293,7 @@ impl Files {
 
     /// Another name for the content of `from`, a file of `env`; no content moves. Onto itself a file is copied only as the
     /// version that it was read as, else the condition has failed: continuing would undo what others have put there since.
-    pub async fn copy(
-        &self,
-        scope: &Scope,
-        env: &str,
-        from: &FileRecord,
-        new: NewFile,
-    ) -> StorageResult<FileRecord> {
+    pub async fn copy(&self, scope: &Scope, env: &str, from: &FileRecord, new: NewFile) -> StorageResult<FileRecord> {
         check(&new)?;
         let is_itself = env == scope.env && new.path.as_str() == from.path;
         let condition = match &new.condition {
@@ -347,18 +319,12 @@ impl Files {
     ) -> StorageResult<VerifyReport> {
         let auditor = &self.inner.auditor;
         let mut report = auditor.verify(&scope.env, deep, progress).await?;
-        auditor
-            .count_unnamed(&self.inner.collector, &mut report)
-            .await;
+        auditor.count_unnamed(&self.inner.collector, &mut report).await;
         Ok(report)
     }
 
     /// Keeps all chunks of a content for an upload, which counts as a put; an error when one cannot be found any more.
-    pub(super) async fn pin_content(
-        &self,
-        upload: UploadId,
-        content: &Content,
-    ) -> StorageResult<()> {
+    pub(super) async fn pin_content(&self, upload: UploadId, content: &Content) -> StorageResult<()> {
         let mut parts = self.inner.blobs.parts(content)?;
         while let Some((list, pieces)) = parts.next().await? {
             let named = pieces.iter().map(|piece| piece.hash);
@@ -380,13 +346,9 @@ impl Files {
     ) -> StorageResult<FileRecord> {
         Ok(FileRecord {
             path: new.path.to_string(),
-            size: i64::try_from(bytes).map_err(|_| StorageError::TooLarge {
-                bytes_max: self.inner.limits.file_bytes_max,
-            })?,
-            content_type: new
-                .content_type
-                .clone()
-                .unwrap_or_else(|| media_type(&new.path)),
+            size: i64::try_from(bytes)
+                .map_err(|_| StorageError::TooLarge { bytes_max: self.inner.limits.file_bytes_max })?,
+            content_type: new.content_type.clone().unwrap_or_else(|| media_type(&new.path)),
             etag,
             version: hex::encode(rand::random::<[u8; 16]>()),
             owner: new.owner.clone(),
@@ -397,22 +359,12 @@ impl Files {
     }
 
     /// Makes a file be what `record` says, if the condition holds.
-    pub(super) async fn commit(
-        &self,
-        scope: &Scope,
-        record: &FileRecord,
-        condition: &Condition,
-    ) -> StorageResult<()> {
+    pub(super) async fn commit(&self, scope: &Scope, record: &FileRecord, condition: &Condition) -> StorageResult<()> {
         self.admit(scope, record).await?;
         self.commit_admitted(scope, record, condition).await
     }
 
-    async fn commit_admitted(
-        &self,
-        scope: &Scope,
-        record: &FileRecord,
-        condition: &Condition,
-    ) -> StorageResult<()> {
+    async fn commit_admitted(&self, scope: &Scope, record: &FileRecord, condition: &Condition) -> StorageResult<()> {
         let (store, path) = (&self.inner.store, record.path.as_str());
         let failed = || Err(StorageError::ConditionFailed(path.to_owned()));
         let filter = match condition {
@@ -428,10 +380,7 @@ impl Files {
             Condition::Etag(etag) => bson::doc! { "_id": path, "etag": etag },
         };
         let or_add = *condition == Condition::None;
-        match store
-            .replace(scope, FILES, path, filter, record, or_add)
-            .await?
-        {
+        match store.replace(scope, FILES, path, filter, record, or_add).await? {
             true => Ok(()),
             false => failed(),
         }
@@ -474,9 +423,7 @@ fn holds(condition: &Condition, record: &FileRecord) -> bool {
 
 /// The error returned after [`ATTEMPTS_MAX`] attempts have failed.
 pub fn busy(path: &FilePath) -> StorageError {
-    StorageError::Unavailable(format!(
-        "too many concurrent changes to `{path}`; retry later"
-    ))
+    StorageError::Unavailable(format!("too many concurrent changes to `{path}`; retry later"))
 }
 
 /// Refuses what no manifest may say.
@@ -484,14 +431,8 @@ pub(super) fn check(new: &NewFile) -> StorageResult<()> {
     crate::metadata::check(&new.metadata)?;
     let is_text = |byte: u8| byte.is_ascii_graphic() || byte == b' ';
     match &new.content_type {
-        Some(kind)
-            if kind.is_empty()
-                || kind.len() > CONTENT_TYPE_BYTES_MAX
-                || !kind.bytes().all(is_text) =>
-        {
-            Err(StorageError::Invalid(
-                "the content type is not a valid media type".to_owned(),
-            ))
+        Some(kind) if kind.is_empty() || kind.len() > CONTENT_TYPE_BYTES_MAX || !kind.bytes().all(is_text) => {
+            Err(StorageError::Invalid("the content type is not a valid media type".to_owned()))
         }
         _ => Ok(()),
     }
@@ -499,10 +440,7 @@ pub(super) fn check(new: &NewFile) -> StorageResult<()> {
 
 /// By the ending of the name.
 fn media_type(path: &FilePath) -> String {
-    mime_guess::from_path(path.as_str())
-        .first_raw()
-        .unwrap_or("application/octet-stream")
-        .to_owned()
+    mime_guess::from_path(path.as_str()).first_raw().unwrap_or("application/octet-stream").to_owned()
 }
 
 #[cfg(test)]
@@ -520,17 +458,11 @@ mod tests {
             let put = files.put(&scope, new_file("a"), content).await;
             put.expect("stored")
         };
-        let with = |condition| NewFile {
-            condition,
-            ..new_file("a")
-        };
+        let with = |condition| NewFile { condition, ..new_file("a") };
         let failed = Err(StorageError::ConditionFailed("a".to_owned()));
         let (first, second) = (put(b"first").await, put(b"second").await);
-        for condition in [
-            Condition::None,
-            Condition::Version(second.version.clone()),
-            Condition::Etag("*".to_owned()),
-        ] {
+        for condition in [Condition::None, Condition::Version(second.version.clone()), Condition::Etag("*".to_owned())]
+        {
             let copied = files.copy(&scope, &scope.env, &first, with(condition));
             assert_eq!(copied.await, failed);
         }
@@ -541,10 +473,7 @@ mod tests {
         assert_eq!(copied.expect("as it was read").etag, second.etag);
 
         // A file of this name elsewhere is another one.
-        let elsewhere = Scope {
-            env: OTHER_ENV.to_owned(),
-            ..scope.clone()
-        };
+        let elsewhere = Scope { env: OTHER_ENV.to_owned(), ..scope.clone() };
         for content in [&first, &second] {
             let copied = files.copy(&elsewhere, &scope.env, content, new_file("a"));
             assert_eq!(copied.await.expect("copied").etag, content.etag);

@@ -43,12 +43,7 @@ pub fn check_with(service: &FileService, issuers: Arc<dyn Issuers>) {
 }
 
 /// An upload token that is valid only as long as `issuer` is; `None` until the node knows its cluster.
-pub fn issue_upload(
-    service: &FileService,
-    env: &str,
-    ticket: UploadTicket,
-    issuer: &impl Serialize,
-) -> Option<String> {
+pub fn issue_upload(service: &FileService, env: &str, ticket: UploadTicket, issuer: &impl Serialize) -> Option<String> {
     let issuer = Some(serde_json::to_value(issuer).ok()?);
     let issued = IssuedTicket { ticket, issuer };
     service.links.seal_upload(env, &issued)
@@ -59,14 +54,9 @@ pub(crate) fn user_of(issuer: &Value) -> Option<EndUser> {
     EndUser::deserialize(issuer.get("user")?).ok()
 }
 
-pub(crate) async fn check(
-    service: &FileService,
-    env: &str,
-    issuer: Issuer<'_>,
-) -> StorageResult<()> {
+pub(crate) async fn check(service: &FileService, env: &str, issuer: Issuer<'_>) -> StorageResult<()> {
     let issuers = service.access.issuers.get().ok_or_else(|| {
-        let message =
-            "this node serves no gateway, so it cannot verify the token; use another node";
+        let message = "this node serves no gateway, so it cannot verify the token; use another node";
         StorageError::Unavailable(message.to_owned())
     })?;
     issuers.check(env, issuer).await
@@ -92,9 +82,6 @@ mod tests {
         assert_eq!((&issued.ticket, &issued.issuer), (&ticket, &None));
         issued.issuer = Some("key".into());
         let new = serde_json::to_vec(&issued).unwrap();
-        assert_eq!(
-            serde_json::from_slice::<UploadTicket>(&new).unwrap(),
-            ticket
-        );
+        assert_eq!(serde_json::from_slice::<UploadTicket>(&new).unwrap(), ticket);
     }
 }

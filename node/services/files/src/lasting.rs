@@ -63,17 +63,12 @@ pub struct VerifiedLink {
 impl VerifiedLink {
     /// A link to whatever file has its path.
     pub(crate) fn without_owner() -> Self {
-        Self {
-            key: [0; 32],
-            owner_tag: String::new(),
-        }
+        Self { key: [0; 32], owner_tag: String::new() }
     }
 
     /// Whether `record` is the linked file or a replacement of it. A file that an administrator replaces loses its owner.
     pub(crate) fn is_for(&self, record: &FileRecord) -> bool {
-        self.owner_tag.is_empty()
-            || record.owner.is_none()
-            || self.owner_tag == owner_tag(&self.key, record)
+        self.owner_tag.is_empty() || record.owner.is_none() || self.owner_tag == owner_tag(&self.key, record)
     }
 
     /// Whether the link names the `_openid` that the file's owner had before linking or unlinking a WeChat account.
@@ -92,10 +87,7 @@ impl VerifiedLink {
 
         let (store, mut record) = (&files.inner().store, record.clone());
         let owner = record.owner.take().unwrap_or_default();
-        for filter in [
-            bson::doc! { "openid": &owner },
-            bson::doc! { "_id": &owner },
-        ] {
+        for filter in [bson::doc! { "openid": &owner }, bson::doc! { "_id": &owner }] {
             let users = store.page::<User>(scope, USERS, filter, &[], Vec::new(), OWNERS_MAX);
             for user in users.await?.records {
                 for former in std::iter::once(user.uid).chain(user.former_openid) {
@@ -112,10 +104,7 @@ impl VerifiedLink {
 
 impl LastingLinks {
     /// `None` if the environment cannot have such links at present. The first call creates the key.
-    pub async fn open_or_create(
-        service: &FileService,
-        scope: &Scope,
-    ) -> StorageResult<Option<Self>> {
+    pub async fn open_or_create(service: &FileService, scope: &Scope) -> StorageResult<Option<Self>> {
         let level = service.files.inner().map.lifecycle().level();
         if level < FEATURE_LEVEL || !everyone_reads(service, scope).await? {
             return Ok(None);
@@ -124,17 +113,11 @@ impl LastingLinks {
     }
 
     /// The same whatever the rules and the feature level are.
-    pub(crate) async fn read_or_create(
-        service: &FileService,
-        scope: &Scope,
-    ) -> StorageResult<Self> {
+    pub(crate) async fn read_or_create(service: &FileService, scope: &Scope) -> StorageResult<Self> {
         if let Some(links) = Self::read(service, scope).await? {
             return Ok(links);
         }
-        let record = KeyRecord {
-            id: KEY_ID.to_owned(),
-            key: rand::random(),
-        };
+        let record = KeyRecord { id: KEY_ID.to_owned(), key: rand::random() };
         // A concurrent call may have inserted its key first.
         let store = &service.files.inner().store;
         store.insert(scope, KEYS, &record).await?;
@@ -143,17 +126,9 @@ impl LastingLinks {
 
     /// `None` if the environment has never had a link. The caller must check the rules.
     pub(crate) async fn read(service: &FileService, scope: &Scope) -> StorageResult<Option<Self>> {
-        let kept = service
-            .files
-            .inner()
-            .store
-            .get::<KeyRecord>(scope, KEYS, KEY_ID)
-            .await?;
+        let kept = service.files.inner().store.get::<KeyRecord>(scope, KEYS, KEY_ID).await?;
         let names_owners = service.files.inner().map.lifecycle().level() >= OWNER_LEVEL;
-        Ok(kept.map(|kept| Self {
-            key: kept.record.key,
-            names_owners,
-        }))
+        Ok(kept.map(|kept| Self { key: kept.record.key, names_owners }))
     }
 
     /// A key for another purpose, which `context` names. It does not reveal the key of lasting links.
@@ -175,10 +150,8 @@ impl LastingLinks {
     pub(crate) fn verify(&self, path: &FilePath, text: &str) -> Option<VerifiedLink> {
         let (signature, tag) = text.split_at_checked(SIGNATURE_DIGITS)?;
         let expected = self.sign(path.as_str(), tag);
-        bool::from(expected.as_bytes().ct_eq(signature.as_bytes())).then(|| VerifiedLink {
-            key: self.key,
-            owner_tag: tag.to_owned(),
-        })
+        bool::from(expected.as_bytes().ct_eq(signature.as_bytes()))
+            .then(|| VerifiedLink { key: self.key, owner_tag: tag.to_owned() })
     }
 
     /// Each tag has its own key, so that a link with the tag removed or changed is not valid.

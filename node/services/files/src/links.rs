@@ -60,18 +60,14 @@ pub enum TicketCondition {
 impl Links {
     /// Links of the cluster whose map this is.
     pub fn of_cluster(map: SharedMap) -> Self {
-        Self {
-            seal: TokenSigner::of_cluster(map),
-        }
+        Self { seal: TokenSigner::of_cluster(map) }
     }
 
     /// Links under a known key.
     /// Signs with `key` instead of the cluster's key.
     #[cfg(any(test, feature = "testing"))]
     pub fn fixed(key: [u8; 32]) -> Self {
-        Self {
-            seal: TokenSigner::fixed(key),
-        }
+        Self { seal: TokenSigner::fixed(key) }
     }
 
     /// The signature, in hexadecimal, for reading `path` until `until_s`, in seconds since 1970; `None` until the node knows
@@ -81,13 +77,7 @@ impl Links {
     }
 
     /// Whether a signature is the one for `path` until `until_s`; whether that time has come is for the caller to look.
-    pub fn check_download(
-        &self,
-        env: &str,
-        path: &FilePath,
-        until_s: i64,
-        signature: &str,
-    ) -> bool {
+    pub fn check_download(&self, env: &str, path: &FilePath, until_s: i64, signature: &str) -> bool {
         let signed = signed(path, until_s);
         self.seal.check(Kind::Download, env, &signed, signature)
     }

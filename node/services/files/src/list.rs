@@ -44,12 +44,7 @@ impl Files {
     }
 
     /// The same, of those that belong to the user with the openid `owner` if one is named.
-    pub async fn list_of(
-        &self,
-        scope: &Scope,
-        owner: Option<&str>,
-        query: ListQuery,
-    ) -> StorageResult<Listing> {
+    pub async fn list_of(&self, scope: &Scope, owner: Option<&str>, query: ListQuery) -> StorageResult<Listing> {
         let limit = query.limit.min(LIST_FILES_MAX);
         let mut listing = Listing::default();
         let mut after = query.after.clone();
@@ -71,11 +66,8 @@ impl Files {
             if let Some(owner) = owner {
                 filter.insert("_openid", owner);
             }
-            let page = self
-                .inner()
-                .store
-                .page::<FileRecord>(scope, FILES, filter, &UNLISTED, Vec::new(), LIST_PAGE)
-                .await?;
+            let page =
+                self.inner().store.page::<FileRecord>(scope, FILES, filter, &UNLISTED, Vec::new(), LIST_PAGE).await?;
             let is_last = page.next.is_empty();
             for file in page.records {
                 // Below a prefix that has already been returned.

@@ -45,10 +45,7 @@ impl Manifests {
     /// Returns once every write that is in the log of `env`'s group has been applied or discarded. A read does not establish
     /// that: it succeeds while followers confirm the leader, even if they cannot store entries.
     pub(crate) async fn settle(&self, env: &str) -> StorageResult<()> {
-        let scope = Scope {
-            env: env.to_owned(),
-            request_id: "manifests".to_owned(),
-        };
+        let scope = Scope { env: env.to_owned(), request_id: "manifests".to_owned() };
         // A removal by `_id` always passes through the log, and may use the disk reserve. No record has a number as its `_id`.
         let nothing = bson::doc! { "_id": 0 };
         let removal = self.store.remove_all(&scope, DELETED_FILES, nothing);
@@ -60,10 +57,7 @@ impl Manifests {
     pub fn contents(&self, env: &str) -> Contents<'_> {
         Contents {
             manifests: self,
-            scope: Scope {
-                env: env.to_owned(),
-                request_id: "manifests".to_owned(),
-            },
+            scope: Scope { env: env.to_owned(), request_id: "manifests".to_owned() },
             collection: 0,
             after: Vec::new(),
         }
@@ -93,42 +87,25 @@ impl Contents<'_> {
         let (store, scope) = (&self.manifests.store, &self.scope);
         Ok(match collection {
             PARTS => {
-                let page = store
-                    .page::<PartRecord>(scope, PARTS, filter, &[], after, PAGE)
-                    .await?;
+                let page = store.page::<PartRecord>(scope, PARTS, filter, &[], after, PAGE).await?;
                 let named = page.records.into_iter();
-                (
-                    named.map(|part| (part.id, part.content)).collect(),
-                    page.next,
-                )
+                (named.map(|part| (part.id, part.content)).collect(), page.next)
             }
             DELETED_FILES => {
-                let page = store
-                    .page::<DeletedRecord>(scope, DELETED_FILES, filter, &[], after, PAGE)
-                    .await?;
+                let page = store.page::<DeletedRecord>(scope, DELETED_FILES, filter, &[], after, PAGE).await?;
                 let named = page.records.into_iter();
                 let named = named.map(|deleted| (deleted.path, deleted.file.content));
                 (named.collect(), page.next)
             }
             VERSIONS | SITE_VERSIONS => {
-                let page = store
-                    .page::<Package>(scope, collection, filter, &[], after, PAGE)
-                    .await?;
+                let page = store.page::<Package>(scope, collection, filter, &[], after, PAGE).await?;
                 let named = page.records.into_iter();
-                (
-                    named.map(|version| (version.id, version.content)).collect(),
-                    page.next,
-                )
+                (named.map(|version| (version.id, version.content)).collect(), page.next)
             }
             _ => {
-                let page = store
-                    .page::<FileRecord>(scope, FILES, filter, &[], after, PAGE)
-                    .await?;
+                let page = store.page::<FileRecord>(scope, FILES, filter, &[], after, PAGE).await?;
                 let named = page.records.into_iter();
-                (
-                    named.map(|file| (file.path, file.content)).collect(),
-                    page.next,
-                )
+                (named.map(|file| (file.path, file.content)).collect(), page.next)
             }
         })
     }
@@ -160,9 +137,7 @@ mod tests {
     #[tokio::test]
     async fn a_group_is_settled_only_if_it_commits() {
         let (fixture, life) = (Fixture::new(), Duration::from_secs(60));
-        let of = |execute: Arc<dyn Execute>| {
-            Manifests::new(crate::store::open(execute, life, life, life))
-        };
+        let of = |execute: Arc<dyn Execute>| Manifests::new(crate::store::open(execute, life, life, life));
         assert_eq!(of(fixture.clone()).settle(ENV).await, Ok(()));
         let stalled = of(Arc::new(Stalled(fixture)));
         assert!(stalled.contents(ENV).next().await.unwrap().is_none());

@@ -127,10 +127,7 @@ impl Files {
             let (store, id) = (&self.inner().store, path.as_str());
             let unchanged = bson::doc! { "_id": id, "version": read };
             // No content is added, so quotas do not apply.
-            if store
-                .replace(scope, FILES, id, unchanged, &record, false)
-                .await?
-            {
+            if store.replace(scope, FILES, id, unchanged, &record, false).await? {
                 return Ok(());
             }
         }
@@ -145,11 +142,8 @@ mod tests {
     #[test]
     fn system_entries_do_not_count_as_user_metadata() {
         let entry = |name: &str, bytes| (name.to_owned(), "x".repeat(bytes));
-        let full = Metadata::from([
-            entry("a", METADATA_BYTES_MAX - 1),
-            entry(CACHE_CONTROL, 100),
-            entry(PARTS, 100_000),
-        ]);
+        let full =
+            Metadata::from([entry("a", METADATA_BYTES_MAX - 1), entry(CACHE_CONTROL, 100), entry(PARTS, 100_000)]);
         assert_eq!(check(&full), Ok(()));
         for large in [
             entry("a", METADATA_BYTES_MAX),

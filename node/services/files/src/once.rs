@@ -36,17 +36,9 @@ impl Files {
     /// The upload that its caller calls `id`.
     pub fn chunk_upload(&self, scope: &Scope, id: UploadId) -> StorageResult<ChunkUpload> {
         let tickets = Tickets::of(&self.inner().seal, &scope.env, id).ok_or_else(|| {
-            StorageError::Unavailable(
-                "this node has not loaded the cluster configuration yet".to_owned(),
-            )
+            StorageError::Unavailable("this node has not loaded the cluster configuration yet".to_owned())
         })?;
-        Ok(ChunkUpload {
-            files: self.clone(),
-            scope: scope.clone(),
-            id,
-            tickets,
-            pieces: Vec::new(),
-        })
+        Ok(ChunkUpload { files: self.clone(), scope: scope.clone(), id, tickets, pieces: Vec::new() })
     }
 
     /// The numbers of those claims that hold. What cannot be read in time does not.
@@ -85,9 +77,7 @@ impl ChunkUpload {
             let hashes: Vec<ChunkHash> = part.iter().map(|claim| claim.hash).collect();
             sizes.extend(self.files.inner().blobs.pin(self.id, &hashes).await?);
         }
-        let checks = runs(claims, &sizes)
-            .into_iter()
-            .map(|run| self.files.clone().proven(run, late));
+        let checks = runs(claims, &sizes).into_iter().map(|run| self.files.clone().proven(run, late));
         let mut checked = stream::iter(checks).buffer_unordered(PROOF_RUNS_MAX);
         let mut found = vec![None; claims.len()];
         while let Some(proven) = checked.next().await {
@@ -101,15 +91,8 @@ impl ChunkUpload {
     /// Stores chunks that were missing; returns the ticket of each.
     pub async fn put(&self, chunks: Vec<Chunk>) -> StorageResult<Vec<Ticket>> {
         self.files.inner().blobs.note_staged(self.id);
-        let tickets = chunks
-            .iter()
-            .map(|chunk| self.tickets.issue(&chunk.hash()))
-            .collect();
-        self.files
-            .inner()
-            .blobs
-            .put_missing(self.id, chunks)
-            .await?;
+        let tickets = chunks.iter().map(|chunk| self.tickets.issue(&chunk.hash())).collect();
+        self.files.inner().blobs.put_missing(self.id, chunks).await?;
         Ok(tickets)
     }
 
@@ -119,9 +102,7 @@ impl ChunkUpload {
         let check = move || -> StorageResult<Vec<Piece>> {
             let admitted = |(piece, ticket): (Piece, Ticket)| {
                 let is_right = tickets.check(&piece.hash, &ticket);
-                is_right
-                    .then_some(piece)
-                    .ok_or(StorageError::Unproven(piece.hash))
+                is_right.then_some(piece).ok_or(StorageError::Unproven(piece.hash))
             };
             named.into_iter().map(admitted).collect()
         };
@@ -163,12 +144,8 @@ impl ChunkUpload {
             content.push(piece).await?;
         }
         let built = content.finish().await?;
-        let record = self
-            .files
-            .record(&new, built.bytes, built.digest, built.content)?;
-        self.files
-            .commit(&self.scope, &record, &new.condition)
-            .await?;
+        let record = self.files.record(&new, built.bytes, built.digest, built.content)?;
+        self.files.commit(&self.scope, &record, &new.condition).await?;
         inner.blobs.end(self.id);
         Ok(record)
     }
@@ -196,10 +173,7 @@ fn runs(claims: &[Claim], sizes: &[Option<u32>]) -> Vec<Run> {
                 run.claims.push((number, *claim));
                 run.bytes += bytes;
             }
-            _ => runs.push(Run {
-                claims: vec![(number, *claim)],
-                bytes,
-            }),
+            _ => runs.push(Run { claims: vec![(number, *claim)], bytes }),
         }
     }
     runs
@@ -211,26 +185,13 @@ mod tests {
 
     #[test]
     fn what_is_read_together_is_bounded() {
-        let claims: Vec<Claim> = (0..6_u8)
-            .map(|number| Claim {
-                hash: ChunkHash::of(&[number]),
-                proof: [number; 16],
-            })
-            .collect();
+        let claims: Vec<Claim> =
+            (0..6_u8).map(|number| Claim { hash: ChunkHash::of(&[number]), proof: [number; 16] }).collect();
         let half = PROOF_RUN_BYTES as u32 / 2;
-        let sizes = [
-            Some(half),
-            None,
-            Some(half),
-            Some(1),
-            Some(half * 4),
-            Some(half),
-        ];
+        let sizes = [Some(half), None, Some(half), Some(1), Some(half * 4), Some(half)];
         let runs = runs(&claims, &sizes);
-        let numbers: Vec<Vec<usize>> = runs
-            .iter()
-            .map(|run| run.claims.iter().map(|(number, _)| *number).collect())
-            .collect();
+        let numbers: Vec<Vec<usize>> =
+            runs.iter().map(|run| run.claims.iter().map(|(number, _)| *number).collect()).collect();
         assert_eq!(numbers, [vec![0, 2], vec![3], vec![4], vec![5]]);
         assert!(runs.iter().all(|run| {
             let mut claimed = run.claims.iter();

@@ -62,9 +62,7 @@ impl Files {
     /// An upload in progress.
     pub async fn upload(&self, scope: &Scope, upload: &str) -> StorageResult<UploadRecord> {
         let found = self.inner().store.get(scope, UPLOADS, upload).await?;
-        found
-            .map(|kept| kept.record)
-            .ok_or_else(|| StorageError::NoSuchUpload(upload.to_owned()))
+        found.map(|kept| kept.record).ok_or_else(|| StorageError::NoSuchUpload(upload.to_owned()))
     }
 
     /// Stores a part, in the place of an earlier one of its number.
@@ -77,14 +75,8 @@ impl Files {
         md5: Option<[u8; 16]>,
         bytes_max: u64,
     ) -> StorageResult<PartRecord> {
-        let part = NewPart {
-            upload,
-            number,
-            md5,
-            bytes_max,
-        };
-        self.put_part_with_checksum(scope, part, body, |_| None)
-            .await
+        let part = NewPart { upload, number, md5, bytes_max };
+        self.put_part_with_checksum(scope, part, body, |_| None).await
     }
 
     /// Like [`Self::put_part`]. After the body has been read, `checksum` supplies the checksum to store with the part.
@@ -95,23 +87,14 @@ impl Files {
         mut body: B,
         checksum: impl FnOnce(&B) -> Option<String> + Send,
     ) -> StorageResult<PartRecord> {
-        let NewPart {
-            upload,
-            number,
-            md5,
-            bytes_max,
-        } = part;
+        let NewPart { upload, number, md5, bytes_max } = part;
         check_number(number)?;
         self.upload(scope, upload).await?;
-        let options = WriteOptions {
-            bytes_max: bytes_max.min(self.limits().file_bytes_max),
-            md5: true,
-        };
+        let options = WriteOptions { bytes_max: bytes_max.min(self.limits().file_bytes_max), md5: true };
         let written = self.inner().blobs.write(&mut body, options).await?;
         if md5.is_some() && md5 != written.md5 {
             return Err(StorageError::BadContent(
-                "the MD5 of the part does not match the declared MD5; send the part again"
-                    .to_owned(),
+                "the MD5 of the part does not match the declared MD5; send the part again".to_owned(),
             ));
         }
         let part = PartRecord {
@@ -129,9 +112,7 @@ impl Files {
             document.append(PART_CHECKSUM, checksum.as_str());
         }
         let store = &self.inner().store;
-        store
-            .replace(scope, PARTS, &part.id, filter, &document, true)
-            .await?;
+        store.replace(scope, PARTS, &part.id, filter, &document, true).await?;
         // Given up meanwhile: the part would stay behind.
         if let Err(error) = self.upload(scope, upload).await {
             let filter = bson::doc! { "_id": &part.id };
@@ -152,18 +133,11 @@ impl Files {
     ) -> StorageResult<PartRecord> {
         let bytes_max = range.end.saturating_sub(range.start);
         let body = StreamReader::new(IoBody(self.open(from, range)));
-        self.put_part(scope, upload, number, body, None, bytes_max)
-            .await
+        self.put_part(scope, upload, number, body, None, bytes_max).await
     }
 
     /// Parts of an upload behind number `after`, without their content.
-    pub async fn parts(
-        &self,
-        scope: &Scope,
-        upload: &str,
-        after: u32,
-        limit: usize,
-    ) -> StorageResult<Vec<PartRecord>> {
+    pub async fn parts(&self, scope: &Scope, upload: &str, after: u32, limit: usize) -> StorageResult<Vec<PartRecord>> {
         let parts = self.parts_with_checksums(scope, upload, after, limit);
         Ok(parts.await?.into_iter().map(|(part, _)| part).collect())
     }
@@ -216,14 +190,7 @@ impl Files {
             let page = self
                 .inner()
                 .store
-                .page::<UploadRecord>(
-                    scope,
-                    UPLOADS,
-                    bson::doc! { "_id": { "$gt": after } },
-                    &[],
-                    next,
-                    limit,
-                )
+                .page::<UploadRecord>(scope, UPLOADS, bson::doc! { "_id": { "$gt": after } }, &[], next, limit)
                 .await?;
             let wanted = page.records.into_iter();
             uploads.extend(wanted.filter(|upload| upload.path.starts_with(prefix)));
@@ -244,8 +211,7 @@ impl Files {
         parts: &[(u32, String)],
         condition: Condition,
     ) -> StorageResult<FileRecord> {
-        self.complete_described(scope, upload, parts, condition, |_| {})
-            .await
+        self.complete_described(scope, upload, parts, condition, |_| {}).await
     }
 
     /// Like [`Self::complete_upload`]; `describe` adds the metadata that depends on the parts.
@@ -286,12 +252,7 @@ impl Files {
     }
 
     /// The file that an upload has become, while nothing else has taken its place.
-    pub async fn completed(
-        &self,
-        scope: &Scope,
-        path: &FilePath,
-        upload: &str,
-    ) -> StorageResult<Option<FileRecord>> {
+    pub async fn completed(&self, scope: &Scope, path: &FilePath, upload: &str) -> StorageResult<Option<FileRecord>> {
         let found = self.stat(scope, path).await?;
         Ok(found.filter(|file| file.version == upload))
     }
@@ -329,13 +290,10 @@ impl Files {
             let page = store.page::<PartRecord>(scope, PARTS, filter, &[], Vec::new(), PAGE);
             let stored = page.await?.records;
             for (number, etag) in wanted {
-                let is_it = |part: &&PartRecord| {
-                    part.number == i64::from(*number) && part.etag.eq_ignore_ascii_case(etag)
-                };
+                let is_it =
+                    |part: &&PartRecord| part.number == i64::from(*number) && part.etag.eq_ignore_ascii_case(etag);
                 let part = stored.iter().find(is_it).ok_or_else(|| {
-                    StorageError::BadContent(format!(
-                        "part {number} does not exist, or its etag does not match"
-                    ))
+                    StorageError::BadContent(format!("part {number} does not exist, or its etag does not match"))
                 })?;
                 self.pin_content(pinned, &part.content).await?;
                 let mut chunks = blobs.parts(&part.content)?;
@@ -354,12 +312,7 @@ impl Files {
 
     /// Puts `file` in its place and removes the upload that it is made of, in one change. Where another request has done so
     /// first, what it has made is the answer.
-    async fn end_upload(
-        &self,
-        scope: &Scope,
-        file: FileRecord,
-        new: &NewFile,
-    ) -> StorageResult<FileRecord> {
+    async fn end_upload(&self, scope: &Scope, file: FileRecord, new: &NewFile) -> StorageResult<FileRecord> {
         let store = &self.inner().store;
         let upload = file.version.as_str();
         for _ in 0..ATTEMPTS_MAX {
@@ -401,9 +354,7 @@ fn check_number(number: u32) -> StorageResult<()> {
     if (1..=PARTS_MAX).contains(&number) {
         return Ok(());
     }
-    Err(StorageError::Invalid(format!(
-        "part numbers must be between 1 and {PARTS_MAX}"
-    )))
+    Err(StorageError::Invalid(format!("part numbers must be between 1 and {PARTS_MAX}")))
 }
 
 /// Of equal length, so that ids are in the order of numbers.
@@ -430,10 +381,7 @@ impl futures::Stream for IoBody {
         mut self: std::pin::Pin<&mut Self>,
         context: &mut std::task::Context<'_>,
     ) -> std::task::Poll<Option<Self::Item>> {
-        self.0
-            .as_mut()
-            .poll_next(context)
-            .map(|next| next.map(|part| part.map_err(std::io::Error::other)))
+        self.0.as_mut().poll_next(context).map(|next| next.map(|part| part.map_err(std::io::Error::other)))
     }
 }
 

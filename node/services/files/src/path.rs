@@ -18,9 +18,7 @@ impl FilePath {
     pub fn parse(path: &str) -> Result<Self, StorageError> {
         let refuse = |why: &str| {
             let shown: String = path.chars().filter(|c| !c.is_control()).take(64).collect();
-            Err(StorageError::Invalid(format!(
-                "invalid file path `{shown}`: {why}"
-            )))
+            Err(StorageError::Invalid(format!("invalid file path `{shown}`: {why}")))
         };
         if path.is_empty() {
             return refuse("it is empty");
@@ -70,25 +68,15 @@ mod tests {
 
     #[test]
     fn paths_mean_one_place() {
-        for good in [
-            "a",
-            "a/b.txt",
-            "图片/一 二.png",
-            "folder/",
-            "...",
-            "a/..b",
-            "~",
-            "a\\b",
-            "%2e%2e",
-            "a\u{202e}b\u{200d}",
-        ] {
+        for good in
+            ["a", "a/b.txt", "图片/一 二.png", "folder/", "...", "a/..b", "~", "a\\b", "%2e%2e", "a\u{202e}b\u{200d}"]
+        {
             assert_eq!(FilePath::parse(good).map(|p| p.0), Ok(good.to_owned()));
         }
         let long = "a".repeat(PATH_BYTES_MAX + 1);
-        for bad in [
-            "", "/", "/a", "a//b", ".", "..", "a/../b", "../a", "a/..", "a/.", "a\0b", "a\nb",
-            "a\u{85}b", "//", &long,
-        ] {
+        for bad in
+            ["", "/", "/a", "a//b", ".", "..", "a/../b", "../a", "a/..", "a/.", "a\0b", "a\nb", "a\u{85}b", "//", &long]
+        {
             assert!(FilePath::parse(bad).is_err(), "{bad:?}");
         }
         assert_eq!(FilePath::parse("a/b/").expect("good").name(), "b");

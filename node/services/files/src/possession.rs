@@ -84,9 +84,8 @@ mod tests {
 
     #[test]
     fn a_ticket_is_good_for_one_chunk_in_one_upload_of_one_environment() {
-        let tickets = |key, env, upload| {
-            Tickets::of(&TokenSigner::fixed([key; 32]), env, UploadId(upload)).expect("a known key")
-        };
+        let tickets =
+            |key, env, upload| Tickets::of(&TokenSigner::fixed([key; 32]), env, UploadId(upload)).expect("a known key");
         let (one, other) = (ChunkHash::of(b"one"), ChunkHash::of(b"other"));
         let ticket = tickets(7, "demo", 1).issue(&one);
         // As another node has it.

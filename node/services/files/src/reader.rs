@@ -45,12 +45,7 @@ impl<'a> Reader<'a> {
     }
 
     /// The file at `path`, if this reader may read it.
-    pub async fn open(
-        self,
-        files: &Files,
-        scope: &Scope,
-        path: &FilePath,
-    ) -> StorageResult<FileRecord> {
+    pub async fn open(self, files: &Files, scope: &Scope, path: &FilePath) -> StorageResult<FileRecord> {
         // Before the lookup, so that a stranger does not learn which files exist.
         if let Self::Anyone(access) = self
             && !access.is_public(scope).await?
@@ -103,9 +98,7 @@ impl<'a> Reader<'a> {
         match self {
             Self::Administrator | Self::SignedUrl => Ok(()),
             Self::User(_, user) if record.owner.as_ref() == Some(&user.openid) => Ok(()),
-            Self::User(..) => Err(denied(
-                "the file is private; create a signed URL for it with a secret key",
-            )),
+            Self::User(..) => Err(denied("the file is private; create a signed URL for it with a secret key")),
             Self::LastingLink(..) | Self::Anyone(_) => Err(needs_signature()),
             Self::FormEditor { .. } => Err(not_for_editors()),
         }
@@ -115,9 +108,7 @@ impl<'a> Reader<'a> {
     pub(crate) fn allows_shared_caches(self) -> bool {
         match self {
             Self::LastingLink(..) | Self::Anyone(_) => true,
-            Self::Administrator | Self::User(..) | Self::SignedUrl | Self::FormEditor { .. } => {
-                false
-            }
+            Self::Administrator | Self::User(..) | Self::SignedUrl | Self::FormEditor { .. } => false,
         }
     }
 }
@@ -131,7 +122,5 @@ fn needs_signature() -> StorageError {
 }
 
 fn not_for_editors() -> StorageError {
-    denied(
-        "the picture was not uploaded through this form, and not every user may read it; ask a developer",
-    )
+    denied("the picture was not uploaded through this form, and not every user may read it; ask a developer")
 }

@@ -98,9 +98,7 @@ impl Piece {
     /// Reads pieces.
     pub fn decode_all(bytes: &[u8]) -> Result<Vec<Self>, StorageError> {
         let (pieces, []) = bytes.as_chunks::<{ Self::BYTES }>() else {
-            return Err(StorageError::Damaged(
-                "a chunk list is truncated".to_owned(),
-            ));
+            return Err(StorageError::Damaged("a chunk list is truncated".to_owned()));
         };
         Ok(pieces
             .iter()
@@ -110,10 +108,7 @@ impl Piece {
                 name.copy_from_slice(hash);
                 let mut bytes = [0; 4];
                 bytes.copy_from_slice(size);
-                Self {
-                    hash: ChunkHash::from_bytes(name),
-                    bytes: u32::from_le_bytes(bytes),
-                }
+                Self { hash: ChunkHash::from_bytes(name), bytes: u32::from_le_bytes(bytes) }
             })
             .collect())
     }
@@ -126,10 +121,7 @@ impl Content {
         for piece in pieces {
             piece.encode(&mut encoded);
         }
-        Self {
-            pieces: encoded,
-            are_lists,
-        }
+        Self { pieces: encoded, are_lists }
     }
 
     /// Its chunks or lists.

@@ -54,20 +54,12 @@ pub fn files_url(service: &FileService, env: &str) -> Option<String> {
 }
 
 /// The query of the lasting link to `record`, if the environment has a host for files and every user may read this file.
-pub async fn hosted_query(
-    service: &FileService,
-    scope: &Scope,
-    record: &FileRecord,
-) -> StorageResult<Option<String>> {
+pub async fn hosted_query(service: &FileService, scope: &Scope, record: &FileRecord) -> StorageResult<Option<String>> {
     if files_url(service, &scope.env).is_none() {
         return Ok(None);
     }
     let rules = service.access.rules(scope).await?;
-    if !service
-        .access
-        .is_for_everyone(scope, &rules, record)
-        .await?
-    {
+    if !service.access.is_for_everyone(scope, &rules, record).await? {
         return Ok(None);
     }
     let links = LastingLinks::read_or_create(service, scope).await?;
@@ -123,8 +115,7 @@ pub(crate) fn verify_view(
         let digits = hash.to_hex();
         bool::from(digits.as_bytes()[..SIGNATURE_DIGITS].ct_eq(text.as_bytes()))
     };
-    (is_signed_at(now_s + SKEW_S) || is_signed_at(now_s - GRACE_S))
-        .then(VerifiedLink::without_owner)
+    (is_signed_at(now_s + SKEW_S) || is_signed_at(now_s - GRACE_S)).then(VerifiedLink::without_owner)
 }
 
 /// Depends on the name of the environment, because a restored copy has the same lasting links and other users.

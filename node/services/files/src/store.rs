@@ -45,10 +45,7 @@ fn indexes(collection: &str, retention: Duration, parts_life: Duration) -> Vec<I
         ],
         DELETED_FILES => vec![Index::expiry("deleted_at", retention)],
         UPLOADS => vec![Index::expiry("begun_at", parts_life)],
-        PARTS => vec![
-            Index::of("upload_1", &["upload"]),
-            Index::expiry("stored_at", parts_life),
-        ],
+        PARTS => vec![Index::of("upload_1", &["upload"]), Index::expiry("stored_at", parts_life)],
         _ => Vec::new(),
     }
 }
@@ -75,28 +72,18 @@ mod tests {
         let bed = Fixture::new();
         let life = Duration::from_secs(60);
         let store = open(bed, life, life, life);
-        let scope = Scope {
-            env: ENV.to_owned(),
-            request_id: "r".to_owned(),
-        };
+        let scope = Scope { env: ENV.to_owned(), request_id: "r".to_owned() };
         let files = || FILES.to_owned();
         // As the router does when a caller sets rules.
         for op in [
-            Op::CreateCollection {
-                collection: files(),
-            },
-            Op::SetAccess {
-                collection: files(),
-                access: rawdoc! { "mode": "PRIVATE" },
-            },
+            Op::CreateCollection { collection: files() },
+            Op::SetAccess { collection: files(), access: rawdoc! { "mode": "PRIVATE" } },
         ] {
             store.run(&scope, op).await.expect("carried out");
         }
         let file = bson::doc! { "_id": "a", "_openid": "me" };
         assert_eq!(store.insert(&scope, FILES, &file).await, Ok(true));
-        let list = Op::ListIndexes {
-            collection: files(),
-        };
+        let list = Op::ListIndexes { collection: files() };
         let Ok(OpReply::Described { documents }) = store.run(&scope, list).await else {
             panic!("no indexes");
         };

@@ -31,11 +31,7 @@ impl Stage {
         let rules = Documents::new();
         let access = StorageAccess::new(rules.clone(), Duration::from_secs(5));
         let files = bed.nodes[0].files.clone();
-        Self {
-            door: FileService::new(files, Links::fixed([7; 32]), access),
-            bed,
-            rules,
-        }
+        Self { door: FileService::new(files, Links::fixed([7; 32]), access), bed, rules }
     }
 
     pub fn clock(&self) -> Arc<dyn Clock> {
@@ -59,10 +55,7 @@ impl Stage {
     }
 
     pub fn scope(env: &str) -> Scope {
-        Scope {
-            env: env.to_owned(),
-            request_id: "r".to_owned(),
-        }
+        Scope { env: env.to_owned(), request_id: "r".to_owned() }
     }
 
     /// Sets the rules of an environment.
@@ -70,9 +63,7 @@ impl Stage {
         let make = Call {
             caller: Caller::System,
             env: env.to_owned(),
-            op: Op::CreateCollection {
-                collection: FILES.to_owned(),
-            },
+            op: Op::CreateCollection { collection: FILES.to_owned() },
             session: None,
             read_level: ReadLevel::Linearizable,
             deadline: Instant::now() + Duration::from_secs(5),

@@ -146,9 +146,7 @@ impl TransferState {
 
 /// The routes.
 pub fn router(state: TransferState) -> Router {
-    Router::new()
-        .route("/storage/{env}/{*path}", any(serve))
-        .with_state(state)
+    Router::new().route("/storage/{env}/{*path}", any(serve)).with_state(state)
 }
 
 /// What a URL is about.
@@ -167,10 +165,7 @@ impl Place {
             ));
         };
         Ok(Self {
-            scope: Scope {
-                env: env.to_owned(),
-                request_id: request_id.to_owned(),
-            },
+            scope: Scope { env: env.to_owned(), request_id: request_id.to_owned() },
             readings: address::readings(path)?,
         })
     }
@@ -222,9 +217,7 @@ async fn carry_out(
 /// One of the places for uploads or for downloads.
 fn permit(places: &Arc<Semaphore>, what: &'static str) -> StorageResult<OwnedSemaphorePermit> {
     places.clone().try_acquire_owned().map_err(|_| {
-        StorageError::TooMany(format!(
-            "too many concurrent {what} on this node; retry later, or use another node"
-        ))
+        StorageError::TooMany(format!("too many concurrent {what} on this node; retry later, or use another node"))
     })
 }
 

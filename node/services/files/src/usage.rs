@@ -49,9 +49,7 @@ impl Files {
     pub async fn usage(&self, scope: &Scope) -> StorageResult<Usage> {
         let store = &self.inner().store;
         let mut told = holdings(store, scope).await?;
-        let without = told
-            .iter()
-            .filter(|(_, told)| matches!(told, Told::WithoutTotal));
+        let without = told.iter().filter(|(_, told)| matches!(told, Told::WithoutTotal));
         let without: Vec<&str> = without.map(|(name, _)| name.as_str()).collect();
         if !without.is_empty() {
             for collection in without {
@@ -65,8 +63,7 @@ impl Files {
         for (name, told) in told {
             let Told::Held(held) = told else {
                 return Err(StorageError::Unavailable(
-                    "the initial count of this environment's files is in progress; retry later"
-                        .to_owned(),
+                    "the initial count of this environment's files is in progress; retry later".to_owned(),
                 ));
             };
             match name.as_str() {
@@ -76,11 +73,7 @@ impl Files {
             }
         }
         if usage.files.count > 0 {
-            let query = ListQuery {
-                prefix: STAGED_PACKAGES.to_owned(),
-                limit: LIST_FILES_MAX,
-                ..ListQuery::default()
-            };
+            let query = ListQuery { prefix: STAGED_PACKAGES.to_owned(), limit: LIST_FILES_MAX, ..ListQuery::default() };
             for package in self.list(scope, query).await?.files {
                 usage.files.count = usage.files.count.saturating_sub(1);
                 usage.files.bytes = usage.files.bytes.saturating_sub(package.bytes());
@@ -97,10 +90,7 @@ async fn holdings(store: &SystemStore, scope: &Scope) -> Result<Vec<(String, Tol
     let OpReply::Described { documents } = store.run(scope, op).await? else {
         return Err(unexpected());
     };
-    documents
-        .iter()
-        .map(|described| told(&record(described)?).ok_or_else(unexpected))
-        .collect()
+    documents.iter().map(|described| told(&record(described)?).ok_or_else(unexpected)).collect()
 }
 
 fn told(described: &Document) -> Option<(String, Told)> {
@@ -147,22 +137,14 @@ mod tests {
         let discarded = put(".yunbase/packages/g/2.tar", 5).await;
         let path = FilePath::parse(&discarded.path).expect("good");
         assert_eq!(files.delete(&scope, &path, Condition::None).await, Ok(true));
-        let expected = Usage {
-            files: held(1, 10),
-            deleted: held(1, 50),
-            parts: held(0, 0),
-        };
+        let expected = Usage { files: held(1, 10), deleted: held(1, 50), parts: held(0, 0) };
         assert_eq!(usage().await, expected);
         let upload = files.begin_upload(&scope, new_file("c")).await;
         let upload = upload.expect("begun").id;
         let from = files.restore(&scope, &b.version).await.expect("restored");
         let part = files.copy_part(&scope, &upload, 1, &from, 0..7).await;
         part.expect("copied");
-        let expected = Usage {
-            files: held(2, 60),
-            deleted: held(0, 0),
-            parts: held(1, 7),
-        };
+        let expected = Usage { files: held(2, 60), deleted: held(0, 0), parts: held(1, 7) };
         assert_eq!(usage().await, expected);
         files.abort_upload(&scope, &upload).await.expect("given up");
         assert_eq!(usage().await.parts, held(0, 0));
@@ -181,18 +163,12 @@ mod tests {
         // More than are counted at once.
         for number in 1..=500 {
             let path = number.to_string();
-            let file = FileRecord {
-                path,
-                ..first.clone()
-            };
+            let file = FileRecord { path, ..first.clone() };
             let inserted = store.insert(&scope, FILES, &file).await;
             assert_eq!(inserted, Ok(true));
         }
         let counting = files.usage(&scope).await;
-        assert!(
-            matches!(counting, Err(StorageError::Unavailable(_))),
-            "{counting:?}"
-        );
+        assert!(matches!(counting, Err(StorageError::Unavailable(_))), "{counting:?}");
         bed.finish_builds();
         let usage = files.usage(&scope).await.expect("counted");
         assert_eq!(usage.files, held(501, 1503));

@@ -81,14 +81,8 @@ impl Acme {
         store: ClusterStore,
         secrets: SecretBox,
     ) -> anyhow::Result<Self> {
-        let records = Records {
-            store,
-            options: options.clone(),
-        };
-        let https = Https {
-            acme: Some(records.clone()),
-            ..Https::default()
-        };
+        let records = Records { store, options: options.clone() };
+        let https = Https { acme: Some(records.clone()), ..Https::default() };
         Ok(Self {
             client: Client::new(options.ca_file.as_deref())?,
             options,
@@ -105,11 +99,7 @@ impl Acme {
     }
 
     /// Runs until `stop` is set. A clone can continue an interrupted run.
-    pub fn run(
-        self,
-        lead: Arc<dyn Lead>,
-        mut stop: watch::Receiver<bool>,
-    ) -> BoxFuture<'static, ()> {
+    pub fn run(self, lead: Arc<dyn Lead>, mut stop: watch::Receiver<bool>) -> BoxFuture<'static, ()> {
         Box::pin(async move {
             tokio::select! {
                 () = self.follow() => {}
@@ -137,18 +127,15 @@ impl Acme {
                 continue;
             };
             if let Ok(schedule) = store.glance::<Schedule>(COLLECTION, SCHEDULE_ID).await {
-                let failing =
-                    schedule.filter(|one| one.serial == served.serial && one.keeps_failing());
-                self.https
-                    .renewal_error
-                    .store(failing.map(|one| Arc::new(one.error)));
+                let failing = schedule.filter(|one| one.serial == served.serial && one.keeps_failing());
+                self.https.renewal_error.store(failing.map(|one| Arc::new(one.error)));
             }
             tokio::time::sleep(POLL_INTERVAL).await;
         }
     }
 
     fn open(&self, stored: &StoredCertificate) -> anyhow::Result<Certificate> {
-        let key = (self.secrets).decrypt(CLUSTER_ENV, KEY_PLACE, &stored.encrypted_key)?;
+        let key = self.secrets.decrypt(CLUSTER_ENV, KEY_PLACE, &stored.encrypted_key)?;
         Certificate::parse(stored.chain.as_bytes(), key.as_bytes())
     }
 }

@@ -57,8 +57,7 @@ impl Details {
         let leaf = CertificateDer::pem_slice_iter(chain).next();
         let leaf = leaf.context("there is no PEM certificate")?;
         let leaf = leaf.context("the certificate is not valid PEM")?;
-        let (_, leaf) = x509_parser::parse_x509_certificate(&leaf)
-            .context("the first certificate is malformed")?;
+        let (_, leaf) = x509_parser::parse_x509_certificate(&leaf).context("the first certificate is malformed")?;
         let (mut names, mut renewal_id) = (Vec::new(), None);
         for extension in leaf.extensions() {
             match extension.parsed_extension() {
@@ -67,8 +66,7 @@ impl Details {
                 }
                 ParsedExtension::AuthorityKeyIdentifier(authority) => {
                     let (key, serial) = (authority.key_identifier.as_ref(), leaf.raw_serial());
-                    renewal_id =
-                        key.map(|key| CertificateIdentifier::new(key.0.into(), serial.into()));
+                    renewal_id = key.map(|key| CertificateIdentifier::new(key.0.into(), serial.into()));
                 }
                 _ => {}
             }
@@ -119,17 +117,11 @@ impl Certificate {
         let key = key.context("there is no unencrypted PEM private key")?;
         let key = CertifiedKey::from_der(chain, key, &ring::default_provider())
             .context("the key is unusable or does not belong to the first certificate")?;
-        Ok(Self {
-            config: server_config(key, &[b"h2", b"http/1.1"])?,
-            details,
-        })
+        Ok(Self { config: server_config(key, &[b"h2", b"http/1.1"])?, details })
     }
 }
 
-pub(crate) fn server_config(
-    key: CertifiedKey,
-    protocols: &[&[u8]],
-) -> Result<Arc<ServerConfig>, rustls::Error> {
+pub(crate) fn server_config(key: CertifiedKey, protocols: &[&[u8]]) -> Result<Arc<ServerConfig>, rustls::Error> {
     let mut config = ServerConfig::builder_with_provider(Arc::new(ring::default_provider()))
         .with_safe_default_protocol_versions()?
         .with_no_client_auth()
@@ -146,8 +138,7 @@ mod tests {
 
     #[test]
     fn the_renewal_id_is_that_of_the_example_in_rfc_9773() {
-        let mut params =
-            CertificateParams::new(["A.test", "10.0.0.1", "::1"].map(str::to_owned)).unwrap();
+        let mut params = CertificateParams::new(["A.test", "10.0.0.1", "::1"].map(str::to_owned)).unwrap();
         let key_id = hex::decode("69885B6B87464041E1B37B847BA0AE2CDE01C8D4").unwrap();
         params.key_identifier_method = KeyIdMethod::PreSpecified(key_id);
         params.use_authority_key_identifier_extension = true;
@@ -156,9 +147,6 @@ mod tests {
         let details = Details::of_chain(certificate.pem().as_bytes()).unwrap();
         assert_eq!(details.names, ["a.test", "10.0.0.1", "::1"]);
         assert_eq!(details.serial, "87654321");
-        assert_eq!(
-            details.renewal_id.unwrap().to_string(),
-            "aYhba4dGQEHhs3uEe6CuLN4ByNQ.AIdlQyE"
-        );
+        assert_eq!(details.renewal_id.unwrap().to_string(), "aYhba4dGQEHhs3uEe6CuLN4ByNQ.AIdlQyE");
     }
 }

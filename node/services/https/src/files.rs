@@ -27,12 +27,7 @@ pub struct CertificateFiles {
 impl CertificateFiles {
     /// Loads the certificate.
     pub async fn open(chain: PathBuf, key: PathBuf) -> anyhow::Result<Self> {
-        let files = Self {
-            chain,
-            key,
-            https: Arc::default(),
-            loaded: Default::default(),
-        };
+        let files = Self { chain, key, https: Arc::default(), loaded: Default::default() };
         files.reload().await?;
         Ok(files)
     }
@@ -45,20 +40,18 @@ impl CertificateFiles {
     async fn reload(&self) -> anyhow::Result<()> {
         let (chain, key) = (self.chain.display(), self.key.display());
         let contents = [
-            (tokio::fs::read(&self.chain)
+            tokio::fs::read(&self.chain)
                 .await
-                .and_then(yunbase_base::text::decode))
-            .with_context(|| format!("failed to read tls_cert_file {chain}"))?,
-            (tokio::fs::read(&self.key)
+                .and_then(yunbase_base::text::decode)
+                .with_context(|| format!("failed to read tls_cert_file {chain}"))?,
+            tokio::fs::read(&self.key)
                 .await
-                .and_then(yunbase_base::text::decode))
-            .with_context(|| format!("failed to read tls_key_file {key}"))?,
+                .and_then(yunbase_base::text::decode)
+                .with_context(|| format!("failed to read tls_key_file {key}"))?,
         ];
         if contents != **self.loaded.load() || self.https.validity().is_none() {
-            let certificate =
-                Certificate::parse(&contents[0], &contents[1]).with_context(|| {
-                    format!("failed to load tls_cert_file {chain} with tls_key_file {key}")
-                })?;
+            let certificate = Certificate::parse(&contents[0], &contents[1])
+                .with_context(|| format!("failed to load tls_cert_file {chain} with tls_key_file {key}"))?;
             self.https.install(certificate);
             self.loaded.store(Arc::new(contents));
         }
@@ -112,8 +105,7 @@ mod tests {
     async fn new_files_are_served_only_once_they_match() {
         let folder = tempfile::tempdir().unwrap();
         let (chain, key) = (folder.path().join("chain"), folder.path().join("key"));
-        let [old, new] =
-            [(); 2].map(|()| rcgen::generate_simple_self_signed(["localhost".to_owned()]).unwrap());
+        let [old, new] = [(); 2].map(|()| rcgen::generate_simple_self_signed(["localhost".to_owned()]).unwrap());
         std::fs::write(&chain, old.cert.pem()).unwrap();
         let missing = CertificateFiles::open(chain.clone(), key.clone()).await;
         assert!(missing.err().unwrap().to_string().contains("tls_key_file"));

@@ -68,10 +68,7 @@ impl Https {
 }
 
 impl Tls for Https {
-    fn accept(
-        &self,
-        socket: Box<dyn Socket>,
-    ) -> BoxFuture<'_, io::Result<Option<Box<dyn Socket>>>> {
+    fn accept(&self, socket: Box<dyn Socket>) -> BoxFuture<'_, io::Result<Option<Box<dyn Socket>>>> {
         Box::pin(async move {
             let handshake = LazyConfigAcceptor::new(Acceptor::default(), socket).await?;
             let challenged = {

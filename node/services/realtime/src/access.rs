@@ -69,11 +69,7 @@ pub trait Access: Send + Sync + 'static {
 
     /// Like [`Self::standing`], but fails retryably if the answer cannot be determined, as without a quorum. No watch opens
     /// then, and none ends.
-    fn try_standing<'a>(
-        &'a self,
-        caller: &'a Caller,
-        env: &'a str,
-    ) -> BoxFuture<'a, Result<Standing, Failure>> {
+    fn try_standing<'a>(&'a self, caller: &'a Caller, env: &'a str) -> BoxFuture<'a, Result<Standing, Failure>> {
         Box::pin(async move { Ok(self.standing(caller, env).await) })
     }
 }
@@ -89,16 +85,12 @@ impl Access for KeysOnly {
         collection: &'a str,
         _query: &'a RawDocument,
     ) -> BoxFuture<'a, Result<Grant, Failure>> {
-        let system = SYSTEM_PREFIXES
-            .iter()
-            .any(|prefix| collection.starts_with(prefix));
+        let system = SYSTEM_PREFIXES.iter().any(|prefix| collection.starts_with(prefix));
         let outcome = match caller {
-            Caller::User(_) => Err(denied(
-                "this version has no access rules: end users may not watch",
-            )),
-            Caller::Administrator { .. } if system => Err(denied(
-                "collections whose names begin with `_sys.` or `_cluster.` are reserved for the system",
-            )),
+            Caller::User(_) => Err(denied("this version has no access rules: end users may not watch")),
+            Caller::Administrator { .. } if system => {
+                Err(denied("collections whose names begin with `_sys.` or `_cluster.` are reserved for the system"))
+            }
             Caller::Administrator { .. } | Caller::System => Ok(Grant::default()),
         };
         Box::pin(std::future::ready(outcome))
@@ -106,17 +98,14 @@ impl Access for KeysOnly {
 
     fn standing<'a>(&'a self, caller: &'a Caller, env: &'a str) -> BoxFuture<'a, Standing> {
         let good = match caller {
-            Caller::Administrator { key_id } => self.0.find(key_id).is_some_and(|key| {
-                key.in_force(now_ms()) && key.env.as_deref().is_none_or(|own| own == env)
-            }),
+            Caller::Administrator { key_id } => self
+                .0
+                .find(key_id)
+                .is_some_and(|key| key.in_force(now_ms()) && key.env.as_deref().is_none_or(|own| own == env)),
             Caller::User(_) => false,
             Caller::System => true,
         };
-        let standing = if good {
-            Standing::Good
-        } else {
-            Standing::Ended
-        };
+        let standing = if good { Standing::Good } else { Standing::Ended };
         Box::pin(std::future::ready(standing))
     }
 }

@@ -22,14 +22,10 @@ impl Ending {
     pub(crate) fn of(change: &Change) -> Option<Self> {
         let env = || change.env.clone();
         match change.kind {
-            ChangeKind::SetAccess => Some(Self::Rules {
-                env: env(),
-                collection: change.collection.clone(),
-            }),
-            ChangeKind::Remove if change.collection == SESSIONS => Some(Self::Session {
-                env: env(),
-                id: change.id()?.as_str()?.to_owned(),
-            }),
+            ChangeKind::SetAccess => Some(Self::Rules { env: env(), collection: change.collection.clone() }),
+            ChangeKind::Remove if change.collection == SESSIONS => {
+                Some(Self::Session { env: env(), id: change.id()?.as_str()?.to_owned() })
+            }
             _ => None,
         }
     }
@@ -37,12 +33,10 @@ impl Ending {
     /// Why a watch of `query` by `user` ends; `None` when it does not.
     pub(crate) fn ends(&self, query: &WatchQuery, user: &EndUser) -> Option<Failure> {
         match self {
-            Self::Rules { env, collection } => {
-                (query.env == *env && query.collection == *collection).then(|| {
-                    let message = "the caller's read permissions have changed; reopen the watch";
-                    Failure::new(ErrorCode::QueryidInvalidError, message, Retry::Never)
-                })
-            }
+            Self::Rules { env, collection } => (query.env == *env && query.collection == *collection).then(|| {
+                let message = "the caller's read permissions have changed; reopen the watch";
+                Failure::new(ErrorCode::QueryidInvalidError, message, Retry::Never)
+            }),
             Self::Session { env, id } => (query.env == *env && user.session == *id).then(|| {
                 let message = "the session has ended; sign in again";
                 Failure::new(ErrorCode::CollectionPermissionDenied, message, Retry::Never)

@@ -53,12 +53,7 @@ impl Evaluation {
     ) -> Result<Self> {
         let members = match query.query.limit {
             None => Members::All(documents.len()),
-            Some(limit) => Members::First(Window::new(
-                &query,
-                limit,
-                limits.spare_documents,
-                documents,
-            )?),
+            Some(limit) => Members::First(Window::new(&query, limit, limits.spare_documents, documents)?),
         };
         let evaluation = Self {
             query,
@@ -73,12 +68,7 @@ impl Evaluation {
     }
 
     /// The query without limit that had `count` matches at `position`.
-    pub(crate) fn resumed(
-        query: Arc<Compiled>,
-        position: Position,
-        count: usize,
-        limits: &Limits,
-    ) -> Self {
+    pub(crate) fn resumed(query: Arc<Compiled>, position: Position, count: usize, limits: &Limits) -> Self {
         Self {
             query,
             position,
@@ -166,9 +156,7 @@ impl Evaluation {
             Members::All(count) if *count > self.documents_max => {
                 too_large(format!("{} documents", self.documents_max))
             }
-            Members::First(window) if window.bytes() > self.bytes_max => {
-                too_large(format!("{} bytes", self.bytes_max))
-            }
+            Members::First(window) if window.bytes() > self.bytes_max => too_large(format!("{} bytes", self.bytes_max)),
             _ => Ok(()),
         }
     }

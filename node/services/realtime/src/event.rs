@@ -55,21 +55,11 @@ pub(crate) struct Event {
 
 impl Event {
     pub(crate) fn new(data: DataType, queue: QueueType, id: RawBson, image: Image) -> Arc<Self> {
-        Arc::new(Self {
-            data,
-            queue,
-            id,
-            image,
-            text: OnceLock::new(),
-        })
+        Arc::new(Self { data, queue, id, image, text: OnceLock::new() })
     }
 
     /// An event about `document` that carries all of it.
-    pub(crate) fn whole(
-        data: DataType,
-        queue: QueueType,
-        document: &Arc<RawDocumentBuf>,
-    ) -> Arc<Self> {
+    pub(crate) fn whole(data: DataType, queue: QueueType, document: &Arc<RawDocumentBuf>) -> Arc<Self> {
         Self::new(data, queue, id_of(document), Image::Whole(document.clone()))
     }
 
@@ -96,11 +86,7 @@ impl Event {
     }
 
     fn write(&self) -> Result<String, ejson::Error> {
-        let mut out = format!(
-            r#""DataType":"{}","QueueType":"{}","DocID":"#,
-            self.data.as_str(),
-            self.queue.as_str()
-        );
+        let mut out = format!(r#""DataType":"{}","QueueType":"{}","DocID":"#, self.data.as_str(), self.queue.as_str());
         // As the document spells it: clients look for the document whose `_id` is exactly this.
         write_value(&mut out, self.id.as_raw_bson_ref(), Dialect::Json)?;
         out.push_str(r#","Doc":"#);
@@ -218,10 +204,7 @@ impl Images {
 
     fn event(&self, data: DataType, queue: QueueType) -> Result<Arc<Event>, Error> {
         let mut events = self.events.borrow_mut();
-        if let Some(event) = events
-            .iter()
-            .find(|event| (event.data, event.queue) == (data, queue))
-        {
+        if let Some(event) = events.iter().find(|event| (event.data, event.queue) == (data, queue)) {
             return Ok(event.clone());
         }
         let document = self
@@ -258,19 +241,8 @@ mod tests {
 
     use super::*;
 
-    fn change(
-        kind: ChangeKind,
-        before: Option<RawDocumentBuf>,
-        after: Option<RawDocumentBuf>,
-    ) -> Images {
-        Images::new(Change {
-            kind,
-            env: "e".into(),
-            collection: "c".into(),
-            now_ms: 0,
-            before,
-            after,
-        })
+    fn change(kind: ChangeKind, before: Option<RawDocumentBuf>, after: Option<RawDocumentBuf>) -> Images {
+        Images::new(Change { kind, env: "e".into(), collection: "c".into(), now_ms: 0, before, after })
     }
 
     fn parsed(event: &Event, number: u64) -> serde_json::Value {
@@ -305,19 +277,9 @@ mod tests {
     fn a_removal_carries_nothing_and_a_replacement_all() {
         let removed = change(ChangeKind::Remove, Some(rawdoc! { "_id": "a" }), None);
         let event = parsed(&removed.dequeued(|_| Ok(true)).unwrap(), 1);
-        assert_eq!(
-            (&event["DataType"], &event["Doc"]),
-            (&"remove".into(), &"".into())
-        );
-        let replaced = change(
-            ChangeKind::Replace,
-            Some(rawdoc! { "_id": "a", "n": 1 }),
-            Some(rawdoc! { "_id": "a" }),
-        );
+        assert_eq!((&event["DataType"], &event["Doc"]), (&"remove".into(), &"".into()));
+        let replaced = change(ChangeKind::Replace, Some(rawdoc! { "_id": "a", "n": 1 }), Some(rawdoc! { "_id": "a" }));
         let event = parsed(&replaced.dequeued(|_| Ok(true)).unwrap(), 1);
-        assert_eq!(
-            (&event["DataType"], &event["Doc"]),
-            (&"replace".into(), &r#"{"_id":"a"}"#.into())
-        );
+        assert_eq!((&event["DataType"], &event["Doc"]), (&"replace".into(), &r#"{"_id":"a"}"#.into()));
     }
 }

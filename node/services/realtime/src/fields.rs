@@ -32,10 +32,7 @@ impl FieldChanges {
             walk = Walk::default();
             walk.document("", before, after, 0)?;
         }
-        Ok(Self {
-            updated: format!("{{{}}}", walk.updated),
-            removed: format!("[{}]", walk.removed),
-        })
+        Ok(Self { updated: format!("{{{}}}", walk.updated), removed: format!("[{}]", walk.removed) })
     }
 }
 
@@ -96,19 +93,13 @@ impl Walk {
 /// Compares doubles by their bits: 0.0 differs from -0.0, and a NaN equals itself.
 fn is_same(before: RawBsonRef<'_>, after: RawBsonRef<'_>) -> bool {
     match (before, after) {
-        (RawBsonRef::Double(before), RawBsonRef::Double(after)) => {
-            before.to_bits() == after.to_bits()
-        }
+        (RawBsonRef::Double(before), RawBsonRef::Double(after)) => before.to_bits() == after.to_bits(),
         _ => before == after,
     }
 }
 
 fn joined(prefix: &str, name: &str) -> String {
-    if prefix.is_empty() {
-        name.to_owned()
-    } else {
-        format!("{prefix}.{name}")
-    }
+    if prefix.is_empty() { name.to_owned() } else { format!("{prefix}.{name}") }
 }
 
 fn separate(list: &mut String) {
@@ -140,10 +131,7 @@ mod tests {
         let before = rawdoc! { "_id": "a", "n": 1, "o": { "x": 1, "y": { "z": 1 } }, "l": [1, 2], "gone": true };
         let after = rawdoc! { "_id": "a", "n": 2, "o": { "x": 1, "y": {}, "w": 3 }, "l": [1], "new": { "k": null } };
         let changes = FieldChanges::between(&before, &after).unwrap();
-        assert_eq!(
-            changes.updated,
-            r#"{"n":2,"o.w":3,"l":[1],"new":{"k":null}}"#
-        );
+        assert_eq!(changes.updated, r#"{"n":2,"o.w":3,"l":[1],"new":{"k":null}}"#);
         assert_eq!(changes.removed, r#"["o.y.z","gone"]"#);
     }
 

@@ -115,19 +115,15 @@ impl Follower {
 
     /// If joining fails, dropping the subscriber asks the watch to resume.
     fn join(&mut self, join: Join) {
-        let Join {
-            mut evaluation,
-            mut subscriber,
-        } = join;
+        let Join { mut evaluation, mut subscriber } = join;
         if self.is_idle() {
             self.position = evaluation.position;
         }
         while self.position < evaluation.position && self.advance() {}
         let key = evaluation.query.query.key();
         let present = self.by_key.get(&key).copied();
-        let shared_at = present
-            .and_then(|number| self.registry.get_mut(number))
-            .map(|shared| shared.evaluation.position);
+        let shared_at =
+            present.and_then(|number| self.registry.get_mut(number)).map(|shared| shared.evaluation.position);
         let meeting = shared_at.map_or(self.position, |at| at.max(self.position));
         let query = evaluation.query.clone();
         match self.catch_up(&mut evaluation, meeting, subscriber.user.as_deref()) {
@@ -145,12 +141,7 @@ impl Follower {
         let number = match present {
             Some(number) if shared_at.is_some() && evaluation.position <= meeting => number,
             _ => {
-                let shared = Shared {
-                    evaluation,
-                    key: key.clone(),
-                    subscribers: Vec::new(),
-                    untold: Vec::new(),
-                };
+                let shared = Shared { evaluation, key: key.clone(), subscribers: Vec::new(), untold: Vec::new() };
                 // A query whose anchor cannot be parsed has been refused before.
                 let Ok(number) = self.registry.insert(&query, shared) else {
                     return;
@@ -196,14 +187,7 @@ impl Follower {
                 }
                 if change.collection == query.collection && change.env == query.env {
                     let images = Images::new(change);
-                    follow(
-                        &*self.source,
-                        &self.limits,
-                        evaluation,
-                        position,
-                        &images,
-                        &mut events,
-                    )?;
+                    follow(&*self.source, &self.limits, evaluation, position, &images, &mut events)?;
                 }
             }
             if !read.has_more {
@@ -235,9 +219,7 @@ impl Follower {
         };
         let mut touched = Vec::new();
         let changes = read.changes.iter();
-        let endings: Vec<_> = changes
-            .filter_map(|(_, change)| Ending::of(change))
-            .collect();
+        let endings: Vec<_> = changes.filter_map(|(_, change)| Ending::of(change)).collect();
         self.end(&endings);
         for (position, change) in read.changes {
             self.inputs.invalidate(&change, &mut touched);
@@ -256,10 +238,7 @@ impl Follower {
     fn change(&mut self, position: Position, change: Change, touched: &mut Vec<u64>) {
         if change.collection == MOVES {
             // Their subscribers drop, and resume in the other group.
-            let moved = self
-                .registry
-                .values_mut()
-                .filter(|(_, shared)| is_move(&change, position, &shared.evaluation));
+            let moved = self.registry.values_mut().filter(|(_, shared)| is_move(&change, position, &shared.evaluation));
             for number in moved.map(|(number, _)| number).collect::<Vec<_>>() {
                 self.remove(number);
             }
@@ -280,14 +259,8 @@ impl Follower {
             let Some(shared) = self.registry.get_mut(number) else {
                 continue;
             };
-            let followed = follow(
-                &*self.source,
-                &self.limits,
-                &mut shared.evaluation,
-                position,
-                &images,
-                &mut shared.untold,
-            );
+            let followed =
+                follow(&*self.source, &self.limits, &mut shared.evaluation, position, &images, &mut shared.untold);
             match followed {
                 Ok(()) if shared.untold.is_empty() => {}
                 Ok(()) => touched.push(number),
@@ -318,8 +291,7 @@ impl Follower {
             });
             for mut subscriber in ended {
                 let user = subscriber.user.clone();
-                if let Some(failure) = user.and_then(|user| why_ended(endings, &query.query, &user))
-                {
+                if let Some(failure) = user.and_then(|user| why_ended(endings, &query.query, &user)) {
                     subscriber.fail(&failure.code, &failure.message);
                 }
             }
@@ -365,18 +337,11 @@ impl Follower {
 
 /// Whether `change` says that the environment of a query has changed groups since the query's position.
 pub(crate) fn is_move(change: &Change, position: Position, evaluation: &Evaluation) -> bool {
-    change.collection == MOVES
-        && change.env == evaluation.query.query.env
-        && position > evaluation.position
+    change.collection == MOVES && change.env == evaluation.query.query.env && position > evaluation.position
 }
 
 /// Whether `subscriber` may have `events` and go on. If not, it has been refused, or resumes once it is dropped.
-fn is_permitted(
-    subscriber: &mut Subscriber,
-    query: &WatchQuery,
-    events: &[Arc<Event>],
-    review: &Review,
-) -> bool {
+fn is_permitted(subscriber: &mut Subscriber, query: &WatchQuery, events: &[Arc<Event>], review: &Review) -> bool {
     let Some(permit) = &mut subscriber.permit else {
         return true;
     };
@@ -406,23 +371,16 @@ pub(crate) fn follow(
     match change.kind {
         ChangeKind::CreateCollection | ChangeKind::SetAccess => return Ok(()),
         // A new name is another collection to those who watch: rules and queries are found by name.
-        ChangeKind::DropCollection | ChangeKind::RenameCollection
-            if position > evaluation.position =>
-        {
+        ChangeKind::DropCollection | ChangeKind::RenameCollection if position > evaluation.position => {
             let message = "the watched collection was dropped or renamed";
-            return Err(Failure::new(
-                ErrorCode::DatabaseCollectionNotExist,
-                message,
-                Retry::Never,
-            ));
+            return Err(Failure::new(ErrorCode::DatabaseCollectionNotExist, message, Retry::Never));
         }
         _ => {}
     }
     if evaluation.step(position, change, events)? == Outcome::Refill {
         let query = &evaluation.query.query;
         let find = query.find(limits.documents_max, limits.spare_documents);
-        let (documents, position) =
-            source.find(query, find, limits, Instant::now() + REFILL_TIMEOUT)?;
+        let (documents, position) = source.find(query, find, limits, Instant::now() + REFILL_TIMEOUT)?;
         evaluation.refill(position, documents, change, events)?;
     }
     Ok(())

@@ -57,11 +57,7 @@ fn queries() -> Vec<WatchQuery> {
         query(&none, &by_n, Some(3)),
         query(&doc! { "tag": "b" }, &doc! { "n": 1, "o.x": -1 }, Some(1)),
         query(&doc! { "n": { "$ne": 0 } }, &none, Some(4)),
-        query(
-            &doc! { "$or": [{ "tag": "a" }, { "n": { "$gt": 4 } }] },
-            &doc! { "tag": 1 },
-            Some(20),
-        ),
+        query(&doc! { "$or": [{ "tag": "a" }, { "n": { "$gt": 4 } }] }, &doc! { "tag": 1 }, Some(20)),
     ]
 }
 
@@ -96,18 +92,9 @@ fn write(bed: &Fixture, rng: &mut SmallRng) {
             &doc! { "_id": id },
             &doc! { "$set": { "n": rng.random_range(0..7), "o.x": rng.random_range(0..3) } },
         ),
-        5 => bed.update(
-            &doc! { "n": { "$lt": 3 } },
-            &doc! { "$inc": { "n": 2 }, "$unset": { "tag": "" } },
-        ),
-        6 => bed.update(
-            &doc! { "_id": id },
-            &doc! { "$set": { "tag": "a" }, "$unset": { "o.y": "" } },
-        ),
-        _ => bed.update(
-            &doc! { "n": { "$gt": 5 } },
-            &doc! { "$set": { "n": 1, "list": [1] } },
-        ),
+        5 => bed.update(&doc! { "n": { "$lt": 3 } }, &doc! { "$inc": { "n": 2 }, "$unset": { "tag": "" } }),
+        6 => bed.update(&doc! { "_id": id }, &doc! { "$set": { "tag": "a" }, "$unset": { "o.y": "" } }),
+        _ => bed.update(&doc! { "n": { "$gt": 5 } }, &doc! { "$set": { "n": 1, "list": [1] } }),
     }
 }
 
@@ -130,18 +117,9 @@ impl Watched {
         let (documents, began) = bed.find(&query, find, limits, late).unwrap();
         let count = documents.len();
         let evaluation = Evaluation::new(compiled, began, documents, limits).unwrap();
-        let client = Client {
-            documents: bed.result(&query).into_values().collect(),
-            current: 1,
-        };
+        let client = Client { documents: bed.result(&query).into_values().collect(), current: 1 };
         let (watched, subscriber) = Self::with(query, client, began, count, limits);
-        (
-            watched,
-            Join {
-                evaluation,
-                subscriber,
-            },
-        )
+        (watched, Join { evaluation, subscriber })
     }
 
     fn with(
@@ -152,20 +130,9 @@ impl Watched {
         limits: &Arc<Limits>,
     ) -> (Self, Subscriber) {
         let watch = Watch::new("w".into(), "q".into(), client.current);
-        let outbox = Outbox::new(
-            limits.clone(),
-            Arc::default(),
-            Arc::new(Counters::default()),
-        );
+        let outbox = Outbox::new(limits.clone(), Arc::default(), Arc::new(Counters::default()));
         let subscriber = Subscriber::new(watch.clone(), outbox.clone(), None);
-        let watched = Self {
-            query,
-            client,
-            began,
-            count,
-            watch,
-            outbox,
-        };
+        let watched = Self { query, client, began, count, watch, outbox };
         (watched, subscriber)
     }
 
@@ -209,14 +176,9 @@ impl Watched {
             crate::event::append(&mut list, number, text);
         }
         let last = client.current + texts.len() as u64;
-        client.take(
-            &serde_json::from_str(&format!(r#"{{"currEvent":{last},"events":[{list}]}}"#)).unwrap(),
-        );
+        client.take(&serde_json::from_str(&format!(r#"{{"currEvent":{last},"events":[{list}]}}"#)).unwrap());
         let (watched, subscriber) = Self::with(self.query, client, self.began, self.count, limits);
-        let join = Join {
-            evaluation: *evaluation,
-            subscriber,
-        };
+        let join = Join { evaluation: *evaluation, subscriber };
         (watched, join)
     }
 }
@@ -301,18 +263,13 @@ fn equal_queries_share_an_evaluation_and_keep_numbers_of_their_own() {
     settle(&mut follower);
     for (watched, current) in [(&mut first, 3), (&mut second, 2)] {
         watched.receive();
-        assert_eq!(
-            (watched.client.current, watched.client.documents.len()),
-            (current, 2)
-        );
+        assert_eq!((watched.client.current, watched.client.documents.len()), (current, 2));
     }
 }
 
 #[test]
 fn a_dropped_collection_ends_its_watches() {
-    let drop = Op::DropCollection {
-        collection: "c".into(),
-    };
+    let drop = Op::DropCollection { collection: "c".into() };
     ends_watches(3, drop);
 }
 
@@ -320,10 +277,7 @@ fn a_dropped_collection_ends_its_watches() {
 fn a_renamed_collection_ends_its_watches() {
     // With a condition that the name of the collection would fulfil, were it taken for a document, and without.
     for query in [0, 3] {
-        let rename = Op::RenameCollection {
-            collection: "c".into(),
-            to: "d".into(),
-        };
+        let rename = Op::RenameCollection { collection: "c".into(), to: "d".into() };
         ends_watches(query, rename);
     }
 }
@@ -346,11 +300,7 @@ fn ends_watches(query: usize, op: Op) {
 
 #[test]
 fn what_the_log_no_longer_holds_cannot_be_resumed_and_the_rest_can() {
-    let retention = Retention {
-        bytes_max: 2000,
-        age_ms_max: i64::MAX,
-        segment_bytes: 500,
-    };
+    let retention = Retention { bytes_max: 2000, age_ms_max: i64::MAX, segment_bytes: 500 };
     let (bed, limits) = (Fixture::keeping(retention), limits());
     let all = queries().remove(0);
     let (old, join) = Watched::open(&bed, all.clone(), &limits);
@@ -386,10 +336,7 @@ fn what_the_log_no_longer_holds_cannot_be_resumed_and_the_rest_can() {
 #[test]
 fn a_long_absence_is_made_up_in_pages() {
     let bed = Fixture::new();
-    let limits = Arc::new(Limits {
-        resumed_events_max: 4,
-        ..Limits::default()
-    });
+    let limits = Arc::new(Limits { resumed_events_max: 4, ..Limits::default() });
     let (watched, join) = Watched::open(&bed, queries().remove(0), &limits);
     drop(join);
     for n in 0..10 {
@@ -429,33 +376,21 @@ fn watches_of_end_users_end_where_the_log_says_so() {
         session: "s1".into(),
     });
     let rules = |bed: &Fixture| {
-        bed.run(Op::SetAccess {
-            collection: "c".into(),
-            access: raw(&doc! { "mode": "PRIVATE" }),
-        });
+        bed.run(Op::SetAccess { collection: "c".into(), access: raw(&doc! { "mode": "PRIVATE" }) });
     };
     let sign_out = |id: &str, bed: &Fixture| {
-        bed.run(Op::Remove {
-            collection: SESSIONS.into(),
-            filter: raw(&doc! { "_id": id }),
-            multi: false,
-        });
+        bed.run(Op::Remove { collection: SESSIONS.into(), filter: raw(&doc! { "_id": id }), multi: false });
     };
     type Act<'a> = &'a dyn Fn(&Fixture);
     let cases: [(Act<'_>, Option<&str>); 3] = [
         (&rules, Some("QUERYID_INVALID_ERROR")),
-        (
-            &|bed| sign_out("s1", bed),
-            Some("COLLECTION_PERMISSION_DENIED"),
-        ),
+        (&|bed| sign_out("s1", bed), Some("COLLECTION_PERMISSION_DENIED")),
         (&|bed| sign_out("s2", bed), None),
     ];
     for (act, code) in cases {
         for joined_before in [true, false] {
             let (bed, limits) = (Fixture::new(), limits());
-            bed.run(Op::CreateCollection {
-                collection: SESSIONS.into(),
-            });
+            bed.run(Op::CreateCollection { collection: SESSIONS.into() });
             bed.run(Op::Insert {
                 collection: SESSIONS.into(),
                 documents: ["s1", "s2"].map(|id| raw(&doc! { "_id": id })).to_vec(),
@@ -480,10 +415,7 @@ fn watches_of_end_users_end_where_the_log_says_so() {
                 let messages = users.texts();
                 let told = messages.last().expect("the end");
                 assert!(told.contains(code), "{told}");
-                assert!(
-                    messages.iter().all(|text| !text.contains("behind")),
-                    "{messages:?}"
-                );
+                assert!(messages.iter().all(|text| !text.contains("behind")), "{messages:?}");
             } else {
                 users.receive();
                 assert_eq!(users.client.documents.len(), 2);

@@ -124,20 +124,13 @@ impl Hub {
     }
 
     /// Opens a watch: answers with its first result and has it follow the change log.
-    pub(crate) async fn open(
-        &self,
-        opening: Opening,
-        asked: &InitWatch<'_>,
-    ) -> Result<Arc<Watch>, Failure> {
+    pub(crate) async fn open(&self, opening: Opening, asked: &InitWatch<'_>) -> Result<Arc<Watch>, Failure> {
         let now_ms = now_ms();
         let mut query = WatchQuery {
             opened_by: opening.caller.clone(),
             env: opening.env.clone(),
             collection: asked.coll_name.clone(),
-            filter: self.access.fill(
-                &opening.caller,
-                message::filter(asked.query, now_ms, &self.limits)?,
-            )?,
+            filter: self.access.fill(&opening.caller, message::filter(asked.query, now_ms, &self.limits)?)?,
             restriction: RawDocumentBuf::new(),
             sort: message::order(asked.order_by.as_ref())?,
             limit: message::limit(asked.limit.as_ref(), &self.limits)?,
@@ -148,9 +141,7 @@ impl Hub {
         let first = loop {
             query.restriction.clone_from(&grant.restriction);
             let tell = list_and_permit(0, decision, now_ms);
-            let first = self
-                .first_result(query.clone(), opening.deadline, tell)
-                .await?;
+            let first = self.first_result(query.clone(), opening.deadline, tell).await?;
             match self.changed(&opening, &query, &grant).await? {
                 None => break first,
                 Some(_) if admissions == ADMISSIONS_MAX => return Err(rules_change_too_often()),
@@ -158,10 +149,8 @@ impl Hub {
             }
             admissions += 1;
         };
-        let query_id: Arc<str> = QueryId::new(&query, first.began, first.count)
-            .seal(&self.seal, &query.env)
-            .ok_or_else(not_founded)?
-            .into();
+        let query_id: Arc<str> =
+            QueryId::new(&query, first.began, first.count).seal(&self.seal, &query.env).ok_or_else(not_founded)?.into();
         let (list, permit) = first.told;
         let watch = Watch::new(opening.watch_id.clone(), query_id, FIRST_NUMBER);
         opening.outbox.answer(message::init_event(
@@ -171,15 +160,7 @@ impl Hub {
             FIRST_NUMBER,
             &list,
         ));
-        self.follow(
-            first.group,
-            &first.source,
-            first.evaluation,
-            &watch,
-            permit,
-            opening,
-        )
-        .await;
+        self.follow(first.group, &first.source, first.evaluation, &watch, permit, opening).await;
         Ok(watch)
     }
 
@@ -188,18 +169,9 @@ impl Hub {
     /// A query without limit gets exactly the events that it missed. One with a limit, and one whose beginning the
     /// change log no longer holds, gets its whole result again as one step, which replaces the client's documents.
     /// So does one whose rule compares its documents with `now`, because some of them may have expired.
-    pub(crate) async fn resume(
-        &self,
-        opening: Opening,
-        asked: &Resume,
-    ) -> Result<Arc<Watch>, Failure> {
+    pub(crate) async fn resume(&self, opening: Opening, asked: &Resume) -> Result<Arc<Watch>, Failure> {
         let id = QueryId::open(&self.seal, &opening.env, &asked.query_id)
-            .filter(|id| {
-                asked
-                    .coll_name
-                    .as_ref()
-                    .is_none_or(|name| *name == id.collection)
-            })
+            .filter(|id| asked.coll_name.as_ref().is_none_or(|name| *name == id.collection))
             .ok_or_else(|| resync("the queryID was not issued for this collection"))?;
         let mut query = WatchQuery {
             opened_by: opening.caller.clone(),
@@ -213,9 +185,7 @@ impl Hub {
         };
         let (grant, decision) = self.admit(&query).await?;
         if fingerprint(&grant.restriction) != id.restriction {
-            return Err(resync(
-                "the caller's read permissions have changed since the watch began",
-            ));
+            return Err(resync("the caller's read permissions have changed since the watch began"));
         }
         let now_ms = now_ms();
         let timed = decision.as_ref().filter(|decision| decision.is_timed());
@@ -252,9 +222,7 @@ impl Hub {
             }
         };
         if self.changed(&opening, &query, &grant).await?.is_some() {
-            return Err(resync(
-                "the caller's read permissions have changed in the meantime",
-            ));
+            return Err(resync("the caller's read permissions have changed in the meantime"));
         }
         let answer = |watch: &Watch, last, list: &str| {
             opening.outbox.answer(message::next_event(
@@ -271,8 +239,7 @@ impl Hub {
                 let watch = Watch::new(opening.watch_id.clone(), query_id, last);
                 answer(&watch, last, &list);
                 let permit = decision.map(|decision| Permit::new(decision, None));
-                self.follow(group, &source, *evaluation, &watch, permit, opening)
-                    .await;
+                self.follow(group, &source, *evaluation, &watch, permit, opening).await;
                 watch
             }
             Replayed::Some(texts) => {
@@ -287,13 +254,9 @@ impl Hub {
             Replayed::TooOld => {
                 let last = asked.event_id.saturating_add(1);
                 let tell = list_and_permit(last, decision, now_ms);
-                let first = self
-                    .first_result(query.clone(), opening.deadline, tell)
-                    .await?;
+                let first = self.first_result(query.clone(), opening.deadline, tell).await?;
                 if self.changed(&opening, &query, &grant).await?.is_some() {
-                    return Err(resync(
-                        "the caller's read permissions have changed in the meantime",
-                    ));
+                    return Err(resync("the caller's read permissions have changed in the meantime"));
                 }
                 let (mut list, permit) = first.told;
                 if list.is_empty() {
@@ -302,15 +265,7 @@ impl Hub {
                 }
                 let watch = Watch::new(opening.watch_id.clone(), query_id, last);
                 answer(&watch, last, &list);
-                self.follow(
-                    first.group,
-                    &first.source,
-                    first.evaluation,
-                    &watch,
-                    permit,
-                    opening,
-                )
-                .await;
+                self.follow(first.group, &first.source, first.evaluation, &watch, permit, opening).await;
                 watch
             }
         };
@@ -374,10 +329,7 @@ impl Hub {
         };
         let mut subscriber = Subscriber::new(watch.clone(), opening.outbox, user);
         subscriber.permit = permit;
-        let join = Join {
-            evaluation,
-            subscriber,
-        };
+        let join = Join { evaluation, subscriber };
         self.tasks(group, source).join(join).await;
     }
 
@@ -396,7 +348,7 @@ impl Hub {
             let (group, source) = self.sources.of_env(&compiled.query.env)?;
             source.barrier(deadline).await?;
             let (query, limits, tell) = (compiled.clone(), self.limits.clone(), tell.clone());
-            let find = (query.query).find(limits.documents_max, limits.spare_documents);
+            let find = query.query.find(limits.documents_max, limits.spare_documents);
             let first = if let Some(scanner) = source.scanner() {
                 // It has its own bounds, under which a short query passes long ones.
                 drop(permit);
@@ -404,13 +356,7 @@ impl Hub {
                 let deliver = Box::new(move |found| {
                     let _ = sender.send(first_of((group, source), &query, &limits, found, tell));
                 });
-                let scanned = scanner.scan(
-                    &compiled.query,
-                    find,
-                    self.limits.clone(),
-                    deadline,
-                    deliver,
-                );
+                let scanned = scanner.scan(&compiled.query, find, self.limits.clone(), deadline, deliver);
                 match scanned.await {
                     Ok(()) => receiver.await.map_err(|_| ScanError::Broken)?,
                     Err(failure) => Err(failure),
@@ -444,14 +390,7 @@ fn first_of<T>(
     let shown = query.limit.unwrap_or(limits.documents_max).min(count);
     let told = tell(&documents[..shown])?;
     let evaluation = Evaluation::new(compiled.clone(), began, documents, limits)?;
-    Ok(FirstResult {
-        group,
-        source,
-        evaluation,
-        began,
-        count,
-        told,
-    })
+    Ok(FirstResult { group, source, evaluation, began, count, told })
 }
 
 /// Converts a result that was restricted at `time_ms` to its events under `number`, and the permit of its watch.
@@ -475,9 +414,7 @@ fn event_list(documents: &[RawDocumentBuf], number: u64) -> Result<String, Failu
     for document in documents {
         let document = Arc::new(document.clone());
         let event = Event::whole(DataType::Init, QueueType::Init, &document);
-        let text = event
-            .text()
-            .map_err(|error| Failure::new(ErrorCode::SysErr, error.to_string(), Retry::Never))?;
+        let text = event.text().map_err(|error| Failure::new(ErrorCode::SysErr, error.to_string(), Retry::Never))?;
         event::append(&mut list, number, &text);
     }
     Ok(list)

@@ -76,23 +76,12 @@ impl Realtime {
         scan_threads: ScanThreads,
         stop: watch::Receiver<bool>,
     ) -> Self {
-        Self(hub::Hub::new(
-            Arc::new(sources),
-            access,
-            keys,
-            seal,
-            limits,
-            scan_threads,
-            stop,
-        ))
+        Self(hub::Hub::new(Arc::new(sources), access, keys, seal, limits, scan_threads, stop))
     }
 
     /// Closes each watch when a future from `out_of_service` resolves, so that its client resumes on another node.
     #[doc(hidden)]
-    pub fn close_when(
-        &self,
-        out_of_service: impl Fn() -> BoxFuture<'static, ()> + Send + Sync + 'static,
-    ) {
+    pub fn close_when(&self, out_of_service: impl Fn() -> BoxFuture<'static, ()> + Send + Sync + 'static) {
         self.0.service_end.get_or_init(|| Box::new(out_of_service));
     }
 
@@ -102,19 +91,13 @@ impl Realtime {
     }
 
     /// Watches a query for `caller`, an administrator that the endpoint has authenticated, at the pace of the reader.
-    pub async fn stream(
-        &self,
-        caller: &Caller,
-        asked: StreamQuery,
-    ) -> Result<ResultStream, Failure> {
+    pub async fn stream(&self, caller: &Caller, asked: StreamQuery) -> Result<ResultStream, Failure> {
         self.0.stream(caller, asked).await
     }
 
     /// The route of the socket.
     pub fn routes(&self) -> axum::Router {
-        axum::Router::new()
-            .route(PATH, get(socket::upgrade))
-            .with_state(self.0.clone())
+        axum::Router::new().route(PATH, get(socket::upgrade)).with_state(self.0.clone())
     }
 }
 
@@ -128,10 +111,7 @@ pub struct Tickets {
 impl Tickets {
     /// Creates tickets that are signed by the given signer and valid for the time set in `limits`.
     pub fn new(seal: yunbase_base::signed_token::TokenSigner, limits: &limits::Limits) -> Self {
-        Self {
-            seal,
-            life_ms: i64::try_from(limits.ticket_life.as_millis()).unwrap_or(i64::MAX),
-        }
+        Self { seal, life_ms: i64::try_from(limits.ticket_life.as_millis()).unwrap_or(i64::MAX) }
     }
 
     /// A ticket for `caller` in `env`, given out at `now_ms`.

@@ -64,17 +64,12 @@ impl Inbound<'_> {
     /// The message's data as what its type has.
     pub(crate) fn data<'d, T: Deserialize<'d>>(&'d self) -> Result<T, Failure> {
         let text = self.msg_data.map_or("null", RawValue::get);
-        serde_json::from_str(text)
-            .map_err(|error| invalid(format!("msgData of {}: {error}", self.msg_type)))
+        serde_json::from_str(text).map_err(|error| invalid(format!("msgData of {}: {error}", self.msg_type)))
     }
 }
 
 /// The filter of a watch: JSON text of an object, or of a string whose text is the object.
-pub(crate) fn filter(
-    query: Option<&RawValue>,
-    now_ms: i64,
-    limits: &Limits,
-) -> Result<RawDocumentBuf, Failure> {
+pub(crate) fn filter(query: Option<&RawValue>, now_ms: i64, limits: &Limits) -> Result<RawDocumentBuf, Failure> {
     let mut text = query.map_or("null", RawValue::get).to_owned();
     // The member is a string of JSON; one client encodes that once more.
     for _ in 0..3 {
@@ -86,11 +81,7 @@ pub(crate) fn filter(
     if matches!(text.as_str(), "" | "null") {
         return Ok(RawDocumentBuf::new());
     }
-    let context = ejson::Context {
-        now_unix_ms: now_ms,
-        depth_max: DEPTH_MAX,
-        bytes_max: limits.query_bytes_max,
-    };
+    let context = ejson::Context { now_unix_ms: now_ms, depth_max: DEPTH_MAX, bytes_max: limits.query_bytes_max };
     match ejson::decode(&text, &context) {
         Ok(Root::Document(filter)) => Ok(filter),
         Ok(Root::Array(_)) => Err(invalid("`query` must be an object, not an array".into())),
@@ -99,9 +90,7 @@ pub(crate) fn filter(
 }
 
 /// `{field: "asc" | "desc"}` as a sort.
-pub(crate) fn order(
-    order: Option<&serde_json::Map<String, serde_json::Value>>,
-) -> Result<RawDocumentBuf, Failure> {
+pub(crate) fn order(order: Option<&serde_json::Map<String, serde_json::Value>>) -> Result<RawDocumentBuf, Failure> {
     let mut sort = rawdoc! {};
     for (path, direction) in order.into_iter().flatten() {
         let direction = match direction.as_str() {
@@ -109,20 +98,15 @@ pub(crate) fn order(
             Some("desc") => -1,
             _ => return Err(invalid("`orderBy` directions must be asc or desc".into())),
         };
-        let path: &bson::raw::CStr = path
-            .as_str()
-            .try_into()
-            .map_err(|_| invalid("`orderBy` paths must not contain U+0000".into()))?;
+        let path: &bson::raw::CStr =
+            path.as_str().try_into().map_err(|_| invalid("`orderBy` paths must not contain U+0000".into()))?;
         sort.append(path, direction);
     }
     Ok(sort)
 }
 
 /// The limit of a watch.
-pub(crate) fn limit(
-    limit: Option<&serde_json::Number>,
-    limits: &Limits,
-) -> Result<Option<usize>, Failure> {
+pub(crate) fn limit(limit: Option<&serde_json::Number>, limits: &Limits) -> Result<Option<usize>, Failure> {
     let Some(number) = limit else { return Ok(None) };
     let whole = number.as_u64().or_else(|| {
         let number = number.as_f64()?;
@@ -130,10 +114,7 @@ pub(crate) fn limit(
     });
     match whole.and_then(|whole| usize::try_from(whole).ok()) {
         Some(whole) if (1..=limits.documents_max).contains(&whole) => Ok(Some(whole)),
-        _ => Err(invalid(format!(
-            "`limit` of a watch must be a number from 1 to {}",
-            limits.documents_max
-        ))),
+        _ => Err(invalid(format!("`limit` of a watch must be a number from 1 to {}", limits.documents_max))),
     }
 }
 
@@ -207,35 +188,16 @@ pub(crate) fn check_event(watch_id: &str, request_id: &str, query_id: &str, last
 }
 
 /// `INIT_EVENT` with events that are text already.
-pub(crate) fn init_event(
-    watch_id: &str,
-    request_id: &str,
-    query_id: &str,
-    last: u64,
-    events: &str,
-) -> String {
+pub(crate) fn init_event(watch_id: &str, request_id: &str, query_id: &str, last: u64, events: &str) -> String {
     with_events("INIT_EVENT", watch_id, request_id, query_id, last, events)
 }
 
 /// `NEXT_EVENT` with events that are text already.
-pub(crate) fn next_event(
-    watch_id: &str,
-    request_id: &str,
-    query_id: &str,
-    last: u64,
-    events: &str,
-) -> String {
+pub(crate) fn next_event(watch_id: &str, request_id: &str, query_id: &str, last: u64, events: &str) -> String {
     with_events("NEXT_EVENT", watch_id, request_id, query_id, last, events)
 }
 
-fn with_events(
-    kind: &str,
-    watch_id: &str,
-    request_id: &str,
-    query_id: &str,
-    last: u64,
-    events: &str,
-) -> String {
+fn with_events(kind: &str, watch_id: &str, request_id: &str, query_id: &str, last: u64, events: &str) -> String {
     let mut out = open(Some(watch_id), request_id, kind);
     write_state(&mut out, query_id, last);
     out.reserve(events.len() + 16);
@@ -271,13 +233,7 @@ mod tests {
         for query in [json!({"n": {"$gt": 1}}), json!(once), json!(twice)] {
             assert_eq!(parse(&query).unwrap(), expected, "{query}");
         }
-        for empty in [
-            json!(null),
-            json!(""),
-            json!("{}"),
-            json!("\"\""),
-            json!("null"),
-        ] {
+        for empty in [json!(null), json!(""), json!("{}"), json!("\"\""), json!("null")] {
             assert!(parse(&empty).unwrap().is_empty(), "{empty}");
         }
         for wrong in [json!("["), json!("[1]"), json!(5), json!("\"{\"")] {
@@ -290,10 +246,7 @@ mod tests {
     #[test]
     fn orders_keep_their_sequence_and_limits_their_bounds() {
         let order_by = json!({"b": "desc", "a": "asc"});
-        assert_eq!(
-            order(order_by.as_object()).unwrap(),
-            rawdoc! { "b": -1, "a": 1 }
-        );
+        assert_eq!(order(order_by.as_object()).unwrap(), rawdoc! { "b": -1, "a": 1 });
         assert!(order(json!({"a": 1}).as_object()).is_err());
         let limits = Limits::default();
         let limit_of = |value: Value| limit(Some(&serde_json::from_value(value).unwrap()), &limits);
@@ -319,9 +272,6 @@ mod tests {
         }
         let inbound: Inbound<'_> =
             serde_json::from_str(r#"{"requestId":"r","msgType":"PING","msgData":null}"#).unwrap();
-        assert_eq!(
-            (inbound.msg_type.as_str(), inbound.watch_id),
-            ("PING", None)
-        );
+        assert_eq!((inbound.msg_type.as_str(), inbound.watch_id), ("PING", None));
     }
 }

@@ -33,16 +33,8 @@ impl Counters {
     /// Adds the numbers to a metrics page.
     pub fn register(&self, registry: &mut Registry) {
         for (name, help, number) in [
-            (
-                "realtime_sockets",
-                "Open realtime WebSocket connections",
-                &self.sockets,
-            ),
-            (
-                "realtime_watches",
-                "Active watches on realtime connections",
-                &self.watches,
-            ),
+            ("realtime_sockets", "Open realtime WebSocket connections", &self.sockets),
+            ("realtime_watches", "Active watches on realtime connections", &self.watches),
         ] {
             let gauge: Gauge<i64, AtomicI64> = Gauge::default();
             gauge.set(number.load(Ordering::Relaxed));
@@ -55,11 +47,7 @@ impl Counters {
                 "Events dropped because a connection was too slow; the watch was then resumed",
                 &self.dropped,
             ),
-            (
-                "realtime_resumptions",
-                "Watches resumed after a lost connection or dropped events",
-                &self.resumed,
-            ),
+            ("realtime_resumptions", "Watches resumed after a lost connection or dropped events", &self.resumed),
         ] {
             let counter = Counter::<u64>::default();
             counter.inc_by(number.load(Ordering::Relaxed));
@@ -76,15 +64,9 @@ pub(crate) struct Counted {
 }
 
 impl Counted {
-    pub(crate) fn new(
-        counters: &std::sync::Arc<Counters>,
-        of: fn(&Counters) -> &AtomicI64,
-    ) -> Self {
+    pub(crate) fn new(counters: &std::sync::Arc<Counters>, of: fn(&Counters) -> &AtomicI64) -> Self {
         of(counters).fetch_add(1, Ordering::Relaxed);
-        Self {
-            counters: counters.clone(),
-            of,
-        }
+        Self { counters: counters.clone(), of }
     }
 }
 

@@ -89,11 +89,7 @@ impl Watch {
 #[derive(Debug)]
 enum Item {
     Text(String),
-    Events {
-        watch: Arc<Watch>,
-        first: u64,
-        texts: Texts,
-    },
+    Events { watch: Arc<Watch>, first: u64, texts: Texts },
 }
 
 /// The texts of some events, shared by all watches that get them.
@@ -127,18 +123,8 @@ pub(crate) struct Outbox {
 }
 
 impl Outbox {
-    pub(crate) fn new(
-        limits: Arc<Limits>,
-        all_bytes: Arc<AtomicUsize>,
-        counters: Arc<Counters>,
-    ) -> Arc<Self> {
-        Arc::new(Self {
-            queue: Mutex::default(),
-            ready: Notify::new(),
-            limits,
-            all_bytes,
-            counters,
-        })
+    pub(crate) fn new(limits: Arc<Limits>, all_bytes: Arc<AtomicUsize>, counters: Arc<Counters>) -> Arc<Self> {
+        Arc::new(Self { queue: Mutex::default(), ready: Notify::new(), limits, all_bytes, counters })
     }
 
     /// Queues an answer. `false`: too much waits already, so the socket closes; its client comes back and resumes.
@@ -147,8 +133,7 @@ impl Outbox {
             let mut queue = self.queue.lock();
             let bytes = text.len();
             // One answer always fits: its size has a bound of its own.
-            let fits =
-                queue.close.is_none() && (queue.items.is_empty() || self.has_room(&queue, bytes));
+            let fits = queue.close.is_none() && (queue.items.is_empty() || self.has_room(&queue, bytes));
             if fits {
                 self.push(&mut queue, Item::Text(text), bytes);
             }
@@ -171,17 +156,10 @@ impl Outbox {
         let first = watch.last_event.load(Ordering::Relaxed) + 1;
         let bytes: usize = texts.iter().map(|text| text.len()).sum();
         let waiting = watch.waiting.load(Ordering::Relaxed);
-        watch
-            .last_event
-            .fetch_add(texts.len() as u64, Ordering::Relaxed);
-        let fits =
-            waiting + texts.len() <= self.limits.queued_events_max && self.has_room(&queue, bytes);
+        watch.last_event.fetch_add(texts.len() as u64, Ordering::Relaxed);
+        let fits = waiting + texts.len() <= self.limits.queued_events_max && self.has_room(&queue, bytes);
         if fits {
-            let item = Item::Events {
-                watch: watch.clone(),
-                first,
-                texts: texts.clone(),
-            };
+            let item = Item::Events { watch: watch.clone(), first, texts: texts.clone() };
             watch.waiting.fetch_add(texts.len(), Ordering::Relaxed);
             self.push(&mut queue, item, bytes);
         } else {
@@ -247,11 +225,7 @@ impl Outbox {
                 self.close(code, reason);
                 Some(Next::Close(code, reason))
             }
-            Item::Events {
-                watch,
-                first,
-                texts,
-            } => {
+            Item::Events { watch, first, texts } => {
                 let mut list = String::new();
                 let mut last = first;
                 append_all(&mut list, first, &texts, &mut last);
@@ -319,12 +293,8 @@ impl Outbox {
     /// An event number that the client has not seen makes it resume, as protocol and clients have it.
     fn push_resume(&self, queue: &mut Queue, watch: &Watch) {
         let beyond = watch.last_event.load(Ordering::Relaxed) + 1;
-        let text = message::check_event(
-            &watch.watch_id,
-            &message::push_id(&watch.query_id, beyond),
-            &watch.query_id,
-            beyond,
-        );
+        let text =
+            message::check_event(&watch.watch_id, &message::push_id(&watch.query_id, beyond), &watch.query_id, beyond);
         let bytes = text.len();
         self.push(queue, Item::Text(text), bytes);
     }
@@ -359,13 +329,7 @@ pub(crate) struct Subscriber {
 
 impl Subscriber {
     pub(crate) fn new(watch: Arc<Watch>, outbox: Arc<Outbox>, user: Option<Arc<EndUser>>) -> Self {
-        Self {
-            watch,
-            outbox,
-            user,
-            permit: None,
-            ended: false,
-        }
+        Self { watch, outbox, user, permit: None, ended: false }
     }
 
     /// Passes events on; `false` when the watch takes no more.
@@ -382,8 +346,7 @@ impl Subscriber {
         if !self.watch.is_closed() {
             self.watch.close();
             let id = message::push_id(&self.watch.query_id, self.watch.last());
-            self.outbox
-                .answer(message::error(Some(&self.watch.watch_id), &id, code, text));
+            self.outbox.answer(message::error(Some(&self.watch.watch_id), &id, code, text));
         }
     }
 }
@@ -430,16 +393,9 @@ mod tests {
         assert!(outbox.answer("{\"answer\":1}".into()));
         assert!(all.load(Ordering::Relaxed) > 0);
         let first = sent(&outbox).await;
-        assert_eq!(
-            (&first["watchId"], &first["msgData"]["currEvent"]),
-            (&"a".into(), &4.into())
-        );
-        let numbers: Vec<_> = first["msgData"]["events"]
-            .as_array()
-            .unwrap()
-            .iter()
-            .map(|event| event["ID"].as_u64().unwrap())
-            .collect();
+        assert_eq!((&first["watchId"], &first["msgData"]["currEvent"]), (&"a".into(), &4.into()));
+        let numbers: Vec<_> =
+            first["msgData"]["events"].as_array().unwrap().iter().map(|event| event["ID"].as_u64().unwrap()).collect();
         assert_eq!(numbers, [2, 3, 4]);
         assert_eq!(sent(&outbox).await["watchId"], "b");
         assert_eq!(sent(&outbox).await["answer"], 1);
@@ -448,10 +404,7 @@ mod tests {
 
     #[tokio::test]
     async fn a_watch_with_too_many_events_loses_them_and_is_told_to_resume() {
-        let (outbox, all) = outbox(Limits {
-            queued_events_max: 3,
-            ..Limits::default()
-        });
+        let (outbox, all) = outbox(Limits { queued_events_max: 3, ..Limits::default() });
         let (slow, other) = (watch("slow"), watch("other"));
         assert!(outbox.events(&slow, &texts(3)));
         assert!(outbox.events(&other, &texts(1)));
@@ -460,10 +413,7 @@ mod tests {
         drop(subscriber);
         assert_eq!(sent(&outbox).await["watchId"], "other");
         let told = sent(&outbox).await;
-        assert_eq!(
-            (&told["msgType"], &told["msgData"]["currEvent"]),
-            (&"CHECK_EVENT".into(), &6.into())
-        );
+        assert_eq!((&told["msgType"], &told["msgData"]["currEvent"]), (&"CHECK_EVENT".into(), &6.into()));
         assert_eq!(all.load(Ordering::Relaxed), 0);
     }
 

@@ -92,11 +92,7 @@ impl Permit {
 }
 
 /// The first time after `time_ms` at which one of `documents` may stop being readable.
-pub(crate) fn first_expiry(
-    decision: &Decision,
-    documents: &[RawDocumentBuf],
-    time_ms: i64,
-) -> Option<i64> {
+pub(crate) fn first_expiry(decision: &Decision, documents: &[RawDocumentBuf], time_ms: i64) -> Option<i64> {
     let expiry_of = |document: &RawDocumentBuf| decision.expiry_of(document, time_ms);
     documents.iter().filter_map(expiry_of).min()
 }

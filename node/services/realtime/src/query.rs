@@ -43,19 +43,15 @@ pub(crate) struct QueryKey {
 
 impl WatchQuery {
     pub(crate) fn key(&self) -> QueryKey {
-        let names_time = [&self.filter, &self.restriction].into_iter().any(|part| {
-            part.as_bytes()
-                .windows(NOW.len())
-                .any(|window| window == NOW)
-        });
+        let names_time = [&self.filter, &self.restriction]
+            .into_iter()
+            .any(|part| part.as_bytes().windows(NOW.len()).any(|window| window == NOW));
         QueryKey {
             env: self.env.clone(),
             collection: self.collection.clone(),
             filter: self.filter.as_bytes().to_vec(),
             restriction: self.restriction.as_bytes().to_vec(),
-            window: self
-                .limit
-                .map(|limit| (self.sort.as_bytes().to_vec(), limit)),
+            window: self.limit.map(|limit| (self.sort.as_bytes().to_vec(), limit)),
             now_ms: names_time.then_some(self.now_ms),
         }
     }
@@ -73,15 +69,8 @@ impl WatchQuery {
 
     /// The query for its result: with a limit `spare` documents more, so that what leaves can be replaced.
     pub(crate) fn find(&self, documents_max: usize, spare: usize) -> FindOp {
-        let wanted = self
-            .limit
-            .map_or(documents_max + 1, |limit| limit + spare + 1);
-        FindOp {
-            filter: self.restricted(),
-            sort: self.sort.clone(),
-            limit: Some(wanted as u64),
-            ..FindOp::default()
-        }
+        let wanted = self.limit.map_or(documents_max + 1, |limit| limit + spare + 1);
+        FindOp { filter: self.restricted(), sort: self.sort.clone(), limit: Some(wanted as u64), ..FindOp::default() }
     }
 }
 
@@ -98,14 +87,10 @@ pub(crate) struct Compiled {
 
 impl Compiled {
     pub(crate) fn new(query: WatchQuery) -> Result<Self> {
-        let context = FilterContext {
-            now_ms: query.now_ms,
-        };
+        let context = FilterContext { now_ms: query.now_ms };
         let filter = Filter::parse(&query.restricted(), &context)?;
         if filter.has_text_search() {
-            return Err(Error::operator(
-                "a watch cannot use '$text'; use a regular expression instead",
-            ));
+            return Err(Error::operator("a watch cannot use '$text'; use a regular expression instead"));
         }
         if filter.orders_by_distance() {
             return Err(Error::operator(
@@ -119,11 +104,7 @@ impl Compiled {
                 "a watch cannot be ordered with '$collation' {locale: \"zh\"}; remove '$collation', and sort the documents in the app or order by a field that holds the pinyin",
             ));
         }
-        Ok(Self {
-            filter,
-            sort,
-            query,
-        })
+        Ok(Self { filter, sort, query })
     }
 
     pub(crate) fn matches(&self, document: &RawDocument) -> Result<bool> {
@@ -156,22 +137,11 @@ impl Compiled {
     pub(crate) fn anchor(&self) -> Option<(String, Vec<u8>)> {
         use bson::RawBsonRef as B;
         let mut plain = self.filter.equalities().into_iter().filter(|(_, value)| {
-            matches!(
-                value,
-                B::String(_)
-                    | B::Int32(_)
-                    | B::Int64(_)
-                    | B::Boolean(_)
-                    | B::ObjectId(_)
-                    | B::DateTime(_)
-            )
+            matches!(value, B::String(_) | B::Int32(_) | B::Int64(_) | B::Boolean(_) | B::ObjectId(_) | B::DateTime(_))
         });
         let first = plain.next()?;
-        let (path, value) = if first.0 == "_id" {
-            first
-        } else {
-            plain.find(|(path, _)| *path == "_id").unwrap_or(first)
-        };
+        let (path, value) =
+            if first.0 == "_id" { first } else { plain.find(|(path, _)| *path == "_id").unwrap_or(first) };
         Some((path.to_owned(), encoded(value).ok()?))
     }
 }
@@ -198,27 +168,14 @@ mod tests {
     #[test]
     fn queries_that_do_not_name_the_time_are_shared_over_time() {
         let early = query(rawdoc! { "n": 1 });
-        let late = WatchQuery {
-            now_ms: 2,
-            sort: rawdoc! { "n": 1 },
-            ..early.clone()
-        };
+        let late = WatchQuery { now_ms: 2, sort: rawdoc! { "n": 1 }, ..early.clone() };
         assert_eq!(early.key(), late.key());
         let timed = query(rawdoc! { "$expr": { "$lt": ["$at", "$$NOW"] } });
-        let later = WatchQuery {
-            now_ms: 2,
-            ..timed.clone()
-        };
+        let later = WatchQuery { now_ms: 2, ..timed.clone() };
         assert_ne!(timed.key(), later.key());
-        let limited = WatchQuery {
-            limit: Some(3),
-            ..early.clone()
-        };
+        let limited = WatchQuery { limit: Some(3), ..early.clone() };
         assert_ne!(early.key(), limited.key());
-        let restricted = WatchQuery {
-            restriction: rawdoc! { "_openid": "u" },
-            ..early.clone()
-        };
+        let restricted = WatchQuery { restriction: rawdoc! { "_openid": "u" }, ..early.clone() };
         assert_ne!(early.key(), restricted.key());
     }
 
@@ -229,16 +186,8 @@ mod tests {
             ..query(rawdoc! { "$or": [{ "n": 1 }, { "n": 2 }] })
         };
         let compiled = Compiled::new(narrowed).unwrap();
-        assert!(
-            compiled
-                .matches(&rawdoc! { "n": 2, "_openid": "u" })
-                .unwrap()
-        );
-        assert!(
-            !compiled
-                .matches(&rawdoc! { "n": 2, "_openid": "v" })
-                .unwrap()
-        );
+        assert!(compiled.matches(&rawdoc! { "n": 2, "_openid": "u" }).unwrap());
+        assert!(!compiled.matches(&rawdoc! { "n": 2, "_openid": "v" }).unwrap());
     }
 
     #[test]
@@ -248,12 +197,7 @@ mod tests {
         assert!(refused.message.contains("$geoWithin"), "{refused}");
         let within = rawdoc! { "p": { "$geoWithin": { "$centerSphere": [[1, 2], 0.1] } } };
         let place = rawdoc! { "_id": 1, "p": { "type": "Point", "coordinates": [1, 2] } };
-        assert!(
-            Compiled::new(query(within))
-                .unwrap()
-                .matches(&place)
-                .unwrap()
-        );
+        assert!(Compiled::new(query(within)).unwrap().matches(&place).unwrap());
     }
 
     #[test]
@@ -264,30 +208,16 @@ mod tests {
             ..query(rawdoc! { "$collation": { "locale": locale } })
         };
         let refused = Compiled::new(ordered("zh")).unwrap_err();
-        assert!(
-            refused.message.contains("ordered with '$collation'"),
-            "{refused}"
-        );
+        assert!(refused.message.contains("ordered with '$collation'"), "{refused}");
         Compiled::new(ordered("simple")).unwrap();
         Compiled::new(query(rawdoc! { "$collation": { "locale": "zh" } })).unwrap();
     }
 
     #[test]
     fn the_anchor_is_the_id_where_there_is_one() {
-        let anchor = |filter| {
-            Compiled::new(query(filter))
-                .unwrap()
-                .anchor()
-                .map(|(path, _)| path)
-        };
-        assert_eq!(
-            anchor(rawdoc! { "room": "x", "_id": "a" }).as_deref(),
-            Some("_id")
-        );
-        assert_eq!(
-            anchor(rawdoc! { "room": "x", "n": { "$gt": 1 } }).as_deref(),
-            Some("room")
-        );
+        let anchor = |filter| Compiled::new(query(filter)).unwrap().anchor().map(|(path, _)| path);
+        assert_eq!(anchor(rawdoc! { "room": "x", "_id": "a" }).as_deref(), Some("_id"));
+        assert_eq!(anchor(rawdoc! { "room": "x", "n": { "$gt": 1 } }).as_deref(), Some("room"));
         // Missing fields are null too, and have no value to be found by.
         assert_eq!(anchor(rawdoc! { "room": null }), None);
         assert_eq!(anchor(rawdoc! { "$or": [{ "a": 1 }, { "b": 1 }] }), None);

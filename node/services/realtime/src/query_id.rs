@@ -68,9 +68,7 @@ impl QueryId {
 }
 
 fn options() -> impl bincode::Options {
-    bincode::DefaultOptions::new()
-        .reject_trailing_bytes()
-        .with_limit(1 << 20)
+    bincode::DefaultOptions::new().reject_trailing_bytes().with_limit(1 << 20)
 }
 
 #[cfg(test)]
@@ -88,10 +86,7 @@ mod tests {
             limit: Some(3),
             now_ms: 5,
             restriction: fingerprint(&rawdoc! { "_openid": "u" }),
-            began: Position {
-                log_index: 9,
-                op: 1,
-            },
+            began: Position { log_index: 9, op: 1 },
             count: 2,
         };
         let seal = TokenSigner::fixed([1; 32]);

@@ -44,11 +44,7 @@ struct Anchored {
 
 impl<T> Default for Registry<T> {
     fn default() -> Self {
-        Self {
-            entries: HashMap::new(),
-            next: 0,
-            collections: HashMap::new(),
-        }
+        Self { entries: HashMap::new(), next: 0, collections: HashMap::new() }
     }
 }
 
@@ -62,9 +58,7 @@ impl<T> Registry<T> {
     }
 
     pub(crate) fn values_mut(&mut self) -> impl Iterator<Item = (u64, &mut T)> {
-        self.entries
-            .iter_mut()
-            .map(|(number, entry)| (*number, &mut entry.value))
+        self.entries.iter_mut().map(|(number, entry)| (*number, &mut entry.value))
     }
 
     pub(crate) fn into_values(self) -> impl Iterator<Item = T> {
@@ -82,24 +76,16 @@ impl<T> Registry<T> {
             Some((path, value)) => {
                 let anchored = match collection.anchored.entry(path.clone()) {
                     std::collections::hash_map::Entry::Occupied(present) => present.into_mut(),
-                    std::collections::hash_map::Entry::Vacant(vacant) => vacant.insert(Anchored {
-                        path: Path::parse(path)?,
-                        by_value: HashMap::new(),
-                    }),
+                    std::collections::hash_map::Entry::Vacant(vacant) => {
+                        vacant.insert(Anchored { path: Path::parse(path)?, by_value: HashMap::new() })
+                    }
                 };
                 let numbers = anchored.by_value.entry(value.clone()).or_default();
                 numbers.push(number);
             }
         }
         self.next += 1;
-        self.entries.insert(
-            number,
-            Entry {
-                value,
-                collection: key,
-                anchor,
-            },
-        );
+        self.entries.insert(number, Entry { value, collection: key, anchor });
         Ok(number)
     }
 
@@ -207,51 +193,28 @@ mod tests {
             (None, None) => ChangeKind::DropCollection,
             _ => ChangeKind::Update,
         };
-        Change {
-            kind,
-            env: "e".into(),
-            collection: "c".into(),
-            now_ms: 0,
-            before,
-            after,
-        }
+        Change { kind, env: "e".into(), collection: "c".into(), now_ms: 0, before, after }
     }
 
     #[test]
     fn a_change_meets_those_whose_value_it_has_or_had() {
         let mut registry = Registry::default();
-        let mut add = |collection, filter| {
-            registry
-                .insert(&compiled(collection, filter), ())
-                .expect("added")
-        };
+        let mut add = |collection, filter| registry.insert(&compiled(collection, filter), ()).expect("added");
         let every = add("c", rawdoc! {});
         let red = add("c", rawdoc! { "room": "red" });
         let blue = add("c", rawdoc! { "room": "blue" });
         let tagged = add("c", rawdoc! { "tags": "x", "n": { "$gt": 5 } });
         add("other", rawdoc! {});
-        let met = |registry: &Registry<()>, before, after| {
-            registry.concerned(&change(before, after)).expect("read")
-        };
+        let met = |registry: &Registry<()>, before, after| registry.concerned(&change(before, after)).expect("read");
         let red_document = rawdoc! { "_id": 1, "room": "red", "tags": ["y", "x", "x"] };
-        let mut both = met(
-            &registry,
-            Some(red_document.clone()),
-            Some(rawdoc! { "_id": 1, "room": "blue" }),
-        );
+        let mut both = met(&registry, Some(red_document.clone()), Some(rawdoc! { "_id": 1, "room": "blue" }));
         both.sort_unstable();
         assert_eq!(both, [every, red, blue, tagged]);
-        assert_eq!(
-            met(&registry, None, Some(rawdoc! { "_id": 2, "room": "green" })),
-            [every]
-        );
+        assert_eq!(met(&registry, None, Some(rawdoc! { "_id": 2, "room": "green" })), [every]);
         let mut dropped = met(&registry, None, None);
         dropped.sort_unstable();
         assert_eq!(dropped, [every, red, blue, tagged]);
-        let renamed = Change {
-            kind: ChangeKind::RenameCollection,
-            ..change(None, Some(rawdoc! { "to": "d" }))
-        };
+        let renamed = Change { kind: ChangeKind::RenameCollection, ..change(None, Some(rawdoc! { "to": "d" })) };
         let mut told = registry.concerned(&renamed).expect("read");
         told.sort_unstable();
         assert_eq!(told, dropped);
@@ -259,9 +222,6 @@ mod tests {
             registry.remove(number);
         }
         assert_eq!(met(&registry, Some(red_document), None), [0_u64; 0]);
-        assert_eq!(
-            met(&registry, None, Some(rawdoc! { "_id": 2, "room": "blue" })),
-            [blue]
-        );
+        assert_eq!(met(&registry, None, Some(rawdoc! { "_id": 2, "room": "blue" })), [blue]);
     }
 }

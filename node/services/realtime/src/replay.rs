@@ -64,10 +64,7 @@ struct Replaying {
 pub(crate) fn pass(source: &dyn ChangeSource, limits: &Limits, replays: Vec<Replay>) {
     let mut passes: BTreeMap<Option<String>, Vec<Replay>> = BTreeMap::new();
     for replay in replays {
-        let (env, began) = (
-            &replay.evaluation.query.query.env,
-            replay.evaluation.position,
-        );
+        let (env, began) = (&replay.evaluation.query.query.env, replay.evaluation.position);
         let own = (!source.has_log_of(env, began)).then(|| env.clone());
         passes.entry(own).or_default().push(replay);
     }
@@ -100,10 +97,7 @@ fn pass_over(source: &dyn ChangeSource, env: Option<&str>, limits: &Limits, repl
     while !registry.is_empty() {
         if Instant::now() >= late {
             let message = "timed out reading the change log; try again";
-            fail_all(
-                registry,
-                &Failure::new(ErrorCode::ServerTimeout, message, Retry::Safe),
-            );
+            fail_all(registry, &Failure::new(ErrorCode::ServerTimeout, message, Retry::Safe));
             return;
         }
         let read = match env {
@@ -124,10 +118,7 @@ fn pass_over(source: &dyn ChangeSource, env: Option<&str>, limits: &Limits, repl
                 cursor = drop_older(&mut registry, oldest);
             }
             Err(ChangesError::Storage(error)) => {
-                fail_all(
-                    registry,
-                    &Failure::from(yunbase_docdb_core::Error::from(error)),
-                );
+                fail_all(registry, &Failure::from(yunbase_docdb_core::Error::from(error)));
                 return;
             }
         }
@@ -170,11 +161,8 @@ fn take_in(
 
 /// Those that began before `oldest` cannot resume. Returns where the others continue.
 fn drop_older(registry: &mut Registry<Replaying>, oldest: Position) -> Position {
-    let older: Vec<u64> = registry
-        .values_mut()
-        .filter(|(_, replaying)| replaying.began < oldest)
-        .map(|(number, _)| number)
-        .collect();
+    let older: Vec<u64> =
+        registry.values_mut().filter(|(_, replaying)| replaying.began < oldest).map(|(number, _)| number).collect();
     for number in older {
         if let Some(replaying) = registry.remove(number) {
             let _ = replaying.answer.send(Ok(Replayed::TooOld));
@@ -202,14 +190,7 @@ impl Replaying {
             return Ok(());
         }
         let mut events = Vec::new();
-        follow(
-            source,
-            limits,
-            &mut self.evaluation,
-            position,
-            change,
-            &mut events,
-        )?;
+        follow(source, limits, &mut self.evaluation, position, change, &mut events)?;
         for event in events {
             self.number += 1;
             if self.number <= self.has {
@@ -218,16 +199,11 @@ impl Replaying {
             self.bytes += match event.text() {
                 Ok(text) => text.len(),
                 Err(error) => {
-                    return Err(Failure::new(
-                        ErrorCode::SysErr,
-                        error.to_string(),
-                        Retry::Never,
-                    ));
+                    return Err(Failure::new(ErrorCode::SysErr, error.to_string(), Retry::Never));
                 }
             };
             self.missed.push(event);
-            self.full |= self.missed.len() >= limits.resumed_events_max
-                || self.bytes >= limits.resumed_bytes_max;
+            self.full |= self.missed.len() >= limits.resumed_events_max || self.bytes >= limits.resumed_bytes_max;
         }
         Ok(())
     }
@@ -237,11 +213,7 @@ impl Replaying {
             Ok(Replayed::Beyond)
         } else {
             texts(&self.missed).map(|texts| {
-                if self.full {
-                    Replayed::Some(texts)
-                } else {
-                    Replayed::All(texts, Box::new(self.evaluation))
-                }
+                if self.full { Replayed::Some(texts) } else { Replayed::All(texts, Box::new(self.evaluation)) }
             })
         };
         // The requester may have gone.

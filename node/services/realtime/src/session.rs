@@ -58,11 +58,7 @@ impl Session {
     pub(crate) fn new(hub: Arc<Hub>) -> Arc<Self> {
         let limits = &hub.limits;
         Arc::new(Self {
-            outbox: Outbox::new(
-                limits.clone(),
-                hub.queued_bytes.clone(),
-                hub.counters.clone(),
-            ),
+            outbox: Outbox::new(limits.clone(), hub.queued_bytes.clone(), hub.counters.clone()),
             logins: Mutex::default(),
             watches: Mutex::default(),
             next_turn: AtomicU64::new(0),
@@ -97,9 +93,7 @@ impl Session {
         let watch_id = inbound.watch_id.as_deref();
         let too_long = |name: &str| name.len() > NAME_BYTES_MAX;
         if too_long(&inbound.request_id) || watch_id.is_some_and(too_long) {
-            let failure = message::invalid(format!(
-                "watchId and requestId may have at most {NAME_BYTES_MAX} bytes"
-            ));
+            let failure = message::invalid(format!("watchId and requestId may have at most {NAME_BYTES_MAX} bytes"));
             self.fail(None, "", &failure);
             return;
         }
@@ -129,27 +123,20 @@ impl Session {
             // Clients answer this failure of a request to watch by logging in and asking again, but one that names the
             // watch they first report to the app. Some believe for a moment that a new socket is logged in, because
             // the one before was.
-            let retries =
-                failure.code == ErrorCode::CheckLoginFailed && inbound.msg_type != "CHECK_LAST";
+            let retries = failure.code == ErrorCode::CheckLoginFailed && inbound.msg_type != "CHECK_LAST";
             let watch_id = watch_id.filter(|_| !retries);
             self.fail(watch_id, &inbound.request_id, &failure);
         }
     }
 
     fn fail(&self, watch_id: Option<&str>, request_id: &str, failure: &Failure) {
-        self.outbox.answer(message::error(
-            watch_id,
-            request_id,
-            &failure.code,
-            &failure.message,
-        ));
+        self.outbox.answer(message::error(watch_id, request_id, &failure.code, &failure.message));
     }
 
     fn login(&self, inbound: &Inbound<'_>) {
         let outcome = self.try_login(inbound);
         let outcome = outcome.as_ref().map(String::as_str);
-        self.outbox
-            .answer(message::login_result(&inbound.request_id, outcome));
+        self.outbox.answer(message::login_result(&inbound.request_id, outcome));
     }
 
     fn try_login(&self, inbound: &Inbound<'_>) -> Result<String, Failure> {
@@ -162,8 +149,9 @@ impl Session {
         let login: Login = inbound.data()?;
         let env = self.env_of(Some(login.env_id))?;
         let proof: LoginProof = match inbound.ex_msg_data {
-            Some(raw) => serde_json::from_str(raw.get())
-                .map_err(|error| message::invalid(format!("exMsgData: {error}")))?,
+            Some(raw) => {
+                serde_json::from_str(raw.get()).map_err(|error| message::invalid(format!("exMsgData: {error}")))?
+            }
             None => LoginProof::default(),
         };
         let caller = ticket::check(&self.hub.seal, &env, &proof.sign_str, now_ms())?;
@@ -183,19 +171,15 @@ impl Session {
     /// The environment that a message means.
     fn env_of(&self, named: Option<String>) -> Result<String, Failure> {
         let named = named.filter(|env| !env.is_empty());
-        named
-            .or_else(|| self.hub.keys.only_env())
-            .filter(|env| self.hub.keys.has_env(env))
-            .ok_or_else(|| {
-                let message = "the environment does not exist; check `env`";
-                Failure::new(ErrorCode::InvaliidEnv, message, Retry::Never)
-            })
+        named.or_else(|| self.hub.keys.only_env()).filter(|env| self.hub.keys.has_env(env)).ok_or_else(|| {
+            let message = "the environment does not exist; check `env`";
+            Failure::new(ErrorCode::InvaliidEnv, message, Retry::Never)
+        })
     }
 
     fn caller_in(&self, env: &str) -> Result<Caller, Failure> {
         let login = self.logins.lock().get(env).cloned();
-        let login =
-            login.filter(|(_, created_ms)| *created_ms == self.hub.keys.env_created_at_ms(env));
+        let login = login.filter(|(_, created_ms)| *created_ms == self.hub.keys.env_created_at_ms(env));
         login.map(|(caller, _)| caller).ok_or_else(|| {
             let message = "LOGIN must be sent first";
             Failure::new(ErrorCode::CheckLoginFailed, message, Retry::Never)
@@ -210,10 +194,7 @@ impl Session {
             #[serde(default)]
             env_id: Option<String>,
         }
-        let watch_id = inbound
-            .watch_id
-            .clone()
-            .ok_or_else(|| message::invalid("the message has no watchId".into()))?;
+        let watch_id = inbound.watch_id.clone().ok_or_else(|| message::invalid("the message has no watchId".into()))?;
         let env = self.env_of(inbound.data::<Named>()?.env_id)?;
         let opening = Opening {
             caller: self.caller_in(&env)?,
@@ -226,15 +207,12 @@ impl Session {
         let task = self.tasks.clone().try_acquire_owned();
         let task = task.map_err(|_| too_many("watches being opened on this socket"))?;
         let turn = self.reserve(&watch_id)?;
-        let (session, text, request_id) =
-            (self.clone(), text.to_owned(), inbound.request_id.clone());
+        let (session, text, request_id) = (self.clone(), text.to_owned(), inbound.request_id.clone());
         let resumes = inbound.msg_type == "REBUILD_WATCH";
         tokio::spawn(async move {
             let outcome = Box::pin(session.open(opening, &text)).await;
             // The official SDKs give a watch up after any error, but resume it after a lost connection.
-            if resumes
-                && matches!(&outcome, Err(failure) if failure.code == ErrorCode::ServerTimeout)
-            {
+            if resumes && matches!(&outcome, Err(failure) if failure.code == ErrorCode::ServerTimeout) {
                 tokio::time::sleep(RECONNECT_PAUSE).await;
                 session.outbox.close(1013, "cannot resume a watch now");
             } else {
@@ -260,12 +238,10 @@ impl Session {
                 self.hub.resume(opening, &asked).await
             }
         };
-        tokio::time::timeout_at(late, work)
-            .await
-            .unwrap_or_else(|_| {
-                let message = "timed out opening the watch; try again";
-                Err(Failure::new(ErrorCode::ServerTimeout, message, Retry::Safe))
-            })
+        tokio::time::timeout_at(late, work).await.unwrap_or_else(|_| {
+            let message = "timed out opening the watch; try again";
+            Err(Failure::new(ErrorCode::ServerTimeout, message, Retry::Safe))
+        })
     }
 
     /// Takes a place for a watch; one of the same name ends.
@@ -289,13 +265,7 @@ impl Session {
         Ok(turn)
     }
 
-    fn settle(
-        &self,
-        watch_id: &str,
-        turn: u64,
-        outcome: Result<Arc<Watch>, Failure>,
-        request_id: &str,
-    ) {
+    fn settle(&self, watch_id: &str, turn: u64, outcome: Result<Arc<Watch>, Failure>, request_id: &str) {
         let mut watches = self.watches.lock();
         let slot = watches.get_mut(watch_id).filter(|slot| slot.turn == turn);
         match (outcome, slot) {
@@ -320,12 +290,7 @@ impl Session {
         let open = watches.get(watch_id).and_then(|slot| slot.open.as_ref());
         // Of a watch that is not here the client must resume, which a later event than its own makes it do.
         let last = open.map_or(asked.event_id.saturating_add(1), |open| open.last());
-        self.outbox.answer(message::check_event(
-            watch_id,
-            &inbound.request_id,
-            &asked.query_id,
-            last,
-        ));
+        self.outbox.answer(message::check_event(watch_id, &inbound.request_id, &asked.query_id, last));
         Ok(())
     }
 
@@ -351,9 +316,5 @@ impl Session {
 }
 
 fn too_many(what: &str) -> Failure {
-    Failure::new(
-        ErrorCode::ExceedConcurrentRequestLimit,
-        format!("too many {what}: close some"),
-        Retry::Safe,
-    )
+    Failure::new(ErrorCode::ExceedConcurrentRequestLimit, format!("too many {what}: close some"), Retry::Safe)
 }

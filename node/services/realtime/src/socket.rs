@@ -23,11 +23,7 @@ const CLOSE_IDLE: (u16, &str) = (4008, "idle timeout");
 const CLOSE_NO_LOGIN: (u16, &str) = (4001, "LOGIN timeout");
 
 /// `GET /realtime`. The query `?parts` asks for long messages in parts.
-pub(super) async fn upgrade(
-    State(hub): State<Arc<Hub>>,
-    uri: Uri,
-    upgrade: WebSocketUpgrade,
-) -> Response {
+pub(super) async fn upgrade(State(hub): State<Arc<Hub>>, uri: Uri, upgrade: WebSocketUpgrade) -> Response {
     if hub.out_of_service().now_or_never().is_some() {
         let message = "this node is out of service; connect to another one";
         return (StatusCode::SERVICE_UNAVAILABLE, message).into_response();
@@ -38,26 +34,17 @@ pub(super) async fn upgrade(
     };
     let in_parts = uri.query() == Some("parts");
     let bytes_max = hub.limits.message_bytes_max;
-    upgrade
-        .max_message_size(bytes_max)
-        .max_frame_size(bytes_max)
-        .on_upgrade(move |socket| async move {
-            Box::pin(run(hub, socket, in_parts)).await;
-            drop(permit);
-        })
+    upgrade.max_message_size(bytes_max).max_frame_size(bytes_max).on_upgrade(move |socket| async move {
+        Box::pin(run(hub, socket, in_parts)).await;
+        drop(permit);
+    })
 }
 
 async fn run(hub: Arc<Hub>, socket: WebSocket, in_parts: bool) {
     let _counted = Counted::new(&hub.counters, |counters| &counters.sockets);
     let session = Session::new(hub.clone());
     let (sink, mut stream) = socket.split();
-    let writer = Writer {
-        sink,
-        outbox: &session.outbox,
-        limits: &hub.limits,
-        slow_budget: &hub.slow_budget,
-        in_parts,
-    };
+    let writer = Writer { sink, outbox: &session.outbox, limits: &hub.limits, slow_budget: &hub.slow_budget, in_parts };
     tokio::select! {
         () = writer.run() => {}
         // The reader ends by closing the outbox, whose frame the client should see.
@@ -120,9 +107,7 @@ async fn read(hub: &Hub, session: &Arc<Session>, stream: &mut SplitStream<WebSoc
             }
             Some(Err(error)) => {
                 tracing::debug!(%error, "realtime connection failed");
-                session
-                    .outbox
-                    .close(1009, "the message is malformed or too large");
+                session.outbox.close(1009, "the message is malformed or too large");
                 return;
             }
         }

@@ -60,35 +60,19 @@ async fn serve_bed(limits: Limits, bed: Arc<Fixture>) -> Server {
     let url = format!("ws://{}{PATH}", listener.local_addr().unwrap());
     let routes = realtime.routes();
     tokio::spawn(async move { axum::serve(listener, routes).await });
-    Server {
-        bed,
-        url,
-        stop,
-        realtime,
-    }
+    Server { bed, url, stop, realtime }
 }
 
 fn ticket(key_id: &str) -> String {
-    let caller = Caller::Administrator {
-        key_id: key_id.into(),
-    };
-    Tickets::new(TokenSigner::fixed(SEAL), &Limits::default())
-        .issue(ENV, &caller, now_ms())
-        .unwrap()
+    let caller = Caller::Administrator { key_id: key_id.into() };
+    Tickets::new(TokenSigner::fixed(SEAL), &Limits::default()).issue(ENV, &caller, now_ms()).unwrap()
 }
 
-struct Client(
-    tokio_tungstenite::WebSocketStream<tokio_tungstenite::MaybeTlsStream<tokio::net::TcpStream>>,
-);
+struct Client(tokio_tungstenite::WebSocketStream<tokio_tungstenite::MaybeTlsStream<tokio::net::TcpStream>>);
 
 impl Client {
     async fn connect(server: &Server) -> Self {
-        Self(
-            tokio_tungstenite::connect_async(&server.url)
-                .await
-                .unwrap()
-                .0,
-        )
+        Self(tokio_tungstenite::connect_async(&server.url).await.unwrap().0)
     }
 
     async fn logged_in(server: &Server) -> Self {
@@ -108,10 +92,7 @@ impl Client {
     }
 
     async fn send(&mut self, message: Value) {
-        self.0
-            .send(Message::text(message.to_string()))
-            .await
-            .unwrap();
+        self.0.send(Message::text(message.to_string())).await.unwrap();
     }
 
     async fn receive(&mut self) -> Value {
@@ -128,8 +109,7 @@ impl Client {
     async fn close_code(&mut self) -> CloseCode {
         loop {
             let next = tokio::time::timeout(Duration::from_secs(10), self.0.next()).await;
-            if let Message::Close(frame) = next.expect("in time").expect("open").expect("a message")
-            {
+            if let Message::Close(frame) = next.expect("in time").expect("open").expect("a message") {
                 return frame.expect("a code").code;
             }
         }
@@ -165,23 +145,14 @@ impl Client {
 #[tokio::test]
 async fn a_watch_from_its_first_result_over_events_to_its_end() {
     let server = serve(Limits::default()).await;
-    server
-        .bed
-        .insert(&[doc! { "_id": "a", "n": 1 }, doc! { "_id": "b", "n": 9 }]);
+    server.bed.insert(&[doc! { "_id": "a", "n": 1 }, doc! { "_id": "b", "n": 9 }]);
     let mut client = Client::logged_in(&server).await;
-    let first = client
-        .init("w", json!({"query": r#"{"n":{"$lt":5}}"#}))
-        .await;
-    assert_eq!(
-        (&first["watchId"], &first["msgType"]),
-        (&"w".into(), &"INIT_EVENT".into())
-    );
+    let first = client.init("w", json!({"query": r#"{"n":{"$lt":5}}"#})).await;
+    assert_eq!((&first["watchId"], &first["msgType"]), (&"w".into(), &"INIT_EVENT".into()));
     let mut documents = Subscriber::default();
     documents.init(&first["msgData"]);
     assert_eq!(documents.documents, [json!({"_id": "a", "n": 1})]);
-    server
-        .bed
-        .update(&doc! { "_id": "b" }, &doc! { "$set": { "n": 2 } });
+    server.bed.update(&doc! { "_id": "b" }, &doc! { "$set": { "n": 2 } });
     let mut next = client.receive().await;
     documents.take(&next["msgData"]);
     server.bed.remove(&doc! { "_id": "a" });
@@ -192,35 +163,19 @@ async fn a_watch_from_its_first_result_over_events_to_its_end() {
     let check = client
         .ask(json!({"watchId": "w", "requestId": "c", "msgType": "CHECK_LAST", "msgData": {"queryID": "x", "eventID": 3}}))
         .await;
-    assert_eq!(
-        (&check["msgType"], &check["msgData"]["currEvent"]),
-        (&"CHECK_EVENT".into(), &3.into())
-    );
+    assert_eq!((&check["msgType"], &check["msgData"]["currEvent"]), (&"CHECK_EVENT".into(), &3.into()));
     let mut metrics = prometheus_client::registry::Registry::default();
     server.realtime.counters().register(&mut metrics);
     let mut page = String::new();
     prometheus_client::encoding::text::encode(&mut page, &metrics).unwrap();
-    for line in [
-        "realtime_sockets 1",
-        "realtime_watches 1",
-        "realtime_events_total 2",
-    ] {
+    for line in ["realtime_sockets 1", "realtime_watches 1", "realtime_events_total 2"] {
         assert!(page.contains(line), "{page}");
     }
-    client
-        .send(json!({"watchId": "w", "requestId": "e", "msgType": "CLOSE_WATCH", "msgData": null}))
-        .await;
-    let pong = client
-        .ask(json!({"requestId": "p", "msgType": "PING", "msgData": null}))
-        .await;
-    assert_eq!(
-        (&pong["msgType"], &pong["msgData"]),
-        (&"PONG".into(), &Value::Null)
-    );
+    client.send(json!({"watchId": "w", "requestId": "e", "msgType": "CLOSE_WATCH", "msgData": null})).await;
+    let pong = client.ask(json!({"requestId": "p", "msgType": "PING", "msgData": null})).await;
+    assert_eq!((&pong["msgType"], &pong["msgData"]), (&"PONG".into(), &Value::Null));
     server.bed.insert(&[doc! { "_id": "z", "n": 0 }]);
-    let pong = client
-        .ask(json!({"requestId": "p2", "msgType": "PING", "msgData": null}))
-        .await;
+    let pong = client.ask(json!({"requestId": "p2", "msgType": "PING", "msgData": null})).await;
     assert_eq!(pong["msgType"], "PONG");
 }
 
@@ -259,11 +214,7 @@ async fn a_limited_watch_resumes_with_its_whole_result_as_one_step() {
     let asked = json!({"query": "{}", "limit": 2, "orderBy": {"n": "desc"}});
     let first = client.init("w", asked).await;
     documents.init(&first["msgData"]);
-    server.bed.insert(&[
-        doc! { "_id": 1, "n": 1 },
-        doc! { "_id": 2, "n": 2 },
-        doc! { "_id": 3, "n": 3 },
-    ]);
+    server.bed.insert(&[doc! { "_id": 1, "n": 1 }, doc! { "_id": 2, "n": 2 }, doc! { "_id": 3, "n": 3 }]);
     while documents.current < 5 {
         documents.take(&client.receive().await["msgData"]);
     }
@@ -272,10 +223,7 @@ async fn a_limited_watch_resumes_with_its_whole_result_as_one_step() {
     let mut client = Client::logged_in(&server).await;
     let query_id = &first["msgData"]["queryID"];
     documents.take(&client.rebuild("w", query_id, documents.current).await["msgData"]);
-    assert_eq!(
-        documents.documents,
-        [json!({"_id": 2, "n": 2}), json!({"_id": 1, "n": 1})]
-    );
+    assert_eq!(documents.documents, [json!({"_id": 2, "n": 2}), json!({"_id": 1, "n": 1})]);
     server.bed.remove(&doc! {});
     documents.take(&client.receive().await["msgData"]);
     // An empty result as well.
@@ -289,10 +237,7 @@ async fn a_limited_watch_resumes_with_its_whole_result_as_one_step() {
 #[tokio::test]
 async fn whoever_may_not_watch_is_told_why() {
     // Nobody has a session here, so the first look whether callers may still watch would end the socket.
-    let limits = Limits {
-        standing_interval: Duration::from_secs(3600),
-        ..Limits::default()
-    };
+    let limits = Limits { standing_interval: Duration::from_secs(3600), ..Limits::default() };
     let server = serve(limits).await;
     let mut client = Client::connect(&server).await;
     let early = client.init("w", json!({"query": "{}"})).await;
@@ -301,12 +246,7 @@ async fn whoever_may_not_watch_is_told_why() {
     assert_eq!(early["watchId"], Value::Null);
     assert_eq!(client.login("").await["code"], "SIGN_PARAM_INVALID");
     assert_eq!(client.login("forged").await["code"], "SIGN_INVALID_ERROR");
-    let user = EndUser {
-        uid: "ann".into(),
-        openid: "ann".into(),
-        login_type: LoginType::Email,
-        session: "s".into(),
-    };
+    let user = EndUser { uid: "ann".into(), openid: "ann".into(), login_type: LoginType::Email, session: "s".into() };
     let tickets = Tickets::new(TokenSigner::fixed(SEAL), &Limits::default());
     let caller = Caller::User(user.into());
     let expired = tickets.issue(ENV, &caller, 0).unwrap();
@@ -318,40 +258,25 @@ async fn whoever_may_not_watch_is_told_why() {
     let mut client = Client::logged_in(&server).await;
     for (data, code) in [
         (json!({"query": "["}), "INVALID_PARAM"),
-        (
-            json!({"query": r#"{"a":{"$nonsense":1}}"#}),
-            "DATABASE_INVALID_OPERRATOR",
-        ),
+        (json!({"query": r#"{"a":{"$nonsense":1}}"#}), "DATABASE_INVALID_OPERRATOR"),
         (json!({"query": "{}", "limit": 9999}), "INVALID_PARAM"),
     ] {
         let refused = client.init("w", data).await;
-        assert_eq!(
-            (&refused["msgType"], &refused["msgData"]["code"]),
-            (&"ERROR".into(), &code.into())
-        );
+        assert_eq!((&refused["msgType"], &refused["msgData"]["code"]), (&"ERROR".into(), &code.into()));
     }
     let message = json!({"watchId": "w", "requestId": "x", "msgType": "INIT_WATCH", "msgData": {"envId": "nowhere", "collName": "c"}});
     assert_eq!(client.ask(message).await["msgData"]["code"], "INVALIID_ENV");
     let message = json!({"watchId": "w", "requestId": "y", "msgType": "INIT_WATCH", "msgData": {"envId": ENV, "collName": "absent"}});
-    assert_eq!(
-        client.ask(message).await["msgData"]["code"],
-        "DATABASE_COLLECTION_NOT_EXIST"
-    );
+    assert_eq!(client.ask(message).await["msgData"]["code"], "DATABASE_COLLECTION_NOT_EXIST");
     let message = json!({"requestId": "z", "msgType": "DANCE"});
-    assert_eq!(
-        client.ask(message).await["msgData"]["code"],
-        "INVALID_PARAM"
-    );
+    assert_eq!(client.ask(message).await["msgData"]["code"], "INVALID_PARAM");
     client.0.send(Message::text("{")).await.unwrap();
     assert_eq!(client.receive().await["msgData"]["code"], "INVALID_PARAM");
 }
 
 #[tokio::test]
 async fn a_key_that_is_withdrawn_ends_its_sockets() {
-    let limits = Limits {
-        standing_interval: Duration::from_millis(50),
-        ..Limits::default()
-    };
+    let limits = Limits { standing_interval: Duration::from_millis(50), ..Limits::default() };
     let server = serve(limits).await;
     let mut client = Client::connect(&server).await;
     // Of a key that was there when the ticket was given out.
@@ -367,14 +292,8 @@ async fn silence_and_stops_close_sockets_with_codes_that_bring_clients_back() {
         ..Limits::default()
     };
     let server = serve(limits).await;
-    assert_eq!(
-        Client::connect(&server).await.close_code().await,
-        CloseCode::from(4001)
-    );
-    assert_eq!(
-        Client::logged_in(&server).await.close_code().await,
-        CloseCode::from(4008)
-    );
+    assert_eq!(Client::connect(&server).await.close_code().await, CloseCode::from(4001));
+    assert_eq!(Client::logged_in(&server).await.close_code().await, CloseCode::from(4008));
     let server = serve(Limits::default()).await;
     let mut client = Client::logged_in(&server).await;
     server.stop.send_replace(true);
@@ -392,13 +311,8 @@ async fn watches_close_while_the_node_is_out_of_service() {
         })
     });
     let open_stream = || {
-        let query = StreamQuery {
-            env: ENV.into(),
-            collection: "c".into(),
-            filter: rawdoc! {},
-            sort: rawdoc! {},
-            limit: None,
-        };
+        let query =
+            StreamQuery { env: ENV.into(), collection: "c".into(), filter: rawdoc! {}, sort: rawdoc! {}, limit: None };
         let realtime = server.realtime.clone();
         async move { realtime.stream(&Caller::System, query).await.unwrap().steps }
     };
@@ -408,9 +322,7 @@ async fn watches_close_while_the_node_is_out_of_service() {
     assert_eq!(client.close_code().await, CloseCode::Restart);
     let refused = tokio_tungstenite::connect_async(&server.url).await;
     assert!(refused.unwrap_err().to_string().contains("503"));
-    assert!(
-        matches!(stream.recv().await, Some(Err(failure)) if failure.code == "WATCH_INTERRUPTED")
-    );
+    assert!(matches!(stream.recv().await, Some(Err(failure)) if failure.code == "WATCH_INTERRUPTED"));
 
     let mut stream = open_stream().await;
     server.bed.insert(&[doc! { "_id": 1 }]);
@@ -424,15 +336,11 @@ async fn watches_close_while_the_node_is_out_of_service() {
 #[tokio::test]
 async fn a_long_message_arrives_in_parts_only_on_request() {
     let mut server = serve(Limits::default()).await;
-    server
-        .bed
-        .insert(&[doc! { "_id": 1, "text": "茶😀".repeat(5000) }]);
+    server.bed.insert(&[doc! { "_id": 1, "text": "茶😀".repeat(5000) }]);
     let whole = Client::logged_in(&server).await.init("w", json!({})).await;
     server.url.push_str("?parts");
     let mut client = Client::logged_in(&server).await;
-    client
-        .send(json!({"watchId": "w", "requestId": "i", "msgType": "INIT_WATCH", "msgData": {"collName": "c"}}))
-        .await;
+    client.send(json!({"watchId": "w", "requestId": "i", "msgType": "INIT_WATCH", "msgData": {"collName": "c"}})).await;
     let (mut marks, mut text) = (String::new(), String::new());
     while marks.is_empty() || marks.ends_with('+') {
         let message = client.0.next().await.unwrap().unwrap();
@@ -449,22 +357,14 @@ async fn a_long_message_arrives_in_parts_only_on_request() {
 async fn a_client_that_closes_is_answered_with_its_own_code() {
     let server = serve(Limits::default()).await;
     let mut client = Client::logged_in(&server).await;
-    let farewell = CloseFrame {
-        code: CloseCode::from(3999),
-        reason: "".into(),
-    };
+    let farewell = CloseFrame { code: CloseCode::from(3999), reason: "".into() };
     client.0.close(Some(farewell)).await.unwrap();
     assert_eq!(client.close_code().await, CloseCode::from(3999));
 }
 
 #[tokio::test]
 async fn numbers_and_sizes_have_bounds() {
-    let limits = Limits {
-        sockets_max: 1,
-        watches_per_socket_max: 2,
-        message_bytes_max: 4096,
-        ..Limits::default()
-    };
+    let limits = Limits { sockets_max: 1, watches_per_socket_max: 2, message_bytes_max: 4096, ..Limits::default() };
     let server = serve(limits).await;
     let mut client = Client::logged_in(&server).await;
     let refused = tokio_tungstenite::connect_async(&server.url).await;
@@ -472,16 +372,8 @@ async fn numbers_and_sizes_have_bounds() {
     for (name, refused) in [("a", false), ("b", false), ("c", true), ("b", false)] {
         let answer = client.init(name, json!({"query": "{}"})).await;
         let code = &answer["msgData"]["code"];
-        assert_eq!(
-            *code == "EXCEED_CONCURRENT_REQUEST_LIMIT",
-            refused,
-            "{answer}"
-        );
+        assert_eq!(*code == "EXCEED_CONCURRENT_REQUEST_LIMIT", refused, "{answer}");
     }
-    client
-        .0
-        .send(Message::text("x".repeat(5000)))
-        .await
-        .unwrap();
+    client.0.send(Message::text("x".repeat(5000))).await.unwrap();
     assert_eq!(client.close_code().await, CloseCode::Size);
 }

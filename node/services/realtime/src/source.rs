@@ -38,12 +38,7 @@ pub trait ChangeSource: Send + Sync + 'static {
 
     /// Blocking. Like [`Self::changes`], with those of `env` in its earlier groups, and none after it has left this one.
     /// Changes of other environments may be included.
-    fn changes_of(
-        &self,
-        _env: &str,
-        after: Position,
-        limits: &Limits,
-    ) -> Result<Changes, ChangesError> {
+    fn changes_of(&self, _env: &str, after: Position, limits: &Limits) -> Result<Changes, ChangesError> {
         self.changes(after, limits)
     }
 
@@ -91,11 +86,7 @@ pub trait Sources: Send + Sync + 'static {
     fn of_env(&self, env: &str) -> Result<(u32, Arc<dyn ChangeSource>), Failure>;
 
     /// Waits until [`Self::of_env`] names a group that has served `env` since the call.
-    fn locate<'a>(
-        &'a self,
-        _env: &'a str,
-        _deadline: Instant,
-    ) -> BoxFuture<'a, Result<(), Failure>> {
+    fn locate<'a>(&'a self, _env: &'a str, _deadline: Instant) -> BoxFuture<'a, Result<(), Failure>> {
         Box::pin(std::future::ready(Ok(())))
     }
 }
@@ -111,10 +102,7 @@ pub fn find_in(
     deadline: Instant,
 ) -> Result<(Vec<RawDocumentBuf>, Position), Failure> {
     let expired = || Instant::now() >= deadline;
-    let op = Op::Find {
-        collection: collection.to_owned(),
-        find,
-    };
+    let op = Op::Find { collection: collection.to_owned(), find };
     let examined = &mut Examined::default();
     find_until(database, env, &op, now_ms, limits, &expired, examined)
 }
@@ -143,16 +131,9 @@ pub fn find_until(
     *examined = budget.examined.get();
     let (reply, position) = read?;
     let OpReply::Found { documents, .. } = reply else {
-        return Err(Failure::new(
-            ErrorCode::SysErr,
-            "unexpected reply type from the database",
-            Retry::Never,
-        ));
+        return Err(Failure::new(ErrorCode::SysErr, "unexpected reply type from the database", Retry::Never));
     };
-    let bytes: usize = documents
-        .iter()
-        .map(|document| document.as_bytes().len())
-        .sum();
+    let bytes: usize = documents.iter().map(|document| document.as_bytes().len()).sum();
     if bytes > limits.result_bytes_max {
         let bytes_max = limits.result_bytes_max;
         return Err(Failure::new(

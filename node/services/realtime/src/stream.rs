@@ -104,30 +104,19 @@ pub fn interrupted(why: &str) -> Failure {
 
 fn too_many() -> Failure {
     let message = "too many watches on this node; close some, or use another node";
-    Failure::new(
-        ErrorCode::ExceedConcurrentRequestLimit,
-        message,
-        Retry::Safe,
-    )
+    Failure::new(ErrorCode::ExceedConcurrentRequestLimit, message, Retry::Safe)
 }
 
 impl Hub {
     /// Watches for `caller`, an administrator. The endpoint has checked its permission and continues to check it.
-    pub(crate) async fn stream(
-        &self,
-        caller: &Caller,
-        asked: StreamQuery,
-    ) -> Result<ResultStream, Failure> {
+    pub(crate) async fn stream(&self, caller: &Caller, asked: StreamQuery) -> Result<ResultStream, Failure> {
         let limits = &self.limits;
         if asked.filter.as_bytes().len() > limits.query_bytes_max {
             let bytes_max = limits.query_bytes_max;
             let message = format!("the filter of a watch may have at most {bytes_max} bytes");
             return Err(invalid(message));
         }
-        if asked
-            .limit
-            .is_some_and(|limit| limit > limits.documents_max)
-        {
+        if asked.limit.is_some_and(|limit| limit > limits.documents_max) {
             let documents_max = limits.documents_max;
             let message = format!("the limit of a watch may be at most {documents_max}");
             return Err(invalid(message));
@@ -136,9 +125,7 @@ impl Hub {
         let stream = place(&self.streams).map_err(|_| too_many())?;
         let watch = place(&self.watches).map_err(|_| too_many())?;
         let counted = Counted::new(&self.counters, |counters| &counters.watches);
-        self.access
-            .admit(caller, &asked.env, &asked.collection, &asked.filter)
-            .await?;
+        self.access.admit(caller, &asked.env, &asked.collection, &asked.filter).await?;
 
         let query = WatchQuery {
             opened_by: caller.clone(),
@@ -152,9 +139,7 @@ impl Hub {
         };
         let deadline = Instant::now() + limits.answer_timeout;
         let first = self
-            .first_result(query, deadline, |documents| {
-                Ok(documents.iter().map(ResultChange::found).collect::<Step>())
-            })
+            .first_result(query, deadline, |documents| Ok(documents.iter().map(ResultChange::found).collect::<Step>()))
             .await?;
         let reader = Reader {
             sources: self.sources.clone(),
@@ -185,11 +170,7 @@ impl Hub {
 
     fn waiting(&self, documents: Step) -> Result<First, Failure> {
         let documents_bytes = documents.iter().map(ResultChange::bytes);
-        let first = First {
-            bytes: documents_bytes.sum(),
-            documents,
-            all_bytes: self.queued_bytes.clone(),
-        };
+        let first = First { bytes: documents_bytes.sum(), documents, all_bytes: self.queued_bytes.clone() };
         let others = first.all_bytes.fetch_add(first.bytes, Ordering::Relaxed);
         if others + first.bytes > self.limits.queued_bytes_max {
             return Err(too_many());
@@ -200,11 +181,7 @@ impl Hub {
 
 impl ResultChange {
     fn found(document: &RawDocumentBuf) -> Self {
-        Self {
-            turn: Turn::Entered,
-            id: id_of(document),
-            document: Some(Arc::new(document.clone())),
-        }
+        Self { turn: Turn::Entered, id: id_of(document), document: Some(Arc::new(document.clone())) }
     }
 
     fn of(event: &Arc<Event>) -> Self {
@@ -214,11 +191,7 @@ impl ResultChange {
             QueueType::Update => (Turn::Changed, document),
             QueueType::Dequeue => (Turn::Left, None),
         };
-        Self {
-            turn,
-            id: event.id.clone(),
-            document,
-        }
+        Self { turn, id: event.id.clone(), document }
     }
 
     /// Bytes of the document.
@@ -312,9 +285,7 @@ impl Reader {
         let env = &self.evaluation.query.query.env;
         let read = self.source.changes_of(env, self.position, &self.limits);
         let read = read.map_err(|error| match error {
-            ChangesError::TooOld { .. } => {
-                interrupted("the change log was truncated before this watch had read it")
-            }
+            ChangesError::TooOld { .. } => interrupted("the change log was truncated before this watch had read it"),
             ChangesError::Storage(error) => {
                 tracing::warn!(%error, "failed to read the change log");
                 interrupted("the change log could not be read")

@@ -31,26 +31,11 @@ pub(crate) struct GroupTasks {
 
 impl GroupTasks {
     /// Starts them.
-    pub(crate) fn start(
-        source: &Arc<dyn ChangeSource>,
-        limits: &Arc<Limits>,
-        stop: &watch::Receiver<bool>,
-    ) -> Self {
+    pub(crate) fn start(source: &Arc<dyn ChangeSource>, limits: &Arc<Limits>, stop: &watch::Receiver<bool>) -> Self {
         let (joins, joining) = mpsc::channel(JOINS_QUEUED);
         let (replays, replaying) = mpsc::channel(limits.resumptions_max);
-        tokio::spawn(follow(
-            source.clone(),
-            limits.clone(),
-            joining,
-            stop.clone(),
-        ));
-        tokio::spawn(resume(
-            source.clone(),
-            limits.clone(),
-            replaying,
-            joins.clone(),
-            stop.clone(),
-        ));
+        tokio::spawn(follow(source.clone(), limits.clone(), joining, stop.clone()));
+        tokio::spawn(resume(source.clone(), limits.clone(), replaying, joins.clone(), stop.clone()));
         Self { joins, replays }
     }
 
@@ -68,11 +53,7 @@ impl GroupTasks {
     pub(crate) fn replay(&self, replay: Replay) -> Result<(), Failure> {
         self.replays.try_send(replay).map_err(|_| {
             let message = "too many watches are resuming at once; retry later";
-            Failure::new(
-                ErrorCode::ExceedConcurrentRequestLimit,
-                message,
-                Retry::Safe,
-            )
+            Failure::new(ErrorCode::ExceedConcurrentRequestLimit, message, Retry::Safe)
         })
     }
 }

@@ -60,9 +60,7 @@ impl Fixture {
             log_index: AtomicU64::new(0),
             news: watch::Sender::new(0),
         };
-        bed.run(Op::CreateCollection {
-            collection: "c".into(),
-        });
+        bed.run(Op::CreateCollection { collection: "c".into() });
         Arc::new(bed)
     }
 
@@ -73,15 +71,8 @@ impl Fixture {
                 Step::Done(reply) => return reply,
                 Step::Propose(command) => {
                     let log_index = self.log_index.fetch_add(1, Ordering::Relaxed) + 1;
-                    let entry = Entry {
-                        log_index,
-                        position: 0,
-                        payload: &command,
-                    };
-                    let replies = self
-                        .database
-                        .apply(&[entry], &log_index.to_le_bytes())
-                        .unwrap();
+                    let entry = Entry { log_index, position: 0, payload: &command };
+                    let replies = self.database.apply(&[entry], &log_index.to_le_bytes()).unwrap();
                     plan.feed(&replies[0]).unwrap();
                     self.news.send_modify(|version| *version += 1);
                 }
@@ -90,10 +81,7 @@ impl Fixture {
     }
 
     pub fn insert(&self, documents: &[Document]) {
-        self.run(Op::Insert {
-            collection: "c".into(),
-            documents: documents.iter().map(raw).collect(),
-        });
+        self.run(Op::Insert { collection: "c".into(), documents: documents.iter().map(raw).collect() });
     }
 
     pub fn update(&self, filter: &Document, update: &Document) {
@@ -118,11 +106,7 @@ impl Fixture {
     }
 
     pub fn remove(&self, filter: &Document) {
-        self.run(Op::Remove {
-            collection: "c".into(),
-            filter: raw(filter),
-            multi: true,
-        });
+        self.run(Op::Remove { collection: "c".into(), filter: raw(filter), multi: true });
     }
 
     /// The result of a query as clients see documents, by `_id`.
@@ -134,16 +118,7 @@ impl Fixture {
             ..FindOp::default()
         };
         let late = Instant::now() + std::time::Duration::from_secs(60);
-        let (documents, _) = find_in(
-            &self.database,
-            ENV,
-            "c",
-            find,
-            NOW_MS,
-            &Limits::default(),
-            late,
-        )
-        .unwrap();
+        let (documents, _) = find_in(&self.database, ENV, "c", find, NOW_MS, &Limits::default(), late).unwrap();
         documents
             .iter()
             .map(|document| {
@@ -170,8 +145,7 @@ impl ChangeSource for Fixture {
     }
 
     fn changes(&self, after: Position, limits: &Limits) -> Result<Changes, ChangesError> {
-        self.database
-            .changes(after, limits.changes_max, limits.changes_bytes_max)
+        self.database.changes(after, limits.changes_max, limits.changes_bytes_max)
     }
 
     fn find(
@@ -186,15 +160,7 @@ impl ChangeSource for Fixture {
             return Err(overloaded("no answer"));
         }
         let (env, collection) = (&query.env, &query.collection);
-        find_in(
-            &self.database,
-            env,
-            collection,
-            find,
-            query.now_ms,
-            limits,
-            deadline,
-        )
+        find_in(&self.database, env, collection, find, query.now_ms, limits, deadline)
     }
 }
 
@@ -206,23 +172,14 @@ impl Sources for OneGroup {
         if env == ENV {
             Ok((1, self.0.clone()))
         } else {
-            Err(Failure::new(
-                "INVALID_ENV",
-                "no such environment",
-                Retry::Never,
-            ))
+            Err(Failure::new("INVALID_ENV", "no such environment", Retry::Never))
         }
     }
 }
 
 impl Realtime {
     /// Watches of the fixture's data, for callers that hold one of `keys`.
-    pub fn over(
-        bed: &Arc<Fixture>,
-        keys: Arc<dyn KeyDirectory>,
-        limits: Limits,
-        stop: watch::Receiver<bool>,
-    ) -> Self {
+    pub fn over(bed: &Arc<Fixture>, keys: Arc<dyn KeyDirectory>, limits: Limits, stop: watch::Receiver<bool>) -> Self {
         Self(Hub::new(
             Arc::new(OneGroup(bed.clone())),
             Arc::new(KeysOnly(keys.clone())),
@@ -249,11 +206,7 @@ impl Subscriber {
         for (index, event) in events.iter().enumerate() {
             let id = event["ID"].as_u64().unwrap();
             let same_step = index > 0 && events[index - 1]["ID"] == event["ID"];
-            assert!(
-                id == self.current + 1 || same_step && id == self.current,
-                "{} then {event}",
-                self.current
-            );
+            assert!(id == self.current + 1 || same_step && id == self.current, "{} then {event}", self.current);
             self.current = id;
             if event["QueueType"] == "init" && !same_step {
                 self.documents.clear();
@@ -275,10 +228,7 @@ impl Subscriber {
     fn apply(&mut self, event: &Value) {
         let text = |name: &str| event[name].as_str().unwrap_or_default();
         let whole: Option<Value> = serde_json::from_str(text("Doc")).ok();
-        let at = self
-            .documents
-            .iter()
-            .position(|document| document["_id"] == event["DocID"]);
+        let at = self.documents.iter().position(|document| document["_id"] == event["DocID"]);
         if text("DataType") == "update" && text("QueueType") != "enqueue" {
             // The paths say the same as the document.
             let mut document = self.documents[at.expect("known")].clone();
@@ -305,10 +255,7 @@ impl Subscriber {
     }
 
     pub fn result(&self) -> BTreeMap<String, Value> {
-        let by_id = self
-            .documents
-            .iter()
-            .map(|document| (document["_id"].to_string(), document.clone()));
+        let by_id = self.documents.iter().map(|document| (document["_id"].to_string(), document.clone()));
         by_id.collect()
     }
 }

@@ -21,12 +21,7 @@ enum Holder {
 }
 
 /// A ticket for `caller` in `env`.
-pub(crate) fn issue(
-    seal: &TokenSigner,
-    env: &str,
-    caller: &Caller,
-    expires_at_ms: i64,
-) -> Result<String, Failure> {
+pub(crate) fn issue(seal: &TokenSigner, env: &str, caller: &Caller, expires_at_ms: i64) -> Result<String, Failure> {
     let holder = match caller {
         Caller::Administrator { key_id } => Holder::Administrator(key_id.clone()),
         Caller::User(user) => Holder::User((**user).clone()),
@@ -35,10 +30,7 @@ pub(crate) fn issue(
             return Err(Failure::new(ErrorCode::SysErr, message, Retry::Never));
         }
     };
-    let ticket = Ticket {
-        expires_at_ms,
-        holder,
-    };
+    let ticket = Ticket { expires_at_ms, holder };
     let payload = serde_json::to_vec(&ticket)
         .map_err(|error| Failure::new(ErrorCode::SysErr, error.to_string(), Retry::Never))?;
     seal.seal(Kind::Ticket, env, &payload).ok_or_else(|| {
@@ -48,23 +40,13 @@ pub(crate) fn issue(
 }
 
 /// The holder of a ticket for `env` that is valid at `now_ms`.
-pub(crate) fn check(
-    seal: &TokenSigner,
-    env: &str,
-    text: &str,
-    now_ms: i64,
-) -> Result<Caller, Failure> {
+pub(crate) fn check(seal: &TokenSigner, env: &str, text: &str, now_ms: i64) -> Result<Caller, Failure> {
     if text.is_empty() {
         let message = "LOGIN has no signStr; call auth.wsWebSign to get one";
-        return Err(Failure::new(
-            ErrorCode::SignParamInvalid,
-            message,
-            Retry::Never,
-        ));
+        return Err(Failure::new(ErrorCode::SignParamInvalid, message, Retry::Never));
     }
     let invalid = || {
-        let message =
-            "signStr was not issued for this environment; call auth.wsWebSign to get a new one";
+        let message = "signStr was not issued for this environment; call auth.wsWebSign to get a new one";
         Failure::new(ErrorCode::SignInvalidError, message, Retry::Never)
     };
     if text.len() > TICKET_BYTES_MAX {
@@ -74,11 +56,7 @@ pub(crate) fn check(
     let ticket: Ticket = serde_json::from_slice(&payload).map_err(|_| invalid())?;
     if now_ms >= ticket.expires_at_ms {
         let message = "signStr expired; call auth.wsWebSign to get a new one";
-        return Err(Failure::new(
-            ErrorCode::SignExpiredError,
-            message,
-            Retry::Never,
-        ));
+        return Err(Failure::new(ErrorCode::SignExpiredError, message, Retry::Never));
     }
     Ok(match ticket.holder {
         Holder::Administrator(key_id) => Caller::Administrator { key_id },
@@ -96,26 +74,13 @@ mod tests {
     fn tickets_say_who_holds_them_until_they_expire() {
         let seal = TokenSigner::fixed([1; 32]);
         let user = Caller::User(
-            EndUser {
-                uid: "ann".into(),
-                openid: "o".into(),
-                login_type: LoginType::Email,
-                session: "s".into(),
-            }
-            .into(),
+            EndUser { uid: "ann".into(), openid: "o".into(), login_type: LoginType::Email, session: "s".into() }.into(),
         );
-        let key = Caller::Administrator {
-            key_id: "AK".into(),
-        };
+        let key = Caller::Administrator { key_id: "AK".into() };
         for caller in [user, key] {
             let ticket = issue(&seal, "demo", &caller, 100).unwrap();
             assert_eq!(check(&seal, "demo", &ticket, 99).unwrap(), caller);
-            let code = |env: &str, text: &str, now_ms| {
-                check(&seal, env, text, now_ms)
-                    .unwrap_err()
-                    .code
-                    .into_owned()
-            };
+            let code = |env: &str, text: &str, now_ms| check(&seal, env, text, now_ms).unwrap_err().code.into_owned();
             assert_eq!(code("demo", &ticket, 100), "SIGN_EXPIRED_ERROR");
             assert_eq!(code("other", &ticket, 99), "SIGN_INVALID_ERROR");
             assert_eq!(code("demo", "x", 99), "SIGN_INVALID_ERROR");

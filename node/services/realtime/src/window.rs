@@ -38,22 +38,12 @@ impl Window {
         spare_max: usize,
         documents: Vec<RawDocumentBuf>,
     ) -> Result<Self> {
-        let mut window = Self {
-            limit,
-            spare_max,
-            shown: Places::new(),
-            spare: Places::new(),
-            known_to: None,
-            bytes: 0,
-        };
+        let mut window =
+            Self { limit, spare_max, shown: Places::new(), spare: Places::new(), known_to: None, bytes: 0 };
         for document in documents {
             let place = query.place(&document)?;
             window.bytes += document.as_bytes().len();
-            let places = if window.shown.len() < limit {
-                &mut window.shown
-            } else {
-                &mut window.spare
-            };
+            let places = if window.shown.len() < limit { &mut window.shown } else { &mut window.spare };
             places.insert(place, Arc::new(document));
         }
         window.cut();
@@ -72,38 +62,23 @@ impl Window {
     }
 
     /// Follows one change. With [`Outcome::Refill`] nothing has happened.
-    pub(crate) fn step(
-        &mut self,
-        query: &Compiled,
-        change: &Images,
-        events: &mut Vec<Arc<Event>>,
-    ) -> Result<Outcome> {
+    pub(crate) fn step(&mut self, query: &Compiled, change: &Images, events: &mut Vec<Arc<Event>>) -> Result<Outcome> {
         let place = |document: &Option<Arc<RawDocumentBuf>>| -> Result<Option<Vec<u8>>> {
             match document {
                 Some(document) if query.matches(document)? => query.place(document).map(Some),
                 _ => Ok(None),
             }
         };
-        let was = place(&change.before)?
-            .filter(|place| self.shown.contains_key(place) || self.spare.contains_key(place));
-        let is = place(&change.after)?.filter(|place| {
-            self.known_to
-                .as_ref()
-                .is_none_or(|known_to| place <= known_to)
-        });
-        let count = self.shown.len() + self.spare.len() + usize::from(is.is_some())
-            - usize::from(was.is_some());
+        let was =
+            place(&change.before)?.filter(|place| self.shown.contains_key(place) || self.spare.contains_key(place));
+        let is = place(&change.after)?.filter(|place| self.known_to.as_ref().is_none_or(|known_to| place <= known_to));
+        let count = self.shown.len() + self.spare.len() + usize::from(is.is_some()) - usize::from(was.is_some());
         if self.known_to.is_some() && count < self.limit {
             return Ok(Outcome::Refill);
         }
-        let was_shown = was
-            .as_ref()
-            .is_some_and(|place| self.shown.contains_key(place));
+        let was_shown = was.as_ref().is_some_and(|place| self.shown.contains_key(place));
         if let Some(place) = &was {
-            let removed = self
-                .shown
-                .remove(place)
-                .or_else(|| self.spare.remove(place));
+            let removed = self.shown.remove(place).or_else(|| self.spare.remove(place));
             self.bytes -= removed.map_or(0, |document| document.as_bytes().len());
         }
         if let (Some(place), Some(document)) = (&is, &change.after) {
@@ -111,9 +86,7 @@ impl Window {
         }
         let (pushed_out, pulled_in) = self.balance();
         self.cut();
-        let is_shown = is
-            .as_ref()
-            .is_some_and(|place| self.shown.contains_key(place));
+        let is_shown = is.as_ref().is_some_and(|place| self.shown.contains_key(place));
         match (was_shown, is_shown) {
             (true, true) => events.push(change.updated()?),
             (true, false) => events.push(change.dequeued(|after| query.is_readable(after))?),
@@ -140,13 +113,7 @@ impl Window {
         self.bytes += document.as_bytes().len();
         let to_spare = match self.spare.first_key_value() {
             Some((first, _)) if place > *first => true,
-            _ => {
-                self.shown.len() >= self.limit
-                    && self
-                        .shown
-                        .last_key_value()
-                        .is_some_and(|(last, _)| place > *last)
-            }
+            _ => self.shown.len() >= self.limit && self.shown.last_key_value().is_some_and(|(last, _)| place > *last),
         };
         if to_spare {
             self.spare.insert(place, document);
@@ -157,12 +124,7 @@ impl Window {
 
     /// Moves what is too much out of the result, or what is missing into it: at most one document either way.
     #[allow(clippy::type_complexity, reason = "two optional entries, used once")]
-    fn balance(
-        &mut self,
-    ) -> (
-        Option<(Vec<u8>, Arc<RawDocumentBuf>)>,
-        Option<(Vec<u8>, Arc<RawDocumentBuf>)>,
-    ) {
+    fn balance(&mut self) -> (Option<(Vec<u8>, Arc<RawDocumentBuf>)>, Option<(Vec<u8>, Arc<RawDocumentBuf>)>) {
         if self.shown.len() > self.limit {
             let last = self.shown.pop_last();
             if let Some((place, document)) = &last {
@@ -186,10 +148,7 @@ impl Window {
             if let Some((_, document)) = self.spare.pop_last() {
                 self.bytes -= document.as_bytes().len();
             }
-            let last = self
-                .spare
-                .last_key_value()
-                .or_else(|| self.shown.last_key_value());
+            let last = self.spare.last_key_value().or_else(|| self.shown.last_key_value());
             self.known_to = last.map(|(place, _)| place.clone());
         }
     }
@@ -204,10 +163,7 @@ impl Window {
         events: &mut Vec<Arc<Event>>,
     ) -> Result<()> {
         let by_id = |places: &Places| -> Result<HashMap<Vec<u8>, Arc<RawDocumentBuf>>> {
-            places
-                .values()
-                .map(|document| Ok((id(document)?, document.clone())))
-                .collect()
+            places.values().map(|document| Ok((id(document)?, document.clone()))).collect()
         };
         let (before, after) = (by_id(&old.shown)?, by_id(&self.shown)?);
         let caused = match cause.and_then(|cause| cause.before.as_ref().or(cause.after.as_ref())) {
@@ -220,9 +176,7 @@ impl Window {
                 continue;
             }
             events.push(match cause {
-                Some(cause) if caused.as_ref() == Some(&id) => {
-                    cause.dequeued(|after| query.is_readable(after))?
-                }
+                Some(cause) if caused.as_ref() == Some(&id) => cause.dequeued(|after| query.is_readable(after))?,
                 _ => Event::bare(DataType::Limit, QueueType::Dequeue, document),
             });
         }
@@ -242,11 +196,5 @@ impl Window {
 }
 
 fn id(document: &RawDocument) -> Result<Vec<u8>> {
-    encoded(
-        document
-            .get("_id")
-            .ok()
-            .flatten()
-            .unwrap_or(RawBsonRef::Null),
-    )
+    encoded(document.get("_id").ok().flatten().unwrap_or(RawBsonRef::Null))
 }

@@ -101,23 +101,15 @@ mod tests {
 
     /// Whether a message of 20,000 bytes is sent on a line that takes longer than `write_timeout` for each frame.
     async fn is_sent_slowly(in_parts: bool, budget_bytes: usize) -> bool {
-        let limits = Arc::new(Limits {
-            write_timeout: Duration::from_secs(1),
-            ..Limits::default()
-        });
+        let limits = Arc::new(Limits { write_timeout: Duration::from_secs(1), ..Limits::default() });
         let line = futures::sink::unfold((), |(), _: Message| async {
             tokio::time::sleep(Duration::from_secs(20)).await;
             Ok::<(), Infallible>(())
         });
         let outbox = Outbox::new(limits.clone(), Arc::default(), Arc::default());
         let slow_budget = Semaphore::new(budget_bytes);
-        let mut writer = Writer {
-            sink: Box::pin(line),
-            outbox: &outbox,
-            limits: &limits,
-            slow_budget: &slow_budget,
-            in_parts,
-        };
+        let mut writer =
+            Writer { sink: Box::pin(line), outbox: &outbox, limits: &limits, slow_budget: &slow_budget, in_parts };
         let is_sent = writer.send_in_time("x".repeat(20_000)).await;
         assert_eq!(slow_budget.available_permits(), budget_bytes);
         is_sent

@@ -16,7 +16,8 @@ type Transport = AsyncSmtpTransport<Tokio1Executor>;
 
 fn server(url: &str) -> Result<AsyncSmtpTransportBuilder, String> {
     let wrong = || {
-        "the URL must be smtps://HOST, smtp://HOST or smtp+plain://HOST, with an optional port and nothing else".to_owned()
+        "the URL must be smtps://HOST, smtp://HOST or smtp+plain://HOST, with an optional port and nothing else"
+            .to_owned()
     };
     let uri: http::Uri = url.parse().map_err(|_| wrong())?;
     let is_bare = !url.contains('@') && uri.path_and_query().is_none_or(|rest| rest == "/");
@@ -46,9 +47,7 @@ fn mailbox(text: &str) -> Result<Mailbox, String> {
     text.parse()
         .ok()
         .or_else(|| with_unquoted_name(text))
-        .ok_or_else(|| {
-            "the address is not valid; use a form such as `Shop <noreply@example.com>`".to_owned()
-        })
+        .ok_or_else(|| "the address is not valid; use a form such as `Shop <noreply@example.com>`".to_owned())
 }
 
 /// The argument of `EHLO`, which must be an IP address or a fully qualified name.
@@ -58,20 +57,13 @@ fn greeting(public_url: &str) -> Option<ClientId> {
     match host.parse() {
         Ok(IpAddr::V4(address)) => Some(ClientId::Ipv4(address)),
         Ok(IpAddr::V6(address)) => Some(ClientId::Ipv6(address)),
-        Err(_) => host
-            .contains('.')
-            .then(|| ClientId::Domain(host.to_owned())),
+        Err(_) => host.contains('.').then(|| ClientId::Domain(host.to_owned())),
     }
 }
 
 /// Adds the remedy to an error of TLS negotiation. lettre exposes the alert only as text.
 fn explain(error: String) -> String {
-    let signs = [
-        "HandshakeFailure",
-        "InsufficientSecurity",
-        "ProtocolVersion",
-        "peer is incompatible",
-    ];
+    let signs = ["HandshakeFailure", "InsufficientSecurity", "ProtocolVersion", "peer is incompatible"];
     if !signs.iter().any(|sign| error.contains(sign)) {
         return error;
     }
@@ -85,28 +77,16 @@ pub(crate) fn check(sender: &Sender) -> Result<(), String> {
 }
 
 pub(crate) async fn send(
-    Message {
-        sender,
-        secret,
-        to,
-        content,
-    }: &Message<'_>,
+    Message { sender, secret, to, content }: &Message<'_>,
     public_url: Option<&str>,
 ) -> Result<(), String> {
     let (subject, text) = match *content {
-        Content::Code(code) => (
-            sender.subject.replace(CODE, code),
-            sender.template.replace(CODE, code),
-        ),
+        Content::Code(code) => (sender.subject.replace(CODE, code), sender.template.replace(CODE, code)),
         Content::Notice(text) => (NOTICE_SUBJECT.to_owned(), text.to_owned()),
     };
     let from = mailbox(&sender.from)?;
     // Some receivers refuse a message without an id.
-    let id = format!(
-        "<{}@{}>",
-        yunbase_base::identity::random_id(),
-        from.email.domain()
-    );
+    let id = format!("<{}@{}>", yunbase_base::identity::random_id(), from.email.domain());
     let mail = lettre::Message::builder()
         .from(from)
         .to(mailbox(&to.to_string())?)
@@ -114,14 +94,11 @@ pub(crate) async fn send(
         .subject(subject)
         .header(ContentType::TEXT_PLAIN)
         .body(text);
-    let mut server =
-        server(&sender.url)?.hello_name(public_url.and_then(greeting).unwrap_or_default());
+    let mut server = server(&sender.url)?.hello_name(public_url.and_then(greeting).unwrap_or_default());
     if !sender.user.is_empty() {
         server = server.credentials(Credentials::new(sender.user.clone(), (*secret).to_owned()));
     }
     let transport: Transport = server.build();
-    let sent = transport
-        .send(mail.map_err(|error| error.to_string())?)
-        .await;
+    let sent = transport.send(mail.map_err(|error| error.to_string())?).await;
     sent.map(drop).map_err(|error| explain(error.to_string()))
 }

@@ -85,27 +85,16 @@ impl Senders {
     }
 
     /// Sends `code`, or else the notice. The error of a provider is `UPSTREAM_FAILED`, and is meant for operators.
-    async fn deliver(
-        &self,
-        scope: &Scope,
-        to: &Contact,
-        code: Option<&str>,
-    ) -> Result<(), Failure> {
+    async fn deliver(&self, scope: &Scope, to: &Contact, code: Option<&str>) -> Result<(), Failure> {
         let sender = self.sender(scope, to.channel()).await?;
         let sender = sender.ok_or_else(|| no_sender(to.channel()))?;
         sender.check_country(to)?;
         self.map.check_outside_call(&scope.env, "senders")?;
-        let content = code
-            .map(Content::Code)
-            .or(sender.notice().map(Content::Notice));
-        let content = content.ok_or_else(|| {
-            invalid("the sender has no notice; set one with `yunbase auth sender set --notice`")
-        })?;
+        let content = code.map(Content::Code).or(sender.notice().map(Content::Notice));
+        let content = content
+            .ok_or_else(|| invalid("the sender has no notice; set one with `yunbase auth sender set --notice`"))?;
         let secret = sender.encrypted_secret.as_ref();
-        let secret = secret.map(|secret| {
-            self.secrets
-                .decrypt(&scope.env, &sender.secret_place(), secret)
-        });
+        let secret = secret.map(|secret| self.secrets.decrypt(&scope.env, &sender.secret_place(), secret));
         let secret = secret.transpose()?.unwrap_or_default();
         let message = Message {
             sender: &sender,
@@ -116,34 +105,22 @@ impl Senders {
         };
         let sending = async {
             match sender.provider {
-                Provider::Smtp => {
-                    email::send(&message, self.public_url.get().map(String::as_str)).await
-                }
+                Provider::Smtp => email::send(&message, self.public_url.get().map(String::as_str)).await,
                 Provider::Function => self.call(scope, &message).await,
                 _ => sms::send(&self.http, &message, self.clock.now_unix_ms()).await,
             }
         };
         let outcome = tokio::time::timeout(SEND_TIMEOUT, Box::pin(sending)).await;
-        let outcome = outcome
-            .unwrap_or_else(|_| Err(format!("no response within {} s", SEND_TIMEOUT.as_secs())));
+        let outcome = outcome.unwrap_or_else(|_| Err(format!("no response within {} s", SEND_TIMEOUT.as_secs())));
         outcome.map_err(|why| {
             let why = code.map(|code| why.replace(code, "******")).unwrap_or(why);
-            let message = format!(
-                "the {} sender `{}` failed: {why:.400}",
-                sender.channel,
-                sender.provider.name()
-            );
+            let message = format!("the {} sender `{}` failed: {why:.400}", sender.channel, sender.provider.name());
             Failure::new(ErrorCode::UpstreamFailed, message, Retry::Never)
         })
     }
 
     async fn call(&self, scope: &Scope, message: &Message<'_>) -> Result<(), String> {
-        let Message {
-            sender,
-            to,
-            content,
-            ..
-        } = message;
+        let Message { sender, to, content, .. } = message;
         let mut event = json!({ "channel": to.channel(), "to": to.to_string() });
         match content {
             Content::Code(code) => event["code"] = json!(code),
@@ -155,28 +132,19 @@ impl Senders {
             qualifier: None,
             event: event.to_string().into(),
             source: Source::Invoke,
-            caller: Caller::Administrator {
-                key_id: yunbase_base::functions::call::CODE_SENDER.to_owned(),
-            },
+            caller: Caller::Administrator { key_id: yunbase_base::functions::call::CODE_SENDER.to_owned() },
             depth: 0,
             address: None,
             request_id: scope.request_id.clone(),
             once: false,
             deadline: Instant::now() + SEND_TIMEOUT,
         };
-        self.functions
-            .call(call)
-            .await
-            .map(drop)
-            .map_err(|failure| failure.to_string())
+        self.functions.call(call).await.map(drop).map_err(|failure| failure.to_string())
     }
 }
 
 fn scope_of(scope: &yunbase_auth::Scope) -> Scope {
-    Scope {
-        env: scope.env.clone(),
-        request_id: scope.request_id.clone(),
-    }
+    Scope { env: scope.env.clone(), request_id: scope.request_id.clone() }
 }
 
 impl CodeSender for Senders {
@@ -187,10 +155,7 @@ impl CodeSender for Senders {
     ) -> BoxFuture<'a, AuthResult<Option<u32>>> {
         Box::pin(async move {
             let sender = self.sender(&scope_of(scope), to.channel()).await?;
-            sender
-                .as_ref()
-                .map(|sender| sender.check_country(to))
-                .transpose()?;
+            sender.as_ref().map(|sender| sender.check_country(to)).transpose()?;
             Ok(sender.map(|sender| sender.daily_limit))
         })
     }
@@ -212,11 +177,7 @@ impl CodeSender for Senders {
         })
     }
 
-    fn send_notice<'a>(
-        &'a self,
-        scope: &'a yunbase_auth::Scope,
-        to: &'a Contact,
-    ) -> BoxFuture<'a, AuthResult<()>> {
+    fn send_notice<'a>(&'a self, scope: &'a yunbase_auth::Scope, to: &'a Contact) -> BoxFuture<'a, AuthResult<()>> {
         Box::pin(async move {
             let outcome = self.deliver(&scope_of(scope), to, None).await;
             outcome.map_err(|failure| AuthError::new(Reason::FailedPrecondition, failure.message))
@@ -229,8 +190,6 @@ fn invalid(message: impl Into<String>) -> Failure {
 }
 
 fn no_sender(channel: &str) -> Failure {
-    let message = format!(
-        "the environment has no sender for `{channel:.20}`; see `yunbase auth sender list`"
-    );
+    let message = format!("the environment has no sender for `{channel:.20}`; see `yunbase auth sender list`");
     Failure::new(ErrorCode::DocumentNotFound, message, Retry::Never)
 }

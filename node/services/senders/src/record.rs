@@ -42,29 +42,15 @@ impl Provider {
     fn of(channel: &str, name: &str) -> Result<Self, Failure> {
         let known: &[Self] = match channel {
             "email" => &[Self::Smtp, Self::Function],
-            "sms" => &[
-                Self::Tencent,
-                Self::Aliyun,
-                Self::AliyunVerify,
-                Self::Function,
-            ],
+            "sms" => &[Self::Tencent, Self::Aliyun, Self::AliyunVerify, Self::Function],
             _ => {
-                return Err(invalid(format!(
-                    "unknown channel `{channel:.20}`; use email or sms"
-                )));
+                return Err(invalid(format!("unknown channel `{channel:.20}`; use email or sms")));
             }
         };
-        known
-            .iter()
-            .copied()
-            .find(|one| one.name() == name)
-            .ok_or_else(|| {
-                let names: Vec<&str> = known.iter().map(|one| one.name()).collect();
-                invalid(format!(
-                    "unknown provider `{name:.20}` for {channel}; use one of {}",
-                    names.join(", ")
-                ))
-            })
+        known.iter().copied().find(|one| one.name() == name).ok_or_else(|| {
+            let names: Vec<&str> = known.iter().map(|one| one.name()).collect();
+            invalid(format!("unknown provider `{name:.20}` for {channel}; use one of {}", names.join(", ")))
+        })
     }
 }
 
@@ -92,10 +78,7 @@ pub(crate) struct Sender {
 
 fn require(provider: Provider, settings: &[(&str, &str)]) -> Result<(), Failure> {
     match settings.iter().find(|(_, value)| value.is_empty()) {
-        Some((name, _)) => Err(invalid(format!(
-            "the provider `{}` needs `{name}`",
-            provider.name()
-        ))),
+        Some((name, _)) => Err(invalid(format!("the provider `{}` needs `{name}`", provider.name()))),
         None => Ok(()),
     }
 }
@@ -116,24 +99,16 @@ impl Sender {
             app_id: given.app_id,
             variables: given.variables,
             function: given.function,
-            countries: given
-                .countries
-                .iter()
-                .map(|code| code.trim_start_matches('+').to_owned())
-                .collect(),
-            daily_limit: if given.daily_limit == 0 {
-                DAILY_LIMIT
-            } else {
-                given.daily_limit
-            },
+            countries: given.countries.iter().map(|code| code.trim_start_matches('+').to_owned()).collect(),
+            daily_limit: if given.daily_limit == 0 { DAILY_LIMIT } else { given.daily_limit },
             updated_at_ms: now_ms,
         };
-        if sender.url.parse().is_ok_and(|uri: http::Uri| {
-            uri.host().is_some() && !yunbase_outbound::has_valid_port(&uri)
-        }) {
-            return Err(invalid(
-                "the port of the URL must be a number from 1 to 65535",
-            ));
+        if sender
+            .url
+            .parse()
+            .is_ok_and(|uri: http::Uri| uri.host().is_some() && !yunbase_outbound::has_valid_port(&uri))
+        {
+            return Err(invalid("the port of the URL must be a number from 1 to 65535"));
         }
         match sender.provider {
             Provider::Function => require(sender.provider, &[("function", &sender.function)])?,
@@ -143,23 +118,16 @@ impl Sender {
         match (sender.provider, sender.notice.is_empty()) {
             (Provider::Function, true) => NOTICE.clone_into(&mut sender.notice),
             (Provider::AliyunVerify, false) => {
-                return Err(invalid(
-                    "the provider `aliyun-verify` sends only codes; omit `notice`",
-                ));
+                return Err(invalid("the provider `aliyun-verify` sends only codes; omit `notice`"));
             }
             _ => {}
         }
         if sender.channel == "sms" && sender.countries.is_empty() {
             sender.countries.push("86".to_owned());
         }
-        let is_code = |code: &&String| {
-            code.parse()
-                .is_ok_and(|number: u16| (1..1000).contains(&number))
-        };
+        let is_code = |code: &&String| code.parse().is_ok_and(|number: u16| (1..1000).contains(&number));
         match sender.countries.iter().find(|code| !is_code(code)) {
-            Some(wrong) => Err(invalid(format!(
-                "`{wrong:.20}` is not a calling code such as 86"
-            ))),
+            Some(wrong) => Err(invalid(format!("`{wrong:.20}` is not a calling code such as 86"))),
             None => Ok(sender),
         }
     }
@@ -178,45 +146,23 @@ impl Sender {
     }
 
     fn complete_sms(&mut self) -> Result<(), Failure> {
-        require(
-            self.provider,
-            &[
-                ("user", &self.user),
-                ("from", &self.from),
-                ("template", &self.template),
-            ],
-        )?;
+        require(self.provider, &[("user", &self.user), ("from", &self.from), ("template", &self.template)])?;
         if self.provider == Provider::Tencent {
             require(self.provider, &[("app-id", &self.app_id)])?;
         }
         let is_origin = |uri: http::Uri| {
-            matches!(uri.scheme_str(), Some("http" | "https"))
-                && uri.path_and_query().is_none_or(|rest| rest == "/")
+            matches!(uri.scheme_str(), Some("http" | "https")) && uri.path_and_query().is_none_or(|rest| rest == "/")
         };
-        if !self.url.is_empty()
-            && (self.url.contains('@') || !self.url.parse().is_ok_and(is_origin))
-        {
-            return Err(invalid(
-                "the URL must have a form such as https://sms.example.com, without a path",
-            ));
+        if !self.url.is_empty() && (self.url.contains('@') || !self.url.parse().is_ok_and(is_origin)) {
+            return Err(invalid("the URL must have a form such as https://sms.example.com, without a path"));
         }
         if self.variables.is_empty() {
-            let count = if self.provider == Provider::AliyunVerify {
-                2
-            } else {
-                1
-            };
-            self.variables = ["code", "min"][..count]
-                .iter()
-                .map(|name| (*name).to_owned())
-                .collect();
+            let count = if self.provider == Provider::AliyunVerify { 2 } else { 1 };
+            self.variables = ["code", "min"][..count].iter().map(|name| (*name).to_owned()).collect();
         }
         let is_known = |name: &String| name == "code" || name == "min";
-        if !self.variables.iter().all(is_known) || !self.variables.iter().any(|name| name == "code")
-        {
-            return Err(invalid(
-                "the variables of the template must be `code`, and optionally `min`",
-            ));
+        if !self.variables.iter().all(is_known) || !self.variables.iter().any(|name| name == "code") {
+            return Err(invalid("the variables of the template must be `code`, and optionally `min`"));
         }
         Ok(())
     }
@@ -246,11 +192,9 @@ impl Sender {
         // By prefix, because release 0.3 asked for the first two digits of a number, such as 85 for +852.
         let is_allowed = |digits: &str| self.countries.iter().any(|code| digits.starts_with(code));
         match to {
-            Contact::Phone { country, number } if !is_allowed(&format!("{country}{number}")) => {
-                Err(invalid(format!(
-                    "codes are not sent to the calling code +{country}; an administrator can add it with `--country`"
-                )))
-            }
+            Contact::Phone { country, number } if !is_allowed(&format!("{country}{number}")) => Err(invalid(format!(
+                "codes are not sent to the calling code +{country}; an administrator can add it with `--country`"
+            ))),
             _ => Ok(()),
         }
     }

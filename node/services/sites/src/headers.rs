@@ -15,10 +15,7 @@ pub(crate) fn encoding(path: &str) -> Option<(&str, &'static str)> {
         _ => return None,
     };
     let assets = [".js", ".mjs", ".css", ".wasm", ".data", ".symbols.json"];
-    assets
-        .iter()
-        .any(|ending| inner.ends_with(ending))
-        .then_some((inner, encoding))
+    assets.iter().any(|ending| inner.ends_with(ending)).then_some((inner, encoding))
 }
 
 pub(crate) fn media_type(path: &str) -> String {
@@ -50,15 +47,8 @@ pub(crate) fn default_cache_control(path: &str) -> &'static str {
 /// As in webpack's `main.3f2a1b9c.js`. Letters and digits must alternate, which excludes dates such as `20240101a`.
 fn has_hex_hash(stem: &str) -> bool {
     // A name that has no other word may be the id of a record, whose file is edited.
-    let is_id = stem
-        .bytes()
-        .all(|byte| byte.is_ascii_hexdigit() || byte == b'-');
-    let has_uuid = stem
-        .split('-')
-        .map(str::len)
-        .collect::<Vec<_>>()
-        .windows(3)
-        .any(|lengths| lengths == [4, 4, 4]);
+    let is_id = stem.bytes().all(|byte| byte.is_ascii_hexdigit() || byte == b'-');
+    let has_uuid = stem.split('-').map(str::len).collect::<Vec<_>>().windows(3).any(|lengths| lengths == [4, 4, 4]);
     !is_id
         && !has_uuid
         && stem.split(['.', '-', '_']).map(str::as_bytes).any(|word| {
@@ -76,16 +66,11 @@ fn ends_in_base64_hash(stem: &str) -> bool {
     let is_base64 = |byte: &u8| byte.is_ascii_alphanumeric() || b"-_".contains(byte);
     let capitals = hash.iter().filter(|byte| byte.is_ascii_uppercase()).count();
     let has_digit = hash.iter().any(u8::is_ascii_digit);
-    let has_capital_after_digit = hash
-        .iter()
-        .skip_while(|byte| !byte.is_ascii_digit())
-        .any(u8::is_ascii_uppercase);
+    let has_capital_after_digit = hash.iter().skip_while(|byte| !byte.is_ascii_digit()).any(u8::is_ascii_uppercase);
     let is_mixed = capitals >= 4 && hash.iter().any(u8::is_ascii_lowercase);
     // As in `H5Config` and `zh_CN_V2`. Few real hashes have a word or several separators.
     let runs = hash.chunk_by(|a, b| a.is_ascii_lowercase() == b.is_ascii_lowercase());
-    let has_word = runs
-        .into_iter()
-        .any(|run| run.len() >= 5 && run[0].is_ascii_lowercase());
+    let has_word = runs.into_iter().any(|run| run.len() >= 5 && run[0].is_ascii_lowercase());
     let is_separated = hash.iter().filter(|byte| **byte == b'_').count() >= 2;
     hash.iter().all(is_base64)
         && !has_word

@@ -47,7 +47,7 @@ impl File {
 
 impl Index {
     pub(crate) fn get(&self, path: &str) -> Option<&File> {
-        let found = (self.files).binary_search_by(|file| file.path.as_str().cmp(path));
+        let found = self.files.binary_search_by(|file| file.path.as_str().cmp(path));
         found.ok().map(|position| &self.files[position])
     }
 
@@ -79,15 +79,13 @@ impl Index {
     }
 
     pub(crate) fn encode(&self) -> StorageResult<Vec<u8>> {
-        bson::serialize_to_vec(self).map_err(|error| {
-            StorageError::Invalid(format!("failed to encode the site's file list: {error}"))
-        })
+        bson::serialize_to_vec(self)
+            .map_err(|error| StorageError::Invalid(format!("failed to encode the site's file list: {error}")))
     }
 
     pub(crate) fn decode(bytes: &[u8]) -> StorageResult<Self> {
-        bson::deserialize_from_slice(bytes).map_err(|error| {
-            StorageError::Damaged(format!("failed to decode the site's file list: {error}"))
-        })
+        bson::deserialize_from_slice(bytes)
+            .map_err(|error| StorageError::Damaged(format!("failed to decode the site's file list: {error}")))
     }
 }
 
@@ -100,10 +98,7 @@ mod tests {
 
     #[test]
     fn the_stored_form_stays_readable() {
-        let pieces = Binary {
-            subtype: BinarySubtype::Generic,
-            bytes: vec![7; Piece::BYTES],
-        };
+        let pieces = Binary { subtype: BinarySubtype::Generic, bytes: vec![7; Piece::BYTES] };
         let stored = doc! {
             "files": [{ "path": "a", "size": 5_i64, "content": { "pieces": pieces }, "cache_control": "no-store" }],
             "fallback": "a",

@@ -19,11 +19,7 @@ pub fn closed_to_sites(routes: Router, environments: Arc<dyn KeyDirectory>) -> R
     routes.route_layer(from_fn_with_state(environments, refuse_pages))
 }
 
-async fn refuse_pages(
-    State(environments): State<Arc<dyn KeyDirectory>>,
-    request: Request,
-    next: Next,
-) -> Response {
+async fn refuse_pages(State(environments): State<Arc<dyn KeyDirectory>>, request: Request, next: Next) -> Response {
     let (parts, body) = request.into_parts();
     if let Some(env) = head::env_of_host(&parts)
         && is_from_page_of(env, &parts)

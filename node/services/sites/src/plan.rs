@@ -57,11 +57,7 @@ pub(crate) struct Plan {
 
 impl Plan {
     /// `tickets` verifies that the caller has the content of each chunk; only a dry run may omit it.
-    pub(crate) fn of(
-        files: Vec<SiteFile>,
-        settings: &SiteSettings,
-        tickets: Option<&Tickets>,
-    ) -> StorageResult<Self> {
+    pub(crate) fn of(files: Vec<SiteFile>, settings: &SiteSettings, tickets: Option<&Tickets>) -> StorageResult<Self> {
         if files.is_empty() {
             return Err(invalid("a site must have at least one file".to_owned()));
         }
@@ -76,18 +72,13 @@ impl Plan {
             return Err(invalid(format!("`{}` is listed twice", pair[0].path)));
         }
         let mut warnings = apply_cache_rules(&mut files, &settings.cache_rules)?;
-        let mut index = Index {
-            files,
-            ..Index::default()
-        };
+        let mut index = Index { files, ..Index::default() };
         check_limit("the site", index.bytes() as u64, SITE_BYTES_MAX, "bytes")?;
         index.fallback = page(&index, "fallback page", &settings.fallback)?;
         index.not_found = page(&index, "404 page", &settings.not_found)?
             .or_else(|| index.get(DEFAULT_NOT_FOUND).map(|file| file.path.clone()));
         if index.get(DIRECTORY_INDEX).is_none() && index.fallback.is_none() {
-            warnings.push(format!(
-                "the site has no top-level {DIRECTORY_INDEX}, so its URL returns 404"
-            ));
+            warnings.push(format!("the site has no top-level {DIRECTORY_INDEX}, so its URL returns 404"));
         }
         warnings.extend(RESERVED.iter().filter_map(|path| shadowed(&index, path)));
         Ok(Self { index, warnings })
@@ -95,15 +86,8 @@ impl Plan {
 
     /// Stops treating a file as immutable if the kept version `other` shows that its name is no hash of its content.
     pub(crate) fn revalidate_edited_files(&mut self, other: &Index) {
-        for file in self
-            .index
-            .files
-            .iter_mut()
-            .filter(|file| file.cache_control.is_none())
-        {
-            let is_edited = other
-                .get(&file.path)
-                .is_some_and(|old| old.is_edited || old.content != file.content);
+        for file in self.index.files.iter_mut().filter(|file| file.cache_control.is_none()) {
+            let is_edited = other.get(&file.path).is_some_and(|old| old.is_edited || old.content != file.content);
             if is_edited && default_cache_control(&file.path) != REVALIDATE {
                 (file.is_edited, file.cache_control) = (true, Some(REVALIDATE.to_owned()));
             }
@@ -112,22 +96,17 @@ impl Plan {
 
     /// Options are not inherited, so this names each one that the live version has and the new one lacks.
     pub(crate) fn note_dropped_settings(&mut self, live: &Index, settings: &SiteSettings) {
-        let own_page = live
-            .not_found
-            .as_ref()
-            .filter(|page| *page != DEFAULT_NOT_FOUND);
-        for (option, page, given) in [
-            ("--fallback", live.fallback.as_ref(), &settings.fallback),
-            ("--not-found", own_page, &settings.not_found),
-        ] {
+        let own_page = live.not_found.as_ref().filter(|page| *page != DEFAULT_NOT_FOUND);
+        for (option, page, given) in
+            [("--fallback", live.fallback.as_ref(), &settings.fallback), ("--not-found", own_page, &settings.not_found)]
+        {
             if let (Some(page), "") = (page, given.as_str()) {
-                self.warnings.push(format!("the live version has `{option} {page}`, and this one does not; repeat the option to keep it"));
+                self.warnings.push(format!(
+                    "the live version has `{option} {page}`, and this one does not; repeat the option to keep it"
+                ));
             }
         }
-        let ruled = live
-            .files
-            .iter()
-            .find(|file| file.cache_control.is_some() && !file.is_edited);
+        let ruled = live.files.iter().find(|file| file.cache_control.is_some() && !file.is_edited);
         if let Some(File { path, .. }) = ruled.filter(|_| settings.cache_rules.is_empty()) {
             self.warnings.push(format!("the live version has a `--cache-control` rule for `{path}`, and this one has none; repeat the option to keep it"));
         }
@@ -143,9 +122,7 @@ fn checked(file: SiteFile, tickets: Option<&Tickets>) -> StorageResult<File> {
         )));
     }
     let (entries, []) = pieces.as_chunks::<{ Piece::BYTES + TICKET_BYTES }>() else {
-        return Err(invalid(format!(
-            "each piece of `{path}` must be 52 bytes, including its ticket"
-        )));
+        return Err(invalid(format!("each piece of `{path}` must be 52 bytes, including its ticket")));
     };
     let mut pieces = Vec::with_capacity(entries.len());
     for entry in entries {
@@ -160,13 +137,7 @@ fn checked(file: SiteFile, tickets: Option<&Tickets>) -> StorageResult<File> {
     }
     let size: u64 = pieces.iter().map(|piece| u64::from(piece.bytes)).sum();
     check_limit(&format!("`{path}`"), size, FILE_BYTES_MAX, "bytes")?;
-    Ok(File {
-        path,
-        size: size as i64,
-        content: Content::of(&pieces, false),
-        cache_control: None,
-        is_edited: false,
-    })
+    Ok(File { path, size: size as i64, content: Content::of(&pieces, false), cache_control: None, is_edited: false })
 }
 
 /// Gives each file the value of the first rule that matches it, and returns a warning for each unused rule.
@@ -178,7 +149,7 @@ fn apply_cache_rules(files: &mut [File], rules: &[SiteCacheRule]) -> StorageResu
         let matcher = matcher(rule)?;
         let mut is_used = false;
         for file in files.iter_mut().filter(|file| file.cache_control.is_none()) {
-            if (matcher.matched_path_or_any_parents(&file.path, false)).is_ignore() {
+            if matcher.matched_path_or_any_parents(&file.path, false).is_ignore() {
                 file.cache_control = Some(rule.cache_control.clone());
                 is_used = true;
             }
@@ -192,17 +163,9 @@ fn apply_cache_rules(files: &mut [File], rules: &[SiteCacheRule]) -> StorageResu
 }
 
 fn matcher(rule: &SiteCacheRule) -> StorageResult<Gitignore> {
-    let SiteCacheRule {
-        pattern,
-        cache_control: value,
-    } = rule;
+    let SiteCacheRule { pattern, cache_control: value } = rule;
     let longest = pattern.len().max(value.len()) as u64;
-    check_limit(
-        "a cache rule",
-        longest,
-        CACHE_RULE_BYTES_MAX as u64,
-        "bytes",
-    )?;
+    check_limit("a cache rule", longest, CACHE_RULE_BYTES_MAX as u64, "bytes")?;
     if value.trim().is_empty() || !value.is_ascii() || HeaderValue::from_str(value).is_err() {
         return Err(invalid(format!(
             "the cache rule `{pattern}` needs a Cache-Control value such as `max-age=3600`, not {value:?}"
@@ -228,13 +191,10 @@ fn page(index: &Index, setting: &str, path: &str) -> StorageResult<Option<String
 }
 
 fn shadowed(index: &Index, reserved: &str) -> Option<String> {
-    let file = index
-        .files
-        .iter()
-        .find(|file| match reserved.ends_with('/') {
-            true => file.path.starts_with(reserved),
-            false => file.path == reserved,
-        })?;
+    let file = index.files.iter().find(|file| match reserved.ends_with('/') {
+        true => file.path.starts_with(reserved),
+        false => file.path == reserved,
+    })?;
     Some(format!(
         "the node's own routes use `/{reserved}`, so files such as `{}` may be unreachable; rename them",
         file.path

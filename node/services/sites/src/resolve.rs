@@ -6,12 +6,7 @@ use yunbase_protocol::sites::is_hidden;
 use crate::index::{DIRECTORY_INDEX, File, Index};
 
 /// What a redirect encodes. It includes `\`, which browsers would read as the start of another host name.
-const ENCODED: &AsciiSet = &NON_ALPHANUMERIC
-    .remove(b'/')
-    .remove(b'-')
-    .remove(b'.')
-    .remove(b'_')
-    .remove(b'~');
+const ENCODED: &AsciiSet = &NON_ALPHANUMERIC.remove(b'/').remove(b'-').remove(b'.').remove(b'_').remove(b'~');
 
 #[derive(Debug, PartialEq, Eq)]
 pub(crate) enum Resolved<'a> {
@@ -41,10 +36,7 @@ pub(crate) fn resolve<'a>(index: &'a Index, url_path: &str, accepts_html: bool) 
     } else if let Some(file) = index.get(&format!("{path}.html")) {
         return Resolved::File(file);
     }
-    let has_extension = path
-        .rsplit('/')
-        .next()
-        .is_some_and(|name| name.contains('.'));
+    let has_extension = path.rsplit('/').next().is_some_and(|name| name.contains('.'));
     match page(&index.fallback) {
         Some(file) if accepts_html || !has_extension => Resolved::Fallback(file),
         _ => not_found,

@@ -28,12 +28,7 @@ use crate::resolve::{Resolved, resolve};
 /// Requests that may wait for the live version at once. `TransferState` bounds the downloads that follow.
 const REQUESTS_MAX: usize = 4096;
 /// The request headers that apply to a site's file. Conditions on dates do not: a rollback brings back older content.
-const CONDITIONS: [HeaderName; 4] = [
-    header::IF_MATCH,
-    header::IF_NONE_MATCH,
-    header::IF_RANGE,
-    header::RANGE,
-];
+const CONDITIONS: [HeaderName; 4] = [header::IF_MATCH, header::IF_NONE_MATCH, header::IF_RANGE, header::RANGE];
 
 /// Serves the sites of all environments.
 pub struct SiteServer {
@@ -61,17 +56,8 @@ fn is_site_request(parts: &Parts) -> bool {
 
 impl SiteServer {
     /// A server that sends files with `transfers`.
-    pub fn new(
-        sites: Arc<Sites>,
-        transfers: TransferState,
-        environments: Arc<dyn KeyDirectory>,
-    ) -> Arc<Self> {
-        Arc::new(Self {
-            sites,
-            transfers,
-            environments,
-            requests: Semaphore::new(REQUESTS_MAX),
-        })
+    pub fn new(sites: Arc<Sites>, transfers: TransferState, environments: Arc<dyn KeyDirectory>) -> Arc<Self> {
+        Arc::new(Self { sites, transfers, environments, requests: Semaphore::new(REQUESTS_MAX) })
     }
 
     /// Puts the sites in front of `routes`.
@@ -90,12 +76,8 @@ impl SiteServer {
 
     /// `None` if the request is not for a site.
     pub async fn respond(&self, parts: &Parts) -> Option<Response> {
-        let env = head::env_of_host(parts)
-            .filter(|env| is_site_request(parts) && self.environments.has_env(env))?;
-        let scope = Scope {
-            env: env.to_owned(),
-            request_id: request_id(),
-        };
+        let env = head::env_of_host(parts).filter(|env| is_site_request(parts) && self.environments.has_env(env))?;
+        let scope = Scope { env: env.to_owned(), request_id: request_id() };
         // Boxed, so that the requests of apps do not carry this large future.
         match Box::pin(self.page(&scope, parts)).await {
             Ok(mut response) => {
@@ -108,9 +90,10 @@ impl SiteServer {
 
     /// `None` if the environment has no site.
     async fn page(&self, scope: &Scope, parts: &Parts) -> StorageResult<Option<Response>> {
-        let _permit = self.requests.try_acquire().map_err(|_| {
-            StorageError::TooMany("too many concurrent site requests on this node".to_owned())
-        })?;
+        let _permit = self
+            .requests
+            .try_acquire()
+            .map_err(|_| StorageError::TooMany("too many concurrent site requests on this node".to_owned()))?;
         let Some(index) = self.sites.live(scope).await? else {
             return Ok(None);
         };
@@ -118,8 +101,7 @@ impl SiteServer {
         let accepts_html = accept.is_some_and(|accept| accept.contains("text/html"));
         let mut response = match resolve(&index, parts.uri.path(), accepts_html) {
             Resolved::File(file) => {
-                let caching = (file.cache_control.as_deref())
-                    .unwrap_or_else(|| default_cache_control(&file.path));
+                let caching = file.cache_control.as_deref().unwrap_or_else(|| default_cache_control(&file.path));
                 self.send(scope, parts, file, &CONDITIONS, caching).await?
             }
             // A later version may have a file at this path, so the page's own caching does not apply.

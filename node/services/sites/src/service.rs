@@ -36,10 +36,7 @@ pub struct SiteService {
 impl SiteService {
     /// A service for the callers that `authenticator` admits.
     pub fn new(sites: Arc<Sites>, authenticator: Authenticator) -> Self {
-        Self {
-            sites,
-            authenticator: authenticator.with_status(status_of),
-        }
+        Self { sites, authenticator: authenticator.with_status(status_of) }
     }
 
     /// The routes of the service.
@@ -80,14 +77,11 @@ impl sites_server::Sites for SiteService {
         request: Request<proto::DeploySiteRequest>,
     ) -> Result<Response<proto::DeploySiteResponse>, Status> {
         let env = &request.get_ref().env;
-        let call = self
-            .authenticator
-            .begin(&request, "Sites/Deploy", CHANGE, env)
-            .await?;
+        let call = self.authenticator.begin(&request, "Sites/Deploy", CHANGE, env).await?;
         let url = self.url(&request, env);
         let request = request.into_inner();
         let dry_run = request.dry_run;
-        let deploying = (self.sites).deploy(&call.scope, request, &call.origin.by);
+        let deploying = self.sites.deploy(&call.scope, request, &call.origin.by);
         let outcome = deploying.await;
         let act = act("site.deploy", &outcome, |deployed| {
             let live = deployed.site.as_ref().map(live_text).unwrap_or_default();
@@ -119,10 +113,7 @@ impl sites_server::Sites for SiteService {
         request: Request<proto::DescribeSiteRequest>,
     ) -> Result<Response<proto::DescribeSiteResponse>, Status> {
         let (action, env) = (Action::SchemaView, &request.get_ref().env);
-        let call = self
-            .authenticator
-            .begin(&request, "Sites/Describe", action, env)
-            .await?;
+        let call = self.authenticator.begin(&request, "Sites/Describe", action, env).await?;
         let site = self.sites.site(&call.scope).await;
         let site = site.map_err(|error| call.status(error.into()))?;
         Ok(Response::new(proto::DescribeSiteResponse {
@@ -135,17 +126,12 @@ impl sites_server::Sites for SiteService {
         request: Request<proto::RollbackSiteRequest>,
     ) -> Result<Response<proto::RollbackSiteResponse>, Status> {
         let proto::RollbackSiteRequest { env, number } = request.get_ref();
-        let call = self
-            .authenticator
-            .begin(&request, "Sites/Rollback", CHANGE, env)
-            .await?;
+        let call = self.authenticator.begin(&request, "Sites/Rollback", CHANGE, env).await?;
         let to = (*number != 0).then_some(*number);
         let outcome = self.sites.rollback(&call.scope, to).await;
         let act = act("site.rollback", &outcome, live_text);
         let site = call.finish(act, outcome.map_err(Failure::from)).await?;
-        Ok(Response::new(proto::RollbackSiteResponse {
-            site: info(Some(site), self.url(&request, env)),
-        }))
+        Ok(Response::new(proto::RollbackSiteResponse { site: info(Some(site), self.url(&request, env)) }))
     }
 
     async fn delete(
@@ -153,10 +139,7 @@ impl sites_server::Sites for SiteService {
         request: Request<proto::DeleteSiteRequest>,
     ) -> Result<Response<proto::DeleteSiteResponse>, Status> {
         let env = &request.get_ref().env;
-        let call = self
-            .authenticator
-            .begin(&request, "Sites/Delete", CHANGE, env)
-            .await?;
+        let call = self.authenticator.begin(&request, "Sites/Delete", CHANGE, env).await?;
         let outcome = self.sites.delete(&call.scope).await;
         let act = Act::new("site.delete", "site");
         let existed = call.finish(act, outcome.map_err(Failure::from)).await?;
@@ -172,7 +155,7 @@ impl SiteRollbacks for SiteService {
     ) -> Result<Response<RollbackPlan>, Status> {
         let PlanSiteRollbackRequest { env, number } = request.get_ref();
         let method = "SiteRollbacks/PlanSiteRollback";
-        let begun = (self.authenticator).begin(&request, method, Action::SchemaView, env);
+        let begun = self.authenticator.begin(&request, method, Action::SchemaView, env);
         let (call, to) = (begun.await?, (*number != 0).then_some(*number));
         let plan = self.sites.plan_rollback(&call.scope, to).await;
         call.reply(plan.map_err(Failure::from))
@@ -182,10 +165,8 @@ impl SiteRollbacks for SiteService {
 /// A gRPC handler does not see the request's URI, so the origin is passed as an extension.
 async fn note_origin(request: axum::extract::Request) -> axum::extract::Request {
     let (mut parts, body) = request.into_parts();
-    let origin = head::origin(&parts).map(|(is_secure, authority)| ClusterOrigin {
-        is_secure,
-        authority: authority.to_owned(),
-    });
+    let origin =
+        head::origin(&parts).map(|(is_secure, authority)| ClusterOrigin { is_secure, authority: authority.to_owned() });
     if let Some(origin) = origin {
         parts.extensions.insert(origin);
     }

@@ -50,12 +50,7 @@ pub struct Sites {
 impl Sites {
     /// Sites with their documents in `execute` and their content in the chunks of `files`. `signer` must be the one that
     /// issues the tickets of chunk uploads.
-    pub fn new(
-        execute: Arc<dyn Execute>,
-        files: &Files,
-        signer: TokenSigner,
-        clock: Arc<dyn Clock>,
-    ) -> Arc<Self> {
+    pub fn new(execute: Arc<dyn Execute>, files: &Files, signer: TokenSigner, clock: Arc<dyn Clock>) -> Arc<Self> {
         let layouts = Arc::new(|_: &str| Layout::default());
         let indexes = Cache::builder()
             .max_capacity(INDEX_CACHE_BYTES_MAX)
@@ -104,9 +99,7 @@ impl Sites {
             })
         });
         let load = || async {
-            let content = self
-                .blobs
-                .read(&version.index, 0..version.index_bytes as u64);
+            let content = self.blobs.read(&version.index, 0..version.index_bytes as u64);
             let parts: Vec<_> = content.try_collect().await?;
             blocking(move || Index::decode(&parts.concat()).map(Arc::new)).await
         };
@@ -134,9 +127,7 @@ impl Sites {
 }
 
 /// Runs work that is proportional to the number of files away from the request threads.
-async fn blocking<T: Send + 'static>(
-    work: impl FnOnce() -> StorageResult<T> + Send + 'static,
-) -> StorageResult<T> {
+async fn blocking<T: Send + 'static>(work: impl FnOnce() -> StorageResult<T> + Send + 'static) -> StorageResult<T> {
     let done = tokio::task::spawn_blocking(work).await;
     done.map_err(|error| StorageError::Aborted(error.to_string()))?
 }

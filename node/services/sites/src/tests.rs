@@ -51,19 +51,12 @@ impl Fixture {
             .route("/auth/{*path}", any(|| async { "api" }))
             .route("/storage/{*path}", any(|| async { "api" }));
         let routes = SiteServer::new(sites.clone(), transfers, map).around(api);
-        Self {
-            stage,
-            sites,
-            routes,
-        }
+        Self { stage, sites, routes }
     }
 
     /// Uploads each file as one chunk, and returns the request that deploys them.
     async fn request(&self, files: &[(&str, &str)]) -> DeploySiteRequest {
-        let files: Vec<_> = files
-            .iter()
-            .map(|(path, text)| (*path, text.as_bytes()))
-            .collect();
+        let files: Vec<_> = files.iter().map(|(path, text)| (*path, text.as_bytes())).collect();
         self.binary_request(&files).await
     }
 
@@ -79,10 +72,7 @@ impl Fixture {
                 Piece { hash, bytes }.encode(&mut pieces);
                 pieces.extend(upload.put(vec![chunk]).await.unwrap()[0]);
             }
-            listed.push(SiteFile {
-                path: path.to_string(),
-                pieces: pieces.into(),
-            });
+            listed.push(SiteFile { path: path.to_string(), pieces: pieces.into() });
         }
         DeploySiteRequest {
             env: ENV.to_owned(),
@@ -118,10 +108,7 @@ fn get(path: &str) -> axum::http::request::Builder {
 }
 
 fn rule(pattern: &str, cache_control: &str) -> SiteCacheRule {
-    SiteCacheRule {
-        pattern: pattern.to_owned(),
-        cache_control: cache_control.to_owned(),
-    }
+    SiteCacheRule { pattern: pattern.to_owned(), cache_control: cache_control.to_owned() }
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -137,10 +124,7 @@ async fn a_site_is_served_only_on_its_host_and_beside_the_api() {
     let request = fixture.request(&files).await;
     let deployed = fixture.sites.deploy(&scope(), request, "test").await;
     let warnings = deployed.unwrap().warnings;
-    assert!(
-        matches!(&warnings[..], [only] if only.contains("`storage/a`")),
-        "{warnings:?}"
-    );
+    assert!(matches!(&warnings[..], [only] if only.contains("`storage/a`")), "{warnings:?}");
     for (path, status, text) in [
         ("/", 200, "home"),
         ("/empty.txt", 200, ""),
@@ -282,11 +266,7 @@ async fn an_invalid_deploy_leaves_the_live_version() {
         with(&|request| request.files[0].pieces = pieces.clone().into())
     };
     let settings = |fallback: &str, cache_rules| DeploySiteRequest {
-        settings: Some(SiteSettings {
-            fallback: fallback.to_owned(),
-            cache_rules,
-            ..SiteSettings::default()
-        }),
+        settings: Some(SiteSettings { fallback: fallback.to_owned(), cache_rules, ..SiteSettings::default() }),
         ..good.clone()
     };
     let copies = |count| with(&|request| request.files = vec![good.files[0].clone(); count]);
@@ -300,17 +280,11 @@ async fn an_invalid_deploy_leaves_the_live_version() {
         (copies(2), "listed twice"),
         (copies(FILES_MAX + 1), "20001 files; the limit is 20000"),
         (overwritten(36, &[0; 16]), "neither found nor sent"),
-        (
-            overwritten(32, &[9]),
-            "is 4 bytes, but the request declares 9",
-        ),
+        (overwritten(32, &[9]), "is 4 bytes, but the request declares 9"),
         (overwritten(32, &too_large), "the limit is 536870912"),
         (settings("app.html", vec![]), "fallback page `app.html`"),
         (settings("", vec![rule("*", "a\r\nb: c")]), "Cache-Control"),
-        (
-            settings("", vec![rule("{a", "no-store")]),
-            "invalid cache rule",
-        ),
+        (settings("", vec![rule("{a", "no-store")]), "invalid cache rule"),
     ] {
         let error = fixture.sites.deploy(&scope(), request, "test").await;
         let error = error.unwrap_err().to_string();
@@ -344,9 +318,7 @@ async fn changes_need_a_developer_and_are_audited() {
         operators.newcomer(&documents, name, vec![grant]).await;
         tokens.push(operators.enter(name).await.access_token);
     }
-    let [_, dev, viewer, stranger] = &tokens[..] else {
-        unreachable!()
-    };
+    let [_, dev, viewer, stranger] = &tokens[..] else { unreachable!() };
     let authenticator = Authenticator::new(Arc::new(documents.map()), operators.clone());
     let service = SiteService::new(fixture.sites.clone(), authenticator);
     let env = || ENV.to_owned();
@@ -378,21 +350,13 @@ async fn changes_need_a_developer_and_are_audited() {
     assert_eq!(missing.unwrap_err().code(), Code::NotFound);
     service.delete(signed(dev, delete())).await.unwrap();
 
-    let query = AuditQuery {
-        limit: 100,
-        ..AuditQuery::default()
-    };
+    let query = AuditQuery { limit: 100, ..AuditQuery::default() };
     let log = operators.audit().read(ENV, &query).await.unwrap();
     let by_dev = log.iter().filter(|entry| entry.by == "operator:dev");
-    let mut entries: Vec<_> = by_dev
-        .map(|entry| (&*entry.action, &*entry.outcome, &*entry.detail))
-        .collect();
+    let mut entries: Vec<_> = by_dev.map(|entry| (&*entry.action, &*entry.outcome, &*entry.detail)).collect();
     entries.sort_unstable();
-    let expected = [
-        ("site.delete", "ok", ""),
-        ("site.deploy", "ok", "version 1"),
-        ("site.rollback", "DOCUMENT_NOT_FOUND", ""),
-    ];
+    let expected =
+        [("site.delete", "ok", ""), ("site.deploy", "ok", "version 1"), ("site.rollback", "DOCUMENT_NOT_FOUND", "")];
     assert_eq!(entries, expected);
 }
 
@@ -401,10 +365,7 @@ async fn a_file_that_was_edited_is_never_immutable_again() {
     let fixture = Fixture::new().await;
     let (edited, hashed) = ("data/list.3f2a1b9c.json", "main.3f2a1b9c.js");
     let immutable = "public, max-age=31536000, immutable";
-    for (round, (text, expected)) in [("1", immutable), ("2", "no-cache"), ("2", "no-cache")]
-        .into_iter()
-        .enumerate()
-    {
+    for (round, (text, expected)) in [("1", immutable), ("2", "no-cache"), ("2", "no-cache")].into_iter().enumerate() {
         let page = round.to_string();
         let files = [("index.html", &*page), (edited, text), (hashed, "same")];
         fixture.deploy(&files).await;
@@ -431,11 +392,7 @@ async fn a_deploy_names_each_option_that_it_drops() {
     };
     assert_eq!(deploy(request).await, [""; 0]);
     let warnings = deploy(fixture.request(&files).await).await;
-    let options = [
-        "--fallback 200.html",
-        "--not-found gone.html",
-        "--cache-control",
-    ];
+    let options = ["--fallback 200.html", "--not-found gone.html", "--cache-control"];
     assert_eq!(warnings.len(), options.len(), "{warnings:?}");
     for (warning, option) in warnings.iter().zip(options) {
         assert!(warning.contains(option), "{warning}");
@@ -452,11 +409,7 @@ async fn text_in_another_encoding_is_not_declared_as_utf8() {
     ];
     let files = cases.map(|(path, content, _)| (path, content));
     let request = fixture.binary_request(&files).await;
-    fixture
-        .sites
-        .deploy(&scope(), request, "test")
-        .await
-        .unwrap();
+    fixture.sites.deploy(&scope(), request, "test").await.unwrap();
     for (path, _, expected) in cases {
         let (_, headers, _) = fixture.send(get(&format!("/{path}")).method("HEAD")).await;
         assert_eq!(headers["content-type"], expected);
@@ -467,11 +420,7 @@ async fn text_in_another_encoding_is_not_declared_as_utf8() {
 async fn compressed_assets_have_their_inner_type_and_archives_do_not() {
     let fixture = Fixture::new().await;
     let cases = [
-        (
-            "g.framework.js.gz",
-            "text/javascript; charset=utf-8",
-            Some("gzip"),
-        ),
+        ("g.framework.js.gz", "text/javascript; charset=utf-8", Some("gzip")),
         ("g.wasm.br", "application/wasm", Some("br")),
         ("a.tar.gz", "application/gzip", None),
     ];
@@ -492,9 +441,7 @@ async fn a_rollback_returns_to_the_version_that_was_live_before_the_deploy() {
     fixture.deploy(&[("index.html", "good")]).await;
     // More deploys than versions are kept.
     for round in 0..11 {
-        fixture
-            .deploy(&[("index.html", &format!("bad {round}"))])
-            .await;
+        fixture.deploy(&[("index.html", &format!("bad {round}"))]).await;
         let site = fixture.sites.rollback(&scope, None).await.unwrap();
         assert_eq!((site.live, site.versions.len()), (1, (round + 2).min(10)));
     }
@@ -505,38 +452,19 @@ async fn a_rollback_returns_to_the_version_that_was_live_before_the_deploy() {
 #[tokio::test(flavor = "multi_thread")]
 async fn the_plan_of_a_rollback_names_settings_and_files() {
     let (fixture, scope) = (Fixture::new().await, scope());
-    fixture
-        .deploy(&[("a.txt", "old"), ("index.html", "1"), ("same.txt", "s")])
-        .await;
+    fixture.deploy(&[("a.txt", "old"), ("index.html", "1"), ("same.txt", "s")]).await;
     let names: Vec<String> = (0..100).map(|number| format!("new/{number:02}")).collect();
     let mut files = vec![("index.html", "2"), ("same.txt", "s")];
     files.extend(names.iter().map(|name| (name.as_str(), "")));
     let mut request = fixture.request(&files).await;
-    request.settings = Some(SiteSettings {
-        fallback: "index.html".to_owned(),
-        ..SiteSettings::default()
-    });
+    request.settings = Some(SiteSettings { fallback: "index.html".to_owned(), ..SiteSettings::default() });
     fixture.sites.deploy(&scope, request, "test").await.unwrap();
 
     let plan = fixture.sites.plan_rollback(&scope, None).await.unwrap();
-    assert_eq!(
-        (
-            plan.live,
-            plan.number,
-            plan.changes.len(),
-            plan.omitted_files
-        ),
-        (2, 1, 101, 2)
-    );
+    assert_eq!((plan.live, plan.number, plan.changes.len(), plan.omitted_files), (2, 1, 101, 2));
     let first = plan.changes[..4].iter();
-    let first: Vec<_> = first
-        .map(|one| (&*one.name, one.live.is_some(), one.target.is_some()))
-        .collect();
-    let expected = [
-        ("fallback", true, false),
-        ("a.txt", false, true),
-        ("index.html", true, true),
-        ("new/00", true, false),
-    ];
+    let first: Vec<_> = first.map(|one| (&*one.name, one.live.is_some(), one.target.is_some())).collect();
+    let expected =
+        [("fallback", true, false), ("a.txt", false, true), ("index.html", true, true), ("new/00", true, false)];
     assert_eq!(first, expected);
 }

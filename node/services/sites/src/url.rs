@@ -32,7 +32,7 @@ impl ClusterOrigin {
             },
         };
         let scheme = if self.is_secure { "https" } else { "http" };
-        let port = (authority.port_u16()).map_or_else(String::new, |port| format!(":{port}"));
+        let port = authority.port_u16().map_or_else(String::new, |port| format!(":{port}"));
         Some(format!("{scheme}://{env}.{domain}{port}/"))
     }
 }
@@ -58,10 +58,7 @@ mod tests {
     #[test]
     fn the_environment_becomes_the_first_label() {
         let url = |env, is_secure, authority: &str| {
-            let origin = ClusterOrigin {
-                is_secure,
-                authority: authority.to_owned(),
-            };
+            let origin = ClusterOrigin { is_secure, authority: authority.to_owned() };
             origin.site_url(env, |name| ["demo", "prod"].contains(&name))
         };
         for (is_secure, authority, expected) in [
@@ -70,11 +67,7 @@ mod tests {
             (false, "localhost:7600", "http://demo.localhost:7600/"),
             (true, "db.example.com", "https://demo.db.example.com/"),
             (true, "demo.example.com", "https://demo.example.com/"),
-            (
-                true,
-                "prod.example.com:8443",
-                "https://demo.example.com:8443/",
-            ),
+            (true, "prod.example.com:8443", "https://demo.example.com:8443/"),
         ] {
             assert_eq!(url("demo", is_secure, authority).as_deref(), Some(expected));
         }

@@ -48,10 +48,7 @@ pub struct ChatError {
 
 impl From<Failure> for ChatError {
     fn from(failure: Failure) -> Self {
-        Self {
-            failure,
-            provider_status: None,
-        }
+        Self { failure, provider_status: None }
     }
 }
 
@@ -79,7 +76,8 @@ impl Upstreams {
         if !is_tencent && !path.ends_with("/chat/completions") {
             return Err(not_found(format!(
                 "`{path:.80}` is not supported; AI providers serve only text, at /v1/ai/PROVIDER/chat/completions"
-            )).into());
+            ))
+            .into());
         }
         let (scope, name) = (scope_of(call), &call.function);
         let provider = self.store.get::<Provider>(&scope, PROVIDERS, name).await?;
@@ -92,30 +90,17 @@ impl Upstreams {
         let prepared = request::prepare(body, &provider)?;
         let key = provider.encrypted_key.as_ref();
         let key = key.map(|key| self.secrets.decrypt(&call.env, &provider.key_place(), key));
-        let source = Source {
-            name: name.clone(),
-            key: key.transpose()?.unwrap_or_default(),
-            timeout_s: provider.timeout_s,
-        };
-        let admitted = self
-            .admission
-            .admit_tokens(call, &provider.rule, prepared.reserved);
+        let source =
+            Source { name: name.clone(), key: key.transpose()?.unwrap_or_default(), timeout_s: provider.timeout_s };
+        let admitted = self.admission.admit_tokens(call, &provider.rule, prepared.reserved);
         let mut charge = Charge::new(self, (call, scope), &prepared, admitted.await?);
-        let (is_streamed, upstream, client) =
-            (prepared.is_streamed, source.upstream(), self.client()?);
+        let (is_streamed, upstream, client) = (prepared.is_streamed, source.upstream(), self.client()?);
         let wants_usage = prepared.wants_usage.unwrap_or(usage_by_default);
         let request = source.request(&provider.base_url, prepared)?;
-        let response = upstream
-            .send(request, |request| client.request(request))
-            .await;
-        let response = response
-            .inspect_err(|failure| charge.is_free = failure.code == ErrorCode::UpstreamFailed)?;
-        let (status, media_type) = (
-            response.status(),
-            response.headers().get(header::CONTENT_TYPE),
-        );
-        let has_events =
-            media_type.is_some_and(|kind| kind.as_bytes().starts_with(b"text/event-stream"));
+        let response = upstream.send(request, |request| client.request(request)).await;
+        let response = response.inspect_err(|failure| charge.is_free = failure.code == ErrorCode::UpstreamFailed)?;
+        let (status, media_type) = (response.status(), response.headers().get(header::CONTENT_TYPE));
+        let has_events = media_type.is_some_and(|kind| kind.as_bytes().starts_with(b"text/event-stream"));
         if status.is_success() && is_streamed && has_events {
             let idle_max = upstream.idle_max;
             let events = events::checked(response.into_body(), source, charge, wants_usage);
@@ -123,40 +108,24 @@ impl Upstreams {
             let body = relay(events, idle_max * 2, slot);
             return Ok(respond("text/event-stream; charset=utf-8", body));
         }
-        let body = upstream
-            .read(response.into_body(), ANSWER_BYTES_MAX)
-            .await?;
+        let body = upstream.read(response.into_body(), ANSWER_BYTES_MAX).await?;
         let mut answer: Value = match status.is_success() {
             true => serde_json::from_slice(&body).unwrap_or_default(),
             false => reason::parse(&body),
         };
-        let is_refused = (answer["choices"].as_array())
-            .is_none_or(|choices| choices.is_empty() && reason::is_error(&answer));
+        let is_refused =
+            answer["choices"].as_array().is_none_or(|choices| choices.is_empty() && reason::is_error(&answer));
         if !status.is_success() || is_refused {
             charge.is_free = true;
-            return Err(ChatError {
-                failure: source.refusal(status, &answer),
-                provider_status: Some(status),
-            });
+            return Err(ChatError { failure: source.refusal(status, &answer), provider_status: Some(status) });
         }
         charge.tally.observe(&answer, "message");
         if is_streamed {
-            return Err(upstream
-                .failed("does not stream its answers; use generateText")
-                .into());
+            return Err(upstream.failed("does not stream its answers; use generateText").into());
         }
-        answer
-            .as_object_mut()
-            .map(|members| members.shift_remove("code"));
-        let answer = if is_tencent {
-            json!({ "Response": answer })
-        } else {
-            answer
-        };
-        Ok(respond(
-            "application/json; charset=utf-8",
-            answer.to_string().into(),
-        ))
+        answer.as_object_mut().map(|members| members.shift_remove("code"));
+        let answer = if is_tencent { json!({ "Response": answer }) } else { answer };
+        Ok(respond("application/json; charset=utf-8", answer.to_string().into()))
     }
 }
 
@@ -179,11 +148,7 @@ struct Source {
 
 impl Source {
     fn upstream(&self) -> Upstream<'_> {
-        Upstream {
-            kind: "AI provider",
-            name: &self.name,
-            idle_max: seconds(self.timeout_s),
-        }
+        Upstream { kind: "AI provider", name: &self.name, idle_max: seconds(self.timeout_s) }
     }
 
     /// It has none of the caller's headers.
@@ -193,18 +158,12 @@ impl Source {
             .uri(format!("{base_url}/chat/completions"))
             .header(header::CONTENT_TYPE, "application/json")
             .header(header::CONTENT_LENGTH, prepared.body.len())
-            .header(
-                header::USER_AGENT,
-                concat!("yunbase/", env!("CARGO_PKG_VERSION")),
-            );
+            .header(header::USER_AGENT, concat!("yunbase/", env!("CARGO_PKG_VERSION")));
         if !self.key.is_empty() {
             request = request.header(header::AUTHORIZATION, format!("Bearer {}", self.key));
         }
         let request = request.body(prepared.body.into());
-        request.map_err(|_| {
-            self.upstream()
-                .failed("has an invalid URL or key; set it again")
-        })
+        request.map_err(|_| self.upstream().failed("has an invalid URL or key; set it again"))
     }
 
     /// The failure for a response or an event that is no answer.
@@ -218,10 +177,7 @@ impl Source {
         let (text, remedy) = match (reason::find(body), status) {
             (Some(text), StatusCode::NOT_FOUND) => (text, "; check the model and the base URL"),
             (Some(text), _) => (text, ""),
-            (None, _) => (
-                "its response is not a chat completion".to_owned(),
-                "; check the base URL",
-            ),
+            (None, _) => ("its response is not a chat completion".to_owned(), "; check the base URL"),
         };
         let text = match self.key.as_str() {
             "" => text,
@@ -231,7 +187,7 @@ impl Source {
             true => String::new(),
             false => format!(" with status {status}"),
         };
-        (self.upstream()).failed(&format!("failed{how}: {text:.MESSAGE_CHARS_MAX$}{remedy}"))
+        self.upstream().failed(&format!("failed{how}: {text:.MESSAGE_CHARS_MAX$}{remedy}"))
     }
 }
 
@@ -283,18 +239,11 @@ impl Drop for Charge {
             meter(if self.is_free { 0 } else { tokens.total() });
         }
         let is_current = self.is_current();
-        let (false, true, Ok(runtime)) = (
-            self.is_free,
-            is_current,
-            tokio::runtime::Handle::try_current(),
-        ) else {
+        let (false, true, Ok(runtime)) = (self.is_free, is_current, tokio::runtime::Handle::try_current()) else {
             return;
         };
         let (upstreams, scope) = (self.upstreams.clone(), self.scope.clone());
-        let subjects = [
-            ("model", Some(std::mem::take(&mut self.model))),
-            ("user", self.user.take()),
-        ];
+        let subjects = [("model", Some(std::mem::take(&mut self.model))), ("user", self.user.take())];
         runtime.spawn(async move {
             for (kind, subject) in subjects {
                 if let Some(subject) = subject

@@ -12,14 +12,7 @@ pub(crate) const MAX_COMPLETION_TOKENS: &str = "max_completion_tokens";
 /// The members that limit the length of an answer. The last is llama.cpp's.
 pub(crate) const LENGTHS: [&str; 3] = [MAX_TOKENS, MAX_COMPLETION_TOKENS, "n_predict"];
 /// The other members that the node checks.
-pub(crate) const CHECKED: [&str; 6] = [
-    "messages",
-    "model",
-    "models",
-    "n",
-    "stream",
-    "stream_options",
-];
+pub(crate) const CHECKED: [&str; 6] = ["messages", "model", "models", "n", "stream", "stream_options"];
 const AUTO: &str = "auto";
 /// A few switches, which are parsed for every request.
 const EXTRA_BODY_BYTES_MAX: usize = 4096;
@@ -63,7 +56,7 @@ impl Dialect {
     /// The member in which the provider at `base_url` takes the length of an answer, if that is known.
     pub(crate) fn length_member(&self, base_url: &str) -> Option<&str> {
         let is_openai = base_url.starts_with("https://api.openai.com/");
-        (self.max_tokens_member.as_deref()).or(is_openai.then_some(MAX_COMPLETION_TOKENS))
+        self.max_tokens_member.as_deref().or(is_openai.then_some(MAX_COMPLETION_TOKENS))
     }
 
     pub(crate) fn extra_members(&self) -> Result<Map<String, Value>, Failure> {
@@ -76,18 +69,14 @@ fn parse_members(text: &str) -> Result<Map<String, Value>, Failure> {
         return Ok(Map::new());
     }
     serde_json::from_str(text).map_err(|error| {
-        invalid(format!(
-            "the extra body must be a JSON object, with names and texts in double quotes: {error}"
-        ))
+        invalid(format!("the extra body must be a JSON object, with names and texts in double quotes: {error}"))
     })
 }
 
 fn checked_extra_body(text: &str) -> Result<String, Failure> {
     if text.len() > EXTRA_BODY_BYTES_MAX {
         let bytes = text.len();
-        return Err(invalid(format!(
-            "the extra body has {bytes} bytes; shorten it to {EXTRA_BODY_BYTES_MAX}"
-        )));
+        return Err(invalid(format!("the extra body has {bytes} bytes; shorten it to {EXTRA_BODY_BYTES_MAX}")));
     }
     let members = parse_members(text)?;
     let is_given = |own: &&str| members.keys().any(|name| name.eq_ignore_ascii_case(own));

@@ -38,29 +38,15 @@ struct Rpc {
 
 /// The routes of the gRPC service.
 pub fn grpc_routes(upstreams: Arc<Upstreams>, authenticator: Authenticator) -> axum::Router {
-    let server = UpstreamsServer::new(Rpc {
-        upstreams,
-        authenticator,
-    });
+    let server = UpstreamsServer::new(Rpc { upstreams, authenticator });
     let routes = tonic::service::Routes::new(server.max_decoding_message_size(MESSAGE_BYTES_MAX));
     routes.into_axum_router().reset_fallback()
 }
 
 impl Rpc {
-    async fn list<T: DeserializeOwned>(
-        &self,
-        scope: &Scope,
-        collection: &str,
-    ) -> Result<Vec<T>, Failure> {
+    async fn list<T: DeserializeOwned>(&self, scope: &Scope, collection: &str) -> Result<Vec<T>, Failure> {
         // Concurrent additions may pass the limit.
-        let page = (self.upstreams.store).page(
-            scope,
-            collection,
-            doc! {},
-            &[],
-            Vec::new(),
-            2 * RECORDS_MAX,
-        );
+        let page = self.upstreams.store.page(scope, collection, doc! {}, &[], Vec::new(), 2 * RECORDS_MAX);
         Ok(page.await?.records)
     }
 
@@ -73,30 +59,18 @@ impl Rpc {
         dry_run: bool,
     ) -> Result<(), Failure> {
         if self.upstreams.map.lifecycle().level() < FEATURE_LEVEL {
-            return Err(invalid(
-                "services and AI providers need feature level 2; finalize the upgrade first",
-            ));
+            return Err(invalid("services and AI providers need feature level 2; finalize the upgrade first"));
         }
         let mut others = self.list::<Document>(&call.scope, collection).await?;
         others.retain(|other| other.get_str("_id").ok() != Some(name));
         if others.len() >= RECORDS_MAX {
-            return Err(invalid(format!(
-                "the limit of {RECORDS_MAX} for an environment is reached; remove one first"
-            )));
+            return Err(invalid(format!("the limit of {RECORDS_MAX} for an environment is reached; remove one first")));
         }
         if dry_run {
             return Ok(());
         }
         let store = &self.upstreams.store;
-        (store.replace(
-            &call.scope,
-            collection,
-            name,
-            doc! { "_id": name },
-            record,
-            true,
-        ))
-        .await?;
+        store.replace(&call.scope, collection, name, doc! { "_id": name }, record, true).await?;
         Ok(())
     }
 
@@ -107,23 +81,14 @@ impl Rpc {
         (collection, kind): (&str, &str),
     ) -> Reply<proto::RemoveUpstreamResponse> {
         let proto::RemoveUpstreamRequest { env, name, dry_run } = request.get_ref();
-        let call = self
-            .authenticator
-            .begin(request, method, Action::FunctionChange, env)
-            .await?;
+        let call = self.authenticator.begin(request, method, Action::FunctionChange, env).await?;
         let (store, scope) = (&self.upstreams.store, &call.scope);
         let removed = async {
-            if store
-                .get::<Document>(scope, collection, name)
-                .await?
-                .is_none()
-            {
+            if store.get::<Document>(scope, collection, name).await?.is_none() {
                 return Err(not_found(format!("there is no {kind} `{name:.64}`")));
             }
             if !dry_run {
-                store
-                    .remove_all(scope, collection, doc! { "_id": name })
-                    .await?;
+                store.remove_all(scope, collection, doc! { "_id": name }).await?;
             }
             Ok(proto::RemoveUpstreamResponse {})
         };
@@ -132,24 +97,11 @@ impl Rpc {
     }
 
     /// The provider of a request, with the given key or the stored one.
-    async fn provider(
-        &self,
-        scope: &Scope,
-        request: &proto::SetAiProviderRequest,
-    ) -> Result<Provider, Failure> {
-        let Upstreams {
-            store,
-            secrets,
-            admission,
-            clock,
-            map,
-            ..
-        } = &*self.upstreams;
+    async fn provider(&self, scope: &Scope, request: &proto::SetAiProviderRequest) -> Result<Provider, Failure> {
+        let Upstreams { store, secrets, admission, clock, map, .. } = &*self.upstreams;
         let given = request.provider.clone().unwrap_or_default();
         let mut provider = Provider::checked(given.clone(), clock.now_unix_ms())?;
-        let stored = store
-            .get::<Provider>(scope, PROVIDERS, &provider.name)
-            .await?;
+        let stored = store.get::<Provider>(scope, PROVIDERS, &provider.name).await?;
         let dialect = stored.as_ref().map(|stored| stored.record.dialect.clone());
         provider.dialect = dialect.unwrap_or_default().updated(&given)?;
         if !provider.dialect.is_default() && map.lifecycle().level() < DIALECT_LEVEL {
@@ -161,17 +113,13 @@ impl Rpc {
         rule.map_err(|why| invalid(format!("invalid rule: {why}")))?;
         let key = request.key.trim();
         if key.len() > KEY_BYTES_MAX || !key.bytes().all(|byte| byte.is_ascii_graphic()) {
-            return Err(invalid(format!(
-                "the key must be at most {KEY_BYTES_MAX} ASCII characters, without spaces"
-            )));
+            return Err(invalid(format!("the key must be at most {KEY_BYTES_MAX} ASCII characters, without spaces")));
         }
         if !key.is_empty() {
-            provider.encrypted_key =
-                Some(secrets.encrypt(&scope.env, &provider.key_place(), key)?);
+            provider.encrypted_key = Some(secrets.encrypt(&scope.env, &provider.key_place(), key)?);
         } else if let Some(stored) = stored {
             // The stored key could otherwise be read by sending it to one's own server.
-            if stored.record.encrypted_key.is_some() && stored.record.base_url != provider.base_url
-            {
+            if stored.record.encrypted_key.is_some() && stored.record.base_url != provider.base_url {
                 return Err(invalid(
                     "the stored key is not sent to another base URL; give the key again, or remove the provider first",
                 ));
@@ -184,67 +132,42 @@ impl Rpc {
 
 #[tonic::async_trait]
 impl UpstreamsRpc for Rpc {
-    async fn set_service(
-        &self,
-        request: Request<proto::SetServiceRequest>,
-    ) -> Reply<proto::OutsideService> {
-        let proto::SetServiceRequest {
-            env,
-            service,
-            dry_run,
-        } = request.get_ref();
-        let call = self
-            .authenticator
-            .begin(&request, "Upstreams/SetService", Action::ClusterChange, env)
-            .await?;
+    async fn set_service(&self, request: Request<proto::SetServiceRequest>) -> Reply<proto::OutsideService> {
+        let proto::SetServiceRequest { env, service, dry_run } = request.get_ref();
+        let call = self.authenticator.begin(&request, "Upstreams/SetService", Action::ClusterChange, env).await?;
         call.check_outbound(SET_ADDRESS)?;
         let now_ms = self.upstreams.clock.now_unix_ms();
         // An invalid URL is not audited, because it may contain a password.
-        let service = Service::checked(service.clone().unwrap_or_default(), now_ms)
-            .map_err(|failure| call.status(failure))?;
+        let service =
+            Service::checked(service.clone().unwrap_or_default(), now_ms).map_err(|failure| call.status(failure))?;
         let act = (!dry_run).then(|| Act::new("service.set", &service.name).with(&service.url));
         let stored = self.put(&call, (SERVICES, &service.name), &service, *dry_run);
         call.finish(act, stored.await).await?;
         Ok(Response::new(service.into()))
     }
 
-    async fn list_services(
-        &self,
-        request: Request<proto::ListServicesRequest>,
-    ) -> Reply<proto::ListServicesResponse> {
+    async fn list_services(&self, request: Request<proto::ListServicesRequest>) -> Reply<proto::ListServicesResponse> {
         let env = &request.get_ref().env;
-        let call = self
-            .authenticator
-            .begin(&request, "Upstreams/ListServices", Action::DataRead, env)
-            .await?;
+        let call = self.authenticator.begin(&request, "Upstreams/ListServices", Action::DataRead, env).await?;
         let services = self.list::<Service>(&call.scope, SERVICES).await;
-        call.reply(services.map(|services| proto::ListServicesResponse {
-            services: services.into_iter().map(Into::into).collect(),
-        }))
+        call.reply(
+            services.map(|services| proto::ListServicesResponse {
+                services: services.into_iter().map(Into::into).collect(),
+            }),
+        )
     }
 
     async fn remove_service(
         &self,
         request: Request<proto::RemoveUpstreamRequest>,
     ) -> Reply<proto::RemoveUpstreamResponse> {
-        self.remove(
-            &request,
-            ("Upstreams/RemoveService", "service.remove"),
-            (SERVICES, "service"),
-        )
-        .await
+        self.remove(&request, ("Upstreams/RemoveService", "service.remove"), (SERVICES, "service")).await
     }
 
-    async fn set_ai_provider(
-        &self,
-        request: Request<proto::SetAiProviderRequest>,
-    ) -> Reply<proto::AiProvider> {
+    async fn set_ai_provider(&self, request: Request<proto::SetAiProviderRequest>) -> Reply<proto::AiProvider> {
         let proto::SetAiProviderRequest { env, dry_run, .. } = request.get_ref();
         let method = "Upstreams/SetAiProvider";
-        let call = self
-            .authenticator
-            .begin(&request, method, Action::ClusterChange, env)
-            .await?;
+        let call = self.authenticator.begin(&request, method, Action::ClusterChange, env).await?;
         call.check_outbound(SET_ADDRESS)?;
         let provider = self.provider(&call.scope, request.get_ref()).await;
         let provider = provider.map_err(|failure| call.status(failure))?;
@@ -259,10 +182,7 @@ impl UpstreamsRpc for Rpc {
         request: Request<proto::ListAiProvidersRequest>,
     ) -> Reply<proto::ListAiProvidersResponse> {
         let env = &request.get_ref().env;
-        let call = self
-            .authenticator
-            .begin(&request, "Upstreams/ListAiProviders", Action::DataRead, env)
-            .await?;
+        let call = self.authenticator.begin(&request, "Upstreams/ListAiProviders", Action::DataRead, env).await?;
         let providers = self.list::<Provider>(&call.scope, PROVIDERS).await;
         call.reply(providers.map(|providers| proto::ListAiProvidersResponse {
             providers: providers.into_iter().map(Into::into).collect(),
@@ -273,29 +193,16 @@ impl UpstreamsRpc for Rpc {
         &self,
         request: Request<proto::RemoveUpstreamRequest>,
     ) -> Reply<proto::RemoveUpstreamResponse> {
-        self.remove(
-            &request,
-            ("Upstreams/RemoveAiProvider", "ai.remove"),
-            (PROVIDERS, "AI provider"),
-        )
-        .await
+        self.remove(&request, ("Upstreams/RemoveAiProvider", "ai.remove"), (PROVIDERS, "AI provider")).await
     }
 
-    async fn get_ai_usage(
-        &self,
-        request: Request<proto::GetAiUsageRequest>,
-    ) -> Reply<proto::GetAiUsageResponse> {
+    async fn get_ai_usage(&self, request: Request<proto::GetAiUsageRequest>) -> Reply<proto::GetAiUsageResponse> {
         let proto::GetAiUsageRequest { env, days } = request.get_ref();
-        let call = self
-            .authenticator
-            .begin(&request, "Upstreams/GetAiUsage", Action::UserView, env)
-            .await?;
+        let call = self.authenticator.begin(&request, "Upstreams/GetAiUsage", Action::UserView, env).await?;
         call.reply(match *days {
             0 => self.upstreams.usage(&call.scope, DEFAULT_DAYS).await,
             1..=DAYS_MAX => self.upstreams.usage(&call.scope, *days).await,
-            _ => Err(invalid(format!(
-                "`days` is {days}; usage is kept for {DAYS_MAX} days"
-            ))),
+            _ => Err(invalid(format!("`days` is {days}; usage is kept for {DAYS_MAX} days"))),
         })
     }
 }

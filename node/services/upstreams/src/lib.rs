@@ -84,15 +84,9 @@ impl Upstreams {
         let (service, mut request) = (service.record, forwarded.request);
         self.admission.admit_call(&forwarded.call, false).await?;
         self.map.check_outside_call(&scope.env, "services")?;
-        let upstream = Upstream {
-            kind: "service",
-            name: &name,
-            idle_max: records::seconds(service.timeout_s),
-        };
+        let upstream = Upstream { kind: "service", name: &name, idle_max: records::seconds(service.timeout_s) };
         let target = format!("{}{}", service.url, request.uri());
-        *request.uri_mut() = target
-            .parse()
-            .map_err(|_| upstream.failed("has an invalid URL"))?;
+        *request.uri_mut() = target.parse().map_err(|_| upstream.failed("has an invalid URL"))?;
         // The client then names the service's own host, as a virtual host needs it.
         request.headers_mut().remove(header::HOST);
         headers::set(request.headers_mut(), "x-wx-service", &name);
@@ -131,10 +125,7 @@ impl Upstreams {
 }
 
 fn scope_of(call: &FunctionCall) -> Scope {
-    Scope {
-        env: call.env.clone(),
-        request_id: call.request_id.clone(),
-    }
+    Scope { env: call.env.clone(), request_id: call.request_id.clone() }
 }
 
 fn invalid(message: impl Into<String>) -> Failure {

@@ -75,14 +75,10 @@ impl Provider {
     pub(crate) fn checked(given: proto::AiProvider, now_ms: i64) -> Result<Self, Failure> {
         let base_url = checked_url(&given.base_url)?;
         if base_url.ends_with("/chat/completions") {
-            return Err(invalid(
-                "the base URL ends with /chat/completions; remove that part",
-            ));
+            return Err(invalid("the base URL ends with /chat/completions; remove that part"));
         }
         if given.rule.len() > RULE_BYTES_MAX {
-            return Err(invalid(format!(
-                "the rule exceeds {RULE_BYTES_MAX} bytes; shorten it"
-            )));
+            return Err(invalid(format!("the rule exceeds {RULE_BYTES_MAX} bytes; shorten it")));
         }
         Ok(Self {
             name: checked_name(given.name)?,
@@ -131,9 +127,7 @@ fn checked_name(name: String) -> Result<String, Failure> {
     if (1..=NAME_BYTES_MAX).contains(&name.len()) && name.bytes().all(is_plain) {
         return Ok(name);
     }
-    Err(invalid(format!(
-        "invalid name {name:.80?}; use 1 to {NAME_BYTES_MAX} letters, digits, `_` and `-`"
-    )))
+    Err(invalid(format!("invalid name {name:.80?}; use 1 to {NAME_BYTES_MAX} letters, digits, `_` and `-`")))
 }
 
 /// The URL is not repeated in the error, because it may hold a password.
@@ -151,40 +145,26 @@ fn checked_timeout(seconds: u32, default: u32) -> Result<u32, Failure> {
     match seconds {
         0 => Ok(default),
         1..=TIMEOUT_S_MAX => Ok(seconds),
-        _ => Err(invalid(format!(
-            "the timeout is {seconds} s; it must be between 1 and {TIMEOUT_S_MAX}"
-        ))),
+        _ => Err(invalid(format!("the timeout is {seconds} s; it must be between 1 and {TIMEOUT_S_MAX}"))),
     }
 }
 
 fn checked_models(given: Vec<proto::AiModel>) -> Result<Vec<(String, String)>, Failure> {
     if given.len() > MODELS_MAX {
         let count = given.len();
-        return Err(invalid(format!(
-            "{count} models exceed the limit of {MODELS_MAX}"
-        )));
+        return Err(invalid(format!("{count} models exceed the limit of {MODELS_MAX}")));
     }
     let mut models: Vec<(String, String)> = Vec::new();
     for proto::AiModel { name, upstream } in given {
-        let upstream = if upstream.is_empty() {
-            name.clone()
-        } else {
-            upstream
-        };
+        let upstream = if upstream.is_empty() { name.clone() } else { upstream };
         if name.is_empty() || name.len().max(upstream.len()) > MODEL_BYTES_MAX {
-            return Err(invalid(format!(
-                "the name of a model must have 1 to {MODEL_BYTES_MAX} bytes"
-            )));
+            return Err(invalid(format!("the name of a model must have 1 to {MODEL_BYTES_MAX} bytes")));
         }
         if upstream == OTHER_MODELS {
-            return Err(invalid(
-                "`*` needs the model that it stands for, as in `*=deepseek-flash`",
-            ));
+            return Err(invalid("`*` needs the model that it stands for, as in `*=deepseek-flash`"));
         }
         if models.iter().any(|(other, _)| *other == name) {
-            return Err(invalid(format!(
-                "the model `{name}` is listed twice; keep one"
-            )));
+            return Err(invalid(format!("the model `{name}` is listed twice; keep one")));
         }
         models.push((name, upstream));
     }
@@ -208,9 +188,7 @@ impl From<Provider> for proto::AiProvider {
         Self {
             name: provider.name,
             base_url: provider.base_url,
-            models: models
-                .map(|(name, upstream)| proto::AiModel { name, upstream })
-                .collect(),
+            models: models.map(|(name, upstream)| proto::AiModel { name, upstream }).collect(),
             rule: provider.rule,
             max_tokens: provider.max_tokens,
             max_tokens_member: Some(provider.dialect.max_tokens_setting().to_owned()),
@@ -228,19 +206,9 @@ mod tests {
 
     #[test]
     fn only_plain_http_urls_are_accepted() {
-        assert_eq!(
-            checked_url("https://a.example/v1/").unwrap(),
-            "https://a.example/v1"
-        );
+        assert_eq!(checked_url("https://a.example/v1/").unwrap(), "https://a.example/v1");
         assert!(checked_url("http://[fd00::1]:8080").is_ok());
-        for url in [
-            "",
-            "a.example",
-            "ftp://a",
-            "http://u:p@a",
-            "http://a?k=1",
-            "http://a:99999",
-        ] {
+        for url in ["", "a.example", "ftp://a", "http://u:p@a", "http://a?k=1", "http://a:99999"] {
             assert!(checked_url(url).is_err(), "{url}");
         }
     }

@@ -43,10 +43,7 @@ struct Row {
 
 pub(crate) fn layout(collection: &str) -> Layout {
     let expiry = Index::expiry("at", Duration::from_secs(u64::from(DAYS_MAX) * DAY_S));
-    Layout {
-        indexes: Vec::from_iter((collection == USAGE).then_some(expiry)),
-        total: None,
-    }
+    Layout { indexes: Vec::from_iter((collection == USAGE).then_some(expiry)), total: None }
 }
 
 impl Upstreams {
@@ -70,21 +67,14 @@ impl Upstreams {
         let (filter, update) = (doc! { "_id": &id }, doc! { "$inc": amounts.clone() });
         amounts.insert("_id", id);
         amounts.insert("at", bson::DateTime::from_millis(self.clock.now_unix_ms()));
-        let add = || {
-            self.store
-                .update::<Document>(scope, USAGE, &filter, &update)
-        };
+        let add = || self.store.update::<Document>(scope, USAGE, &filter, &update);
         if or_empty(add().await)?.is_none() && !self.store.insert(scope, USAGE, &amounts).await? {
             add().await?;
         }
         Ok(())
     }
 
-    pub(crate) async fn usage(
-        &self,
-        scope: &Scope,
-        days: u32,
-    ) -> Result<GetAiUsageResponse, Failure> {
+    pub(crate) async fn usage(&self, scope: &Scope, days: u32) -> Result<GetAiUsageResponse, Failure> {
         // `0` follows `/`, so it ends a range of ids.
         let models = doc! { "$gte": format!("model/{}", self.day(days - 1)), "$lt": "model0" };
         let today = format!("user/{}", self.day(0));
@@ -96,23 +86,14 @@ impl Upstreams {
     }
 
     /// The `limit` rows among `ids` with the greatest `field`.
-    async fn rows(
-        &self,
-        scope: &Scope,
-        ids: Document,
-        field: &str,
-        limit: u64,
-    ) -> Result<Vec<AiUsage>, Failure> {
+    async fn rows(&self, scope: &Scope, ids: Document, field: &str, limit: u64) -> Result<Vec<AiUsage>, Failure> {
         let find = FindOp {
             filter: raw(&doc! { "_id": ids })?,
             sort: raw(&doc! { field: -1 })?,
             limit: Some(limit),
             ..FindOp::default()
         };
-        let (documents, _) = self
-            .store
-            .find(scope, USAGE, find, ReadLevel::Linearizable)
-            .await?;
+        let (documents, _) = self.store.find(scope, USAGE, find, ReadLevel::Linearizable).await?;
         let rows = documents.iter().map(|document| {
             let row: Row = record(document)?;
             let mut parts = row.id.splitn(3, '/').skip(1).map(str::to_owned);

@@ -18,11 +18,7 @@ pub(crate) struct App {
 
 impl From<WechatRecord> for App {
     fn from(record: WechatRecord) -> Self {
-        Self {
-            base_url: record.base_url.trim_end_matches('/').to_owned(),
-            appid: record.appid,
-            secret: record.secret,
-        }
+        Self { base_url: record.base_url.trim_end_matches('/').to_owned(), appid: record.appid, secret: record.secret }
     }
 }
 
@@ -30,7 +26,7 @@ impl Wechat {
     /// The Mini Program `requested`; if that is empty, the calling user's or the only one.
     pub(crate) async fn app(&self, context: &Context, requested: &str) -> Result<App> {
         let left = context.deadline.saturating_duration_since(Instant::now());
-        let scope = (self.auth).scope(&context.env, &context.request_id, left, None)?;
+        let scope = self.auth.scope(&context.env, &context.request_id, left, None)?;
         let mut apps = self.auth.wechat_apps(&scope).await?;
         let appid = match (requested, &context.user) {
             ("", Some(user)) if apps.len() > 1 => self.auth.known_as(&scope, user).await?.appid,

@@ -19,11 +19,7 @@ const READ_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// Ends once the lookups that are due now have been made, and the notices received until then have been delivered. A notice
 /// is not waited for if it is held, or if its next attempt is more than `horizon` away. The caller must limit the wait.
-pub fn await_backlog(
-    wechat: Arc<Wechat>,
-    env: String,
-    horizon: Duration,
-) -> BoxFuture<'static, ()> {
+pub fn await_backlog(wechat: Arc<Wechat>, env: String, horizon: Duration) -> BoxFuture<'static, ()> {
     Box::pin(async move {
         let began_ms = wechat.clock.now_unix_ms();
         let lookups = doc! { "due_ms": { "$lte": began_ms } };
@@ -54,7 +50,7 @@ pub fn holds_timers(wechat: Arc<Wechat>, env: String) -> BoxFuture<'static, bool
             return false;
         }
         // The notices that were accepted during a restore are held only at its end.
-        if (wechat.map.lifecycle().restores.get(&env)).is_some_and(|open| open.is_finishing) {
+        if wechat.map.lifecycle().restores.get(&env).is_some_and(|open| open.is_finishing) {
             return true;
         }
         let context = Context::of_node(&env, Instant::now() + READ_TIMEOUT);

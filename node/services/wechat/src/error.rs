@@ -68,9 +68,7 @@ impl From<Error> for Failure {
             Error::Database(failure) => return failure,
             Error::Argument(_) | Error::UnknownMethod(_) => (ErrorCode::InvalidParam, Retry::Never),
             Error::NotPermitted(_) => (ErrorCode::PermissionDenied, Retry::Never),
-            Error::NotConfigured(_) | Error::Refused { .. } => {
-                (ErrorCode::OperationFail, Retry::Never)
-            }
+            Error::NotConfigured(_) | Error::Refused { .. } => (ErrorCode::OperationFail, Retry::Never),
             Error::Unavailable(_) => (ErrorCode::ResourceUnavailable, Retry::SameSequence),
         };
         Self::new(code, error.to_string(), retry)
@@ -79,10 +77,6 @@ impl From<Error> for Failure {
 
 /// Text from outside, shortened for a message.
 pub(crate) fn excerpt(text: &str) -> String {
-    let ellipsis = if text.len() > EXCERPT_BYTES_MAX {
-        "…"
-    } else {
-        ""
-    };
+    let ellipsis = if text.len() > EXCERPT_BYTES_MAX { "…" } else { "" };
     bounded(text, EXCERPT_BYTES_MAX) + ellipsis
 }

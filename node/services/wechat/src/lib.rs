@@ -95,12 +95,7 @@ pub struct Context {
 
 impl Context {
     fn of_node(env: &str, deadline: Instant) -> Self {
-        Self {
-            env: env.to_owned(),
-            user: None,
-            request_id: yunbase_base::ids::request_id(),
-            deadline,
-        }
+        Self { env: env.to_owned(), user: None, request_id: yunbase_base::ids::request_id(), deadline }
     }
 
     /// The user's openid at WeChat. Other users have their uid in that field.
@@ -206,24 +201,15 @@ impl Wechat {
     }
 
     fn store(&self, context: &Context) -> (SystemStore, Scope) {
-        let scope = Scope {
-            env: context.env.clone(),
-            request_id: context.request_id.clone(),
-        };
+        let scope = Scope { env: context.env.clone(), request_id: context.request_id.clone() };
         (self.store.until(context.deadline), scope)
     }
 
     /// Stores `record`, replacing the one with its id.
-    async fn put<T: Serialize>(
-        &self,
-        context: &Context,
-        collection: &str,
-        id: &str,
-        record: &T,
-    ) -> Result<()> {
+    async fn put<T: Serialize>(&self, context: &Context, collection: &str, id: &str, record: &T) -> Result<()> {
         let (store, scope) = self.store(context);
         let filter = bson::doc! { "_id": id };
-        (store.replace(&scope, collection, id, filter, record, true)).await?;
+        store.replace(&scope, collection, id, filter, record, true).await?;
         Ok(())
     }
 }

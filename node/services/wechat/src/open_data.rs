@@ -27,44 +27,22 @@ const IDS_MAX: usize = 100;
 const INVALID_CLOUD_ID: i32 = -601_005;
 
 impl Wechat {
-    pub(crate) async fn get_open_data(
-        &self,
-        context: &Context,
-        request: ApiRequest,
-    ) -> Result<ApiResponse> {
+    pub(crate) async fn get_open_data(&self, context: &Context, request: ApiRequest) -> Result<ApiResponse> {
         let inner = request.service.unwrap_or_default().request;
         let OpenDataRequest { cloud_ids, appid } = wire::decode("requestData", &inner)?;
         if cloud_ids.len() > IDS_MAX {
-            return Err(Error::Argument(format!(
-                "`list` has {} cloud IDs; the limit is {IDS_MAX}",
-                cloud_ids.len()
-            )));
+            return Err(Error::Argument(format!("`list` has {} cloud IDs; the limit is {IDS_MAX}", cloud_ids.len())));
         }
-        let appid = if appid.is_empty() {
-            request.appid
-        } else {
-            appid
-        };
+        let appid = if appid.is_empty() { request.appid } else { appid };
         let items = self.open_data(context, &appid, &cloud_ids).await?;
         let list = cloud_ids.into_iter().zip(items);
-        let list = list.map(|(cloud_id, item)| OpenData {
-            cloud_id,
-            json: item.to_string(),
-        });
+        let list = list.map(|(cloud_id, item)| OpenData { cloud_id, json: item.to_string() });
         let list = list.collect();
-        Ok(ApiResponse {
-            body: OpenDataResponse { list }.encode_to_vec().into(),
-            ..ApiResponse::default()
-        })
+        Ok(ApiResponse { body: OpenDataResponse { list }.encode_to_vec().into(), ..ApiResponse::default() })
     }
 
     /// Returns `event` with the top-level members `names` replaced by their open data. All other bytes stay as they are.
-    pub(crate) async fn replace_cloud_ids(
-        &self,
-        context: &Context,
-        names: &[String],
-        event: &[u8],
-    ) -> Result<Bytes> {
+    pub(crate) async fn replace_cloud_ids(&self, context: &Context, names: &[String], event: &[u8]) -> Result<Bytes> {
         let (ranges, ids): (Vec<_>, Vec<_>) = locate(names, event)?.into_iter().unzip();
         let items = self.open_data(context, "", &ids).await?;
         let mut event = event.to_vec();
@@ -75,18 +53,12 @@ impl Wechat {
     }
 
     /// For each id, `{cloudID, data}` or `{cloudID, errCode, errMsg}`.
-    async fn open_data(
-        &self,
-        context: &Context,
-        appid: &str,
-        ids: &[String],
-    ) -> Result<Vec<Value>> {
+    async fn open_data(&self, context: &Context, appid: &str, ids: &[String]) -> Result<Vec<Value>> {
         if ids.is_empty() {
             return Ok(Vec::new());
         }
         let openid = context.openid().ok_or_else(|| {
-            let message =
-                "a cloud ID can be opened only in a call from the WeChat user it was issued to";
+            let message = "a cloud ID can be opened only in a call from the WeChat user it was issued to";
             Error::Argument(message.to_owned())
         })?;
         let app = self.app(context, appid).await?;
@@ -103,10 +75,7 @@ impl Wechat {
 /// Where the values of `names` are in `event`, in ascending order, each with its cloud ID.
 fn locate(names: &[String], event: &[u8]) -> Result<Vec<(Range<usize>, String)>> {
     if names.len() > MEMBERS_MAX {
-        return Err(Error::Argument(format!(
-            "the call has {} cloud IDs; the limit is {MEMBERS_MAX}",
-            names.len()
-        )));
+        return Err(Error::Argument(format!("the call has {} cloud IDs; the limit is {MEMBERS_MAX}", names.len())));
     }
     let members: HashMap<String, &RawValue> = serde_json::from_slice(event).unwrap_or_default();
     let mut found = Vec::new();
@@ -129,7 +98,7 @@ fn items(ids: &[String], body: &[u8]) -> Result<Vec<Value>> {
     let failed = |id: &str, code: Value, text: Value| json!({ "cloudID": id, "errCode": code, "errMsg": text });
     let Outcome { errcode, errmsg } = Outcome::of(body);
     if errcode != 0 {
-        let all = (ids.iter()).map(|id| failed(id, errcode.into(), errmsg.as_str().into()));
+        let all = ids.iter().map(|id| failed(id, errcode.into(), errmsg.as_str().into()));
         return Ok(all.collect());
     }
     let response: Value = serde_json::from_slice(body).unwrap_or_default();
@@ -146,9 +115,7 @@ fn items(ids: &[String], body: &[u8]) -> Result<Vec<Value>> {
         let either = |one: &str, other: &str| item.get(one).or(item.get(other)).cloned();
         match either("errCode", "errcode").filter(|code| *code != 0) {
             Some(code) => failed(id, code, either("errMsg", "errmsg").unwrap_or_default()),
-            None if !item.is_object() => {
-                failed(id, INVALID_CLOUD_ID.into(), "invalid cloudID".into())
-            }
+            None if !item.is_object() => failed(id, INVALID_CLOUD_ID.into(), "invalid cloudID".into()),
             None => json!({ "cloudID": id, "data": item.get("data").unwrap_or(&item) }),
         }
     };

@@ -46,9 +46,7 @@ impl Wechat {
         let request: ApiRequest = wire::decode("requestData", request)?;
         let response = match (request.api_type, name) {
             (wire::OPEN_API, _) => self.call_method(context, name, permitted, request).await?,
-            (wire::SERVICE_API, open_data::API_NAME) => {
-                self.get_open_data(context, request).await?
-            }
+            (wire::SERVICE_API, open_data::API_NAME) => self.get_open_data(context, request).await?,
             _ => {
                 return Err(Error::UnknownMethod(format!(
                     "`{}` is an internal service of WeChat's cloud and is not supported",
@@ -84,12 +82,7 @@ impl Wechat {
     }
 
     /// Sends a request with the token of `app`, and once more if WeChat rejects the token.
-    pub(crate) async fn send(
-        &self,
-        context: &Context,
-        app: &App,
-        outgoing: &Outgoing,
-    ) -> Result<Response<Bytes>> {
+    pub(crate) async fn send(&self, context: &Context, app: &App, outgoing: &Outgoing) -> Result<Response<Bytes>> {
         self.check_outside_call(context, "WeChat's server APIs")?;
         let mut rejected = None;
         loop {
@@ -123,10 +116,7 @@ impl Wechat {
         let separator = if path.contains('?') { '&' } else { '?' };
         let url = format!("{}{path}{separator}{query}", app.base_url);
         let (request, body) = match body {
-            Some((media_type, body)) => (
-                Request::post(url).header(header::CONTENT_TYPE, media_type),
-                body.clone(),
-            ),
+            Some((media_type, body)) => (Request::post(url).header(header::CONTENT_TYPE, media_type), body.clone()),
             None => (Request::get(url), Bytes::new()),
         };
         let response = self.transport.send(request, body, context.deadline).await?;

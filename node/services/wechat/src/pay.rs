@@ -120,10 +120,7 @@ impl Wechat {
                 if !refusal.is_definite {
                     result["outcome_unknown"] = true.into();
                 }
-                if self
-                    .may_be_vendors(context, &client, method, &arguments, &refusal)
-                    .await
-                {
+                if self.may_be_vendors(context, &client, method, &arguments, &refusal).await {
                     vendor_orders::explain(&mut result, method);
                 }
                 result
@@ -132,12 +129,7 @@ impl Wechat {
         Ok(result.to_string().into())
     }
 
-    async fn place_order(
-        &self,
-        context: &Context,
-        client: &Client<'_>,
-        arguments: &Arguments,
-    ) -> Outcome {
+    async fn place_order(&self, context: &Context, client: &Client<'_>, arguments: &Arguments) -> Outcome {
         let (appid, mch_id) = (&client.app.appid, &client.merchant.mch_id);
         let notify_url = self.require_notify_url(context)?;
         let body = arguments.order(appid, mch_id, context.openid(), &notify_url)?;
@@ -145,17 +137,15 @@ impl Wechat {
         let key = client.order_key(Kind::Payment, number, fen);
         let function = self.receiver(context, arguments)?;
         self.record_order(context, &key, function).await?;
-        let reply = client
-            .post_idempotent("/v3/pay/transactions/jsapi", &body)
-            .await?;
+        let reply = client.post_idempotent("/v3/pay/transactions/jsapi", &body).await?;
         self.withdraw_if_refused(context, &key, &reply).await?;
         let reply = match reply {
             Ok(reply) => reply,
             refused => return Ok(refused),
         };
-        let prepay_id = reply["prepay_id"].as_str().ok_or_else(|| {
-            Error::Unavailable("the response from WeChat Pay has no prepay_id".to_owned())
-        })?;
+        let prepay_id = reply["prepay_id"]
+            .as_str()
+            .ok_or_else(|| Error::Unavailable("the response from WeChat Pay has no prepay_id".to_owned()))?;
         let payment = client.payment(prepay_id)?;
         let members = json!({ "trade_type": "JSAPI", "prepay_id": prepay_id, "payment": payment });
         Ok(Ok(members))
@@ -186,7 +176,8 @@ impl Wechat {
             }
         });
         self.notify_url(&context.env).ok_or_else(|| {
-            let message = "WeChat Pay needs an address for its notices; set `public_url` in the configuration of every node";
+            let message =
+                "WeChat Pay needs an address for its notices; set `public_url` in the configuration of every node";
             Error::NotConfigured(message.to_owned())
         })
     }
@@ -202,10 +193,7 @@ async fn close_order(client: &Client<'_>, arguments: &Arguments) -> Outcome {
     let number = client::segment(&arguments.name("out_trade_no")?);
     let target = format!("/v3/pay/transactions/out-trade-no/{number}/close");
     let body = json!({ "mchid": client.merchant.mch_id });
-    Ok(client
-        .post_idempotent(&target, &body)
-        .await?
-        .map(|_| json!({})))
+    Ok(client.post_idempotent(&target, &body).await?.map(|_| json!({})))
 }
 
 #[cfg(test)]

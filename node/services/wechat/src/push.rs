@@ -41,22 +41,14 @@ fn text<'a>(message: &'a Message, member: &str) -> Option<&'a str> {
     message.get(member)?.as_str()
 }
 
-fn open(
-    envelope: &Envelope,
-    query: &Signed,
-    body: &[u8],
-) -> std::result::Result<Message, &'static str> {
+fn open(envelope: &Envelope, query: &Signed, body: &[u8]) -> std::result::Result<Message, &'static str> {
     let parse = |bytes: &[u8]| {
         serde_json::from_slice::<Message>(bytes)
             .map_err(|_| "the message is not JSON; select the format JSON at WeChat")
     };
     let outer = parse(body)?;
-    let encrypted = text(&outer, "Encrypt")
-        .ok_or("the message is not encrypted; select safe mode at WeChat")?;
-    if !envelope.verifies(
-        &[&query.timestamp, &query.nonce, encrypted],
-        &query.msg_signature,
-    ) {
+    let encrypted = text(&outer, "Encrypt").ok_or("the message is not encrypted; select safe mode at WeChat")?;
+    if !envelope.verifies(&[&query.timestamp, &query.nonce, encrypted], &query.msg_signature) {
         return Err("the signature of the message does not match");
     }
     parse(
@@ -67,31 +59,23 @@ fn open(
 }
 
 /// The encrypted answer to `message`, if `result` is one.
-fn answer_of(
-    envelope: &Envelope,
-    query: &Signed,
-    message: &Message,
-    result: Value,
-    now_s: i64,
-) -> Option<String> {
+fn answer_of(envelope: &Envelope, query: &Signed, message: &Message, result: Value, now_s: i64) -> Option<String> {
     let mut answer = match (acceptance::is_answer(&result), result) {
         (true, Value::Object(answer)) => answer,
         _ => return None,
     };
     if answer.contains_key("MsgType") {
-        for (own, other) in [
-            ("ToUserName", "FromUserName"),
-            ("FromUserName", "ToUserName"),
-        ] {
-            answer
-                .entry(own)
-                .or_insert_with(|| text(message, other).into());
+        for (own, other) in [("ToUserName", "FromUserName"), ("FromUserName", "ToUserName")] {
+            answer.entry(own).or_insert_with(|| text(message, other).into());
         }
         answer.entry("CreateTime").or_insert(now_s.into());
     }
     let encrypted = envelope.encrypt(Value::from(answer).to_string().as_bytes(), rand::random());
     let signature = envelope.sign(&[&now_s.to_string(), &query.nonce, &encrypted]);
-    Some(json!({ "Encrypt": encrypted, "MsgSignature": signature, "TimeStamp": now_s, "Nonce": query.nonce }).to_string())
+    Some(
+        json!({ "Encrypt": encrypted, "MsgSignature": signature, "TimeStamp": now_s, "Nonce": query.nonce })
+            .to_string(),
+    )
 }
 
 impl Wechat {
@@ -108,10 +92,7 @@ impl Wechat {
         };
         let env = (!apps.is_empty()).then_some(&*context.env);
         let now_s = self.clock.now_unix_ms() / 1000;
-        let is_recent = query
-            .timestamp
-            .parse()
-            .is_ok_and(|then| now_s.abs_diff(then) <= CLOCK_SKEW_S_MAX);
+        let is_recent = query.timestamp.parse().is_ok_and(|then| now_s.abs_diff(then) <= CLOCK_SKEW_S_MAX);
         let mut senders = Vec::new();
         for app in apps {
             let envelope = self.envelope_of(&context.env, &app)?;
@@ -127,11 +108,7 @@ impl Wechat {
     }
 
     /// Answers the request with which WeChat checks the URL.
-    pub(crate) async fn confirm_push_url(
-        &self,
-        context: &Context,
-        query: Signed,
-    ) -> Result<String> {
+    pub(crate) async fn confirm_push_url(&self, context: &Context, query: Signed) -> Result<String> {
         self.senders(context, &query).await?;
         Ok(query.echostr)
     }
@@ -156,8 +133,7 @@ impl Wechat {
                 Err(reason) => refusal = (format!("{PUSH_ID_PREFIX}{}", app.appid), reason),
             }
         }
-        self.record_refusal(context, &refusal.0, "", refusal.1)
-            .await?;
+        self.record_refusal(context, &refusal.0, "", refusal.1).await?;
         Err(Error::Argument(refusal.1.to_owned()))
     }
 }

@@ -37,10 +37,7 @@ const REFUSAL_LIFE: Duration = Duration::from_secs(45 * 86_400);
 pub(crate) fn layout(collection: &str) -> Layout {
     let indexes = match collection {
         ORDERS => vec![Index::expiry("placed_at", ORDER_LIFE)],
-        NOTICES => vec![
-            Index::of("by_due", &["due_ms"]),
-            Index::expiry("finished_at", FINISHED_NOTICE_LIFE),
-        ],
+        NOTICES => vec![Index::of("by_due", &["due_ms"]), Index::expiry("finished_at", FINISHED_NOTICE_LIFE)],
         LOOKUPS => vec![
             Index::of("by_due", &["due_ms"]),
             Index::of("by_failures", &["failures"]),
@@ -55,10 +52,7 @@ pub(crate) fn layout(collection: &str) -> Layout {
         REFUSALS => vec![Index::expiry("refused_at", REFUSAL_LIFE)],
         _ => Vec::new(),
     };
-    Layout {
-        indexes,
-        total: None,
-    }
+    Layout { indexes, total: None }
 }
 
 /// The WeChat Pay credentials of a merchant.

@@ -44,29 +44,14 @@ struct Service {
 }
 
 /// The routes of the gRPC services. Each request is answered within `timeout`.
-pub fn grpc_routes(
-    wechat: Arc<Wechat>,
-    authenticator: Authenticator,
-    timeout: Duration,
-) -> axum::Router {
+pub fn grpc_routes(wechat: Arc<Wechat>, authenticator: Authenticator, timeout: Duration) -> axum::Router {
     let refused = |failure: Failure, _: &str| match failure.known_code() {
         Some(ErrorCode::InvalidEnv) => Status::not_found(failure.message),
         _ => Status::permission_denied(failure.message),
     };
-    let service = Service {
-        name: "Wechat",
-        wechat,
-        authenticator: authenticator.with_status(refused),
-        timeout,
-    };
-    let payments = PaymentsServer::new(Service {
-        name: "Payments",
-        ..service.clone()
-    });
-    let push = MessagePushServer::new(Service {
-        name: "MessagePush",
-        ..service.clone()
-    });
+    let service = Service { name: "Wechat", wechat, authenticator: authenticator.with_status(refused), timeout };
+    let payments = PaymentsServer::new(Service { name: "Payments", ..service.clone() });
+    let push = MessagePushServer::new(Service { name: "MessagePush", ..service.clone() });
     let server = WechatServer::new(service).max_decoding_message_size(MESSAGE_BYTES_MAX);
     let routes = tonic::service::Routes::new(server)
         .add_service(payments.max_decoding_message_size(MESSAGE_BYTES_MAX))
@@ -85,10 +70,7 @@ impl Service {
         env: &str,
     ) -> std::result::Result<(Context, Call), Status> {
         let method = format!("{}/{method}", self.name);
-        let call = self
-            .authenticator
-            .begin(request, &method, action, env)
-            .await?;
+        let call = self.authenticator.begin(request, &method, action, env).await?;
         let context = Context {
             request_id: call.origin.request_id.clone(),
             ..Context::of_node(env, Instant::now() + self.timeout)
@@ -287,9 +269,7 @@ impl WechatRpc for Service {
         let outcome = self.wechat.remove_method(&context, name).await;
         let act = Act::new("wechat.remove_method", name);
         let removed = call.finish(act, outcome).await?;
-        Ok(Response::new(proto::RemoveOpenApiMethodResponse {
-            removed,
-        }))
+        Ok(Response::new(proto::RemoveOpenApiMethodResponse { removed }))
     }
 
     async fn list_pay_notices(
@@ -302,10 +282,7 @@ impl WechatRpc for Service {
         let filter = doc! { "due_ms": is_set() };
         let page = self.page::<Notice, _>(&context, NOTICES, filter, after, *limit);
         let (notices, more) = page.await?;
-        Ok(Response::new(proto::ListPayNoticesResponse {
-            notices,
-            more,
-        }))
+        Ok(Response::new(proto::ListPayNoticesResponse { notices, more }))
     }
 
     async fn retry_pay_notice(

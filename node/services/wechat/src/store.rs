@@ -50,9 +50,7 @@ impl Collection {
 
     pub(crate) async fn count(&self, filter: Document) -> Result<u64> {
         let (collection, filter) = (self.name.to_owned(), raw(&filter)?);
-        let reply = self
-            .store
-            .run(&self.scope, Op::Count { collection, filter });
+        let reply = self.store.run(&self.scope, Op::Count { collection, filter });
         let count = reply.await.and_then(|reply| match reply {
             OpReply::Counted { count } => Ok(count),
             _ => Err(unexpected()),
@@ -66,16 +64,10 @@ impl Collection {
     }
 
     /// Inserts `record`, or applies `update` to the record that has its `id`.
-    pub(crate) async fn upsert<T: Serialize>(
-        &self,
-        id: &str,
-        record: &T,
-        update: Document,
-    ) -> Result<()> {
+    pub(crate) async fn upsert<T: Serialize>(&self, id: &str, record: &T, update: Document) -> Result<()> {
         // The other record can be removed between the two steps. The call's deadline ends the loop.
         loop {
-            if self.insert(record).await? || self.update(doc! { "_id": id }, update.clone()).await?
-            {
+            if self.insert(record).await? || self.update(doc! { "_id": id }, update.clone()).await? {
                 return Ok(());
             }
         }
@@ -83,7 +75,7 @@ impl Collection {
 
     /// Updates the first record that matches, and returns whether there was one.
     pub(crate) async fn update(&self, filter: Document, update: Document) -> Result<bool> {
-        let updated = (self.store).update::<Document>(&self.scope, self.name, &filter, &update);
+        let updated = self.store.update::<Document>(&self.scope, self.name, &filter, &update);
         Ok(or_empty(updated.await)?.is_some())
     }
 
@@ -91,12 +83,7 @@ impl Collection {
     pub(crate) async fn update_all(&self, filter: Document, update: Document) -> Result<bool> {
         let op = Op::Update {
             collection: self.name.to_owned(),
-            update: UpdateOp {
-                filter: raw(&filter)?,
-                update: raw(&update)?,
-                multi: true,
-                ..UpdateOp::default()
-            },
+            update: UpdateOp { filter: raw(&filter)?, update: raw(&update)?, multi: true, ..UpdateOp::default() },
         };
         let reply = self.store.run(&self.scope, op).await;
         Ok(or_empty(reply.and_then(|reply| match reply {

@@ -72,7 +72,7 @@ impl Tokens {
         let arrived = Instant::now();
         let mut slot = slot.lock().await;
         let now = Instant::now();
-        (slot.token).take_if(|token| Some(&*token.value) == rejected || token.expires_at <= now);
+        slot.token.take_if(|token| Some(&*token.value) == rejected || token.expires_at <= now);
         match (&slot.token, &slot.failure) {
             (Some(token), _) if now < token.renew_at => return Ok(token.value.clone()),
             (None, Some((error, ended))) if *ended > arrived => return Err(error.clone()),
@@ -100,11 +100,7 @@ impl Tokens {
 }
 
 /// Asks WeChat for the token of `app`.
-pub(crate) async fn request(
-    transport: &Transport,
-    app: &App,
-    deadline: std::time::Instant,
-) -> Result<Issued> {
+pub(crate) async fn request(transport: &Transport, app: &App, deadline: std::time::Instant) -> Result<Issued> {
     #[derive(Deserialize, Default)]
     #[serde(default)]
     struct Reply {
@@ -113,10 +109,8 @@ pub(crate) async fn request(
         errcode: i32,
         errmsg: String,
     }
-    let body =
-        json!({ "grant_type": "client_credential", "appid": app.appid, "secret": app.secret });
-    let request = Request::post(format!("{}/cgi-bin/stable_token", app.base_url))
-        .header(header::CONTENT_TYPE, JSON);
+    let body = json!({ "grant_type": "client_credential", "appid": app.appid, "secret": app.secret });
+    let request = Request::post(format!("{}/cgi-bin/stable_token", app.base_url)).header(header::CONTENT_TYPE, JSON);
     let response = transport.send(request, body.to_string().into(), deadline);
     let response = response.await?;
     let reply: Reply = serde_json::from_slice(response.body()).unwrap_or_default();
@@ -130,25 +124,19 @@ pub(crate) async fn request(
             app.appid
         )));
     }
-    Ok(Issued {
-        token: reply.access_token,
-        life: Duration::from_secs(reply.expires_in).min(LIFE_MAX),
-    })
+    Ok(Issued { token: reply.access_token, life: Duration::from_secs(reply.expires_in).min(LIFE_MAX) })
 }
 
 fn refusal(app: &App, errcode: i32, errmsg: &str) -> Error {
     let remedy = match errcode {
-        ADDRESS_NOT_ALLOWED => {
-            "; add the public address of every node to the Mini Program's IP allowlist"
-        }
+        ADDRESS_NOT_ALLOWED => "; add the public address of every node to the Mini Program's IP allowlist",
         _ if WRONG_CREDENTIALS.contains(&errcode) => {
             "; copy the AppID and the AppSecret from the Mini Program's development settings"
         }
         _ => "",
     };
     let (appid, errmsg) = (excerpt(&app.appid), excerpt(errmsg));
-    let message =
-        format!("WeChat refused an access token for `{appid}` ({errcode} {errmsg}){remedy}");
+    let message = format!("WeChat refused an access token for `{appid}` ({errcode} {errmsg}){remedy}");
     Error::Refused { errcode, message }
 }
 
@@ -162,11 +150,7 @@ mod tests {
     use super::*;
 
     fn app(secret: &str) -> App {
-        App {
-            appid: "wx1".into(),
-            secret: secret.into(),
-            base_url: "http://wechat.test".into(),
-        }
+        App { appid: "wx1".into(), secret: secret.into(), base_url: "http://wechat.test".into() }
     }
 
     /// Counts requests, and numbers its tokens by them.
@@ -177,10 +161,7 @@ mod tests {
         async fn issue(&self) -> Result<Issued> {
             let number = self.0.fetch_add(1, Ordering::Relaxed) + 1;
             sleep(Duration::from_millis(50)).await;
-            Ok(Issued {
-                token: format!("t{number}"),
-                life: LIFE_MAX,
-            })
+            Ok(Issued { token: format!("t{number}"), life: LIFE_MAX })
         }
 
         async fn fail(&self) -> Result<Issued> {

@@ -29,10 +29,7 @@ pub(crate) struct Transport {
 
 impl Transport {
     pub(crate) fn new() -> std::result::Result<Self, rustls::Error> {
-        Ok(Self {
-            client: Outbound::new()?,
-            permits: Semaphore::new(REQUESTS_MAX),
-        })
+        Ok(Self { client: Outbound::new()?, permits: Semaphore::new(REQUESTS_MAX) })
     }
 
     /// Returns the whole response, whatever its status.
@@ -42,8 +39,7 @@ impl Transport {
         body: Bytes,
         deadline: Instant,
     ) -> Result<Response<Bytes>> {
-        self.send_limited(request, body, deadline, RESPONSE_BYTES_MAX)
-            .await
+        self.send_limited(request, body, deadline, RESPONSE_BYTES_MAX).await
     }
 
     /// The same, for a response of up to `bytes_max`.
@@ -54,9 +50,9 @@ impl Transport {
         deadline: Instant,
         bytes_max: usize,
     ) -> Result<Response<Bytes>> {
-        let request = request.body(body).map_err(|error| {
-            Error::Argument(format!("cannot build the request to WeChat: {error}"))
-        })?;
+        let request = request
+            .body(body)
+            .map_err(|error| Error::Argument(format!("cannot build the request to WeChat: {error}")))?;
         let host = request.uri().host().unwrap_or_default().to_owned();
         let exchange = async {
             let _permit = self.permits.acquire().await;

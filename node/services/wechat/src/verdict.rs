@@ -32,11 +32,7 @@ impl Wechat {
             (_, url) => {
                 let url = if url.is_empty() { WECHAT_URL } else { url };
                 check_base_url(url)?;
-                App {
-                    base_url: url.trim_end_matches('/').to_owned(),
-                    appid: request.appid,
-                    secret: request.secret,
-                }
+                App { base_url: url.trim_end_matches('/').to_owned(), appid: request.appid, secret: request.secret }
             }
         };
         let outcome = tokens::request(&self.transport, &app, Instant::now() + TIMEOUT).await;

@@ -101,11 +101,7 @@ mod tests {
     fn requests_of_the_sdk_are_decoded() {
         let bytes = b"\x08\x00\x12\x0e\x0a\x0c\x0a\x05scene\x12\x03\"a\"\x32\x03wx1";
         let request: ApiRequest = decode("requestData", bytes).unwrap();
-        let scene = Argument {
-            name: "scene".into(),
-            value: "\"a\"".into(),
-            filename: String::new(),
-        };
+        let scene = Argument { name: "scene".into(), value: "\"a\"".into(), filename: String::new() };
         assert_eq!((request.api_type, &*request.appid), (OPEN_API, "wx1"));
         assert_eq!(request.open_api.unwrap().list, [scene]);
 
@@ -120,19 +116,9 @@ mod tests {
 
     #[test]
     fn responses_have_the_field_numbers_of_the_sdk() {
-        let response = ApiResponse {
-            body: "{}".into(),
-            content_type: "a/b".into(),
-            http_status: 200,
-        };
-        assert_eq!(
-            response.encode_to_vec(),
-            b"\x0a\x02{}\x12\x03a/b\x20\xc8\x01"
-        );
-        let list = vec![OpenData {
-            cloud_id: "a".into(),
-            json: "{}".into(),
-        }];
+        let response = ApiResponse { body: "{}".into(), content_type: "a/b".into(), http_status: 200 };
+        assert_eq!(response.encode_to_vec(), b"\x0a\x02{}\x12\x03a/b\x20\xc8\x01");
+        let list = vec![OpenData { cloud_id: "a".into(), json: "{}".into() }];
         let encoded = OpenDataResponse { list }.encode_to_vec();
         assert_eq!(encoded, b"\x0a\x07\x0a\x01a\x12\x02{}");
     }

@@ -6,12 +6,7 @@ use std::net::{IpAddr, SocketAddr, UdpSocket};
 use yunbase_cli::failure::CliError;
 use yunbase_cli::output::print_warning;
 
-const LISTENING: [&str; 4] = [
-    "http_address",
-    "peer_address",
-    "s3_address",
-    "metrics_address",
-];
+const LISTENING: [&str; 4] = ["http_address", "peer_address", "s3_address", "metrics_address"];
 const ADVERTISED: [&str; 2] = ["http_advertise", "peer_advertise"];
 
 pub(super) fn is_local(host: &str) -> bool {
@@ -64,17 +59,8 @@ mod tests {
     #[test]
     fn only_the_hosts_of_the_lost_machine_are_replaced() {
         let settings = |values: [&str; 4]| -> BTreeMap<String, String> {
-            let names = [
-                "http_address",
-                "peer_address",
-                "peer_advertise",
-                "s3_address",
-            ];
-            names
-                .map(str::to_owned)
-                .into_iter()
-                .zip(values.map(str::to_owned))
-                .collect()
+            let names = ["http_address", "peer_address", "peer_advertise", "s3_address"];
+            names.map(str::to_owned).into_iter().zip(values.map(str::to_owned)).collect()
         };
         let is_local = |host: &str| ["0.0.0.0", "fd00::2"].contains(&host);
         let mut saved = settings(["0.0.0.0:443", "10.0.0.1:7601", "db1:7601", ""]);
@@ -83,9 +69,6 @@ mod tests {
             assert!(refused.message.contains("--address"), "{refused}");
         }
         adapt(&mut saved, "fd00::2".parse().ok(), is_local).unwrap();
-        assert_eq!(
-            saved,
-            settings(["0.0.0.0:443", "[fd00::2]:7601", "[fd00::2]:7601", ""])
-        );
+        assert_eq!(saved, settings(["0.0.0.0:443", "[fd00::2]:7601", "[fd00::2]:7601", ""]));
     }
 }

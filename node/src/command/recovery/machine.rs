@@ -25,8 +25,7 @@ use crate::config::{KEYS, Layers, NodeConfig, is_for_first_start, to_toml};
 
 const PROGRESS: &str = "recovery-progress";
 /// The configuration that the package installs. It is the one file that is moved aside, because nobody wrote it.
-pub(in crate::command) const SAMPLE: &[u8] =
-    include_bytes!("../../../../deploy/install/yunbase.toml");
+pub(in crate::command) const SAMPLE: &[u8] = include_bytes!("../../../../deploy/install/yunbase.toml");
 /// How long the node of an interrupted run may take to stop.
 const LOCK_TIMEOUT: Duration = Duration::from_secs(15);
 const LOCK_POLL: Duration = Duration::from_millis(100);
@@ -67,10 +66,7 @@ pub(in crate::command) async fn lock_folder(data_dir: &Path) -> Result<File, Cli
     let given_up = Instant::now() + LOCK_TIMEOUT;
     while folder.try_lock().is_err() {
         if Instant::now() > given_up {
-            let message = format!(
-                "another recovery or setup is using {}; wait until it has ended",
-                data_dir.display()
-            );
+            let message = format!("another recovery or setup is using {}; wait until it has ended", data_dir.display());
             return Err(CliError::new(Exit::Conflict, message));
         }
         tokio::time::sleep(LOCK_POLL).await;
@@ -86,15 +82,8 @@ pub(in crate::command) async fn install_runtime(owner: Owner, folder: &Path) -> 
     let install = async {
         owner.create_own(folder)?;
         let mut command = owner.program()?;
-        command
-            .args(["fn", "setup", "--dir"])
-            .arg(folder)
-            .env_remove("YUNBASE_RECOVERY_PASSPHRASE");
-        command
-            .stdin(Stdio::null())
-            .stdout(Stdio::null())
-            .status()
-            .await
+        command.args(["fn", "setup", "--dir"]).arg(folder).env_remove("YUNBASE_RECOVERY_PASSPHRASE");
+        command.stdin(Stdio::null()).stdout(Stdio::null()).status().await
     };
     install.await.is_ok_and(|status| status.success())
 }
@@ -103,11 +92,7 @@ pub(in crate::command) async fn install_runtime(owner: Owner, folder: &Path) -> 
 pub(in crate::command) fn set_sample_aside(path: &Path) -> Result<(), CliError> {
     if fs::read(path).is_ok_and(|present| present == SAMPLE) {
         let sample = path.with_extension("toml.sample");
-        let moved = if sample.exists() {
-            fs::remove_file(path)
-        } else {
-            fs::rename(path, sample)
-        };
+        let moved = if sample.exists() { fs::remove_file(path) } else { fs::rename(path, sample) };
         moved.map_err(cannot("move", path))?;
     }
     Ok(())
@@ -124,18 +109,10 @@ pub(super) struct Machine {
 }
 
 impl Machine {
-    pub(super) fn plan(
-        file: &RecoveryFile,
-        address: Option<IpAddr>,
-        matches: &ArgMatches,
-    ) -> Result<Self, CliError> {
+    pub(super) fn plan(file: &RecoveryFile, address: Option<IpAddr>, matches: &ArgMatches) -> Result<Self, CliError> {
         let mut settings = file.settings.clone();
-        let flags = KEYS
-            .iter()
-            .filter_map(|key| Some((key.name, matches.get_one::<String>(key.name)?)));
-        let mut flags: BTreeMap<String, String> = flags
-            .map(|(name, value)| (name.to_owned(), value.clone()))
-            .collect();
+        let flags = KEYS.iter().filter_map(|key| Some((key.name, matches.get_one::<String>(key.name)?)));
+        let mut flags: BTreeMap<String, String> = flags.map(|(name, value)| (name.to_owned(), value.clone())).collect();
         for (name, value) in &mut flags {
             if is_for_first_start(name) {
                 return Err(CliError::usage(format!(
@@ -162,18 +139,10 @@ impl Machine {
             files.insert(path.clone(), (content.clone(), false));
         }
         for (key, content) in &file.files {
-            files.extend(
-                layers
-                    .optional(key)
-                    .map(|path| (PathBuf::from(path), (content.clone(), true))),
-            );
+            files.extend(layers.optional(key).map(|path| (PathBuf::from(path), (content.clone(), true))));
         }
         Ok(Self {
-            config_path: absolute(
-                matches
-                    .get_one::<PathBuf>("config")
-                    .unwrap_or(&file.config_path),
-            )?,
+            config_path: absolute(matches.get_one::<PathBuf>("config").unwrap_or(&file.config_path))?,
             settings,
             data_dir,
             owner,
@@ -190,17 +159,13 @@ impl Machine {
     /// Says which files will be written, and fails if one of them exists with other content.
     pub(super) fn check_files(&self) -> Result<(), CliError> {
         let (config, mut conflicts) = (to_toml(&self.settings), Vec::new());
-        let files = self
-            .files
-            .iter()
-            .map(|(path, (content, _))| (path, &content[..]));
+        let files = self.files.iter().map(|(path, (content, _))| (path, &content[..]));
         for (path, content) in files.chain([(&self.config_path, config.as_bytes())]) {
             match fs::read(path) {
                 Ok(present) if present == content => {}
-                Ok(present) if present == SAMPLE && *path == self.config_path => eprintln!(
-                    "write {}, and keep the package's sample beside it",
-                    path.display()
-                ),
+                Ok(present) if present == SAMPLE && *path == self.config_path => {
+                    eprintln!("write {}, and keep the package's sample beside it", path.display())
+                }
                 Ok(_) if *path == self.config_path && self.has_same_settings() => {}
                 Ok(_) => conflicts.push(path.display().to_string()),
                 Err(error) if error.kind() == ErrorKind::NotFound => {
@@ -227,11 +192,8 @@ impl Machine {
             return Ok(Default::default());
         }
         let unreadable = cannot("read", &self.data_dir);
-        let identity = DataDir::open(&self.data_dir)
-            .and_then(|data| data.identity())
-            .map_err(&unreadable)?;
-        let progress =
-            durable_file::read(&self.data_dir.join(PROGRESS), PROGRESS, 1).map_err(&unreadable)?;
+        let identity = DataDir::open(&self.data_dir).and_then(|data| data.identity()).map_err(&unreadable)?;
+        let progress = durable_file::read(&self.data_dir.join(PROGRESS), PROGRESS, 1).map_err(&unreadable)?;
         match (progress, identity.map(|identity| identity.cluster_id)) {
             (None, Some(cluster)) => Err(CliError::new(
                 Exit::Conflict,
@@ -246,33 +208,25 @@ impl Machine {
 
     /// Creates the data directory, and keeps other recoveries out of it.
     pub(super) async fn lock(&self) -> Result<File, CliError> {
-        self.owner
-            .create_own(&self.data_dir)
-            .map_err(cannot("create", &self.data_dir))?;
+        self.owner.create_own(&self.data_dir).map_err(cannot("create", &self.data_dir))?;
         lock_folder(&self.data_dir).await
     }
 
     pub(super) fn record(&self, progress: &Progress) -> Result<(), CliError> {
         let path = self.data_dir.join(PROGRESS);
-        let written = self
-            .owner
-            .act(|| durable_file::write(&path, PROGRESS, 1, progress));
+        let written = self.owner.act(|| durable_file::write(&path, PROGRESS, 1, progress));
         written.map_err(cannot("write", &path))
     }
 
     /// Writes the files that the configuration names, creates its folders, and returns it.
     pub(super) fn prepare(&self) -> Result<NodeConfig, CliError> {
         for (path, (content, is_shared)) in self.files.iter().filter(|(path, _)| !path.exists()) {
-            self.owner
-                .create_file(path, content, *is_shared)
-                .map_err(cannot("write", path))?;
+            self.owner.create_file(path, content, *is_shared).map_err(cannot("write", path))?;
         }
         let config = Layers::of(&self.settings).and_then(|layers| NodeConfig::from_layers(&layers));
         let config = config.map_err(misconfigured)?;
         for folder in config.chunk_dirs.iter().map(Path::new) {
-            self.owner
-                .create_own(&absolute(folder)?)
-                .map_err(cannot("create", folder))?;
+            self.owner.create_own(&absolute(folder)?).map_err(cannot("create", folder))?;
         }
         Ok(config)
     }
@@ -283,9 +237,7 @@ impl Machine {
         set_sample_aside(path)?;
         if !path.exists() {
             let text = to_toml(&self.settings);
-            self.owner
-                .create_file(path, text.as_bytes(), true)
-                .map_err(cannot("write", path))?;
+            self.owner.create_file(path, text.as_bytes(), true).map_err(cannot("write", path))?;
         }
         let progress = self.data_dir.join(PROGRESS);
         let removed = fs::remove_file(&progress).and_then(|()| files::sync_folder(&self.data_dir));

@@ -27,18 +27,12 @@ pub(in crate::command) fn partial_of(path: &Path) -> io::Result<(PathBuf, File)>
 
 impl Owner {
     pub(in crate::command) fn current() -> Self {
-        Self {
-            uid: geteuid(),
-            gid: getegid(),
-        }
+        Self { uid: geteuid(), gid: getegid() }
     }
 
     pub(in crate::command) fn of_folder(folder: &Path) -> Option<Self> {
         let metadata = folder.metadata().ok()?;
-        Some(Self {
-            uid: Uid::from_raw(metadata.uid()),
-            gid: Gid::from_raw(metadata.gid()),
-        })
+        Some(Self { uid: Uid::from_raw(metadata.uid()), gid: Gid::from_raw(metadata.gid()) })
     }
 
     /// The owner of `data_dir` if it has been prepared, and otherwise the user `name`. `None` if there is no such user.
@@ -49,10 +43,7 @@ impl Owner {
         let prepared = Self::of_folder(data_dir).filter(|owner| !owner.uid.is_root());
         prepared.or_else(|| {
             let user = User::from_name(name).ok()??;
-            Some(Self {
-                uid: user.uid,
-                gid: user.gid,
-            })
+            Some(Self { uid: user.uid, gid: user.gid })
         })
     }
 
@@ -61,8 +52,7 @@ impl Owner {
     }
 
     pub(in crate::command) fn name(self) -> String {
-        self.user()
-            .map_or_else(|| self.uid.to_string(), |user| user.name)
+        self.user().map_or_else(|| self.uid.to_string(), |user| user.name)
     }
 
     /// Whether this process is root and acts for another user.
@@ -87,10 +77,7 @@ impl Owner {
     pub(in crate::command) fn program(self) -> io::Result<Command> {
         let mut command = Command::new(std::env::current_exe()?);
         if self.is_other() {
-            command
-                .uid(self.uid.as_raw())
-                .gid(self.gid.as_raw())
-                .current_dir("/");
+            command.uid(self.uid.as_raw()).gid(self.gid.as_raw()).current_dir("/");
             command.envs(self.user().map(|user| ("HOME", user.dir)));
         }
         Ok(command)
@@ -113,9 +100,7 @@ impl Owner {
     /// Creates a folder for this user's data. An empty one, such as a new mount, is handed over.
     pub(in crate::command) fn create_own(self, folder: &Path) -> io::Result<()> {
         self.create_readable(folder)?;
-        let is_used = |entry: io::Result<fs::DirEntry>| {
-            !entry.is_ok_and(|entry| entry.file_name() == "lost+found")
-        };
+        let is_used = |entry: io::Result<fs::DirEntry>| !entry.is_ok_and(|entry| entry.file_name() == "lost+found");
         if self.is_other() && !folder.is_symlink() && !fs::read_dir(folder)?.any(is_used) {
             chown(folder, Some(self.uid.as_raw()), Some(self.gid.as_raw()))?;
         }
@@ -123,12 +108,7 @@ impl Owner {
     }
 
     /// Creates a file, whole or not at all, and fails if it exists. With `is_shared`, this user can read it.
-    pub(in crate::command) fn create_file(
-        self,
-        path: &Path,
-        content: &[u8],
-        is_shared: bool,
-    ) -> io::Result<()> {
+    pub(in crate::command) fn create_file(self, path: &Path, content: &[u8], is_shared: bool) -> io::Result<()> {
         let folder = path.parent().unwrap_or(path);
         self.create_readable(folder)?;
         let (partial, mut file) = partial_of(path)?;

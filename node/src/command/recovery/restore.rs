@@ -68,10 +68,7 @@ impl RestoreArgs {
         machine.check_files()?;
         let access = self.secrets.access(Some(&file.access))?;
         let repository = access.open().await?;
-        let source = self
-            .history
-            .cluster(&repository, &file, own.as_deref())
-            .await?;
+        let source = self.history.cluster(&repository, &file, own.as_deref()).await?;
         if !progress.history.is_empty() && progress.history != self.history.options(&source) {
             return Err(CliError::new(
                 Exit::Unsafe,
@@ -86,16 +83,10 @@ impl RestoreArgs {
             self.history.explain(&repository, &source).await?;
         }
         if self.change.dry_run {
-            return self.output.printed(would(format!(
-                "recover cluster {source} into {}",
-                machine.data_dir.display()
-            )));
+            return self.output.printed(would(format!("recover cluster {source} into {}", machine.data_dir.display())));
         }
         if !self.yes {
-            return Err(CliError::new(
-                Exit::Unsafe,
-                "nothing was changed; add --yes to confirm",
-            ));
+            return Err(CliError::new(Exit::Unsafe, "nothing was changed; add --yes to confirm"));
         }
         if !self.paused {
             eprintln!("checking that the old server has stopped");
@@ -155,17 +146,13 @@ impl Recovery<'_> {
         };
         let config = machine.prepare().inspect_err(unfinished)?;
         if service::exists(&machine.config_path) {
-            let others = config
-                .chunk_dirs
-                .iter()
-                .chain([&self.access.location.address]);
+            let others = config.chunk_dirs.iter().chain([&self.access.location.address]);
             let folders = others.map(Path::new).chain([machine.data_dir.as_path()]);
             for folder in folders.filter(|folder| folder.is_absolute()) {
                 service::allow_folder(folder).inspect_err(unfinished)?;
             }
         }
-        let lacks_runtime =
-            file.has_runtime && !install_runtime(machine.owner, &config.functions_runtime).await;
+        let lacks_runtime = file.has_runtime && !install_runtime(machine.owner, &config.functions_runtime).await;
         if lacks_runtime {
             self.to_do.push(format!(
                 "install the runtime of functions: runuser -u {} -- yunbase fn setup --dir {}",
@@ -175,36 +162,20 @@ impl Recovery<'_> {
         }
         let service = match machine.config_path == Path::new(PACKAGED_CONFIG) {
             true => "systemctl enable --now yunbase".to_owned(),
-            false => format!(
-                "yunbase serve --config {}, as user {}",
-                machine.config_path.display(),
-                machine.owner.name()
-            ),
+            false => {
+                format!("yunbase serve --config {}, as user {}", machine.config_path.display(), machine.owner.name())
+            }
         };
         self.to_do.push(format!("start the node: {service}"));
-        self.to_do.extend(
-            config
-                .public_url
-                .as_ref()
-                .map(|url| format!("point {url} at this machine")),
-        );
+        self.to_do.extend(config.public_url.as_ref().map(|url| format!("point {url} at this machine")));
         self.to_do.push(variables_step(&machine.config_path));
 
         let mut settings = machine.settings.clone();
-        settings
-            .entry("groups".to_owned())
-            .or_insert_with(|| file.groups.to_string());
-        settings.extend(
-            config
-                .public_url
-                .clone()
-                .map(|url| ("public_url".to_owned(), url)),
-        );
-        for (name, value) in [
-            ("bootstrap", "true"),
-            ("bootstrap_secret_id", id.as_str()),
-            ("bootstrap_secret_key", secret.as_str()),
-        ] {
+        settings.entry("groups".to_owned()).or_insert_with(|| file.groups.to_string());
+        settings.extend(config.public_url.clone().map(|url| ("public_url".to_owned(), url)));
+        for (name, value) in
+            [("bootstrap", "true"), ("bootstrap_secret_id", id.as_str()), ("bootstrap_secret_key", secret.as_str())]
+        {
             settings.insert(name.to_owned(), value.to_owned());
         }
         let node = tokio::select! {
@@ -224,30 +195,19 @@ impl Recovery<'_> {
         };
         let missing = Box::pin(filled).await;
         node.stop().await;
-        let missing = missing
-            .map_err(|error| machine.name_disk(error))
-            .inspect_err(unfinished)?;
-        let lineage = Lineage {
-            clusters: vec![self.source.clone(), file.cluster.clone()],
-            was_paused: self.args.paused,
-        };
-        lineage
-            .write(&machine.data_dir, machine.owner)
-            .inspect_err(unfinished)?;
+        let missing = missing.map_err(|error| machine.name_disk(error)).inspect_err(unfinished)?;
+        let lineage =
+            Lineage { clusters: vec![self.source.clone(), file.cluster.clone()], was_paused: self.args.paused };
+        lineage.write(&machine.data_dir, machine.owner).inspect_err(unfinished)?;
         machine.finish().inspect_err(unfinished)?;
         self.report(&missing)
     }
 
     /// Restores what no earlier run has. Returns the environments that have no usable backup.
     async fn restore(&mut self, cluster: &NewCluster) -> Result<Vec<String>, CliError> {
-        let everything = cluster
-            .plan(&self.repository, &self.args.history, &self.source)
-            .await?;
+        let everything = cluster.plan(&self.repository, &self.args.history, &self.source).await?;
         if everything.restores.is_empty() {
-            let message = format!(
-                "no backup of cluster {} can be restored to that moment",
-                self.source
-            );
+            let message = format!("no backup of cluster {} can be restored to that moment", self.source);
             return Err(CliError::new(Exit::NotFound, message));
         }
         self.progress.history = self.args.history.options(&self.source);
@@ -255,12 +215,7 @@ impl Recovery<'_> {
         for restore in everything.restores {
             let (env, at_ms) = (restore.plan().target.clone(), restore.plan().at_ms);
             // A server that is still running may have added to its backup.
-            if self
-                .progress
-                .restored
-                .get(&env)
-                .is_some_and(|done| done.at_ms == at_ms)
-            {
+            if self.progress.restored.get(&env).is_some_and(|done| done.at_ms == at_ms) {
                 continue;
             }
             let had_triggers = restore.had_triggers();
@@ -270,14 +225,7 @@ impl Recovery<'_> {
             let problems = NewCluster::restore(restore).await?;
             self.progress.restored.insert(
                 env,
-                Restored {
-                    at_ms,
-                    had_triggers,
-                    lacked_outside_calls,
-                    undone_notices,
-                    has_merchants,
-                    problems,
-                },
+                Restored { at_ms, had_triggers, lacked_outside_calls, undone_notices, has_merchants, problems },
             );
             self.machine.record(&self.progress)?;
         }
@@ -287,9 +235,12 @@ impl Recovery<'_> {
     /// Starts the backups, and the triggers that the lost cluster ran. With `--paused`, stops outside calls instead.
     async fn resume(&mut self, cluster: &NewCluster, lacks_runtime: bool) -> Result<(), CliError> {
         if self.args.paused {
-            self.to_do.push("once the old server has stopped, resume the backups: yunbase backup schedule resume".to_owned());
+            self.to_do
+                .push("once the old server has stopped, resume the backups: yunbase backup schedule resume".to_owned());
         } else if let Err(error) = cluster.start_backups(&self.access).await {
-            self.to_do.push(format!("set the backup schedule with `yunbase backup schedule set`; resuming it failed: {error}"));
+            self.to_do.push(format!(
+                "set the backup schedule with `yunbase backup schedule set`; resuming it failed: {error}"
+            ));
         }
         for (env, restored) in &self.progress.restored {
             if self.progress.was_paused && env != CLUSTER && !restored.lacked_outside_calls {
@@ -311,7 +262,9 @@ impl Recovery<'_> {
                 continue;
             }
             match self.args.paused || lacks_runtime {
-                true => self.to_do.push(format!("then start timers, triggers and payment notices: yunbase policy set triggers=true --env {env}")),
+                true => self.to_do.push(format!(
+                    "then start timers, triggers and payment notices: yunbase policy set triggers=true --env {env}"
+                )),
                 false => cluster.start_triggers(env).await?,
             }
         }
@@ -321,45 +274,35 @@ impl Recovery<'_> {
     fn report(mut self, missing: &[String]) -> Result<(), CliError> {
         let restored = &self.progress.restored;
         if !restored.contains_key(CLUSTER) {
-            self.to_do.push("create an operator in the console, with the setup code in the node's log; the backups have none".to_owned());
+            self.to_do.push(
+                "create an operator in the console, with the setup code in the node's log; the backups have none"
+                    .to_owned(),
+            );
         }
-        self.to_do.push(
-            "repeat any erasure of a user, and any revocation, made after the last backup"
-                .to_owned(),
-        );
+        self.to_do.push("repeat any erasure of a user, and any revocation, made after the last backup".to_owned());
         self.to_do.push(format!(
             "update the recovery file, and replace your copies: yunbase recovery save {}{}",
             shell::word(&self.args.file),
             config_flag(&self.machine.config_path)
         ));
-        self.to_do.push(
-            "if the cluster had more nodes, join new ones; then run `yunbase doctor`".to_owned(),
-        );
+        self.to_do.push("if the cluster had more nodes, join new ones; then run `yunbase doctor`".to_owned());
         eprintln!("left to do:");
         for (number, step) in (1..).zip(&self.to_do) {
             eprintln!("  {number}. {step}");
         }
         let environments = restored.iter().filter(|(env, _)| *env != CLUSTER);
-        let environments =
-            environments.map(|(env, one)| json!({ "environment": env, "at": shown(one.at_ms) }));
+        let environments = environments.map(|(env, one)| json!({ "environment": env, "at": shown(one.at_ms) }));
         self.args.output.value(&json!({
             "cluster": self.source,
             "config": self.machine.config_path.display().to_string(),
             "environments": environments.collect::<Vec<_>>(),
             "paused": self.args.paused,
         }))?;
-        let missing = missing
-            .iter()
-            .map(|env| format!("environment `{env}` has no usable backup"));
-        let problems: Vec<String> = missing
-            .chain(restored.values().flat_map(|one| one.problems.clone()))
-            .collect();
+        let missing = missing.iter().map(|env| format!("environment `{env}` has no usable backup"));
+        let problems: Vec<String> = missing.chain(restored.values().flat_map(|one| one.problems.clone())).collect();
         match problems.is_empty() {
             true => Ok(()),
-            false => Err(CliError::failed(format!(
-                "the recovery is complete, except that {}",
-                problems.join("; ")
-            ))),
+            false => Err(CliError::failed(format!("the recovery is complete, except that {}", problems.join("; ")))),
         }
     }
 }

@@ -48,13 +48,8 @@ impl SaveArgs {
                 .map(|(file, passphrase)| (Some(file), passphrase))?,
             false => (None, self.secrets.passphrase(true)?),
         };
-        let access = self
-            .secrets
-            .access(earlier.as_ref().map(|file| &file.access))?;
-        let mut secrets: Vec<PathBuf> = earlier
-            .into_iter()
-            .flat_map(|file| file.operator_files.into_keys())
-            .collect();
+        let access = self.secrets.access(earlier.as_ref().map(|file| &file.access))?;
+        let mut secrets: Vec<PathBuf> = earlier.into_iter().flat_map(|file| file.operator_files.into_keys()).collect();
         secrets.extend(self.secrets.password_file.clone());
         secrets.extend(std::env::var_os("YUNBASE_SECRET_KEY_FILE").map(PathBuf::from));
         let draft = Draft::collect(&layers, config_path, access, &secrets).await?;
@@ -66,13 +61,8 @@ impl SaveArgs {
             );
         }
         let file = &draft.file;
-        let named = file
-            .files
-            .keys()
-            .filter_map(|key| file.settings.get(key).map(Path::new));
-        let paths: Vec<&Path> = named
-            .chain(file.operator_files.keys().map(PathBuf::as_path))
-            .collect();
+        let named = file.files.keys().filter_map(|key| file.settings.get(key).map(Path::new));
+        let paths: Vec<&Path> = named.chain(file.operator_files.keys().map(PathBuf::as_path)).collect();
         self.output.value(&json!({
             "file": self.file.display().to_string(),
             "dry_run": self.change.dry_run,
@@ -85,13 +75,8 @@ impl SaveArgs {
 
 /// A pipe cannot be put back, and neither can a descriptor, even if it is open on a regular file.
 fn can_be_restored(path: &Path) -> bool {
-    let is_descriptor = ["/dev/stdin", "/dev/fd", "/proc"]
-        .iter()
-        .any(|one| path.starts_with(one));
-    !is_descriptor
-        && path
-            .metadata()
-            .is_ok_and(|one| one.is_file() && one.len() <= OPERATOR_FILE_BYTES_MAX)
+    let is_descriptor = ["/dev/stdin", "/dev/fd", "/proc"].iter().any(|one| path.starts_with(one));
+    !is_descriptor && path.metadata().is_ok_and(|one| one.is_file() && one.len() <= OPERATOR_FILE_BYTES_MAX)
 }
 
 /// A recovery file that has been checked, and is not yet written.
@@ -112,12 +97,8 @@ impl Draft {
     ) -> Result<Self, CliError> {
         let saved = layers.saved().map_err(misconfigured)?;
         let configuration = saved.digest();
-        let Saved {
-            mut settings,
-            files,
-        } = saved;
-        let config = NodeConfig::from_layers(&Layers::of(&settings).map_err(misconfigured)?)
-            .map_err(misconfigured)?;
+        let Saved { mut settings, files } = saved;
+        let config = NodeConfig::from_layers(&Layers::of(&settings).map_err(misconfigured)?).map_err(misconfigured)?;
         let data_dir = config.data_dir.clone();
         let no_node = || {
             let message = format!(
@@ -128,44 +109,26 @@ impl Draft {
         };
         let owner = Owner::of_folder(&data_dir).ok_or_else(no_node)?;
         let identity = DataDir::open(&data_dir).and_then(|data| data.identity());
-        let identity = identity
-            .map_err(cannot("read", &data_dir))?
-            .ok_or_else(no_node)?;
+        let identity = identity.map_err(cannot("read", &data_dir))?.ok_or_else(no_node)?;
         for (name, value) in &mut settings {
             if files.contains_key(name) || name == "data_dir" {
                 *value = absolute(Path::new(value))?.display().to_string();
             }
         }
 
-        if access
-            .location
-            .s3_key
-            .as_ref()
-            .is_some_and(|key| key.token.is_some())
-        {
+        if access.location.s3_key.as_ref().is_some_and(|key| key.token.is_some()) {
             return Err(CliError::usage(
                 "a recovery file cannot use a temporary S3 key, because it would expire; unset AWS_SESSION_TOKEN and use a permanent key",
             ));
         }
         let repository = access.open().await?;
         let listed = yunbase_backup::list(&repository, &repository.environments().await?).await?;
-        if listed
-            .backups
-            .iter()
-            .all(|one| one.cluster != identity.cluster_id)
-        {
-            print_warning(
-                "the repository has no backup of this cluster yet; check `yunbase backup schedule show`",
-            );
+        if listed.backups.iter().all(|one| one.cluster != identity.cluster_id) {
+            print_warning("the repository has no backup of this cluster yet; check `yunbase backup schedule show`");
         }
-        let receipt = Receipt {
-            configuration,
-            repository: access.location.digest(&repository.fingerprint()),
-        };
+        let receipt = Receipt { configuration, repository: access.location.digest(&repository.fingerprint()) };
 
-        let bootstrap_key = layers
-            .optional("bootstrap_secret_key_file")
-            .map(PathBuf::from);
+        let bootstrap_key = layers.optional("bootstrap_secret_key_file").map(PathBuf::from);
         let mut operator_files = BTreeMap::new();
         for given in secrets.iter().chain(&bootstrap_key) {
             let path = absolute(given)?;
@@ -194,12 +157,7 @@ impl Draft {
             files,
             operator_files,
         };
-        Ok(Self {
-            file,
-            receipt,
-            data_dir,
-            owner,
-        })
+        Ok(Self { file, receipt, data_dir, owner })
     }
 
     /// Replaces `path` durably, and then tells the node.

@@ -21,11 +21,7 @@ impl Machine {
         let reserve_mib = layers.optional("disk_reserve_mib");
         let reserve_mib: u64 = reserve_mib.and_then(|text| text.parse().ok()).unwrap_or(0);
         let reserve = Reserve(reserve_mib.saturating_mul(1 << 20));
-        let needed = if has_begun {
-            reserve.floor_bytes()
-        } else {
-            reserve.0
-        };
+        let needed = if has_begun { reserve.floor_bytes() } else { reserve.0 };
         match yunbase_os::space(nearest(&self.data_dir)) {
             Ok(space) if space.free_bytes <= needed => {
                 let (folder, free) = (self.data_dir.display(), space.free_bytes >> 20);

@@ -33,19 +33,14 @@ pub(in crate::command) struct TemporaryNode {
 
 pub(in crate::command) async fn is_ready(address: SocketAddr) -> std::io::Result<bool> {
     let mut stream = TcpStream::connect(address).await?;
-    stream
-        .write_all(b"GET /readyz HTTP/1.1\r\nHost: localhost\r\nConnection: close\r\n\r\n")
-        .await?;
+    stream.write_all(b"GET /readyz HTTP/1.1\r\nHost: localhost\r\nConnection: close\r\n\r\n").await?;
     let mut status = [0; 12];
     stream.read_exact(&mut status).await?;
     Ok(status.ends_with(b" 200"))
 }
 
 fn cannot_start(owner: Owner, error: &std::io::Error) -> CliError {
-    CliError::failed(format!(
-        "cannot start a node as user {}: {error}",
-        owner.name()
-    ))
+    CliError::failed(format!("cannot start a node as user {}: {error}", owner.name()))
 }
 
 impl TemporaryNode {
@@ -69,9 +64,7 @@ impl TemporaryNode {
             settings.insert(name.to_owned(), value);
         }
         let mut command = owner.program().map_err(failed)?;
-        command
-            .env_remove("YUNBASE_CONFIG")
-            .env_remove("YUNBASE_RECOVERY_PASSPHRASE");
+        command.env_remove("YUNBASE_CONFIG").env_remove("YUNBASE_RECOVERY_PASSPHRASE");
         for key in KEYS {
             match settings.get(key.name) {
                 Some(value) => command.env(key.variable(), value),
@@ -90,26 +83,19 @@ impl TemporaryNode {
         lock: &File,
     ) -> Result<Self, CliError> {
         let failed = |error: std::io::Error| cannot_start(owner, &error);
-        command
-            .stdin(lock.try_clone().map_err(failed)?)
-            .stdout(Stdio::null());
+        command.stdin(lock.try_clone().map_err(failed)?).stdout(Stdio::null());
         let mut child = command.kill_on_drop(true).spawn().map_err(failed)?;
         let given_up = Instant::now() + START_TIMEOUT;
         loop {
             let probe = tokio::time::timeout(10 * POLL_INTERVAL, is_ready(address)).await;
             if let Some(status) = child.try_wait().map_err(failed)? {
-                return Err(CliError::failed(format!(
-                    "the node ended with {status}; correct the error above"
-                )));
+                return Err(CliError::failed(format!("the node ended with {status}; correct the error above")));
             }
             if matches!(probe, Ok(Ok(true))) {
                 return Ok(Self { child, address });
             }
             if Instant::now() > given_up {
-                let message = format!(
-                    "the node was not ready within {} s",
-                    START_TIMEOUT.as_secs()
-                );
+                let message = format!("the node was not ready within {} s", START_TIMEOUT.as_secs());
                 return Err(CliError::new(Exit::Unavailable, message));
             }
             tokio::time::sleep(POLL_INTERVAL).await;

@@ -26,8 +26,8 @@ impl<S: Subscriber> Layer<S> for OrderlyStopFilter {
             }
         });
         // These name no cause. If the group failed, another message does.
-        let is_repetition = message.starts_with("failed to receive from RaftCore")
-            || message.contains(" to RaftCore; when:");
+        let is_repetition =
+            message.starts_with("failed to receive from RaftCore") || message.contains(" to RaftCore; when:");
         !is_repetition && !message.ends_with(" error: raft stopped")
     }
 }

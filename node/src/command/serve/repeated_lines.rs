@@ -65,10 +65,7 @@ mod tests {
 
     #[test]
     fn a_flood_of_one_message_is_counted_and_hides_no_other() {
-        let (log, lines) = (
-            tempfile::NamedTempFile::new().unwrap(),
-            RepeatedLines::default(),
-        );
+        let (log, lines) = (tempfile::NamedTempFile::new().unwrap(), RepeatedLines::default());
         let logger = tracing_subscriber::fmt().with_writer(log.reopen().unwrap());
         let logger = logger.with_ansi(false).with_max_level(Level::DEBUG);
         let _guard = logger.finish().with(lines.clone()).set_default();
@@ -81,8 +78,7 @@ mod tests {
             lines.end_period();
         }
         let logged = std::fs::read_to_string(log.path()).unwrap();
-        let counts =
-            ["frequent", "detail", "rare", "omitted=400"].map(|text| logged.matches(text).count());
+        let counts = ["frequent", "detail", "rare", "omitted=400"].map(|text| logged.matches(text).count());
         assert_eq!(counts, [1200, 2000, 2, 2]);
     }
 }

@@ -80,15 +80,8 @@ fn operator_name(name: &str) -> Result<String, CliError> {
 fn check_operator_password(password: &str) -> Result<(), CliError> {
     let limits = OperatorLimits::default();
     check_password(password, &limits).map_err(|error| {
-        let (reason, least, most) = (
-            error.message,
-            limits.password_chars_min,
-            limits.password_bytes_max,
-        );
-        CliError::usage(say!(
-            "{reason}",
-            "密码至少要有 {least} 个字符，且不超过 {most} 字节"
-        ))
+        let (reason, least, most) = (error.message, limits.password_chars_min, limits.password_bytes_max);
+        CliError::usage(say!("{reason}", "密码至少要有 {least} 个字符，且不超过 {most} 字节"))
     })
 }
 
@@ -116,18 +109,10 @@ fn repository_address(text: &str) -> Result<String, CliError> {
 
 impl Webhook {
     fn new(url: &str, format: Option<&str>, secret: Option<String>) -> Result<Self, CliError> {
-        let format =
-            yunbase_alerts::webhook_format(url, format, secret.as_deref()).map_err(|reason| {
-                CliError::usage(say!(
-                    "the webhook for alerts is not valid: {reason}",
-                    "告警 Webhook 无效：{reason}",
-                ))
-            })?;
-        Ok(Self {
-            url: url.to_owned(),
-            format,
-            secret,
-        })
+        let format = yunbase_alerts::webhook_format(url, format, secret.as_deref()).map_err(|reason| {
+            CliError::usage(say!("the webhook for alerts is not valid: {reason}", "告警 Webhook 无效：{reason}",))
+        })?;
+        Ok(Self { url: url.to_owned(), format, secret })
     }
 
     fn ask() -> Result<Option<Self>, CliError> {
@@ -145,9 +130,7 @@ impl Webhook {
                     "Signing secret of the bot (hidden; empty if it has none)",
                     "机器人的签名密钥（不回显；没有则留空）",
                 );
-                ask_secret(&question, |secret| {
-                    Self::new(&webhook.url, None, not_empty(secret).ok()).map(Some)
-                })
+                ask_secret(&question, |secret| Self::new(&webhook.url, None, not_empty(secret).ok()).map(Some))
             }
             webhook => Ok(webhook),
         }
@@ -175,18 +158,10 @@ impl Answers {
             has_proxy: args.proxy,
             env: env_name(args.env.as_deref().unwrap_or(ENV))?,
             operator: operator_name(args.operator.as_deref().unwrap_or(OPERATOR))?,
-            operator_password: args
-                .operator_password_file
-                .as_deref()
-                .map(read_password)
-                .transpose()?,
+            operator_password: args.operator_password_file.as_deref().map(read_password).transpose()?,
             repository: None,
             recovery_file,
-            passphrase: args
-                .passphrase_file
-                .as_deref()
-                .map(read_passphrase)
-                .transpose()?,
+            passphrase: args.passphrase_file.as_deref().map(read_passphrase).transpose()?,
             webhook,
         };
         if let Some(password) = &answers.operator_password {
@@ -231,8 +206,7 @@ impl Answers {
     }
 
     fn ask_owner(&mut self, args: &SetupArgs, host: &Host) -> Result<(), CliError> {
-        let is_given =
-            args.env.is_some() || args.operator.is_some() || self.operator_password.is_some();
+        let is_given = args.env.is_some() || args.operator.is_some() || self.operator_password.is_some();
         if is_given && !host.is_new {
             print_note(say!(
                 "the cluster exists, so its environments and operators stay as they are; see `yunbase env` and `yunbase operator`",
@@ -251,10 +225,8 @@ impl Answers {
             self.operator = ask(&question, OPERATOR, operator_name)?;
         }
         if self.operator_password.is_none() {
-            let question = say!(
-                "Its password (hidden; empty to generate one)",
-                "该账号的密码（不回显；留空则自动生成）",
-            );
+            let question =
+                say!("Its password (hidden; empty to generate one)", "该账号的密码（不回显；留空则自动生成）",);
             let password = ask_new_secret(&question, |password| match password {
                 "" => Ok(()),
                 password => check_operator_password(password),
@@ -296,10 +268,7 @@ impl Answers {
         };
         if let Some(address) = address {
             let s3_key = address.starts_with("s3://").then(|| s3_key(args));
-            self.repository = Some(Location {
-                address,
-                s3_key: s3_key.transpose()?,
-            });
+            self.repository = Some(Location { address, s3_key: s3_key.transpose()? });
         }
         if self.repository.is_none() && !has_file {
             return match self.passphrase.take() {
@@ -310,15 +279,12 @@ impl Answers {
                 _ => Ok(()),
             };
         }
-        self.passphrase = (self.passphrase.take()).or(variable("YUNBASE_RECOVERY_PASSPHRASE"));
+        self.passphrase = self.passphrase.take().or(variable("YUNBASE_RECOVERY_PASSPHRASE"));
         match &self.passphrase {
             Some(passphrase) => check_passphrase(passphrase),
             None if has_file => Ok(()),
             None if terminal::is_present() => {
-                let question = say!(
-                    "New passphrase for the recovery file (hidden)",
-                    "为恢复文件设置口令（不回显）",
-                );
+                let question = say!("New passphrase for the recovery file (hidden)", "为恢复文件设置口令（不回显）",);
                 self.passphrase = Some(ask_new_secret(&question, check_passphrase)?);
                 Ok(())
             }

@@ -24,11 +24,7 @@ impl Plan {
             Some(CertificateSource::Files { .. }) => &["tls_cert_file", "tls_key_file"],
             _ => &["acme_ca_file"],
         };
-        let exists = |key: &&str| {
-            self.settings
-                .get(*key)
-                .is_some_and(|path| std::path::Path::new(path).exists())
-        };
+        let exists = |key: &&str| self.settings.get(*key).is_some_and(|path| std::path::Path::new(path).exists());
         match keys.iter().all(exists) {
             true => self.check_certificate().await,
             false => Ok(()),

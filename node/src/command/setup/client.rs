@@ -40,8 +40,7 @@ impl MemoryFile {
             let path = format!("/proc/self/fd/{}", file.as_raw_fd());
             Ok::<_, std::io::Error>(Self { file, path })
         };
-        create()
-            .map_err(|error| CliError::failed(format!("cannot create a file in memory: {error}")))
+        create().map_err(|error| CliError::failed(format!("cannot create a file in memory: {error}")))
     }
 }
 
@@ -66,10 +65,9 @@ fn cannot_run(error: &std::io::Error) -> CliError {
 
 impl Client {
     fn command(&self, arguments: &[&str]) -> Result<Command, CliError> {
-        let mut command =
-            Command::new(std::env::current_exe().map_err(|error| cannot_run(&error))?);
+        let mut command = Command::new(std::env::current_exe().map_err(|error| cannot_run(&error))?);
         clear_variables(&mut command);
-        if (self.variables.iter()).any(|(name, _)| *name == "YUNBASE_SECRET_KEY_FILE") {
+        if self.variables.iter().any(|(name, _)| *name == "YUNBASE_SECRET_KEY_FILE") {
             command.env_remove("YUNBASE_SECRET_KEY");
         }
         command
@@ -87,11 +85,7 @@ impl Client {
 
     /// Runs a command, and returns the values that it prints.
     pub(super) async fn run(&self, arguments: &[&str]) -> Result<Vec<Value>, CliError> {
-        let output = self
-            .command(arguments)?
-            .args(["-o", "jsonl"])
-            .output()
-            .await;
+        let output = self.command(arguments)?.args(["-o", "jsonl"]).output().await;
         let output = output.map_err(|error| cannot_run(&error))?;
         let stdout = String::from_utf8_lossy(&output.stdout);
         let values = stdout.lines().filter_map(|line| line.parse::<Value>().ok());
@@ -107,15 +101,10 @@ impl Client {
             Some(8) => Exit::Unavailable,
             _ => Exit::Failed,
         };
-        let (command, stderr) = (
-            arguments[..arguments.len().min(2)].join(" "),
-            String::from_utf8_lossy(&output.stderr),
-        );
+        let (command, stderr) =
+            (arguments[..arguments.len().min(2)].join(" "), String::from_utf8_lossy(&output.stderr));
         let reason = stderr.trim().trim_start_matches("error: ");
-        let message = say!(
-            "`yunbase {command}` failed: {reason}",
-            "`yunbase {command}` 失败：{reason}",
-        );
+        let message = say!("`yunbase {command}` failed: {reason}", "`yunbase {command}` 失败：{reason}",);
         Err(CliError::new(exit, message))
     }
 
@@ -125,11 +114,7 @@ impl Client {
     }
 
     /// The text of one field in each value that a command prints.
-    pub(super) async fn column(
-        &self,
-        arguments: &[&str],
-        field: &str,
-    ) -> Result<Vec<String>, CliError> {
+    pub(super) async fn column(&self, arguments: &[&str], field: &str) -> Result<Vec<String>, CliError> {
         let values = self.run(arguments).await?;
         let texts = values.iter().filter_map(|value| value[field].as_str());
         Ok(texts.map(str::to_owned).collect())

@@ -23,19 +23,12 @@ impl Plan {
         if !host.unfinished_marker().exists() {
             if fs::read_to_string(&host.config_path).is_ok_and(|text| text.contains(HEADER)) {
                 files.push(host.config_path.clone());
-            } else if host
-                .setting("master_key_file")
-                .is_some_and(|key| Path::new(key).exists())
-            {
+            } else if host.setting("master_key_file").is_some_and(|key| Path::new(key).exists()) {
                 // A configuration that `setup` has only added to, or that a recovery wrote, has no header.
                 files.push(host.beside_config(SECRET_KEY));
             }
         }
-        files
-            .iter()
-            .filter(|file| file.exists())
-            .map(shell::word)
-            .collect()
+        files.iter().filter(|file| file.exists()).map(shell::word).collect()
     }
 
     /// A data disk that is not mounted must not get a new, empty cluster.
@@ -62,9 +55,7 @@ impl Plan {
         let space = yunbase_os::space(nearest(data_dir)).map_err(cannot("read", data_dir))?;
         let (free, reserve) = (space.free_bytes >> 20, self.config.disk_reserve_bytes >> 20);
         let needed = match self.host.cluster {
-            Some(_) if !self.host.is_new => Reserve(self.config.disk_reserve_bytes)
-                .floor_bytes()
-                .div_ceil(1 << 20),
+            Some(_) if !self.host.is_new => Reserve(self.config.disk_reserve_bytes).floor_bytes().div_ceil(1 << 20),
             // An interrupted run has created the databases.
             Some(_) => reserve,
             None => reserve + FIRST_START_MIB,

@@ -57,19 +57,14 @@ pub(super) async fn run(
     let plan = Plan::of_member(host)?;
     let changed = new_addresses(&plan.config, address)?;
     if !changed.is_empty() {
-        tell(&say!(
-            "set in {config}, without a restart:",
-            "写入 {config}，无需重启："
-        ));
+        tell(&say!("set in {config}, without a restart:", "写入 {config}，无需重启："));
         for line in to_toml(&changed).lines() {
             tell(&format!("  {line}"));
         }
     }
     Box::pin(warn_of_backup_folder(&plan, ca_file)).await;
     if args.change.dry_run {
-        return args
-            .output
-            .printed(would(format!("invite servers to the cluster of {config}")));
+        return args.output.printed(would(format!("invite servers to the cluster of {config}")));
     }
     // The node comes first: if the file is then not written, the next run finds the node at its old address.
     let (tokens, silent) = Box::pin(invite(&plan, &changed)).await?;
@@ -77,9 +72,7 @@ pub(super) async fn run(
         let path = &plan.host.config_path;
         rewrite(path, &changed).map_err(cannot("write", path))?;
     }
-    let address = changed
-        .get("peer_address")
-        .unwrap_or(&plan.config.peer_advertise);
+    let address = changed.get("peer_address").unwrap_or(&plan.config.peer_advertise);
     let port = address.rsplit(':').next().unwrap_or_default();
     let mut to_do = vec![
         say!(
@@ -93,10 +86,7 @@ pub(super) async fn run(
     ];
     to_do.extend(silent.iter().copied().map(removal_step));
     if !changed.is_empty() && plan.answers.recovery_file.exists() {
-        let mut save = format!(
-            "yunbase recovery save {}",
-            shell::word(&plan.answers.recovery_file)
-        );
+        let mut save = format!("yunbase recovery save {}", shell::word(&plan.answers.recovery_file));
         if config != PACKAGED_CONFIG {
             save = format!("{save} --config {}", shell::word(&config));
         }
@@ -105,25 +95,13 @@ pub(super) async fn run(
             "更新恢复文件，并替换你保存的副本：{save}"
         ));
     }
-    tell_steps(
-        &say!(
-            "This server is ready. Left to do:",
-            "这台服务器已准备就绪。接下来："
-        ),
-        &to_do,
-    );
+    tell_steps(&say!("This server is ready. Left to do:", "这台服务器已准备就绪。接下来："), &to_do);
     // Other users can see arguments, but not variables.
-    let commands = tokens.iter().map(|token| {
-        format!(
-            "YUNBASE_JOIN_TOKEN={token} yunbase setup --join {}",
-            shell::word(address)
-        )
-    });
+    let commands =
+        tokens.iter().map(|token| format!("YUNBASE_JOIN_TOKEN={token} yunbase setup --join {}", shell::word(address)));
     let commands: Vec<String> = commands.collect();
     if args.output.format() != Format::Table {
-        return args.output.value(
-            &json!({ "peer_address": address, "commands": commands, "silent_nodes": silent }),
-        );
+        return args.output.value(&json!({ "peer_address": address, "commands": commands, "silent_nodes": silent }));
     }
     for command in commands {
         tell("");
@@ -154,19 +132,13 @@ fn new_addresses(config: &NodeConfig, given: Option<IpAddr>) -> Result<Settings,
             "{ip} 不是本机的地址；请填写本机的内网地址，可用 `ip address` 查看",
         )));
     }
-    let mut changed = Settings::from([(
-        "peer_address".to_owned(),
-        SocketAddr::new(ip, present.port()).to_string(),
-    )]);
+    let mut changed = Settings::from([("peer_address".to_owned(), SocketAddr::new(ip, present.port()).to_string())]);
     if let [Ok(listens), Ok(http)] =
         [&config.http_address, &config.http_advertise].map(|text| text.parse::<SocketAddr>())
         && listens.ip().is_unspecified()
         && settings::reachable(http).ip() == present.ip()
     {
-        changed.insert(
-            "http_advertise".to_owned(),
-            SocketAddr::new(ip, http.port()).to_string(),
-        );
+        changed.insert("http_advertise".to_owned(), SocketAddr::new(ip, http.port()).to_string());
     }
     Ok(changed)
 }
@@ -183,14 +155,8 @@ fn private_address() -> Result<IpAddr, CliError> {
 
 /// A server that `setup` did not make may have no key for this; `doctor` reports the folder too.
 async fn warn_of_backup_folder(plan: &Plan, ca_file: Option<&Path>) {
-    let schedule = client_of(plan, ca_file)
-        .value(&SHOW_SCHEDULE)
-        .await
-        .unwrap_or_default();
-    if let Some(folder) = schedule["repository"]
-        .as_str()
-        .filter(|address| !address.starts_with("s3://"))
-    {
+    let schedule = client_of(plan, ca_file).value(&SHOW_SCHEDULE).await.unwrap_or_default();
+    if let Some(folder) = schedule["repository"].as_str().filter(|address| !address.starts_with("s3://")) {
         print_warning(say!(
             "backups go to the folder {folder}, so they stop and may be lost with the server that has it; move them to a bucket with `yunbase backup schedule set --all --drill-every 7d --full-at 03:00+08:00 --repo s3://...`",
             "备份存放在文件夹 {folder} 中，它所在的服务器一旦故障，备份就会停止，还可能丢失；请用 `yunbase backup schedule set --all --drill-every 7d --full-at 03:00+08:00 --repo s3://...` 改存到存储桶",
@@ -206,18 +172,12 @@ async fn invite(plan: &Plan, changed: &Settings) -> Result<(Vec<String>, Vec<u64
         let both = data.identity()?.zip(NodeCertificates::load(&data.tls())?);
         both.ok_or_else(|| std::io::Error::other("the node has no certificate"))
     };
-    let (identity, certificates) = host
-        .owner
-        .act(read)
-        .map_err(cannot("read", &host.data_dir))?;
+    let (identity, certificates) = host.owner.act(read).map_err(cannot("read", &host.data_dir))?;
     let (shared, keys) = inherited::collect(host)?;
     let mut request = InviteRequest {
         invitations: Vec::new(),
         peer_address: changed.get("peer_address").cloned().unwrap_or_default(),
-        http_address: changed
-            .get("http_advertise")
-            .unwrap_or(&config.http_advertise)
-            .clone(),
+        http_address: changed.get("http_advertise").unwrap_or(&config.http_advertise).clone(),
     };
     let mut tokens = Vec::new();
     for _ in 0..INVITATIONS_MAX {
@@ -230,15 +190,13 @@ async fn invite(plan: &Plan, changed: &Settings) -> Result<(Vec<String>, Vec<u64
         });
         tokens.push(text);
     }
-    let address = config.peer_address.parse().map_or_else(
-        |_| config.peer_address.clone(),
-        |address| settings::reachable(address).to_string(),
-    );
+    let address = config
+        .peer_address
+        .parse()
+        .map_or_else(|_| config.peer_address.clone(), |address| settings::reachable(address).to_string());
     let invited = async {
         let tls = certificates.client(&identity.cluster_id, identity.node_id);
-        JoiningClient::new(links::connect(&address, tls).await?)
-            .invite(request)
-            .await
+        JoiningClient::new(links::connect(&address, tls).await?).invite(request).await
     };
     let response = invited.await.map_err(|status| {
         let reason = status.message();
@@ -259,32 +217,18 @@ async fn invite(plan: &Plan, changed: &Settings) -> Result<(Vec<String>, Vec<u64
 /// `text` with new values for these keys. A `peer_advertise` has only repeated the old `peer_address`, so it is removed.
 fn with_keys(text: &str, changed: &Settings) -> String {
     let kept = text.lines().filter(|line| {
-        let name = line
-            .split('=')
-            .next()
-            .unwrap_or_default()
-            .trim()
-            .trim_matches(['"', '\'']);
+        let name = line.split('=').next().unwrap_or_default().trim().trim_matches(['"', '\'']);
         !changed.contains_key(name) && name != "peer_advertise"
     });
-    format!(
-        "{}\n{}",
-        kept.collect::<Vec<_>>().join("\n"),
-        to_toml(changed)
-    )
+    format!("{}\n{}", kept.collect::<Vec<_>>().join("\n"), to_toml(changed))
 }
 
 /// Replaces the file atomically. Its owner and mode stay.
 fn rewrite(path: &Path, changed: &Settings) -> std::io::Result<()> {
     let path = path.canonicalize()?;
-    let (text, metadata) = (
-        with_keys(&yunbase_base::text::read_file(&path)?, changed),
-        path.metadata()?,
-    );
+    let (text, metadata) = (with_keys(&yunbase_base::text::read_file(&path)?, changed), path.metadata()?);
     if text.parse::<toml::Table>().is_err() {
-        return Err(std::io::Error::other(
-            "an address spans several lines; write each on one",
-        ));
+        return Err(std::io::Error::other("an address spans several lines; write each on one"));
     }
     let (partial, mut file) = partial_of(&path)?;
     fchown(&file, Some(metadata.uid()), Some(metadata.gid()))?;
@@ -308,33 +252,15 @@ mod tests {
             new_addresses(&config, given.parse().ok()).map_err(|error| error.exit)
         };
         let both = settings("peer_address=127.0.0.2:7601 http_advertise=127.0.0.2:443");
-        assert_eq!(
-            changed(
-                "http_address=0.0.0.0:443 http_advertise=127.0.0.1:443",
-                "127.0.0.2"
-            ),
-            Ok(both.clone())
-        );
-        assert_eq!(
-            changed("", "127.0.0.2"),
-            Ok(settings("peer_address=127.0.0.2:7601"))
-        );
+        assert_eq!(changed("http_address=0.0.0.0:443 http_advertise=127.0.0.1:443", "127.0.0.2"), Ok(both.clone()));
+        assert_eq!(changed("", "127.0.0.2"), Ok(settings("peer_address=127.0.0.2:7601")));
         for given in ["", "10.0.0.1"] {
-            assert_eq!(
-                changed("peer_address=10.0.0.1:7601", given),
-                Ok(Settings::new())
-            );
+            assert_eq!(changed("peer_address=10.0.0.1:7601", given), Ok(Settings::new()));
         }
-        assert_eq!(
-            changed("peer_advertise=db1:7601", "127.0.0.2"),
-            Err(Exit::Conflict)
-        );
+        assert_eq!(changed("peer_advertise=db1:7601", "127.0.0.2"), Err(Exit::Conflict));
         assert_eq!(changed("", "0.0.0.0"), Err(Exit::Usage));
         assert_eq!(
-            with_keys(
-                "#peer_address = 'a'\n http_advertise='b'\nzone = 'c' # Mine.",
-                &both
-            ),
+            with_keys("#peer_address = 'a'\n http_advertise='b'\nzone = 'c' # Mine.", &both),
             "#peer_address = 'a'\nzone = 'c' # Mine.\nhttp_advertise = \"127.0.0.2:443\"\npeer_address = \"127.0.0.2:7601\"\n"
         );
     }

@@ -132,7 +132,9 @@ impl Host {
         let named = matches.get_one::<PathBuf>("config").map(PathBuf::as_path);
         let config_path = absolute(named.unwrap_or(Path::new(PACKAGED_CONFIG)))?;
         let (flags, written) = (flags(matches)?, written(&config_path)?);
-        let data_dir = (written.iter().chain([&flags]))
+        let data_dir = written
+            .iter()
+            .chain([&flags])
             .find_map(|settings| settings.get("data_dir").cloned())
             .or_else(|| Layers::defaults().optional("data_dir"));
         let data_dir = PathBuf::from(data_dir.unwrap_or_default());
@@ -163,8 +165,7 @@ impl Host {
             Some(_) => Owner::of_folder(&data_dir),
             None => Owner::choose(&data_dir, if is_packaged { "yunbase" } else { "root" }),
         };
-        let is_running =
-            File::open(data_dir.join("LOCK")).is_ok_and(|file| file.try_lock_shared().is_err());
+        let is_running = File::open(data_dir.join("LOCK")).is_ok_and(|file| file.try_lock_shared().is_err());
         // A node that was started by hand stays outside systemd.
         let has_service = service::exists(&config_path) && (!is_running || service::is_active());
         Ok(Self {

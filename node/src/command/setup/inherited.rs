@@ -67,17 +67,11 @@ pub(super) struct Keys {
 
 /// Reads what this server passes on. The settings contain no secret.
 pub(super) fn collect(host: &Host) -> Result<(Settings, Keys), CliError> {
-    let saved =
-        Layers::of(&host.written.clone().unwrap_or_default()).and_then(|layers| layers.saved());
-    let Saved {
-        mut settings,
-        mut files,
-    } = saved.map_err(misconfigured)?;
+    let saved = Layers::of(&host.written.clone().unwrap_or_default()).and_then(|layers| layers.saved());
+    let Saved { mut settings, mut files } = saved.map_err(misconfigured)?;
     settings.retain(|name, _| !LOCAL.contains(&name.as_str()));
     for (key, name) in FILES {
-        let inline = settings
-            .remove(key.trim_end_matches("_file"))
-            .filter(|secret| !secret.is_empty());
+        let inline = settings.remove(key.trim_end_matches("_file")).filter(|secret| !secret.is_empty());
         files.extend(inline.map(|secret| (key.to_owned(), secret.into_bytes())));
         match files.contains_key(key) {
             true => settings.insert(key.to_owned(), name.to_owned()),
@@ -87,10 +81,7 @@ pub(super) fn collect(host: &Host) -> Result<(Settings, Keys), CliError> {
     for name in OPERATOR_FILES.into_iter().chain([SHELL_VARIABLES]) {
         let path = host.beside_config(name);
         if path.exists() {
-            files.insert(
-                name.to_owned(),
-                fs::read(&path).map_err(cannot("read", &path))?,
-            );
+            files.insert(name.to_owned(), fs::read(&path).map_err(cannot("read", &path))?);
         }
     }
     let folder = host.beside_config("").display().to_string();
@@ -115,15 +106,10 @@ pub(super) fn adapt(
             return Err(CliError::new(Exit::Conflict, message));
         }
     }
-    let chosen = ["peer_advertise", "peer_address"]
-        .into_iter()
-        .find_map(|name| own.get(name)?.parse::<SocketAddr>().ok());
+    let chosen =
+        ["peer_advertise", "peer_address"].into_iter().find_map(|name| own.get(name)?.parse::<SocketAddr>().ok());
     let ip = chosen.unwrap_or(peer).ip();
-    let local_ip = own
-        .get("peer_address")
-        .and_then(|address| address.parse::<SocketAddr>().ok())
-        .unwrap_or(peer)
-        .ip();
+    let local_ip = own.get("peer_address").and_then(|address| address.parse::<SocketAddr>().ok()).unwrap_or(peer).ip();
     for name in ["http_address", "s3_address", "metrics_address"] {
         if let Some(value) = cluster.get_mut(name)
             && let Some((host, port)) = value.rsplit_once(':')
@@ -136,18 +122,12 @@ pub(super) fn adapt(
     if let Some(Ok(http)) = http.map(|address| address.parse::<SocketAddr>())
         && http.ip().is_unspecified()
     {
-        cluster.insert(
-            "http_advertise".to_owned(),
-            SocketAddr::new(ip, http.port()).to_string(),
-        );
+        cluster.insert("http_advertise".to_owned(), SocketAddr::new(ip, http.port()).to_string());
     }
     cluster.insert("peer_address".to_owned(), peer.to_string());
     for (key, name) in FILES {
         if cluster.remove(key).is_some() && !own.contains_key(key.trim_end_matches("_file")) {
-            cluster.insert(
-                key.to_owned(),
-                config_path.with_file_name(name).display().to_string(),
-            );
+            cluster.insert(key.to_owned(), config_path.with_file_name(name).display().to_string());
         }
     }
     cluster.retain(|name, _| !own.contains_key(name));
@@ -170,8 +150,7 @@ impl Keys {
             Some((key, PathBuf::from(path)))
         });
         let mut missing = Vec::new();
-        for (name, path) in named.chain(OPERATOR_FILES.map(|name| (name, host.beside_config(name))))
-        {
+        for (name, path) in named.chain(OPERATOR_FILES.map(|name| (name, host.beside_config(name)))) {
             let Some(content) = self.files.get(name) else {
                 continue;
             };
@@ -179,8 +158,7 @@ impl Keys {
             if !path.exists() {
                 missing.push((path, content.clone(), is_shared));
             } else if (name == MASTER_KEY_FILE || !is_shared)
-                && fs::read(&path).map_err(cannot("read", &path))?.trim_ascii()
-                    != content.trim_ascii()
+                && fs::read(&path).map_err(cannot("read", &path))?.trim_ascii() != content.trim_ascii()
             {
                 let path = path.display();
                 let message = say!(
@@ -194,17 +172,13 @@ impl Keys {
         if let Some(text) = self.files.get(SHELL_VARIABLES).filter(|_| !path.exists()) {
             let folder = host.beside_config("").display().to_string();
             let text = String::from_utf8_lossy(text).replace(&self.folder, &folder);
-            let others = text
-                .split_inclusive('\n')
-                .filter(|line| !line.starts_with("export YUNBASE_TARGET="));
+            let others = text.split_inclusive('\n').filter(|line| !line.starts_with("export YUNBASE_TARGET="));
             let mut variables = export("YUNBASE_TARGET", &target(plan));
             variables.extend(others);
             missing.push((path, variables.into_bytes(), false));
         }
         for (path, content, is_shared) in missing {
-            host.owner
-                .create_file(&path, &content, is_shared)
-                .map_err(cannot("write", &path))?;
+            host.owner.create_file(&path, &content, is_shared).map_err(cannot("write", &path))?;
         }
         Ok(())
     }
@@ -219,15 +193,8 @@ mod tests {
     #[test]
     fn every_secret_and_file_travels_with_the_keys() {
         for key in KEYS.iter().filter(|key| !is_for_first_start(key.name)) {
-            let is_listed = FILES
-                .iter()
-                .any(|(file, _)| [*file, file.trim_end_matches("_file")].contains(&key.name));
-            assert_eq!(
-                key.secret || key.name.ends_with("_file"),
-                is_listed,
-                "{}",
-                key.name
-            );
+            let is_listed = FILES.iter().any(|(file, _)| [*file, file.trim_end_matches("_file")].contains(&key.name));
+            assert_eq!(key.secret || key.name.ends_with("_file"), is_listed, "{}", key.name);
         }
     }
 
@@ -236,13 +203,7 @@ mod tests {
         let cluster = "public_url=https://a.cn http_address=0.0.0.0:443 s3_address=10.0.0.1:7602 metrics_address=127.0.0.1:7603 master_key_file=master.key log_format=json";
         let added = |own| {
             let peer = "10.0.0.2:7601".parse().unwrap();
-            adapt(
-                settings(cluster),
-                &settings(own),
-                Path::new("/etc/y/y.toml"),
-                peer,
-            )
-            .map_err(|error| error.exit)
+            adapt(settings(cluster), &settings(own), Path::new("/etc/y/y.toml"), peer).map_err(|error| error.exit)
         };
         let expected = "public_url=https://a.cn http_address=0.0.0.0:443 http_advertise=10.0.0.2:443 peer_address=10.0.0.2:7601 s3_address=10.0.0.2:7602 metrics_address=127.0.0.1:7603 master_key_file=/etc/y/master.key";
         assert_eq!(added("log_format=text"), Ok(settings(expected)));

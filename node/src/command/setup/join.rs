@@ -48,20 +48,13 @@ pub(super) async fn run(
             Some(file) => yunbase_cli::read_secret(Path::new(file))?,
             None => std::env::var("YUNBASE_JOIN_TOKEN").unwrap_or_default(),
         };
-        let inviter = Inviter {
-            address,
-            token: Token::parse(&text)?,
-        };
+        let inviter = Inviter { address, token: Token::parse(&text)? };
         Ok::<_, CliError>((Box::pin(inviter.plan(host)).await?, inviter))
     };
-    let (mut plan, inviter) = Box::pin(planned)
-        .await
-        .inspect_err(|_| tell(&unchanged()))?;
+    let (mut plan, inviter) = Box::pin(planned).await.inspect_err(|_| tell(&unchanged()))?;
     plan.describe();
     if args.change.dry_run {
-        return args
-            .output
-            .printed(would(format!("join the cluster of {address}")));
+        return args.output.printed(would(format!("join the cluster of {address}")));
     }
     let joined = async {
         let lock = steps::prepare(&mut plan).await?;
@@ -75,9 +68,7 @@ pub(super) async fn run(
         Box::pin(steps::start(&plan, &lock)).await?;
         Box::pin(wait_for_copies(&plan, ca_file)).await
     };
-    let status = Box::pin(joined)
-        .await
-        .inspect_err(|_| tell(&unfinished()))?;
+    let status = Box::pin(joined).await.inspect_err(|_| tell(&unfinished()))?;
     report(args, &plan, &status)
 }
 
@@ -92,10 +83,7 @@ pub(super) fn source_address(destination: SocketAddr) -> std::io::Result<IpAddr>
     Ok(socket.local_addr()?.ip())
 }
 
-#[allow(
-    clippy::needless_pass_by_value,
-    reason = "its shape is that of `map_err`"
-)]
+#[allow(clippy::needless_pass_by_value, reason = "its shape is that of `map_err`")]
 fn refused(status: Status) -> CliError {
     let reason = status.message();
     match status.code() {
@@ -123,19 +111,9 @@ fn refused(status: Status) -> CliError {
 impl Inviter<'_> {
     async fn fetch(&self, disk_id: String, claims: bool) -> Result<FetchResponse, CliError> {
         let token = &self.token.join;
-        let channel = links::connect(self.address, token.client())
-            .await
-            .map_err(refused)?;
-        let request = FetchRequest {
-            secret: token.secret.clone(),
-            disk_id,
-            claims,
-        };
-        Ok(JoiningClient::new(channel)
-            .fetch(request)
-            .await
-            .map_err(refused)?
-            .into_inner())
+        let channel = links::connect(self.address, token.client()).await.map_err(refused)?;
+        let request = FetchRequest { secret: token.secret.clone(), disk_id, claims };
+        Ok(JoiningClient::new(channel).fetch(request).await.map_err(refused)?.into_inner())
     }
 
     /// This machine's address on the way to the member, with the member's port.
@@ -162,22 +140,18 @@ impl Inviter<'_> {
             return match removed.map_err(unreadable)?.map(WasRemoved) {
                 Some(reason) => Err(CliError::new(
                     Exit::Unsafe,
-                    say!(
-                        "{reason}",
-                        "此节点已被移出集群；请移走数据目录后再加入：{reason}"
-                    ),
+                    say!("{reason}", "此节点已被移出集群；请移走数据目录后再加入：{reason}"),
                 )),
                 None => Plan::of_member(host),
             };
         }
-        tell(&say!(
-            "asking {address} for the cluster's settings",
-            "正在向 {address} 获取集群的设置"
-        ));
-        let own = self.own_address().await.map_err(|error| CliError::usage(say!(
-            "cannot use --join {address}: {error}; it must be the HOST:PORT of a server in this network",
-            "无法使用 --join {address}：{error}；它必须是同一网络中某台服务器的 主机:端口",
-        )))?;
+        tell(&say!("asking {address} for the cluster's settings", "正在向 {address} 获取集群的设置"));
+        let own = self.own_address().await.map_err(|error| {
+            CliError::usage(say!(
+                "cannot use --join {address}: {error}; it must be the HOST:PORT of a server in this network",
+                "无法使用 --join {address}：{error}；它必须是同一网络中某台服务器的 主机:端口",
+            ))
+        })?;
         let disk_id = membership::known_disk_id(&host.data_dir).map_err(unreadable)?;
         let fetched = self.fetch(disk_id.unwrap_or_default(), false).await?;
         let plan = Plan::to_join(host, self.token.decrypt(&fetched.settings)?, own)?;
@@ -188,22 +162,15 @@ impl Inviter<'_> {
             "正在双向测试 {own} 与集群之间的连接",
         ));
         let listener = TcpListener::bind(listens).await.map_err(|error| {
-            CliError::failed(say!(
-                "cannot listen on {listens}: {error}",
-                "无法监听 {listens}：{error}"
-            ))
+            CliError::failed(say!("cannot listen on {listens}: {error}", "无法监听 {listens}：{error}"))
         })?;
-        links::check(address, &self.token.join, own, &listener)
-            .await
-            .map_err(refused)?;
+        links::check(address, &self.token.join, own, &listener).await.map_err(refused)?;
         Ok(plan)
     }
 
     async fn join(&self, plan: &Plan) -> Result<(), CliError> {
         let (host, token) = (&plan.host, &self.token.join);
-        let failed = |error: anyhow::Error| {
-            CliError::failed(say!("cannot join: {error:#}", "无法加入集群：{error:#}"))
-        };
+        let failed = |error: anyhow::Error| CliError::failed(say!("cannot join: {error:#}", "无法加入集群：{error:#}"));
         let data = DataDir::open(&host.data_dir).map_err(cannot("open", &host.data_dir))?;
         let disk_id = host.owner.act(|| {
             data_format::check(&data)??;
@@ -220,12 +187,8 @@ impl Inviter<'_> {
         plan.write_files()?;
         tell(&say!("joining the cluster", "正在加入集群"));
         let key = NewKey::generate().map_err(|error| failed(error.into()))?;
-        let response = membership::ask(self.address, token, &disk_id, &key, &config)
-            .await
-            .map_err(refused)?;
-        let stored = host
-            .owner
-            .act(|| membership::settle(&data, token, key, response, disk_id));
+        let response = membership::ask(self.address, token, &disk_id, &key, &config).await.map_err(refused)?;
+        let stored = host.owner.act(|| membership::settle(&data, token, key, response, disk_id));
         stored.map(drop).map_err(failed)
     }
 }
@@ -235,26 +198,17 @@ fn items<'a>(value: &'a Value, name: &str) -> impl Iterator<Item = &'a Value> + 
 }
 
 fn silent_nodes(status: &Value) -> impl Iterator<Item = u64> {
-    items(status, "nodes")
-        .filter(|node| node["reachable"] == false)
-        .filter_map(|node| node["id"].as_u64())
+    items(status, "nodes").filter(|node| node["reachable"] == false).filter_map(|node| node["id"].as_u64())
 }
 
 fn groups_with_three_voters(status: &Value) -> usize {
-    let voters = |group| {
-        items(group, "replicas")
-            .filter(|replica| replica["voter"] == true)
-            .count()
-    };
-    items(status, "groups")
-        .filter(|group| voters(group) >= 3)
-        .count()
+    let voters = |group| items(group, "replicas").filter(|replica| replica["voter"] == true).count();
+    items(status, "groups").filter(|group| voters(group) >= 3).count()
 }
 
 /// Shows the progress until the cluster can lose a node, unless it has too few for that. Returns its last status.
 async fn wait_for_copies(plan: &Plan, ca_file: Option<&Path>) -> Result<Value, CliError> {
-    let (client, mut status, mut shown) =
-        (steps::client_of(plan, ca_file), Value::Null, String::new());
+    let (client, mut status, mut shown) = (steps::client_of(plan, ca_file), Value::Null, String::new());
     if !plan.host.beside_config(SECRET_KEY).exists() {
         return Ok(status);
     }
@@ -267,13 +221,8 @@ async fn wait_for_copies(plan: &Plan, ca_file: Option<&Path>) -> Result<Value, C
         if items(&status, "nodes").count() < 3 || silent_nodes(&status).next().is_some() {
             return Ok(true);
         }
-        let (done, all) = (
-            groups_with_three_voters(&status),
-            items(&status, "groups").count(),
-        );
-        let files: u64 = items(&status, "nodes")
-            .filter_map(|node| node["chunks"]["missing_copies"].as_u64())
-            .sum();
+        let (done, all) = (groups_with_three_voters(&status), items(&status, "groups").count());
+        let files: u64 = items(&status, "nodes").filter_map(|node| node["chunks"]["missing_copies"].as_u64()).sum();
         let progress = say!(
             "{done} of {all} groups have three voters; {files} copies of file content are missing",
             "{all} 个分组中已有 {done} 个具备三个投票副本；文件内容还缺 {files} 个副本",
@@ -299,9 +248,7 @@ pub(super) fn removal_step(node: u64) -> String {
 fn report(args: &SetupArgs, plan: &Plan, status: &Value) -> Result<(), CliError> {
     let host = &plan.host;
     let identity = DataDir::open(&host.data_dir).and_then(|data| data.identity());
-    let node = identity
-        .map_err(cannot("read", &host.data_dir))?
-        .map_or(0, |identity| identity.node_id);
+    let node = identity.map_err(cannot("read", &host.data_dir))?.map_or(0, |identity| identity.node_id);
     let variables = Some(host.beside_config(SHELL_VARIABLES)).filter(|path| path.exists());
     let variables = variables.map(|path| path.display().to_string());
     let mut to_do = steps::serving_steps(plan);
@@ -323,10 +270,7 @@ fn report(args: &SetupArgs, plan: &Plan, status: &Value) -> Result<(), CliError>
         ));
     }
     tell_steps(
-        &say!(
-            "This server is node {node} of the cluster. Left to do:",
-            "这台服务器已成为集群的节点 {node}。接下来："
-        ),
+        &say!("This server is node {node} of the cluster. Left to do:", "这台服务器已成为集群的节点 {node}。接下来："),
         &to_do,
     );
     if args.output.format() == Format::Table {

@@ -30,7 +30,8 @@ use crate::config::{KEYS, Layers, NodeConfig, is_for_first_start, to_toml};
 pub(super) const SECRET_ID: &str = "AKIDadmin";
 pub(super) const SECRET_KEY: &str = "secret.key";
 pub(super) const BACKUP_PASSWORD: &str = "backup.password";
-pub(super) const HEADER: &str = "# Written by `yunbase setup`, which keeps your changes. `yunbase config explain --config FILE` lists all keys.\n";
+pub(super) const HEADER: &str =
+    "# Written by `yunbase setup`, which keeps your changes. `yunbase config explain --config FILE` lists all keys.\n";
 
 pub(super) struct Plan {
     pub(super) host: Host,
@@ -52,29 +53,17 @@ pub(super) fn parse(settings: &Settings) -> Result<NodeConfig, CliError> {
 }
 
 /// The keys that a new node gets unless they are set. Some are chosen only by the first node of a cluster.
-fn defaults(
-    host: &Host,
-    given: &Settings,
-    is_first: bool,
-) -> Result<Vec<(&'static str, String)>, CliError> {
+fn defaults(host: &Host, given: &Settings, is_first: bool) -> Result<Vec<(&'static str, String)>, CliError> {
     let mut defaults = vec![("data_dir", host.data_dir.display().to_string())];
     if is_first {
         defaults.extend([
-            (
-                "master_key_file",
-                host.beside_config("master.key").display().to_string(),
-            ),
+            ("master_key_file", host.beside_config("master.key").display().to_string()),
             ("metrics_address", "127.0.0.1:7603".to_owned()),
             ("restrict_wechat_urls", "true".to_owned()),
         ]);
     }
-    if let Some(runtime) =
-        std::env::var_os("YUNBASE_FUNCTIONS_RUNTIME").filter(|path| !path.is_empty())
-    {
-        defaults.push((
-            "functions_runtime",
-            absolute(Path::new(&runtime))?.display().to_string(),
-        ));
+    if let Some(runtime) = std::env::var_os("YUNBASE_FUNCTIONS_RUNTIME").filter(|path| !path.is_empty()) {
+        defaults.push(("functions_runtime", absolute(Path::new(&runtime))?.display().to_string()));
     }
     let is_sized = given.keys().any(|name| name.ends_with("memory_mib"));
     if !is_sized && let Some(auto_mib) = parse(&Settings::new())?.total_memory_mib {
@@ -139,10 +128,7 @@ fn check_config(host: &Host, config: &NodeConfig) -> Result<SocketAddr, CliError
         return Err(CliError::usage(format!("{name}: {reason}")));
     }
     let listens = &config.http_address;
-    let address = listens
-        .to_socket_addrs()
-        .ok()
-        .and_then(|mut all| all.next());
+    let address = listens.to_socket_addrs().ok().and_then(|mut all| all.next());
     address.map(settings::reachable).ok_or_else(|| {
         CliError::usage(say!(
             "http_address `{listens}` is not of the form IP:PORT",
@@ -160,11 +146,7 @@ impl Plan {
     }
 
     /// The plan of a server that joins with the settings of a `cluster`, by default at the address `peer`.
-    pub(super) fn to_join(
-        host: Host,
-        cluster: Settings,
-        peer: SocketAddr,
-    ) -> Result<Self, CliError> {
+    pub(super) fn to_join(host: Host, cluster: Settings, peer: SocketAddr) -> Result<Self, CliError> {
         let mut settings = host.written.clone().unwrap_or_default();
         refuse_first_start_keys(&settings)?;
         let mut added = settings::requested(&settings, &host.flags, None, false)?;
@@ -174,12 +156,7 @@ impl Plan {
         for (name, value) in defaults(&host, &settings, false)? {
             added.insert(name.to_owned(), value);
         }
-        added.extend(inherited::adapt(
-            cluster,
-            &settings,
-            &host.config_path,
-            peer,
-        )?);
+        added.extend(inherited::adapt(cluster, &settings, &host.config_path, peer)?);
         settings.extend(added.clone());
         // Parsing reads the files of these keys, which arrive after the checks.
         let awaited = ["master_key_file", "metrics_token_file", "acme_eab_"];
@@ -197,16 +174,8 @@ impl Plan {
         Ok(plan)
     }
 
-    fn without_answers(
-        host: Host,
-        added: Settings,
-        settings: Settings,
-        config: NodeConfig,
-    ) -> Result<Self, CliError> {
-        let is_https = config
-            .public_url
-            .as_ref()
-            .is_some_and(|url| url.starts_with("https://"));
+    fn without_answers(host: Host, added: Settings, settings: Settings, config: NodeConfig) -> Result<Self, CliError> {
+        let is_https = config.public_url.as_ref().is_some_and(|url| url.starts_with("https://"));
         Ok(Self {
             answers: Answers {
                 has_proxy: is_https && config.security.certificate.is_none(),
@@ -258,15 +227,7 @@ impl Plan {
         present.retain(|_, value| !keys.contains_key(Path::new(value.as_str())));
         let config = parse(&present)?;
         let address = check_config(&host, &config)?;
-        let plan = Self {
-            host,
-            answers,
-            added,
-            settings,
-            config,
-            address,
-            keys,
-        };
+        let plan = Self { host, answers, added, settings, config, address, keys };
         plan.check_lost_data()?;
         plan.check_recovery_file().await?;
         if let Some(location) = &plan.answers.repository {
@@ -290,10 +251,7 @@ impl Plan {
             (Some(_), None) => true,
             (Some(cluster), Some(passphrase)) => {
                 let (file, _) = recovery::open(path, || Ok(passphrase.clone())).await?;
-                file.cluster == *cluster
-                    || Lineage::read(&self.host.data_dir)?
-                        .clusters
-                        .contains(&file.cluster)
+                file.cluster == *cluster || Lineage::read(&self.host.data_dir)?.clusters.contains(&file.cluster)
             }
         };
         if is_own {
@@ -353,11 +311,7 @@ impl Plan {
             return Ok(());
         }
         let lineage = Lineage::read(&self.host.data_dir)?;
-        if !listed
-            .backups
-            .iter()
-            .any(|one| lineage.clusters.contains(&one.cluster))
-        {
+        if !listed.backups.iter().any(|one| lineage.clusters.contains(&one.cluster)) {
             return Err(foreign());
         }
         if lineage.was_paused {
@@ -373,16 +327,13 @@ impl Plan {
     /// The variables with the key for the node. Empty if the user's own apply.
     pub(super) fn key_variables(&self) -> Vec<(&'static str, OsString)> {
         let is_given = |name: &str| std::env::var_os(name).is_some();
-        let has_own = is_given("YUNBASE_SECRET_ID")
-            && (is_given("YUNBASE_SECRET_KEY") || is_given("YUNBASE_SECRET_KEY_FILE"));
+        let has_own =
+            is_given("YUNBASE_SECRET_ID") && (is_given("YUNBASE_SECRET_KEY") || is_given("YUNBASE_SECRET_KEY_FILE"));
         if has_own && !self.host.is_new {
             return Vec::new();
         }
         let file = self.host.beside_config(SECRET_KEY);
-        vec![
-            ("YUNBASE_SECRET_ID", SECRET_ID.into()),
-            ("YUNBASE_SECRET_KEY_FILE", file.into()),
-        ]
+        vec![("YUNBASE_SECRET_ID", SECRET_ID.into()), ("YUNBASE_SECRET_KEY_FILE", file.into())]
     }
 
     fn check_key(&self) -> Result<(), CliError> {
@@ -462,9 +413,7 @@ impl Plan {
         check_writable(config_folder)?;
         let recovery_folder = self.answers.recovery_file.parent();
         match recovery_folder.filter(|folder| *folder != config_folder) {
-            Some(folder) if !folder.exists() => {
-                Err(cannot("write to", folder)(ErrorKind::NotFound.into()))
-            }
+            Some(folder) if !folder.exists() => Err(cannot("write to", folder)(ErrorKind::NotFound.into())),
             Some(folder) => check_writable(folder),
             None => Ok(()),
         }
@@ -507,8 +456,7 @@ impl Plan {
                     held.is_ok_and(|held| address.ends_with(&format!(":{}", held.port())))
                 });
                 if let Some((other, _)) = own {
-                    let is_from_url =
-                        !self.answers.has_proxy && !host.flags.contains_key("http_address");
+                    let is_from_url = !self.answers.has_proxy && !host.flags.contains_key("http_address");
                     let other = match *other {
                         "http-address" if is_from_url => "url",
                         other => other,
@@ -596,9 +544,7 @@ impl Plan {
     pub(super) fn write_files(&self) -> Result<(), CliError> {
         let (owner, path) = (self.host.owner, &self.host.config_path);
         for (key, is_shared) in &self.keys {
-            owner
-                .create_file(key, new_key().as_bytes(), *is_shared)
-                .map_err(cannot("write", key))?;
+            owner.create_file(key, new_key().as_bytes(), *is_shared).map_err(cannot("write", key))?;
         }
         let lines = to_toml(&self.added);
         match self.host.written {
@@ -606,9 +552,7 @@ impl Plan {
             Some(_) => append(path, &lines),
             None => {
                 set_sample_aside(path)?;
-                owner
-                    .create_file(path, format!("{HEADER}{lines}").as_bytes(), true)
-                    .map_err(cannot("write", path))
+                owner.create_file(path, format!("{HEADER}{lines}").as_bytes(), true).map_err(cannot("write", path))
             }
         }
     }

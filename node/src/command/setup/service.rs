@@ -22,10 +22,7 @@ const HIDDEN: [&str; 6] = ["/home", "/root", "/run/user", "/tmp", "/var/tmp", "/
 fn systemctl(arguments: &[&str]) -> Result<String, CliError> {
     let failed = |reason: String| {
         let command = arguments.join(" ");
-        CliError::failed(say!(
-            "`systemctl {command}` failed: {reason}",
-            "`systemctl {command}` 失败：{reason}",
-        ))
+        CliError::failed(say!("`systemctl {command}` failed: {reason}", "`systemctl {command}` 失败：{reason}",))
     };
     let mut command = Command::new("systemctl");
     let output = command.args(arguments).stdin(Stdio::null()).output();
@@ -101,9 +98,6 @@ mod tests {
 
     #[test]
     fn a_folder_is_quoted_for_systemd() {
-        assert_eq!(
-            drop_in(Path::new("/mnt/100% safe")),
-            "[Service]\nReadWritePaths=\"-/mnt/100%% safe\"\n"
-        );
+        assert_eq!(drop_in(Path::new("/mnt/100% safe")), "[Service]\nReadWritePaths=\"-/mnt/100%% safe\"\n");
     }
 }

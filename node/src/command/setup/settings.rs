@@ -118,25 +118,15 @@ pub(super) fn requested(
             }
             add_default(&mut wanted, "acme_domains", url.host.clone());
         }
-        add_default(
-            &mut wanted,
-            "http_address",
-            url.listen_address().to_string(),
-        );
+        add_default(&mut wanted, "http_address", url.listen_address().to_string());
     }
-    let listens = wanted
-        .get("http_address")
-        .map(|text| text.parse::<SocketAddr>());
+    let listens = wanted.get("http_address").map(|text| text.parse::<SocketAddr>());
     if let Some(Ok(address)) = listens
         && reachable(address) != address
         && !written.contains_key("http_address")
         && !written.contains_key("http_advertise")
     {
-        add_default(
-            &mut wanted,
-            "http_advertise",
-            reachable(address).to_string(),
-        );
+        add_default(&mut wanted, "http_advertise", reachable(address).to_string());
     }
     for (name, value) in &wanted {
         if let Some(present) = written.get(name).filter(|present| *present != value) {
@@ -177,15 +167,12 @@ pub(super) mod tests {
 
     pub(in crate::command::setup) fn settings(text: &str) -> Settings {
         let pairs = text.split(' ').filter_map(|pair| pair.split_once('='));
-        pairs
-            .map(|(name, value)| (name.to_owned(), value.to_owned()))
-            .collect()
+        pairs.map(|(name, value)| (name.to_owned(), value.to_owned())).collect()
     }
 
     fn added(written: &str, url: &str, has_proxy: bool) -> Result<Settings, Exit> {
         let url = PublicUrl::parse(url).unwrap();
-        requested(&settings(written), &Settings::new(), Some(&url), has_proxy)
-            .map_err(|error| error.exit)
+        requested(&settings(written), &Settings::new(), Some(&url), has_proxy).map_err(|error| error.exit)
     }
 
     #[test]
@@ -216,11 +203,7 @@ pub(super) mod tests {
                 false,
                 "public_url=http://192.0.2.1:7600 http_address=0.0.0.0:7600 http_advertise=127.0.0.1:7600",
             ),
-            (
-                "http://localhost:81",
-                false,
-                "public_url=http://localhost:81 http_address=127.0.0.1:81",
-            ),
+            ("http://localhost:81", false, "public_url=http://localhost:81 http_address=127.0.0.1:81"),
         ] {
             assert_eq!(added("", url, has_proxy), Ok(settings(expected)), "{url}");
         }

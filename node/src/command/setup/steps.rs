@@ -63,9 +63,7 @@ pub(super) async fn prepare(plan: &mut Plan) -> Result<File, CliError> {
     let (plan, host) = (&*plan, &plan.host);
     let mut must_stop = host.is_new || !plan.added.is_empty();
     for folder in plan.folders() {
-        host.owner
-            .create_own(folder)
-            .map_err(cannot("create", folder))?;
+        host.owner.create_own(folder).map_err(cannot("create", folder))?;
         must_stop |= host.has_service && service::allow_folder(folder)?;
     }
     let lock = match lock {
@@ -112,10 +110,7 @@ pub(super) async fn run(plan: &mut Plan, ca_file: Option<&Path>) -> Result<Outco
 /// The keys that create a cluster never reach the file, where they would make a second one of an emptied data directory.
 async fn create_cluster(plan: &Plan, lock: &File) -> Result<(), CliError> {
     let (host, env) = (&plan.host, &plan.answers.env);
-    tell(&say!(
-        "creating the cluster and the environment {env}",
-        "正在创建集群和环境 {env}",
-    ));
+    tell(&say!("creating the cluster and the environment {env}", "正在创建集群和环境 {env}",));
     let (marker, key_file) = (host.unfinished_marker(), host.beside_config(SECRET_KEY));
     let secret = yunbase_cli::read_key(&key_file).map_err(cannot("read", &key_file))?;
     let mut settings = plan.settings.clone();
@@ -129,10 +124,7 @@ async fn create_cluster(plan: &Plan, lock: &File) -> Result<(), CliError> {
         settings.insert(name.to_owned(), value.to_owned());
     }
     let node = TemporaryNode::start(settings, host.owner, lock).await?;
-    let client = Client {
-        target: node.url(),
-        variables: plan.key_variables(),
-    };
+    let client = Client { target: node.url(), variables: plan.key_variables() };
     let filled = async {
         let env = format!("--env={env}");
         for setting in ["shared_workers=true", "auto_indexes=true"] {
@@ -190,12 +182,9 @@ pub(super) async fn start(plan: &Plan, lock: &File) -> Result<Option<TemporaryNo
         clear_variables(&mut command);
         command.args(["serve", "--exit-with-parent", "--config"]);
         let stderr = log.file.try_clone();
-        command
-            .arg(&host.config_path)
-            .stderr(stderr.map_err(cannot("run a node for", &host.config_path))?);
+        command.arg(&host.config_path).stderr(stderr.map_err(cannot("run a node for", &host.config_path))?);
         let node = TemporaryNode::run(command, plan.address, host.owner, lock).await;
-        let show_log =
-            |_: &CliError| tell(fs::read_to_string(&log.path).unwrap_or_default().trim());
+        let show_log = |_: &CliError| tell(fs::read_to_string(&log.path).unwrap_or_default().trim());
         return node.inspect_err(show_log).map(Some);
     }
     if host.has_service {
@@ -221,8 +210,7 @@ pub(super) async fn start(plan: &Plan, lock: &File) -> Result<Option<TemporaryNo
 /// A port with a certificate answers plain HTTP only to its trusted proxies, which by default are this machine.
 pub(super) fn target(plan: &Plan) -> String {
     let trusted = plan.settings.get("trusted_proxies");
-    let is_trusted =
-        plan.address.ip().is_loopback() && trusted.is_none_or(|list| list.contains("127.0.0."));
+    let is_trusted = plan.address.ip().is_loopback() && trusted.is_none_or(|list| list.contains("127.0.0."));
     match &plan.config.public_url {
         Some(url) if plan.config.security.certificate.is_some() && !is_trusted => url.clone(),
         _ => format!("http://{}", plan.address),
@@ -232,10 +220,7 @@ pub(super) fn target(plan: &Plan) -> String {
 pub(super) fn client_of(plan: &Plan, ca_file: Option<&Path>) -> Client {
     let mut variables = plan.key_variables();
     variables.extend(ca_file.map(|file| ("YUNBASE_CA_FILE", OsString::from(file))));
-    Client {
-        target: target(plan),
-        variables,
-    }
+    Client { target: target(plan), variables }
 }
 
 /// The checks that need a node. If none is running at the planned address, they come with their steps.
@@ -271,17 +256,12 @@ async fn configure(plan: &Plan, ca_file: Option<&Path>) -> Result<Outcome, CliEr
         let file = plan.answers.recovery_file.display().to_string();
         let config = format!("--config={}", plan.host.config_path.display());
         let passphrase_file = format!("--passphrase-file={}", passphrase.path);
-        client
-            .run(&["recovery", "save", &file, &config, &passphrase_file])
-            .await?;
+        client.run(&["recovery", "save", &file, &config, &passphrase_file]).await?;
     }
     if let Some(webhook) = &plan.answers.webhook {
         Box::pin(set_alerts(&client, webhook)).await?;
     }
-    if matches!(
-        plan.config.security.certificate,
-        Some(CertificateSource::Acme(_))
-    ) {
+    if matches!(plan.config.security.certificate, Some(CertificateSource::Acme(_))) {
         tell(&say!("waiting for the certificate", "正在等待证书签发"));
         let is_settled = wait(SETTLE_TIMEOUT, async || {
             let status = client.value(&["cert", "status"]).await?;
@@ -298,11 +278,7 @@ async fn configure(plan: &Plan, ca_file: Option<&Path>) -> Result<Outcome, CliEr
     });
     Box::pin(is_settled).await?;
     client.show(&["doctor"]).await?;
-    Ok(Outcome {
-        environments,
-        operators: client.column(&["operator", "list"], "operator").await?,
-        findings,
-    })
+    Ok(Outcome { environments, operators: client.column(&["operator", "list"], "operator").await?, findings })
 }
 
 /// Whether the cluster has a backup schedule. Fails if that has another repository.
@@ -327,24 +303,14 @@ async fn schedule_backups(plan: &Plan, client: &Client, address: &str) -> Result
         create_private(plan, &plan.host.beside_config(BACKUP_PASSWORD), &new_key())?;
         // The users of a Mini Program are in China, whatever the server's time zone is.
         let night = "--full-at=03:00+08:00";
-        client
-            .run(&[
-                "backup",
-                "schedule",
-                "set",
-                "--all",
-                "--drill-every=7d",
-                night,
-            ])
-            .await?;
+        client.run(&["backup", "schedule", "set", "--all", "--drill-every=7d", night]).await?;
     }
     tell(&say!("waiting for the first backup", "正在等待首次备份"));
     let is_settled = wait(SETTLE_TIMEOUT, async || {
         let schedule = client.value(&SHOW_SCHEDULE).await?;
         let has_ended = |state: &Value| {
             // Otherwise `doctor` would report that no drill has run.
-            let has_drills =
-                !schedule["drill_every_s"].is_null() && state["environment"] != CLUSTER;
+            let has_drills = !schedule["drill_every_s"].is_null() && state["environment"] != CLUSTER;
             let awaits_drill = has_drills && state["drilled"].is_null();
             !state["error"].is_null() || !(state["until"].is_null() || awaits_drill)
         };
@@ -382,23 +348,15 @@ async fn set_alerts(client: &Client, webhook: &Webhook) -> Result<(), CliError> 
 }
 
 /// Adds the variables that the file lacks. The target follows a new `http_address`, because the last line counts.
-fn write_shell_variables(
-    plan: &Plan,
-    client: &Client,
-    env: Option<&String>,
-) -> Result<(), CliError> {
+fn write_shell_variables(plan: &Plan, client: &Client, env: Option<&String>) -> Result<(), CliError> {
     let path = plan.host.beside_config(SHELL_VARIABLES);
     let present = fs::read_to_string(&path).unwrap_or_default();
     let mut variables = vec![("YUNBASE_TARGET", OsString::from(&client.target))];
     variables.extend(env.map(|env| ("YUNBASE_ENV", OsString::from(env))));
     variables.extend(client.variables.iter().cloned());
     let has_moved = plan.added.contains_key("http_address");
-    variables.retain(|(name, _)| {
-        !present.contains(&format!("{name}=")) || has_moved && *name == "YUNBASE_TARGET"
-    });
-    let lines = variables
-        .iter()
-        .map(|(name, value)| export(name, &value.to_string_lossy()));
+    variables.retain(|(name, _)| !present.contains(&format!("{name}=")) || has_moved && *name == "YUNBASE_TARGET");
+    let lines = variables.iter().map(|(name, value)| export(name, &value.to_string_lossy()));
     let lines: String = lines.collect();
     match path.exists() {
         true if lines.is_empty() => Ok(()),
@@ -413,10 +371,7 @@ pub(super) fn export(name: &str, value: &str) -> String {
 }
 
 pub(super) fn variables_step(file: &str) -> String {
-    say!(
-        "for commands on this server, first run: . {file}",
-        "要在这台服务器上执行命令，请先运行：. {file}",
-    )
+    say!("for commands on this server, first run: . {file}", "要在这台服务器上执行命令，请先运行：. {file}",)
 }
 
 /// What the owner must do before apps reach the node.
@@ -433,9 +388,9 @@ pub(super) fn serving_steps(plan: &Plan) -> Vec<String> {
     if plan.answers.has_proxy {
         let (url, address) = (url.unwrap_or_else(|| target(plan)), plan.address);
         to_do.push(say!(
-                "have the proxy forward {url} to http://{address}, with WebSockets and the original Host header",
-                "让反向代理把 {url} 转发到 http://{address}，并支持 WebSocket、保留原始的 Host 请求头",
-            ));
+            "have the proxy forward {url} to http://{address}, with WebSockets and the original Host header",
+            "让反向代理把 {url} 转发到 http://{address}，并支持 WebSocket、保留原始的 Host 请求头",
+        ));
     }
     to_do
 }
@@ -457,10 +412,7 @@ impl Outcome {
         let operator = operator.unwrap_or(&answers.operator);
 
         let mut to_do = serving_steps(plan);
-        if let Some(file) = recovery_file
-            .as_ref()
-            .filter(|_| answers.passphrase.is_some())
-        {
+        if let Some(file) = recovery_file.as_ref().filter(|_| answers.passphrase.is_some()) {
             to_do.push(say!(
                 "copy {file} to a place outside this server, and keep its passphrase apart from it",
                 "把 {file} 复制到这台服务器之外，并把它的口令另行保管",
@@ -471,10 +423,7 @@ impl Outcome {
                 "sign in at {url}/console/ as {operator} with the password in {file}; then delete that file",
                 "在 {url}/console/ 以 {operator} 登录，密码见 {file}；之后请删除该文件",
             ),
-            None => say!(
-                "sign in at {url}/console/ as {operator}",
-                "在 {url}/console/ 以 {operator} 登录",
-            ),
+            None => say!("sign in at {url}/console/ as {operator}", "在 {url}/console/ 以 {operator} 登录",),
         });
         to_do.push(say!(
             "to deploy from your computer, first run: yunbase login --target {url} --username {operator}",
@@ -487,13 +436,7 @@ impl Outcome {
                 "处理上面 doctor 发现的问题，然后再次检查：yunbase doctor",
             ));
         }
-        tell_steps(
-            &say!(
-                "The server is set up. Left to do:",
-                "服务器已配置完成。接下来："
-            ),
-            &to_do,
-        );
+        tell_steps(&say!("The server is set up. Left to do:", "服务器已配置完成。接下来："), &to_do);
         if output.format() == Format::Table {
             return Ok(());
         }

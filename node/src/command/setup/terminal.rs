@@ -33,16 +33,10 @@ fn read_line(question: &str, default: &str) -> Result<String, CliError> {
     let mut line = String::new();
     let mut input = std::io::stdin().lock().take(ANSWER_BYTES_MAX);
     match input.read_line(&mut line) {
-        Ok(0) => Err(CliError::failed(say!(
-            "the input ended before the last question",
-            "问题尚未答完，输入已结束",
-        ))),
+        Ok(0) => Err(CliError::failed(say!("the input ended before the last question", "问题尚未答完，输入已结束",))),
         Ok(_) if line.trim().is_empty() => Ok(default.to_owned()),
         Ok(_) => Ok(line.trim().to_owned()),
-        Err(error) => Err(CliError::failed(say!(
-            "cannot read the answer: {error}",
-            "无法读取回答：{error}",
-        ))),
+        Err(error) => Err(CliError::failed(say!("cannot read the answer: {error}", "无法读取回答：{error}",))),
     }
 }
 
@@ -69,18 +63,12 @@ pub(super) fn ask<T>(
 }
 
 /// Asks without echo.
-pub(super) fn ask_secret<T>(
-    question: &str,
-    parse: impl Fn(&str) -> Result<T, CliError>,
-) -> Result<T, CliError> {
+pub(super) fn ask_secret<T>(question: &str, parse: impl Fn(&str) -> Result<T, CliError>) -> Result<T, CliError> {
     repeat(|| prompt(question), parse)
 }
 
 /// Asks for a secret that the user chooses. It is typed twice, unless it is empty.
-pub(super) fn ask_new_secret(
-    question: &str,
-    check: impl Fn(&str) -> Result<(), CliError>,
-) -> Result<String, CliError> {
+pub(super) fn ask_new_secret(question: &str, check: impl Fn(&str) -> Result<(), CliError>) -> Result<String, CliError> {
     ask_secret(question, |secret| {
         check(secret)?;
         if !secret.is_empty() && prompt(&say!("Repeat it", "请再输入一次"))? != secret {
@@ -93,13 +81,9 @@ pub(super) fn ask_new_secret(
 
 pub(super) fn yes_or_no(question: &str, default: bool) -> Result<bool, CliError> {
     let default = if default { "y" } else { "n" };
-    ask(
-        &format!("{question} (y/n)"),
-        default,
-        |answer| match answer.to_lowercase().as_str() {
-            "y" | "yes" | "是" => Ok(true),
-            "n" | "no" | "否" => Ok(false),
-            _ => Err(CliError::usage(say!("answer y or n", "请回答 y 或 n"))),
-        },
-    )
+    ask(&format!("{question} (y/n)"), default, |answer| match answer.to_lowercase().as_str() {
+        "y" | "yes" | "是" => Ok(true),
+        "n" | "no" | "否" => Ok(false),
+        _ => Err(CliError::usage(say!("answer y or n", "请回答 y 或 n"))),
+    })
 }

@@ -22,32 +22,21 @@ pub(super) struct Token {
 impl Token {
     /// The text of a new token. `authority` is the PEM certificate of the cluster's authority.
     pub(super) fn generate(cluster_id: &str, authority: &str) -> String {
-        let base64: String = authority
-            .lines()
-            .filter(|line| !line.starts_with('-'))
-            .collect();
+        let base64: String = authority.lines().filter(|line| !line.starts_with('-')).collect();
         format!("{PREFIX}.{cluster_id}.{}.{base64}", random_id())
     }
 
     pub(super) fn parse(text: &str) -> Result<Self, CliError> {
-        if let [PREFIX, cluster_id, material, base64] =
-            text.trim().split('.').collect::<Vec<_>>()[..]
+        if let [PREFIX, cluster_id, material, base64] = text.trim().split('.').collect::<Vec<_>>()[..]
             && let Some(key) = MasterKey::derive(material.as_bytes())
         {
-            let secret =
-                blake3::Hash::from(blake3::derive_key(SECRET_CONTEXT, material.as_bytes()));
-            let lines: Vec<_> = base64
-                .as_bytes()
-                .chunks(64)
-                .map(String::from_utf8_lossy)
-                .collect();
+            let secret = blake3::Hash::from(blake3::derive_key(SECRET_CONTEXT, material.as_bytes()));
+            let lines: Vec<_> = base64.as_bytes().chunks(64).map(String::from_utf8_lossy).collect();
             let body = lines.join("\n");
             let join = JoinToken {
                 cluster_id: cluster_id.to_owned(),
                 secret: secret.to_string(),
-                authority: format!(
-                    "-----BEGIN CERTIFICATE-----\n{body}\n-----END CERTIFICATE-----\n"
-                ),
+                authority: format!("-----BEGIN CERTIFICATE-----\n{body}\n-----END CERTIFICATE-----\n"),
             };
             return Ok(Self { join, key });
         }
@@ -58,8 +47,7 @@ impl Token {
     }
 
     pub(super) fn encrypt(&self, value: &impl Serialize) -> String {
-        self.key
-            .encrypt(PLACE, &serde_json::json!(value).to_string())
+        self.key.encrypt(PLACE, &serde_json::json!(value).to_string())
     }
 
     /// Fails unless the command that made this token has encrypted `text`.

@@ -31,7 +31,7 @@ impl Contents {
         let mut contents = Self::default();
         let mut environments: BTreeMap<String, (u64, u64)> = BTreeMap::new();
         let groups = router.groups();
-        for size in (groups.iter()).flat_map(|group| group.database().collection_sizes()) {
+        for size in groups.iter().flat_map(|group| group.database().collection_sizes()) {
             let name = size.name.as_str();
             let has_files = [FILES, DELETED_FILES, PARTS].contains(&name);
             let file_bytes = if has_files { size.total } else { 0 };
@@ -61,13 +61,9 @@ impl Contents {
         contents.collections.sort_by_key(|size| Reverse(size.bytes));
         contents.collections.truncate(LARGEST);
         for (env, (document_bytes, file_bytes)) in environments {
-            contents.environments.push(EnvironmentSize {
-                env,
-                document_bytes,
-                file_bytes,
-            });
+            contents.environments.push(EnvironmentSize { env, document_bytes, file_bytes });
         }
-        (contents.environments).sort_by_key(|size| Reverse(size.document_bytes + size.file_bytes));
+        contents.environments.sort_by_key(|size| Reverse(size.document_bytes + size.file_bytes));
         contents.environments.truncate(LARGEST);
         contents
     }
@@ -76,11 +72,7 @@ impl Contents {
     pub(super) fn of_databases(&self, on_disk: u64) -> [(&'static str, u64); 3] {
         let dropped = share(on_disk, self.dropped_collections, self.all_documents);
         let logs = share(on_disk, self.function_logs, self.all_documents);
-        [
-            ("documents", on_disk - dropped - logs),
-            ("dropped_collections", dropped),
-            ("function_logs", logs),
-        ]
+        [("documents", on_disk - dropped - logs), ("dropped_collections", dropped), ("function_logs", logs)]
     }
 
     /// Divides the space of the chunks.
@@ -102,12 +94,8 @@ mod tests {
 
     #[test]
     fn compression_is_shared_and_overhead_counts_as_documents() {
-        let contents = Contents {
-            all_documents: 1000,
-            dropped_collections: 400,
-            function_logs: 100,
-            ..Contents::default()
-        };
+        let contents =
+            Contents { all_documents: 1000, dropped_collections: 400, function_logs: 100, ..Contents::default() };
         let bytes = |on_disk| contents.of_databases(on_disk).map(|(_, bytes)| bytes);
         assert_eq!(bytes(500), [250, 200, 50]);
         assert_eq!(bytes(5000), [4500, 400, 100]);

@@ -21,9 +21,7 @@ impl Growth {
     /// The median change over 24 hours, which neither the daily cycle nor a single import or purge in the week affects.
     pub(super) fn bytes_per_day(&self) -> Option<i64> {
         let days = self.0.windows(SAMPLES_PER_DAY + 1);
-        let mut changes: Vec<i64> = days
-            .map(|day| day[SAMPLES_PER_DAY].wrapping_sub(day[0]) as i64)
-            .collect();
+        let mut changes: Vec<i64> = days.map(|day| day[SAMPLES_PER_DAY].wrapping_sub(day[0]) as i64).collect();
         changes.sort_unstable();
         changes.get(changes.len() / 2).copied()
     }

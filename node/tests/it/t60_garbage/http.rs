@@ -73,23 +73,15 @@ pub(super) fn broken_http(address: &str, rng: &mut StdRng) {
         "GET / HTTP/9.9\r\n\r\n".to_owned(),
         "G\0T / HTTP/1.1\r\nhost: x\r\n\r\n".to_owned(),
         "POST /admin HTTP/1.1\r\nhost: x\r\ncontent-length: -1\r\n\r\n".to_owned(),
-        "POST /admin HTTP/1.1\r\nhost: x\r\ncontent-length: 99999999999999999999999\r\n\r\n"
-            .to_owned(),
-        "POST /admin HTTP/1.1\r\nhost: x\r\ncontent-length: 1\r\ncontent-length: 2\r\n\r\n{}"
-            .to_owned(),
+        "POST /admin HTTP/1.1\r\nhost: x\r\ncontent-length: 99999999999999999999999\r\n\r\n".to_owned(),
+        "POST /admin HTTP/1.1\r\nhost: x\r\ncontent-length: 1\r\ncontent-length: 2\r\n\r\n{}".to_owned(),
         format!("GET / HTTP/1.1\r\nhost: x\r\na: {long}\r\n\r\n"),
         format!("GET /{long} HTTP/1.1\r\nhost: x\r\n\r\n"),
-        format!(
-            "GET / HTTP/1.1\r\nhost: x\r\n{}\r\n",
-            "a: b\r\n".repeat(20_000)
-        ),
+        format!("GET / HTTP/1.1\r\nhost: x\r\n{}\r\n", "a: b\r\n".repeat(20_000)),
     ] {
         let answer = answer(address, bad.as_bytes());
         // Hung up upon while still sending, a client may lose the answer.
-        assert!(
-            answer.is_empty() || (400..=505).contains(&status(&answer)),
-            "{answer}"
-        );
+        assert!(answer.is_empty() || (400..=505).contains(&status(&answer)), "{answer}");
     }
     for unfinished in [
         "POST /admin HTTP/1.1\r\nhost: x\r\ncontent-length: 100\r\n\r\n{}",
@@ -123,10 +115,7 @@ fn broken_bodies(address: &str, rng: &mut StdRng) {
     bodies.push(format!("{{\"action\":\"{action}\",\"query\":{deep}}}").into_bytes());
     bodies.push(format!("{{\"action\":\"{action}\",\"limit\":{digits}}}").into_bytes());
     bodies.push(format!("{{\"action\":\"{action}\",\"limit\":1e{digits}}}").into_bytes());
-    bodies.push(
-        format!("{{\"action\":\"{action}\",\"limit\":\"many\",\"query\":7,\"env\":[]}}")
-            .into_bytes(),
-    );
+    bodies.push(format!("{{\"action\":\"{action}\",\"limit\":\"many\",\"query\":7,\"env\":[]}}").into_bytes());
     bodies.push(vec![b' '; 17 << 20]);
     for _ in 0..RANDOM_CONNECTIONS {
         let count = rng.random_range(0..2000);
@@ -147,10 +136,7 @@ fn broken_bodies(address: &str, rng: &mut StdRng) {
         }
         let shown = String::from_utf8_lossy(&body[..body.len().min(80)]).into_owned();
         assert_eq!(status(&answer), 200, "{shown}: {answer}");
-        assert!(
-            answer.contains("\"code\"") && answer.contains("\"requestId\""),
-            "{shown}: {answer}"
-        );
+        assert!(answer.contains("\"code\"") && answer.contains("\"requestId\""), "{shown}: {answer}");
         assert!(!answer.contains("SYS_ERR"), "{shown}: {answer}");
     }
     for path in ["/", "/no/such", "/admin/%00", "/yunbase.v1.Data/Execute"] {
@@ -162,11 +148,7 @@ fn broken_bodies(address: &str, rng: &mut StdRng) {
 /// Each is answered with a status of its own and a typed refusal.
 fn broken_rest(address: &str, rng: &mut StdRng) {
     let prefix = "/v1/database/instances/(default)/databases/(default)";
-    let deep = format!(
-        "{{\"data\":{}{}}}",
-        "[".repeat(200_000),
-        "]".repeat(200_000)
-    );
+    let deep = format!("{{\"data\":{}{}}}", "[".repeat(200_000), "]".repeat(200_000));
     let long = "x".repeat(8000);
     let paths = [
         "/collections".to_owned(),
@@ -198,10 +180,7 @@ fn broken_rest(address: &str, rng: &mut StdRng) {
         let headers = credentials[rng.random_range(0..credentials.len())];
         let answer = answer(address, &post(&format!("{prefix}{path}"), headers, &body));
         assert!((400..500).contains(&status(&answer)), "{path}: {answer}");
-        assert!(
-            answer.contains("\"code\"") && answer.contains("\"requestId\""),
-            "{path}: {answer}"
-        );
+        assert!(answer.contains("\"code\"") && answer.contains("\"requestId\""), "{path}: {answer}");
     }
     let preflight = "OPTIONS /v1/database/x HTTP/1.1\r\nhost: x\r\nconnection: close\r\norigin: \u{7f}\r\naccess-control-request-headers: \u{7f},,\r\n\r\n";
     let answer = answer(address, preflight.as_bytes());
@@ -241,9 +220,6 @@ pub(super) fn all_are_cut_off(clients: Vec<TcpStream>, deadline: Instant) {
         let mut answer = Vec::new();
         let ended = client.read_to_end(&mut answer);
         let reset = |error: &std::io::Error| error.kind() == std::io::ErrorKind::ConnectionReset;
-        assert!(
-            ended.as_ref().map_or_else(reset, |_| true),
-            "a slow client holds its connection: {ended:?}"
-        );
+        assert!(ended.as_ref().map_or_else(reset, |_| true), "a slow client holds its connection: {ended:?}");
     }
 }

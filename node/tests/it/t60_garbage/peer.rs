@@ -21,9 +21,7 @@ const RANDOM_CONNECTIONS: usize = 40;
 pub(super) async fn flood(cluster: &Cluster, address: &str, rng: &mut StdRng) {
     for _ in 0..RANDOM_CONNECTIONS {
         let mut stream = TcpStream::connect(address).unwrap();
-        stream
-            .set_read_timeout(Some(Duration::from_secs(3)))
-            .unwrap();
+        stream.set_read_timeout(Some(Duration::from_secs(3))).unwrap();
         let count = rng.random_range(1..500);
         let _ = stream.write_all(&bytes(rng, count));
         let _ = stream.shutdown(std::net::Shutdown::Write);
@@ -35,18 +33,13 @@ pub(super) async fn flood(cluster: &Cluster, address: &str, rng: &mut StdRng) {
     let endpoint = Endpoint::from_shared(format!("https://{address}")).unwrap();
     let endpoint = endpoint.tls_config(token.client()).unwrap();
     let channel = endpoint.connect().await.unwrap();
-    for path in [
-        "/yunbase.peer.v1.Peer/Exchange",
-        "/yunbase.peer.v1.Forward/Open",
-        "/yunbase.peer.joining.v1.Joining/Invite",
-    ] {
+    for path in
+        ["/yunbase.peer.v1.Peer/Exchange", "/yunbase.peer.v1.Forward/Open", "/yunbase.peer.joining.v1.Joining/Invite"]
+    {
         let refused = send_raw(&channel, path, Request::new(Vec::new())).await;
         assert_eq!(refused.unwrap_err().code(), Code::Unauthenticated, "{path}");
     }
-    for method in [
-        "/yunbase.peer.joining.v1.Joining/Fetch",
-        "/yunbase.peer.joining.v1.Joining/DialBack",
-    ] {
+    for method in ["/yunbase.peer.joining.v1.Joining/Fetch", "/yunbase.peer.joining.v1.Joining/DialBack"] {
         let refused = send_raw(&channel, method, Request::new(Vec::new())).await;
         assert_eq!(refused.unwrap_err().code(), Code::PermissionDenied);
     }

@@ -82,26 +82,15 @@ struct Caller {
 impl Caller {
     fn signed<T>(&self, method: &str, message: T) -> Request<T> {
         let now = std::time::SystemTime::now().duration_since(std::time::UNIX_EPOCH);
-        let value = self
-            .credentials
-            .authorization(method, now.unwrap().as_secs(), &nonce());
+        let value = self.credentials.authorization(method, now.unwrap().as_secs(), &nonce());
         let mut request = Request::new(message);
-        request
-            .metadata_mut()
-            .insert("authorization", value.parse().unwrap());
+        request.metadata_mut().insert("authorization", value.parse().unwrap());
         request
     }
 
     async fn execute(&self, op: Option<request::Op>) -> response::Result {
-        let request = proto::Request {
-            env: "demo".to_owned(),
-            deadline_ms: 5000,
-            op,
-            ..proto::Request::default()
-        };
-        let answer = DataClient::new(self.channel.clone())
-            .execute(self.signed(EXECUTE, request))
-            .await;
+        let request = proto::Request { env: "demo".to_owned(), deadline_ms: 5000, op, ..proto::Request::default() };
+        let answer = DataClient::new(self.channel.clone()).execute(self.signed(EXECUTE, request)).await;
         answer.unwrap().into_inner().result.unwrap()
     }
 }
@@ -111,10 +100,7 @@ pub(super) async fn flood(cluster: &Cluster, rng: &mut StdRng) {
     let text = |key: &str| cluster.json[key].as_str().unwrap().to_owned();
     let caller = Caller {
         channel: channel.connect().await.unwrap(),
-        credentials: Credentials::SecretKey {
-            secret_id: text("secretId"),
-            secret_key: text("secretKey"),
-        },
+        credentials: Credentials::SecretKey { secret_id: text("secretId"), secret_key: text("secretKey") },
     };
     strangers(&caller).await;
     messages(&caller, rng).await;
@@ -125,38 +111,17 @@ pub(super) async fn flood(cluster: &Cluster, rng: &mut StdRng) {
 
 async fn strangers(caller: &Caller) {
     let long = "x".repeat(5000);
-    for value in [
-        "",
-        "Bearer",
-        "Bearer x",
-        "Bearer x.y",
-        "YB1-HMAC-SHA256 Credential=",
-        &long,
-    ] {
+    for value in ["", "Bearer", "Bearer x", "Bearer x.y", "YB1-HMAC-SHA256 Credential=", &long] {
         let mut request = Request::new(Vec::new());
-        request
-            .metadata_mut()
-            .insert("authorization", value.parse().unwrap());
+        request.metadata_mut().insert("authorization", value.parse().unwrap());
         let refused = send_raw(&caller.channel, EXECUTE, request).await;
-        assert_eq!(
-            refused.unwrap_err().code(),
-            Code::Unauthenticated,
-            "{value}"
-        );
+        assert_eq!(refused.unwrap_err().code(), Code::Unauthenticated, "{value}");
     }
-    for path in [
-        EXECUTE,
-        "/yunbase.v1.Cluster/Status",
-        "/yunbase.v1.Cluster/JoinToken",
-    ] {
+    for path in [EXECUTE, "/yunbase.v1.Cluster/Status", "/yunbase.v1.Cluster/JoinToken"] {
         let refused = send_raw(&caller.channel, path, Request::new(Vec::new())).await;
         assert_eq!(refused.unwrap_err().code(), Code::Unauthenticated, "{path}");
     }
-    let unknown = send_raw(
-        &caller.channel,
-        "/yunbase.v1.Data/Nonsense",
-        Request::new(Vec::new()),
-    );
+    let unknown = send_raw(&caller.channel, "/yunbase.v1.Data/Nonsense", Request::new(Vec::new()));
     assert_eq!(unknown.await.unwrap_err().code(), Code::Unimplemented);
 }
 
@@ -164,11 +129,7 @@ async fn messages(caller: &Caller, rng: &mut StdRng) {
     for _ in 0..RANDOM_MESSAGES {
         let count = rng.random_range(0..300);
         let message = bytes(rng, count);
-        let answer = send_raw(
-            &caller.channel,
-            EXECUTE,
-            caller.signed(EXECUTE, message.clone()),
-        );
+        let answer = send_raw(&caller.channel, EXECUTE, caller.signed(EXECUTE, message.clone()));
         // Most are no messages at all; the others name no environment or no operation.
         if let Err(status) = answer.await {
             assert!(
@@ -194,15 +155,8 @@ fn value(rng: &mut StdRng, depth: usize) -> Bson {
         5 => Bson::MinKey,
         6 => Bson::Boolean(rng.random()),
         7 => Bson::DateTime(bson::DateTime::from_millis(rng.random())),
-        8 => Bson::Binary(bson::Binary {
-            subtype: bson::spec::BinarySubtype::Generic,
-            bytes: bytes(rng, 5),
-        }),
-        9 => Bson::Array(
-            (0..rng.random_range(0..4))
-                .map(|_| value(rng, depth - 1))
-                .collect(),
-        ),
+        8 => Bson::Binary(bson::Binary { subtype: bson::spec::BinarySubtype::Generic, bytes: bytes(rng, 5) }),
+        9 => Bson::Array((0..rng.random_range(0..4)).map(|_| value(rng, depth - 1)).collect()),
         _ => Bson::Document(document(rng, depth - 1)),
     }
 }
@@ -246,9 +200,7 @@ fn document(rng: &mut StdRng, depth: usize) -> Document {
 
 /// BSON of a random document, one time in four damaged.
 fn encoded(rng: &mut StdRng) -> Bytes {
-    let mut encoded = document(rng, 3)
-        .to_vec()
-        .unwrap_or_else(|_| vec![5, 0, 0, 0, 0]);
+    let mut encoded = document(rng, 3).to_vec().unwrap_or_else(|_| vec![5, 0, 0, 0, 0]);
     if rng.random_ratio(1, 4) {
         let at = rng.random_range(0..encoded.len());
         encoded[at] ^= rng.random_range(1..=255);
@@ -259,19 +211,12 @@ fn encoded(rng: &mut StdRng) -> Bytes {
 async fn requests(caller: &Caller, rng: &mut StdRng) {
     let collection = "garbage".to_owned();
     caller
-        .execute(Some(request::Op::CreateCollection(
-            proto::CreateCollection {
-                collection: collection.clone(),
-            },
-        )))
+        .execute(Some(request::Op::CreateCollection(proto::CreateCollection { collection: collection.clone() })))
         .await;
     for number in 0..RANDOM_REQUESTS {
         let collection = collection.clone();
         let op = match number % 6 {
-            0 => request::Op::Insert(proto::Insert {
-                collection,
-                documents: vec![encoded(rng)],
-            }),
+            0 => request::Op::Insert(proto::Insert { collection, documents: vec![encoded(rng)] }),
             1 => request::Op::Find(proto::Find {
                 collection,
                 filter: encoded(rng),
@@ -281,10 +226,7 @@ async fn requests(caller: &Caller, rng: &mut StdRng) {
                 limit: Some(rng.random()),
                 after: bytes(rng, 9).into(),
             }),
-            2 => request::Op::Count(proto::Count {
-                collection,
-                filter: encoded(rng),
-            }),
+            2 => request::Op::Count(proto::Count { collection, filter: encoded(rng) }),
             3 => request::Op::Update(proto::Update {
                 collection,
                 filter: encoded(rng),
@@ -295,15 +237,8 @@ async fn requests(caller: &Caller, rng: &mut StdRng) {
                 return_document: rng.random(),
                 sort: encoded(rng),
             }),
-            4 => request::Op::Aggregate(proto::Aggregate {
-                collection,
-                pipeline: vec![encoded(rng)],
-            }),
-            _ => request::Op::Remove(proto::Remove {
-                collection,
-                filter: encoded(rng),
-                multi: false,
-            }),
+            4 => request::Op::Aggregate(proto::Aggregate { collection, pipeline: vec![encoded(rng)] }),
+            _ => request::Op::Remove(proto::Remove { collection, filter: encoded(rng), multi: false }),
         };
         let shown = format!("{op:?}");
         check(caller.execute(Some(op)).await, &shown);
@@ -339,18 +274,9 @@ async fn nesting(caller: &Caller) {
         let nested = Bytes::from(nested);
         let collection = "garbage".to_owned();
         let ops = [
-            request::Op::Insert(proto::Insert {
-                collection: collection.clone(),
-                documents: vec![nested.clone()],
-            }),
-            request::Op::Count(proto::Count {
-                collection: collection.clone(),
-                filter: nested.clone(),
-            }),
-            request::Op::Aggregate(proto::Aggregate {
-                collection: collection.clone(),
-                pipeline: vec![nested.clone()],
-            }),
+            request::Op::Insert(proto::Insert { collection: collection.clone(), documents: vec![nested.clone()] }),
+            request::Op::Count(proto::Count { collection: collection.clone(), filter: nested.clone() }),
+            request::Op::Aggregate(proto::Aggregate { collection: collection.clone(), pipeline: vec![nested.clone()] }),
             request::Op::Update(proto::Update {
                 collection,
                 filter: doc! {}.to_vec().unwrap().into(),
@@ -360,10 +286,7 @@ async fn nesting(caller: &Caller) {
         ];
         for op in ops {
             let result = caller.execute(Some(op)).await;
-            assert!(
-                matches!(result, response::Result::Failure(_)),
-                "{depth} levels of {name}: {result:?}"
-            );
+            assert!(matches!(result, response::Result::Failure(_)), "{depth} levels of {name}: {result:?}");
             check(result, name);
         }
     }
@@ -381,11 +304,8 @@ async fn frames(caller: &Caller) {
         .collect();
     let frame = RequestFrame { requests };
     let stream = futures::stream::iter([frame]);
-    let mut answers = DataClient::new(caller.channel.clone())
-        .call(caller.signed(CALL, stream))
-        .await
-        .unwrap()
-        .into_inner();
+    let mut answers =
+        DataClient::new(caller.channel.clone()).call(caller.signed(CALL, stream)).await.unwrap().into_inner();
     let mut ids = std::collections::BTreeSet::new();
     while ids.len() < FRAME_REQUESTS as usize {
         let frame = tokio::time::timeout(Duration::from_secs(10), answers.message()).await;

@@ -127,9 +127,7 @@ impl<'h> Checker<'h> {
 
     fn orders_are_known(&self) -> bool {
         use Anomaly::{Duplicate, Garbage, IncompatibleOrder};
-        [Duplicate, Garbage, IncompatibleOrder]
-            .iter()
-            .all(|anomaly| !self.found.contains(anomaly))
+        [Duplicate, Garbage, IncompatibleOrder].iter().all(|anomaly| !self.found.contains(anomaly))
     }
 
     /// What one read shows by itself.
@@ -147,9 +145,7 @@ impl<'h> Checker<'h> {
                     None => {
                         self.found.insert(Anomaly::Garbage);
                     }
-                    Some(&writer)
-                        if writer != reader && self.history[writer].outcome == Outcome::Failed =>
-                    {
+                    Some(&writer) if writer != reader && self.history[writer].outcome == Outcome::Failed => {
                         self.found.insert(Anomaly::G1a);
                     }
                     Some(_) => {}
@@ -205,14 +201,8 @@ impl<'h> Checker<'h> {
             self.found.insert(Anomaly::G1c);
         } else if has_cycle(&[WriteWrite, WriteRead, ReadWrite]) {
             let graph = self.graph(&edges, &[WriteWrite, WriteRead]);
-            let is_single = edges
-                .iter()
-                .any(|&(from, to, kind)| kind == ReadWrite && reaches(&graph, to, from));
-            let anomaly = if is_single {
-                Anomaly::GSingle
-            } else {
-                Anomaly::G2
-            };
+            let is_single = edges.iter().any(|&(from, to, kind)| kind == ReadWrite && reaches(&graph, to, from));
+            let anomaly = if is_single { Anomaly::GSingle } else { Anomaly::G2 };
             self.found.insert(anomaly);
         } else if has_cycle(&[WriteWrite, WriteRead, ReadWrite, Time]) {
             self.found.insert(Anomaly::Realtime);
@@ -279,14 +269,14 @@ impl<'h> Checker<'h> {
 /// Reader, key and list of every read that counts.
 fn committed_reads(history: &[Transaction]) -> impl Iterator<Item = (usize, Key, &Vec<Value>)> {
     let transactions = history.iter().enumerate();
-    transactions
-        .filter(|(_, transaction)| transaction.outcome == Outcome::Committed)
-        .flat_map(|(number, transaction)| {
+    transactions.filter(|(_, transaction)| transaction.outcome == Outcome::Committed).flat_map(
+        |(number, transaction)| {
             transaction.steps.iter().filter_map(move |step| match step {
                 Step::Read(key, list) => Some((number, *key, list)),
                 Step::Append(..) => None,
             })
-        })
+        },
+    )
 }
 
 /// The version (length of the list) of each key that a transaction read from others.
@@ -298,9 +288,7 @@ fn versions_read(transaction: &Transaction) -> BTreeMap<Key, usize> {
             Step::Append(key, _) => *own.entry(*key).or_default() += 1,
             Step::Read(key, list) => {
                 let own = own.get(key).copied().unwrap_or_default();
-                versions
-                    .entry(*key)
-                    .or_insert(list.len().saturating_sub(own));
+                versions.entry(*key).or_insert(list.len().saturating_sub(own));
             }
         }
     }
@@ -317,10 +305,8 @@ fn is_consistent(transaction: &Transaction) -> bool {
         }
         Step::Read(key, list) => {
             let (base, own) = known.entry(*key).or_default();
-            let is_fine = list.ends_with(own)
-                && base
-                    .as_ref()
-                    .is_none_or(|base| list[..list.len() - own.len()] == **base);
+            let is_fine =
+                list.ends_with(own) && base.as_ref().is_none_or(|base| list[..list.len() - own.len()] == **base);
             if base.is_none() && is_fine {
                 *base = Some(list[..list.len() - own.len()].to_vec());
             }

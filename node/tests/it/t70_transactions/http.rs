@@ -43,12 +43,7 @@ impl Http {
         }
     }
 
-    pub(super) async fn call(
-        &self,
-        method: &str,
-        path: &str,
-        body: Option<Value>,
-    ) -> Result<Value, Failed> {
+    pub(super) async fn call(&self, method: &str, path: &str, body: Option<Value>) -> Result<Value, Failed> {
         let body = body.map(|body| body.to_string()).unwrap_or_default();
         let request = http::Request::builder()
             .method(method)
@@ -68,9 +63,7 @@ impl Http {
             Ok(Some((true, body))) => Ok(body),
             Ok(Some((false, body))) => match body["code"].as_str() {
                 // What the node does not know either.
-                Some("SERVER_TIMEOUT" | "DATABASE_TRANSACTION_FAIL" | "SYS_ERR") | None => {
-                    Err(Failed::Unknown)
-                }
+                Some("SERVER_TIMEOUT" | "DATABASE_TRANSACTION_FAIL" | "SYS_ERR") | None => Err(Failed::Unknown),
                 Some(code) => Err(Failed::Refused(code.to_owned())),
             },
             Ok(None) | Err(_) => Err(Failed::Unknown),
@@ -79,10 +72,7 @@ impl Http {
 
     pub(super) async fn begin(&self) -> Result<Transaction<'_>, Failed> {
         let began = self.call("POST", "/transactions", None).await?;
-        Ok(Transaction {
-            http: self,
-            id: began["transactionId"].as_str().unwrap().to_owned(),
-        })
+        Ok(Transaction { http: self, id: began["transactionId"].as_str().unwrap().to_owned() })
     }
 }
 
@@ -95,24 +85,15 @@ pub(super) struct Transaction<'h> {
 impl Transaction<'_> {
     /// The document with this `_id`, which must be there.
     pub(super) async fn get(&self, collection: &str, id: &str) -> Result<Value, Failed> {
-        let path = format!(
-            "/collections/{collection}/documents/{id}?transactionId={}",
-            self.id
-        );
+        let path = format!("/collections/{collection}/documents/{id}?transactionId={}", self.id);
         self.http.call("GET", &path, None).await
     }
 
     /// The documents that a query finds.
     pub(super) async fn find(&self, collection: &str, query: &Value) -> Result<Vec<Value>, Failed> {
-        let query = percent_encoding::utf8_percent_encode(
-            &query.to_string(),
-            percent_encoding::NON_ALPHANUMERIC,
-        )
-        .to_string();
-        let path = format!(
-            "/collections/{collection}/documents?limit=1000&query={query}&transactionId={}",
-            self.id
-        );
+        let query =
+            percent_encoding::utf8_percent_encode(&query.to_string(), percent_encoding::NON_ALPHANUMERIC).to_string();
+        let path = format!("/collections/{collection}/documents?limit=1000&query={query}&transactionId={}", self.id);
         let found = self.http.call("GET", &path, None).await?;
         Ok(found["list"].as_array().cloned().unwrap_or_default())
     }
@@ -124,12 +105,7 @@ impl Transaction<'_> {
     }
 
     /// Updates the document with this `_id`.
-    pub(super) async fn update(
-        &self,
-        collection: &str,
-        id: &str,
-        update: Value,
-    ) -> Result<(), Failed> {
+    pub(super) async fn update(&self, collection: &str, id: &str, update: Value) -> Result<(), Failed> {
         let body = json!({
             "query": { "_id": id }, "data": update, "multi": false, "upsert": false,
             "replaceMode": false, "transactionId": self.id,
@@ -152,9 +128,7 @@ impl Transaction<'_> {
 
 /// A number in canonical EJSON or plain JSON.
 pub(super) fn number(value: &Value) -> i64 {
-    let text = ["$numberInt", "$numberLong", "$numberDouble"]
-        .iter()
-        .find_map(|name| value[*name].as_str());
+    let text = ["$numberInt", "$numberLong", "$numberDouble"].iter().find_map(|name| value[*name].as_str());
     match text {
         Some(text) => text.parse::<f64>().unwrap() as i64,
         None => value.as_f64().unwrap() as i64,

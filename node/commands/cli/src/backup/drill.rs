@@ -52,9 +52,7 @@ pub(super) async fn run(shared: &Shared, args: &DrillArgs) -> Result<(), CliErro
     let (mut requests, mut results) = (vec![request.clone()], Vec::new());
     if shared.all {
         request.skips_damaged = true;
-        let everything = source
-            .everything(&repository, cluster.clone(), &request)
-            .await?;
+        let everything = source.everything(&repository, cluster.clone(), &request).await?;
         let chosen = everything.restores.iter().map(|restore| RunRestoreRequest {
             restore: Some(StartRestoreRequest {
                 env: restore.plan().target.clone(),
@@ -72,11 +70,7 @@ pub(super) async fn run(shared: &Shared, args: &DrillArgs) -> Result<(), CliErro
         }));
     }
     for request in requests {
-        if let Some(selected) = request
-            .restore
-            .as_ref()
-            .filter(|selected| selected.env != CLUSTER)
-        {
+        if let Some(selected) = request.restore.as_ref().filter(|selected| selected.env != CLUSTER) {
             eprintln!("drilling {}", selected.env);
             let result = drill(&repository, cluster.clone(), request, sample_bytes).await?;
             if result.listed_bytes > 0 {
@@ -95,24 +89,12 @@ pub(super) async fn run(shared: &Shared, args: &DrillArgs) -> Result<(), CliErro
         }
     }
     if results.is_empty() {
-        return Err(CliError::new(
-            Exit::NotFound,
-            "the repository has no backup of an environment to drill",
-        ));
+        return Err(CliError::new(Exit::NotFound, "the repository has no backup of an environment to drill"));
     }
-    shared
-        .output
-        .printed(Printed::Rows(results.iter().map(row).collect()))?;
+    shared.output.printed(Printed::Rows(results.iter().map(row).collect()))?;
     let failed = results.iter().filter(|result| !result.problems.is_empty());
-    let failed: Vec<String> = failed
-        .map(|one| {
-            format!(
-                "the drill of {} failed: {}",
-                one.env,
-                one.problems.join("; ")
-            )
-        })
-        .collect();
+    let failed: Vec<String> =
+        failed.map(|one| format!("the drill of {} failed: {}", one.env, one.problems.join("; "))).collect();
     match failed.is_empty() {
         true => Ok(()),
         false => Err(CliError::failed(failed.join("\n"))),

@@ -54,10 +54,7 @@ pub(super) async fn verify(shared: &Shared, repository: &Repository) -> Result<(
     let count = rows.len();
     shared.output.printed(Printed::Rows(rows))?;
     match (count, problems) {
-        (0, _) => Err(CliError::new(
-            Exit::NotFound,
-            "the repository has no complete backup",
-        )),
+        (0, _) => Err(CliError::new(Exit::NotFound, "the repository has no complete backup")),
         (_, 0) => Ok(()),
         _ => Err(CliError::failed(format!(
             "{problems} of {count} backups are damaged; delete the corrupt files below `objects`, and no others, and take a new backup, which stores them again"

@@ -41,10 +41,7 @@ impl Remote {
 
 /// `yunbase_backup` repeats the calls that end with these codes.
 fn note_retry(status: &Status) {
-    if matches!(
-        status.code(),
-        Code::Unavailable | Code::DeadlineExceeded | Code::Cancelled | Code::Unknown
-    ) {
+    if matches!(status.code(), Code::Unavailable | Code::DeadlineExceeded | Code::Cancelled | Code::Unknown) {
         crate::retries::note(status.message());
     }
 }

@@ -56,12 +56,8 @@ pub(super) struct RestoreArgs {
 
 pub(crate) fn parse_time(text: &str) -> Result<i64, &'static str> {
     let time = bson::DateTime::parse_rfc3339_str(text).ok();
-    let ms = time
-        .map(bson::DateTime::timestamp_millis)
-        .filter(|ms| *ms > 0);
-    ms.ok_or(
-        "expected a time with its zone, such as 2026-05-01T14:30:00+08:00 or 2026-05-01T06:30:00Z",
-    )
+    let ms = time.map(bson::DateTime::timestamp_millis).filter(|ms| *ms > 0);
+    ms.ok_or("expected a time with its zone, such as 2026-05-01T14:30:00+08:00 or 2026-05-01T06:30:00Z")
 }
 
 impl SourceArgs {
@@ -76,17 +72,10 @@ impl SourceArgs {
             if self.timeline.len() > 1 {
                 return Err(CliError::usage("one environment takes one --timeline"));
             }
-            (env, timeline) = (
-                shared.stored(repository, false).await?.concat(),
-                self.timeline.concat(),
-            );
+            (env, timeline) = (shared.stored(repository, false).await?.concat(), self.timeline.concat());
         }
         Ok(RunRestoreRequest {
-            restore: Some(StartRestoreRequest {
-                env,
-                at_ms: self.at.unwrap_or(0),
-                ..Default::default()
-            }),
+            restore: Some(StartRestoreRequest { env, at_ms: self.at.unwrap_or(0), ..Default::default() }),
             timeline,
             cluster: self.cluster.clone().unwrap_or_default(),
             skips_damaged: false,
@@ -113,9 +102,7 @@ impl SourceArgs {
 impl RestoreArgs {
     pub(super) async fn run(self, shared: &Shared) -> Result<(), CliError> {
         if shared.all && (self.target_env.is_some() || self.collection.is_some()) {
-            return Err(CliError::usage(
-                "--as and --collection need one environment, not --all",
-            ));
+            return Err(CliError::usage("--as and --collection need one environment, not --all"));
         }
         if self.collection.as_deref() == Some("") {
             return Err(CliError::usage("--collection is empty; name a collection"));
@@ -131,32 +118,19 @@ impl RestoreArgs {
         selected.target = self.target_env.clone().unwrap_or_default();
         selected.collection = self.collection.clone().unwrap_or_default();
         let (mut restores, missing) = if shared.all {
-            let everything = self
-                .source
-                .everything(&repository, cluster, &request)
-                .await?;
+            let everything = self.source.everything(&repository, cluster, &request).await?;
             (everything.restores, everything.missing)
         } else {
             let restore = Restore::prepare(&repository, cluster, &request).await;
-            (
-                vec![restore.inspect_err(|error| self.advise(error))?],
-                Vec::new(),
-            )
+            (vec![restore.inspect_err(|error| self.advise(error))?], Vec::new())
         };
         restores.iter().for_each(explain);
-        for plan in restores
-            .iter()
-            .map(Restore::plan)
-            .filter(|plan| plan.creates_environment)
-        {
+        for plan in restores.iter().map(Restore::plan).filter(|plan| plan.creates_environment) {
             let mut management = Management::of(&shared.target.resolve()?).await?;
             management.warn_if_alias(&plan.target).await;
         }
         if restores.is_empty() {
-            return Err(CliError::new(
-                Exit::NotFound,
-                "the repository has no backup",
-            ));
+            return Err(CliError::new(Exit::NotFound, "the repository has no backup"));
         }
         // A restore that is confirmed checks its room when it begins.
         if !self.yes || self.change.dry_run {
@@ -166,9 +140,8 @@ impl RestoreArgs {
         }
         confirm(self.yes, self.change)?;
         let missing = missing.iter().filter(|_| !self.change.dry_run);
-        let mut problems: Vec<String> = missing
-            .map(|env| format!("environment `{env}` has no usable backup"))
-            .collect();
+        let mut problems: Vec<String> =
+            missing.map(|env| format!("environment `{env}` has no usable backup")).collect();
         let plans: Vec<_> = restores.iter().map(Restore::describe).collect();
         // The cluster's settings may revoke the key that this command uses.
         restores.sort_by_key(|restore| {
@@ -179,15 +152,10 @@ impl RestoreArgs {
             problems.extend(run(restore).await.inspect_err(|error| self.advise(error))?);
         }
         if shared.all && !self.change.dry_run {
-            eprintln!(
-                "a backup schedule from another cluster is paused; run `yunbase doctor` for what is left to do"
-            );
+            eprintln!("a backup schedule from another cluster is paused; run `yunbase doctor` for what is left to do");
         }
         let rows = plans.into_iter().map(|described| {
-            let (plan, source) = (
-                described.plan.unwrap_or_default(),
-                described.source.unwrap_or_default(),
-            );
+            let (plan, source) = (described.plan.unwrap_or_default(), described.source.unwrap_or_default());
             let changed = plan.collections.iter();
             let changed = changed.map(|one| json!({ "name": one.name, "action": one.action }));
             json!({
@@ -203,10 +171,7 @@ impl RestoreArgs {
         shared.output.printed(Printed::Rows(rows.collect()))?;
         match problems.is_empty() {
             true => Ok(()),
-            false => Err(CliError::failed(format!(
-                "the restore is complete, except that {}",
-                problems.join("; ")
-            ))),
+            false => Err(CliError::failed(format!("the restore is complete, except that {}", problems.join("; ")))),
         }
     }
 
@@ -217,27 +182,13 @@ impl RestoreArgs {
     }
 }
 
-pub(super) async fn cancel(
-    shared: &Shared,
-    ChangeArgs { dry_run }: ChangeArgs,
-) -> Result<(), CliError> {
-    let env = shared
-        .one()?
-        .ok_or_else(|| CliError::usage("name the restore's target with --env instead of --all"))?;
-    let request = CancelRestoreRequest {
-        env: env.clone(),
-        plan: String::new(),
-        dry_run,
-    };
+pub(super) async fn cancel(shared: &Shared, ChangeArgs { dry_run }: ChangeArgs) -> Result<(), CliError> {
+    let env = shared.one()?.ok_or_else(|| CliError::usage("name the restore's target with --env instead of --all"))?;
+    let request = CancelRestoreRequest { env: env.clone(), plan: String::new(), dry_run };
     let cluster = Remote::connect(shared.target.resolve()?).await?;
     match cluster.cancel_restore(request).await?.cancelled {
-        true => shared.output.printed(Printed::Value(
-            json!({ "cancelled": env, "dry_run": dry_run }),
-        )),
-        false => Err(CliError::new(
-            Exit::NotFound,
-            format!("environment `{env}` has no unfinished restore"),
-        )),
+        true => shared.output.printed(Printed::Value(json!({ "cancelled": env, "dry_run": dry_run }))),
+        false => Err(CliError::new(Exit::NotFound, format!("environment `{env}` has no unfinished restore"))),
     }
 }
 
@@ -247,11 +198,7 @@ pub(crate) async fn with_progress(restore: Restore) -> Result<Vec<String>, Error
     let is_terminal = std::io::stderr().is_terminal();
     let progress = |done: u64, steps: u64| {
         if is_terminal {
-            let end = if done == steps {
-                "; building indexes\n"
-            } else {
-                ""
-            };
+            let end = if done == steps { "; building indexes\n" } else { "" };
             eprint!("\rrestoring {target}: {}%{end}", done * 100 / steps);
         }
     };
@@ -259,18 +206,16 @@ pub(crate) async fn with_progress(restore: Restore) -> Result<Vec<String>, Error
 }
 
 async fn run(restore: Restore) -> Result<Vec<String>, Error> {
-    let RestorePlan {
-        target,
-        at_ms,
-        creates_environment,
-        ..
-    } = &restore.plan().clone();
+    let RestorePlan { target, at_ms, creates_environment, .. } = &restore.plan().clone();
     let problems = with_progress(restore).await.inspect_err(|error| {
         // It was cancelled or replaced, so nothing is left to resume.
         if error.has_code(tonic::Code::Aborted) || error.has_code(tonic::Code::ResourceExhausted) {
             return;
         }
-        eprintln!("\nthe restore of {target} did not complete; to resume it, run the command again with --at {}", shown(*at_ms));
+        eprintln!(
+            "\nthe restore of {target} did not complete; to resume it, run the command again with --at {}",
+            shown(*at_ms)
+        );
         eprintln!("to give it up, run `yunbase backup cancel --env {target}`");
     })?;
     if *creates_environment {
@@ -292,11 +237,7 @@ pub(crate) fn explain(restore: &Restore) {
         let is_own = |note: &&RestoreNote| !note.kind.starts_with("other_");
         return described.notes.iter().filter(is_own).for_each(warn);
     }
-    let action = if plan.creates_environment {
-        "create"
-    } else {
-        "restore"
-    };
+    let action = if plan.creates_environment { "create" } else { "restore" };
     eprintln!(
         "{action} environment {target} as of {at}, from timeline {} of cluster {}:",
         source.timeline, source.cluster
@@ -315,21 +256,12 @@ pub(crate) fn explain(restore: &Restore) {
         eprintln!("  {:<7} {} ({detail})", one.action, one.name.escape_debug());
     }
     if plan.collections.iter().any(|one| is_system(&one.name)) {
-        let action = if plan.creates_environment {
-            "create"
-        } else {
-            "replace"
-        };
-        eprintln!(
-            "  {action:<7} users, files, functions with their variables and secrets, the site and the policy"
-        );
+        let action = if plan.creates_environment { "create" } else { "replace" };
+        eprintln!("  {action:<7} users, files, functions with their variables and secrets, the site and the policy");
     }
     described.notes.iter().for_each(warn);
 }
 
 fn warn(note: &RestoreNote) {
-    eprintln!(
-        "  warning: {}",
-        note.text.replace(char::is_control, "\u{fffd}")
-    );
+    eprintln!("  warning: {}", note.text.replace(char::is_control, "\u{fffd}"));
 }

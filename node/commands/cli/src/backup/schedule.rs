@@ -8,13 +8,11 @@ use tonic::{Code, Response, Status};
 use yunbase_backup::{Access, PAUSED, shown};
 use yunbase_client::proto::backups_client::BackupsClient;
 use yunbase_client::proto::{
-    BackupSchedule, GetBackupScheduleRequest, GetBackupScheduleResponse,
-    RemoveBackupScheduleRequest, SetBackupScheduleRequest,
+    BackupSchedule, GetBackupScheduleRequest, GetBackupScheduleResponse, RemoveBackupScheduleRequest,
+    SetBackupScheduleRequest,
 };
 use yunbase_proto::restores_client::RestoresClient;
-use yunbase_proto::{
-    GetTransferSettingsRequest, GetTransferSettingsResponse, ListDrillsRequest, ListDrillsResponse,
-};
+use yunbase_proto::{GetTransferSettingsRequest, GetTransferSettingsResponse, ListDrillsRequest, ListDrillsResponse};
 
 use super::Shared;
 use crate::exit::Exit;
@@ -37,12 +35,7 @@ pub(super) enum Verb {
 }
 
 fn default_schedule() -> BackupSchedule {
-    BackupSchedule {
-        every_s: DAY_S,
-        keep_s: 7 * DAY_S,
-        continuous: true,
-        ..BackupSchedule::default()
-    }
+    BackupSchedule { every_s: DAY_S, keep_s: 7 * DAY_S, continuous: true, ..BackupSchedule::default() }
 }
 
 /// Treats a node of an earlier release, which lacks the method, as one with the default settings.
@@ -60,26 +53,19 @@ impl Verb {
         match self {
             Self::Set(args) => args.run(shared, &management).await,
             Self::Show => show(&management).await,
-            Self::Resume(change) if change.dry_run => show(&management)
-                .await
-                .map(|_| would("resume the backup schedule")),
+            Self::Resume(change) if change.dry_run => {
+                show(&management).await.map(|_| would("resume the backup schedule"))
+            }
             Self::Resume(_) => {
                 resume(&management, None).await?;
                 show(&management).await
             }
-            Self::Remove(change) if change.dry_run => show(&management)
-                .await
-                .map(|_| would("remove the backup schedule")),
+            Self::Remove(change) if change.dry_run => {
+                show(&management).await.map(|_| would("remove the backup schedule"))
+            }
             Self::Remove(_) => {
-                let request = management.signed(
-                    "Backups/RemoveBackupSchedule",
-                    RemoveBackupScheduleRequest {},
-                )?;
-                let removed = client
-                    .remove_backup_schedule(request)
-                    .await?
-                    .into_inner()
-                    .removed;
+                let request = management.signed("Backups/RemoveBackupSchedule", RemoveBackupScheduleRequest {})?;
+                let removed = client.remove_backup_schedule(request).await?.into_inner().removed;
                 Ok(Printed::Value(json!({ "removed": removed })))
             }
         }
@@ -93,24 +79,18 @@ async fn stored(management: &Management) -> Result<GetBackupScheduleResponse, Cl
 }
 
 fn none() -> CliError {
-    CliError::new(
-        Exit::NotFound,
-        "there is no backup schedule; run `yunbase backup schedule set`",
-    )
+    CliError::new(Exit::NotFound, "there is no backup schedule; run `yunbase backup schedule set`")
 }
 
 /// Sets the stored schedule again, which ends its pause. `access` replaces its repository and secrets, and makes up for a
 /// missing schedule with the defaults.
-pub(crate) async fn resume(
-    management: &Management,
-    access: Option<&Access>,
-) -> Result<(), CliError> {
+pub(crate) async fn resume(management: &Management, access: Option<&Access>) -> Result<(), CliError> {
     let GetBackupScheduleResponse { schedule, states } = stored(management).await?;
     let default = access.map(|_| default_schedule());
     let mut schedule = schedule.or(default).ok_or_else(none)?;
     // It may name deleted environments, which the cluster would refuse.
     if !states.is_empty() {
-        (schedule.environments).retain(|env| states.iter().any(|state| state.env == *env));
+        schedule.environments.retain(|env| states.iter().any(|state| state.env == *env));
     }
     let mut request = SetBackupScheduleRequest::default();
     if let Some(Access { location, password }) = access.cloned() {
@@ -136,10 +116,7 @@ async fn drills(management: &Management) -> Result<ListDrillsResponse, CliError>
 }
 
 async fn transfer(management: &Management) -> Result<GetTransferSettingsResponse, CliError> {
-    let request = management.signed(
-        "Restores/GetTransferSettings",
-        GetTransferSettingsRequest {},
-    )?;
+    let request = management.signed("Restores/GetTransferSettings", GetTransferSettingsRequest {})?;
     let mut client = RestoresClient::new(management.channel());
     Ok(or_default(client.get_transfer_settings(request).await)?)
 }

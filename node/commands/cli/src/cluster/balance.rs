@@ -3,9 +3,7 @@
 use clap::{Subcommand, ValueEnum};
 use serde_json::{Value, json};
 use yunbase_client::proto::placement_client::PlacementClient;
-use yunbase_client::proto::{
-    Balance, BalanceStep, GetBalanceRequest, SetBalancingRequest, SetGroupCountRequest,
-};
+use yunbase_client::proto::{Balance, BalanceStep, GetBalanceRequest, SetBalancingRequest, SetGroupCountRequest};
 
 use crate::failure::CliError;
 use crate::management::Management;
@@ -40,17 +38,9 @@ impl Verb {
         let mut client = PlacementClient::new(management.channel());
         let get_balance = || management.signed("Placement/GetBalance", GetBalanceRequest {});
         match self {
-            Self::Groups { count: None, .. } => {
-                Ok(groups(client.get_balance(get_balance()?).await?.get_ref()))
-            }
-            Self::Groups {
-                count: Some(count),
-                change,
-            } => {
-                let request = SetGroupCountRequest {
-                    count,
-                    dry_run: change.dry_run,
-                };
+            Self::Groups { count: None, .. } => Ok(groups(client.get_balance(get_balance()?).await?.get_ref())),
+            Self::Groups { count: Some(count), change } => {
+                let request = SetGroupCountRequest { count, dry_run: change.dry_run };
                 let request = management.signed("Placement/SetGroupCount", request)?;
                 let created = client.set_group_count(request).await?.get_ref().created;
                 Ok(match change.dry_run {
@@ -63,22 +53,13 @@ impl Verb {
                 eprintln!("{}", summary(&balance));
                 Ok(Printed::Rows(balance.steps.iter().map(step).collect()))
             }
-            Self::Balance {
-                mode: Some(mode),
-                change,
-            } => {
+            Self::Balance { mode: Some(mode), change } => {
                 let automatic = mode == Mode::On;
                 if change.dry_run {
-                    return Ok(would(format!(
-                        "turn automatic balancing {}",
-                        on_or_off(automatic)
-                    )));
+                    return Ok(would(format!("turn automatic balancing {}", on_or_off(automatic))));
                 }
                 client
-                    .set_balancing(
-                        management
-                            .signed("Placement/SetBalancing", SetBalancingRequest { automatic })?,
-                    )
+                    .set_balancing(management.signed("Placement/SetBalancing", SetBalancingRequest { automatic })?)
                     .await?;
                 Ok(Printed::Value(json!({ "automatic": automatic })))
             }
@@ -109,10 +90,7 @@ fn summary(balance: &Balance) -> String {
         "" => "run these steps with `yunbase cluster balance on`",
         _ => "no step can begin until all replicas are in place",
     };
-    format!(
-        "automatic balancing is {}; {state}",
-        on_or_off(balance.automatic)
-    )
+    format!("automatic balancing is {}; {state}", on_or_off(balance.automatic))
 }
 
 fn step(step: &BalanceStep) -> Value {

@@ -6,8 +6,7 @@ use clap::{Args, Subcommand};
 use serde_json::json;
 use yunbase_client::proto::join_tokens_client::JoinTokensClient;
 use yunbase_client::proto::{
-    CreateJoinTokenRequest, JoinTokenInfo, JoinTokenRequest, ListJoinTokensRequest,
-    RevokeJoinTokenRequest,
+    CreateJoinTokenRequest, JoinTokenInfo, JoinTokenRequest, ListJoinTokensRequest, RevokeJoinTokenRequest,
 };
 
 use crate::exit::Exit;

@@ -41,19 +41,14 @@ impl Verb {
         match self {
             Self::Status => Ok(printed(&status(management).await?)),
             Self::Finalize(change) if change.dry_run => {
-                let UpgradeStatus {
-                    level,
-                    available_level,
-                    ..
-                } = status(management).await?;
+                let UpgradeStatus { level, available_level, .. } = status(management).await?;
                 Ok(would(match available_level > level {
                     true => format!("raise the feature level from {level} to {available_level}"),
                     false => format!("change nothing: not all nodes support a level above {level}"),
                 }))
             }
             Self::Finalize(_) => {
-                let request =
-                    management.signed("Upgrades/FinalizeUpgrade", FinalizeUpgradeRequest {})?;
+                let request = management.signed("Upgrades/FinalizeUpgrade", FinalizeUpgradeRequest {})?;
                 let mut client = UpgradesClient::new(management.channel());
                 Ok(printed(client.finalize_upgrade(request).await?.get_ref()))
             }
@@ -63,21 +58,9 @@ impl Verb {
 
 pub(super) async fn can_stop(management: &Management, id: u64) -> Result<Printed, CliError> {
     let nodes = status(management).await?.nodes;
-    match nodes
-        .into_iter()
-        .find(|node| node.id == id)
-        .map(|node| node.stop_blocked_by)
-    {
-        None => Err(CliError::new(
-            Exit::NotFound,
-            format!("node {id} does not exist"),
-        )),
-        Some(reason) if reason.is_empty() => {
-            Ok(Printed::Value(json!({ "node": id, "can_stop": true })))
-        }
-        Some(reason) => Err(CliError::new(
-            Exit::Unsafe,
-            format!("node {id} cannot be stopped now: {reason}"),
-        )),
+    match nodes.into_iter().find(|node| node.id == id).map(|node| node.stop_blocked_by) {
+        None => Err(CliError::new(Exit::NotFound, format!("node {id} does not exist"))),
+        Some(reason) if reason.is_empty() => Ok(Printed::Value(json!({ "node": id, "can_stop": true }))),
+        Some(reason) => Err(CliError::new(Exit::Unsafe, format!("node {id} cannot be stopped now: {reason}"))),
     }
 }

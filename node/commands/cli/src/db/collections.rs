@@ -95,26 +95,17 @@ impl Session {
                     return Ok(());
                 }
                 self.client.rename_collection(&collection, &to).await?;
-                self.shared
-                    .output
-                    .value(&json!({ "renamed": collection, "to": to }))
+                self.shared.output.value(&json!({ "renamed": collection, "to": to }))
             }
             CollectionVerb::Stats { collection } => {
                 let mut collections = self.client.list_collections().await?;
                 collections.retain(|one| one.get_str("name").is_ok_and(|name| name == collection));
                 match collections.pop() {
                     Some(one) => self.shared.output.value(&ejson::to_json(one)),
-                    None => Err(CliError::new(
-                        Exit::NotFound,
-                        format!("collection {collection} does not exist"),
-                    )),
+                    None => Err(CliError::new(Exit::NotFound, format!("collection {collection} does not exist"))),
                 }
             }
-            CollectionVerb::Validator {
-                collection,
-                schema,
-                level,
-            } => {
+            CollectionVerb::Validator { collection, schema, level } => {
                 let schema = parse_document("SCHEMA", &schema)?;
                 if self.only_say(&format!("set the schema of {collection}"))? {
                     return Ok(());
@@ -124,9 +115,7 @@ impl Session {
                     LevelArg::Warn => ValidationLevel::Warn,
                     LevelArg::Off => ValidationLevel::Off,
                 };
-                self.client
-                    .set_validator(&collection, &schema, level)
-                    .await?;
+                self.client.set_validator(&collection, &schema, level).await?;
                 self.shared
                     .output
                     .value(&json!({ "collection": collection, "level": level.as_str_name().to_lowercase() }))
@@ -141,9 +130,7 @@ impl Session {
                     return Ok(());
                 }
                 if !yes {
-                    let message = format!(
-                        "this would remove {collection} and all its documents; add --yes to confirm"
-                    );
+                    let message = format!("this would remove {collection} and all its documents; add --yes to confirm");
                     return Err(CliError::new(Exit::Unsafe, message));
                 }
                 self.client.drop_collection(&collection).await?;
@@ -172,21 +159,14 @@ impl Session {
 }
 
 fn is_system(collection: &Document) -> bool {
-    collection
-        .get_str("name")
-        .is_ok_and(|name| name.starts_with(SYSTEM_PREFIX))
+    collection.get_str("name").is_ok_and(|name| name.starts_with(SYSTEM_PREFIX))
 }
 
 /// The columns of `db collection list`. `db collection stats` shows everything.
 fn summary(collection: &Document) -> Document {
     let columns = ["name", "count", "size", "indexes", "createdAt"].into_iter();
-    let mut row: Document = columns
-        .filter_map(|name| Some((name.to_owned(), collection.get(name)?.clone())))
-        .collect();
-    if let Ok(mode) = collection
-        .get_document("access")
-        .and_then(|access| access.get_str("mode"))
-    {
+    let mut row: Document = columns.filter_map(|name| Some((name.to_owned(), collection.get(name)?.clone()))).collect();
+    if let Ok(mode) = collection.get_document("access").and_then(|access| access.get_str("mode")) {
         row.insert("access", mode);
     }
     row

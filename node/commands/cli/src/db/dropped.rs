@@ -4,8 +4,7 @@ use clap::{Args, Subcommand};
 use serde_json::json;
 use yunbase_client::proto::deletions_client::DeletionsClient;
 use yunbase_client::proto::{
-    DroppedCollection, ListDroppedCollectionsRequest, PurgeCollectionRequest,
-    RestoreCollectionRequest,
+    DroppedCollection, ListDroppedCollectionsRequest, PurgeCollectionRequest, RestoreCollectionRequest,
 };
 
 use crate::environment::Environment;
@@ -48,31 +47,25 @@ pub(super) struct Which {
 
 impl Which {
     fn among(&self, dropped: Vec<DroppedCollection>) -> Result<DroppedCollection, CliError> {
-        let matches = |one: &DroppedCollection| {
-            one.name == self.collection && self.id.as_ref().is_none_or(|id| *id == one.id)
-        };
+        let matches =
+            |one: &DroppedCollection| one.name == self.collection && self.id.as_ref().is_none_or(|id| *id == one.id);
         dropped.into_iter().find(matches).ok_or_else(|| {
-            let message = format!("there is no such dropped collection {}; `yunbase db collection dropped` lists them", self.collection);
+            let message = format!(
+                "there is no such dropped collection {}; `yunbase db collection dropped` lists them",
+                self.collection
+            );
             CliError::new(Exit::NotFound, message)
         })
     }
 }
 
 impl Verb {
-    pub(super) async fn run(
-        self,
-        target: &Environment,
-        dry_run: bool,
-    ) -> Result<Printed, CliError> {
+    pub(super) async fn run(self, target: &Environment, dry_run: bool) -> Result<Printed, CliError> {
         let (management, env) = (Management::of(&target.cluster).await?, target.env.clone());
         let mut client = DeletionsClient::new(management.channel());
         let list = ListDroppedCollectionsRequest { env: env.clone() };
         let list = management.signed("Deletions/ListDroppedCollections", list)?;
-        let dropped = client
-            .list_dropped_collections(list)
-            .await?
-            .into_inner()
-            .collections;
+        let dropped = client.list_dropped_collections(list).await?.into_inner().collections;
         match self {
             Self::Dropped => {
                 let rows = dropped.iter().map(|one| {
@@ -87,43 +80,24 @@ impl Verb {
                 let found = which.among(dropped)?;
                 let name = name.filter(|name| !name.is_empty()).unwrap_or(found.name);
                 if dry_run {
-                    return Ok(would(format!(
-                        "restore {} documents as {name}",
-                        found.documents
-                    )));
+                    return Ok(would(format!("restore {} documents as {name}", found.documents)));
                 }
                 let restored = json!({ "restored": name, "documents": found.documents });
-                let request = RestoreCollectionRequest {
-                    env,
-                    id: found.id,
-                    name,
-                };
-                client
-                    .restore_collection(management.signed("Deletions/RestoreCollection", request)?)
-                    .await?;
+                let request = RestoreCollectionRequest { env, id: found.id, name };
+                client.restore_collection(management.signed("Deletions/RestoreCollection", request)?).await?;
                 Ok(Printed::Value(restored))
             }
             Self::Purge { which, yes } => {
-                let DroppedCollection {
-                    id,
-                    name,
-                    documents,
-                    ..
-                } = which.among(dropped)?;
+                let DroppedCollection { id, name, documents, .. } = which.among(dropped)?;
                 let what = format!("permanently delete {name} with {documents} documents");
                 if dry_run {
                     return Ok(would(what));
                 }
                 if !yes {
-                    return Err(CliError::new(
-                        Exit::Unsafe,
-                        format!("this would {what}; add --yes to confirm"),
-                    ));
+                    return Err(CliError::new(Exit::Unsafe, format!("this would {what}; add --yes to confirm")));
                 }
                 let request = PurgeCollectionRequest { env, id };
-                client
-                    .purge_collection(management.signed("Deletions/PurgeCollection", request)?)
-                    .await?;
+                client.purge_collection(management.signed("Deletions/PurgeCollection", request)?).await?;
                 Ok(Printed::Value(json!({ "purged": name })))
             }
         }

@@ -4,9 +4,7 @@ use bson::{Bson, Document, RawDocumentBuf, doc};
 use clap::Args;
 use serde_json::{Value, json};
 use yunbase_docdb_core::limits::HISTORY_LIFE_MS;
-use yunbase_proto::{
-    HistoryChange, HistoryOperation, ListDocumentChangesRequest, ListOperationsRequest,
-};
+use yunbase_proto::{HistoryChange, HistoryOperation, ListDocumentChangesRequest, ListOperationsRequest};
 
 use crate::connection::Connection;
 use crate::ejson;
@@ -57,13 +55,12 @@ pub(super) fn print_reach(collection: &str, reach_ms: i64) {
 
 pub(super) fn encoded(document: &Document) -> Result<Vec<u8>, CliError> {
     let raw = RawDocumentBuf::try_from(document);
-    (raw.map(RawDocumentBuf::into_bytes)).map_err(|error| CliError::usage(error.to_string()))
+    raw.map(RawDocumentBuf::into_bytes).map_err(|error| CliError::usage(error.to_string()))
 }
 
 pub(super) fn decoded(bytes: &[u8]) -> Result<Value, CliError> {
-    let document = Document::from_reader(bytes).map_err(|error| {
-        CliError::new(Exit::Failed, format!("the node sent invalid BSON: {error}"))
-    })?;
+    let document = Document::from_reader(bytes)
+        .map_err(|error| CliError::new(Exit::Failed, format!("the node sent invalid BSON: {error}")))?;
     Ok(ejson::to_json(document))
 }
 
@@ -94,11 +91,7 @@ impl HistoryArgs {
         Ok(Printed::Rows(rows))
     }
 
-    async fn operations(
-        &self,
-        connection: &mut Connection,
-        env: &str,
-    ) -> Result<(Vec<Value>, i64), CliError> {
+    async fn operations(&self, connection: &mut Connection, env: &str) -> Result<(Vec<Value>, i64), CliError> {
         let request = ListOperationsRequest {
             env: env.to_owned(),
             collection: self.collection.clone(),
@@ -114,12 +107,7 @@ impl HistoryArgs {
         Ok((rows.collect(), listed.reach_ms))
     }
 
-    async fn changes(
-        &self,
-        connection: &mut Connection,
-        env: &str,
-        id: &str,
-    ) -> Result<(Vec<Value>, i64), CliError> {
+    async fn changes(&self, connection: &mut Connection, env: &str, id: &str) -> Result<(Vec<Value>, i64), CliError> {
         let document = match id.starts_with('{') {
             true => ejson::parse_document("ID", id)?,
             false => doc! { "_id": Bson::String(id.to_owned()) },

@@ -74,12 +74,7 @@ pub(super) struct IndexArgs {
 impl Session {
     pub(super) async fn index(&self, verb: IndexVerb) -> Result<(), CliError> {
         match verb {
-            IndexVerb::Create {
-                collection,
-                fields,
-                options,
-                wait,
-            } => {
+            IndexVerb::Create { collection, fields, options, wait } => {
                 let key = unique_key(&fields, &options)?;
                 let index = parse_index(&fields, options)?;
                 if self.only_say(&format!("build index {} of {collection}", index.name()))? {
@@ -130,10 +125,7 @@ impl Session {
         let declared = self.collection(collection).list_indexes().await?;
         // Describing thousands of collections can fail where listing the indexes of one does not.
         let described = self.describe(collection).await.unwrap_or_else(|error| {
-            print_warning(format_args!(
-                "cannot list the automatic indexes: {}",
-                error.message
-            ));
+            print_warning(format_args!("cannot list the automatic indexes: {}", error.message));
             Value::Null
         });
         let automatic = items(&described["automaticIndexes"]);
@@ -165,20 +157,14 @@ impl Session {
                 true => "was dropped and stays dropped",
                 false => "was removed because it did not help or grew too large",
             };
-            print_note(format_args!(
-                "an automatic index {why}; to bring it back, declare it:\n  {command}"
-            ));
+            print_note(format_args!("an automatic index {why}; to bring it back, declare it:\n  {command}"));
         }
         Ok(())
     }
 }
 
 /// A small collection is indexed at once, and a duplicate then fails the request.
-async fn create(
-    collection: &Collection<Document>,
-    index: &Index,
-    key: Option<&UniqueKey>,
-) -> Result<(), CliError> {
+async fn create(collection: &Collection<Document>, index: &Index, key: Option<&UniqueKey>) -> Result<(), CliError> {
     let Err(error) = collection.create_index(index).await else {
         return Ok(());
     };
@@ -200,10 +186,7 @@ async fn is_ready(collection: &Collection<Document>, name: &str) -> bool {
 
 fn unique_key(fields: &[String], options: &IndexArgs) -> Result<Option<UniqueKey>, CliError> {
     let key = UniqueKey {
-        paths: parse_keys(fields)?
-            .into_iter()
-            .map(|(path, _)| path)
-            .collect(),
+        paths: parse_keys(fields)?.into_iter().map(|(path, _)| path).collect(),
         sparse: options.sparse,
         partial: parse_document("--partial", options.partial.as_deref().unwrap_or("{}"))?,
     };
@@ -221,10 +204,7 @@ enum Key {
 
 /// The keys of a JSON specification, or of words such as `path` and `path:-1`.
 fn parse_keys(fields: &[String]) -> Result<Vec<(String, Key)>, CliError> {
-    if !fields
-        .iter()
-        .any(|field| field.trim_start().starts_with(['{', '[']))
-    {
+    if !fields.iter().any(|field| field.trim_start().starts_with(['{', '['])) {
         let key = |field: &String| match field.rsplit_once(':') {
             Some((path, "-1")) => (path.to_owned(), Key::Descending),
             Some((path, "1")) => (path.to_owned(), Key::Ascending),
@@ -233,9 +213,7 @@ fn parse_keys(fields: &[String]) -> Result<Vec<(String, Key)>, CliError> {
         return Ok(fields.iter().map(key).collect());
     }
     let [text] = fields else {
-        return Err(CliError::usage(
-            "a JSON index specification must be the only field argument; put it in quotes",
-        ));
+        return Err(CliError::usage("a JSON index specification must be the only field argument; put it in quotes"));
     };
     let key = |(path, value): (String, Bson)| match (value.as_i32(), value.as_str()) {
         (Some(1), _) => Ok((path, Key::Ascending)),
@@ -246,17 +224,12 @@ fn parse_keys(fields: &[String]) -> Result<Vec<(String, Key)>, CliError> {
             "the index specification has {value} for {path:?}; use 1, -1, \"2dsphere\" or \"text\""
         ))),
     };
-    parse_document("the index specification", text)?
-        .into_iter()
-        .map(key)
-        .collect()
+    parse_document("the index specification", text)?.into_iter().map(key).collect()
 }
 
 fn index_of(keys: &[(String, Key)], options: &IndexArgs) -> Result<Index, CliError> {
     if keys.is_empty() || keys.iter().any(|(path, _)| path.is_empty()) {
-        return Err(CliError::usage(
-            "an index needs at least one path, and no path may be empty",
-        ));
+        return Err(CliError::usage("an index needs at least one path, and no path may be empty"));
     }
     if options.text || keys.iter().all(|(_, key)| *key == Key::Text) {
         return Ok(Index::text(keys.iter().map(|(path, _)| path)));
@@ -270,14 +243,12 @@ fn index_of(keys: &[(String, Key)], options: &IndexArgs) -> Result<Index, CliErr
         Key::Geo => Index::geo(path),
         Key::Text => return Err(mixed()),
     };
-    keys[1..]
-        .iter()
-        .try_fold(first, |index, (path, key)| match key {
-            Key::Ascending => Ok(index.then_ascending(path)),
-            Key::Descending => Ok(index.then_descending(path)),
-            Key::Geo => Ok(index.then_geo(path)),
-            Key::Text => Err(mixed()),
-        })
+    keys[1..].iter().try_fold(first, |index, (path, key)| match key {
+        Key::Ascending => Ok(index.then_ascending(path)),
+        Key::Descending => Ok(index.then_descending(path)),
+        Key::Geo => Ok(index.then_geo(path)),
+        Key::Text => Err(mixed()),
+    })
 }
 
 fn parse_index(fields: &[String], options: IndexArgs) -> Result<Index, CliError> {
@@ -307,41 +278,21 @@ mod tests {
     #[test]
     fn index_fields_in_every_spelling() {
         let parse = |fields: &[&str]| {
-            parse_index(
-                &fields.iter().map(ToString::to_string).collect::<Vec<_>>(),
-                IndexArgs::default(),
-            )
+            parse_index(&fields.iter().map(ToString::to_string).collect::<Vec<_>>(), IndexArgs::default())
         };
-        assert_eq!(
-            parse(&["a", "b:-1", "c.d:1"]).unwrap().name(),
-            "a_1_b_-1_c.d_1"
-        );
-        let geo = IndexArgs {
-            geo: true,
-            ..IndexArgs::default()
-        };
+        assert_eq!(parse(&["a", "b:-1", "c.d:1"]).unwrap().name(), "a_1_b_-1_c.d_1");
+        let geo = IndexArgs { geo: true, ..IndexArgs::default() };
         let fields = ["loc".to_owned(), "k".to_owned()];
-        assert_eq!(
-            parse_index(&fields, geo).unwrap().name(),
-            "loc_2dsphere_k_1"
-        );
+        assert_eq!(parse_index(&fields, geo).unwrap().name(), "loc_2dsphere_k_1");
         assert!(parse(&[":-1"]).is_err() && parse(&[]).is_err());
     }
 
     #[test]
     fn a_json_specification_gives_its_keys_or_is_refused() {
-        let name = |text: &str| {
-            parse_index(&[text.to_owned()], IndexArgs::default()).map(|index| index.name())
-        };
+        let name = |text: &str| parse_index(&[text.to_owned()], IndexArgs::default()).map(|index| index.name());
         assert_eq!(name(r#"{"owner":1,"at":-1}"#).unwrap(), "owner_1_at_-1");
-        assert_eq!(
-            name(r#"{"k":1,"loc":"2dsphere"}"#).unwrap(),
-            "k_1_loc_2dsphere"
-        );
-        assert_eq!(
-            name(r#"{"title":"text"}"#).unwrap(),
-            Index::text(["title"]).name()
-        );
+        assert_eq!(name(r#"{"k":1,"loc":"2dsphere"}"#).unwrap(), "k_1_loc_2dsphere");
+        assert_eq!(name(r#"{"title":"text"}"#).unwrap(), Index::text(["title"]).name());
         for wrong in ["{}", "{a:1}", "[1]", r#"{"a":2}"#, r#"{"a":"text","b":1}"#] {
             assert!(name(wrong).is_err(), "{wrong}");
         }

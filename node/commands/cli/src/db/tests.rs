@@ -15,8 +15,7 @@ struct Cli {
 /// A folder whose `dev.json` points to the fake server.
 fn folder(fake: &Fake) -> tempfile::TempDir {
     let folder = tempfile::tempdir().unwrap();
-    let dev =
-        json!({"env": "demo", "http": fake.urls(), "secretId": SECRET_ID, "secretKey": SECRET_KEY});
+    let dev = json!({"env": "demo", "http": fake.urls(), "secretId": SECRET_ID, "secretKey": SECRET_KEY});
     std::fs::write(folder.path().join("dev.json"), dev.to_string()).unwrap();
     folder
 }
@@ -25,9 +24,7 @@ async fn db(folder: &tempfile::TempDir, words: &[&str]) -> Result<(), CliError> 
     let target = folder.path().to_str().unwrap();
     let common = ["db", "--target", target, "-o", "jsonl"];
     let parsed = Cli::try_parse_from(common.iter().chain(words));
-    let command = parsed
-        .map_err(|error| CliError::usage(error.to_string()))?
-        .db;
+    let command = parsed.map_err(|error| CliError::usage(error.to_string()))?.db;
     command.try_run().await
 }
 
@@ -37,50 +34,25 @@ async fn documents_live_and_die_from_the_shell() {
     let folder = folder(&fake);
     let db = async |words: &[&str]| db(&folder, words).await;
     db(&["collection", "create", "c"]).await.unwrap();
-    db(&["insert", "c", r#"[{"_id":"a","n":1},{"_id":"b","n":2}]"#])
-        .await
-        .unwrap();
-    db(&["find", "c", r#"{"n":{"$gt":1}}"#, "--sort", r#"{"n":-1}"#])
-        .await
-        .unwrap();
+    db(&["insert", "c", r#"[{"_id":"a","n":1},{"_id":"b","n":2}]"#]).await.unwrap();
+    db(&["find", "c", r#"{"n":{"$gt":1}}"#, "--sort", r#"{"n":-1}"#]).await.unwrap();
     db(&["count", "c"]).await.unwrap();
     db(&["explain", "c"]).await.unwrap();
-    db(&["update", "c", r#"{"_id":"a"}"#, r#"{"$set":{"n":5}}"#])
-        .await
-        .unwrap();
-    db(&[
-        "update",
-        "c",
-        r#"{"_id":"z"}"#,
-        r#"{"n":9}"#,
-        "--replace",
-        "--upsert",
-    ])
-    .await
-    .unwrap();
+    db(&["update", "c", r#"{"_id":"a"}"#, r#"{"$set":{"n":5}}"#]).await.unwrap();
+    db(&["update", "c", r#"{"_id":"z"}"#, r#"{"n":9}"#, "--replace", "--upsert"]).await.unwrap();
     assert_eq!(fake.store().documents("c")[0], doc! {"_id": "a", "n": 5});
     assert_eq!(fake.store().documents("c").len(), 3);
-    db(&["index", "create", "c", "n", "m:-1", "--unique"])
-        .await
-        .unwrap();
+    db(&["index", "create", "c", "n", "m:-1", "--unique"]).await.unwrap();
     let ttl = ["index", "create", "c", "at", "--ttl", "60"];
-    db(&[&ttl[..], &["--partial", r#"{"n":{"$gt":1}}"#]].concat())
-        .await
-        .unwrap();
-    db(&["index", "create", "c", "loc", "n", "--geo"])
-        .await
-        .unwrap();
-    db(&["index", "create", "c", "m", "--sparse"])
-        .await
-        .unwrap();
+    db(&[&ttl[..], &["--partial", r#"{"n":{"$gt":1}}"#]].concat()).await.unwrap();
+    db(&["index", "create", "c", "loc", "n", "--geo"]).await.unwrap();
+    db(&["index", "create", "c", "m", "--sparse"]).await.unwrap();
     db(&["index", "list", "c"]).await.unwrap();
     db(&["delete", "c", r#"{"_id":"a"}"#]).await.unwrap();
     assert_eq!(fake.store().documents("c").len(), 2);
     db(&["delete", "c", "{}", "--many", "--yes"]).await.unwrap();
     assert_eq!(fake.store().documents("c").len(), 0);
-    db(&["collection", "validator", "c", r#"{"required":["n"]}"#])
-        .await
-        .unwrap();
+    db(&["collection", "validator", "c", r#"{"required":["n"]}"#]).await.unwrap();
     db(&["collection", "rename", "c", "d"]).await.unwrap();
     db(&["collection", "stats", "d"]).await.unwrap();
     assert!(db(&["collection", "stats", "c"]).await.is_err());
@@ -93,9 +65,7 @@ async fn a_dry_run_changes_nothing() {
     let fake = Fake::start(1).await;
     let folder = folder(&fake);
     db(&folder, &["collection", "create", "c"]).await.unwrap();
-    db(&folder, &["insert", "c", r#"{"_id":"a"}"#])
-        .await
-        .unwrap();
+    db(&folder, &["insert", "c", r#"{"_id":"a"}"#]).await.unwrap();
     let changes = fake.store().changes;
     let dry: [&[&str]; 6] = [
         &["insert", "c", r#"{"_id":"b"}"#],
@@ -148,15 +118,11 @@ async fn exits_tell_what_went_wrong() {
     assert_eq!(exit(&["insert", "c", r#"{"_id":1}"#]).await, Exit::Conflict);
     assert_eq!(exit(&["delete", "c", "{}", "--many"]).await, Exit::Unsafe);
     assert_eq!(exit(&["collection", "drop", "c"]).await, Exit::Unsafe);
-    let dev =
-        json!({"env": "demo", "http": fake.urls(), "secretId": SECRET_ID, "secretKey": "wrong"});
+    let dev = json!({"env": "demo", "http": fake.urls(), "secretId": SECRET_ID, "secretKey": "wrong"});
     std::fs::write(folder.path().join("dev.json"), dev.to_string()).unwrap();
     assert_eq!(exit(&["count", "c"]).await, Exit::Auth);
     fake.stop(0);
-    assert_eq!(
-        exit(&["--timeout", "1", "count", "c"]).await,
-        Exit::Unavailable
-    );
+    assert_eq!(exit(&["--timeout", "1", "count", "c"]).await, Exit::Unavailable);
 }
 
 #[tokio::test]
@@ -164,22 +130,13 @@ async fn an_export_can_be_imported_again() {
     let fake = Fake::start(1).await;
     let folder = folder(&fake);
     db(&folder, &["collection", "create", "c"]).await.unwrap();
-    let documents: Vec<String> = (0..250)
-        .map(|n| format!(r#"{{"_id":"{n:03}","n":{n}}}"#))
-        .collect();
-    db(
-        &folder,
-        &["insert", "c", &format!("[{}]", documents.join(","))],
-    )
-    .await
-    .unwrap();
+    let documents: Vec<String> = (0..250).map(|n| format!(r#"{{"_id":"{n:03}","n":{n}}}"#)).collect();
+    db(&folder, &["insert", "c", &format!("[{}]", documents.join(","))]).await.unwrap();
     for (number, extension) in ["jsonl", "json", "csv"].into_iter().enumerate() {
         let file = folder.path().join(format!("out.{extension}"));
         let (file, copy) = (file.to_str().unwrap(), format!("copy{number}"));
         db(&folder, &["export", "c", "--file", file]).await.unwrap();
-        db(&folder, &["import", &copy, file, "--infer-types"])
-            .await
-            .unwrap();
+        db(&folder, &["import", &copy, file, "--infer-types"]).await.unwrap();
         assert_eq!(fake.store().documents(&copy).len(), 250);
         assert_eq!(fake.store().documents(&copy)[7].get_i32("n").unwrap(), 7);
     }
@@ -199,10 +156,7 @@ fn pipelines_and_array_filters_go_into_the_update_document() {
         };
         args.document().unwrap()
     };
-    assert_eq!(
-        document(r#" [{"$unset": "a"}]"#, None),
-        bson::doc! {"$pipeline": [{"$unset": "a"}]}
-    );
+    assert_eq!(document(r#" [{"$unset": "a"}]"#, None), bson::doc! {"$pipeline": [{"$unset": "a"}]});
     assert_eq!(
         document(r#"{"$set": {"a.$[i]": "y"}}"#, Some(r#"[{"i": "x"}]"#)),
         bson::doc! {"$set": {"a.$[i]": "y"}, "$arrayFilters": [{"i": "x"}]}

@@ -27,20 +27,14 @@ const ATTEMPTS: usize = 3;
 
 /// What helps with each reason of a conflict.
 const REMEDIES: [(&str, &str); 9] = [
-    (
-        "changed",
-        "add --counter FIELD for a number such as the stock, or --overwrite",
-    ),
+    ("changed", "add --counter FIELD for a number such as the stock, or --overwrite"),
     (
         "negative",
         "leave a counter that was corrected by hand, naming any other fields in --field, or add --overwrite to store the negative number",
     ),
     ("recreated", "add --overwrite to replace the new document"),
     ("removed", "undo that removal first"),
-    (
-        "duplicate",
-        "change the document that has the unique value, and undo again",
-    ),
+    ("duplicate", "change the document that has the unique value, and undo again"),
     ("refused", "change the schema, and undo again"),
     ("enclosed", "name the whole object in --field"),
     ("erased", "correct the document by hand"),
@@ -114,17 +108,14 @@ impl Total {
         let room = CONFLICTS_MAX - sum.conflicts.len();
         sum.conflicts.extend(part.conflicts.into_iter().take(room));
         for trigger in part.triggers {
-            let is_same = |it: &&mut UndoTrigger| {
-                (&it.function, &it.name) == (&trigger.function, &trigger.name)
-            };
+            let is_same = |it: &&mut UndoTrigger| (&it.function, &it.name) == (&trigger.function, &trigger.name);
             match sum.triggers.iter_mut().find(is_same) {
                 Some(known) => known.runs += trigger.runs,
                 None => sum.triggers.push(trigger),
             }
         }
         sum.other_collections.extend(part.other_collections);
-        (sum.operation, sum.reach_ms, sum.until_ms) =
-            (part.operation, part.reach_ms, part.until_ms);
+        (sum.operation, sum.reach_ms, sum.until_ms) = (part.operation, part.reach_ms, part.until_ms);
     }
 
     fn written(&self) -> u64 {
@@ -154,9 +145,8 @@ impl Total {
         } else if self.written() > 0 {
             value["operation"] = sum.operation.as_str().into();
         }
-        let rows = |count| -> Result<Vec<Value>, CliError> {
-            sum.conflicts.iter().take(count).map(conflict_row).collect()
-        };
+        let rows =
+            |count| -> Result<Vec<Value>, CliError> { sum.conflicts.iter().take(count).map(conflict_row).collect() };
         if output.format() != Format::Table {
             value["conflicting"] = rows(CONFLICTS_MAX)?.into();
             return output.value(&value);
@@ -183,10 +173,7 @@ impl Total {
             ));
         }
         if sum.kept > 0 {
-            print_note(format_args!(
-                "{} inserted documents stay; add --remove-inserted to remove them",
-                sum.kept
-            ));
+            print_note(format_args!("{} inserted documents stay; add --remove-inserted to remove them", sum.kept));
         }
         if !sum.other_collections.is_empty() {
             print_note(format_args!(
@@ -221,12 +208,7 @@ async fn part(
 ) -> Result<UndoResponse, CliError> {
     for _ in 1..ATTEMPTS {
         match connection.undo(request.clone()).await {
-            Err(status)
-                if matches!(
-                    status.code(),
-                    Code::Unavailable | Code::Unknown | Code::Cancelled
-                ) =>
-            {
+            Err(status) if matches!(status.code(), Code::Unavailable | Code::Unknown | Code::Cancelled) => {
                 *connection = Connection::of_environment(target).await?;
             }
             outcome => return outcome.map_err(failure),
@@ -237,25 +219,22 @@ async fn part(
 
 /// A full disk gives the same exit code as in the other commands that write documents.
 fn failure(status: Status) -> CliError {
-    match (status.metadata().get(CODE)).is_some_and(|code| code == RESOURCE_INSUFFICIENT) {
+    match status.metadata().get(CODE).is_some_and(|code| code == RESOURCE_INSUFFICIENT) {
         true => CliError::new(Exit::Unavailable, status.message()),
         false => status.into(),
     }
 }
 
 /// Sends all parts. `expected` is the number of documents, if a preview has counted them.
-async fn pass(
-    target: &Environment,
-    mut request: UndoRequest,
-    expected: Option<u64>,
-) -> Result<Total, CliError> {
+async fn pass(target: &Environment, mut request: UndoRequest, expected: Option<u64>) -> Result<Total, CliError> {
     let mut connection = Connection::of_environment(target).await?;
     let mut progress = Progress::new(Unit::Documents, expected, 0, 0);
     let mut total = Total::default();
     loop {
         let mut response = part(&mut connection, target, &request).await.inspect_err(|_| {
             if !request.dry_run {
-                progress.say("the undo has not ended; run the command again to complete it, which reverts nothing twice");
+                progress
+                    .say("the undo has not ended; run the command again to complete it, which reverts nothing twice");
             }
         })?;
         request.after = std::mem::take(&mut response.next);
@@ -300,7 +279,7 @@ impl UndoArgs {
                 ..Default::default()
             };
             let mut connection = Connection::of_environment(target).await?;
-            if (connection.list_operations(request).await?.operations).is_empty() {
+            if connection.list_operations(request).await?.operations.is_empty() {
                 return Err(CliError::usage(format!(
                     "no change in the history of {} updated `{field}`; check the spelling of --counter",
                     self.collection
@@ -310,20 +289,13 @@ impl UndoArgs {
         Ok(())
     }
 
-    pub(super) async fn run(
-        self,
-        target: &Environment,
-        output: OutputArgs,
-        dry_run: bool,
-    ) -> Result<(), CliError> {
+    pub(super) async fn run(self, target: &Environment, output: OutputArgs, dry_run: bool) -> Result<(), CliError> {
         let request = self.preview_request(&target.env)?;
         let preview = pass(target, request.clone(), None).await?;
         self.check_counters(target).await?;
         preview.explain(&self.collection);
         if let Some(origin) = &self.origin {
-            print_note(format_args!(
-                "what {origin} wrote in other collections needs an undo of its own"
-            ));
+            print_note(format_args!("what {origin} wrote in other collections needs an undo of its own"));
         }
         if preview.documents() == 0 {
             let message = "no change matches the selection; see `yunbase db history`";
@@ -349,38 +321,23 @@ impl UndoArgs {
             // A trigger that the preview does not run must not run unasked.
             Some(Triggers::Skip) | None => "skip",
         };
-        let is_agreed = self.yes
-            || preview.written() == 0
-            || confirm("Undo these changes?", "撤销这些更改？", false) == Some(true);
+        let is_agreed =
+            self.yes || preview.written() == 0 || confirm("Undo these changes?", "撤销这些更改？", false) == Some(true);
         if !is_agreed {
             return refuse("nothing was changed; add --yes to confirm");
         }
-        let request = UndoRequest {
-            until_ms: preview.sum.until_ms,
-            triggers: triggers.to_owned(),
-            dry_run: false,
-            ..request
-        };
+        let request =
+            UndoRequest { until_ms: preview.sum.until_ms, triggers: triggers.to_owned(), dry_run: false, ..request };
         let done = pass(target, request, Some(preview.documents())).await?;
         done.print(output, false)?;
         if done.conflicts == 0 {
             return Ok(());
         }
-        let is_met = |(reason, _): &&(&str, &str)| {
-            (done.sum.conflicts.iter()).any(|one| one.reason == *reason)
-        };
+        let is_met = |(reason, _): &&(&str, &str)| done.sum.conflicts.iter().any(|one| one.reason == *reason);
         let remedies = REMEDIES.iter().filter(is_met);
-        let remedy: Vec<String> = remedies
-            .map(|(reason, what)| format!("{reason}: {what}"))
-            .collect();
+        let remedy: Vec<String> = remedies.map(|(reason, what)| format!("{reason}: {what}")).collect();
         let remedy = remedy.join("; ");
-        Err(CliError::new(
-            Exit::Conflict,
-            format!(
-                "{} documents were left as they are; {remedy}",
-                done.conflicts
-            ),
-        ))
+        Err(CliError::new(Exit::Conflict, format!("{} documents were left as they are; {remedy}", done.conflicts)))
     }
 }
 

@@ -18,10 +18,8 @@ const DETAILED_CHECKS: &str = include_str!("../../../../console/src/pages/doctor
 /// Code that begins with one of these is a command, which can stand on a line of its own.
 const PROGRAMS: [&str; 3] = ["yunbase ", "echo ", "journalctl "];
 
-static CATALOG: LazyLock<Catalog> =
-    LazyLock::new(|| serde_json::from_str(TEXTS).unwrap_or_default());
-static DETAILED: LazyLock<Vec<String>> =
-    LazyLock::new(|| serde_json::from_str(DETAILED_CHECKS).unwrap_or_default());
+static CATALOG: LazyLock<Catalog> = LazyLock::new(|| serde_json::from_str(TEXTS).unwrap_or_default());
+static DETAILED: LazyLock<Vec<String>> = LazyLock::new(|| serde_json::from_str(DETAILED_CHECKS).unwrap_or_default());
 
 #[derive(Default, Deserialize)]
 struct Catalog {
@@ -45,18 +43,15 @@ pub(super) fn describe(finding: &Finding) -> Option<String> {
     };
     let mut said = format!("{problem}\n{fix}");
     let mut lines = vec![format!("{place}：{problem}")];
-    let has_reason = DETAILED.contains(&finding.check)
-        || finding.problem.contains(": ")
-        || finding.problem.contains("because");
+    let has_reason =
+        DETAILED.contains(&finding.check) || finding.problem.contains(": ") || finding.problem.contains("because");
     let lacks_subject = has(&finding.problem, &finding.subject) && !has(&said, &finding.subject);
     if has_reason || lacks_subject || specifics(&finding.problem).any(|it| !has(&said, it)) {
         lines.push(format!("  详情：{}", finding.problem));
         said = format!("{said}\n{}", finding.problem);
     }
     lines.push(format!("  处理：{fix}"));
-    let lacking: Vec<&str> = specifics(&finding.fix)
-        .filter(|it| !has(&said, it))
-        .collect();
+    let lacking: Vec<&str> = specifics(&finding.fix).filter(|it| !has(&said, it)).collect();
     let is_command = |code: &&str| PROGRAMS.iter().any(|program| code.starts_with(program));
     let has_only_commands = lacking.iter().all(is_command);
     if has_only_commands {
@@ -82,13 +77,12 @@ fn fill(template: &str, finding: &Finding) -> String {
 /// What is quoted as code, and the words that are figures, settings, flags, paths or hosts.
 fn specifics(english: &str) -> impl Iterator<Item = &str> {
     let code = english.split('`').skip(1).step_by(2);
-    let words = (english.split('`').step_by(2))
+    let words = english
+        .split('`')
+        .step_by(2)
         .flat_map(str::split_whitespace)
         .map(|word| word.trim_matches([',', ';', ':', '.', '(', ')']))
-        .filter(|word| {
-            word.starts_with('-')
-                || word.contains(|c: char| c.is_ascii_digit() || "_/\\=.".contains(c))
-        });
+        .filter(|word| word.starts_with('-') || word.contains(|c: char| c.is_ascii_digit() || "_/\\=.".contains(c)));
     code.filter(|code| !code.is_empty()).chain(words)
 }
 
@@ -96,9 +90,9 @@ fn specifics(english: &str) -> impl Iterator<Item = &str> {
 fn has(text: &str, part: &str) -> bool {
     let is_word = |c: char| c.is_ascii_alphanumeric() || c == '_';
     !part.is_empty()
-        && text.match_indices(part).any(|(at, _)| {
-            !text[..at].ends_with(is_word) && !text[at + part.len()..].starts_with(is_word)
-        })
+        && text
+            .match_indices(part)
+            .any(|(at, _)| !text[..at].ends_with(is_word) && !text[at + part.len()..].starts_with(is_word))
 }
 
 #[cfg(test)]
@@ -152,13 +146,7 @@ mod tests {
             ("no_public_url", "a", "key a", "retry", "详情 处理"),
             ("backup_repository", "r", "denied", "retry", "详情 处理"),
             ("weak_key", "k16", "k16 has fewer than 16", "", "详情 处理"),
-            (
-                "weak_key",
-                "k",
-                "",
-                "run `yunbase key delete k`",
-                "处理 命令",
-            ),
+            ("weak_key", "k", "", "run `yunbase key delete k`", "处理 命令"),
             ("open_files_low", "", "", "raise it to 4096.", "处理 原文"),
             ("writable_collection", "a\nb", "open", "", "处理"),
         ] {

@@ -57,43 +57,32 @@ impl AliasArgs {
         match self.verb {
             Verb::List => {
                 let aliases = management.aliases(&env).await?.into_iter();
-                Ok(Printed::Rows(
-                    aliases.map(|alias| json!({ "alias": alias })).collect(),
-                ))
+                Ok(Printed::Rows(aliases.map(|alias| json!({ "alias": alias })).collect()))
             }
             Verb::Add { alias, change } if change.dry_run => {
                 check_env_name(&alias).map_err(|failure| CliError::usage(failure.message))?;
-                Ok(would(
-                    match management.aliases(&env).await?.contains(&alias) {
-                        true => format!(
-                            "change nothing: environment {env} already has the alias {alias} (if it led to a purged environment, {env} takes it over)"
-                        ),
-                        false => format!("add the alias {alias} to environment {env}"),
-                    },
-                ))
+                Ok(would(match management.aliases(&env).await?.contains(&alias) {
+                    true => format!(
+                        "change nothing: environment {env} already has the alias {alias} (if it led to a purged environment, {env} takes it over)"
+                    ),
+                    false => format!("add the alias {alias} to environment {env}"),
+                }))
             }
             Verb::Add { alias, .. } => {
                 let added = management.add_alias(&env, &alias).await?;
-                Ok(Printed::Value(
-                    json!({ "environment": env, "alias": alias, "added": added }),
-                ))
+                Ok(Printed::Value(json!({ "environment": env, "alias": alias, "added": added })))
             }
             Verb::Remove { alias, change } if change.dry_run => {
                 if !management.aliases(&env).await?.contains(&alias) {
                     let message = format!("environment `{env}` has no alias `{alias}`");
                     return Err(CliError::new(Exit::NotFound, message));
                 }
-                Ok(would(format!(
-                    "remove the alias {alias} from environment {env}"
-                )))
+                Ok(would(format!("remove the alias {alias} from environment {env}")))
             }
             Verb::Remove { alias, .. } => {
                 let removed = json!({ "environment": env, "alias": alias, "removed": true });
-                let request =
-                    management.signed("Aliases/RemoveAlias", RemoveAliasRequest { env, alias })?;
-                AliasesClient::new(management.channel())
-                    .remove_alias(request)
-                    .await?;
+                let request = management.signed("Aliases/RemoveAlias", RemoveAliasRequest { env, alias })?;
+                AliasesClient::new(management.channel()).remove_alias(request).await?;
                 Ok(Printed::Value(removed))
             }
         }
@@ -103,12 +92,7 @@ impl AliasArgs {
 impl Management {
     /// Warns if a new environment `name` takes its name from the aliases of others. A failure to find out is ignored.
     pub(crate) async fn warn_if_alias(&mut self, name: &str) {
-        for env in environments(self)
-            .await
-            .unwrap_or_default()
-            .into_iter()
-            .map(|env| env.name)
-        {
+        for env in environments(self).await.unwrap_or_default().into_iter().map(|env| env.name) {
             let aliases = self.aliases(&env).await.unwrap_or_default();
             if aliases.iter().any(|alias| alias == name) {
                 print_warning(format_args!(

@@ -35,27 +35,12 @@ pub(super) enum Verb {
 
 impl Verb {
     pub(super) async fn run(self, management: &Management) -> Result<Printed, CliError> {
-        let Self::Move {
-            name,
-            group,
-            wait,
-            change,
-        } = self
-        else {
-            return Ok(Printed::Rows(
-                list(management, "").await?.iter().map(row).collect(),
-            ));
+        let Self::Move { name, group, wait, change } = self else {
+            return Ok(Printed::Rows(list(management, "").await?.iter().map(row).collect()));
         };
-        let request = MoveEnvironmentRequest {
-            env: name.clone(),
-            group,
-            dry_run: change.dry_run,
-        };
+        let request = MoveEnvironmentRequest { env: name.clone(), group, dry_run: change.dry_run };
         let request = management.signed("Placement/MoveEnvironment", request)?;
-        let mut last = PlacementClient::new(management.channel())
-            .move_environment(request)
-            .await?
-            .into_inner();
+        let mut last = PlacementClient::new(management.channel()).move_environment(request).await?.into_inner();
         let (from, began) = (last.from_group, Instant::now());
         if change.dry_run {
             return Ok(would(match from == group {
@@ -67,43 +52,23 @@ impl Verb {
             tokio::time::sleep(POLL).await;
             // A node without a quorum may still list the move before this one.
             let listed = list(management, &name).await?.pop();
-            last = listed
-                .filter(|listed| listed.began_at_ms >= last.began_at_ms)
-                .unwrap_or(last);
+            last = listed.filter(|listed| listed.began_at_ms >= last.began_at_ms).unwrap_or(last);
         }
         let (exit, problem) = match last.state.as_str() {
-            _ if last.to_group != group => (
-                Exit::Conflict,
-                format!("has since been sent to group {}", last.to_group),
-            ),
+            _ if last.to_group != group => (Exit::Conflict, format!("has since been sent to group {}", last.to_group)),
             "done" => return Ok(Printed::Value(row(&last))),
-            "moving" => (
-                Exit::Failed,
-                format!(
-                    "is still moving after {wait} seconds; run the command again to keep waiting"
-                ),
-            ),
-            _ => (
-                Exit::Failed,
-                format!("was not moved, and stays in group {from}: {}", last.error),
-            ),
+            "moving" => {
+                (Exit::Failed, format!("is still moving after {wait} seconds; run the command again to keep waiting"))
+            }
+            _ => (Exit::Failed, format!("was not moved, and stays in group {from}: {}", last.error)),
         };
         Err(CliError::new(exit, format!("environment {name} {problem}")))
     }
 }
 
 async fn list(management: &Management, env: &str) -> Result<Vec<EnvironmentMove>, CliError> {
-    let request = management.signed(
-        "Placement/ListMoves",
-        ListMovesRequest {
-            env: env.to_owned(),
-        },
-    )?;
-    Ok(PlacementClient::new(management.channel())
-        .list_moves(request)
-        .await?
-        .into_inner()
-        .moves)
+    let request = management.signed("Placement/ListMoves", ListMovesRequest { env: env.to_owned() })?;
+    Ok(PlacementClient::new(management.channel()).list_moves(request).await?.into_inner().moves)
 }
 
 fn row(one: &EnvironmentMove) -> Value {

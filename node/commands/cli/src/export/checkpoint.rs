@@ -35,10 +35,7 @@ impl Checkpoint {
     /// Reads the checkpoint at `path`, which may not exist yet.
     pub(super) fn load(path: &Path, export: &str) -> Result<Self, CliError> {
         let Some(loaded) = json_file::load::<Self>(path, "a checkpoint")? else {
-            return Ok(Self {
-                export: export.to_owned(),
-                ..Self::default()
-            });
+            return Ok(Self { export: export.to_owned(), ..Self::default() });
         };
         if loaded.export != export {
             let message = format!("{} belongs to a different export", path.display());
@@ -62,11 +59,7 @@ mod tests {
         let folder = tempfile::tempdir().unwrap();
         let path = folder.path().join("progress.json");
         let mut checkpoint = Checkpoint::load(&path, "a").unwrap();
-        checkpoint.current = Some(Current {
-            collection: "c".into(),
-            bytes: 7,
-            ..Current::default()
-        });
+        checkpoint.current = Some(Current { collection: "c".into(), bytes: 7, ..Current::default() });
         checkpoint.save(&path).unwrap();
         assert_eq!(Checkpoint::load(&path, "a").unwrap(), checkpoint);
         assert!(Checkpoint::load(&path, "b").is_err());

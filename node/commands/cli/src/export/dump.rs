@@ -25,19 +25,12 @@ const KEPT: &AsciiSet = &NON_ALPHANUMERIC
 /// Names of files are at most 255 bytes long, endings included; the metadata has the whole name of the collection.
 const STEM_BYTES_MAX: usize = 220;
 /// What an index may be beside its fields and its name.
-const INDEX_OPTIONS: [&str; 4] = [
-    "unique",
-    "sparse",
-    "expireAfterSeconds",
-    "partialFilterExpression",
-];
+const INDEX_OPTIONS: [&str; 4] = ["unique", "sparse", "expireAfterSeconds", "partialFilterExpression"];
 
 /// The file of a collection's documents.
 pub(super) fn documents_path(folder: &Path, env: &str, collection: &str, gzip: bool) -> PathBuf {
     let ending = if gzip { "bson.gz" } else { "bson" };
-    folder
-        .join(env)
-        .join(format!("{}.{ending}", stem(collection)))
+    folder.join(env).join(format!("{}.{ending}", stem(collection)))
 }
 
 /// Fails unless each collection gets a file of its own in `folder`.
@@ -50,9 +43,7 @@ pub(super) fn check_names(folder: &Path, collections: &[String]) -> Result<(), C
             Some(other) if other != name => {
                 format!("it would share a file with `{other}` on this file system")
             }
-            _ if cfg!(windows) && !is_windows_name(&file) => {
-                "Windows does not allow its name".to_owned()
-            }
+            _ if cfg!(windows) && !is_windows_name(&file) => "Windows does not allow its name".to_owned(),
             _ => continue,
         };
         return Err(CliError::failed(format!(
@@ -68,23 +59,12 @@ fn stem(collection: &str) -> String {
         return escaped;
     }
     let hash = blake3::hash(collection.as_bytes());
-    format!(
-        "{}%24{}",
-        &escaped[..STEM_BYTES_MAX - 20],
-        &hash.to_hex()[..16]
-    )
+    format!("{}%24{}", &escaped[..STEM_BYTES_MAX - 20], &hash.to_hex()[..16])
 }
 
 /// Writes the metadata file beside `documents`. `indexes` are as a node describes them.
-pub(super) fn write_metadata(
-    documents: &Path,
-    collection: &str,
-    indexes: &[Document],
-) -> Result<(), CliError> {
-    let name = documents
-        .file_name()
-        .and_then(|name| name.to_str())
-        .unwrap_or_default();
+pub(super) fn write_metadata(documents: &Path, collection: &str, indexes: &[Document]) -> Result<(), CliError> {
+    let name = documents.file_name().and_then(|name| name.to_str()).unwrap_or_default();
     let name = name.strip_suffix(".gz").unwrap_or(name);
     let stem = name.strip_suffix(".bson").unwrap_or(name);
     let path = documents.with_file_name(format!("{stem}.metadata.json"));
@@ -94,13 +74,10 @@ pub(super) fn write_metadata(
 }
 
 fn metadata(collection: &str, indexes: &[Document]) -> Bson {
-    let mut described = vec![Bson::Document(
-        doc! {"v": 2, "key": {"_id": 1}, "name": "_id_"},
-    )];
+    let mut described = vec![Bson::Document(doc! {"v": 2, "key": {"_id": 1}, "name": "_id_"})];
     // The collection that the dump is imported into has its own automatic index.
-    let is_automatic = |index: &Document| {
-        index.get_str("name").is_ok_and(|name| name == "_openid_1") && index.contains_key("sparse")
-    };
+    let is_automatic =
+        |index: &Document| index.get_str("name").is_ok_and(|name| name == "_openid_1") && index.contains_key("sparse");
     let created = indexes.iter().filter(|index| !is_automatic(index));
     described.extend(created.map(|index| Bson::Document(of_index(index))));
     Bson::Document(doc! {
@@ -119,8 +96,7 @@ fn of_index(index: &Document) -> Document {
             Some((path, field.get("direction")?.clone()))
         })
         .collect();
-    let mut described =
-        doc! {"v": 2, "key": key, "name": index.get_str("name").unwrap_or_default()};
+    let mut described = doc! {"v": 2, "key": key, "name": index.get_str("name").unwrap_or_default()};
     for option in INDEX_OPTIONS {
         if let Some(value) = index.get(option)
             && !matches!(value, Bson::Boolean(false) | Bson::Null)
@@ -137,8 +113,7 @@ mod tests {
 
     #[test]
     fn names_of_files_hold_the_names_of_collections() {
-        let path =
-            |collection: &str, gzip| documents_path(Path::new("d"), "demo", collection, gzip);
+        let path = |collection: &str, gzip| documents_path(Path::new("d"), "demo", collection, gzip);
         assert_eq!(path("a.b-c", false), Path::new("d/demo/a.b-c.bson"));
         assert_eq!(path("a/b", true), Path::new("d/demo/a%2Fb.bson.gz"));
         let long = path(&"ü".repeat(120), false);

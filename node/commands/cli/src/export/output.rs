@@ -35,10 +35,7 @@ enum Sink {
 impl Output {
     /// Standard output.
     pub(super) fn stdout(gzip: bool) -> Self {
-        Self {
-            target: None,
-            sink: Sink::new(buffered(Box::new(io::stdout())), gzip),
-        }
+        Self { target: None, sink: Sink::new(buffered(Box::new(io::stdout())), gzip) }
     }
 
     /// A file that will be `path`; the first `keep` bytes of what an earlier run has written stay.
@@ -57,14 +54,7 @@ impl Output {
         file.seek(SeekFrom::End(0))?;
         let sink = Sink::new(buffered(Box::new(file.try_clone()?)), gzip);
         let path = path.to_owned();
-        Ok(Self {
-            target: Some(Target {
-                file,
-                partial,
-                path,
-            }),
-            sink,
-        })
+        Ok(Self { target: Some(Target { file, partial, path }), sink })
     }
 
     /// Has all on the disk and gives the size of the file: what is behind that may be thrown away.
@@ -114,11 +104,7 @@ fn closed() -> io::Error {
 
 impl Sink {
     fn new(out: Inner, gzip: bool) -> Self {
-        if gzip {
-            Self::Gzip(Box::new(GzEncoder::new(out, Compression::fast())))
-        } else {
-            Self::Plain(out)
-        }
+        if gzip { Self::Gzip(Box::new(GzEncoder::new(out, Compression::fast()))) } else { Self::Plain(out) }
     }
 }
 
@@ -166,9 +152,7 @@ mod tests {
             let bytes = std::fs::read(&path).unwrap();
             let mut text = String::new();
             if gzip {
-                MultiGzDecoder::new(bytes.as_slice())
-                    .read_to_string(&mut text)
-                    .unwrap();
+                MultiGzDecoder::new(bytes.as_slice()).read_to_string(&mut text).unwrap();
             } else {
                 text = String::from_utf8(bytes).unwrap();
             }

@@ -24,14 +24,7 @@ impl Pages {
         (after, left): (Bytes, Option<u64>),
         snapshot: Option<&mut Snapshot>,
     ) -> Result<Self, CliError> {
-        let mut pages = Self {
-            find,
-            cursor: None,
-            after,
-            left,
-            has_ended: left == Some(0),
-            snapshot_failure: None,
-        };
+        let mut pages = Self { find, cursor: None, after, left, has_ended: left == Some(0), snapshot_failure: None };
         if let Some(snapshot) = snapshot.filter(|_| !pages.has_ended) {
             pages.cursor = Some(pages.rest().cursor_in(snapshot)?);
         }

@@ -34,9 +34,8 @@ async fn export(client: &Client, words: &[&str]) -> Result<Option<Value>, CliErr
 async fn filled(fake: &Fake, count: u32) -> Client {
     let client = client(fake).await;
     client.create_collection("c").await.unwrap();
-    let documents: Vec<Document> = (0..count)
-        .map(|n| doc! {"_id": format!("{n:05}"), "n": n as i32, "d": {"e": "x"}})
-        .collect();
+    let documents: Vec<Document> =
+        (0..count).map(|n| doc! {"_id": format!("{n:05}"), "n": n as i32, "d": {"e": "x"}}).collect();
     for documents in documents.chunks(500) {
         let collection = client.collection::<Document>("c");
         collection.insert_many(documents).await.unwrap();
@@ -49,13 +48,9 @@ async fn the_name_of_the_file_tells_the_form() {
     let fake = Fake::start(1).await;
     let client = filled(&fake, 2100).await;
     let folder = tempfile::tempdir().unwrap();
-    for (name, bytes_min) in [
-        ("a.jsonl", 2100),
-        ("a.json.gz", 100),
-        ("a.csv", 2100),
-        ("a.bson", 2100),
-        ("a.xlsx", 2100),
-    ] {
+    for (name, bytes_min) in
+        [("a.jsonl", 2100), ("a.json.gz", 100), ("a.csv", 2100), ("a.bson", 2100), ("a.xlsx", 2100)]
+    {
         let file = folder.path().join(name);
         let words = ["c", "-f", file.to_str().unwrap()];
         let done = export(&client, &words).await.unwrap().unwrap();
@@ -68,20 +63,9 @@ async fn the_name_of_the_file_tells_the_form() {
     let first = Document::from_reader(bson.as_slice()).unwrap();
     assert_eq!(first, doc! {"_id": "00000", "n": 0, "d": {"e": "x"}});
     let limited = folder.path().join("b.csv");
-    let words = [
-        "c",
-        "-f",
-        limited.to_str().unwrap(),
-        "--limit",
-        "1",
-        "--fields",
-        "d.e,_id",
-    ];
+    let words = ["c", "-f", limited.to_str().unwrap(), "--limit", "1", "--fields", "d.e,_id"];
     export(&client, &words).await.unwrap();
-    assert_eq!(
-        std::fs::read_to_string(&limited).unwrap(),
-        "\u{feff}d.e,_id\nx,00000\n"
-    );
+    assert_eq!(std::fs::read_to_string(&limited).unwrap(), "\u{feff}d.e,_id\nx,00000\n");
 }
 
 #[tokio::test]
@@ -92,30 +76,19 @@ async fn an_interrupted_export_goes_on_and_is_the_same() {
     // Large enough that checkpoints are written on the way.
     let pad = "x".repeat(20_000);
     for first in (0..3000).step_by(250) {
-        let documents: Vec<Document> = (first..first + 250)
-            .map(|n| doc! {"_id": format!("{n:05}"), "pad": &pad})
-            .collect();
+        let documents: Vec<Document> =
+            (first..first + 250).map(|n| doc! {"_id": format!("{n:05}"), "pad": &pad}).collect();
         let collection = client.collection::<Document>("c");
         collection.insert_many(&documents).await.unwrap();
     }
     let folder = tempfile::tempdir().unwrap();
-    for name in [
-        "whole.json",
-        "part.json",
-        "whole.bson.gz",
-        "part.bson.gz",
-        "whole.csv",
-        "part.csv",
-    ] {
+    for name in ["whole.json", "part.json", "whole.bson.gz", "part.bson.gz", "whole.csv", "part.csv"] {
         let file = folder.path().join(name);
         let checkpoint = folder.path().join(format!("{name}.progress"));
         let resume = ["--resume", checkpoint.to_str().unwrap()];
         let words = [&["c", "-f", file.to_str().unwrap()][..], &resume].concat();
         if name.starts_with("part") {
-            let refused = Fault::Refuse {
-                code: "INVALID_ENV",
-                retry: yunbase_client::proto::Retry::Never,
-            };
+            let refused = Fault::Refuse { code: "INVALID_ENV", retry: yunbase_client::proto::Retry::Never };
             // What is there, 14 pages of 2 MB, and then nothing.
             fake.fault_next(0, vec![Fault::None; 1 + 14]);
             fake.fault_next(0, vec![refused; 5]);
@@ -156,18 +129,12 @@ async fn a_dump_goes_back_in() {
             words.push("--gzip");
         }
         let done = export(&source, &words).await.unwrap().unwrap();
-        assert_eq!(
-            (&done["documents"], &done["collections"]),
-            (&json!(700), &json!(2))
-        );
+        assert_eq!((&done["documents"], &done["collections"]), (&json!(700), &json!(2)));
         assert!(dump.join("demo/c.metadata.json").is_file());
         let other = Fake::start(1).await;
         let words = ["import", "--dump", dump.to_str().unwrap()];
         let import = ImportCli::try_parse_from(words).unwrap().import;
-        let report = import
-            .run(&Environment::of_fake(&other), false)
-            .await
-            .unwrap();
+        let report = import.run(&Environment::of_fake(&other), false).await.unwrap();
         assert_eq!((report.rows, report.written), (700, 700));
         assert_eq!(other.store().documents("c"), fake.store().documents("c"));
         assert_eq!(other.store().collections(), ["c", "empty"]);
@@ -214,8 +181,5 @@ async fn a_dump_refuses_collections_that_would_share_a_file() {
     assert_eq!(report["collections"], 2);
     crate::file_names::FOLDS_ALL.set(true);
     let message = export(&client, &words).await.unwrap_err().message;
-    assert!(
-        message.contains("`c`") && message.contains("`C`"),
-        "{message}"
-    );
+    assert!(message.contains("`c`") && message.contains("`C`"), "{message}");
 }

@@ -45,9 +45,7 @@ pub(super) fn read_prelude(reader: &mut impl BufRead) -> io::Result<Vec<Describe
     if let Ok(version) = header.get_str("version")
         && version != "0.1"
     {
-        return Err(malformed(format!(
-            "the archive has format {version:?}; only 0.1 is supported"
-        )));
+        return Err(malformed(format!("the archive has format {version:?}; only 0.1 is supported")));
     }
     let mut described = Vec::new();
     while let Some(part) = read_part(reader)? {
@@ -59,9 +57,7 @@ pub(super) fn read_prelude(reader: &mut impl BufRead) -> io::Result<Vec<Describe
             kind: text("type"),
         });
         if described.len() > COLLECTIONS_MAX {
-            return Err(malformed(format!(
-                "the archive has more than {COLLECTIONS_MAX} collections"
-            )));
+            return Err(malformed(format!("the archive has more than {COLLECTIONS_MAX} collections")));
         }
     }
     Ok(described)
@@ -74,9 +70,7 @@ fn read_part(reader: &mut impl BufRead) -> io::Result<Option<Document>> {
         Some(TERMINATOR) => Ok(None),
         Some(length) if read_rest(reader, length, &mut bytes)? == Next::Value => {
             let document = Document::from_reader(bytes.as_slice());
-            document
-                .map(Some)
-                .map_err(|error| malformed(error.to_string()))
+            document.map(Some).map_err(|error| malformed(error.to_string()))
         }
         _ => Err(malformed("the archive ends before its first document")),
     }
@@ -111,21 +105,14 @@ impl Blocks {
     /// The blocks of `collections` of `db`, behind the prelude.
     pub(super) fn new(db: &str, collections: impl IntoIterator<Item = Arc<str>>) -> Self {
         Self {
-            wanted: collections
-                .into_iter()
-                .map(|collection| (collection, Some(CHECKSUM.digest())))
-                .collect(),
+            wanted: collections.into_iter().map(|collection| (collection, Some(CHECKSUM.digest()))).collect(),
             db: db.to_owned(),
             block: Block::Outside,
         }
     }
 
     /// Reads up to the end of the next wanted document.
-    pub(super) fn next(
-        &mut self,
-        reader: &mut impl BufRead,
-        document: &mut Vec<u8>,
-    ) -> io::Result<Step> {
+    pub(super) fn next(&mut self, reader: &mut impl BufRead, document: &mut Vec<u8>) -> io::Result<Step> {
         loop {
             let collection = match &self.block {
                 Block::Outside => {
@@ -165,19 +152,12 @@ impl Blocks {
             return Ok(false);
         }
         let Some(head) = read_part(reader)? else {
-            return Err(malformed(
-                "the archive has a block terminator where a block should begin",
-            ));
+            return Err(malformed("the archive has a block terminator where a block should begin"));
         };
-        let collection = head
-            .get_str("collection")
-            .map_err(|_| malformed("an archive block has no collection name"))?;
+        let collection =
+            head.get_str("collection").map_err(|_| malformed("an archive block has no collection name"))?;
         let is_ours = head.get_str("db").is_ok_and(|db| db == self.db);
-        let wanted = self
-            .wanted
-            .get_key_value(collection)
-            .filter(|_| is_ours)
-            .map(|(name, _)| name.clone());
+        let wanted = self.wanted.get_key_value(collection).filter(|_| is_ours).map(|(name, _)| name.clone());
         if let Some(name) = &wanted
             && head.get_bool("EOF").unwrap_or(false)
             && let Some(checksum) = self.wanted.get_mut(name).and_then(Option::take)
@@ -185,9 +165,7 @@ impl Blocks {
             // Archives of old versions have none.
             let expected = head.get_i64("CRC").ok();
             if expected.is_some_and(|expected| expected as u64 != checksum.finalize()) {
-                return Err(malformed(format!(
-                    "checksum mismatch in the documents of {name}: the archive is corrupt"
-                )));
+                return Err(malformed(format!("checksum mismatch in the documents of {name}: the archive is corrupt")));
             }
         }
         self.block = Block::Inside(wanted);
@@ -196,9 +174,7 @@ impl Blocks {
 
     fn end(&self) -> io::Result<Step> {
         match self.wanted.iter().find(|(_, checksum)| checksum.is_some()) {
-            Some((name, _)) => Err(malformed(format!(
-                "the archive ends before the last document of {name}"
-            ))),
+            Some((name, _)) => Err(malformed(format!("the archive ends before the last document of {name}"))),
             None => Ok(Step::End),
         }
     }

@@ -112,11 +112,7 @@ pub(super) struct Writer {
 
 impl Writer {
     pub(super) async fn write(&self, batch: Batch) -> Done {
-        let mut done = Done {
-            number: batch.number,
-            rows: batch.rows.len() as u64,
-            ..Done::default()
-        };
+        let mut done = Done { number: batch.number, rows: batch.rows.len() as u64, ..Done::default() };
         done.failure = self.write_into(batch, &mut done).await.err();
         done
     }
@@ -149,8 +145,7 @@ impl Writer {
             return Ok(());
         };
         let collection = self.client.collection(&*first.collection);
-        let (paired, good): (Vec<Good>, Vec<Good>) =
-            good.into_iter().partition(|row| row.change.is_some());
+        let (paired, good): (Vec<Good>, Vec<Good>) = good.into_iter().partition(|row| row.change.is_some());
         self.write_each(&collection, paired, done).await?;
         if self.dry_run {
             self.foresee(&collection, good, done).await?;
@@ -164,11 +159,7 @@ impl Writer {
     }
 
     /// Inserts all rows or, if one of them is refused, none.
-    async fn insert(
-        &self,
-        collection: &Collection<Document>,
-        rows: &[Good],
-    ) -> Result<bool, CliError> {
+    async fn insert(&self, collection: &Collection<Document>, rows: &[Good]) -> Result<bool, CliError> {
         let documents = rows.iter().map(|row| row.bytes.clone()).collect();
         match collection.insert_raw(documents).await {
             Ok(_) => Ok(true),
@@ -247,9 +238,7 @@ impl Writer {
         for row in good {
             let document = row.key.as_ref().and_then(|key| stored.get(key));
             done.note(match document {
-                Some(document) => self
-                    .without_writing(&row, Some(document))
-                    .unwrap_or(Settled::Written),
+                Some(document) => self.without_writing(&row, Some(document)).unwrap_or(Settled::Written),
                 None => Settled::Written,
             });
         }
@@ -273,11 +262,7 @@ impl Writer {
     }
 
     /// Finds which rows are there already, and notes the key of each.
-    async fn look_up(
-        &self,
-        collection: &Collection<Document>,
-        rows: &mut [Good],
-    ) -> Result<Stored, CliError> {
+    async fn look_up(&self, collection: &Collection<Document>, rows: &mut [Good]) -> Result<Stored, CliError> {
         let mut ids = Vec::with_capacity(rows.len());
         for row in rows.iter_mut() {
             if let Some((id, key)) = id_and_key(&row.bytes) {
@@ -297,9 +282,7 @@ impl Writer {
         while let Some(document) = documents.next().await {
             let document = match document {
                 // A dry run may be about a collection that is not there yet.
-                Err(error)
-                    if error.code() == ErrorCode::DatabaseCollectionNotExist && self.dry_run =>
-                {
+                Err(error) if error.code() == ErrorCode::DatabaseCollectionNotExist && self.dry_run => {
                     return Ok(stored);
                 }
                 document => document?,
@@ -315,8 +298,8 @@ impl Writer {
         let Some(name) = &self.stable_ids else {
             return document;
         };
-        let has_id = RawDocument::from_bytes(&document)
-            .is_ok_and(|document| matches!(document.get("_id"), Ok(Some(_))));
+        let has_id =
+            RawDocument::from_bytes(&document).is_ok_and(|document| matches!(document.get("_id"), Ok(Some(_))));
         if has_id {
             return document;
         }
@@ -324,23 +307,15 @@ impl Writer {
         in_front(&rawdoc! {"_id": &hash.to_hex()[..32]}, &document)
     }
 
-    async fn write_row(
-        &self,
-        collection: &Collection<Document>,
-        mut row: Good,
-    ) -> Result<Settled, CliError> {
+    async fn write_row(&self, collection: &Collection<Document>, mut row: Good) -> Result<Settled, CliError> {
         let id = id_and_key(&row.bytes).map(|(id, _)| id);
         let written = match (row.change.take(), &id, self.conflict) {
             (Some(change), ..) => self.change(collection, change, &row).await,
-            (_, Some(id), Conflict::Replace) => collection
-                .put_raw(id, row.bytes.clone())
-                .await
-                .map(|_| Settled::Written),
+            (_, Some(id), Conflict::Replace) => {
+                collection.put_raw(id, row.bytes.clone()).await.map(|_| Settled::Written)
+            }
             (_, Some(id), Conflict::Merge) => self.merge(collection, id, &row).await,
-            _ => collection
-                .insert_raw(vec![row.bytes.clone()])
-                .await
-                .map(|_| Settled::Written),
+            _ => collection.insert_raw(vec![row.bytes.clone()]).await.map(|_| Settled::Written),
         };
         let error = match written {
             Ok(settled) => return Ok(settled),
@@ -371,12 +346,8 @@ impl Writer {
         mut change: Change,
         row: &Good,
     ) -> Result<Settled, Error> {
-        let lost = |reason: String| {
-            Settled::Rejected(Rejection {
-                is_lost_edit: true,
-                ..self.rejection(row, reason, true)
-            })
-        };
+        let lost =
+            |reason: String| Settled::Rejected(Rejection { is_lost_edit: true, ..self.rejection(row, reason, true) });
         for _ in 0..EDIT_ATTEMPTS {
             let edit = match change {
                 Change::Deleted => return Ok(Settled::Skipped),
@@ -386,9 +357,7 @@ impl Writer {
             if is_applied(collection, &edit).await? {
                 return Ok(Settled::Written);
             }
-            let current = collection
-                .find_one(doc! {"_id": {"$eq": edit.id.clone()}})
-                .await?;
+            let current = collection.find_one(doc! {"_id": {"$eq": edit.id.clone()}}).await?;
             change = match edit.again(current.as_ref()) {
                 Ok(change) => change,
                 Err(conflict) => return Ok(lost(conflict.message)),
@@ -400,22 +369,13 @@ impl Writer {
     }
 
     /// Sets the top-level fields of the row in the document with its `_id`; others stay.
-    async fn merge(
-        &self,
-        collection: &Collection<Document>,
-        id: &Bson,
-        row: &Good,
-    ) -> Result<Settled, Error> {
-        let reject =
-            |reason: &str| Settled::Rejected(self.rejection(row, reason.to_owned(), false));
+    async fn merge(&self, collection: &Collection<Document>, id: &Bson, row: &Good) -> Result<Settled, Error> {
+        let reject = |reason: &str| Settled::Rejected(self.rejection(row, reason.to_owned(), false));
         let Ok(mut fields) = Document::from_reader(&*row.bytes) else {
             return Ok(reject("is not BSON"));
         };
         fields.remove("_id");
-        if let Some(name) = fields
-            .keys()
-            .find(|name| name.is_empty() || name.starts_with('$') || name.contains('.'))
-        {
+        if let Some(name) = fields.keys().find(|name| name.is_empty() || name.starts_with('$') || name.contains('.')) {
             let reason = format!("field {name:?} has a name that cannot be merged");
             return Ok(reject(&reason));
         }
@@ -423,8 +383,7 @@ impl Writer {
             // There is nothing to set, so all that matters is that the document exists.
             return match collection.insert_raw(vec![row.bytes.clone()]).await {
                 Err(error)
-                    if error.code() == ErrorCode::DatabaseDuplicateWrite
-                        && collection.get_raw(id).await?.is_some() =>
+                    if error.code() == ErrorCode::DatabaseDuplicateWrite && collection.get_raw(id).await?.is_some() =>
                 {
                     Ok(Settled::Written)
                 }
@@ -480,11 +439,7 @@ fn waves(rows: Vec<Good>) -> Vec<Vec<Good>> {
 }
 
 fn id_and_key(document: &[u8]) -> Option<(Bson, Vec<u8>)> {
-    let id = RawDocument::from_bytes(document)
-        .ok()?
-        .get("_id")
-        .ok()
-        .flatten()?;
+    let id = RawDocument::from_bytes(document).ok()?.get("_id").ok().flatten()?;
     Some((Bson::try_from(id).ok()?, encoded(id).ok()?))
 }
 
@@ -504,10 +459,6 @@ fn is_about_a_row(error: &Error) -> bool {
     error.kind() == ErrorKind::Refused
         && !matches!(
             ErrorCode::parse(error.code()),
-            Some(
-                ErrorCode::DatabaseCollectionNotExist
-                    | ErrorCode::InvalidEnv
-                    | ErrorCode::InvalidAction
-            )
+            Some(ErrorCode::DatabaseCollectionNotExist | ErrorCode::InvalidEnv | ErrorCode::InvalidAction)
         )
 }

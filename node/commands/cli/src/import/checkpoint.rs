@@ -58,17 +58,10 @@ impl Checkpoint {
     pub(super) fn load(path: &Path, source: &Path) -> Result<Self, CliError> {
         let source = source.display().to_string();
         let Some(loaded) = json_file::load::<Self>(path, "a checkpoint")? else {
-            return Ok(Self {
-                source,
-                ..Self::default()
-            });
+            return Ok(Self { source, ..Self::default() });
         };
         if loaded.source != source {
-            let message = format!(
-                "{} belongs to an import of {}",
-                path.display(),
-                loaded.source
-            );
+            let message = format!("{} belongs to an import of {}", path.display(), loaded.source);
             return Err(CliError::usage(message));
         }
         Ok(loaded)
@@ -87,11 +80,7 @@ impl Checkpoint {
             written: done.written,
             skipped: done.skipped,
             rejected: done.rejections.len() as u64,
-            conflicts: done
-                .rejections
-                .iter()
-                .filter(|rejection| rejection.conflict)
-                .count() as u64,
+            conflicts: done.rejections.iter().filter(|rejection| rejection.conflict).count() as u64,
         };
         self.ahead.insert(done.number, tally);
         let before = self.next;
@@ -165,13 +154,7 @@ mod tests {
     use super::*;
 
     fn done(number: u64, end_offset: u64) -> Done {
-        Done {
-            number,
-            end_offset,
-            rows: 10,
-            written: 10,
-            ..Done::default()
-        }
+        Done { number, end_offset, rows: 10, written: 10, ..Done::default() }
     }
 
     #[test]
@@ -191,10 +174,7 @@ mod tests {
         let mut checkpoint = Checkpoint::load(&path, Path::new("a.json")).unwrap();
         checkpoint.finished(&done(0, 7));
         checkpoint.save(&path).unwrap();
-        assert_eq!(
-            Checkpoint::load(&path, Path::new("a.json")).unwrap().offset,
-            7
-        );
+        assert_eq!(Checkpoint::load(&path, Path::new("a.json")).unwrap().offset, 7);
         assert!(Checkpoint::load(&path, Path::new("b.json")).is_err());
         std::fs::write(&path, "{").unwrap();
         assert!(Checkpoint::load(&path, Path::new("a.json")).is_err());

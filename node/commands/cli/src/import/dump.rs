@@ -5,9 +5,7 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
 use percent_encoding::percent_decode_str;
-use yunbase_transfer::read::{
-    self, Destination, Findings, Finisher, Input, Options, Place, Position, Refusal,
-};
+use yunbase_transfer::read::{self, Destination, Findings, Finisher, Input, Options, Place, Position, Refusal};
 
 use super::archive::{Blocks, Described, read_prelude};
 use super::metadata::{Metadata, stem};
@@ -56,17 +54,10 @@ pub(super) struct OpenPart {
 impl Part {
     /// One file for one collection.
     pub(super) fn file(path: &Path, collection: &str, is_bson: bool) -> io::Result<Self> {
-        let metadata = if is_bson {
-            Metadata::beside(path)?
-        } else {
-            Metadata::default()
-        };
+        let metadata = if is_bson { Metadata::beside(path)? } else { Metadata::default() };
         Ok(Self {
             path: path.to_owned(),
-            targets: vec![Target {
-                name: collection.into(),
-                metadata,
-            }],
+            targets: vec![Target { name: collection.into(), metadata }],
             archive_of: None,
         })
     }
@@ -120,12 +111,8 @@ impl Part {
 }
 
 /// The files of a dump at `path`, and what of it cannot be imported.
-pub(super) fn parts(
-    path: &Path,
-    selection: &Selection<'_>,
-) -> Result<(Vec<Part>, Vec<String>), CliError> {
-    let failed =
-        |error: io::Error| CliError::failed(format!("cannot read {}: {error}", path.display()));
+pub(super) fn parts(path: &Path, selection: &Selection<'_>) -> Result<(Vec<Part>, Vec<String>), CliError> {
+    let failed = |error: io::Error| CliError::failed(format!("cannot read {}: {error}", path.display()));
     let mut left_out = Vec::new();
     let parts = if path.is_dir() {
         let folder = database_folder(path, selection.db)?;
@@ -148,15 +135,13 @@ pub(super) fn parts(
 /// The folder with the files of the one database.
 fn database_folder(path: &Path, db: Option<&str>) -> Result<PathBuf, CliError> {
     let entries = |path: &Path| {
-        let entries = std::fs::read_dir(path).map_err(|error| {
-            CliError::failed(format!("cannot read {}: {error}", path.display()))
-        })?;
+        let entries = std::fs::read_dir(path)
+            .map_err(|error| CliError::failed(format!("cannot read {}: {error}", path.display())))?;
         let mut paths: Vec<PathBuf> = entries.flatten().map(|entry| entry.path()).collect();
         paths.sort();
         Ok::<_, CliError>(paths)
     };
-    let is_of_a_database =
-        |path: &Path| stem(path).is_some_and(|stem| stem != "oplog") && path.is_file();
+    let is_of_a_database = |path: &Path| stem(path).is_some_and(|stem| stem != "oplog") && path.is_file();
     if let Some(db) = db {
         let folder = path.join(db);
         return if folder.is_dir() {
@@ -186,10 +171,7 @@ fn database_folder(path: &Path, db: Option<&str>) -> Result<PathBuf, CliError> {
 fn only(mut databases: Vec<String>, path: &Path) -> Result<String, CliError> {
     match databases.len() {
         1 => Ok(databases.remove(0)),
-        0 => Err(CliError::new(
-            Exit::NotFound,
-            format!("{} contains no collections", path.display()),
-        )),
+        0 => Err(CliError::new(Exit::NotFound, format!("{} contains no collections", path.display()))),
         _ => Err(CliError::usage(format!(
             "{} contains several databases; choose one with --db: {}",
             path.display(),
@@ -201,19 +183,12 @@ fn only(mut databases: Vec<String>, path: &Path) -> Result<String, CliError> {
 /// The file of documents that a metadata file describes, if the dump lacks it, as it does for a view.
 fn missing_documents(metadata: &Path) -> Option<PathBuf> {
     let name = metadata.file_name()?.to_str()?;
-    let stem = name
-        .trim_end_matches(".gz")
-        .strip_suffix(".metadata.json")?;
-    let [plain, gzipped] =
-        ["bson", "bson.gz"].map(|ending| metadata.with_file_name(format!("{stem}.{ending}")));
+    let stem = name.trim_end_matches(".gz").strip_suffix(".metadata.json")?;
+    let [plain, gzipped] = ["bson", "bson.gz"].map(|ending| metadata.with_file_name(format!("{stem}.{ending}")));
     (!plain.exists() && !gzipped.exists()).then_some(plain)
 }
 
-fn files(
-    folder: &Path,
-    selection: &Selection<'_>,
-    left_out: &mut Vec<String>,
-) -> io::Result<Vec<Part>> {
+fn files(folder: &Path, selection: &Selection<'_>, left_out: &mut Vec<String>) -> io::Result<Vec<Part>> {
     let mut paths = Vec::new();
     for entry in std::fs::read_dir(folder)? {
         let path = entry?.path();
@@ -227,27 +202,16 @@ fn files(
             continue;
         };
         let metadata = Metadata::beside(&path)?;
-        let name = metadata
-            .collection
-            .clone()
-            .unwrap_or_else(|| percent_decode_str(stem).decode_utf8_lossy().into_owned());
+        let name =
+            metadata.collection.clone().unwrap_or_else(|| percent_decode_str(stem).decode_utf8_lossy().into_owned());
         if !is_wanted(&name, metadata.kind.as_deref(), selection, left_out) {
             continue;
         }
         if !path.exists() {
-            left_out.push(format!(
-                "{name}: the dump has its metadata but no file of documents"
-            ));
+            left_out.push(format!("{name}: the dump has its metadata but no file of documents"));
             continue;
         }
-        parts.push(Part {
-            targets: vec![Target {
-                name: name.into(),
-                metadata,
-            }],
-            path,
-            archive_of: None,
-        });
+        parts.push(Part { targets: vec![Target { name: name.into(), metadata }], path, archive_of: None });
     }
     Ok(parts)
 }
@@ -270,34 +234,20 @@ fn archive(
     };
     let mut targets = Vec::new();
     for one in described.into_iter().filter(|one| one.db == db) {
-        let metadata = Metadata::parse(&one.metadata).map_err(|reason| {
-            CliError::failed(format!("the metadata of {} {reason}", one.collection))
-        })?;
+        let metadata = Metadata::parse(&one.metadata)
+            .map_err(|reason| CliError::failed(format!("the metadata of {} {reason}", one.collection)))?;
         let kind = Some(one.kind.as_str()).filter(|kind| !kind.is_empty());
         let kind = kind.or(metadata.kind.as_deref());
         if is_wanted(&one.collection, kind, selection, left_out) {
-            targets.push(Target {
-                name: one.collection.into(),
-                metadata,
-            });
+            targets.push(Target { name: one.collection.into(), metadata });
         }
     }
-    Ok(Part {
-        path: path.to_owned(),
-        targets,
-        archive_of: Some(db),
-    })
+    Ok(Part { path: path.to_owned(), targets, archive_of: Some(db) })
 }
 
 /// Whether a collection is to be imported; notes one that somebody may miss.
-fn is_wanted(
-    name: &str,
-    kind: Option<&str>,
-    selection: &Selection<'_>,
-    left_out: &mut Vec<String>,
-) -> bool {
-    let is_chosen =
-        selection.collections.is_empty() || selection.collections.iter().any(|one| one == name);
+fn is_wanted(name: &str, kind: Option<&str>, selection: &Selection<'_>, left_out: &mut Vec<String>) -> bool {
+    let is_chosen = selection.collections.is_empty() || selection.collections.iter().any(|one| one == name);
     if !is_chosen {
         return false;
     }

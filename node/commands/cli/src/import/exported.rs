@@ -27,9 +27,7 @@ impl ImportArgs {
             // A repetition stores little or nothing.
             no_room_check: true,
             options: Options::default(),
-            id_seed: file
-                .file_name()
-                .map(|name| name.to_string_lossy().into_owned()),
+            id_seed: file.file_name().map(|name| name.to_string_lossy().into_owned()),
         }
     }
 }

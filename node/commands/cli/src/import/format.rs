@@ -37,8 +37,7 @@ pub(crate) fn plain_name(path: &Path) -> Option<String> {
 
 /// Whether the name says that the file is compressed.
 pub(crate) fn is_gzip_name(path: &Path) -> bool {
-    path.extension()
-        .is_some_and(|extension| extension.eq_ignore_ascii_case("gz"))
+    path.extension().is_some_and(|extension| extension.eq_ignore_ascii_case("gz"))
 }
 
 #[cfg(test)]

@@ -69,10 +69,7 @@ impl Metadata {
         Ok(Self {
             collection: text(&document, "collectionName"),
             kind: text(&document, "type"),
-            options: document
-                .get_document("options")
-                .cloned()
-                .unwrap_or_default(),
+            options: document.get_document("options").cloned().unwrap_or_default(),
             indexes,
         })
     }
@@ -86,10 +83,7 @@ impl Metadata {
             let path = documents.with_file_name(format!("{stem}.{ending}"));
             if path.is_file() {
                 let named = |reason: String| {
-                    io::Error::new(
-                        io::ErrorKind::InvalidData,
-                        format!("{}: {reason}", path.display()),
-                    )
+                    io::Error::new(io::ErrorKind::InvalidData, format!("{}: {reason}", path.display()))
                 };
                 let text = read_text(&path).map_err(|error| named(error.to_string()))?;
                 return Self::parse(&text).map_err(named);
@@ -103,9 +97,7 @@ impl Metadata {
         let mut wanted = Wanted::default();
         for (option, value) in &self.options {
             if !is_unset(value) {
-                wanted
-                    .left_out
-                    .push(format!("option {option} of {collection}"));
+                wanted.left_out.push(format!("option {option} of {collection}"));
             }
         }
         for index in &self.indexes {
@@ -115,9 +107,7 @@ impl Metadata {
                 Ok(Some((index, false))) => wanted.plain.push(index),
                 Err(reason) => {
                     let name = index.get_str("name").unwrap_or("without a name");
-                    wanted
-                        .left_out
-                        .push(format!("index {name} of {collection}: {reason}"));
+                    wanted.left_out.push(format!("index {name} of {collection}: {reason}"));
                 }
             }
         }
@@ -140,9 +130,7 @@ fn read_text(path: &PathBuf) -> io::Result<String> {
         yunbase_base::text::read(file, METADATA_BYTES_MAX)?
     };
     if text.len() as u64 >= METADATA_BYTES_MAX {
-        return Err(io::Error::other(format!(
-            "is larger than {METADATA_BYTES_MAX} bytes"
-        )));
+        return Err(io::Error::other(format!("is larger than {METADATA_BYTES_MAX} bytes")));
     }
     Ok(text)
 }
@@ -155,11 +143,9 @@ fn translate(index: &Document) -> Result<Option<(Index, bool)>, String> {
     }
     for (member, value) in index {
         let is_simple_collation = member == "collation"
-            && value.as_document().is_some_and(|collation| {
-                collation
-                    .get_str("locale")
-                    .is_ok_and(|locale| locale == "simple")
-            });
+            && value
+                .as_document()
+                .is_some_and(|collation| collation.get_str("locale").is_ok_and(|locale| locale == "simple"));
         if !INDEX_MEMBERS.contains(&member.as_str()) && !is_unset(value) && !is_simple_collation {
             return Err(format!("{member} is not supported"));
         }
@@ -212,11 +198,7 @@ enum Order {
 
 impl Order {
     fn of(descending: bool) -> Self {
-        if descending {
-            Self::Descending
-        } else {
-            Self::Ascending
-        }
+        if descending { Self::Descending } else { Self::Ascending }
     }
 }
 
@@ -225,9 +207,7 @@ fn seconds_of(value: &Bson) -> Result<Duration, String> {
     let seconds = match value {
         Bson::Int32(seconds) => u64::try_from(*seconds).ok(),
         Bson::Int64(seconds) => u64::try_from(*seconds).ok(),
-        Bson::Double(seconds) => Duration::try_from_secs_f64(*seconds)
-            .ok()
-            .map(|time| time.as_secs()),
+        Bson::Double(seconds) => Duration::try_from_secs_f64(*seconds).ok().map(|time| time.as_secs()),
         _ => None,
     };
     seconds
@@ -271,28 +251,14 @@ mod tests {
             wanted.plain,
             [
                 Index::ascending("a").then_descending("b").named("ab"),
-                Index::ascending("at")
-                    .expire_after(Duration::from_secs(3600))
-                    .named("at_1"),
+                Index::ascending("at").expire_after(Duration::from_secs(3600)).named("at_1"),
                 Index::geo("p").then_ascending("n").named("geo"),
-                Index::ascending("s")
-                    .sparse()
-                    .partial(doc! { "n": { "$gt": 1 } })
-                    .named("s_1"),
+                Index::ascending("s").sparse().partial(doc! { "n": { "$gt": 1 } }).named("s_1"),
             ]
         );
-        assert_eq!(
-            wanted.unique,
-            [Index::ascending("email").unique().named("email_1")]
-        );
+        assert_eq!(wanted.unique, [Index::ascending("email").unique().named("email_1")]);
         let left_out = wanted.left_out.join("\n");
-        for what in [
-            "option capped of c",
-            "option size of c",
-            "index t of c",
-            "index flat of c",
-            "index all of c",
-        ] {
+        for what in ["option capped of c", "option size of c", "index t of c", "index flat of c", "index all of c"] {
             assert!(left_out.contains(what), "{what}: {left_out}");
         }
         assert_eq!(wanted.left_out.len(), 5);
@@ -301,10 +267,7 @@ mod tests {
     #[test]
     fn nothing_said_is_nothing_wanted_and_nonsense_is_refused() {
         assert_eq!(Metadata::parse("").unwrap(), Metadata::default());
-        assert_eq!(
-            Metadata::parse("{}").unwrap().wanted("c"),
-            Wanted::default()
-        );
+        assert_eq!(Metadata::parse("{}").unwrap().wanted("c"), Wanted::default());
         for text in ["[]", "{", r#"{"indexes":[1]}"#] {
             assert!(Metadata::parse(text).is_err(), "{text}");
         }

@@ -131,15 +131,9 @@ impl Gathered {
         if self.rows.is_empty() {
             return None;
         }
-        let next = Self {
-            number: self.number + 1,
-            ..Self::default()
-        };
+        let next = Self { number: self.number + 1, ..Self::default() };
         let full = std::mem::replace(self, next);
-        Some(Batch {
-            number: full.number,
-            rows: full.rows,
-        })
+        Some(Batch { number: full.number, rows: full.rows })
     }
 }
 
@@ -216,11 +210,7 @@ impl Import {
         for rejection in &done.rejections {
             self.reject(rejection)?;
         }
-        self.progress.show(
-            self.bytes_before + here,
-            self.report.rows,
-            self.report.rejected,
-        );
+        self.progress.show(self.bytes_before + here, self.report.rows, self.report.rejected);
         if moved && self.report.rejected <= self.max_rejected {
             self.save()?;
         }
@@ -238,9 +228,7 @@ impl Import {
             // A row that counts as settled must be in the file of rejects by then.
             self.flush_rejects()?;
         }
-        self.resume
-            .as_deref()
-            .map_or(Ok(()), |path| self.checkpoint.save(path))
+        self.resume.as_deref().map_or(Ok(()), |path| self.checkpoint.save(path))
     }
 
     fn reject(&mut self, rejection: &Rejection) -> Result<(), CliError> {
@@ -254,15 +242,11 @@ impl Import {
         if let Some(out) = &mut self.rejects {
             let line = json!({"row": rejection.row, "collection": &*rejection.collection,
                 "reason": rejection.reason, "text": rejection.text});
-            writeln!(out, "{line}").map_err(|error| {
-                CliError::failed(format!("cannot write rejected rows: {error}"))
-            })?;
+            writeln!(out, "{line}")
+                .map_err(|error| CliError::failed(format!("cannot write rejected rows: {error}")))?;
         }
         if self.report.rejected > self.max_rejected {
-            let message = format!(
-                "more than {} rows were rejected; see --max-rejected",
-                self.max_rejected
-            );
+            let message = format!("more than {} rows were rejected; see --max-rejected", self.max_rejected);
             return Err(CliError::failed(message));
         }
         Ok(())
@@ -272,8 +256,7 @@ impl Import {
         let Some(out) = &mut self.rejects else {
             return Ok(());
         };
-        out.flush()
-            .map_err(|error| CliError::failed(format!("cannot write rejected rows: {error}")))
+        out.flush().map_err(|error| CliError::failed(format!("cannot write rejected rows: {error}")))
     }
 }
 

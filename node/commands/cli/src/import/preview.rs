@@ -21,11 +21,11 @@ pub(super) fn detected(name: &str, findings: &Findings) -> Vec<String> {
     };
     let details = [
         findings.encoding.map(str::to_owned),
-        (findings.separator).map(|separator| format!("separator {separator:?}")),
-        (findings.sheet.as_ref()).map(|sheet| format!("sheet {sheet:?}")),
-        (findings.header_row).map(|line| format!("header on line {line}")),
-        (findings.source.as_ref()).map(|source| format!("documents in {source:?}")),
-        (findings.timezone.as_ref()).map(|zone| format!("time zone {zone}")),
+        findings.separator.map(|separator| format!("separator {separator:?}")),
+        findings.sheet.as_ref().map(|sheet| format!("sheet {sheet:?}")),
+        findings.header_row.map(|line| format!("header on line {line}")),
+        findings.source.as_ref().map(|source| format!("documents in {source:?}")),
+        findings.timezone.as_ref().map(|zone| format!("time zone {zone}")),
     ];
     let details: Vec<String> = details.into_iter().flatten().collect();
     let summary = format!("reading {name} as {format} ({})", details.join(", "));
@@ -69,10 +69,7 @@ mod tests {
 
     #[test]
     fn a_dry_run_shows_the_guesses_the_types_and_the_first_documents() {
-        let options = Options {
-            infer_types: true,
-            ..Options::default()
-        };
+        let options = Options { infer_types: true, ..Options::default() };
         let text = format!("id;n\n{}", "a;1\n".repeat(7));
         let plan = inspect(Input::stream(std::io::Cursor::new(text)), &options).unwrap();
         assert_eq!(

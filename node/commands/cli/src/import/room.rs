@@ -28,20 +28,12 @@ pub(super) struct Room {
 
 impl Room {
     /// Fails if `bytes` do not fit. `None` if the cluster cannot be asked, which the import's own requests then report.
-    pub(super) async fn for_import(
-        target: &Environment,
-        bytes: u64,
-    ) -> Result<Option<Self>, CliError> {
+    pub(super) async fn for_import(target: &Environment, bytes: u64) -> Result<Option<Self>, CliError> {
         let Ok(connection) = Connection::of_environment(target).await else {
             return Ok(None);
         };
-        let mut room = Self {
-            connection,
-            env: target.env.clone(),
-            checked: Instant::now(),
-            sent_bytes: 0,
-            checked_bytes: 0,
-        };
+        let mut room =
+            Self { connection, env: target.env.clone(), checked: Instant::now(), sent_bytes: 0, checked_bytes: 0 };
         match room.check(bytes).await {
             Ok(()) => Ok(Some(room)),
             Err(error) if bytes == 0 => Err(error),
@@ -65,11 +57,7 @@ impl Room {
     /// Only a refusal counts: an earlier release does not know the request, and the import can go on through other nodes.
     async fn check(&mut self, import_bytes: u64) -> Result<(), CliError> {
         let env = self.env.clone();
-        let message = CheckRoomRequest {
-            env,
-            import_bytes,
-            sent_bytes: self.sent_bytes,
-        };
+        let message = CheckRoomRequest { env, import_bytes, sent_bytes: self.sent_bytes };
         let request = self.connection.signed("Space/CheckRoom", message)?;
         let mut client = SpaceClient::new(self.connection.channel());
         let response = tokio::time::timeout(TIMEOUT, Box::pin(client.check_room(request))).await;
@@ -77,11 +65,7 @@ impl Room {
         let Ok(Err(status)) = response else {
             return Ok(());
         };
-        match status
-            .metadata()
-            .get(CODE)
-            .is_some_and(|code| code == RESOURCE_INSUFFICIENT)
-        {
+        match status.metadata().get(CODE).is_some_and(|code| code == RESOURCE_INSUFFICIENT) {
             true => Err(status.into()),
             false => Ok(()),
         }

@@ -77,15 +77,8 @@ pub(super) fn of_archive(
         // An archive resumes by row number; the offset only shows progress.
         end_offset += bytes.len() as u64;
         if number > skip {
-            let finished = if is_whole {
-                finisher.finish(bytes.clone(), false)
-            } else {
-                Err(bson_rows::truncated())
-            };
-            let row = read::Row {
-                end_offset,
-                ..read::Row::new(number, finished, || bson_rows::shown(&bytes))
-            };
+            let finished = if is_whole { finisher.finish(bytes.clone(), false) } else { Err(bson_rows::truncated()) };
+            let row = read::Row { end_offset, ..read::Row::new(number, finished, || bson_rows::shown(&bytes)) };
             return Ok(Some(Row::new(row, collection)));
         }
     };

@@ -47,7 +47,7 @@ impl Stored {
 
     /// The error of the query that caused `refusal`, if one did.
     pub(super) fn cause(&self, refusal: &Refusal) -> Option<CliError> {
-        (self.failure.lock().ok()?).take_if(|_| refusal.code == QUERY_FAILED)
+        self.failure.lock().ok()?.take_if(|_| refusal.code == QUERY_FAILED)
     }
 
     /// The result of a query, or the default if the collection is missing.
@@ -55,12 +55,7 @@ impl Stored {
         &self,
         query: impl Future<Output = Result<T, Error>> + Send + 'static,
     ) -> Result<T, Refusal> {
-        let failed = |reason: String| {
-            Refusal::new(
-                QUERY_FAILED,
-                format!("the collection cannot be queried: {reason}"),
-            )
-        };
+        let failed = |reason: String| Refusal::new(QUERY_FAILED, format!("the collection cannot be queried: {reason}"));
         // A task is cancelled when the runtime ends, where a timer on this thread would panic.
         let outcome = self.runtime.block_on(self.runtime.spawn(query));
         match outcome.map_err(|error| failed(error.to_string()))? {
@@ -83,10 +78,7 @@ impl Collection for Stored {
         let find = collection.find(filter.clone()).limit(limit).after(after);
         self.query(async move {
             let page = find.page_raw().await?;
-            Ok(Page {
-                documents: page.documents,
-                next: page.next,
-            })
+            Ok(Page { documents: page.documents, next: page.next })
         })
     }
 

@@ -15,24 +15,18 @@ struct Cli {
 
 fn args(file: &Path, flags: &[&str]) -> ImportArgs {
     let words = ["import", "c", file.to_str().unwrap()];
-    Cli::try_parse_from(words.iter().chain(flags))
-        .unwrap()
-        .import
+    Cli::try_parse_from(words.iter().chain(flags)).unwrap().import
 }
 
 async fn import(fake: &Fake, text: &str, flags: &[&str]) -> Result<Report, CliError> {
     let folder = tempfile::tempdir().unwrap();
     let file = folder.path().join("rows");
     std::fs::write(&file, text).unwrap();
-    args(&file, flags)
-        .run(&Environment::of_fake(fake), false)
-        .await
+    args(&file, flags).run(&Environment::of_fake(fake), false).await
 }
 
 fn lines(range: std::ops::Range<u32>) -> String {
-    range
-        .map(|n| format!("{{\"_id\":\"{n:05}\",\"n\":{n}}}\n"))
-        .collect()
+    range.map(|n| format!("{{\"_id\":\"{n:05}\",\"n\":{n}}}\n")).collect()
 }
 
 #[tokio::test]
@@ -40,16 +34,9 @@ async fn many_rows_arrive_in_batches() {
     let fake = Fake::start(1).await;
     let array = format!("[{}]", lines(0..2300).trim_end().replace('\n', ",\n"));
     let report = import(&fake, &array, &[]).await.unwrap();
-    assert_eq!(
-        (report.rows, report.written, report.rejected),
-        (2300, 2300, 0)
-    );
+    assert_eq!((report.rows, report.written, report.rejected), (2300, 2300, 0));
     assert_eq!(fake.store().documents("c").len(), 2300);
-    assert!(
-        fake.seen().len() < 12,
-        "2300 rows took {} requests",
-        fake.seen().len()
-    );
+    assert!(fake.seen().len() < 12, "2300 rows took {} requests", fake.seen().len());
     assert!(report.conclude().is_ok());
 }
 
@@ -59,61 +46,31 @@ async fn bad_rows_are_set_aside_with_reasons() {
     let folder = tempfile::tempdir().unwrap();
     let rejects = folder.path().join("rejects.jsonl");
     let text = "{\"_id\":1}\nnonsense\n{\"_id\":2}\n{\"_id\":1}\n";
-    let report = import(
-        &fake,
-        text,
-        &["--format", "jsonl", "--rejects", rejects.to_str().unwrap()],
-    )
-    .await
-    .unwrap();
-    assert_eq!(
-        (
-            report.rows,
-            report.written,
-            report.rejected,
-            report.conflicts
-        ),
-        (4, 2, 2, 1)
-    );
+    let report = import(&fake, text, &["--format", "jsonl", "--rejects", rejects.to_str().unwrap()]).await.unwrap();
+    assert_eq!((report.rows, report.written, report.rejected, report.conflicts), (4, 2, 2, 1));
     assert_eq!(report.conclude().unwrap_err().exit, Exit::Failed);
     let rejected = std::fs::read_to_string(rejects).unwrap();
-    assert!(
-        rejected.contains("\"row\":2")
-            && rejected.contains("nonsense")
-            && rejected.contains("\"row\":4")
-    );
-    let error = import(&fake, "{\"a\":}\n{\"a\":}\n", &["--max-rejected", "1"])
-        .await
-        .unwrap_err();
+    assert!(rejected.contains("\"row\":2") && rejected.contains("nonsense") && rejected.contains("\"row\":4"));
+    let error = import(&fake, "{\"a\":}\n{\"a\":}\n", &["--max-rejected", "1"]).await.unwrap_err();
     assert!(error.message.contains("--max-rejected"));
 }
 
 #[tokio::test]
 async fn conflicts_are_rejected_skipped_or_replaced() {
     let fake = Fake::start(1).await;
-    import(&fake, "{\"_id\":1,\"v\":\"old\"}\n", &[])
-        .await
-        .unwrap();
+    import(&fake, "{\"_id\":1,\"v\":\"old\"}\n", &[]).await.unwrap();
     let text = "{\"_id\":1,\"v\":\"new\"}\n{\"_id\":2,\"v\":\"new\"}\n";
     let report = import(&fake, text, &["--conflict", "skip"]).await.unwrap();
     assert_eq!((report.written, report.skipped), (1, 1));
     assert_eq!(fake.store().documents("c")[0], doc! {"_id": 1, "v": "old"});
     let report = import(&fake, text, &[]).await.unwrap();
-    assert_eq!(
-        (report.rejected, report.conclude().unwrap_err().exit),
-        (2, Exit::Conflict)
-    );
-    let report = import(&fake, text, &["--conflict", "replace"])
-        .await
-        .unwrap();
+    assert_eq!((report.rejected, report.conclude().unwrap_err().exit), (2, Exit::Conflict));
+    let report = import(&fake, text, &["--conflict", "replace"]).await.unwrap();
     assert_eq!(report.written, 2);
     assert_eq!(fake.store().documents("c")[0], doc! {"_id": 1, "v": "new"});
     let text = "{\"_id\":1,\"w\":1}\n{\"_id\":3,\"w\":3}\n{\"_id\":2}\n{\"_id\":1,\"a.b\":1}\n";
     let report = import(&fake, text, &["--conflict", "merge"]).await.unwrap();
-    assert_eq!(
-        (report.written, report.rejected, report.conflicts),
-        (3, 1, 0)
-    );
+    assert_eq!((report.written, report.rejected, report.conflicts), (3, 1, 0));
     let stored = fake.store().documents("c");
     assert_eq!(stored[0], doc! {"_id": 1, "v": "new", "w": 1});
     assert_eq!(stored[1], doc! {"_id": 2, "v": "new"});
@@ -124,19 +81,11 @@ async fn conflicts_are_rejected_skipped_or_replaced() {
 #[tokio::test]
 async fn of_equal_ids_the_last_row_stays_where_rows_replace() {
     let fake = Fake::start(1).await;
-    let text: String = (0..2500)
-        .map(|n| format!("{{\"_id\":{},\"n\":{n}}}\n", n % 7))
-        .collect();
-    let report = import(&fake, &text, &["--conflict", "replace"])
-        .await
-        .unwrap();
+    let text: String = (0..2500).map(|n| format!("{{\"_id\":{},\"n\":{n}}}\n", n % 7)).collect();
+    let report = import(&fake, &text, &["--conflict", "replace"]).await.unwrap();
     assert_eq!((report.written, report.rejected), (2500, 0));
-    let mut numbers: Vec<i32> = fake
-        .store()
-        .documents("c")
-        .iter()
-        .map(|document| document.get_i32("n").unwrap())
-        .collect();
+    let mut numbers: Vec<i32> =
+        fake.store().documents("c").iter().map(|document| document.get_i32("n").unwrap()).collect();
     numbers.sort_unstable();
     assert_eq!(numbers, (2493..2500).collect::<Vec<_>>());
 }
@@ -147,9 +96,7 @@ async fn known_rows_cost_no_request_each() {
     let fake = Fake::start(1).await;
     import(&fake, &lines(0..2000), &[]).await.unwrap();
     let before = fake.seen().len();
-    let report = import(&fake, &lines(0..3000), &["--conflict", "skip"])
-        .await
-        .unwrap();
+    let report = import(&fake, &lines(0..3000), &["--conflict", "skip"]).await.unwrap();
     assert_eq!((report.written, report.skipped), (1000, 2000));
     let requests = fake.seen().len() - before;
     assert!(requests < 40, "{requests}: most are pages of what is known");
@@ -158,29 +105,15 @@ async fn known_rows_cost_no_request_each() {
 #[tokio::test]
 async fn limit_and_dry_run_are_kept() {
     let fake = Fake::start(1).await;
-    assert_eq!(
-        import(&fake, &lines(0..50), &["--limit", "7"])
-            .await
-            .unwrap()
-            .written,
-        7
-    );
+    assert_eq!(import(&fake, &lines(0..50), &["--limit", "7"]).await.unwrap().written, 7);
     let folder = tempfile::tempdir().unwrap();
     let file = folder.path().join("rows.jsonl");
     std::fs::write(&file, lines(100..150)).unwrap();
-    let report = args(&file, &[])
-        .run(&Environment::of_fake(&fake), true)
-        .await
-        .unwrap();
+    let report = args(&file, &[]).run(&Environment::of_fake(&fake), true).await.unwrap();
     assert_eq!((report.rows, report.written, report.dry_run), (50, 0, true));
     assert_eq!(report.would_write, 50);
     std::fs::write(&file, lines(0..10)).unwrap();
-    let foreseen = async |flags: &[&str]| {
-        args(&file, flags)
-            .run(&Environment::of_fake(&fake), true)
-            .await
-            .unwrap()
-    };
+    let foreseen = async |flags: &[&str]| args(&file, flags).run(&Environment::of_fake(&fake), true).await.unwrap();
     let report = foreseen(&[]).await;
     assert_eq!((report.would_write, report.conflicts), (3, 7));
     let report = foreseen(&["--conflict", "skip"]).await;
@@ -189,19 +122,14 @@ async fn limit_and_dry_run_are_kept() {
     assert_eq!(report.would_write, 10);
     assert_eq!(fake.store().documents("c").len(), 7);
     let empty = Fake::start(1).await;
-    let report = args(&file, &[])
-        .run(&Environment::of_fake(&empty), true)
-        .await
-        .unwrap();
+    let report = args(&file, &[]).run(&Environment::of_fake(&empty), true).await.unwrap();
     assert_eq!(report.would_write, 10);
     assert!(empty.store().collections().is_empty());
 }
 
 fn dump_args(dump: &Path, flags: &[&str]) -> ImportArgs {
     let words = ["import", "--dump", dump.to_str().unwrap()];
-    Cli::try_parse_from(words.iter().chain(flags))
-        .unwrap()
-        .import
+    Cli::try_parse_from(words.iter().chain(flags)).unwrap().import
 }
 
 /// A folder of two collections, whose second file breaks off the first time.
@@ -212,9 +140,7 @@ async fn an_interrupted_dump_goes_on_with_the_file_it_was_in() {
     let dump = folder.path().join("dump");
     std::fs::create_dir_all(dump.join("shop")).unwrap();
     for name in ["a", "b"] {
-        let bytes: Vec<u8> = (0..4000)
-            .flat_map(|n| doc! {"n": n}.to_vec().unwrap())
-            .collect();
+        let bytes: Vec<u8> = (0..4000).flat_map(|n| doc! {"n": n}.to_vec().unwrap()).collect();
         std::fs::write(dump.join(format!("shop/{name}.bson")), bytes).unwrap();
     }
     let metadata = r#"{"indexes":[{"v":2,"key":{"n":1},"name":"n_1","unique":true},
@@ -222,25 +148,16 @@ async fn an_interrupted_dump_goes_on_with_the_file_it_was_in() {
     std::fs::write(dump.join("shop/b.metadata.json"), metadata).unwrap();
     let checkpoint = folder.path().join("progress.json");
     let resume = ["--resume", checkpoint.to_str().unwrap()];
-    let refused = Fault::Refuse {
-        code: "INVALID_ENV",
-        retry: yunbase_client::proto::Retry::Never,
-    };
+    let refused = Fault::Refuse { code: "INVALID_ENV", retry: yunbase_client::proto::Retry::Never };
     // The first file: a collection and seven batches; the second: a collection, an index, its state, three batches.
     fake.fault_next(0, vec![Fault::None; 8 + 6]);
     fake.fault_next(0, vec![refused; 20]);
-    dump_args(&dump, &resume)
-        .run(&Environment::of_fake(&fake), false)
-        .await
-        .unwrap_err();
+    dump_args(&dump, &resume).run(&Environment::of_fake(&fake), false).await.unwrap_err();
     assert_eq!(fake.store().documents("a").len(), 4000);
     let stored = fake.store().documents("b").len();
     assert!((1..4000).contains(&stored), "{stored}");
     fake.clear_faults();
-    let report = dump_args(&dump, &resume)
-        .run(&Environment::of_fake(&fake), false)
-        .await
-        .unwrap();
+    let report = dump_args(&dump, &resume).run(&Environment::of_fake(&fake), false).await.unwrap();
     assert_eq!((report.rows, report.rejected, report.indexes), (8000, 0, 2));
     for name in ["a", "b"] {
         assert_eq!(fake.store().documents(name).len(), 4000, "{name}");
@@ -259,31 +176,17 @@ async fn an_interrupted_import_goes_on() {
     let text: String = (0..6000).map(|n| format!("{{\"n\":{n}}}\n")).collect();
     std::fs::write(&file, text).unwrap();
     let resume = ["--resume", checkpoint.to_str().unwrap()];
-    let refused = Fault::Refuse {
-        code: "INVALID_ENV",
-        retry: yunbase_client::proto::Retry::Never,
-    };
+    let refused = Fault::Refuse { code: "INVALID_ENV", retry: yunbase_client::proto::Retry::Never };
     // The collection, three batches, and then nothing but refusals.
     fake.fault_next(0, [Fault::None, Fault::None, Fault::None, Fault::None]);
     fake.fault_next(0, vec![refused; 20]);
-    args(&file, &resume)
-        .run(&Environment::of_fake(&fake), false)
-        .await
-        .unwrap_err();
+    args(&file, &resume).run(&Environment::of_fake(&fake), false).await.unwrap_err();
     let stored = fake.store().documents("c").len();
     assert!((1..6000).contains(&stored), "{stored}");
     fake.clear_faults();
-    let report = args(&file, &resume)
-        .run(&Environment::of_fake(&fake), false)
-        .await
-        .unwrap();
+    let report = args(&file, &resume).run(&Environment::of_fake(&fake), false).await.unwrap();
     assert_eq!((report.rows, report.rejected), (6000, 0));
-    let mut numbers: Vec<i32> = fake
-        .store()
-        .documents("c")
-        .iter()
-        .map(|d| d.get_i32("n").unwrap())
-        .collect();
+    let mut numbers: Vec<i32> = fake.store().documents("c").iter().map(|d| d.get_i32("n").unwrap()).collect();
     numbers.sort_unstable();
     assert_eq!(numbers, (0..6000).collect::<Vec<_>>());
 }
@@ -358,34 +261,21 @@ async fn an_interrupted_archive_goes_on() {
         std::fs::write(&dump, bytes).unwrap();
         let checkpoint = folder.path().join("progress.json");
         let resume = ["--resume", checkpoint.to_str().unwrap()];
-        let refused = Fault::Refuse {
-            code: "INVALID_ENV",
-            retry: yunbase_client::proto::Retry::Never,
-        };
+        let refused = Fault::Refuse { code: "INVALID_ENV", retry: yunbase_client::proto::Retry::Never };
         // Two collections, four batches, and then nothing.
         fake.fault_next(0, vec![Fault::None; 2 + 4]);
         fake.fault_next(0, vec![refused; 20]);
-        dump_args(&dump, &resume)
-            .run(&Environment::of_fake(&fake), false)
-            .await
-            .unwrap_err();
+        dump_args(&dump, &resume).run(&Environment::of_fake(&fake), false).await.unwrap_err();
         let stored = fake.store().documents("a").len();
         assert!((1..3000).contains(&stored), "{name}: {stored}");
         fake.clear_faults();
-        let report = dump_args(&dump, &resume)
-            .run(&Environment::of_fake(&fake), false)
-            .await
-            .unwrap();
+        let report = dump_args(&dump, &resume).run(&Environment::of_fake(&fake), false).await.unwrap();
         assert_eq!((report.rows, report.rejected), (6000, 0), "{name}");
         assert!(report.conclude().is_ok());
         for collection in ["a", "b"] {
             let stored = fake.store().documents(collection);
             assert_eq!(stored.len(), 3000, "{name}");
-            assert!(
-                stored
-                    .iter()
-                    .all(|one| one.get_str("of").unwrap() == collection)
-            );
+            assert!(stored.iter().all(|one| one.get_str("of").unwrap() == collection));
         }
     }
 }
@@ -394,57 +284,30 @@ async fn an_interrupted_archive_goes_on() {
 async fn a_table_keeps_the_types_of_the_collection_in_every_conflict_mode() {
     let item = |id: &str, price: f64| doc! {"_id": id, "price": price, "stock": 5, "on": true, "pics": ["x"]};
     let row = |id: &str, price: &str| format!("{id},{price},5,TRUE,\"[\"\"x\"\"]\"\n");
-    let table = |price| {
-        format!(
-            "_id,price,stock,on,pics\n{}{}",
-            row("a", "13"),
-            row("b", price)
-        )
-    };
-    for (mode, price) in [
-        ("merge", 13.0),
-        ("replace", 13.0),
-        ("skip", 12.5),
-        ("fail", 12.5),
-    ] {
+    let table = |price| format!("_id,price,stock,on,pics\n{}{}", row("a", "13"), row("b", price));
+    for (mode, price) in [("merge", 13.0), ("replace", 13.0), ("skip", 12.5), ("fail", 12.5)] {
         let (fake, flags) = (Fake::start(1).await, ["--conflict", mode]);
         let stored = r#"{"_id":"a","price":12.5,"stock":5,"on":true,"pics":["x"]}"#;
         import(&fake, stored, &[]).await.unwrap();
         let error = import(&fake, &table("free"), &flags).await.unwrap_err();
-        assert!(
-            error.message.contains("line 3: column \"price\""),
-            "{error}"
-        );
+        assert!(error.message.contains("line 3: column \"price\""), "{error}");
         assert_eq!(fake.store().documents("c"), [item("a", 12.5)]);
         import(&fake, &table("2"), &flags).await.unwrap();
-        assert_eq!(
-            fake.store().documents("c"),
-            [item("a", price), item("b", 2.0)],
-            "{mode}"
-        );
+        assert_eq!(fake.store().documents("c"), [item("a", price), item("b", 2.0)], "{mode}");
     }
 }
 
 #[tokio::test]
 async fn a_resumed_table_is_read_as_in_its_first_run() {
-    for (is_empty, last) in [
-        (true, doc! {"_id": "c", "n": "3"}),
-        (false, doc! {"_id": "c", "n": 3}),
-    ] {
+    for (is_empty, last) in [(true, doc! {"_id": "c", "n": "3"}), (false, doc! {"_id": "c", "n": 3})] {
         let (fake, folder) = (Fake::start(1).await, tempfile::tempdir().unwrap());
         if !is_empty {
             import(&fake, r#"{"_id":"a","n":1}"#, &[]).await.unwrap();
         }
-        let (file, checkpoint) = (
-            folder.path().join("a.csv"),
-            folder.path().join("checkpoint"),
-        );
+        let (file, checkpoint) = (folder.path().join("a.csv"), folder.path().join("checkpoint"));
         std::fs::write(&file, "_id,n\nb,2\nc,3\n").unwrap();
         for limit in ["1", "2"] {
-            let args = args(
-                &file,
-                &["--resume", checkpoint.to_str().unwrap(), "--limit", limit],
-            );
+            let args = args(&file, &["--resume", checkpoint.to_str().unwrap(), "--limit", limit]);
             args.run(&Environment::of_fake(&fake), false).await.unwrap();
         }
         assert_eq!(fake.store().documents("c").last(), Some(&last));
@@ -467,35 +330,17 @@ async fn a_sale_between_reading_and_writing_a_table_is_kept() {
             let input = Input::stream(table.as_bytes());
             let plan = inspect_for(input, &Options::default(), Some(destination)).unwrap();
             let read = plan.rows(Place::default()).unwrap();
-            read.map(|row| rows::Row::new(row.unwrap(), "c".into()))
-                .collect::<Vec<_>>()
+            read.map(|row| rows::Row::new(row.unwrap(), "c".into())).collect::<Vec<_>>()
         });
         let rows = reading.await.unwrap();
 
-        import(&fake, &goods(49), &["--conflict", "replace"])
-            .await
-            .unwrap();
-        let writer = Writer {
-            client,
-            conflict,
-            dry_run: false,
-            resumed: false,
-            stable_ids: None,
-        };
+        import(&fake, &goods(49), &["--conflict", "replace"]).await.unwrap();
+        let writer = Writer { client, conflict, dry_run: false, resumed: false, stable_ids: None };
         let done = writer.write(batch::Batch { number: 0, rows }).await;
         let item = |id: &str, name: &str| doc! {"_id": id, "name": name, "stock": 49};
-        assert_eq!(
-            fake.store().documents("c"),
-            [item("a", "green"), item("b", "tea"), item("c", "tea")]
-        );
+        assert_eq!(fake.store().documents("c"), [item("a", "green"), item("b", "tea"), item("c", "tea")]);
         assert_eq!((done.written, done.rejections.len()), (2, 1));
-        let (rejection, values) = (
-            &done.rejections[0],
-            "was 50, is 100 in the table, and is now 49",
-        );
-        assert!(
-            rejection.conflict && rejection.reason.contains(values),
-            "{rejection:?}"
-        );
+        let (rejection, values) = (&done.rejections[0], "was 50, is 100 in the table, and is now 49");
+        assert!(rejection.conflict && rejection.reason.contains(values), "{rejection:?}");
     }
 }

@@ -101,19 +101,11 @@ fn chinese(message: &str, levels: usize) -> String {
             false => chinese(rest, levels),
         };
         let is_unknown = text.split(' ').next() == rest.split(' ').next();
-        return format!(
-            "{code}: {}{text}",
-            if is_unknown { summary.as_str() } else { "" }
-        );
+        return format!("{code}: {}{text}", if is_unknown { summary.as_str() } else { "" });
     }
     let shared = catalog::TEMPLATES.iter();
-    let shared =
-        shared.filter_map(|&(kind, template)| Some((template, CONSOLE.kinds.get(kind)?.as_str())));
-    let found = OWN
-        .iter()
-        .copied()
-        .chain(shared)
-        .find_map(|(template, text)| fill(template, text, message, levels));
+    let shared = shared.filter_map(|&(kind, template)| Some((template, CONSOLE.kinds.get(kind)?.as_str())));
+    let found = OWN.iter().copied().chain(shared).find_map(|(template, text)| fill(template, text, message, levels));
     found.unwrap_or_else(|| message.to_owned())
 }
 
@@ -135,11 +127,7 @@ fn fill(template: &'static str, text: &str, message: &str, levels: usize) -> Opt
     }
     // The console's texts leave out commands and some details.
     let lacks_command = template.contains("`yunbase ") && !text.contains("yunbase ");
-    if lacks_command
-        || parameters
-            .keys()
-            .any(|name| !text.contains(&format!("{{{{{name}}}}}")))
-    {
+    if lacks_command || parameters.keys().any(|name| !text.contains(&format!("{{{{{name}}}}}"))) {
         filled.push_str(&format!("（{message}）"));
     }
     Some(filled)
@@ -170,10 +158,7 @@ mod tests {
             text("INVALID_ENV: environment `{{id}}` does not exist [request r1]"),
             "INVALID_ENV: 环境“{{id}}”不存在。 [请求 r1]"
         );
-        assert_eq!(
-            text("ACTION_FORBIDDEN: something new"),
-            "ACTION_FORBIDDEN: 不允许执行此操作。something new"
-        );
+        assert_eq!(text("ACTION_FORBIDDEN: something new"), "ACTION_FORBIDDEN: 不允许执行此操作。something new");
         assert!(text("the session has ended; run `yunbase login` again").contains("yunbase login"));
         assert!(text("FUNCTION_INVOCATION_FAILED: expected value").ends_with("expected value"));
     }

@@ -70,19 +70,14 @@ impl Since {
 fn now_ms() -> i64 {
     SystemTime::now()
         .duration_since(UNIX_EPOCH)
-        .map_or(0, |elapsed| {
-            i64::try_from(elapsed.as_millis()).unwrap_or(i64::MAX)
-        })
+        .map_or(0, |elapsed| i64::try_from(elapsed.as_millis()).unwrap_or(i64::MAX))
 }
 
 fn parse_since(text: &str) -> Result<Since, String> {
     if let Ok(time) = bson::DateTime::parse_rfc3339_str(text) {
         return Ok(Since::At(time.timestamp_millis()));
     }
-    let wrong = || {
-        "expected a time such as 2026-01-31T12:00:00Z, or a duration such as 90s, 30m, 2h, 7d"
-            .to_owned()
-    };
+    let wrong = || "expected a time such as 2026-01-31T12:00:00Z, or a duration such as 90s, 30m, 2h, 7d".to_owned();
     let unit = text.chars().next_back().ok_or_else(wrong)?;
     let seconds = match unit {
         's' => 1,
@@ -108,10 +103,7 @@ impl AuditCommand {
         let entries = connection.read_audit(request).await?.entries;
         if !self.follow {
             if entries.len() >= self.limit as usize {
-                eprintln!(
-                    "output reached --limit {}; older entries may exist",
-                    self.limit
-                );
+                eprintln!("output reached --limit {}; older entries may exist", self.limit);
             }
             let rows = entries.iter().map(shown).collect();
             return self.output.documents(rows);
@@ -178,11 +170,7 @@ impl Follower {
     }
 
     fn new_ones(&mut self, entries: Vec<AuditEntry>) -> Vec<AuditEntry> {
-        let fresh: Vec<AuditEntry> = entries
-            .iter()
-            .filter(|entry| !self.seen.contains(&entry.id))
-            .cloned()
-            .collect();
+        let fresh: Vec<AuditEntry> = entries.iter().filter(|entry| !self.seen.contains(&entry.id)).cloned().collect();
         let newest_ms = entries.iter().map(|entry| entry.at_ms).max();
         self.newest_ms = self.newest_ms.max(newest_ms.unwrap_or(0));
         // Only what the next answer may hold again.
@@ -221,15 +209,9 @@ mod tests {
 
     #[test]
     fn a_follower_prints_each_entry_once_and_late_ones_too() {
-        let entry = |id: &str, at_ms| AuditEntry {
-            id: id.into(),
-            at_ms,
-            ..AuditEntry::default()
-        };
+        let entry = |id: &str, at_ms| AuditEntry { id: id.into(), at_ms, ..AuditEntry::default() };
         let mut follower = Follower::default();
-        let ids = |entries: Vec<AuditEntry>| -> Vec<String> {
-            entries.into_iter().map(|entry| entry.id).collect()
-        };
+        let ids = |entries: Vec<AuditEntry>| -> Vec<String> { entries.into_iter().map(|entry| entry.id).collect() };
         let first = follower.new_ones(vec![entry("a", 100_000), entry("b", 200_000)]);
         assert_eq!(ids(first), ["a", "b"]);
         assert_eq!(follower.since_ms(), 140_000);

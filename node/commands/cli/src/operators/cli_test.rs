@@ -39,16 +39,10 @@ impl Stage {
     async fn new() -> Self {
         let bed = Fixture::new();
         let operators = node(&bed);
-        operators
-            .newcomer(&bed, "root", vec![grant(Role::Owner, None)])
-            .await;
-        operators
-            .newcomer(&bed, "eve", vec![grant(Role::Viewer, Some(ENV))])
-            .await;
+        operators.newcomer(&bed, "root", vec![grant(Role::Owner, None)]).await;
+        operators.newcomer(&bed, "eve", vec![grant(Role::Viewer, Some(ENV))]).await;
         let store = ClusterStore::new(bed.clone(), Duration::from_secs(5));
-        let key = keys::create(&store, operators.audit(), &origin(), None, None, 0)
-            .await
-            .unwrap();
+        let key = keys::create(&store, operators.audit(), &origin(), None, None, 0).await.unwrap();
         let listener = tokio::net::TcpListener::bind("127.0.0.1:0").await.unwrap();
         let url = format!("http://{}", listener.local_addr().unwrap());
         let door = Authenticator::new(Arc::new(bed.map()), operators.clone());
@@ -66,10 +60,7 @@ impl Stage {
                 endpoints: vec![url],
                 env: None,
                 pids: Vec::new(),
-                credentials: Some(Credentials::SecretKey {
-                    secret_id: key.id,
-                    secret_key: key.secret,
-                }),
+                credentials: Some(Credentials::SecretKey { secret_id: key.id, secret_key: key.secret }),
                 deadline: Duration::from_secs(10),
             },
             _folder: folder,
@@ -81,15 +72,11 @@ impl Stage {
     }
 
     async fn signed_in(&self, name: &str) -> Connection {
-        login(&self.file, &self.target, name, PASSWORD.to_owned())
-            .await
-            .unwrap();
+        login(&self.file, &self.target, name, PASSWORD.to_owned()).await.unwrap();
         let login = self.file.find(&self.target.endpoints, Some(name)).unwrap();
         let token = Credentials::ApiKey(login.unwrap().access_token);
         let (endpoints, timeout) = (&self.target.endpoints, self.target.deadline);
-        Connection::to(endpoints, timeout, Some(token))
-            .await
-            .unwrap()
+        Connection::to(endpoints, timeout, Some(token)).await.unwrap()
     }
 }
 
@@ -119,9 +106,7 @@ async fn operators_are_added_listed_changed_and_removed() {
     let added = value(run_words(&mut root, &words).await.unwrap());
     assert_eq!(added["roles"], "developer@demo, viewer");
     let password = added["password"].as_str().unwrap().to_owned();
-    login(&stage.file, &stage.target, "ann", password)
-        .await
-        .unwrap();
+    login(&stage.file, &stage.target, "ann", password).await.unwrap();
     assert_eq!(exit(run_words(&mut root, &words).await), Exit::Conflict);
     let listed = rows(run_words(&mut root, &["list"]).await.unwrap());
     let names: Vec<&Value> = listed.iter().map(|row| &row["operator"]).collect();
@@ -133,24 +118,14 @@ async fn operators_are_added_listed_changed_and_removed() {
     let sessions = rows(run_words(&mut root, &["sessions", "ann"]).await.unwrap());
     assert_eq!(sessions.len(), 1);
     let id = sessions[0]["session"].as_str().unwrap();
-    let ended = value(
-        run_words(&mut root, &["sessions", "ann", "--end", id])
-            .await
-            .unwrap(),
-    );
+    let ended = value(run_words(&mut root, &["sessions", "ann", "--end", id]).await.unwrap());
     assert_eq!(ended["revoked"], 1);
     let again = run_words(&mut root, &["sessions", "ann", "--end", id]).await;
     assert_eq!(exit(again), Exit::NotFound);
 
     run_words(&mut root, &["remove", "ann"]).await.unwrap();
-    assert_eq!(
-        exit(run_words(&mut root, &["remove", "ann"]).await),
-        Exit::NotFound
-    );
-    for words in [
-        &["remove", "root"][..],
-        &["role", "root", "--role", "viewer"],
-    ] {
+    assert_eq!(exit(run_words(&mut root, &["remove", "ann"]).await), Exit::NotFound);
+    for words in [&["remove", "root"][..], &["role", "root", "--role", "viewer"]] {
         let refused = run_words(&mut root, words).await;
         assert_eq!(exit(refused), Exit::Unsafe, "{words:?}");
     }
@@ -173,24 +148,15 @@ async fn a_dry_run_tells_and_changes_nothing() {
     let mut root = stage.signed_in("root").await;
     let told = stage.operators.told().await;
     for (words, expected) in [
-        (
-            &["add", "ann", "--role", "viewer"][..],
-            "add operator ann as viewer",
-        ),
-        (
-            &["role", "eve", "--role", "owner"],
-            "from viewer@demo to owner",
-        ),
+        (&["add", "ann", "--role", "viewer"][..], "add operator ann as viewer"),
+        (&["role", "eve", "--role", "owner"], "from viewer@demo to owner"),
         (&["password", "eve"], "set the password of operator eve"),
         (&["remove", "eve"], "remove operator eve"),
         (&["sessions", "root", "--end-all"], "end 1 sessions"),
     ] {
         let words: Vec<&str> = words.iter().copied().chain(["--dry-run"]).collect();
         let printed = value(run_words(&mut root, &words).await.unwrap());
-        assert!(
-            printed["would"].as_str().unwrap().contains(expected),
-            "{printed}"
-        );
+        assert!(printed["would"].as_str().unwrap().contains(expected), "{printed}");
     }
     for (words, expected) in [
         (&["add", "eve", "--role", "viewer"][..], Exit::Conflict),
@@ -213,58 +179,27 @@ async fn sign_ins_are_kept_renewed_and_ended() {
 
     let mut root = stage.signed_in("root").await;
     let who = value(whoami(&mut root).await.unwrap());
-    assert_eq!(
-        (&who["operator"], &who["roles"]),
-        (&json!("root"), &json!("owner"))
-    );
+    assert_eq!((&who["operator"], &who["roles"]), (&json!("root"), &json!("owner")));
     let by_key = value(whoami(&mut stage.by_key().await).await.unwrap());
     assert_eq!(by_key["environment"], Value::Null);
 
     // The fixture's clock is in the past, so the command sees every token as expired.
-    let before = stage
-        .file
-        .find(&stage.target.endpoints, None)
-        .unwrap()
-        .unwrap();
-    let after = renewed(&stage.file, before.clone(), &stage.target)
-        .await
-        .unwrap();
+    let before = stage.file.find(&stage.target.endpoints, None).unwrap().unwrap();
+    let after = renewed(&stage.file, before.clone(), &stage.target).await.unwrap();
     assert_ne!(before.access_token, after.access_token);
-    let kept = stage
-        .file
-        .find(&stage.target.endpoints, None)
-        .unwrap()
-        .unwrap();
+    let kept = stage.file.find(&stage.target.endpoints, None).unwrap().unwrap();
     assert_eq!(kept.access_token, after.access_token);
 
     let out = value(logout(&stage.file, &stage.target, None).await.unwrap());
     assert_eq!(out["signed_out"], "root");
-    assert!(
-        stage
-            .file
-            .find(&stage.target.endpoints, None)
-            .unwrap()
-            .is_none()
-    );
+    assert!(stage.file.find(&stage.target.endpoints, None).unwrap().is_none());
     assert_eq!(exit(whoami(&mut root).await), Exit::Auth);
-    assert!(
-        stage
-            .operators
-            .authenticate(&after.access_token)
-            .await
-            .is_err()
-    );
+    assert!(stage.operators.authenticate(&after.access_token).await.is_err());
 
     // One that has ended in the cluster is forgotten here all the same.
     stage.signed_in("eve").await;
-    stage
-        .operators
-        .revoke(&origin(), "eve", None)
-        .await
-        .unwrap();
-    logout(&stage.file, &stage.target, Some("eve"))
-        .await
-        .unwrap();
+    stage.operators.revoke(&origin(), "eve", None).await.unwrap();
+    logout(&stage.file, &stage.target, Some("eve")).await.unwrap();
 }
 
 #[tokio::test]
@@ -290,43 +225,23 @@ async fn a_viewer_manages_itself_and_nobody_else() {
     let folder = tempfile::tempdir().unwrap();
     let present = folder.path().join("present");
     std::fs::write(&present, PASSWORD).unwrap();
-    let words = [
-        "password",
-        "eve",
-        "--present-password-file",
-        present.to_str().unwrap(),
-    ];
+    let words = ["password", "eve", "--present-password-file", present.to_str().unwrap()];
     let changed = value(run_words(&mut eve, &words).await.unwrap());
     assert!(changed["password"].is_string());
     assert_eq!(exit(whoami(&mut eve).await), Exit::Auth, "all sign-ins end");
-    let refused = stage
-        .operators
-        .log()
-        .await
-        .into_iter()
-        .filter(|entry| entry.action == "operator.refused");
+    let refused = stage.operators.log().await.into_iter().filter(|entry| entry.action == "operator.refused");
     assert_eq!(refused.count(), 1, "{:?}", stage.operators.told().await);
 }
 
 #[tokio::test]
 async fn the_logs_are_read_by_those_who_may() {
     let stage = Stage::new().await;
-    let ask = |env: &str| ReadAuditRequest {
-        env: env.into(),
-        ..ReadAuditRequest::default()
-    };
+    let ask = |env: &str| ReadAuditRequest { env: env.into(), ..ReadAuditRequest::default() };
     let mut by_key = stage.by_key().await;
     let entries = by_key.read_audit(ask("")).await.unwrap().entries;
     let actions: Vec<&str> = entries.iter().map(|entry| entry.action.as_str()).collect();
     assert_eq!(actions, ["operator.add", "operator.add", "key.create"]);
-    assert!(
-        by_key
-            .read_audit(ask(ENV))
-            .await
-            .unwrap()
-            .entries
-            .is_empty()
-    );
+    assert!(by_key.read_audit(ask(ENV)).await.unwrap().entries.is_empty());
     for env in ["nowhere", "_cluster"] {
         assert_eq!(exit(by_key.read_audit(ask(env)).await), Exit::NotFound);
     }

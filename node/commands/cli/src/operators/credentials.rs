@@ -64,9 +64,8 @@ impl CredentialsFile {
         }
         let folder = variable("XDG_CONFIG_HOME").map(PathBuf::from);
         let folder = folder.or_else(|| std::env::home_dir().map(|home| home.join(".config")));
-        let folder = folder.ok_or_else(|| {
-            CliError::usage("cannot locate the credentials file; set HOME or YUNBASE_CREDENTIALS")
-        })?;
+        let folder = folder
+            .ok_or_else(|| CliError::usage("cannot locate the credentials file; set HOME or YUNBASE_CREDENTIALS"))?;
         Ok(Self(folder.join("yunbase").join("credentials.json")))
     }
 
@@ -77,11 +76,7 @@ impl CredentialsFile {
     }
 
     /// The newest sign-in at one of `endpoints`, of `operator` if one is named.
-    pub(super) fn find(
-        &self,
-        endpoints: &[String],
-        operator: Option<&str>,
-    ) -> Result<Option<Login>, CliError> {
+    pub(super) fn find(&self, endpoints: &[String], operator: Option<&str>) -> Result<Option<Login>, CliError> {
         let logins = self.read()?.logins.into_iter().rev();
         let mut fitting = logins.filter(|login| login.is_at(endpoints) && login.is_of(operator));
         Ok(fitting.next())
@@ -90,9 +85,7 @@ impl CredentialsFile {
     /// Adds a sign-in in the place of an earlier one of the same operator at the same cluster.
     pub(super) fn put(&self, login: Login) -> Result<(), CliError> {
         self.change(|logins| {
-            logins.retain(|known| {
-                !(known.is_at(&login.endpoints) && known.is_of(Some(&login.operator)))
-            });
+            logins.retain(|known| !(known.is_at(&login.endpoints) && known.is_of(Some(&login.operator))));
             let surplus = (logins.len() + 1).saturating_sub(LOGINS_MAX);
             logins.drain(..surplus);
             logins.push(login);
@@ -102,24 +95,14 @@ impl CredentialsFile {
     /// Puts fresh tokens in the place of those of `before`, should they still be there.
     pub(super) fn renew(&self, before: &Login, after: Login) -> Result<(), CliError> {
         self.change(|logins| {
-            if let Some(known) = logins
-                .iter_mut()
-                .find(|known| known.access_token == before.access_token)
-            {
-                *known = Login {
-                    is_fallback: known.is_fallback,
-                    ..after
-                };
+            if let Some(known) = logins.iter_mut().find(|known| known.access_token == before.access_token) {
+                *known = Login { is_fallback: known.is_fallback, ..after };
             }
         })
     }
 
     /// Forgets the sign-ins of `operator` at `endpoints`, or of all.
-    pub(super) fn forget(
-        &self,
-        endpoints: &[String],
-        operator: Option<&str>,
-    ) -> Result<(), CliError> {
+    pub(super) fn forget(&self, endpoints: &[String], operator: Option<&str>) -> Result<(), CliError> {
         self.change(|logins| {
             let newest = logins.iter().rfind(|known| known.is_at(endpoints));
             let was_default = newest.is_some_and(|known| known.is_of(operator));
@@ -131,10 +114,7 @@ impl CredentialsFile {
     }
 
     fn change(&self, change: impl FnOnce(&mut Vec<Login>)) -> Result<(), CliError> {
-        let folder = self
-            .0
-            .parent()
-            .filter(|folder| !folder.as_os_str().is_empty());
+        let folder = self.0.parent().filter(|folder| !folder.as_os_str().is_empty());
         if let Some(folder) = folder {
             let made = files::create_private_folder(folder);
             made.map_err(|error| self.broken(&error))?;
@@ -143,8 +123,7 @@ impl CredentialsFile {
         let mut content = self.read()?;
         change(&mut content.logins);
         content.version = VERSION;
-        let mut bytes = serde_json::to_vec_pretty(&content)
-            .map_err(|error| self.broken(&io::Error::other(error)))?;
+        let mut bytes = serde_json::to_vec_pretty(&content).map_err(|error| self.broken(&io::Error::other(error)))?;
         bytes.push(b'\n');
         let path = std::path::absolute(&self.0).map_err(|error| self.broken(&error))?;
         durable_file::write_bytes(&path, &bytes).map_err(|error| self.broken(&error))
@@ -172,13 +151,9 @@ impl CredentialsFile {
             return Err(self.broken(&io::Error::other("the file is too large")));
         }
         let bytes = fs::read(&self.0).map_err(|error| self.broken(&error))?;
-        let content: Content = serde_json::from_slice(&bytes)
-            .map_err(|error| self.broken(&io::Error::other(error)))?;
+        let content: Content = serde_json::from_slice(&bytes).map_err(|error| self.broken(&io::Error::other(error)))?;
         if content.version != VERSION {
-            let message = format!(
-                "the file has format {}, expected {VERSION}",
-                content.version
-            );
+            let message = format!("the file has format {}, expected {VERSION}", content.version);
             return Err(self.broken(&io::Error::other(message)));
         }
         Ok(content)

@@ -9,8 +9,7 @@ use serde_json::json;
 use tokio::runtime::{Handle, RuntimeFlavor};
 use yunbase_client::auth::Credentials;
 use yunbase_client::proto::{
-    RefreshRequest, Role, SignInRequest, SignInResponse, SignOutRequest, WhoAmIRequest,
-    WhoAmIResponse,
+    RefreshRequest, Role, SignInRequest, SignInResponse, SignOutRequest, WhoAmIRequest, WhoAmIResponse,
 };
 
 use super::credentials::{CredentialsFile, Login};
@@ -91,9 +90,7 @@ impl LoginCommand {
             .map(|dev| dev.operator)
             .filter(|operator| operator.username == name);
         dev.map(|operator| operator.password).ok_or_else(|| {
-            CliError::usage(format!(
-                "provide the password of {name} with --password-file or YUNBASE_OPERATOR_PASSWORD"
-            ))
+            CliError::usage(format!("provide the password of {name} with --password-file or YUNBASE_OPERATOR_PASSWORD"))
         })
     }
 }
@@ -106,10 +103,7 @@ pub(super) async fn login(
     password: String,
 ) -> Result<Printed, CliError> {
     let mut connection = Connection::to(&target.endpoints, target.deadline, None).await?;
-    let request = SignInRequest {
-        name: name.to_owned(),
-        password,
-    };
+    let request = SignInRequest { name: name.to_owned(), password };
     let answer = connection.sign_in(request).await?;
     let printed = json!({ "operator": answer.name, "roles": shown_roles(&answer.roles) });
     file.put(kept(&target.endpoints, answer))?;
@@ -178,10 +172,7 @@ pub(super) async fn logout(
     operator: Option<&str>,
 ) -> Result<Printed, CliError> {
     let Some(login) = file.find(&target.endpoints, operator)? else {
-        let message = format!(
-            "no operator is signed in at {}",
-            target.endpoints.join(", ")
-        );
+        let message = format!("no operator is signed in at {}", target.endpoints.join(", "));
         return Err(CliError::new(Exit::NotFound, message));
     };
     let ended = async {
@@ -211,13 +202,7 @@ impl WhoAmICommand {
 
 /// Asks the cluster who the caller is.
 pub(super) async fn whoami(connection: &mut Connection) -> Result<Printed, CliError> {
-    let WhoAmIResponse {
-        operator,
-        secret_id,
-        roles,
-        env,
-        session,
-    } = connection.who_am_i(WhoAmIRequest {}).await?;
+    let WhoAmIResponse { operator, secret_id, roles, env, session } = connection.who_am_i(WhoAmIRequest {}).await?;
     Ok(Printed::Value(if operator.is_empty() {
         let env = Some(env).filter(|env| !env.is_empty());
         json!({ "secret_id": secret_id, "environment": env })
@@ -236,10 +221,7 @@ pub(super) fn shown_roles(roles: &[Role]) -> String {
 }
 
 /// The token of an operator who has signed in at this target, fresh enough to be used.
-pub(crate) fn stored(
-    target: &Target,
-    operator: Option<&str>,
-) -> Result<Option<Credentials>, CliError> {
+pub(crate) fn stored(target: &Target, operator: Option<&str>) -> Result<Option<Credentials>, CliError> {
     let file = match CredentialsFile::of_user() {
         Ok(file) => file,
         // A user without a location for the credentials file has no sessions.
@@ -288,18 +270,12 @@ fn is_stale(login: &Login) -> bool {
 }
 
 /// The same sign-in with tokens that are good for a while.
-pub(super) async fn renewed(
-    file: &CredentialsFile,
-    login: Login,
-    target: &Target,
-) -> Result<Login, CliError> {
+pub(super) async fn renewed(file: &CredentialsFile, login: Login, target: &Target) -> Result<Login, CliError> {
     if !is_stale(&login) {
         return Ok(login);
     }
     let mut connection = Connection::to(&target.endpoints, target.deadline, None).await?;
-    let request = RefreshRequest {
-        refresh_token: login.refresh_token.clone(),
-    };
+    let request = RefreshRequest { refresh_token: login.refresh_token.clone() };
     let answer = connection.refresh(request).await.map_err(|mut error| {
         if error.exit == Exit::Auth {
             error.message = format!(

@@ -11,12 +11,7 @@ use crate::output::print_warning;
 
 /// Records in the cluster that a transfer of documents of `collection` starts (`None`), or how many were transferred. A
 /// failure is only printed to standard error, because the transfer itself is what the user requested.
-pub(crate) async fn note(
-    target: &Environment,
-    movement: Movement,
-    collection: &str,
-    documents: Option<u64>,
-) {
+pub(crate) async fn note(target: &Environment, movement: Movement, collection: &str, documents: Option<u64>) {
     let Some(credentials) = target.credentials() else {
         return;
     };
@@ -33,8 +28,7 @@ pub(crate) async fn note(
     };
     let noted = async {
         let endpoints = target.endpoints();
-        let mut connection =
-            Connection::to(endpoints, target.deadline(), Some(credentials)).await?;
+        let mut connection = Connection::to(endpoints, target.deadline(), Some(credentials)).await?;
         connection.note_movement(request).await
     };
     if let Err(error) = noted.await {

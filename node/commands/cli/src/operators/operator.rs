@@ -6,9 +6,8 @@ use clap::{Args, Subcommand};
 use serde_json::{Value, json};
 use yunbase_base::roles::{self, LAST_OWNER};
 use yunbase_client::proto::{
-    AddOperatorRequest, ListOperatorSessionsRequest, ListOperatorsRequest, Operator,
-    RemoveOperatorRequest, RevokeOperatorSessionsRequest, Role, SetOperatorPasswordRequest,
-    SetOperatorRolesRequest,
+    AddOperatorRequest, ListOperatorSessionsRequest, ListOperatorsRequest, Operator, RemoveOperatorRequest,
+    RevokeOperatorSessionsRequest, Role, SetOperatorPasswordRequest, SetOperatorRolesRequest,
 };
 
 use super::login::{shown_roles, shown_time};
@@ -103,10 +102,7 @@ fn parse_role(text: &str) -> Result<Role, String> {
                 .to_owned(),
         );
     }
-    Ok(Role {
-        role: role.to_owned(),
-        env: env.to_owned(),
-    })
+    Ok(Role { role: role.to_owned(), env: env.to_owned() })
 }
 
 impl OperatorCommand {
@@ -117,8 +113,7 @@ impl OperatorCommand {
 
     async fn try_run(self) -> Result<(), CliError> {
         let mut connection = Connection::of(&self.target.resolve()?).await?;
-        self.output
-            .printed(carry_out(self.verb, &mut connection).await?)
+        self.output.printed(carry_out(self.verb, &mut connection).await?)
     }
 }
 
@@ -129,12 +124,7 @@ async fn carry_out(verb: Verb, connection: &mut Connection) -> Result<Printed, C
             let operators = operators(connection).await?;
             Ok(Printed::Rows(operators.iter().map(row).collect()))
         }
-        Verb::Add {
-            name,
-            roles,
-            password_file,
-            change,
-        } => {
+        Verb::Add { name, roles, password_file, change } => {
             if change.dry_run {
                 let known = operators(connection).await?;
                 if known.iter().any(|known| known.name == name.to_lowercase()) {
@@ -145,11 +135,7 @@ async fn carry_out(verb: Verb, connection: &mut Connection) -> Result<Printed, C
                 return Ok(would(format!("add operator {name} as {roles}")));
             }
             let (password, made_up) = secret::password(password_file.as_deref())?;
-            let request = AddOperatorRequest {
-                name,
-                password: password.clone(),
-                roles,
-            };
+            let request = AddOperatorRequest { name, password: password.clone(), roles };
             let added = connection.add_operator(request).await?.operator;
             let mut printed = row(&added.unwrap_or_default());
             if made_up {
@@ -157,34 +143,21 @@ async fn carry_out(verb: Verb, connection: &mut Connection) -> Result<Printed, C
             }
             Ok(Printed::Value(printed))
         }
-        Verb::Role {
-            name,
-            roles,
-            change,
-        } => {
+        Verb::Role { name, roles, change } => {
             if change.dry_run {
                 let stays_owner = roles.iter().any(|role| role.role == "owner");
                 let before = known(connection, &name, !stays_owner).await?;
                 let (before, after) = (shown_roles(&before.roles), shown_roles(&roles));
-                return Ok(would(format!(
-                    "change the roles of operator {name} from {before} to {after}"
-                )));
+                return Ok(would(format!("change the roles of operator {name} from {before} to {after}")));
             }
             let request = SetOperatorRolesRequest { name, roles };
             let changed = connection.set_operator_roles(request).await;
             let changed = changed.map_err(unsafe_for_last_owner)?.operator;
             Ok(Printed::Value(row(&changed.unwrap_or_default())))
         }
-        Verb::Password {
-            name,
-            password_file,
-            present_password_file,
-            change,
-        } => {
+        Verb::Password { name, password_file, present_password_file, change } => {
             if change.dry_run {
-                return Ok(would(format!(
-                    "set the password of operator {name} and end all its sessions"
-                )));
+                return Ok(would(format!("set the password of operator {name} and end all its sessions")));
             }
             let present = present_password_file.as_deref().map(secret::read_password);
             let (password, made_up) = secret::password(password_file.as_deref())?;
@@ -210,12 +183,7 @@ async fn carry_out(verb: Verb, connection: &mut Connection) -> Result<Printed, C
             removed.map_err(unsafe_for_last_owner)?;
             Ok(Printed::Value(json!({ "removed": name })))
         }
-        Verb::Sessions {
-            name,
-            end,
-            end_all,
-            change,
-        } => sessions(connection, name, end, end_all, change.dry_run).await,
+        Verb::Sessions { name, end, end_all, change } => sessions(connection, name, end, end_all, change.dry_run).await,
     }
 }
 
@@ -249,10 +217,7 @@ async fn sessions(
         let count = if end.is_some() { 1 } else { sessions.len() };
         return Ok(would(format!("end {count} sessions of operator {name}")));
     }
-    let request = RevokeOperatorSessionsRequest {
-        name,
-        session: end.unwrap_or_default(),
-    };
+    let request = RevokeOperatorSessionsRequest { name, session: end.unwrap_or_default() };
     let revoked = connection.revoke_operator_sessions(request).await?.revoked;
     Ok(Printed::Value(json!({ "revoked": revoked })))
 }
@@ -271,11 +236,7 @@ async fn operators(connection: &mut Connection) -> Result<Vec<Operator>, CliErro
 }
 
 /// An operator as it is, refused as the cluster would when it is the last owner and would cease to be one.
-async fn known(
-    connection: &mut Connection,
-    name: &str,
-    ceases: bool,
-) -> Result<Operator, CliError> {
+async fn known(connection: &mut Connection, name: &str, ceases: bool) -> Result<Operator, CliError> {
     let all = operators(connection).await?;
     let is_owner = |operator: &Operator| operator.roles.iter().any(|role| role.role == "owner");
     let owners = all.iter().filter(|operator| is_owner(operator)).count();
@@ -300,10 +261,7 @@ fn row(operator: &Operator) -> Value {
 
 /// Parses and carries out a command line, for tests.
 #[cfg(test)]
-pub(super) async fn run_words(
-    connection: &mut Connection,
-    words: &[&str],
-) -> Result<Printed, CliError> {
+pub(super) async fn run_words(connection: &mut Connection, words: &[&str]) -> Result<Printed, CliError> {
     use clap::Parser as _;
     #[derive(clap::Parser)]
     struct Cli {

@@ -2,9 +2,7 @@
 
 use clap::Subcommand;
 use serde_json::{Value, json};
-use yunbase_proto::{
-    SetWechatSignInRequest, UnlinkWechatRequest, WechatLink, WechatSignInApp, WechatSignInRequest,
-};
+use yunbase_proto::{SetWechatSignInRequest, UnlinkWechatRequest, WechatLink, WechatSignInApp, WechatSignInRequest};
 
 use super::login::shown_time;
 use crate::connection::Connection;
@@ -47,43 +45,21 @@ impl Verb {
         let (app, dry_run, what) = match self {
             Self::Show => return show(connection).await,
             Self::Unlink { name, change } => return unlink(connection, name, change.dry_run).await,
-            Self::Off(change) => (
-                None,
-                change.dry_run,
-                "turn off sign-in with WeChat".to_owned(),
-            ),
-            Self::Set {
-                environment,
-                appid,
-                page,
-                app_version,
-                change,
-            } => {
+            Self::Off(change) => (None, change.dry_run, "turn off sign-in with WeChat".to_owned()),
+            Self::Set { environment, appid, page, app_version, change } => {
                 let what = format!("let operators sign in with Mini Program {appid}");
-                let app = WechatSignInApp {
-                    env: environment,
-                    appid,
-                    page: page.unwrap_or_default(),
-                    version: app_version,
-                };
+                let app =
+                    WechatSignInApp { env: environment, appid, page: page.unwrap_or_default(), version: app_version };
                 (Some(app), change.dry_run, what)
             }
         };
-        connection
-            .set_wechat_sign_in(SetWechatSignInRequest { app, dry_run })
-            .await?;
-        if dry_run {
-            Ok(would(what))
-        } else {
-            show(connection).await
-        }
+        connection.set_wechat_sign_in(SetWechatSignInRequest { app, dry_run }).await?;
+        if dry_run { Ok(would(what)) } else { show(connection).await }
     }
 }
 
 async fn show(connection: &mut Connection) -> Result<Printed, CliError> {
-    let state = connection
-        .get_wechat_sign_in(WechatSignInRequest {})
-        .await?;
+    let state = connection.get_wechat_sign_in(WechatSignInRequest {}).await?;
     let Some(app) = state.app else {
         return Ok(Printed::Value(json!({ "enabled": false })));
     };
@@ -95,31 +71,14 @@ async fn show(connection: &mut Connection) -> Result<Printed, CliError> {
     })))
 }
 
-async fn unlink(
-    connection: &mut Connection,
-    name: String,
-    dry_run: bool,
-) -> Result<Printed, CliError> {
+async fn unlink(connection: &mut Connection, name: String, dry_run: bool) -> Result<Printed, CliError> {
     if dry_run {
-        let links = connection
-            .get_wechat_sign_in(WechatSignInRequest {})
-            .await?
-            .links;
-        return match links
-            .iter()
-            .any(|link| link.operator == name.to_lowercase())
-        {
-            true => Ok(would(format!(
-                "unlink the WeChat account of operator {name}"
-            ))),
-            false => Err(CliError::new(
-                Exit::NotFound,
-                format!("operator `{name}` has no linked WeChat account"),
-            )),
+        let links = connection.get_wechat_sign_in(WechatSignInRequest {}).await?.links;
+        return match links.iter().any(|link| link.operator == name.to_lowercase()) {
+            true => Ok(would(format!("unlink the WeChat account of operator {name}"))),
+            false => Err(CliError::new(Exit::NotFound, format!("operator `{name}` has no linked WeChat account"))),
         };
     }
-    connection
-        .unlink_wechat(UnlinkWechatRequest { name: name.clone() })
-        .await?;
+    connection.unlink_wechat(UnlinkWechatRequest { name: name.clone() }).await?;
     Ok(Printed::Value(json!({ "unlinked": name })))
 }

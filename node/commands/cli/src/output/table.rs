@@ -25,11 +25,7 @@ pub(super) enum Content {
 pub(super) fn rows(values: &[Value], content: Content) -> String {
     let mut columns: Vec<&str> = Vec::new();
     let mut has_more = false;
-    for name in values
-        .iter()
-        .filter_map(Value::as_object)
-        .flat_map(Map::keys)
-    {
+    for name in values.iter().filter_map(Value::as_object).flat_map(Map::keys) {
         if columns.contains(&name.as_str()) {
             continue;
         }
@@ -45,22 +41,12 @@ pub(super) fn rows(values: &[Value], content: Content) -> String {
     let cut = |text: String| truncate_str(&text, CELL_WIDTH_MAX, "…").into_owned();
     let header = columns.iter().map(|name| cut(one_line(name))).collect();
     let body = values.iter().map(|row| {
-        let text = |name: &&str| {
-            row.get(name)
-                .map(|value| cut(cell(name, value, content, &zone)))
-        };
-        columns
-            .iter()
-            .map(|name| text(name).unwrap_or_default())
-            .collect()
+        let text = |name: &&str| row.get(name).map(|value| cut(cell(name, value, content, &zone)));
+        columns.iter().map(|name| text(name).unwrap_or_default()).collect()
     });
     let text = aligned(std::iter::once(header).chain(body));
     let (header, body) = text.split_once('\n').unwrap_or((&text, ""));
-    let more = if has_more {
-        "\n(more fields are not shown; use -o json)"
-    } else {
-        ""
-    };
+    let more = if has_more { "\n(more fields are not shown; use -o json)" } else { "" };
     format!("{}\n{body}{more}", style(header).bold())
 }
 
@@ -69,11 +55,7 @@ pub(super) fn members(members: &Map<String, Value>) -> String {
     let zone = TimeZone::system();
     let line = |(name, value): (&String, &Value)| {
         let label = format!("{:<16}", one_line(name).replace('_', " "));
-        format!(
-            "{} {}",
-            style(label).bold(),
-            cell(name, value, Content::Descriptions, &zone)
-        )
+        format!("{} {}", style(label).bold(), cell(name, value, Content::Descriptions, &zone))
     };
     members.iter().map(line).collect::<Vec<_>>().join("\n")
 }
@@ -90,35 +72,19 @@ fn aligned(rows: impl Iterator<Item = Vec<String>>) -> String {
 fn cell(name: &str, value: &Value, content: Content, zone: &TimeZone) -> String {
     let local = |date: &Value| {
         let instant: Timestamp = date.as_str()?.parse().ok()?;
-        Some(
-            instant
-                .to_zoned_datetime(zone.clone())
-                .strftime("%F %T %Z")
-                .to_string(),
-        )
+        Some(instant.to_zoned_datetime(zone.clone()).strftime("%F %T %Z").to_string())
     };
     let readable = match value {
-        Value::Object(members) if members.len() == 1 && members.contains_key("$date") => {
-            local(&value["$date"])
-        }
+        Value::Object(members) if members.len() == 1 && members.contains_key("$date") => local(&value["$date"]),
         _ if content == Content::Data => None,
         Value::Null => Some("-".to_owned()),
-        Value::String(text) if text.ends_with('Z') && !matches!(name, "name" | "path") => {
-            local(value)
-        }
-        Value::Number(number) if is_size(name) => {
-            number.as_u64().map(|bytes| HumanBytes(bytes).to_string())
-        }
+        Value::String(text) if text.ends_with('Z') && !matches!(name, "name" | "path") => local(value),
+        Value::Number(number) if is_size(name) => number.as_u64().map(|bytes| HumanBytes(bytes).to_string()),
         Value::Array(items) if items.is_empty() => Some("-".to_owned()),
         Value::Array(items) => {
-            let names = items
-                .iter()
-                .map(|item| item.get("name").unwrap_or(item).as_str());
+            let names = items.iter().map(|item| item.get("name").unwrap_or(item).as_str());
             let is_brief = name == "indexes" || items.iter().all(Value::is_string);
-            names
-                .collect::<Option<Vec<_>>>()
-                .filter(|_| is_brief)
-                .map(|names| names.join(", "))
+            names.collect::<Option<Vec<_>>>().filter(|_| is_brief).map(|names| names.join(", "))
         }
         _ => None,
     };
@@ -146,15 +112,9 @@ mod tests {
 
     #[test]
     fn chinese_text_takes_two_columns() {
-        let values = [
-            json!({"名称": "龙井茶", "n": 1}),
-            json!({"名称": "tea\u{1b}", "n": 2}),
-        ];
+        let values = [json!({"名称": "龙井茶", "n": 1}), json!({"名称": "tea\u{1b}", "n": 2})];
         let text = rows(&values, Content::Data);
-        assert_eq!(
-            console::strip_ansi_codes(&text),
-            "名称    n\n龙井茶  1\ntea     2"
-        );
+        assert_eq!(console::strip_ansi_codes(&text), "名称    n\n龙井茶  1\ntea     2");
     }
 
     #[test]
@@ -162,28 +122,15 @@ mod tests {
         let zone = TimeZone::get("Asia/Shanghai").unwrap();
         let date = "2024-03-05T06:30:00Z";
         for (name, value, data, description) in [
-            (
-                "at",
-                json!({"$date": date}),
-                "2024-03-05 14:30:00 CST",
-                "2024-03-05 14:30:00 CST",
-            ),
+            ("at", json!({"$date": date}), "2024-03-05 14:30:00 CST", "2024-03-05 14:30:00 CST"),
             ("at", json!(date), date, "2024-03-05 14:30:00 CST"),
             ("bytes", json!(1536), "1536", "1.50 KiB"),
             ("next_run", json!(null), "null", "-"),
             ("paths", json!(["/a", "/b"]), r#"["/a","/b"]"#, "/a, /b"),
-            (
-                "indexes",
-                json!([{"name": "a_1"}]),
-                r#"[{"name":"a_1"}]"#,
-                "a_1",
-            ),
+            ("indexes", json!([{"name": "a_1"}]), r#"[{"name":"a_1"}]"#, "a_1"),
         ] {
             assert_eq!(cell(name, &value, Content::Data, &zone), data);
-            assert_eq!(
-                cell(name, &value, Content::Descriptions, &zone),
-                description
-            );
+            assert_eq!(cell(name, &value, Content::Descriptions, &zone), description);
         }
     }
 }

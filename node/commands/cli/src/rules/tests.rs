@@ -13,10 +13,7 @@ struct Cli {
 
 fn parsed(words: &[&str]) -> Verb {
     let common = ["rules", "--target", "http://none", "--env", "demo"];
-    Cli::try_parse_from(common.iter().chain(words))
-        .unwrap_or_else(|error| panic!("{error}"))
-        .rules
-        .verb
+    Cli::try_parse_from(common.iter().chain(words)).unwrap_or_else(|error| panic!("{error}")).rules.verb
 }
 
 fn trial(words: &[&str]) -> TrialArgs {
@@ -35,23 +32,12 @@ fn set(words: &[&str]) -> Result<Document, CliError> {
 
 async fn verdict(target: &Environment, words: &[&str]) -> bool {
     let attempt = trial(words).prepare(target).await.unwrap();
-    test(
-        &attempt.rules,
-        attempt.asker(),
-        attempt.trial(),
-        &attempt.documents,
-    )
-    .await
-    .unwrap()
-    .allowed
+    test(&attempt.rules, attempt.asker(), attempt.trial(), &attempt.documents).await.unwrap().allowed
 }
 
 #[test]
 fn modes_and_rules_become_access_documents() {
-    assert_eq!(
-        set(&["set", "c", "readonly"]).unwrap(),
-        doc! { "mode": "READONLY" }
-    );
+    assert_eq!(set(&["set", "c", "readonly"]).unwrap(), doc! { "mode": "READONLY" });
     let rule = r#"{"read": true, "write": "doc.a == 1"}"#;
     assert_eq!(
         set(&["set", "c", "custom", "--rule", rule]).unwrap(),
@@ -60,10 +46,7 @@ fn modes_and_rules_become_access_documents() {
     for (words, part) in [
         (vec!["set", "c", "custom"], "rule"),
         (vec!["set", "c", "private", "--rule", rule], "omit it"),
-        (
-            vec!["set", "c", "custom", "--rule", r#"{"read": "doc.a = 1"}"#],
-            "at character 7",
-        ),
+        (vec!["set", "c", "custom", "--rule", r#"{"read": "doc.a = 1"}"#], "at character 7"),
         (vec!["set", "c", "custom", "--rule", "read"], "--rule"),
     ] {
         let error = set(&words).unwrap_err();
@@ -79,56 +62,24 @@ async fn rules_that_are_set_and_rules_that_are_tried_judge_documents() {
     let client = target.connect().await.unwrap();
     client.create_collection("c").await.unwrap();
     client.create_collection("users").await.unwrap();
-    client
-        .collection::<Document>("users")
-        .insert_one(&doc! { "_id": "ann", "role": "editor" })
-        .await
-        .unwrap();
+    client.collection::<Document>("users").insert_one(&doc! { "_id": "ann", "role": "editor" }).await.unwrap();
     let own = r#"{"_openid": "ann"}"#;
-    assert!(
-        verdict(
-            &target,
-            &["test", "c", "read", "--openid", "ann", "--before", own]
-        )
-        .await
-    );
-    assert!(
-        !verdict(
-            &target,
-            &["test", "c", "read", "--openid", "bob", "--before", own]
-        )
-        .await
-    );
+    assert!(verdict(&target, &["test", "c", "read", "--openid", "ann", "--before", own]).await);
+    assert!(!verdict(&target, &["test", "c", "read", "--openid", "bob", "--before", own]).await);
     let access = doc! { "mode": "ADMINONLY" };
     let collection = client.collection::<Document>("c");
     collection.set_access(&access).await.unwrap();
     assert_eq!(collection.access().await.unwrap(), access);
-    assert!(
-        !verdict(
-            &target,
-            &["test", "c", "read", "--openid", "ann", "--before", own]
-        )
-        .await
-    );
+    assert!(!verdict(&target, &["test", "c", "read", "--openid", "ann", "--before", own]).await);
     let rule = r#"{"create": "get(`database.users.${auth.uid}`).role == 'editor' && doc.n > 0"}"#;
-    let create = |who, after| {
-        [
-            "test", "c", "create", "--openid", who, "--rule", rule, "--after", after,
-        ]
-    };
+    let create = |who, after| ["test", "c", "create", "--openid", who, "--rule", rule, "--after", after];
     assert!(verdict(&target, &create("ann", r#"{"n": 1}"#)).await);
     assert!(!verdict(&target, &create("ann", r#"{"n": 0}"#)).await);
     assert!(!verdict(&target, &create("bob", r#"{"n": 1}"#)).await);
 
     let mut explained = create("ann", r#"{"n": 0}"#);
     explained[0] = "explain";
-    let rows = trial(&explained)
-        .prepare(&target)
-        .await
-        .unwrap()
-        .explain()
-        .await
-        .unwrap();
+    let rows = trial(&explained).prepare(&target).await.unwrap().explain().await.unwrap();
     assert_eq!(rows[0].get_bool("value").ok(), Some(false));
     let part = |text: &str| {
         rows.iter()

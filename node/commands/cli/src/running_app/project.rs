@@ -25,10 +25,7 @@ pub(crate) struct Edit {
 impl Edit {
     pub(super) fn of(edit: &ProjectEdit) -> Option<Self> {
         let value = serde_json::from_str(&edit.json).ok()?;
-        Some(Self {
-            path: edit.path.clone(),
-            value,
-        })
+        Some(Self { path: edit.path.clone(), value })
     }
 
     fn names(&self) -> Vec<&str> {
@@ -44,9 +41,7 @@ impl Edit {
     }
 
     fn member<'a>(&self, file: &'a Value) -> Option<&'a Value> {
-        self.path
-            .iter()
-            .try_fold(file, |value, name| value.get(name))
+        self.path.iter().try_fold(file, |value, name| value.get(name))
     }
 
     /// The member's value after the edit. A list keeps the entries that the file has, and a declared collection keeps its rules.
@@ -63,8 +58,7 @@ impl Edit {
 
     /// Whether it would take a path away from a function.
     fn is_displacing(&self, file: &Value) -> bool {
-        matches!(self.names()[..], ["functions", _, "path"])
-            && self.member(file).is_some_and(|own| *own != self.value)
+        matches!(self.names()[..], ["functions", _, "path"]) && self.member(file).is_some_and(|own| *own != self.value)
     }
 }
 
@@ -88,10 +82,7 @@ impl Project {
         let text = match yunbase_base::text::read_file(&path) {
             Ok(text) => text,
             Err(error) if error.kind() != io::ErrorKind::NotFound => {
-                return Err(CliError::failed(say!(
-                    "cannot read {FILE}: {error}",
-                    "无法读取 {FILE}：{error}"
-                )));
+                return Err(CliError::failed(say!("cannot read {FILE}: {error}", "无法读取 {FILE}：{error}")));
             }
             Err(_) if MARKERS.iter().any(|name| folder.join(name).is_file()) => "{}\n".to_owned(),
             Err(_) => return Ok(None),
@@ -123,8 +114,7 @@ impl Project {
                     ),
                 ));
             };
-            let is_rival =
-                |other: &&Edit| other.path == edit.path && *other != edit && !edit.value.is_array();
+            let is_rival = |other: &&Edit| other.path == edit.path && *other != edit && !edit.value.is_array();
             if let Some(other) = chosen.iter().find(is_rival).map(Edit::id) {
                 return Err(CliError::usage(say!(
                     "--apply: `{other}` and `{id}` set the same member; choose one",
@@ -141,12 +131,8 @@ impl Project {
             }
         }
         if !made.is_empty() {
-            (self.write()).map_err(|error| {
-                CliError::failed(say!(
-                    "cannot write {FILE}: {error}",
-                    "无法写入 {FILE}：{error}"
-                ))
-            })?;
+            self.write()
+                .map_err(|error| CliError::failed(say!("cannot write {FILE}: {error}", "无法写入 {FILE}：{error}")))?;
         }
         Ok(made)
     }
@@ -186,12 +172,8 @@ impl Project {
 }
 
 fn parse(text: &str) -> Result<Value, CliError> {
-    yunbase_base::lenient_json::parse(text).map_err(|error| {
-        CliError::usage(say!(
-            "{FILE} is not valid JSON: {error}",
-            "{FILE} 不是有效的 JSON：{error}"
-        ))
-    })
+    yunbase_base::lenient_json::parse(text)
+        .map_err(|error| CliError::usage(say!("{FILE} is not valid JSON: {error}", "{FILE} 不是有效的 JSON：{error}")))
 }
 
 #[cfg(test)]
@@ -204,15 +186,13 @@ mod tests {
     fn applied(edits: &[(&str, Value)]) -> Result<String, Exit> {
         let folder = tempfile::tempdir().unwrap();
         fs::write(folder.path().join(FILE), TEXT).unwrap();
-        let edits = Vec::from_iter(edits.iter().map(|(path, value)| Edit {
-            path: path.split('.').map(str::to_owned).collect(),
-            value: value.clone(),
-        }));
+        let edits =
+            Vec::from_iter(edits.iter().map(|(path, value)| Edit {
+                path: path.split('.').map(str::to_owned).collect(),
+                value: value.clone(),
+            }));
         let ids = Vec::from_iter(edits.iter().map(Edit::id));
-        let outcome = Project::read(folder.path())
-            .unwrap()
-            .unwrap()
-            .apply(&ids, &edits);
+        let outcome = Project::read(folder.path()).unwrap().unwrap().apply(&ids, &edits);
         let text = fs::read_to_string(folder.path().join(FILE)).unwrap();
         assert!(outcome.is_ok() || text == TEXT, "{text}");
         outcome.map(|_| text).map_err(|error| error.exit)
@@ -231,9 +211,6 @@ mod tests {
     #[test]
     fn two_rules_for_one_collection_are_refused() {
         let rules = |mode: &str| ("collections.a.rules", json!(mode));
-        assert_eq!(
-            applied(&[rules("PRIVATE"), rules("READONLY")]),
-            Err(Exit::Usage)
-        );
+        assert_eq!(applied(&[rules("PRIVATE"), rules("READONLY")]), Err(Exit::Usage));
     }
 }

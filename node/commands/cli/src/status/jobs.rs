@@ -12,9 +12,7 @@ use crate::output::line;
 pub(super) struct Jobs(Vec<NodeJobs>);
 
 impl Jobs {
-    pub(super) fn fetch(
-        management: &Management,
-    ) -> impl Future<Output = Result<Self, Status>> + use<> {
+    pub(super) fn fetch(management: &Management) -> impl Future<Output = Result<Self, Status>> + use<> {
         let request = management.signed("Jobs/ListJobs", ListJobsRequest {});
         let mut client = JobsClient::new(management.channel());
         async move { Ok(Self(client.list_jobs(request?).await?.into_inner().nodes)) }
@@ -24,20 +22,14 @@ impl Jobs {
     pub(super) fn or_none(fetched: Result<Self, Status>) -> Self {
         fetched.unwrap_or_else(|status| {
             if status.code() != Code::Unimplemented {
-                eprintln!(
-                    "warning: cannot list the background jobs: {}",
-                    status.message()
-                );
+                eprintln!("warning: cannot list the background jobs: {}", status.message());
             }
             Self(Vec::new())
         })
     }
 
     pub(super) fn any_failing(&self) -> bool {
-        self.0
-            .iter()
-            .flat_map(|node| &node.jobs)
-            .any(|job| job.failing)
+        self.0.iter().flat_map(|node| &node.jobs).any(|job| job.failing)
     }
 
     pub(super) fn to_json(&self, node: u64) -> Option<Vec<Value>> {
@@ -60,13 +52,8 @@ impl Jobs {
         for NodeJobs { node, jobs } in &self.0 {
             let running = jobs.iter().filter(|job| job.state == "running").count();
             let (count, failures) = (jobs.len(), jobs.iter().map(|job| job.failures).sum::<u64>());
-            line(format_args!(
-                "{node:<5} {count:>5} {running:>8} {failures:>9}"
-            ));
-            for job in jobs
-                .iter()
-                .filter(|job| lists_all || job.failures > 0 || job.last_error.is_some())
-            {
+            line(format_args!("{node:<5} {count:>5} {running:>8} {failures:>9}"));
+            for job in jobs.iter().filter(|job| lists_all || job.failures > 0 || job.last_error.is_some()) {
                 let history = match (job.failures, job.failing) {
                     (0, _) => String::new(),
                     (1, _) => ", failed once".to_owned(),

@@ -16,9 +16,7 @@ const LARGEST_PRINTED: usize = 3;
 pub(super) struct Space(Vec<NodeSpace>);
 
 impl Space {
-    pub(super) fn fetch(
-        management: &Management,
-    ) -> impl Future<Output = Result<Self, Status>> + use<> {
+    pub(super) fn fetch(management: &Management) -> impl Future<Output = Result<Self, Status>> + use<> {
         let request = management.signed("Space/GetSpace", GetSpaceRequest {});
         let mut client = SpaceClient::new(management.channel());
         async move { Ok(Self(client.get_space(request?).await?.into_inner().nodes)) }
@@ -43,12 +41,13 @@ impl Space {
                 "days_left": disk.days_left, "parts": by_kind(&disk.parts),
             })
         });
-        let environments = space.environments.iter().map(|size| {
-            json!({ "env": size.env, "document_bytes": size.document_bytes, "file_bytes": size.file_bytes })
-        });
-        let collections = space.collections.iter().map(|size| {
-            json!({ "env": size.env, "name": size.name, "bytes": size.bytes, "dropped": size.dropped })
-        });
+        let environments = space.environments.iter().map(
+            |size| json!({ "env": size.env, "document_bytes": size.document_bytes, "file_bytes": size.file_bytes }),
+        );
+        let collections = space
+            .collections
+            .iter()
+            .map(|size| json!({ "env": size.env, "name": size.name, "bytes": size.bytes, "dropped": size.dropped }));
         Some(json!({
             "disks": disks.collect::<Vec<_>>(), "environments": environments.collect::<Vec<_>>(),
             "collections": collections.collect::<Vec<_>>(), "sent_bytes": by_kind(&space.sent),
@@ -65,8 +64,8 @@ impl Space {
         ));
         for space in &self.0 {
             for disk in &space.disks {
-                let [size, free, reserve] = [disk.total_bytes, disk.free_bytes, disk.reserve_bytes]
-                    .map(|bytes| HumanBytes(bytes).to_string());
+                let [size, free, reserve] =
+                    [disk.total_bytes, disk.free_bytes, disk.reserve_bytes].map(|bytes| HumanBytes(bytes).to_string());
                 line(format_args!(
                     "{:<5} {:<11} {:<12} {size:>11} {free:>11} {reserve:>11}  {}",
                     space.node,
@@ -110,9 +109,7 @@ fn days_left(disk: &DiskUse) -> String {
 
 fn print_largest(what: &str, sizes: impl Iterator<Item = (String, u64)>) {
     let sizes = sizes.take(LARGEST_PRINTED);
-    let named: Vec<String> = sizes
-        .map(|(name, bytes)| format!("{name} {}", HumanBytes(bytes)))
-        .collect();
+    let named: Vec<String> = sizes.map(|(name, bytes)| format!("{name} {}", HumanBytes(bytes))).collect();
     if !named.is_empty() {
         // The names of collections may contain control characters.
         let named = named.join(", ").replace(char::is_control, "\u{fffd}");

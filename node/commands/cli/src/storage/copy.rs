@@ -57,9 +57,9 @@ impl Sources {
             (1, true, true) => Ok(Self::Input),
             (0, false, true) => Ok(Self::Local(local)),
             (0, true, false) => Ok(Self::Remote(remote)),
-            _ => Err(CliError::usage(
-                "cannot mix source types; copy either local files, remote files or standard input",
-            )),
+            _ => {
+                Err(CliError::usage("cannot mix source types; copy either local files, remote files or standard input"))
+            }
         }
     }
 }
@@ -68,8 +68,7 @@ impl CopyArgs {
     pub(super) async fn run(mut self, target: &EnvironmentArgs) -> Result<Outcome, CliError> {
         let last = self.places.pop().unwrap_or_default();
         let destination = Place::parse(&last)?;
-        let sources: Result<Vec<Place>, CliError> =
-            self.places.iter().map(|text| Place::parse(text)).collect();
+        let sources: Result<Vec<Place>, CliError> = self.places.iter().map(|text| Place::parse(text)).collect();
         match (Sources::of(sources?)?, destination) {
             (Sources::Input, Place::Remote(to)) => self.receive(target, &to).await,
             (Sources::Local(from), Place::Remote(to)) => {
@@ -88,11 +87,9 @@ impl CopyArgs {
                 let plan = self.copies(&session.storage, &from, &to).await?;
                 self.finish(plan, &session).await
             }
-            (Sources::Input | Sources::Local(_), Place::Local(_) | Place::Standard) => {
-                Err(CliError::usage(
-                    "neither path is remote; prefix a path in the environment with a colon, as in :dir/a.txt",
-                ))
-            }
+            (Sources::Input | Sources::Local(_), Place::Local(_) | Place::Standard) => Err(CliError::usage(
+                "neither path is remote; prefix a path in the environment with a colon, as in :dir/a.txt",
+            )),
         }
     }
 
@@ -100,9 +97,7 @@ impl CopyArgs {
         if self.many.dry_run {
             return Ok(plan.shown());
         }
-        Ok(plan
-            .carry_out(&session.storage, self.many.jobs.into())
-            .await)
+        Ok(plan.carry_out(&session.storage, self.many.jobs.into()).await)
     }
 
     fn new_file(&self, path: &str) -> NewFile {
@@ -114,12 +109,7 @@ impl CopyArgs {
     }
 
     fn upload(&self, from: &Path, path: String, bytes: u64) -> Task {
-        Task::Upload {
-            from: from.to_owned(),
-            to: self.new_file(&path),
-            path,
-            bytes,
-        }
+        Task::Upload { from: from.to_owned(), to: self.new_file(&path), path, bytes }
     }
 
     /// Whether the destination stands for a folder in which each source keeps its name.
@@ -150,9 +140,12 @@ impl CopyArgs {
                 }
                 let walked = local::walk(source)?;
                 plan.left_out.extend(walked.left_out);
-                plan.tasks.extend(walked.files.into_iter().map(|file| {
-                    self.upload(&file.path, format!("{folder}{}", file.name), file.bytes)
-                }));
+                plan.tasks.extend(
+                    walked
+                        .files
+                        .into_iter()
+                        .map(|file| self.upload(&file.path, format!("{folder}{}", file.name), file.bytes)),
+                );
             } else if to.is_folder() || from.len() > 1 {
                 let path = format!("{}{}", to.folder(), own_name()?);
                 plan.tasks.push(self.upload(source, path, there.len()));
@@ -164,12 +157,7 @@ impl CopyArgs {
         Ok(plan)
     }
 
-    async fn downloads(
-        &self,
-        storage: &Storage,
-        from: &[Remote],
-        to: &Path,
-    ) -> Result<Plan, CliError> {
+    async fn downloads(&self, storage: &Storage, from: &[Remote], to: &Path) -> Result<Plan, CliError> {
         let mut plan = Plan::default();
         let is_folder = to.is_dir() || to.as_os_str().as_encoded_bytes().ends_with(b"/");
         for source in from {
@@ -191,10 +179,7 @@ impl CopyArgs {
             let file = existing(storage, &source.path).await?;
             match many {
                 true => push_download(&mut plan, to, name(&source.path), file),
-                false => plan.tasks.push(Task::Download {
-                    file,
-                    to: Landing::at(to)?,
-                }),
+                false => plan.tasks.push(Task::Download { file, to: Landing::at(to)? }),
             }
         }
         if plan.tasks.len() > 1 {
@@ -203,12 +188,7 @@ impl CopyArgs {
         Ok(plan)
     }
 
-    async fn copies(
-        &self,
-        storage: &Storage,
-        from: &[Remote],
-        to: &Remote,
-    ) -> Result<Plan, CliError> {
+    async fn copies(&self, storage: &Storage, from: &[Remote], to: &Remote) -> Result<Plan, CliError> {
         let mut plan = Plan::default();
         for source in from {
             let many = self.is_into(from.len(), to.is_folder());
@@ -240,38 +220,24 @@ impl CopyArgs {
         if self.recursive {
             return Ok(());
         }
-        Err(CliError::usage(format!(
-            "{place} is a folder; add -r to copy its contents"
-        )))
+        Err(CliError::usage(format!("{place} is a folder; add -r to copy its contents")))
     }
 
     /// Stores standard input.
     async fn receive(&self, target: &EnvironmentArgs, to: &Remote) -> Result<Outcome, CliError> {
         if to.is_folder() {
-            return Err(CliError::usage(
-                "specify a destination file name when copying from standard input",
-            ));
+            return Err(CliError::usage("specify a destination file name when copying from standard input"));
         }
         let session = Session::of(target, [to]).await?;
         if self.many.dry_run {
-            let what = format!(
-                "store standard input as :{} in {}",
-                to.path,
-                session.target.describe()
-            );
+            let what = format!("store standard input as :{} in {}", to.path, session.target.describe());
             return Ok(Outcome::of(would(what)));
         }
         let meter = Meter::new(0);
         // Nothing is left to be ended in an orderly way: an interrupt may just end the process.
         let (_stop, mut stopping) = watch::channel(false);
         let reader = meter.counted(tokio::io::stdin());
-        let done = task::send(
-            &session.storage,
-            self.new_file(&to.path),
-            reader,
-            &mut stopping,
-        )
-        .await;
+        let done = task::send(&session.storage, self.new_file(&to.path), reader, &mut stopping).await;
         meter.finish();
         let done = done?;
         Ok(Outcome::of(Printed::Value(json!({
@@ -296,10 +262,7 @@ impl CopyArgs {
             meter.finish();
             printed?;
         }
-        Ok(Outcome {
-            printed: None,
-            verdict: Ok(()),
-        })
+        Ok(Outcome { printed: None, verdict: Ok(()) })
     }
 }
 
@@ -312,10 +275,7 @@ pub(super) fn push_download(plan: &mut Plan, root: &Path, name: &str, file: Stor
     match Landing::below(root, name) {
         Err(error) => plan.refuse(error.message),
         // Tools make empty files of such names to stand for folders.
-        Ok(to) if name.ends_with('/') => plan.tasks.push(Task::Folder {
-            path: file.path,
-            to,
-        }),
+        Ok(to) if name.ends_with('/') => plan.tasks.push(Task::Folder { path: file.path, to }),
         Ok(to) => plan.tasks.push(Task::Download { file, to }),
     }
 }
@@ -323,10 +283,7 @@ pub(super) fn push_download(plan: &mut Plan, root: &Path, name: &str, file: Stor
 /// The file at `path`.
 pub(super) async fn existing(storage: &Storage, path: &str) -> Result<StoredFile, CliError> {
     storage.stat(path).await?.ok_or_else(|| {
-        let message = format!(
-            "file `{path}` does not exist in environment {}",
-            storage.env()
-        );
+        let message = format!("file `{path}` does not exist in environment {}", storage.env());
         CliError::new(Exit::NotFound, message)
     })
 }
@@ -348,11 +305,7 @@ pub(super) async fn below(storage: &Storage, place: &Remote) -> Result<Vec<Store
         }
     }
     if files.is_empty() {
-        let message = format!(
-            "no files under `{}` in environment {}",
-            place.folder(),
-            storage.env()
-        );
+        let message = format!("no files under `{}` in environment {}", place.folder(), storage.env());
         return Err(CliError::new(Exit::NotFound, message));
     }
     Ok(files)

@@ -66,11 +66,7 @@ pub(super) async fn fetch(
 }
 
 /// Downloads the files with these paths to the same paths below `root`. A file that fails does not stop the others.
-pub(crate) async fn download_below(
-    target: &Environment,
-    paths: &[String],
-    root: &Path,
-) -> Result<(), CliError> {
+pub(crate) async fn download_below(target: &Environment, paths: &[String], root: &Path) -> Result<(), CliError> {
     let storage = target.connect().await?.storage();
     let (meter, (_running, mut stop)) = (Meter::new(0), watch::channel(false));
     let mut failures = 0;
@@ -81,11 +77,8 @@ pub(crate) async fn download_below(
     for (path, collision) in files {
         let fetched = async {
             // A path can be both a file and a folder in the cluster, and can be no valid name here.
-            let is_folder_too = paths.iter().any(|other| {
-                other
-                    .strip_prefix(path.as_str())
-                    .is_some_and(|rest| rest.starts_with('/'))
-            });
+            let is_folder_too =
+                paths.iter().any(|other| other.strip_prefix(path.as_str()).is_some_and(|rest| rest.starts_with('/')));
             let landing = match Landing::below(root, path) {
                 Ok(landing) if !is_folder_too && collision.is_none() => landing,
                 _ => {
@@ -95,9 +88,8 @@ pub(crate) async fn download_below(
                 }
             };
             let file = storage.stat(path).await?;
-            let file = file.ok_or_else(|| {
-                CliError::failed(format!("`{}` was deleted meanwhile", path.escape_debug()))
-            })?;
+            let file =
+                file.ok_or_else(|| CliError::failed(format!("`{}` was deleted meanwhile", path.escape_debug())))?;
             fetch(&storage, &file, &landing, &meter, &mut stop).await
         };
         if let Err(error) = Box::pin(fetched).await {
@@ -107,19 +99,12 @@ pub(crate) async fn download_below(
     }
     match failures {
         0 => Ok(()),
-        _ => Err(CliError::failed(format!(
-            "{failures} files could not be downloaded to {}",
-            root.display()
-        ))),
+        _ => Err(CliError::failed(format!("{failures} files could not be downloaded to {}", root.display()))),
     }
 }
 
 /// Writes a file to standard output.
-pub(super) async fn print(
-    storage: &Storage,
-    file: &StoredFile,
-    meter: &Meter,
-) -> Result<(), CliError> {
+pub(super) async fn print(storage: &Storage, file: &StoredFile, meter: &Meter) -> Result<(), CliError> {
     let mut content = storage.get_version(&file.path, &file.version, ..).await?;
     let mut out = tokio::io::stdout();
     while let Some(piece) = content.next().await {
@@ -136,9 +121,7 @@ pub(super) async fn print(
 fn settled(error: &io::Error) -> Result<(), CliError> {
     match error.kind() {
         io::ErrorKind::BrokenPipe => Ok(()),
-        _ => Err(CliError::failed(format!(
-            "cannot write to standard output: {error}"
-        ))),
+        _ => Err(CliError::failed(format!("cannot write to standard output: {error}"))),
     }
 }
 
@@ -151,25 +134,13 @@ impl<'a> Arriving<'a> {
         landing.make_folders()?;
         let target = landing.path();
         if target.is_dir() {
-            return Err(CliError::failed(format!(
-                "{} is a directory, expected a file",
-                target.display()
-            )));
+            return Err(CliError::failed(format!("{} is a directory, expected a file", target.display())));
         }
         let path = landing.part();
-        let mut part = files::without_link()
-            .read(true)
-            .open(&path)
-            .map_err(|error| failed(&path, &error))?;
+        let mut part = files::without_link().read(true).open(&path).map_err(|error| failed(&path, &error))?;
         // What cannot be read says nothing, which is what a new download knows.
-        let state: Option<PartState> =
-            json_file::load(&landing.part_state(), "a download state file")
-                .ok()
-                .flatten();
-        let there = part
-            .metadata()
-            .map_err(|error| failed(&path, &error))?
-            .len();
+        let state: Option<PartState> = json_file::load(&landing.part_state(), "a download state file").ok().flatten();
+        let there = part.metadata().map_err(|error| failed(&path, &error))?.len();
         let arrived = state
             .filter(|state| state.etag == file.etag && state.bytes == file.bytes)
             .map_or(0, |state| state.arrived.min(there).min(file.bytes));
@@ -177,13 +148,7 @@ impl<'a> Arriving<'a> {
         part.set_len(arrived)
             .and_then(|()| part.seek(SeekFrom::Start(arrived)))
             .map_err(|error| failed(&path, &error))?;
-        Ok(Self {
-            landing,
-            file,
-            part: tokio::fs::File::from_std(part),
-            arrived,
-            durable: arrived,
-        })
+        Ok(Self { landing, file, part: tokio::fs::File::from_std(part), arrived, durable: arrived })
     }
 
     async fn receive(
@@ -234,11 +199,7 @@ impl<'a> Arriving<'a> {
             failed => failed,
         };
         synced.map_err(|error| failed(&self.landing.part(), &error))?;
-        let state = PartState {
-            etag: self.file.etag.clone(),
-            bytes: self.file.bytes,
-            arrived: self.arrived,
-        };
+        let state = PartState { etag: self.file.etag.clone(), bytes: self.file.bytes, arrived: self.arrived };
         json_file::save(&self.landing.part_state(), &state)?;
         self.durable = self.arrived;
         Ok(())
@@ -256,9 +217,7 @@ impl<'a> Arriving<'a> {
             .and_then(|()| sync_folder(&target))
             .map_err(|error| failed(&target, &error))?;
         match std::fs::remove_file(self.landing.part_state()) {
-            Err(error) if error.kind() != io::ErrorKind::NotFound => {
-                Err(failed(&self.landing.part_state(), &error))
-            }
+            Err(error) if error.kind() != io::ErrorKind::NotFound => Err(failed(&self.landing.part_state(), &error)),
             _ => Ok(()),
         }
     }

@@ -44,9 +44,7 @@ impl LocalFolder {
 
     fn position(&self, path: &str) -> Option<usize> {
         let files = &self.0.files;
-        files
-            .binary_search_by(|file| file.name.as_str().cmp(path))
-            .ok()
+        files.binary_search_by(|file| file.name.as_str().cmp(path)).ok()
     }
 
     /// Stores each file under its path below the folder, owned by the openid that `owner_of` returns for that path.
@@ -80,11 +78,7 @@ impl LocalFolder {
                 bytes: file.bytes,
             }
         });
-        let plan = Plan {
-            tasks: tasks.collect(),
-            left_out: self.0.left_out.clone(),
-            ..Plan::default()
-        };
+        let plan = Plan { tasks: tasks.collect(), left_out: self.0.left_out.clone(), ..Plan::default() };
         let mut upload = FolderUpload {
             uploaded: plan.tasks.len() as u64,
             skipped: (self.0.files.len() - plan.tasks.len()) as u64,

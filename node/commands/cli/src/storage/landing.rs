@@ -30,12 +30,7 @@ impl Landing {
         let body = path.strip_suffix('/').unwrap_or(path);
         let names: Vec<String> = body.split('/').map(str::to_owned).collect();
         for name in &names {
-            let refuse = |why: &str| {
-                Err(CliError::failed(format!(
-                    "cannot download `{}`: {why}",
-                    path.escape_debug()
-                )))
-            };
+            let refuse = |why: &str| Err(CliError::failed(format!("cannot download `{}`: {why}", path.escape_debug())));
             let mut parts = Path::new(name).components();
             let is_name = matches!(
                 (parts.next(), parts.next()),
@@ -54,30 +49,20 @@ impl Landing {
                 return refuse("its name is reserved for partial downloads");
             }
         }
-        Ok(Self {
-            root: root.to_owned(),
-            names,
-        })
+        Ok(Self { root: root.to_owned(), names })
     }
 
     /// Exactly where the user says.
     pub(super) fn at(path: &Path) -> Result<Self, CliError> {
         let no_file = || CliError::usage(format!("{} is not a valid file path", path.display()));
         let name = path.file_name().ok_or_else(no_file)?;
-        let name = name
-            .to_str()
-            .ok_or_else(|| CliError::usage(format!("{} is not valid Unicode", path.display())))?;
-        Ok(Self {
-            root: path.parent().map(Path::to_owned).unwrap_or_default(),
-            names: vec![name.to_owned()],
-        })
+        let name = name.to_str().ok_or_else(|| CliError::usage(format!("{} is not valid Unicode", path.display())))?;
+        Ok(Self { root: path.parent().map(Path::to_owned).unwrap_or_default(), names: vec![name.to_owned()] })
     }
 
     /// The file.
     pub(super) fn path(&self) -> PathBuf {
-        self.names
-            .iter()
-            .fold(self.root.clone(), |path, name| path.join(name))
+        self.names.iter().fold(self.root.clone(), |path, name| path.join(name))
     }
 
     /// Where it arrives.
@@ -113,9 +98,8 @@ impl Landing {
     }
 
     fn make(&self, folders: usize) -> Result<(), CliError> {
-        let failed = |path: &Path, error: io::Error| {
-            CliError::failed(format!("cannot create {}: {error}", path.display()))
-        };
+        let failed =
+            |path: &Path, error: io::Error| CliError::failed(format!("cannot create {}: {error}", path.display()));
         if !self.root.as_os_str().is_empty() {
             fs::create_dir_all(&self.root).map_err(|error| failed(&self.root, error))?;
         }
@@ -141,9 +125,7 @@ impl Landing {
 
 /// Whether a file of this name belongs to an unfinished download.
 pub(super) fn is_part(name: &str) -> bool {
-    [PART, PART_STATE, PART_STATE_PARTIAL]
-        .iter()
-        .any(|ending| name.ends_with(*ending))
+    [PART, PART_STATE, PART_STATE_PARTIAL].iter().any(|ending| name.ends_with(*ending))
 }
 
 #[cfg(test)]
@@ -200,24 +182,15 @@ mod tests {
             let landing = Landing::below(Path::new("d"), &name).unwrap();
             for beside in [landing.part(), landing.part_state()] {
                 let beside = beside.file_name().unwrap().to_str().unwrap().to_owned();
-                assert!(
-                    beside.len() <= NAME_BYTES_MAX && is_part(&beside),
-                    "{beside}"
-                );
+                assert!(beside.len() <= NAME_BYTES_MAX && is_part(&beside), "{beside}");
             }
         }
     }
 
     #[test]
     fn a_place_that_the_user_names_is_taken_as_it_is() {
-        assert_eq!(
-            Landing::at(Path::new("a.txt")).unwrap().path(),
-            Path::new("a.txt")
-        );
-        assert_eq!(
-            Landing::at(Path::new("../b")).unwrap().path(),
-            Path::new("../b")
-        );
+        assert_eq!(Landing::at(Path::new("a.txt")).unwrap().path(), Path::new("a.txt"));
+        assert_eq!(Landing::at(Path::new("../b")).unwrap().path(), Path::new("../b"));
         assert!(Landing::at(Path::new("..")).is_err());
     }
 }

@@ -36,18 +36,14 @@ pub(super) fn walk(root: &Path) -> Result<Walked, CliError> {
     let mut walked = Walked::default();
     let mut folders = vec![(root.to_owned(), String::new())];
     while let Some((folder, prefix)) = folders.pop() {
-        let failed = |error: std::io::Error| {
-            CliError::failed(format!("cannot read {}: {error}", folder.display()))
-        };
+        let failed = |error: std::io::Error| CliError::failed(format!("cannot read {}: {error}", folder.display()));
         for entry in fs::read_dir(&folder).map_err(failed)? {
             let entry = entry.map_err(failed)?;
             let path = entry.path();
             let leave_out = |why: &str| format!("skipping {}: {why}", path.display());
             let file_name = entry.file_name();
             let Some(name) = file_name.to_str() else {
-                walked
-                    .left_out
-                    .push(leave_out("its name is not valid Unicode"));
+                walked.left_out.push(leave_out("its name is not valid Unicode"));
                 continue;
             };
             let kind = entry.file_type().map_err(failed)?;
@@ -58,11 +54,7 @@ pub(super) fn walk(root: &Path) -> Result<Walked, CliError> {
                 // The rest of an unfinished download.
             } else if kind.is_file() {
                 let bytes = entry.metadata().map_err(failed)?.len();
-                walked.files.push(LocalFile {
-                    name: name_below,
-                    path,
-                    bytes,
-                });
+                walked.files.push(LocalFile { name: name_below, path, bytes });
                 if walked.files.len() > FILES_MAX {
                     return Err(CliError::usage(format!(
                         "{} has more than {FILES_MAX} files; process one subdirectory at a time",
@@ -71,9 +63,7 @@ pub(super) fn walk(root: &Path) -> Result<Walked, CliError> {
                 }
             } else {
                 walked.unread.push(name_below);
-                walked
-                    .left_out
-                    .push(leave_out("it is a link or not a regular file"));
+                walked.left_out.push(leave_out("it is a link or not a regular file"));
             }
         }
     }
@@ -95,11 +85,7 @@ mod tests {
         fs::write(root.join(".a.yunbase-part"), "1").unwrap();
         std::os::unix::fs::symlink("/", root.join("b/link")).unwrap();
         let walked = walk(root).unwrap();
-        let found: Vec<_> = walked
-            .files
-            .iter()
-            .map(|f| (f.name.as_str(), f.bytes))
-            .collect();
+        let found: Vec<_> = walked.files.iter().map(|f| (f.name.as_str(), f.bytes)).collect();
         assert_eq!(found, [("a", 1), ("b/c/2", 2)]);
         assert_eq!(walked.left_out.len(), 1);
         assert!(walk(&root.join("missing")).is_err());

@@ -122,15 +122,11 @@ impl RestoreArgs {
     pub(super) async fn run(self, target: &EnvironmentArgs) -> Result<Outcome, CliError> {
         let session = Session::of(target, []).await?;
         if self.dry_run {
-            return Ok(Outcome::of(Printed::Value(
-                json!({ "would_restore": self.version }),
-            )));
+            return Ok(Outcome::of(Printed::Value(json!({ "would_restore": self.version }))));
         }
         let file = session.storage.restore(&self.version).await;
         if file.is_err() && self.version.contains([':', '/', '.']) {
-            eprintln!(
-                "this command takes a version, not a path; `yunbase storage ls --deleted` lists them"
-            );
+            eprintln!("this command takes a version, not a path; `yunbase storage ls --deleted` lists them");
         }
         let file = file?;
         Ok(Outcome::of(Printed::Value(json!({
@@ -179,11 +175,8 @@ impl StatArgs {
         existing(&session.storage, &place.path).await?;
         let detail = session.storage.describe(&place.path).await?;
         let file = &detail.file;
-        let holders: Vec<String> = detail
-            .holders
-            .iter()
-            .map(|(node, chunks)| format!("node {node}: {chunks}"))
-            .collect();
+        let holders: Vec<String> =
+            detail.holders.iter().map(|(node, chunks)| format!("node {node}: {chunks}")).collect();
         Ok(Outcome::of(Printed::Value(json!({
             "path": file.path, "id": format!("cloud://{0}.{0}/{1}", session.target.env, file.path),
             "bytes": file.bytes, "type": file.content_type, "etag": file.etag, "version": file.version,
@@ -225,11 +218,7 @@ impl VerifyArgs {
             }
         };
         let report = session.storage.verify(self.deep, progress).await?;
-        let verdict = if report.is_clean() {
-            Ok(())
-        } else {
-            Err(CliError::failed(verdict(&report)))
-        };
+        let verdict = if report.is_clean() { Ok(()) } else { Err(CliError::failed(verdict(&report))) };
         let printed = json!({
             "clean": report.is_clean(), "files": report.files, "bytes": report.bytes, "chunks": report.chunks,
             "missing_copies": report.missing_copies, "damaged_copies": report.damaged_copies,
@@ -237,10 +226,7 @@ impl VerifyArgs {
             "lost_files": report.lost_files, "unnamed_chunks": report.unnamed_chunks,
             "unreachable": report.unreachable,
         });
-        Ok(Outcome {
-            printed: Some(Printed::Value(printed)),
-            verdict,
-        })
+        Ok(Outcome { printed: Some(Printed::Value(printed)), verdict })
     }
 }
 
@@ -257,7 +243,8 @@ fn verdict(report: &VerifyReport) -> String {
         return format!("some nodes did not respond: {}", nodes.join(", "));
     }
     if report.missing_copies + report.damaged_copies > 0 {
-        return "some replicas are missing or corrupt; the cluster restores them automatically, check again later".to_owned();
+        return "some replicas are missing or corrupt; the cluster restores them automatically, check again later"
+            .to_owned();
     }
     "nodes store unreferenced chunks; check again later".to_owned()
 }
@@ -268,10 +255,7 @@ mod tests {
 
     #[test]
     fn the_worst_is_said_first() {
-        let mut report = VerifyReport {
-            unnamed_chunks: 1,
-            ..VerifyReport::default()
-        };
+        let mut report = VerifyReport { unnamed_chunks: 1, ..VerifyReport::default() };
         assert!(verdict(&report).contains("unreferenced chunks"));
         report.missing_copies = 1;
         assert!(verdict(&report).contains("restores them"));

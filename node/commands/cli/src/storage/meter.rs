@@ -30,17 +30,10 @@ impl Meter {
     pub(super) fn new(total: u64) -> Self {
         let bar = std::io::stderr().is_terminal().then(|| {
             let template = "{bar:30} {percent}% {bytes}/{total_bytes} {bytes_per_sec} eta {eta}";
-            let style = ProgressStyle::with_template(template)
-                .unwrap_or_else(|_| ProgressStyle::default_bar());
+            let style = ProgressStyle::with_template(template).unwrap_or_else(|_| ProgressStyle::default_bar());
             ProgressBar::new(total).with_style(style)
         });
-        Self {
-            bar,
-            bytes: Arc::default(),
-            errors: Arc::default(),
-            total,
-            begun: Instant::now(),
-        }
+        Self { bar, bytes: Arc::default(), errors: Arc::default(), total, begun: Instant::now() }
     }
 
     /// So much more is done.
@@ -90,10 +83,7 @@ impl Meter {
 
     /// Counts what is read from `source`.
     pub(super) fn counted<R>(&self, source: R) -> Counted<R> {
-        Counted {
-            source,
-            meter: self.clone(),
-        }
+        Counted { source, meter: self.clone() }
     }
 }
 
@@ -104,11 +94,7 @@ pub(super) struct Counted<R> {
 }
 
 impl<R: AsyncRead + Unpin> AsyncRead for Counted<R> {
-    fn poll_read(
-        mut self: Pin<&mut Self>,
-        cx: &mut Context<'_>,
-        out: &mut ReadBuf<'_>,
-    ) -> Poll<std::io::Result<()>> {
+    fn poll_read(mut self: Pin<&mut Self>, cx: &mut Context<'_>, out: &mut ReadBuf<'_>) -> Poll<std::io::Result<()>> {
         let before = out.filled().len();
         let read = Pin::new(&mut self.source).poll_read(cx, out);
         let bytes = out.filled().len().saturating_sub(before);

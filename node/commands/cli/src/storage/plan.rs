@@ -104,8 +104,7 @@ impl Plan {
         let total = self.tasks.iter().map(Task::bytes).sum();
         let meter = Meter::new(total);
         self.left_out.iter().for_each(|text| meter.say(text));
-        let (deletions, transfers): (Vec<Task>, Vec<Task>) =
-            self.tasks.into_iter().partition(Task::is_deletion);
+        let (deletions, transfers): (Vec<Task>, Vec<Task>) = self.tasks.into_iter().partition(Task::is_deletion);
         let mut tally = Tally {
             is_alone: transfers.len() + deletions.len() == 1 && self.refused == 0,
             failed: self.refused,
@@ -120,15 +119,12 @@ impl Plan {
         meter.finish();
         let Tally { done, failed, .. } = tally;
         let verdict = match tally.first {
-            None if self.refused > 0 => Err(CliError::failed(format!(
-                "{} files have names that cannot be used on this machine",
-                self.refused
-            ))),
+            None if self.refused > 0 => {
+                Err(CliError::failed(format!("{} files have names that cannot be used on this machine", self.refused)))
+            }
             None => Ok(()),
             Some(error) if tally.is_alone => Err(error),
-            Some(_) if tally.is_interrupted => Err(CliError::failed(
-                "interrupted; rerun the same command to resume",
-            )),
+            Some(_) if tally.is_interrupted => Err(CliError::failed("interrupted; rerun the same command to resume")),
             Some(error) => Err(CliError::new(error.exit, format!("{failed} files failed"))),
         };
         let seconds = (meter.seconds() * 1000.0).round() / 1000.0;
@@ -136,10 +132,7 @@ impl Plan {
             "files": done.files, "bytes": done.bytes, "moved_bytes": done.moved_bytes,
             "unchanged": self.unchanged, "deleted": done.deleted, "failed": failed, "seconds": seconds,
         }));
-        Outcome {
-            printed: Some(printed),
-            verdict,
-        }
+        Outcome { printed: Some(printed), verdict }
     }
 }
 

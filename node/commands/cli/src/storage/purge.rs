@@ -31,11 +31,8 @@ impl PurgeArgs {
         let place = Remote::parse(&self.place)?;
         let session = Session::of(target, [&place]).await?;
         let connection = Connection::of_environment(&session.target).await?;
-        let message = PurgeFilesRequest {
-            env: session.target.env.clone(),
-            path: place.path,
-            dry_run: self.dry_run || !self.yes,
-        };
+        let message =
+            PurgeFilesRequest { env: session.target.env.clone(), path: place.path, dry_run: self.dry_run || !self.yes };
         let request = connection.signed("FilePurge/PurgeFiles", message)?;
         let mut client = FilePurgeClient::new(connection.channel());
         let purged = client.purge_files(request).await?.into_inner();
@@ -52,8 +49,6 @@ impl PurgeArgs {
             Some(node) => format!("freed when node {node} responds and runs this release"),
             None => "freed within about a minute".to_owned(),
         };
-        Ok(Outcome::of(Printed::Value(
-            json!({ "purged": files, "bytes": bytes, "space": space }),
-        )))
+        Ok(Outcome::of(Printed::Value(json!({ "purged": files, "bytes": bytes, "space": space }))))
     }
 }

@@ -72,10 +72,7 @@ impl Remote {
                 "`{text}` has no environment; expected cloud://environment.bucket/path"
             )));
         }
-        Ok(Self {
-            env: Some(env.to_owned()),
-            path: path.to_owned(),
-        })
+        Ok(Self { env: Some(env.to_owned()), path: path.to_owned() })
     }
 
     /// Whether it can only be a folder.
@@ -96,11 +93,7 @@ impl Remote {
 
 /// A path as that of a folder.
 pub(super) fn folder(path: &str) -> String {
-    if path.is_empty() || path.ends_with('/') {
-        path.to_owned()
-    } else {
-        format!("{path}/")
-    }
+    if path.is_empty() || path.ends_with('/') { path.to_owned() } else { format!("{path}/") }
 }
 
 /// The last segment of a path.
@@ -110,9 +103,7 @@ pub(super) fn name(path: &str) -> &str {
 }
 
 /// The one environment that places name, if any does.
-pub(super) fn environment_of<'a>(
-    remotes: impl IntoIterator<Item = &'a Remote>,
-) -> Result<Option<&'a str>, CliError> {
+pub(super) fn environment_of<'a>(remotes: impl IntoIterator<Item = &'a Remote>) -> Result<Option<&'a str>, CliError> {
     let mut named: Option<&str> = None;
     let mut is_left_out = false;
     for remote in remotes {
@@ -127,9 +118,7 @@ pub(super) fn environment_of<'a>(
         }
     }
     if is_left_out && named.is_some() {
-        return Err(CliError::usage(
-            "specify the environment in every remote path, or in none of them and use --env",
-        ));
+        return Err(CliError::usage("specify the environment in every remote path, or in none of them and use --env"));
     }
     Ok(named)
 }
@@ -140,10 +129,7 @@ mod tests {
     use crate::exit::Exit;
 
     fn remote(env: Option<&str>, path: &str) -> Remote {
-        Remote {
-            env: env.map(str::to_owned),
-            path: path.to_owned(),
-        }
+        Remote { env: env.map(str::to_owned), path: path.to_owned() }
     }
 
     #[test]
@@ -156,10 +142,7 @@ mod tests {
             (":a/b", Place::Remote(remote(None, "a/b"))),
             (":/a", Place::Remote(remote(None, "a"))),
             ("::a", Place::Remote(remote(None, ":a"))),
-            (
-                "cloud://demo.demo/a/b",
-                Place::Remote(remote(Some("demo"), "a/b")),
-            ),
+            ("cloud://demo.demo/a/b", Place::Remote(remote(Some("demo"), "a/b"))),
             ("cloud://demo", Place::Remote(remote(Some("demo"), ""))),
         ];
         for (text, place) in cases {
@@ -175,11 +158,7 @@ mod tests {
 
     #[test]
     fn a_command_is_about_one_environment() {
-        let (shop, demo, none) = (
-            remote(Some("shop"), "a"),
-            remote(Some("demo"), "a"),
-            remote(None, "a"),
-        );
+        let (shop, demo, none) = (remote(Some("shop"), "a"), remote(Some("demo"), "a"), remote(None, "a"));
         assert_eq!(environment_of([&shop, &shop]).unwrap(), Some("shop"));
         assert_eq!(environment_of([&none]).unwrap(), None);
         assert!(environment_of([&shop, &demo]).is_err());
@@ -188,14 +167,7 @@ mod tests {
 
     #[test]
     fn folders_and_names() {
-        assert_eq!(
-            (
-                folder("a").as_str(),
-                folder("a/").as_str(),
-                folder("").as_str()
-            ),
-            ("a/", "a/", "")
-        );
+        assert_eq!((folder("a").as_str(), folder("a/").as_str(), folder("").as_str()), ("a/", "a/", ""));
         assert_eq!((name("a/b"), name("a/b/"), name("a")), ("b", "b", "a"));
     }
 }

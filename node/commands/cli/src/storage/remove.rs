@@ -27,20 +27,16 @@ pub(super) struct RemoveArgs {
 
 impl RemoveArgs {
     pub(super) async fn run(self, target: &EnvironmentArgs) -> Result<Outcome, CliError> {
-        let places: Result<Vec<Remote>, CliError> =
-            self.places.iter().map(|text| Remote::parse(text)).collect();
+        let places: Result<Vec<Remote>, CliError> = self.places.iter().map(|text| Remote::parse(text)).collect();
         let places = places?;
         let session = Session::of(target, &places).await?;
         let mut plan = Plan::default();
         for place in &places {
             if self.recursive {
                 let files = below(&session.storage, place).await?;
-                plan.tasks
-                    .extend(files.into_iter().map(|file| delete(file.path)));
+                plan.tasks.extend(files.into_iter().map(|file| delete(file.path)));
             } else if place.path.is_empty() {
-                return Err(CliError::usage(
-                    "this path refers to all files; add -r to delete them",
-                ));
+                return Err(CliError::usage("this path refers to all files; add -r to delete them"));
             } else {
                 // Report a misspelled name before any other file is deleted.
                 let file = existing(&session.storage, &place.path).await?;
@@ -53,15 +49,10 @@ impl RemoveArgs {
         let whole = session.target.describe();
         // Files that were named one by one are meant.
         plan.check_deletions(self.yes || !self.recursive, &whole)?;
-        Ok(plan
-            .carry_out(&session.storage, self.many.jobs.into())
-            .await)
+        Ok(plan.carry_out(&session.storage, self.many.jobs.into()).await)
     }
 }
 
 fn delete(path: String) -> Task {
-    Task::Delete {
-        path,
-        version: None,
-    }
+    Task::Delete { path, version: None }
 }

@@ -44,10 +44,7 @@ struct Pair {
 
 impl SyncArgs {
     pub(super) async fn run(self, target: &EnvironmentArgs) -> Result<Outcome, CliError> {
-        let places = (
-            Place::parse(&self.source)?,
-            Place::parse(&self.destination)?,
-        );
+        let places = (Place::parse(&self.source)?, Place::parse(&self.destination)?);
         let (session, plan, place) = match places {
             (Place::Local(from), Place::Remote(to)) => {
                 let session = Session::of(target, [&to]).await?;
@@ -70,18 +67,12 @@ impl SyncArgs {
             return Ok(plan.shown());
         }
         plan.check_deletions(self.yes, &place)?;
-        Ok(plan
-            .carry_out(&session.storage, self.many.jobs.into())
-            .await)
+        Ok(plan.carry_out(&session.storage, self.many.jobs.into()).await)
     }
 
     /// Makes the cluster's folder like that of this machine.
     async fn up(&self, storage: &Storage, from: &Path, to: &Remote) -> Result<Plan, CliError> {
-        let Walked {
-            files,
-            left_out,
-            unread,
-        } = local::walk(from)?;
+        let Walked { files, left_out, unread } = local::walk(from)?;
         let prefix = to.folder();
         let mut there = listed(storage, &prefix).await?;
         // A mount that is missing looks like an empty folder.
@@ -93,25 +84,13 @@ impl SyncArgs {
             return Err(CliError::new(Exit::Unsafe, message));
         }
         there.retain(|name, _| !unread.iter().any(|link| Path::new(name).starts_with(link)));
-        let mut plan = Plan {
-            left_out,
-            ..Plan::default()
-        };
+        let mut plan = Plan { left_out, ..Plan::default() };
         let mut pairs = Vec::new();
         for LocalFile { name, path, bytes } in files {
             let remote = format!("{prefix}{name}");
-            let task = Task::Upload {
-                from: path.clone(),
-                to: NewFile::at(&*remote),
-                path: remote.clone(),
-                bytes,
-            };
+            let task = Task::Upload { from: path.clone(), to: NewFile::at(&*remote), path: remote.clone(), bytes };
             match there.remove(&name) {
-                Some(file) if file.bytes == bytes => pairs.push(Pair {
-                    local: path,
-                    remote,
-                    task,
-                }),
+                Some(file) if file.bytes == bytes => pairs.push(Pair { local: path, remote, task }),
                 _ => plan.tasks.push(task),
             }
         }
@@ -119,10 +98,7 @@ impl SyncArgs {
         if self.delete {
             // What stands for a folder has no file here that it could be like.
             let extra = there.into_values().filter(|file| !file.path.ends_with('/'));
-            plan.tasks.extend(extra.map(|file| Task::Delete {
-                path: file.path,
-                version: Some(file.version),
-            }));
+            plan.tasks.extend(extra.map(|file| Task::Delete { path: file.path, version: Some(file.version) }));
         }
         Ok(plan)
     }
@@ -135,11 +111,8 @@ impl SyncArgs {
         };
         // A local `a.txt` may be the file that receives `A.txt`, and must then not be deleted.
         let folding = Folding::of(to);
-        let mut here: BTreeMap<PathBuf, LocalFile> = here
-            .files
-            .into_iter()
-            .map(|file| (folding.key(&file.path), file))
-            .collect();
+        let mut here: BTreeMap<PathBuf, LocalFile> =
+            here.files.into_iter().map(|file| (folding.key(&file.path), file)).collect();
         let there = listed(storage, &from.folder()).await?;
         if there.is_empty() {
             // Else a name that is misspelt would empty a folder.
@@ -158,40 +131,28 @@ impl SyncArgs {
                 && local.bytes == file.bytes
                 && to.path().is_file()
             {
-                pairs.push(Pair {
-                    local: to.path(),
-                    remote: file.path.clone(),
-                    task,
-                });
+                pairs.push(Pair { local: to.path(), remote: file.path.clone(), task });
             } else {
                 plan.tasks.push(task);
             }
         }
         self.compare(storage, pairs, &mut plan).await?;
         if self.delete && plan.refused > 0 {
-            plan.left_out
-                .push("skipping deletions because some files cannot be downloaded".to_owned());
+            plan.left_out.push("skipping deletions because some files cannot be downloaded".to_owned());
         } else if self.delete {
             let extra = here.into_values();
-            plan.tasks
-                .extend(extra.map(|file| Task::DeleteLocal { path: file.path }));
+            plan.tasks.extend(extra.map(|file| Task::DeleteLocal { path: file.path }));
         }
         Ok(plan)
     }
 
     /// Plans what is to be done with files that are not equal.
-    async fn compare(
-        &self,
-        storage: &Storage,
-        pairs: Vec<Pair>,
-        plan: &mut Plan,
-    ) -> Result<(), CliError> {
+    async fn compare(&self, storage: &Storage, pairs: Vec<Pair>, plan: &mut Plan) -> Result<(), CliError> {
         let compared = pairs.into_iter().map(|pair| async move {
             let equal = are_equal(storage, &pair.local, &pair.remote).await?;
             Ok::<_, CliError>((!equal).then_some(pair.task))
         });
-        let mut compared =
-            futures::stream::iter(compared).buffer_unordered(usize::from(self.many.jobs));
+        let mut compared = futures::stream::iter(compared).buffer_unordered(usize::from(self.many.jobs));
         while let Some(task) = compared.try_next().await? {
             match task {
                 Some(task) => plan.tasks.push(task),

@@ -15,12 +15,7 @@ use crate::failure::CliError;
 #[derive(Debug, Clone, PartialEq)]
 pub(super) enum Task {
     /// From this machine to the cluster.
-    Upload {
-        from: PathBuf,
-        to: NewFile,
-        path: String,
-        bytes: u64,
-    },
+    Upload { from: PathBuf, to: NewFile, path: String, bytes: u64 },
     /// From the cluster to this machine.
     Download { file: StoredFile, to: Landing },
     /// A folder, for a file whose name ends with `/`.
@@ -28,10 +23,7 @@ pub(super) enum Task {
     /// Within the cluster.
     Copy { file: StoredFile, to: String },
     /// In the cluster; only this version where one is named.
-    Delete {
-        path: String,
-        version: Option<String>,
-    },
+    Delete { path: String, version: Option<String> },
     /// On this machine.
     DeleteLocal { path: PathBuf },
 }
@@ -77,9 +69,7 @@ impl Task {
     pub(super) fn shown(&self) -> Value {
         let place = |path: &PathBuf| path.display().to_string();
         match self {
-            Self::Upload {
-                from, path, bytes, ..
-            } => {
+            Self::Upload { from, path, bytes, .. } => {
                 json!({"would": "upload", "from": place(from), "to": format!(":{path}"), "bytes": bytes})
             }
             Self::Download { file, to } => {
@@ -126,9 +116,8 @@ impl Task {
                 Ok(deletion(deleted))
             }
             Self::DeleteLocal { path } => {
-                std::fs::remove_file(&path).map_err(|error| {
-                    CliError::failed(format!("cannot delete {}: {error}", path.display()))
-                })?;
+                std::fs::remove_file(&path)
+                    .map_err(|error| CliError::failed(format!("cannot delete {}: {error}", path.display())))?;
                 Ok(deletion(true))
             }
         }
@@ -158,17 +147,9 @@ pub(super) async fn open(path: &std::path::Path) -> Result<tokio::fs::File, CliE
 }
 
 fn moved(bytes: u64, moved_bytes: u64) -> Done {
-    Done {
-        files: 1,
-        bytes,
-        moved_bytes,
-        deleted: 0,
-    }
+    Done { files: 1, bytes, moved_bytes, deleted: 0 }
 }
 
 fn deletion(deleted: bool) -> Done {
-    Done {
-        deleted: u64::from(deleted),
-        ..Done::default()
-    }
+    Done { deleted: u64::from(deleted), ..Done::default() }
 }

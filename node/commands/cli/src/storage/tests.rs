@@ -90,9 +90,7 @@ impl Fixture {
 fn noise(bytes: usize, seed: u64) -> Vec<u8> {
     let mut state = seed;
     let byte = |_| {
-        state = state
-            .wrapping_mul(6_364_136_223_846_793_005)
-            .wrapping_add(1);
+        state = state.wrapping_mul(6_364_136_223_846_793_005).wrapping_add(1);
         (state >> 56) as u8
     };
     (0..bytes).map(byte).collect()
@@ -110,14 +108,9 @@ async fn files_go_up_come_down_and_are_copied() {
     let bed = Fixture::start().await;
     bed.write("a.bin", noise(100_000, 1));
     let done = bed.value(&["cp", &bed.at("a.bin"), ":"]).await;
-    assert_eq!(
-        (done["files"].as_u64(), done["moved_bytes"].as_u64()),
-        (Some(1), Some(100_000))
-    );
+    assert_eq!((done["files"].as_u64(), done["moved_bytes"].as_u64()), (Some(1), Some(100_000)));
     // Under another name nothing has to be sent.
-    let done = bed
-        .value(&["cp", &bed.at("a.bin"), "cloud://demo.demo/x/b.bin"])
-        .await;
+    let done = bed.value(&["cp", &bed.at("a.bin"), "cloud://demo.demo/x/b.bin"]).await;
     assert_eq!(done["moved_bytes"], 0);
     bed.value(&["cp", ":a.bin", ":x/"]).await;
     assert_eq!(bed.stored(), ["a.bin", "x/a.bin", "x/b.bin"]);
@@ -127,15 +120,10 @@ async fn files_go_up_come_down_and_are_copied() {
     assert_eq!(bed.read("new/c.bin"), noise(100_000, 1));
     bed.value(&["cp", "-r", ":x", &bed.at("down")]).await;
     assert_eq!(bed.read("down/a.bin"), noise(100_000, 1));
-    assert_eq!(
-        std::fs::read_dir(bed.work().join("down")).unwrap().count(),
-        2
-    );
+    assert_eq!(std::fs::read_dir(bed.work().join("down")).unwrap().count(), 2);
     bed.value(&["cp", "-r", &bed.at("down"), ":up"]).await;
     assert!(bed.stored().contains(&"up/b.bin".to_owned()));
-    let planned = bed
-        .rows(&["cp", "-r", &bed.at("down"), ":other", "--dry-run"])
-        .await;
+    let planned = bed.rows(&["cp", "-r", &bed.at("down"), ":other", "--dry-run"]).await;
     assert_eq!((planned.len(), &planned[0]["would"]), (2, &json!("upload")));
     assert!(!bed.stored().iter().any(|path| path.starts_with("other")));
 }
@@ -179,21 +167,11 @@ async fn places_that_make_no_sense_are_refused() {
 #[tokio::test]
 async fn names_of_the_server_stay_below_the_folder() {
     let bed = Fixture::start().await;
-    for name in [
-        "f/../../evil",
-        "f//evil",
-        "f/./evil",
-        "f/good",
-        "f/.x.yunbase-part",
-        "f/sub/",
-    ] {
+    for name in ["f/../../evil", "f//evil", "f/./evil", "f/good", "f/.x.yunbase-part", "f/sub/"] {
         bed.fake.files().add(name, b"evil");
     }
     // What could be fetched is there, and the command says that it was not all.
-    assert_eq!(
-        bed.exit(&["cp", "-r", ":f", &bed.at("in")]).await,
-        Exit::Failed
-    );
+    assert_eq!(bed.exit(&["cp", "-r", ":f", &bed.at("in")]).await, Exit::Failed);
     assert_eq!(bed.read("in/good"), b"evil");
     assert!(bed.work().join("in/sub").is_dir());
     assert_eq!(std::fs::read_dir(bed.work().join("in")).unwrap().count(), 2);
@@ -203,10 +181,7 @@ async fn names_of_the_server_stay_below_the_folder() {
     std::fs::create_dir(bed.work().join("to")).unwrap();
     std::os::unix::fs::symlink(bed.work().join("outside"), bed.work().join("to/link")).unwrap();
     bed.fake.files().add("g/link/x", b"evil");
-    assert_eq!(
-        bed.exit(&["cp", "-r", ":g", &bed.at("to")]).await,
-        Exit::Failed
-    );
+    assert_eq!(bed.exit(&["cp", "-r", ":g", &bed.at("to")]).await, Exit::Failed);
     assert!(!bed.work().join("outside/x").exists());
 }
 
@@ -245,36 +220,19 @@ async fn sync_moves_what_differs_and_deletes_only_what_is_confirmed() {
     bed.write("site/b/c", "same");
     let site = bed.at("site");
     let done = bed.value(&["sync", &site, ":web"]).await;
-    assert_eq!(
-        (done["files"].as_u64(), done["unchanged"].as_u64()),
-        (Some(2), Some(0))
-    );
+    assert_eq!((done["files"].as_u64(), done["unchanged"].as_u64()), (Some(2), Some(0)));
     let done = bed.value(&["sync", &site, ":web"]).await;
-    assert_eq!(
-        (done["files"].as_u64(), done["unchanged"].as_u64()),
-        (Some(0), Some(2))
-    );
+    assert_eq!((done["files"].as_u64(), done["unchanged"].as_u64()), (Some(0), Some(2)));
     bed.write("site/b/c", "diff");
     bed.fake.files().add("web/old", b"old");
     bed.fake.files().add("webb", b"not below");
-    assert_eq!(
-        bed.exit(&["sync", &site, ":web", "--delete"]).await,
-        Exit::Unsafe
-    );
+    assert_eq!(bed.exit(&["sync", &site, ":web", "--delete"]).await, Exit::Unsafe);
     assert_eq!(bed.fake.files().contents()["web/b/c"], b"same");
-    let planned = bed
-        .rows(&["sync", &site, ":web", "--delete", "--dry-run"])
-        .await;
+    let planned = bed.rows(&["sync", &site, ":web", "--delete", "--dry-run"]).await;
     assert_eq!(planned.len(), 2);
-    let done = bed
-        .value(&["sync", &site, ":web", "--delete", "--yes"])
-        .await;
+    let done = bed.value(&["sync", &site, ":web", "--delete", "--yes"]).await;
     assert_eq!(
-        (
-            done["files"].as_u64(),
-            done["deleted"].as_u64(),
-            done["unchanged"].as_u64()
-        ),
+        (done["files"].as_u64(), done["deleted"].as_u64(), done["unchanged"].as_u64()),
         (Some(1), Some(1), Some(1))
     );
     assert_eq!(bed.stored(), ["web/a", "web/b/c", "webb"]);
@@ -283,21 +241,10 @@ async fn sync_moves_what_differs_and_deletes_only_what_is_confirmed() {
     bed.write("back/a", noise(50_000, 9));
     bed.write("back/extra", "1");
     let done = bed.value(&["sync", ":web", &back]).await;
-    assert_eq!(
-        (done["files"].as_u64(), done["deleted"].as_u64()),
-        (Some(2), Some(0))
-    );
-    assert_eq!(
-        bed.exit(&["sync", ":web", &back, "--delete"]).await,
-        Exit::Unsafe
-    );
-    let done = bed
-        .value(&["sync", ":web", &back, "--delete", "--yes"])
-        .await;
-    assert_eq!(
-        (done["unchanged"].as_u64(), done["deleted"].as_u64()),
-        (Some(2), Some(1))
-    );
+    assert_eq!((done["files"].as_u64(), done["deleted"].as_u64()), (Some(2), Some(0)));
+    assert_eq!(bed.exit(&["sync", ":web", &back, "--delete"]).await, Exit::Unsafe);
+    let done = bed.value(&["sync", ":web", &back, "--delete", "--yes"]).await;
+    assert_eq!((done["unchanged"].as_u64(), done["deleted"].as_u64()), (Some(2), Some(1)));
     assert_eq!(bed.read("back/a"), noise(50_000, 1));
     assert!(!bed.work().join("back/extra").exists());
 }
@@ -324,8 +271,7 @@ async fn nothing_is_deleted_when_something_else_failed() {
     bed.write("site/a", "new");
     bed.fake.files().add("web/old", b"old");
     // A question for the parameters is spared; the put of the one file is lost.
-    bed.fake
-        .fault_files([FileFault::CutAfter(0), FileFault::LoseAnswer]);
+    bed.fake.fault_files([FileFault::CutAfter(0), FileFault::LoseAnswer]);
     let site = bed.at("site");
     let words = ["sync", &site, ":web", "--delete", "--yes"];
     assert_eq!(bed.exit(&words).await, Exit::Unavailable);
@@ -339,39 +285,20 @@ async fn files_are_listed_shown_linked_and_deleted() {
         bed.fake.files().add(path, b"xyz");
     }
     let paths = |rows: Vec<Value>| -> Vec<String> {
-        let paths = rows
-            .iter()
-            .map(|row| row["path"].as_str().unwrap().to_owned());
+        let paths = rows.iter().map(|row| row["path"].as_str().unwrap().to_owned());
         paths.collect()
     };
     assert_eq!(paths(bed.rows(&["ls"]).await), ["a", "d/", "z"]);
     assert_eq!(paths(bed.rows(&["ls", "d"]).await), ["d/1", "d/2", "d/e/"]);
-    assert_eq!(
-        paths(bed.rows(&["ls", ":d/", "-r"]).await),
-        ["d/1", "d/2", "d/e/3"]
-    );
-    assert_eq!(
-        paths(bed.rows(&["ls", "-r", "--limit", "2"]).await),
-        ["a", "d/1"]
-    );
+    assert_eq!(paths(bed.rows(&["ls", ":d/", "-r"]).await), ["d/1", "d/2", "d/e/3"]);
+    assert_eq!(paths(bed.rows(&["ls", "-r", "--limit", "2"]).await), ["a", "d/1"]);
     let shown = bed.value(&["stat", "d/1"]).await;
-    assert_eq!(
-        (&shown["bytes"], &shown["replicas"]),
-        (&json!(3), &json!("3 of 3"))
-    );
+    assert_eq!((&shown["bytes"], &shown["replicas"]), (&json!(3), &json!("3 of 3")));
     assert_eq!(shown["id"], "cloud://demo.demo/d/1");
-    let Some(Printed::Text("url", url)) = bed
-        .run(&["url", "a", "--life", "1h"])
-        .await
-        .unwrap()
-        .printed
-    else {
+    let Some(Printed::Text("url", url)) = bed.run(&["url", "a", "--life", "1h"]).await.unwrap().printed else {
         panic!("no address")
     };
-    assert!(
-        url.starts_with("http://127.0.0.1:") && url.contains("/storage/demo/a?"),
-        "{url}"
-    );
+    assert!(url.starts_with("http://127.0.0.1:") && url.contains("/storage/demo/a?"), "{url}");
     assert_eq!(bed.exit(&["rm", "-r", "d"]).await, Exit::Unsafe);
     assert_eq!(bed.rows(&["rm", "-r", "d", "--dry-run"]).await.len(), 3);
     assert_eq!(bed.value(&["rm", "-r", "d", "--yes"]).await["deleted"], 3);
@@ -391,9 +318,7 @@ async fn a_check_ends_as_what_it_found() {
     bed.fake.files().verdict.missing_copies = 1;
     let outcome = bed.run(&["verify", "--deep"]).await.unwrap();
     assert_eq!(outcome.verdict.unwrap_err().exit, Exit::Failed);
-    let Some(Printed::Value(report)) = outcome.printed else {
-        panic!("no report")
-    };
+    let Some(Printed::Value(report)) = outcome.printed else { panic!("no report") };
     assert_eq!(report["missing_copies"], 1);
 }
 
@@ -410,8 +335,7 @@ async fn with_names(names: &[&str]) -> Fixture {
     let bed = Fixture::start().await;
     for name in names {
         bed.write("source", name);
-        bed.value(&["cp", &bed.at("source"), &format!(":s/{name}")])
-            .await;
+        bed.value(&["cp", &bed.at("source"), &format!(":s/{name}")]).await;
     }
     bed
 }
@@ -420,58 +344,31 @@ async fn with_names(names: &[&str]) -> Fixture {
 async fn failed_counts(bed: &Fixture, words: &[&str]) -> [Value; 3] {
     let outcome = bed.run(words).await.unwrap();
     assert_eq!(outcome.verdict.unwrap_err().exit, Exit::Failed);
-    let Some(Printed::Value(counts)) = outcome.printed else {
-        panic!("no counts")
-    };
+    let Some(Printed::Value(counts)) = outcome.printed else { panic!("no counts") };
     ["files", "failed", "deleted"].map(|name| counts[name].clone())
 }
 
 #[tokio::test]
 async fn colliding_names_fail_only_where_the_file_system_confuses_them() {
     let bed = with_names(&["A", "a", "D/x", "d/y", "\u{e9}", "e\u{301}", "ok"]).await;
-    assert_eq!(
-        bed.value(&["sync", ":s", &bed.at("exact")]).await["files"],
-        7
-    );
+    assert_eq!(bed.value(&["sync", ":s", &bed.at("exact")]).await["files"], 7);
     crate::file_names::FOLDS_ALL.set(true);
     let out = bed.at("out");
     bed.write("out/A", "A");
-    assert_eq!(
-        failed_counts(&bed, &["sync", ":s", &out, "--delete", "--yes"]).await,
-        [1, 6, 0]
-    );
-    assert_eq!(
-        failed_counts(&bed, &["cp", "-r", ":s", &out]).await,
-        [1, 6, 0]
-    );
+    assert_eq!(failed_counts(&bed, &["sync", ":s", &out, "--delete", "--yes"]).await, [1, 6, 0]);
+    assert_eq!(failed_counts(&bed, &["cp", "-r", ":s", &out]).await, [1, 6, 0]);
     assert_eq!(std::fs::read_dir(&out).unwrap().count(), 2);
 
     let (target, root) = (Environment::of_fake(&bed.fake), bed.work().join("user"));
-    download_below(&target, &["s/A".into(), "s/a".into()], &root)
-        .await
-        .unwrap();
+    download_below(&target, &["s/A".into(), "s/a".into()], &root).await.unwrap();
     let saved = local::walk(&root).unwrap().files;
-    assert_eq!(
-        saved
-            .iter()
-            .filter(|file| file.name.starts_with("renamed-"))
-            .count(),
-        2
-    );
+    assert_eq!(saved.iter().filter(|file| file.name.starts_with("renamed-")).count(), 2);
 }
 
 #[tokio::test]
 async fn sources_with_one_destination_and_refused_names_count_as_failed() {
     let bed = with_names(&["x/a", "y/a", "b", "c.yunbase-part"]).await;
-    let words = [
-        "cp",
-        ":s/x/a",
-        ":s/y/a",
-        ":s/b",
-        ":s/b",
-        ":s/c.yunbase-part",
-        &bed.at("out"),
-    ];
+    let words = ["cp", ":s/x/a", ":s/y/a", ":s/b", ":s/b", ":s/c.yunbase-part", &bed.at("out")];
     assert_eq!(failed_counts(&bed, &words).await, [1, 3, 0]);
     assert_eq!(bed.read("out/b"), b"b");
 }
@@ -482,9 +379,7 @@ async fn sync_does_not_delete_a_download_under_its_other_spelling() {
     crate::file_names::FOLDS_ALL.set(true);
     bed.write("out/d/a", "old");
     bed.write("out/extra", "old");
-    let counts = bed
-        .value(&["sync", ":s", &bed.at("out"), "--delete", "--yes"])
-        .await;
+    let counts = bed.value(&["sync", ":s", &bed.at("out"), "--delete", "--yes"]).await;
     assert_eq!(counts["deleted"], 1);
     assert!(bed.work().join("out/d/a").exists());
 }

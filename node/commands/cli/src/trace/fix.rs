@@ -21,20 +21,14 @@ pub(crate) fn of(span: &Span, env: &str) -> Option<Text> {
         return words("/namedIndex", "", env);
     }
     // An older node names no subject.
-    let subject = if span.subject.is_empty() {
-        &span.target
-    } else {
-        &span.subject
-    };
+    let subject = if span.subject.is_empty() { &span.target } else { &span.subject };
     words(&format!("/fix/{}", span.fix), subject, env)
 }
 
 /// The text at a JSON pointer. An app chose `subject`, so only a plain name is put into a command that may be pasted.
 pub(crate) fn words(pointer: &str, subject: &str, env: &str) -> Option<Text> {
-    let is_plain = subject.starts_with(char::is_alphanumeric)
-        && subject
-            .chars()
-            .all(|c| c.is_alphanumeric() || "_-".contains(c));
+    let is_plain =
+        subject.starts_with(char::is_alphanumeric) && subject.chars().all(|c| c.is_alphanumeric() || "_-".contains(c));
     let name = if is_plain { subject } else { "NAME" };
     let [english, chinese] = CATALOGS.each_ref().map(|catalog| {
         let template = catalog.pointer(pointer)?.as_str()?;

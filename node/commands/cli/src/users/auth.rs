@@ -133,10 +133,7 @@ async fn ticket_key(
             if shared.only_say(target, &what) {
                 return Ok(());
             }
-            let request = DeleteTicketKeyRequest {
-                env,
-                private_key_id: private_key_id.clone(),
-            };
+            let request = DeleteTicketKeyRequest { env, private_key_id: private_key_id.clone() };
             if !connection.delete_ticket_key(request).await?.deleted {
                 let message = format!("ticket key {private_key_id} does not exist");
                 return Err(CliError::new(Exit::NotFound, message));

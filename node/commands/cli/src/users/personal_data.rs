@@ -45,19 +45,13 @@ fn unwritable(path: &Path, error: &std::io::Error) -> CliError {
 
 /// Creates the file of documents. An export never mixes with that of another person.
 fn create_in(folder: &Path) -> Result<(BufWriter<File>, PathBuf), CliError> {
-    if folder
-        .read_dir()
-        .is_ok_and(|mut entries| entries.next().is_some())
-    {
+    if folder.read_dir().is_ok_and(|mut entries| entries.next().is_some()) {
         let message = format!("{} is not empty; name a new directory", folder.display());
         return Err(CliError::new(Exit::Conflict, message));
     }
     let path = folder.join("documents.jsonl");
     let file = std::fs::create_dir_all(folder).and_then(|()| File::create_new(&path));
-    Ok((
-        BufWriter::new(file.map_err(|error| unwritable(&path, &error))?),
-        path,
-    ))
+    Ok((BufWriter::new(file.map_err(|error| unwritable(&path, &error))?), path))
 }
 
 /// Warns of each collection with documents that name the user, and says what becomes of them.
@@ -80,11 +74,7 @@ pub(super) async fn export(
     (target, shared): (&Environment, &Shared),
     args: ExportArgs,
 ) -> Result<(), CliError> {
-    let mut request = ExportUserRequest {
-        env: target.env.clone(),
-        user: args.user,
-        after: bytes::Bytes::new(),
-    };
+    let mut request = ExportUserRequest { env: target.env.clone(), user: args.user, after: bytes::Bytes::new() };
     let mut page = connection.export_user(request.clone()).await?;
     warn_of(&page.mentions, "are not exported");
     let folder = args.out.filter(|_| !shared.dry_run);
@@ -99,11 +89,8 @@ pub(super) async fn export(
         for document in &page.documents {
             if let Some((file, path)) = &mut out {
                 let collection = json!(page.collection);
-                writeln!(
-                    file,
-                    r#"{{"collection":{collection},"document":{document}}}"#
-                )
-                .map_err(|error| unwritable(path, &error))?;
+                writeln!(file, r#"{{"collection":{collection},"document":{document}}}"#)
+                    .map_err(|error| unwritable(path, &error))?;
             }
             if page.collection == FILES {
                 let manifest: Value = serde_json::from_str(document).unwrap_or_default();
@@ -123,9 +110,7 @@ pub(super) async fn export(
     if let Some(folder) = folder {
         download_below(target, &paths, &folder.join("files")).await?;
     }
-    let rows = counts
-        .into_iter()
-        .map(|(name, count)| json!({ "collection": name, "documents": count }));
+    let rows = counts.into_iter().map(|(name, count)| json!({ "collection": name, "documents": count }));
     shared.output.printed(Printed::Rows(rows.collect()))
 }
 
@@ -135,12 +120,7 @@ pub(super) async fn erase(
     args: EraseArgs,
 ) -> Result<(), CliError> {
     let dry_run = shared.dry_run || !args.yes;
-    let request = EraseUserRequest {
-        env: target.env.clone(),
-        user: args.user,
-        keep: args.keep,
-        dry_run,
-    };
+    let request = EraseUserRequest { env: target.env.clone(), user: args.user, keep: args.keep, dry_run };
     let erased = connection.erase_user(request).await.map_err(|status| {
         if !dry_run
             && matches!(
@@ -160,19 +140,12 @@ pub(super) async fn erase(
         uid => format!("user {uid}"),
     };
     let verb = if dry_run { "would erase" } else { "erased" };
-    eprintln!(
-        "{verb} {who} (_openid {}) in {}",
-        plain(&erased.owners.join(", ")),
-        target.describe()
-    );
+    eprintln!("{verb} {who} (_openid {}) in {}", plain(&erased.owners.join(", ")), target.describe());
     match erased.functions.is_empty() {
         true => print_note(format_args!(
             "documents that name the user in another field than `_openid` stay; a function with a trigger on `{ERASURES}` can remove them"
         )),
-        false => print_note(format_args!(
-            "these functions receive the erasure: {}",
-            erased.functions.join(", ")
-        )),
+        false => print_note(format_args!("these functions receive the erasure: {}", erased.functions.join(", "))),
     }
     warn_of(&erased.mentions, "are not erased");
     if erased.was_disabled {
@@ -197,9 +170,6 @@ pub(super) async fn erase(
     shared.output.printed(Printed::Rows(rows.collect()))?;
     match args.yes || shared.dry_run {
         true => Ok(()),
-        false => Err(CliError::new(
-            Exit::Unsafe,
-            "nothing was changed; add --yes to confirm",
-        )),
+        false => Err(CliError::new(Exit::Unsafe, "nothing was changed; add --yes to confirm")),
     }
 }

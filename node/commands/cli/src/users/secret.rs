@@ -29,9 +29,7 @@ fn is_padding(c: char) -> bool {
 pub fn warn_of_padding(secret: &str, source: impl Display) {
     if secret.trim_matches(is_padding) != secret {
         print_warning(Language::current().pick(
-            format!(
-                "the secret in {source} begins or ends with white space, which counts as part of it"
-            ),
+            format!("the secret in {source} begins or ends with white space, which counts as part of it"),
             format!("{source} 中的密码或密钥以空白字符开头或结尾，这些字符也算作它的一部分"),
         ));
     }
@@ -40,11 +38,7 @@ pub fn warn_of_padding(secret: &str, source: impl Display) {
 /// A secret that a service has issued: the first line that is not blank, trimmed. `-` is standard input.
 pub fn read(path: &Path) -> Result<String, CliError> {
     let text = read_text(path)?;
-    first_of(
-        text.split(['\r', '\n'])
-            .map(|line| line.trim_matches(is_padding)),
-        path,
-    )
+    first_of(text.split(['\r', '\n']).map(|line| line.trim_matches(is_padding)), path)
 }
 
 /// The first line that is not empty, as written. A recovery file trims its passphrase itself.
@@ -67,9 +61,7 @@ pub fn read_password(path: &Path) -> Result<String, CliError> {
 
 /// The secret of an access key: the whole file without its final line ends, as the node reads it.
 pub fn read_key(path: &Path) -> std::io::Result<String> {
-    Ok(text::read_file(path)?
-        .trim_end_matches(['\r', '\n'])
-        .to_owned())
+    Ok(text::read_file(path)?.trim_end_matches(['\r', '\n']).to_owned())
 }
 
 fn first_of<'a>(mut lines: impl Iterator<Item = &'a str>, path: &Path) -> Result<String, CliError> {
@@ -83,14 +75,10 @@ fn read_text(path: &Path) -> Result<String, CliError> {
     } else {
         std::fs::File::open(path).and_then(|file| text::read(file, SECRET_BYTES_MAX))
     };
-    let text =
-        read.map_err(|error| CliError::failed(format!("cannot read {}: {error}", path.display())))?;
+    let text = read.map_err(|error| CliError::failed(format!("cannot read {}: {error}", path.display())))?;
     // Not an error, because a backup repository may have been created with such a file.
     if text.len() as u64 >= SECRET_BYTES_MAX && !text.contains('\n') {
-        eprintln!(
-            "warning: only the first {SECRET_BYTES_MAX} bytes of {} are used",
-            path.display()
-        );
+        eprintln!("warning: only the first {SECRET_BYTES_MAX} bytes of {} are used", path.display());
     }
     Ok(text)
 }
@@ -106,9 +94,8 @@ pub(crate) fn password(file: Option<&Path>) -> Result<(String, bool), CliError> 
 fn made_up() -> String {
     let mut random = rand::rng();
     loop {
-        let password: String = (0..PASSWORD_CHARS)
-            .map(|_| char::from(ALPHABET[random.random_range(0..ALPHABET.len())]))
-            .collect();
+        let password: String =
+            (0..PASSWORD_CHARS).map(|_| char::from(ALPHABET[random.random_range(0..ALPHABET.len())])).collect();
         let digits = password.chars().any(|c| c.is_ascii_digit());
         if digits && password.chars().any(|c| c.is_ascii_alphabetic()) {
             return password;

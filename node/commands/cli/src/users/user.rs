@@ -6,12 +6,12 @@ use bson::{Document, doc};
 use clap::{Args, Subcommand};
 use serde_json::json;
 use yunbase_client::proto::{
-    CreateUserRequest, DeleteUserRequest, EndUser, ListSessionsRequest, ListUsersRequest,
-    ResetPasswordRequest, RevokeSessionsRequest, SetUserDisabledRequest,
+    CreateUserRequest, DeleteUserRequest, EndUser, ListSessionsRequest, ListUsersRequest, ResetPasswordRequest,
+    RevokeSessionsRequest, SetUserDisabledRequest,
 };
 use yunbase_proto::{
-    GetLastVisitsRequest, LastVisit, ListActiveUsersRequest, ListUserAddressesRequest,
-    ListUserContactsRequest, SetUserAddressRequest, UserContact,
+    GetLastVisitsRequest, LastVisit, ListActiveUsersRequest, ListUserAddressesRequest, ListUserContactsRequest,
+    SetUserAddressRequest, UserContact,
 };
 
 use super::{Shared, personal_data, secret};
@@ -139,11 +139,7 @@ struct Who {
 impl Who {
     /// Id and name, one of them empty.
     fn split(self) -> (String, String) {
-        if self.id {
-            (self.user, String::new())
-        } else {
-            (String::new(), self.user)
-        }
+        if self.id { (self.user, String::new()) } else { (String::new(), self.user) }
     }
 }
 
@@ -157,11 +153,7 @@ impl UserCommand {
         let Self { shared, verb } = self;
         let target = shared.target.resolve()?;
         let connection = Connection::of_environment(&target).await?;
-        let mut session = Session {
-            connection,
-            target,
-            shared,
-        };
+        let mut session = Session { connection, target, shared };
         match verb {
             Verb::List(args) => session.list(args).await,
             Verb::Activity { days } => session.activity(days).await,
@@ -170,20 +162,10 @@ impl UserCommand {
             Verb::Enable(who) => session.set_disabled(who, false).await,
             Verb::Delete { who, yes } => session.delete(who, yes).await,
             Verb::Export(args) => {
-                personal_data::export(
-                    &mut session.connection,
-                    (&session.target, &session.shared),
-                    args,
-                )
-                .await
+                personal_data::export(&mut session.connection, (&session.target, &session.shared), args).await
             }
             Verb::Erase(args) => {
-                personal_data::erase(
-                    &mut session.connection,
-                    (&session.target, &session.shared),
-                    args,
-                )
-                .await
+                personal_data::erase(&mut session.connection, (&session.target, &session.shared), args).await
             }
             Verb::ResetPassword(args) => session.reset_password(args).await,
             Verb::Address(args) => session.address(args).await,
@@ -216,23 +198,13 @@ impl Session {
             eprintln!("output truncated; continue with --after {}", last.uid);
         }
         let uids: Vec<_> = page.users.iter().map(|user| user.uid.clone()).collect();
-        let request = ListUserContactsRequest {
-            env: self.env(),
-            uids: uids.clone(),
-        };
+        let request = ListUserContactsRequest { env: self.env(), uids: uids.clone() };
         let contacts = match self.connection.list_user_contacts(request).await {
             // A node of an earlier release.
             Err(status) if status.code() == tonic::Code::Unimplemented => Vec::new(),
             found => found?.contacts,
         };
-        let visits = match self
-            .connection
-            .get_last_visits(GetLastVisitsRequest {
-                env: self.env(),
-                uids,
-            })
-            .await
-        {
+        let visits = match self.connection.get_last_visits(GetLastVisitsRequest { env: self.env(), uids }).await {
             // A node of an earlier release.
             Err(status) if status.code() == tonic::Code::Unimplemented => Vec::new(),
             found => found?.visits,
@@ -245,17 +217,8 @@ impl Session {
     }
 
     async fn activity(&mut self, days: u32) -> Result<(), CliError> {
-        let days = self
-            .connection
-            .list_active_users(ListActiveUsersRequest {
-                env: self.env(),
-                days,
-            })
-            .await?
-            .days;
-        let rows = days
-            .iter()
-            .map(|day| json!({ "day": day.day, "active": day.active, "new": day.created }));
+        let days = self.connection.list_active_users(ListActiveUsersRequest { env: self.env(), days }).await?.days;
+        let rows = days.iter().map(|day| json!({ "day": day.day, "active": day.active, "new": day.created }));
         self.shared.output.printed(Printed::Rows(rows.collect()))
     }
 
@@ -265,12 +228,8 @@ impl Session {
             return Ok(());
         }
         let (password, made_up) = secret::password(args.password_file.as_deref())?;
-        let request = CreateUserRequest {
-            env: self.env(),
-            username: args.username,
-            password: password.clone(),
-            name: args.name,
-        };
+        let request =
+            CreateUserRequest { env: self.env(), username: args.username, password: password.clone(), name: args.name };
         let user = self.connection.create_user(request).await?.user;
         let user = user.unwrap_or_default();
         let mut result = json!({ "uid": user.uid, "username": user.username });
@@ -287,12 +246,7 @@ impl Session {
             return Ok(());
         }
         let (uid, username) = who.split();
-        let request = SetUserDisabledRequest {
-            env: self.env(),
-            uid,
-            username,
-            disabled,
-        };
+        let request = SetUserDisabledRequest { env: self.env(), uid, username, disabled };
         let user = self.connection.set_user_disabled(request).await?.user;
         let user = user.unwrap_or_default();
         let result = json!({ "uid": user.uid, "disabled": user.disabled });
@@ -305,18 +259,13 @@ impl Session {
             return Ok(());
         }
         let (user, env) = (&who.user, &self.target.env);
-        let english =
-            format!("Delete the user {user} of environment {env}? This cannot be undone.");
+        let english = format!("Delete the user {user} of environment {env}? This cannot be undone.");
         let chinese = format!("删除环境 {env} 的用户 {user}？此操作无法撤销。");
         if !yes && terminal::confirm(&english, &chinese, false) == Some(false) {
             return Err(CliError::new(Exit::Unsafe, "the user was not deleted"));
         }
         let (uid, username) = who.split();
-        let request = DeleteUserRequest {
-            env: self.env(),
-            uid,
-            username,
-        };
+        let request = DeleteUserRequest { env: self.env(), uid, username };
         let uid = self.connection.delete_user(request).await?.uid;
         let result = json!({ "uid": uid, "deleted": true });
         self.shared.output.value(&result)
@@ -329,12 +278,7 @@ impl Session {
         }
         let (password, made_up) = secret::password(args.password_file.as_deref())?;
         let (uid, username) = args.who.split();
-        let request = ResetPasswordRequest {
-            env: self.env(),
-            uid,
-            username,
-            password: password.clone(),
-        };
+        let request = ResetPasswordRequest { env: self.env(), uid, username, password: password.clone() };
         let uid = self.connection.reset_password(request).await?.uid;
         let mut result = json!({ "uid": uid });
         if made_up {
@@ -352,12 +296,7 @@ impl Session {
                 if self.shared.only_say(&self.target, &what) {
                     return Ok(());
                 }
-                let request = SetUserAddressRequest {
-                    env,
-                    user,
-                    address,
-                    remove,
-                };
+                let request = SetUserAddressRequest { env, user, address, remove };
                 self.connection.set_user_address(request).await?
             }
             None => {
@@ -373,11 +312,7 @@ impl Session {
 
     async fn sessions(&mut self, who: Who) -> Result<(), CliError> {
         let (uid, username) = who.split();
-        let request = ListSessionsRequest {
-            env: self.env(),
-            uid,
-            username,
-        };
+        let request = ListSessionsRequest { env: self.env(), uid, username };
         let found = self.connection.list_sessions(request).await?.sessions;
         let sessions = found.into_iter().map(|session| {
             doc! {
@@ -397,12 +332,7 @@ impl Session {
             return Ok(());
         }
         let (uid, username) = args.who.split();
-        let request = RevokeSessionsRequest {
-            env: self.env(),
-            uid,
-            username,
-            session: args.session,
-        };
+        let request = RevokeSessionsRequest { env: self.env(), uid, username, session: args.session };
         let revoked = self.connection.revoke_sessions(request).await?.revoked;
         self.shared.output.value(&json!({ "revoked": revoked }))
     }
@@ -426,7 +356,5 @@ fn shown(user: &EndUser, visit: Option<&LastVisit>, contact: Option<&UserContact
 
 /// A time as people read it.
 pub(crate) fn time(ms: i64) -> String {
-    bson::DateTime::from_millis(ms)
-        .try_to_rfc3339_string()
-        .unwrap_or_default()
+    bson::DateTime::from_millis(ms).try_to_rfc3339_string().unwrap_or_default()
 }

@@ -7,8 +7,7 @@ use crate::testing::Project;
 
 const FILE: &str = "yunbase.json";
 const READS: &str = "\nexports.main = () => cloud.getWXContext().OPENID";
-const PAGE: &str =
-    "wx.cloud.callFunction({ name }); db.collection('goods').get(); wx.cloud.uploadFile({})";
+const PAGE: &str = "wx.cloud.callFunction({ name }); db.collection('goods').get(); wx.cloud.uploadFile({})";
 
 fn shop() -> Project {
     Project::with(&[
@@ -20,10 +19,7 @@ fn shop() -> Project {
 
 fn ids(report: &Report, name: &str) -> Vec<String> {
     let edits = report.edits.iter().map(|offer| &offer.edit);
-    edits
-        .filter(|edit| edit.name() == name)
-        .map(Edit::id)
-        .collect()
+    edits.filter(|edit| edit.name() == name).map(Edit::id).collect()
 }
 
 #[test]
@@ -33,16 +29,10 @@ fn an_edit_replaces_its_member_and_keeps_every_other_byte() {
     project.write(FILE, own);
     let report = project.migrate();
     let (chosen, before) = (ids(&report, "fakePay"), project.read(FILE));
-    let line = format!(
-        "fakePay: cloudfunctions/fakePay/index.js:2 → false [{}]",
-        chosen[0]
-    );
+    let line = format!("fakePay: cloudfunctions/fakePay/index.js:2 → false [{}]", chosen[0]);
     assert_eq!(report.to_string().lines().nth(4).unwrap().trim(), line);
 
-    let after = before.replace(
-        "\"auth.loginType == 'WECHAT'\", // ask Li",
-        "false, // ask Li",
-    );
+    let after = before.replace("\"auth.loginType == 'WECHAT'\", // ask Li", "false, // ask Li");
     assert_ne!(after, before);
     // In the second run, `reset` has moved up to the same place in the list.
     for count in [1, 0] {
@@ -57,21 +47,9 @@ fn an_edit_replaces_its_member_and_keeps_every_other_byte() {
 #[test]
 fn an_id_is_refused_once_its_edit_is_not_offered() {
     for (name, file, text) in [
-        (
-            "fakePay",
-            "b.js",
-            "wx.cloud.callFunction({ name: 'fakePay' })",
-        ),
-        (
-            "fakePay",
-            FILE,
-            r#"{"policy": {"invoke.fakePay": "auth.uid == 'a'"}}"#,
-        ),
-        (
-            "goods",
-            FILE,
-            r#"{"collections": {"goods": {"rules": "ADMINONLY"}}}"#,
-        ),
+        ("fakePay", "b.js", "wx.cloud.callFunction({ name: 'fakePay' })"),
+        ("fakePay", FILE, r#"{"policy": {"invoke.fakePay": "auth.uid == 'a'"}}"#),
+        ("goods", FILE, r#"{"collections": {"goods": {"rules": "ADMINONLY"}}}"#),
     ] {
         let project = shop();
         let report = project.migrate();
@@ -86,12 +64,7 @@ fn an_id_is_refused_once_its_edit_is_not_offered() {
 #[test]
 fn numbers_and_contradictions_are_refused() {
     let both = ids(&shop().migrate(), "files");
-    for chosen in [
-        vec!["1".to_owned()],
-        vec!["1-3".to_owned()],
-        vec!["all".to_owned()],
-        both,
-    ] {
+    for chosen in [vec!["1".to_owned()], vec!["1-3".to_owned()], vec!["all".to_owned()], both] {
         let project = shop();
         assert_eq!(project.apply(&chosen).unwrap_err().exit, Exit::Usage);
         assert!(!project.has(FILE));
@@ -110,10 +83,7 @@ fn a_first_run_can_apply_the_ids_of_a_dry_run() {
     for project in [&stepwise, &at_once] {
         let left = project.apply(&chosen).unwrap();
         assert_eq!(left.settings["files"], json!({ "rules": "PRIVATE" }));
-        assert!(
-            left.edits.is_empty() && !left.to_string().contains("Money and access"),
-            "{left}"
-        );
+        assert!(left.edits.is_empty() && !left.to_string().contains("Money and access"), "{left}");
     }
     assert_eq!(at_once.read(FILE), stepwise.read(FILE));
 }

@@ -11,19 +11,8 @@ use crate::layout::Layout;
 use crate::tree::relative;
 
 /// The options that need no counterpart, or whose values are now in `yunbase.json`.
-const COVERED: [&str; 11] = [
-    "--force",
-    "--all",
-    "--yes",
-    "-y",
-    "-r",
-    "--region",
-    "--runtime",
-    "--ws",
-    "--httpFn",
-    "--path",
-    "--dir",
-];
+const COVERED: [&str; 11] =
+    ["--force", "--all", "--yes", "-y", "-r", "--region", "--runtime", "--ws", "--httpFn", "--path", "--dir"];
 
 /// The first entry with which a verb begins applies.
 const COUNTERPARTS: [(&str, &str); 21] = [
@@ -58,12 +47,8 @@ pub(super) fn exact(command: &Command, layout: &Layout, sites: &[Site]) -> Optio
         return None;
     }
     match (&*call.verb, sites) {
-        ("login" | "logout" | "fn list", _) if call.arguments.is_empty() => {
-            Some(format!("yunbase {}", call.verb))
-        }
-        ("fn deploy" | "fn code update", _) if call.arguments.len() <= 1 => {
-            function_deploy(command, layout)
-        }
+        ("login" | "logout" | "fn list", _) if call.arguments.is_empty() => Some(format!("yunbase {}", call.verb)),
+        ("fn deploy" | "fn code update", _) if call.arguments.len() <= 1 => function_deploy(command, layout),
         ("hosting deploy", [site]) if site.is_whole(layout) => site.command(&command.folder),
         _ => None,
     }
@@ -78,9 +63,7 @@ fn function_deploy(command: &Command, layout: &Layout) -> Option<String> {
     };
     let folder = layout.functions.get(name)?;
     let is_same = dir.is_none_or(|dir| command.path(dir).as_ref() == Some(folder))
-        && command
-            .route()
-            .is_none_or(|path| has_route(layout, name, path));
+        && command.route().is_none_or(|path| has_route(layout, name, path));
     is_same.then(|| match &*project {
         "." => format!("yunbase deploy --only {name}"),
         _ => format!("yunbase deploy {} --only {name}", word(&project)),
@@ -95,12 +78,9 @@ pub(super) fn advice(command: &Command, layout: &Layout, sites: &[Site]) -> Text
             "该命令登录的是云开发；请将其删除，`yunbase` 会从 YUNBASE_SECRET_ID 和 YUNBASE_SECRET_KEY 读取密钥"
         );
     }
-    let counterpart = COUNTERPARTS
-        .iter()
-        .find(|(start, _)| verb.starts_with(start));
-    let counterpart = counterpart.map(|(_, line)| {
-        format!("yunbase {line}").replace("NAME", command.function(layout).unwrap_or("NAME"))
-    });
+    let counterpart = COUNTERPARTS.iter().find(|(start, _)| verb.starts_with(start));
+    let counterpart = counterpart
+        .map(|(_, line)| format!("yunbase {line}").replace("NAME", command.function(layout).unwrap_or("NAME")));
     if let Some(line) = exact(command, layout, sites).or(counterpart) {
         return text!(
             "this command acts on the old environment; replace it with `{line}`",

@@ -27,28 +27,9 @@ const GROUPS: [&str; 19] = [
     "storage",
 ];
 /// The options that take no value.
-const SWITCHES: [&str; 8] = [
-    "--force",
-    "--all",
-    "--httpFn",
-    "--ws",
-    "--yes",
-    "-y",
-    "--verbose",
-    "--json",
-];
+const SWITCHES: [&str; 8] = ["--force", "--all", "--httpFn", "--ws", "--yes", "-y", "--verbose", "--json"];
 /// The words after which the program's name is only text.
-const PROSE: [&str; 9] = [
-    "#",
-    "//",
-    "/*",
-    "*",
-    "::",
-    "rem",
-    "echo",
-    "printf",
-    "write-host",
-];
+const PROSE: [&str; 9] = ["#", "//", "/*", "*", "::", "rem", "echo", "printf", "write-host"];
 /// Bounds the work for one call in generated code.
 const CALL_BYTES_MAX: usize = 2048;
 
@@ -65,20 +46,12 @@ pub(crate) struct Call {
 
 /// Whether a word has the same meaning in every shell, and needs no quotes.
 pub(crate) fn is_plain(word: &str) -> bool {
-    !word.is_empty()
-        && !word.starts_with('-')
-        && word
-            .chars()
-            .all(|c| c.is_alphanumeric() || "-_./".contains(c))
+    !word.is_empty() && !word.starts_with('-') && word.chars().all(|c| c.is_alphanumeric() || "-_./".contains(c))
 }
 
 pub(super) fn calls(text: &str) -> Vec<Call> {
-    let starts = PROGRAMS
-        .iter()
-        .flat_map(|program| text.match_indices(program));
-    let mut calls: Vec<Call> = starts
-        .filter_map(|(start, program)| call(text, start, program))
-        .collect();
+    let starts = PROGRAMS.iter().flat_map(|program| text.match_indices(program));
+    let mut calls: Vec<Call> = starts.filter_map(|(start, program)| call(text, start, program)).collect();
     calls.sort_by_key(|call| call.range.start);
     calls
 }
@@ -95,10 +68,7 @@ fn call(text: &str, start: usize, program: &str) -> Option<Call> {
     if !(matches!(suffix, "" | ".cmd") || suffix.starts_with('@')) {
         return None;
     }
-    let mut call = Call {
-        range: start..start + length,
-        ..Call::default()
-    };
+    let mut call = Call { range: start..start + length, ..Call::default() };
     while let Some(word) = words.next() {
         match word.split_once('=') {
             _ if !word.starts_with('-') && call.arguments.is_empty() => {
@@ -107,16 +77,12 @@ fn call(text: &str, start: usize, program: &str) -> Option<Call> {
             _ if !word.starts_with('-') => call.arguments.push(word),
             Some((name, value)) => drop(call.options.insert(name.to_owned(), value.to_owned())),
             None => {
-                let value =
-                    words.next_if(|next| !SWITCHES.contains(&&*word) && !next.starts_with('-'));
+                let value = words.next_if(|next| !SWITCHES.contains(&&*word) && !next.starts_with('-'));
                 call.options.insert(word, value.unwrap_or_default());
             }
         }
     }
-    let group = call
-        .arguments
-        .first()
-        .filter(|group| GROUPS.contains(&group.as_str()))?;
+    let group = call.arguments.first().filter(|group| GROUPS.contains(&group.as_str()))?;
     let length = match (group.as_str(), call.arguments.get(1).map(String::as_str)) {
         ("deploy" | "login" | "logout", _) => 1,
         (_, None) => return None,
@@ -130,21 +96,10 @@ fn call(text: &str, start: usize, program: &str) -> Option<Call> {
 
 /// Whether what follows `before` is in a comment, a message or the title of a step.
 fn is_prose(before: &str) -> bool {
-    let line = before
-        .rsplit('\n')
-        .next()
-        .unwrap_or_default()
-        .to_lowercase();
-    let is_quoted = ['"', '\'']
-        .iter()
-        .any(|quote| line.matches(*quote).count() % 2 == 1);
-    let command = line
-        .rsplit(|c| !is_quoted && "&|;".contains(c))
-        .next()
-        .unwrap_or_default();
-    ["#", "//", "rem "]
-        .iter()
-        .any(|sign| line.trim_start().starts_with(sign))
+    let line = before.rsplit('\n').next().unwrap_or_default().to_lowercase();
+    let is_quoted = ['"', '\''].iter().any(|quote| line.matches(*quote).count() % 2 == 1);
+    let command = line.rsplit(|c| !is_quoted && "&|;".contains(c)).next().unwrap_or_default();
+    ["#", "//", "rem "].iter().any(|sign| line.trim_start().starts_with(sign))
         || line.contains(" #")
         || command
             .split_whitespace()
@@ -167,12 +122,10 @@ fn words(text: &str) -> (Vec<String>, usize) {
                 at += 1;
                 continue;
             }
-            '"' | '\'' if is_first || text[..at].ends_with(['=', '/']) => {
-                match line.split_once(next) {
-                    Some((quoted, _)) => (quoted, quoted.len() + 2),
-                    None => break,
-                }
-            }
+            '"' | '\'' if is_first || text[..at].ends_with(['=', '/']) => match line.split_once(next) {
+                Some((quoted, _)) => (quoted, quoted.len() + 2),
+                None => break,
+            },
             '$' if line.starts_with("{{") => ("$", line.find("}}").map_or(1, |close| close + 3)),
             '#' if is_first => break,
             '1' | '2' if is_first && line.starts_with('>') => break,

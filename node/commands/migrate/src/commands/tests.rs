@@ -5,10 +5,7 @@ use serde_json::{Value, json};
 use crate::testing::{Project, folder, places};
 
 fn project(files: &[(&str, &str)]) -> Project {
-    let base = [
-        ("cloudbaserc.json", "{}"),
-        ("functions/api/scf_bootstrap", ""),
-    ];
+    let base = [("cloudbaserc.json", "{}"), ("functions/api/scf_bootstrap", "")];
     Project(folder(&[&base, files].concat()))
 }
 
@@ -19,15 +16,9 @@ fn json(project: &Project, path: &str) -> Value {
 #[test]
 fn package_scripts_with_an_exact_replacement_are_edited() {
     for (before, after) in [
-        (
-            "tcb fn deploy api --force -e old",
-            "yunbase deploy --only api",
-        ),
+        ("tcb fn deploy api --force -e old", "yunbase deploy --only api"),
         ("cloudbase functions:deploy", "yunbase fn deploy --all"),
-        (
-            "cd functions/api && tcb fn deploy",
-            "cd functions/api && yunbase deploy ../.. --only api",
-        ),
+        ("cd functions/api && tcb fn deploy", "cd functions/api && yunbase deploy ../.. --only api"),
         (
             "vite build && npx -p @cloudbase/cli tcb hosting deploy ./dist / 2>log",
             "vite build && yunbase site deploy dist 2>log",
@@ -65,10 +56,7 @@ fn scripts_and_workflows_are_reported_without_their_secrets_and_open_no_route() 
     let workflow = "- name: tcb hosting deploy\n  run: tcb hosting deploy dist -e ${{ secrets.ENV }}\n- uses: TencentCloudBase/cloudbase-action@v2";
     let project = project(&[
         (".github/workflows/a.yml", workflow),
-        (
-            "scripts/a.js",
-            "const tcb = 1\nexecSync(`tcb fn deploy ${name} --path /${name}`)",
-        ),
+        ("scripts/a.js", "const tcb = 1\nexecSync(`tcb fn deploy ${name} --path /${name}`)"),
         ("scripts/a.sh", script),
         ("server/scf_bootstrap", ""),
     ]);
@@ -91,10 +79,7 @@ fn scripts_and_workflows_are_reported_without_their_secrets_and_open_no_route() 
         "{text}"
     );
     let shop = json!({"dir": "server", "type": "HTTP"});
-    assert_eq!(
-        json(&project, "yunbase.json")["functions"],
-        json!({ "shop": shop })
-    );
+    assert_eq!(json(&project, "yunbase.json")["functions"], json!({ "shop": shop }));
 }
 
 #[test]
@@ -102,14 +87,8 @@ fn a_rewrite_opens_a_function_only_if_no_setting_protects_it() {
     for (mut file, rule) in [
         (json!({}), json!("true")),
         (json!({"gateway": {"routes": 1}}), Value::Null),
-        (
-            json!({"functions": [{"name": "api", "aclRule": {"invoke": false}}]}),
-            json!(false),
-        ),
-        (
-            json!({"serviceConfig": {"api": {"httpPath": "/in", "httpPathEnableAuth": true}}}),
-            Value::Null,
-        ),
+        (json!({"functions": [{"name": "api", "aclRule": {"invoke": false}}]}), json!(false)),
+        (json!({"serviceConfig": {"api": {"httpPath": "/in", "httpPathEnableAuth": true}}}), Value::Null),
     ] {
         file["hosting"] = json!({"public": "www", "rewrites": [
             {"source": "/api/**", "function": "api"},
@@ -120,8 +99,7 @@ fn a_rewrite_opens_a_function_only_if_no_setting_protects_it() {
         assert_eq!(json(&project, "yunbase.json")["policy"]["invoke.api"], rule);
         assert_eq!(text.contains("path was not added"), rule != "true");
         assert!(
-            text.contains("/old: cloudbaserc.json:1")
-                && text.contains("`yunbase site deploy www --fallback app.html`"),
+            text.contains("/old: cloudbaserc.json:1") && text.contains("`yunbase site deploy www --fallback app.html`"),
             "{text}"
         );
     }

@@ -14,10 +14,7 @@ pub(super) struct Arguments {
 
 impl Arguments {
     pub(super) fn of(listed: &[Node]) -> Self {
-        Self {
-            listed: listed.to_vec(),
-            spread: None,
-        }
+        Self { listed: listed.to_vec(), spread: None }
     }
 
     pub(super) fn get(&self, index: usize) -> Node {
@@ -29,15 +26,8 @@ impl Flow {
     /// A function without parameters.
     pub(super) fn function(&mut self, span: Range<usize>, this: Node) -> ObjectId {
         let (object, result) = (self.object(), self.node());
-        self.objects[object].function = Some(Function {
-            span,
-            parameters: Vec::new(),
-            rest: None,
-            this,
-            result,
-            base: None,
-            is_called: false,
-        });
+        self.objects[object].function =
+            Some(Function { span, parameters: Vec::new(), rest: None, this, result, base: None, is_called: false });
         object
     }
 
@@ -70,10 +60,7 @@ impl Flow {
 
     /// Something outside the scripts calls `callee`.
     pub(super) fn call_from_outside(&mut self, callee: Node) {
-        let arguments = Arguments {
-            listed: Vec::new(),
-            spread: Some(UNKNOWN),
-        };
+        let arguments = Arguments { listed: Vec::new(), spread: Some(UNKNOWN) };
         self.call(callee, NOTHING, arguments);
     }
 

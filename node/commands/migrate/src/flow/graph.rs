@@ -1,10 +1,7 @@
 //! Creates the nodes, objects and rules.
 
 use super::trace::Origin;
-use super::{
-    Flow, Members, Name, Node, Object, ObjectId, Rule, Slot, Value, Write, is_distinctive,
-    is_openid_name,
-};
+use super::{Flow, Members, Name, Node, Object, ObjectId, Rule, Slot, Value, Write, is_distinctive, is_openid_name};
 
 /// Longer strings are not names.
 const TEXT_BYTES_MAX: usize = 128;
@@ -34,10 +31,7 @@ impl Flow {
             flow.name(name);
         }
         flow.slots.resize_with(3, Slot::default);
-        flow.objects.resize_with(2, || Object {
-            rest: Some(Value::Unknown),
-            ..Object::default()
-        });
+        flow.objects.resize_with(2, || Object { rest: Some(Value::Unknown), ..Object::default() });
         // It owns the nodes above.
         flow.module("");
         flow.add(UNKNOWN, Value::Unknown);
@@ -121,20 +115,11 @@ impl Flow {
     }
 
     pub(super) fn note_write(&mut self, object: Node, key: Node, value: Node) {
-        self.writes.push(Write {
-            object,
-            key,
-            value,
-            branch: self.branch,
-        });
+        self.writes.push(Write { object, key, value, branch: self.branch });
     }
 
     pub(super) fn object(&mut self) -> ObjectId {
-        self.objects.push(Object {
-            branch: self.branch,
-            file: self.file,
-            ..Object::default()
-        });
+        self.objects.push(Object { branch: self.branch, file: self.file, ..Object::default() });
         self.objects.len() - 1
     }
 

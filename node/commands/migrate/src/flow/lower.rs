@@ -8,12 +8,11 @@ mod patterns;
 use std::collections::HashMap;
 
 use oxc_ast::ast::{
-    BindingIdentifier, BlockStatement, Class, Declaration, ExportAllDeclaration,
-    ExportDefaultDeclaration, ExportDefaultDeclarationKind, ExportNamedDeclaration, Expression,
-    ForInStatement, ForOfStatement, Function, IdentifierReference, IfStatement, ImportDeclaration,
-    ImportDeclarationSpecifier, JSXExpressionContainer, ModuleExportName, Program, ReturnStatement,
-    SwitchCase, TSEnumDeclaration, TSExportAssignment, TSImportEqualsDeclaration,
-    TSModuleReference, TSType, VariableDeclarator,
+    BindingIdentifier, BlockStatement, Class, Declaration, ExportAllDeclaration, ExportDefaultDeclaration,
+    ExportDefaultDeclarationKind, ExportNamedDeclaration, Expression, ForInStatement, ForOfStatement, Function,
+    IdentifierReference, IfStatement, ImportDeclaration, ImportDeclarationSpecifier, JSXExpressionContainer,
+    ModuleExportName, Program, ReturnStatement, SwitchCase, TSEnumDeclaration, TSExportAssignment,
+    TSImportEqualsDeclaration, TSModuleReference, TSType, VariableDeclarator,
 };
 use oxc_ast_visit::{Visit, walk};
 use oxc_semantic::{ScopeFlags, Scoping, SemanticBuilder, SymbolId};
@@ -66,12 +65,7 @@ impl Flow {
         if markup.is_some() {
             self.watch(default, Rule::Open);
         }
-        let context = Context {
-            this: UNKNOWN,
-            result: self.node(),
-            base: UNKNOWN,
-            block_end: range(program).end,
-        };
+        let context = Context { this: UNKNOWN, result: self.node(), base: UNKNOWN, block_end: range(program).end };
         let mut lowering = Lowering {
             flow: self,
             resolver,
@@ -102,9 +96,7 @@ impl Lowering<'_> {
         if let Some(symbol) = name.symbol_id.get() {
             let variable = self.variable(symbol);
             self.flow.copy(value, variable);
-            if self.is_global
-                && self.scoping.symbol_scope_id(symbol) == self.scoping.root_scope_id()
-            {
+            if self.is_global && self.scoping.symbol_scope_id(symbol) == self.scoping.root_scope_id() {
                 self.set_global(&name.name, variable);
             }
         }
@@ -125,10 +117,7 @@ impl Lowering<'_> {
     }
 
     fn expose_to_template(&mut self, name: &str, value: Node) {
-        if self
-            .markup
-            .is_some_and(|markup| markup.contains(&format!("{name}(")))
-        {
+        if self.markup.is_some_and(|markup| markup.contains(&format!("{name}("))) {
             self.flow.call_from_outside(value);
         }
     }
@@ -197,10 +186,7 @@ impl<'a> Visit<'a> for Lowering<'_> {
     }
 
     fn visit_variable_declarator(&mut self, it: &VariableDeclarator<'a>) {
-        let value = it
-            .init
-            .as_ref()
-            .map_or(NOTHING, |init| self.expression(init));
+        let value = it.init.as_ref().map_or(NOTHING, |init| self.expression(init));
         self.bind(&it.id, value);
     }
 
@@ -251,9 +237,7 @@ impl<'a> Visit<'a> for Lowering<'_> {
         let module = self.import(&it.source.value);
         for specifier in it.specifiers.iter().flatten() {
             let value = match specifier {
-                ImportDeclarationSpecifier::ImportSpecifier(named) => {
-                    self.imported(module, &named.imported.name())
-                }
+                ImportDeclarationSpecifier::ImportSpecifier(named) => self.imported(module, &named.imported.name()),
                 ImportDeclarationSpecifier::ImportDefaultSpecifier(_) => module.1,
                 ImportDeclarationSpecifier::ImportNamespaceSpecifier(_) => module.0,
             };
@@ -296,9 +280,7 @@ impl<'a> Visit<'a> for Lowering<'_> {
         let value = match &it.declaration {
             ExportDefaultDeclarationKind::FunctionDeclaration(it) => self.function(it, NOTHING),
             ExportDefaultDeclarationKind::ClassDeclaration(it) => self.class(it),
-            other => other
-                .as_expression()
-                .map_or(NOTHING, |it| self.expression(it)),
+            other => other.as_expression().map_or(NOTHING, |it| self.expression(it)),
         };
         self.export("default", value);
     }
@@ -307,17 +289,12 @@ impl<'a> Visit<'a> for Lowering<'_> {
         let (exports, _) = self.import(&it.source.value);
         match &it.exported {
             Some(name) => self.export(&name.name(), exports),
-            None => self
-                .flow
-                .spread(exports, self.flow.modules[self.flow.file].exports),
+            None => self.flow.spread(exports, self.flow.modules[self.flow.file].exports),
         }
     }
 
     fn visit_ts_export_assignment(&mut self, it: &TSExportAssignment<'a>) {
-        let (value, exports) = (
-            self.expression(&it.expression),
-            self.flow.exports(self.flow.file),
-        );
+        let (value, exports) = (self.expression(&it.expression), self.flow.exports(self.flow.file));
         self.flow.copy(value, exports);
         self.export("default", value);
     }

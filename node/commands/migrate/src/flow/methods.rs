@@ -5,18 +5,8 @@ use super::graph::{ANY, NOTHING, UNKNOWN};
 use super::{CallId, Flow, Name, Node, ObjectId, Rule, Value};
 
 /// The methods of a collection or an AI model that send a request. All others return a query.
-const REQUESTS: [&str; 10] = [
-    "add",
-    "count",
-    "end",
-    "get",
-    "remove",
-    "set",
-    "update",
-    "watch",
-    "generateText",
-    "streamText",
-];
+const REQUESTS: [&str; 10] =
+    ["add", "count", "end", "get", "remove", "set", "update", "watch", "generateText", "streamText"];
 
 impl Flow {
     pub(super) fn receive(&mut self, id: CallId, receiver: Value) {
@@ -43,10 +33,7 @@ impl Flow {
     }
 
     fn arguments(&self, id: CallId) -> Arguments {
-        Arguments {
-            listed: self.calls[id].arguments.clone(),
-            spread: self.calls[id].spread,
-        }
+        Arguments { listed: self.calls[id].arguments.clone(), spread: self.calls[id].spread }
     }
 
     fn finish(&mut self, id: CallId, result: Node) {
@@ -117,9 +104,7 @@ impl Flow {
         let (items, arguments) = (self.items(arrays), self.arguments(id));
         let (method, first) = (self.call_name(id).to_owned(), arguments.get(0));
         let mut returned = NOTHING;
-        if let "forEach" | "map" | "filter" | "find" | "findIndex" | "some" | "every" | "flatMap" =
-            &*method
-        {
+        if let "forEach" | "map" | "filter" | "find" | "findIndex" | "some" | "every" | "flatMap" = &*method {
             let call = self.call(first, NOTHING, Arguments::of(&[items, UNKNOWN]));
             self.calls[call].span = self.calls[id].span.clone();
             returned = self.calls[call].result;

@@ -49,10 +49,7 @@ pub(crate) struct Resolver<'t> {
 /// The aliases of the sources in `root`.
 fn aliases(tree: &Tree, root: &str) -> Aliases {
     let json = |folder, name| tree.json(&child(folder, name)).unwrap_or_default();
-    let mut tables = vec![(
-        root.to_owned(),
-        json(root, "app.json")["resolveAlias"].clone(),
-    )];
+    let mut tables = vec![(root.to_owned(), json(root, "app.json")["resolveAlias"].clone())];
     for folder in [root, parent(root)] {
         for name in ["tsconfig.json", "tsconfig.app.json", "jsconfig.json"] {
             let options = &json(folder, name)["compilerOptions"];
@@ -77,22 +74,15 @@ impl<'t> Resolver<'t> {
     pub(crate) fn new(tree: &'t Tree, layout: &'t Layout, web: &'t Web) -> Self {
         let mut web_aliases = BTreeMap::new();
         for package in web.pages.iter().map(|path| package_of(tree, path)) {
-            web_aliases.entry(package).or_insert_with(|| {
-                [
-                    aliases(tree, &child(package, "src")),
-                    aliases(tree, package),
-                ]
-                .concat()
-            });
+            web_aliases
+                .entry(package)
+                .or_insert_with(|| [aliases(tree, &child(package, "src")), aliases(tree, package)].concat());
         }
         Self {
             tree,
             layout,
             web,
-            aliases: layout
-                .app_roots()
-                .map(|root| (root, aliases(tree, root)))
-                .collect(),
+            aliases: layout.app_roots().map(|root| (root, aliases(tree, root))).collect(),
             web_aliases,
         }
     }
@@ -110,17 +100,13 @@ impl<'t> Resolver<'t> {
             let own = own.filter(|folder| missing_package(self.tree, folder, specifier).is_some());
             paths.extend(own.map(|folder| resolve(folder, specifier)));
         } else {
-            let package = self
-                .web
-                .pages
-                .get(from)
-                .map(|page| package_of(self.tree, page));
+            let package = self.web.pages.get(from).map(|page| package_of(self.tree, page));
             let own = package.and_then(|package| self.web_aliases.get(package));
             let root = self.layout.app_root(from);
             let aliases = own.into_iter().chain(self.aliases.get(root)).flatten();
-            paths.extend(aliases.map(|(prefix, target)| {
-                resolve("", &format!("{target}{}", specifier.strip_prefix(prefix)?))
-            }));
+            paths.extend(
+                aliases.map(|(prefix, target)| resolve("", &format!("{target}{}", specifier.strip_prefix(prefix)?))),
+            );
             // A Mini Program may leave out `./`.
             paths.extend([parent(from), root].map(|base| resolve(base, specifier)));
         }
@@ -211,8 +197,7 @@ impl Flow {
             Json::StringLit(text) => return self.literal(&text.value),
             Json::Object(object) => {
                 let members = object.properties.iter();
-                let members =
-                    members.map(|member| (member.name.as_str().to_owned(), &member.value));
+                let members = members.map(|member| (member.name.as_str().to_owned(), &member.value));
                 (self.object(), members.collect())
             }
             Json::Array(array) => {

@@ -59,9 +59,7 @@ impl<'f> Values<'f> {
     pub(crate) fn has_member(&self, name: &str) -> bool {
         let name = self.flow.interned.get(name);
         self.values.iter().any(|value| match (value, name) {
-            (Value::Object(object), Some(name)) => {
-                self.flow.objects[*object].written.contains(name)
-            }
+            (Value::Object(object), Some(name)) => self.flow.objects[*object].written.contains(name),
             _ => false,
         })
     }
@@ -95,10 +93,7 @@ impl<'f> Site<'f> {
     }
 
     fn values(self, node: Node) -> Values<'f> {
-        Values {
-            flow: self.flow,
-            values: self.flow.values(node).to_vec(),
-        }
+        Values { flow: self.flow, values: self.flow.values(node).to_vec() }
     }
 
     pub(crate) fn name(self) -> &'f str {
@@ -111,9 +106,7 @@ impl<'f> Site<'f> {
 
     /// Where the name of the function stands.
     pub(crate) fn offset(self) -> usize {
-        self.call()
-            .name
-            .map_or(self.call().span.start, |(_, offset)| offset)
+        self.call().name.map_or(self.call().span.start, |(_, offset)| offset)
     }
 
     /// Whether it may call code outside the project.
@@ -194,8 +187,7 @@ impl<'f> Site<'f> {
                     return false;
                 };
                 let span = flow.objects[id].function.as_ref().map(|it| &it.span);
-                flow.objects[id].file == origin.file()
-                    && span.is_some_and(|span| span.contains(&origin.offset()))
+                flow.objects[id].file == origin.file() && span.is_some_and(|span| span.contains(&origin.offset()))
             };
             let is_caller = |site: &Self| flow.values(site.call().callee).iter().any(encloses);
             match flow.sites().filter(is_caller).find(|site| passes(*site)) {

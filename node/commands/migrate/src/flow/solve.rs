@@ -15,10 +15,8 @@ impl Flow {
         for _ in 0..ROUNDS_MAX {
             self.drain();
             // The most certain assumption comes first, since it may make the later ones unnecessary.
-            let has_changed = self.fill_members()
-                || self.fill_parameters(Value::Unknown)
-                || self.fill_keys()
-                || self.fill_callees();
+            let has_changed =
+                self.fill_members() || self.fill_parameters(Value::Unknown) || self.fill_keys() || self.fill_callees();
             if !has_changed {
                 break;
             }

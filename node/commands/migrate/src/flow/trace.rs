@@ -57,10 +57,7 @@ pub(crate) struct Term {
 
 impl Term {
     fn of(value: Value, scope: Scope) -> Self {
-        Self {
-            source: Source::Value(value),
-            scope: scope.filter(|_| matches!(value, Value::Object(_))),
-        }
+        Self { source: Source::Value(value), scope: scope.filter(|_| matches!(value, Value::Object(_))) }
     }
 
     fn object(self) -> Option<ObjectId> {
@@ -260,10 +257,7 @@ impl<'f> Tracer<'f> {
 
     fn derive(&mut self, node: Node, origin: Origin, scope: Scope) -> Vec<Term> {
         match origin {
-            Origin::Scalar(text) => vec![Term {
-                source: Source::Scalar(text),
-                scope: None,
-            }],
+            Origin::Scalar(text) => vec![Term { source: Source::Scalar(text), scope: None }],
             Origin::Default(value, default) => {
                 let mut terms = self.evaluate(value, scope);
                 let is_present = |term: &Term| match self.shape(*term) {
@@ -278,9 +272,7 @@ impl<'f> Tracer<'f> {
             }
             Origin::New(call) => self.instances(node, call, scope),
             Origin::Result(call) => self.result(call, scope),
-            Origin::Parameter(function, position) => {
-                self.parameter(node, function, position, scope)
-            }
+            Origin::Parameter(function, position) => self.parameter(node, function, position, scope),
             Origin::This(function) => self.this(node, function, scope),
             Origin::Load(object, name) => {
                 let objects = self.evaluate(object, scope);
@@ -313,18 +305,14 @@ impl<'f> Tracer<'f> {
             flow.interned.get(&text).copied().map(Value::Text)
         };
         let pairs = left.iter().flat_map(|a| right.iter().map(|b| join(*a, *b)));
-        pairs
-            .map(|value| Term::of(value.unwrap_or(Value::Unknown), None))
-            .collect()
+        pairs.map(|value| Term::of(value.unwrap_or(Value::Unknown), None)).collect()
     }
 
     fn instances(&mut self, node: Node, call: CallId, scope: Scope) -> Vec<Term> {
         let mut terms = Vec::new();
         for (class, inner) in self.enter(call, scope) {
             let class = &self.flow.objects[class];
-            if let (Some(prototype), Some(function)) =
-                (class.members.get(&PROTOTYPE), &class.function)
-            {
+            if let (Some(prototype), Some(function)) = (class.members.get(&PROTOTYPE), &class.function) {
                 terms.extend(self.solved(*prototype, inner));
                 terms.extend(self.evaluate(function.result, inner));
             }

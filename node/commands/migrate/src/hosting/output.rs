@@ -21,12 +21,8 @@ const BUILDERS: [(&str, &str, &str, &str); 12] = [
 ];
 
 /// How the name of a settings file begins, with the key for the path at which the site is served.
-const BASES: [(&str, &str); 4] = [
-    ("astro.config.", "base"),
-    ("next.config.", "basePath"),
-    ("vite.config.", "base"),
-    ("vue.config.", "publicPath"),
-];
+const BASES: [(&str, &str); 4] =
+    [("astro.config.", "base"), ("next.config.", "basePath"), ("vite.config.", "base"), ("vue.config.", "publicPath")];
 
 /// The path, without slashes at the ends, under which the pages of the package in `folder` load their files.
 pub(super) fn base_path(tree: &Tree, folder: &str) -> Option<String> {
@@ -51,12 +47,9 @@ pub(super) fn base_path(tree: &Tree, folder: &str) -> Option<String> {
 /// `None` if the package in `folder` builds no site.
 pub(super) fn output(tree: &Tree, folder: &str) -> Option<String> {
     let manifest = manifest(tree, folder);
-    let (tool, default, file, key) = BUILDERS
-        .into_iter()
-        .find(|(name, ..)| depends_on(&manifest, name))?;
-    let mut files = tree.files().filter(|path| {
-        !file.is_empty() && parent(path) == folder && file_name(path).starts_with(file)
-    });
+    let (tool, default, file, key) = BUILDERS.into_iter().find(|(name, ..)| depends_on(&manifest, name))?;
+    let mut files =
+        tree.files().filter(|path| !file.is_empty() && parent(path) == folder && file_name(path).starts_with(file));
     let configured = files.find_map(|path| resolve(folder, &setting(&tree.read_lossy(path), key)?));
     let built = configured.unwrap_or_else(|| child(folder, default));
     if tool != "webpack" {
@@ -69,43 +62,22 @@ pub(super) fn output(tree: &Tree, folder: &str) -> Option<String> {
         file_name(page) == INDEX
             && parent(page) != built
             && is_within(&built, parent(page))
-            && tree
-                .read_lossy(page)
-                .contains(&format!("{}/", file_name(&built)))
+            && tree.read_lossy(page).contains(&format!("{}/", file_name(&built)))
     };
-    (!pages.is_empty()
-        && !pages.iter().any(loads_scripts)
-        && !depends_on(&manifest, "@tarojs/taro"))
-    .then_some(built)
+    (!pages.is_empty() && !pages.iter().any(loads_scripts) && !depends_on(&manifest, "@tarojs/taro")).then_some(built)
 }
 
 /// The path in `key: 'a/b'`, `key: __dirname + '/a/b'` or `key: resolve(__dirname, 'a', 'b')`.
 fn setting(text: &str, key: &str) -> Option<String> {
     // Other parts of webpack's settings have a `path` too.
-    let text = if key == "path" {
-        text.split_once("output:")?.1
-    } else {
-        text
-    };
-    let mut lines = text
-        .lines()
-        .filter(|line| !line.trim_start().starts_with("//"));
+    let text = if key == "path" { text.split_once("output:")?.1 } else { text };
+    let mut lines = text.lines().filter(|line| !line.trim_start().starts_with("//"));
     let (_, rest) = lines.find_map(|line| {
         let found = line.split_once(&format!("{key}:"));
         found.filter(|(before, _)| !before.ends_with(char::is_alphanumeric))
     })?;
     let first = rest.split([',', '}']).next()?;
-    let value = if first.contains('(') {
-        rest.split(')').next()?
-    } else {
-        first
-    };
-    let parts: Vec<&str> = value
-        .split("//")
-        .next()?
-        .split(QUOTES)
-        .skip(1)
-        .step_by(2)
-        .collect();
+    let value = if first.contains('(') { rest.split(')').next()? } else { first };
+    let parts: Vec<&str> = value.split("//").next()?.split(QUOTES).skip(1).step_by(2).collect();
     (!parts.is_empty() && !value.contains(['?', '$'])).then(|| parts.join("/"))
 }

@@ -51,16 +51,11 @@ impl Built {
         for (path, text) in scripts().filter(|(_, text)| text.contains("url")) {
             let entry = Entry::read(path, &text, layout.kind).unwrap_or_default();
             let found = entry.calls.into_iter().filter(has_client_options);
-            calls.extend(
-                found.map(|call| (path.to_owned(), line_of(&text, call.range.start), call)),
-            );
+            calls.extend(found.map(|call| (path.to_owned(), line_of(&text, call.range.start), call)));
         }
         // A minifier may have renamed the function.
         calls.sort_by_key(|(.., call)| !call.is_named_install);
-        Some(Self {
-            file: file.to_owned(),
-            call: calls.into_iter().next(),
-        })
+        Some(Self { file: file.to_owned(), call: calls.into_iter().next() })
     }
 
     pub(super) fn env(&self) -> Option<&str> {

@@ -45,9 +45,7 @@ impl Call {
     /// The addresses, as far as they are literals.
     pub(super) fn urls(&self) -> &[String] {
         let member = self.member("urls").or_else(|| self.member("url"));
-        member
-            .and_then(|member| member.strings.as_deref())
-            .unwrap_or_default()
+        member.and_then(|member| member.strings.as_deref()).unwrap_or_default()
     }
 
     /// The environment, if it is a literal.
@@ -85,9 +83,7 @@ impl Entry {
 
     /// The call in the form that `migrate` writes into an entry file.
     pub(super) fn own_call(&self) -> Option<&Call> {
-        self.calls
-            .iter()
-            .find(|call| call.is_on_require && call.argument.is_some())
+        self.calls.iter().find(|call| call.is_on_require && call.argument.is_some())
     }
 
     pub(super) fn install_call(&self) -> Option<&Call> {
@@ -115,17 +111,11 @@ impl Entry {
         }
         self.directives_end = program.directives.last().map(|last| range(last).end);
         let text = program.source_text;
-        let start = program
-            .body
-            .first()
-            .map_or(text.len(), |first| range(first).start);
+        let start = program.body.first().map_or(text.len(), |first| range(first).start);
         let comments = program.comments.iter().map(|comment| range(&comment.span));
         let mut header = comments.filter(|comment| {
             let starts = ["/// <", "// @ts-nocheck", "// @ts-check"];
-            comment.end <= start
-                && starts
-                    .iter()
-                    .any(|start| text[comment.clone()].starts_with(start))
+            comment.end <= start && starts.iter().any(|start| text[comment.clone()].starts_with(start))
         });
         let header = header.next_back().or(program.hashbang.as_ref().map(range));
         self.header_end = header.map(|header| header.end);
@@ -187,15 +177,12 @@ fn read_member(it: &ObjectPropertyKind<'_>) -> Member {
     let strings = value.and_then(|value| match value {
         Expression::ArrayExpression(array) => {
             let items = array.elements.iter();
-            items
-                .map(|item| Some(script::string(item.as_expression()?)?.to_owned()))
-                .collect()
+            items.map(|item| Some(script::string(item.as_expression()?)?.to_owned())).collect()
         }
         _ => Some(vec![script::string(value)?.to_owned()]),
     });
     Member {
-        is_constant: name.is_some()
-            && (strings.is_some() || value.is_some_and(Expression::is_literal)),
+        is_constant: name.is_some() && (strings.is_some() || value.is_some_and(Expression::is_literal)),
         name: name.unwrap_or_default().into_owned(),
         range: range(it),
         strings,

@@ -12,21 +12,12 @@ const IMPORT: &str = "import './wx-cloud-install.js';";
 fn the_statement_comes_first_and_all_other_bytes_stay() {
     for (before, after) in [
         ("", "@\n"),
-        (
-            "\u{feff}// app\r\nApp({})",
-            "\u{feff}@\r\n// app\r\nApp({})",
-        ),
+        ("\u{feff}// app\r\nApp({})", "\u{feff}@\r\n// app\r\nApp({})"),
         ("'use strict';\nApp({})\n", "'use strict';\n@\nApp({})\n"),
         ("\"use strict\";App({})", "\"use strict\";\n@\nApp({})"),
-        (
-            "/// <reference path='a' />\n// b\nApp({})",
-            "/// <reference path='a' />\n@\n// b\nApp({})",
-        ),
+        ("/// <reference path='a' />\n// b\nApp({})", "/// <reference path='a' />\n@\n// b\nApp({})"),
         ("/*\n/// <a>\n*/\nApp({})", "@\n/*\n/// <a>\n*/\nApp({})"),
-        (
-            "// import a from 'a'\nimport('b')",
-            "@\n// import a from 'a'\nimport('b')",
-        ),
+        ("// import a from 'a'\nimport('b')", "@\n// import a from 'a'\nimport('b')"),
     ] {
         let project = Project::with(&[("app.js", before)]);
         project.migrate();
@@ -38,11 +29,7 @@ fn the_statement_comes_first_and_all_other_bytes_stay() {
 
 #[test]
 fn hoisted_imports_run_after_the_setup_module() {
-    for source in [
-        "import db from './db'\n",
-        "export * from './db'\n",
-        "import{a}from'./db'\n",
-    ] {
+    for source in ["import db from './db'\n", "export * from './db'\n", "import{a}from'./db'\n"] {
         let project = Project::with(&[("app.js", source)]);
         project.migrate();
         assert_eq!(project.read("app.js"), format!("{IMPORT}\n{source}"));
@@ -54,42 +41,23 @@ fn hoisted_imports_run_after_the_setup_module() {
 fn a_later_run_updates_in_place_and_keeps_the_users_options() {
     let project = Project::with(&[]);
     project.run(&[URL], Some("prod-12345")).unwrap();
-    project.write(
-        "app.js",
-        project
-            .read("app.js")
-            .replace(" });", ", devUser: 'ann' });"),
-    );
-    project.write(
-        CLIENT,
-        format!("{}\nolder();", CLIENT_TEXT.lines().next().unwrap()),
-    );
-    let report = project
-        .run(&["https://a.example.com", "https://b.example.com"], None)
-        .unwrap();
+    project.write("app.js", project.read("app.js").replace(" });", ", devUser: 'ann' });"));
+    project.write(CLIENT, format!("{}\nolder();", CLIENT_TEXT.lines().next().unwrap()));
+    let report = project.run(&["https://a.example.com", "https://b.example.com"], None).unwrap();
     let options = "{ urls: ['https://a.example.com', 'https://b.example.com'], env: 'prod-12345', devUser: 'ann' }";
-    assert_eq!(
-        project.read("app.js"),
-        format!("require('./wx-cloud.js').install({options});\nApp({{}})\n")
-    );
+    assert_eq!(project.read("app.js"), format!("require('./wx-cloud.js').install({options});\nApp({{}})\n"));
     assert_eq!(project.read(CLIENT), CLIENT_TEXT);
     assert!(report.aliases.is_empty());
 
     project.write("app.js", project.read("app.js") + "import a from './a'\n");
     project.migrate();
-    assert_eq!(
-        project.read("app.js"),
-        format!("{IMPORT}\nApp({{}})\nimport a from './a'\n")
-    );
-    assert!(project.read(SETUP).contains(&format!(
-        "{{ url: '{URL}', env: 'prod-12345', devUser: 'ann' }}"
-    )));
+    assert_eq!(project.read("app.js"), format!("{IMPORT}\nApp({{}})\nimport a from './a'\n"));
+    assert!(project.read(SETUP).contains(&format!("{{ url: '{URL}', env: 'prod-12345', devUser: 'ann' }}")));
 }
 
 #[test]
 fn calls_written_by_hand_are_not_duplicated() {
-    let formatted =
-        "require(\"./wx-cloud\").install({\n  url: \"https://api.example.com\", // prod\n});\n";
+    let formatted = "require(\"./wx-cloud\").install({\n  url: \"https://api.example.com\", // prod\n});\n";
     let custom = "const client = require('./wx-cloud.js');\nclient.install(options);\n";
     for (source, findings) in [(formatted, vec![]), (custom, vec!["app.js:2 install"])] {
         let project = Project::with(&[("app.js", source)]);
@@ -140,10 +108,7 @@ fn typescript_and_games_are_found_through_the_project_configuration() {
 fn an_independent_subpackage_has_its_own_client() {
     let image = "<image src=\"{{a}}\"/>";
     let project = Project::with(&[
-        (
-            "app.json",
-            r#"{"subpackages": [{"root": "alone/", "independent": true}, {"root": "plain"}]}"#,
-        ),
+        ("app.json", r#"{"subpackages": [{"root": "alone/", "independent": true}, {"root": "plain"}]}"#),
         ("alone/p/index.js", "Page({})"),
         ("alone/p/index.wxml", image),
         ("alone/util.js", ""),
@@ -151,24 +116,12 @@ fn an_independent_subpackage_has_its_own_client() {
         ("plain/p/index.wxml", image),
     ]);
     project.migrate();
-    assert!(
-        project
-            .read("alone/p/index.js")
-            .starts_with(&STATEMENT.replace("./", "../"))
-    );
-    assert!(
-        project
-            .read("alone/p/index.wxml")
-            .contains("src=\"../wx-cloud.wxs\"")
-    );
+    assert!(project.read("alone/p/index.js").starts_with(&STATEMENT.replace("./", "../")));
+    assert!(project.read("alone/p/index.wxml").contains("src=\"../wx-cloud.wxs\""));
     assert!(project.has("alone/wx-cloud.js") && project.has("alone/wx-cloud.wxs"));
     assert_eq!(project.read("alone/util.js"), "");
     assert_eq!(project.read("plain/p/index.js"), "Page({})");
-    assert!(
-        project
-            .read("plain/p/index.wxml")
-            .contains("src=\"../../wx-cloud.wxs\"")
-    );
+    assert!(project.read("plain/p/index.wxml").contains("src=\"../../wx-cloud.wxs\""));
 }
 
 #[test]
@@ -183,10 +136,7 @@ fn a_skill_installs_the_client_and_counts_as_a_page() {
         let report = project.migrate();
         let client = if root == "skills" { "../" } else { "./" };
         let entry = project.read("skills/todo/index.js");
-        assert!(
-            entry.starts_with(&STATEMENT.replace("./", client)),
-            "{entry}"
-        );
+        assert!(entry.starts_with(&STATEMENT.replace("./", client)), "{entry}");
         assert!(project.has(&format!("{root}/wx-cloud.js")));
         assert_eq!(report.without_rules[0].collection, "todos");
         assert_eq!(places(&report), [""; 0]);
@@ -196,44 +146,26 @@ fn a_skill_installs_the_client_and_counts_as_a_page() {
 #[test]
 fn taro_and_uni_app_get_the_client_in_their_sources() {
     let taro = Project(folder(&[
-        (
-            "project.config.json",
-            r#"{"miniprogramRoot": "client/dist/"}"#,
-        ),
-        (
-            "client/package.json",
-            r#"{"dependencies": {"@tarojs/taro": "3"}}"#,
-        ),
+        ("project.config.json", r#"{"miniprogramRoot": "client/dist/"}"#),
+        ("client/package.json", r#"{"dependencies": {"@tarojs/taro": "3"}}"#),
         ("client/src/app.tsx", "export default App\n"),
         ("client/dist/app.json", "{}"),
         ("client/dist/app.js", "built"),
     ]));
     assert_eq!(places(&taro.migrate()), ["client/src/app.tsx:1 build"]);
     assert!(taro.read("client/src/app.tsx").starts_with(IMPORT));
-    assert!(
-        taro.read("client/src/wx-cloud-install.js")
-            .contains("Taro.cloud = wx.cloud")
-    );
-    assert!(
-        taro.read("client/src/wx-cloud.js")
-            .contains("export const { install, fileUrl }")
-    );
+    assert!(taro.read("client/src/wx-cloud-install.js").contains("Taro.cloud = wx.cloud"));
+    assert!(taro.read("client/src/wx-cloud.js").contains("export const { install, fileUrl }"));
     assert_eq!(taro.read("client/dist/app.js"), "built");
 
     for source in ["", "src/"] {
         let path = |name: &str| format!("{source}{name}");
         let uni = Project(folder(&[
             (&path("pages.json"), "{}"),
-            (
-                &path("App.vue"),
-                "<script>wx.cloud.init({env: 'old'})</script>",
-            ),
+            (&path("App.vue"), "<script>wx.cloud.init({env: 'old'})</script>"),
             (&path("main.js"), "import App from './App'\n"),
             ("unpackage/dist/dev/mp-weixin/project.config.json", "{}"),
-            (
-                "unpackage/dist/dev/mp-weixin/app.js",
-                "db.collection('built')",
-            ),
+            ("unpackage/dist/dev/mp-weixin/app.js", "db.collection('built')"),
         ]));
         let report = uni.migrate();
         assert!(report.aliases.iter().eq(["old"]) && report.collections.is_empty());
@@ -258,10 +190,7 @@ fn a_refusal_changes_nothing() {
     let outside = Project::with(&[("project.config.json", r#"{"miniprogramRoot": "../x"}"#)]);
     assert_eq!(refusal(&outside), Exit::Unsafe);
     assert_eq!(refusal(&Project(folder(&[("README", "")]))), Exit::NotFound);
-    let two = Project(folder(&[
-        ("a/project.config.json", "{}"),
-        ("b/project.config.json", "{}"),
-    ]));
+    let two = Project(folder(&[("a/project.config.json", "{}"), ("b/project.config.json", "{}")]));
     assert_eq!(refusal(&two), Exit::Usage);
     let gbk = Project::with(&[]);
     gbk.write("app.js", b"// \xd6\xd0");
@@ -280,14 +209,8 @@ fn symbolic_links_are_not_followed_and_modes_stay() {
     assert_eq!(project.run(&[URL], None).unwrap_err().exit, Exit::Unsafe);
     std::fs::remove_file(path(CLIENT)).unwrap();
     std::fs::set_permissions(path("app.js"), std::fs::Permissions::from_mode(0o750)).unwrap();
-    assert_eq!(
-        places(&project.migrate()),
-        ["a.wxml:0 skipped", "shared:0 skipped"]
-    );
+    assert_eq!(places(&project.migrate()), ["a.wxml:0 skipped", "shared:0 skipped"]);
     assert_eq!(outside.read("a.wxml"), image);
     assert!(!outside.has("new.js"));
-    assert_eq!(
-        path("app.js").metadata().unwrap().permissions().mode() & 0o777,
-        0o750
-    );
+    assert_eq!(path("app.js").metadata().unwrap().permissions().mode() & 0o777, 0o750);
 }

@@ -16,8 +16,7 @@ pub(super) const OUTPUTS: [&str; 4] = ["dist", "build", "unpackage", "miniprogra
 
 fn outline(tree: &Tree, project: &str) -> Result<Outline, CliError> {
     let text = tree.current(&child(project, project_file::NAME))?;
-    let is_empty =
-        |text: &str| lenient_json::parse(text).is_ok_and(|file| file == serde_json::json!({}));
+    let is_empty = |text: &str| lenient_json::parse(text).is_ok_and(|file| file == serde_json::json!({}));
     let text = text.as_deref().filter(|text| !is_empty(text));
     Outline::read(&tree.folder().join(project), text.unwrap_or("{}"))
 }
@@ -34,16 +33,11 @@ fn function_folders(outline: &Outline) -> BTreeSet<PathBuf> {
 /// The folders that may be a project with functions, shallowest first.
 fn candidates(tree: &Tree) -> Vec<&str> {
     let mut folders = BTreeSet::new();
-    for path in tree
-        .files()
-        .filter(|path| !path.split('/').any(|part| OUTPUTS.contains(&part)))
-    {
+    for path in tree.files().filter(|path| !path.split('/').any(|part| OUTPUTS.contains(&part))) {
         let (name, root) = (file_name(path), parent(parent(path)));
         if name == CLOUDBASERC || UNREAD_FILES.contains(&name) {
             folders.insert(parent(path));
-        } else if file_name(root) == USUAL_ROOTS[0]
-            || (file_name(root) == "functions" && name == "package.json")
-        {
+        } else if file_name(root) == USUAL_ROOTS[0] || (file_name(root) == "functions" && name == "package.json") {
             folders.insert(parent(root));
         }
     }
@@ -58,19 +52,13 @@ impl Layout {
         let has = |folder: &str, name: &str| tree.has(&child(folder, name));
         let mut found = function_folders(&outline(tree, &self.project)?);
         let own_files = [project_file::NAME, CLOUDBASERC];
-        let is_configured = own_files
-            .iter()
-            .chain(UNREAD_FILES)
-            .any(|name| has(&self.project, name));
+        let is_configured = own_files.iter().chain(UNREAD_FILES).any(|name| has(&self.project, name));
         let mut covered = found.clone();
         for candidate in candidates(tree) {
             let Ok(other) = outline(tree, candidate) else {
                 continue;
             };
-            if covered
-                .iter()
-                .any(|function| other.folder.starts_with(function))
-            {
+            if covered.iter().any(|function| other.folder.starts_with(function)) {
                 continue;
             }
             let own = function_folders(&other);
@@ -99,25 +87,17 @@ impl Layout {
         let real = function_folders(&self.outline);
         let functions = self.outline.functions.iter();
         self.functions = functions
-            .filter(|(name, function)| {
-                *name != phone_check::NAME && real.contains(function.folder())
-            })
+            .filter(|(name, function)| *name != phone_check::NAME && real.contains(function.folder()))
             .filter_map(|(name, function)| Some((name.clone(), self.path_of(function.folder())?)))
             .filter(|(_, folder)| !holds_app(folder))
             .collect();
-        let named = self
-            .outline
-            .roots
-            .iter()
-            .filter_map(|root| self.path_of(root));
+        let named = self.outline.roots.iter().filter_map(|root| self.path_of(root));
         let named = named.filter(|root| *root != self.project && !is_outside(root));
         let mut roots = Vec::from_iter(named);
         self.new_function_root = match roots.first() {
             Some(root) if roots.len() == 1 || tree.folder().join(root).is_dir() => root.clone(),
             Some(_) => roots[1].clone(),
-            None if self.functions.values().all(|it| is_outside(it)) => {
-                child(&self.project, USUAL_ROOTS[0])
-            }
+            None if self.functions.values().all(|it| is_outside(it)) => child(&self.project, USUAL_ROOTS[0]),
             None => self.project.clone(),
         };
         for project in self.other_projects.iter().chain([&self.project]) {
@@ -125,8 +105,8 @@ impl Layout {
         }
         // An app may have a folder `functions` for its own modules.
         let modules = child(&self.project, "functions");
-        let has_modules = app.is_some_and(|app| is_within(&modules, app))
-            && !tree.has(&child(&self.project, CLOUDBASERC));
+        let has_modules =
+            app.is_some_and(|app| is_within(&modules, app)) && !tree.has(&child(&self.project, CLOUDBASERC));
         roots.retain(|root| !(holds_app(root) || (has_modules && *root == modules)));
         roots.extend(self.functions.values().cloned());
         self.function_roots = roots;
@@ -137,9 +117,8 @@ impl Layout {
     pub(crate) fn path_of(&self, path: &Path) -> Option<String> {
         let depth = self.project.split_terminator('/').count();
         let above = self.outline.folder.ancestors().skip(depth);
-        let (levels, rest) = (0..)
-            .zip(above)
-            .find_map(|(levels, folder)| Some((levels, path.strip_prefix(folder).ok()?)))?;
+        let (levels, rest) =
+            (0..).zip(above).find_map(|(levels, folder)| Some((levels, path.strip_prefix(folder).ok()?)))?;
         let rest = rest.to_str().filter(|it| levels == 0 || !it.is_empty())?;
         resolve(&"../".repeat(levels), rest)
     }

@@ -19,16 +19,7 @@ use crate::{project_file, script};
 
 const CLOUD_CALLS: [&str; 3] = ["wx.cloud", "Taro.cloud", "uni.cloud"];
 /// Unrelated apps have these values of `env` in common.
-const STAGES: [&str; 8] = [
-    "dev",
-    "develop",
-    "development",
-    "prod",
-    "production",
-    "release",
-    "test",
-    "trial",
-];
+const STAGES: [&str; 8] = ["dev", "develop", "development", "prod", "production", "release", "test", "trial"];
 
 /// A Mini Program that uses the cloud and is not part of the migration.
 #[derive(Debug)]
@@ -41,33 +32,22 @@ pub(super) struct OtherApp {
 }
 
 fn scripts<'t>(tree: &'t Tree, root: &'t str) -> impl Iterator<Item = &'t str> {
-    tree.files().filter(move |path| {
-        is_within(path, root) && script::has_code(path) && !is_excluded(path) && !is_library(path)
-    })
+    tree.files()
+        .filter(move |path| is_within(path, root) && script::has_code(path) && !is_excluded(path) && !is_library(path))
 }
 
 /// The strings that the scripts assign to names such as `env`, `envId` and `resourceEnv`.
 fn environments<'t>(tree: &Tree, paths: impl Iterator<Item = &'t str>) -> BTreeSet<String> {
     let mut names = BTreeSet::new();
     for text in paths.map(|path| tree.read_lossy(path).to_ascii_lowercase()) {
-        let is_setting =
-            |line: &&str| !line.trim_start().starts_with("//") && !line.contains(".install(");
+        let is_setting = |line: &&str| !line.trim_start().starts_with("//") && !line.contains(".install(");
         for line in text.lines().filter(is_setting) {
             let values = line.match_indices("env").filter_map(|(at, _)| {
                 let rest = line[at..].trim_start_matches(|c: char| c.is_alphanumeric() || c == '_');
-                let rest = rest
-                    .trim_start_matches(QUOTES)
-                    .trim_start()
-                    .strip_prefix([':', '='])?;
-                Some(
-                    rest.trim_start()
-                        .strip_prefix(QUOTES)?
-                        .split_once(QUOTES)?
-                        .0,
-                )
+                let rest = rest.trim_start_matches(QUOTES).trim_start().strip_prefix([':', '='])?;
+                Some(rest.trim_start().strip_prefix(QUOTES)?.split_once(QUOTES)?.0)
             });
-            let values =
-                values.filter(|name| check_env_name(name).is_ok() && !STAGES.contains(name));
+            let values = values.filter(|name| check_env_name(name).is_ok() && !STAGES.contains(name));
             names.extend(values.map(str::to_owned));
         }
     }
@@ -98,8 +78,7 @@ impl Layout {
         apps.sort_by(|one, other| one.1.cmp(&other.1));
         apps.dedup_by(|one, other| one.1 == other.1);
         let own = scripts(tree, "").filter(|path| {
-            (self.is_application(path) || self.is_function(path))
-                && apps.iter().all(|(_, root)| !is_within(path, root))
+            (self.is_application(path) || self.is_function(path)) && apps.iter().all(|(_, root)| !is_within(path, root))
         });
         let own = environments(tree, own);
         for (kind, root) in apps {
@@ -112,17 +91,12 @@ impl Layout {
             };
             let above = parent(&root);
             let is_project = !is_within(self.root(), above)
-                && [PROJECT_CONFIG, "package.json"]
-                    .iter()
-                    .any(|name| tree.has(&child(above, name)));
+                && [PROJECT_CONFIG, "package.json"].iter().any(|name| tree.has(&child(above, name)));
             let project = if is_project { above } else { &root }.to_owned();
-            let is_migrated = [&project, &root].iter().any(|folder| {
-                **folder != self.project && tree.has(&child(folder, project_file::NAME))
-            });
-            let (names, entries) = (
-                environments(tree, scripts(tree, &root)),
-                kind.entries(tree, &root),
-            );
+            let is_migrated = [&project, &root]
+                .iter()
+                .any(|folder| **folder != self.project && tree.has(&child(folder, project_file::NAME)));
+            let (names, entries) = (environments(tree, scripts(tree, &root)), kind.entries(tree, &root));
             if !is_migrated
                 && (kind, self.kind) == (Kind::MiniProgram, Kind::MiniProgram)
                 && !names.is_empty()
@@ -136,11 +110,7 @@ impl Layout {
                 self.packages.extend(independent);
             } else {
                 let place = (!is_migrated).then_some(place);
-                self.other_apps.push(OtherApp {
-                    root,
-                    project,
-                    place,
-                });
+                self.other_apps.push(OtherApp { root, project, place });
             }
         }
         Ok(())
@@ -152,41 +122,25 @@ impl Layout {
         let inner = relative(self.root(), root);
         let is_listed = ["app.json", "game.json", "pages.json"].iter().any(|name| {
             let manifest = tree.read_lossy(&child(self.root(), name));
-            manifest
-                .split('"')
-                .any(|path| is_within(path.trim_start_matches(['.', '/']), &inner))
+            manifest.split('"').any(|path| is_within(path.trim_start_matches(['.', '/']), &inner))
         });
         let is_source = is_output(self.root()) && file_name(root) == "src";
-        !(is_within(self.root(), root)
-            || self.is_function(root)
-            || is_output(root)
-            || is_source
-            || is_listed)
+        !(is_within(self.root(), root) || self.is_function(root) || is_output(root) || is_source || is_listed)
     }
 
     /// The quoted strings of the apps that are not surveyed. Any of them may name a collection or a function.
     pub(crate) fn strings_of_other_apps(&self, tree: &Tree) -> BTreeSet<String> {
         let mut strings = BTreeSet::new();
-        for path in self
-            .other_apps
-            .iter()
-            .flat_map(|app| scripts(tree, &app.root))
-        {
+        for path in self.other_apps.iter().flat_map(|app| scripts(tree, &app.root)) {
             let text = tree.read_lossy(path);
-            let words = text
-                .split(QUOTES)
-                .filter(|part| !part.contains(char::is_whitespace));
+            let words = text.split(QUOTES).filter(|part| !part.contains(char::is_whitespace));
             strings.extend(words.map(str::to_owned));
         }
         strings
     }
 
     /// Reports the apps that stay at the vendor, and returns the step for those that have joined.
-    pub(crate) fn report_other_apps(
-        &self,
-        tree: &Tree,
-        findings: &mut Vec<Finding>,
-    ) -> Option<Step> {
+    pub(crate) fn report_other_apps(&self, tree: &Tree, findings: &mut Vec<Finding>) -> Option<Step> {
         for app in &self.other_apps {
             let Some((file, line)) = &app.place else {
                 continue;

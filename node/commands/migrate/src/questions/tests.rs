@@ -7,23 +7,17 @@ use crate::testing::Project;
 fn answer(typed: &[u8], language: Language) -> (Vec<String>, String) {
     let page = "for (const name of ['goods', 'notes', 'posts', 'ruled', 'seeded']) db.collection(name).get()
         db.collection('goods').count(); wx.cloud.uploadFile({})";
-    let function =
-        "exports.main = async () => { cloud.uploadFile({ cloudPath }); db.collection('logs').get()
+    let function = "exports.main = async () => { cloud.uploadFile({ cloudPath }); db.collection('logs').get()
         await db.createCollection('seeded'); await db.collection('seeded').add({}) }";
     let report = Project::with(&[
         ("a.js", page),
         ("cloudfunctions/f/index.js", function),
-        (
-            "yunbase.json",
-            r#"{"collections": {"ruled": {"rules": "PRIVATE"}}}"#,
-        ),
+        ("yunbase.json", r#"{"collections": {"ruled": {"rules": "PRIVATE"}}}"#),
     ])
     .migrate();
     let mut output = Vec::new();
     let edits = ask(&report, language, &mut &*typed, &mut output).unwrap();
-    let chosen = edits
-        .iter()
-        .map(|it| format!("{} {}", it.name(), it.value().as_str().unwrap()));
+    let chosen = edits.iter().map(|it| format!("{} {}", it.name(), it.value().as_str().unwrap()));
     (chosen.collect(), String::from_utf8(output).unwrap())
 }
 
@@ -31,10 +25,7 @@ fn answer(typed: &[u8], language: Language) -> (Vec<String>, String) {
 fn each_collection_of_pages_and_the_files_are_asked_for_once() {
     for language in [Language::English, Language::Chinese] {
         let (chosen, printed) = answer(b"3\n\n readonly\r\n2\n4\n", language);
-        assert_eq!(
-            chosen,
-            ["goods ADMINWRITE", "posts READONLY", "files PRIVATE"]
-        );
+        assert_eq!(chosen, ["goods ADMINWRITE", "posts READONLY", "files PRIVATE"]);
         assert_eq!(printed.matches("2  PRIVATE     仅创建者可读写").count(), 4);
         assert!(printed.contains("[4/4]") && printed.contains("a.js:2"));
         assert_eq!(printed.contains("Every"), language == Language::English);

@@ -27,10 +27,7 @@ pub(crate) struct Edit {
 
 impl Edit {
     pub(crate) fn new(path: &[&str], value: &Value) -> Self {
-        Self {
-            path: path.iter().map(|&name| name.to_owned()).collect(),
-            json: value.to_string(),
-        }
+        Self { path: path.iter().map(|&name| name.to_owned()).collect(), json: value.to_string() }
     }
 
     pub(crate) fn value(&self) -> Value {
@@ -83,10 +80,7 @@ pub(crate) struct Proposal {
 impl Proposal {
     pub(crate) fn close_function(name: &str, folder: &str) -> Self {
         Self {
-            edit: Edit::new(
-                &["policy", &format!("{INVOKE_PREFIX}{name}")],
-                &false.into(),
-            ),
+            edit: Edit::new(&["policy", &format!("{INVOKE_PREFIX}{name}")], &false.into()),
             reason: UNCALLED,
             file: folder.to_owned(),
             line: None,

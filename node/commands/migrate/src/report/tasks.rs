@@ -56,12 +56,8 @@ impl Rank {
     }
 
     fn of(finding: &Finding) -> Self {
-        let is_money = finding.is_about_money
-            || matches!(finding.kind, "access" | "merchant" | "payment" | "shipping");
-        let is_access = matches!(
-            finding.kind,
-            "collection" | "invoke" | "key" | "query" | "rules" | "sign-in"
-        );
+        let is_money = finding.is_about_money || matches!(finding.kind, "access" | "merchant" | "payment" | "shipping");
+        let is_access = matches!(finding.kind, "collection" | "invoke" | "key" | "query" | "rules" | "sign-in");
         match finding.task {
             _ if finding.kind == "app" => Self::OtherApp,
             _ if finding.kind == "callers" => Self::Callers,
@@ -87,10 +83,7 @@ pub(super) struct Item {
 
 /// The order is the same in both languages.
 pub(super) fn of(report: &Report, language: Language) -> Vec<Item> {
-    let mut list = List {
-        language,
-        items: Vec::new(),
-    };
+    let mut list = List { language, items: Vec::new() };
     list.add_steps(report);
     list.add_proposals(report);
     list.add_rules(&report.without_rules);
@@ -112,11 +105,7 @@ impl List {
         let mut items = self.items.iter_mut();
         match items.find(|item| item.rank == rank && item.sentence == sentence) {
             Some(item) => item.details.extend(details),
-            None => self.items.push(Item {
-                rank,
-                sentence,
-                details,
-            }),
+            None => self.items.push(Item { rank, sentence, details }),
         }
     }
 
@@ -128,9 +117,7 @@ impl List {
                 "doctor" => Rank::Doctor,
                 "environment" => Rank::Environment,
                 "payment" | "refunds" | "shipping" => Rank::PaymentSetup,
-                "apps" | "npm" | "build" | "deploy" | "phoneCheck" | "site" | "web" => {
-                    Rank::Publish
-                }
+                "apps" | "npm" | "build" | "deploy" | "phoneCheck" | "site" | "web" => Rank::Publish,
                 _ => Rank::Setup,
             };
             self.add(rank, step.message.get(self.language), Vec::new());
@@ -225,10 +212,7 @@ impl List {
                 "在微信公众平台登记以下域名（开发管理 > 开发设置 > 服务器域名）",
             );
             let lists = vec![
-                format!(
-                    "request, uploadFile, downloadFile  {}",
-                    domains.request.join(";")
-                ),
+                format!("request, uploadFile, downloadFile  {}", domains.request.join(";")),
                 format!("socket  {}", domains.socket.join(";")),
             ];
             self.add(Rank::Publish, message, lists);
@@ -243,22 +227,13 @@ impl List {
     }
 
     /// `NAME: PLACES → VALUE [ID]`. It shows no whole member, because a pasted one could repeat a member of the file.
-    fn detail<'e>(
-        &self,
-        name: Option<&str>,
-        places: &str,
-        edits: impl IntoIterator<Item = &'e Edit>,
-    ) -> String {
+    fn detail<'e>(&self, name: Option<&str>, places: &str, edits: impl IntoIterator<Item = &'e Edit>) -> String {
         let mut line = match name {
             Some(name) => format!("{name}{}{places}", self.language.pick(": ", "：")),
             None => places.to_owned(),
         };
         for (position, edit) in edits.into_iter().enumerate() {
-            let joint = if position == 0 {
-                "→"
-            } else {
-                self.language.pick("or", "或")
-            };
+            let joint = if position == 0 { "→" } else { self.language.pick("or", "或") };
             line += &format!(" {joint} {} [{}]", edit.json, edit.id());
             if edit.json.trim_matches('"') == "true" && edit.path[0] == "policy" {
                 line += self.language.pick(" (open to anybody)", "（对任何人开放）");
@@ -268,20 +243,13 @@ impl List {
     }
 
     /// Further lines of one file have only their number.
-    fn places<'p>(
-        &self,
-        places: impl IntoIterator<Item = (&'p str, Option<usize>)>,
-        most: usize,
-    ) -> String {
+    fn places<'p>(&self, places: impl IntoIterator<Item = (&'p str, Option<usize>)>, most: usize) -> String {
         let mut last = None;
-        let places =
-            places.into_iter().map(
-                |(file, line)| match (last.replace(file) == Some(file), line) {
-                    (true, Some(line)) => line.to_string(),
-                    (false, Some(line)) => format!("{file}:{line}"),
-                    (_, None) => file.to_owned(),
-                },
-            );
+        let places = places.into_iter().map(|(file, line)| match (last.replace(file) == Some(file), line) {
+            (true, Some(line)) => line.to_string(),
+            (false, Some(line)) => format!("{file}:{line}"),
+            (_, None) => file.to_owned(),
+        });
         listed(&Vec::from_iter(places), most, self.language)
     }
 

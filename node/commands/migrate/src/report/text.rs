@@ -16,10 +16,7 @@ pub(super) const LISTED_MAX: usize = 3;
 impl Report {
     /// The report as text in `language`.
     pub(crate) fn text(&self, language: Language) -> impl Display {
-        Printer {
-            report: self,
-            language,
-        }
+        Printer { report: self, language }
     }
 }
 
@@ -43,10 +40,7 @@ impl Display for Printer<'_> {
         }
         let (kind, root) = (report.kind.get(language), &report.root);
         let space = if kind.is_ascii() { " " } else { "" };
-        f.write_str(&language.pick(
-            format!("{kind} project in {root}"),
-            format!("{kind}{space}项目 {root}"),
-        ))?;
+        f.write_str(&language.pick(format!("{kind} project in {root}"), format!("{kind}{space}项目 {root}")))?;
         if report.changes.is_empty() {
             f.write_str(language.pick(": the project files are up to date", "：项目文件已是最新"))?;
         }
@@ -73,9 +67,7 @@ impl Printer<'_> {
         let mut sections: Vec<Section> = Vec::new();
         let mut apply = Some(self.apply_section());
         let mut number = 0;
-        for items in
-            tasks::of(report, language).chunk_by(|a, b| a.rank.heading() == b.rank.heading())
-        {
+        for items in tasks::of(report, language).chunk_by(|a, b| a.rank.heading() == b.rank.heading()) {
             // The command follows the tasks that have edits.
             sections.extend(apply.take_if(|_| items[0].rank > Rank::AccessCheck));
             let mut lines = Vec::new();
@@ -88,10 +80,7 @@ impl Printer<'_> {
         }
         sections.extend(apply);
         let (done, imported) = match report.dry_run {
-            true => (
-                text!("Would be done", "将要完成"),
-                text!("Would import", "将要导入"),
-            ),
+            true => (text!("Would be done", "将要完成"), text!("Would import", "将要导入")),
             false => (text!("Done", "已完成"), text!("Imported", "已导入")),
         };
         let imports = report.imported.iter().flat_map(|it| self.import_lines(it));
@@ -117,48 +106,31 @@ impl Printer<'_> {
     fn done_lines(&self) -> Vec<String> {
         let (report, language) = (self.report, self.language);
         let members = |name: &str| report.settings[name].as_object().into_iter().flatten();
-        let invoke: Vec<_> = members("policy")
-            .filter_map(|(name, rule)| Some((name.strip_prefix(INVOKE_PREFIX)?, rule)))
-            .collect();
-        let (files, applied, functions) =
-            (report.changes.len(), report.applied.len(), invoke.len());
+        let invoke: Vec<_> =
+            members("policy").filter_map(|(name, rule)| Some((name.strip_prefix(INVOKE_PREFIX)?, rule))).collect();
+        let (files, applied, functions) = (report.changes.len(), report.applied.len(), invoke.len());
         let (aliases, collections) = (report.aliases.len(), members("collections").count());
-        let rules = members("collections")
-            .filter(|(_, it)| it.get("rules").is_some())
-            .count();
+        let rules = members("collections").filter(|(_, it)| it.get("rules").is_some()).count();
         let mut lines = vec![text!(
             "Files changed: {files}. Edits applied: {applied}. Aliases: {aliases}. Collections: {collections} ({rules} with rules). Invoke rules: {functions}. `-o json` has the details.",
             "改动文件 {files} 个，应用修改 {applied} 项；别名 {aliases} 个，集合 {collections} 个（{rules} 个有安全规则），调用规则 {functions} 条。详情见 `-o json`。"
         )];
         let with = |value: &str, most| {
-            let names = invoke
-                .iter()
-                .filter(|(_, rule)| rule.to_string().trim_matches('"') == value);
+            let names = invoke.iter().filter(|(_, rule)| rule.to_string().trim_matches('"') == value);
             let names: Vec<&str> = names.map(|(name, _)| *name).collect();
             (!names.is_empty()).then(|| listed(&names, most, language))
         };
         lines.extend(
-            with("true", usize::MAX)
-                .map(|names| text!("Anybody can call: {names}", "任何人都可以调用：{names}")),
+            with("true", usize::MAX).map(|names| text!("Anybody can call: {names}", "任何人都可以调用：{names}")),
         );
-        lines.extend(with("false", 2 * LISTED_MAX).map(|names| {
-            text!(
-                "Users cannot call directly: {names}",
-                "用户不能直接调用：{names}"
-            )
-        }));
-        for (name, list) in
-            members("functions").filter_map(|(name, it)| Some((name, it.get("callers")?)))
-        {
-            lines.push(text!(
-                "Callers of {name}: {list}",
-                "{name} 的调用方：{list}"
-            ));
+        lines.extend(
+            with("false", 2 * LISTED_MAX)
+                .map(|names| text!("Users cannot call directly: {names}", "用户不能直接调用：{names}")),
+        );
+        for (name, list) in members("functions").filter_map(|(name, it)| Some((name, it.get("callers")?))) {
+            lines.push(text!("Callers of {name}: {list}", "{name} 的调用方：{list}"));
         }
-        lines
-            .iter()
-            .map(|line| line.get(language).to_owned())
-            .collect()
+        lines.iter().map(|line| line.get(language).to_owned()).collect()
     }
 
     fn import_lines(&self, imported: &Imported) -> Vec<String> {
@@ -197,10 +169,7 @@ pub(super) fn listed(items: &[impl AsRef<str>], most: usize, language: Language)
     let list = shown.join(language.pick(", ", "、"));
     match items.len() - shown.len() {
         0 => list,
-        rest => language.pick(
-            format!("{list} and {rest} more"),
-            format!("{list}，另有 {rest} 项"),
-        ),
+        rest => language.pick(format!("{list} and {rest} more"), format!("{list}，另有 {rest} 项")),
     }
 }
 

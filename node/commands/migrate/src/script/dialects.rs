@@ -83,13 +83,8 @@ pub(super) fn split_markup(text: &str) -> Parts {
             }
             let declared = attributes.replace(['"', '\''], "");
             let is_declared = |name: &&str| declared.contains(&format!("lang={name}"));
-            language = ["tsx", "ts"]
-                .into_iter()
-                .find(is_declared)
-                .unwrap_or(language);
-            let end = text[at..]
-                .find("</script")
-                .map_or(text.len(), |end| at + end);
+            language = ["tsx", "ts"].into_iter().find(is_declared).unwrap_or(language);
+            let end = text[at..].find("</script").map_or(text.len(), |end| at + end);
             if is_code(&declared) {
                 others.push(from..at);
                 scripts.push(at..end);

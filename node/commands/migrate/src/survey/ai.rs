@@ -12,9 +12,7 @@ use crate::report::Finding;
 fn words<'s>(names: &Strings<'s>, other: &'s str) -> BTreeSet<&'s str> {
     let is_plain = |name: &str| {
         name.starts_with(|c: char| c.is_ascii_alphanumeric())
-            && name
-                .chars()
-                .all(|c| c.is_ascii_alphanumeric() || "-_./:".contains(c))
+            && name.chars().all(|c| c.is_ascii_alphanumeric() || "-_./:".contains(c))
     };
     let known = names.known.iter();
     let known = known.map(|&name| if is_plain(name) { name } else { other });

@@ -50,16 +50,11 @@ pub(super) fn find<'s>(
 fn is_shared_code(tree: &Tree, folder: &str) -> bool {
     let entry = tree.read(&child(folder, "index.js")).unwrap_or_default();
     let is_script = |path: &&str| ["js", "cjs", "mjs"].contains(&extension(path));
-    let mut scripts = tree
-        .files()
-        .chain(tree.outside_files())
-        .filter(|path| is_within(path, folder))
-        .filter(is_script);
+    let mut scripts = tree.files().chain(tree.outside_files()).filter(|path| is_within(path, folder)).filter(is_script);
     entry.contains("export")
         && scripts.all(|path| {
             let is_separator = |c: char| !c.is_alphanumeric();
-            tree.read(path)
-                .is_ok_and(|text| text.split(is_separator).all(|word| word != "main"))
+            tree.read(path).is_ok_and(|text| text.split(is_separator).all(|word| word != "main"))
         })
 }
 
@@ -77,11 +72,7 @@ fn called_by_app<'s>(sources: &'s Sources<'_>, findings: &mut Vec<Finding>) -> C
             );
             findings.push(sources.finding(site, "function", message).to(Task::Check));
         }
-        for name in names
-            .known
-            .iter()
-            .filter(|name| !VENDOR_FUNCTIONS.contains(name))
-        {
+        for name in names.known.iter().filter(|name| !VENDOR_FUNCTIONS.contains(name)) {
             if !sources.layout.functions.contains_key(*name) {
                 let message = text!(
                     "the project has no function of this name; add its folder to `cloudfunctionRoot`, or remove the call",
@@ -102,10 +93,7 @@ fn called_by_app<'s>(sources: &'s Sources<'_>, findings: &mut Vec<Finding>) -> C
     if !has_calls || !is_complete {
         possible.extend(sources.mentions.app_strings.iter().map(String::as_str));
     }
-    Called {
-        known: called,
-        possible,
-    }
+    Called { known: called, possible }
 }
 
 /// The functions that a call of `callFunction` names.
@@ -121,9 +109,7 @@ pub(super) fn function_names<'s>(sources: &'s Sources<'_>, site: Site<'s>) -> St
 /// Whether the call has the form `call(name)` or `call({ name })`.
 pub(super) fn passes(call: Site<'_>, name: &str) -> bool {
     let first = call.argument(0);
-    [first.member("name"), first]
-        .iter()
-        .any(|values| values.strings().known.contains(name))
+    [first.member("name"), first].iter().any(|values| values.strings().known.contains(name))
 }
 
 #[cfg(test)]

@@ -29,9 +29,7 @@ pub(super) struct Uses {
 pub(super) fn is_collection(name: &str) -> bool {
     name.len() <= NAME_BYTES_MAX
         && name.starts_with(|c: char| c.is_ascii_alphanumeric())
-        && name
-            .chars()
-            .all(|c| c.is_ascii_alphanumeric() || "-_".contains(c))
+        && name.chars().all(|c| c.is_ascii_alphanumeric() || "-_".contains(c))
 }
 
 fn names<'s>(sources: &'s Sources<'_>, values: &Values<'s>) -> Strings<'s> {
@@ -41,11 +39,7 @@ fn names<'s>(sources: &'s Sources<'_>, values: &Values<'s>) -> Strings<'s> {
 }
 
 /// The collections that `strings` may name in the call `site`.
-pub(super) fn named_at(
-    sources: &Sources<'_>,
-    site: Site<'_>,
-    strings: Strings<'_>,
-) -> BTreeSet<String> {
+pub(super) fn named_at(sources: &Sources<'_>, site: Site<'_>, strings: Strings<'_>) -> BTreeSet<String> {
     let mut names = sources.mentions.complete(strings);
     if sources.is_in_function(site) {
         let sent = sent_by_callers(sources, &names);
@@ -56,10 +50,7 @@ pub(super) fn named_at(
 }
 
 pub(super) fn find(sources: &Sources<'_>, survey: &mut Survey, findings: &mut Vec<Finding>) {
-    for site in sources
-        .calls("collection")
-        .filter(|site| site.has_arguments())
-    {
+    for site in sources.calls("collection").filter(|site| site.has_arguments()) {
         let names = names(sources, &site.argument(0));
         if !names.is_complete() || (names.known.is_empty() && !names.is_unused) {
             let message = text!(
@@ -88,11 +79,7 @@ pub(super) fn find(sources: &Sources<'_>, survey: &mut Survey, findings: &mut Ve
 }
 
 /// Offers to close the collections that no page seems to use.
-pub(super) fn offer_closing(
-    web_names: &BTreeSet<String>,
-    project_file: &Value,
-    survey: &mut Survey,
-) {
+pub(super) fn offer_closing(web_names: &BTreeSet<String>, project_file: &Value, survey: &mut Survey) {
     let mut lines = Vec::new();
     for name in survey.collections.difference(&survey.seeded) {
         let (uses, own) = (survey.uses.get(name), &project_file["collections"][name]);
@@ -102,9 +89,7 @@ pub(super) fn offer_closing(
             && own["rules"].is_null()
         {
             let place = uses.and_then(|uses| uses.first_place.clone());
-            survey
-                .proposals
-                .push(Proposal::close_collection(name, place));
+            survey.proposals.push(Proposal::close_collection(name, place));
             lines.push(format!("\"{name}\": {{\"rules\": \"{CLOSED}\"}}"));
         }
     }
@@ -114,10 +99,7 @@ pub(super) fn offer_closing(
             "Users can add documents to some collections that no page seems to use. Unless the app needs that, close them in `collections`: {lines}",
             "有些集合似乎没有页面使用，但用户仍可向其中添加文档。除非小程序需要，否则请在 `collections` 中关闭它们：{lines}"
         );
-        survey.steps.push(Step {
-            topic: "access",
-            message,
-        });
+        survey.steps.push(Step { topic: "access", message });
     }
 }
 
@@ -157,40 +139,26 @@ fn directions(sources: &Sources<'_>, sort: Site<'_>) -> Vec<Finding> {
         "the direction of orderBy() must be asc or desc, or the query fails",
         "orderBy() 的排序方向必须是 asc 或 desc，否则查询会失败"
     );
-    wrong
-        .map(|it| sources.finding(sort, "order", message.clone()).about(it))
-        .collect()
+    wrong.map(|it| sources.finding(sort, "order", message.clone()).about(it)).collect()
 }
 
 /// A function that adds documents only after it has created a collection would never do so if a deploy came first.
 fn creations(sources: &Sources<'_>, survey: &mut Survey, findings: &mut Vec<Finding>) {
     let sites = sources.calls("createCollection");
-    let sites: Vec<_> = sites
-        .map(|site| (site, names(sources, &site.argument(0)).known))
-        .collect();
+    let sites: Vec<_> = sites.map(|site| (site, names(sources, &site.argument(0)).known)).collect();
     let created: BTreeSet<&str> = sites.iter().flat_map(|(_, names)| names).copied().collect();
-    survey
-        .collections
-        .extend(created.iter().map(|&name| name.to_owned()));
+    survey.collections.extend(created.iter().map(|&name| name.to_owned()));
     let collections = sources.calls("collection");
     let additions: Vec<Site<'_>> = collections
-        .filter(|site| {
-            !names(sources, &site.argument(0))
-                .known
-                .is_disjoint(&created)
-        })
+        .filter(|site| !names(sources, &site.argument(0)).known.is_disjoint(&created))
         .flat_map(Site::operations)
         .filter(|operation| matches!(operation.name(), "add" | "set"))
         .collect();
-    for (site, names) in sites
-        .iter()
-        .filter(|(site, _)| sources.is_in_function(*site))
-    {
-        let seeds = site.sequel().iter().any(|(file, code)| {
-            additions
-                .iter()
-                .any(|add| add.file() == *file && code.contains(&add.offset()))
-        });
+    for (site, names) in sites.iter().filter(|(site, _)| sources.is_in_function(*site)) {
+        let seeds = site
+            .sequel()
+            .iter()
+            .any(|(file, code)| additions.iter().any(|add| add.file() == *file && code.contains(&add.offset())));
         for &name in names.iter().filter(|_| seeds) {
             survey.seeded.insert(name.to_owned());
             let message = text!(

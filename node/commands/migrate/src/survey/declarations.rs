@@ -91,13 +91,10 @@ pub(super) fn list_callers(
     findings: &mut Vec<Finding>,
 ) {
     // The other functions run only for keys and triggers, whose chains need no entry.
-    let active = with_callees(code, |name| {
-        roles[name].is_guarded || roles[name].has_users || !roles[name].is_uncalled
-    });
+    let active = with_callees(code, |name| roles[name].is_guarded || roles[name].has_users || !roles[name].is_uncalled);
     // Invoke rules do not apply to nested calls, so only a list puts a function out of reach.
     let is_reachable = |name: &str| {
-        let is_open =
-            own_list(sources, name).map_or(!roles[name].is_receiver, |list| list.admits(USERS));
+        let is_open = own_list(sources, name).map_or(!roles[name].is_receiver, |list| list.admits(USERS));
         is_open || roles[name].has_users
     };
     for (&name, role) in roles.iter().filter(|(_, role)| role.is_guarded) {
@@ -108,18 +105,11 @@ pub(super) fn list_callers(
         let mut list = BTreeSet::from_iter(own.into_iter().flat_map(Callers::entries));
         list.extend(role.is_receiver.then_some(WECHAT));
         let mut for_users = Vec::from_iter((role.has_users && lacks(USERS)).then_some(USERS));
-        for &caller in active
-            .iter()
-            .filter(|it| code[**it].callees.contains(name) && lacks(it))
-        {
+        for &caller in active.iter().filter(|it| code[**it].callees.contains(name) && lacks(it)) {
             if code[caller].is_relay {
                 // An unlisted function counts as whoever started the chain.
                 list.extend(roles[caller].is_guarded.then_some(WECHAT));
-                findings.push(
-                    finding("access", RELAY)
-                        .about(&format!("{caller} -> {name}"))
-                        .to(Task::Check),
-                );
+                findings.push(finding("access", RELAY).about(&format!("{caller} -> {name}")).to(Task::Check));
             } else if is_reachable(caller) {
                 for_users.push(caller);
             } else {
@@ -144,9 +134,7 @@ pub(super) fn list_callers(
             false => WIDER,
         };
         list.extend(for_users);
-        let finding = finding("callers", message)
-            .about(name)
-            .to(Task::EditProjectFile);
+        let finding = finding("callers", message).about(name).to(Task::EditProjectFile);
         findings.push(finding.offer(&["functions", name, "callers"], json!(list)));
     }
 }
@@ -158,31 +146,22 @@ pub(super) fn offer_optional_openid(
     survey: &Survey,
     findings: &mut Vec<Finding>,
 ) {
-    let is_optional = |field: &Field| {
-        field.is_unknown && !field.has_openid && field.path != "_id" && !is_openid_name(&field.path)
-    };
+    let is_optional =
+        |field: &Field| field.is_unknown && !field.has_openid && field.path != "_id" && !is_openid_name(&field.path);
     // With the variable, only the name of its field keeps an undefined openid from matching every user.
     let would_leak = |field: &Field| field.has_openid && !is_openid_name(&field.path);
     for name in with_callees(code, |name| roles[name].has_web_callers) {
-        if sources.layout.outline.functions[name]
-            .variables()
-            .contains_key(OPENID_OPTIONAL)
-        {
+        if sources.layout.outline.functions[name].variables().contains_key(OPENID_OPTIONAL) {
             continue;
         }
         let files = BTreeSet::from_iter(code[name].files.iter().map(|it| sources.flow.path(*it)));
         let requests = survey.uses.values().flat_map(|uses| &uses.requests);
         let requests = requests.filter(|it| files.contains(&*it.file));
-        let is_safe = !requests
-            .clone()
-            .any(|it| it.content.compared.iter().any(would_leak));
+        let is_safe = !requests.clone().any(|it| it.content.compared.iter().any(would_leak));
         for request in requests.filter(|it| it.content.compared.iter().any(is_optional)) {
             let mut finding = Finding::new(&request.file, Some(request.line), "query", OPTIONAL);
             if is_safe {
-                finding = finding.offer(
-                    &["functions", name, "envVariables", OPENID_OPTIONAL],
-                    "true",
-                );
+                finding = finding.offer(&["functions", name, "envVariables", OPENID_OPTIONAL], "true");
             }
             findings.push(finding.about(name).to(Task::Check));
         }

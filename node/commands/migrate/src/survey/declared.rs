@@ -35,10 +35,7 @@ pub(super) fn functions(layout: &Layout) -> BTreeMap<String, Settings> {
         let config = function.config();
         let settings = Settings {
             serves_http: config.handler == BOOTSTRAP || !config.http_paths.is_empty(),
-            is_public: config
-                .http_paths
-                .iter()
-                .any(|path| !path.starts_with(AUTH_PREFIX)),
+            is_public: config.http_paths.iter().any(|path| !path.starts_with(AUTH_PREFIX)),
             is_triggered: function.is_triggered(),
             has_handler: !config.handler.is_empty(),
             is_closed: function.is_closed(),
@@ -49,10 +46,7 @@ pub(super) fn functions(layout: &Layout) -> BTreeMap<String, Settings> {
 }
 
 /// The rules that `cloudbaserc.json` gives to collections, as `yunbase.json` takes them, or why they cannot be used.
-pub(super) fn collection_rules(
-    tree: &Tree,
-    layout: &Layout,
-) -> BTreeMap<String, Result<Value, String>> {
+pub(super) fn collection_rules(tree: &Tree, layout: &Layout) -> BTreeMap<String, Result<Value, String>> {
     let mut all = BTreeMap::new();
     for (name, collection) in cloudbaserc::collections(&cloudbaserc::read(tree, &layout.project)) {
         let rule = &collection["aclRule"];
@@ -73,9 +67,7 @@ pub(super) fn custom(rule: &Value) -> Result<Value, String> {
         Some(text) => yunbase_base::lenient_json::parse(text).map_err(|error| error.to_string())?,
         None => rule.clone(),
     };
-    let stored =
-        ejson::parse_document("`aclRule`", &rule.to_string()).map_err(|error| error.message)?;
-    rules::parse_rules(&doc! { "mode": "CUSTOM", "rule": stored })
-        .map_err(|error| error.message)?;
+    let stored = ejson::parse_document("`aclRule`", &rule.to_string()).map_err(|error| error.message)?;
+    rules::parse_rules(&doc! { "mode": "CUSTOM", "rule": stored }).map_err(|error| error.message)?;
     Ok(rule)
 }

@@ -19,10 +19,8 @@ const UNKNOWN: Text = Text::fixed(
     "the project uses files, whose rules it does not contain. Choose the permission (存储权限) that they have in the vendor's console, or copy the custom rule to yunbase.json. Until then they are READONLY, so every user can download any file whose id they know",
     "项目会使用文件，但其中没有文件的安全规则。请按云开发控制台中的存储权限进行选择，或把自定义安全规则抄写到 yunbase.json。在此之前文件是 READONLY，所有用户只要知道文件 ID 就能下载任何文件",
 );
-const DECLARED: Text = Text::fixed(
-    "Files have the rules that the project declares for its storage",
-    "文件沿用项目为云存储声明的安全规则",
-);
+const DECLARED: Text =
+    Text::fixed("Files have the rules that the project declares for its storage", "文件沿用项目为云存储声明的安全规则");
 
 /// What the project shows about access to files.
 #[derive(Debug, Default)]
@@ -45,20 +43,13 @@ impl Files {
         let declared = in_file.into_iter().flatten().chain(in_scripts);
         let uses = sources.flow.sites().filter(|site| {
             uses_storage(sources, *site)
-                && (sources.is_in_page(*site)
-                    || matches!(sources.side(site.file()), Side::Function | Side::Web))
+                && (sources.is_in_page(*site) || matches!(sources.side(site.file()), Side::Function | Side::Web))
         });
         let uses = uses.map(|site| {
             let finding = sources.finding(site, "files", UNKNOWN);
-            finding
-                .to(Task::EditProjectFile)
-                .offer_presets(Subject::Files)
+            finding.to(Task::EditProjectFile).offer_presets(Subject::Files)
         });
-        Self {
-            uses: uses.collect(),
-            declared: declared.map(str::to_owned).collect(),
-            chosen: None,
-        }
+        Self { uses: uses.collect(), declared: declared.map(str::to_owned).collect(), chosen: None }
     }
 
     /// Takes the declared mode, or reports the uses if `project_file` has no rules either.
@@ -70,19 +61,13 @@ impl Files {
         project_file: &Value,
         findings: &mut Vec<Finding>,
     ) {
-        let commands = commands
-            .iter()
-            .filter(|it| it.is_in_package_script() && it.call.verb.starts_with("storage "));
+        let commands = commands.iter().filter(|it| it.is_in_package_script() && it.call.verb.starts_with("storage "));
         let modes = commands.filter_map(|it| it.option(&["--acl"]));
         self.declared.extend(modes.map(str::to_owned));
         let own = &project_file["files"]["rules"];
-        let declared = MODES
-            .into_iter()
-            .find(|mode| self.declared.iter().eq([mode]));
+        let declared = MODES.into_iter().find(|mode| self.declared.iter().eq([mode]));
         // After a deploy or a pull, the cluster may have rules that the project file must not replace.
-        let is_new = project_file
-            .as_object()
-            .is_none_or(|file| file.keys().all(|name| name.starts_with("function")))
+        let is_new = project_file.as_object().is_none_or(|file| file.keys().all(|name| name.starts_with("function")))
             && saved.is_first_run()
             && export.project_file.is_none();
         self.chosen = declared.filter(|mode| is_new || own == mode);
@@ -92,10 +77,8 @@ impl Files {
     }
 
     pub(crate) fn access(&self) -> Option<Access> {
-        self.chosen.map(|mode| Access {
-            reason: DECLARED,
-            members: vec![format!("\"files\": {{\"rules\": \"{mode}\"}}")],
-        })
+        self.chosen
+            .map(|mode| Access { reason: DECLARED, members: vec![format!("\"files\": {{\"rules\": \"{mode}\"}}")] })
     }
 }
 

@@ -17,32 +17,9 @@ const OBJECTS_MAX: usize = 256;
 const VARIANTS_MAX: usize = 64;
 
 /// The commands that rules understand, and those from which no rule follows.
-const COMMANDS: [&str; 12] = [
-    "all",
-    "and",
-    "elemMatch",
-    "eq",
-    "gt",
-    "gte",
-    "in",
-    "lt",
-    "lte",
-    "neq",
-    "nin",
-    "or",
-];
-const OTHER_COMMANDS: [&str; 10] = [
-    "RegExp",
-    "exists",
-    "expr",
-    "geoIntersects",
-    "geoNear",
-    "geoWithin",
-    "mod",
-    "nor",
-    "not",
-    "size",
-];
+const COMMANDS: [&str; 12] = ["all", "and", "elemMatch", "eq", "gt", "gte", "in", "lt", "lte", "neq", "nin", "or"];
+const OTHER_COMMANDS: [&str; 10] =
+    ["RegExp", "exists", "expr", "geoIntersects", "geoNear", "geoWithin", "mod", "nor", "not", "size"];
 
 /// A field that a request compares.
 #[derive(Debug)]
@@ -75,12 +52,7 @@ fn join(path: &str, name: &str) -> String {
 
 impl<'t, 'f> Reader<'t, 'f> {
     pub(super) fn new(tracer: &'t mut Tracer<'f>) -> Self {
-        Self {
-            tracer,
-            objects: 0,
-            content: Content::default(),
-            has_alternatives: false,
-        }
+        Self { tracer, objects: 0, content: Content::default(), has_alternatives: false }
     }
 
     /// `step` is a call of `where`, `doc`, `match` or `geoNear`.
@@ -111,9 +83,7 @@ impl<'t, 'f> Reader<'t, 'f> {
 
     fn command(&self, term: Term) -> Option<&'f str> {
         match self.tracer.shape(term) {
-            Shape::Call(name) if COMMANDS.contains(&name) || OTHER_COMMANDS.contains(&name) => {
-                Some(name)
-            }
+            Shape::Call(name) if COMMANDS.contains(&name) || OTHER_COMMANDS.contains(&name) => Some(name),
             _ => None,
         }
     }
@@ -157,19 +127,14 @@ impl<'t, 'f> Reader<'t, 'f> {
         let literal = match only.map(|term| self.tracer.shape(*term)) {
             Some(Shape::Text("" | CALLER)) => None,
             Some(Shape::Text(text)) => Some(Bson::from(text)),
-            Some(Shape::Scalar(text)) => Some(
-                text.parse()
-                    .map_or(Bson::Boolean(text == "true"), Bson::Double),
-            ),
+            Some(Shape::Scalar(text)) => Some(text.parse().map_or(Bson::Boolean(text == "true"), Bson::Double)),
             _ => None,
         };
         self.content.compared.push(Field {
             path: path.to_owned(),
             has_openid: self.has_openid(path, terms),
             is_literal: literal.is_some(),
-            is_unknown: terms
-                .iter()
-                .any(|term| self.tracer.shape(*term) == Shape::Unknown),
+            is_unknown: terms.iter().any(|term| self.tracer.shape(*term) == Shape::Unknown),
         });
         literal.unwrap_or_else(|| CALLER.into())
     }
@@ -205,26 +170,16 @@ impl<'t, 'f> Reader<'t, 'f> {
             operands.push(earlier);
             return self.operator(path, name, operands, depth);
         }
-        let both = [
-            self.condition(path, &earlier, depth),
-            self.operator(path, name, operands, depth),
-        ];
+        let both = [self.condition(path, &earlier, depth), self.operator(path, name, operands, depth)];
         self.combine("$and", &both)
     }
 
-    fn operator(
-        &mut self,
-        path: &str,
-        name: &str,
-        operands: Vec<Vec<Term>>,
-        depth: usize,
-    ) -> Variants {
+    fn operator(&mut self, path: &str, name: &str, operands: Vec<Vec<Term>>, depth: usize) -> Variants {
         let first = operands.first().cloned().unwrap_or_default();
         let operand = match name {
             "and" | "or" => {
                 let elements = self.flatten(operands).into_iter();
-                let clauses = elements
-                    .map(|(it, is_optional)| (self.condition(path, &it, depth), is_optional));
+                let clauses = elements.map(|(it, is_optional)| (self.condition(path, &it, depth), is_optional));
                 let clauses: Vec<_> = clauses.collect();
                 return match name {
                     "and" => self.all_of(clauses),
@@ -233,19 +188,12 @@ impl<'t, 'f> Reader<'t, 'f> {
             }
             "eq" | "ne" | "neq" | "gt" | "gte" | "lt" | "lte" => self.value(path, &first),
             "in" | "nin" | "all" => {
-                let elements: Vec<_> = first
-                    .iter()
-                    .flat_map(|it| self.tracer.elements(*it))
-                    .collect();
+                let elements: Vec<_> = first.iter().flat_map(|it| self.tracer.elements(*it)).collect();
                 let values = elements.iter().map(|(it, _)| self.value(path, it));
                 let mut values: Vec<Bson> = values.collect();
                 // At most one element is the caller.
-                let callers = values
-                    .iter()
-                    .filter(|it| it.as_str() == Some(CALLER))
-                    .count();
-                if callers > 1 || values.is_empty() || elements.iter().any(|(_, repeats)| *repeats)
-                {
+                let callers = values.iter().filter(|it| it.as_str() == Some(CALLER)).count();
+                if callers > 1 || values.is_empty() || elements.iter().any(|(_, repeats)| *repeats) {
                     values.push(OTHER.into());
                 }
                 values.into()
@@ -253,14 +201,8 @@ impl<'t, 'f> Reader<'t, 'f> {
             "elemMatch" => {
                 self.value(path, &[]);
                 let inner = self.condition(path, &first, depth);
-                let on_element = |it: Document| {
-                    it.get(path)
-                        .map(|it| doc! { path: { "$elemMatch": it.clone() } })
-                };
-                return inner
-                    .into_iter()
-                    .map(|it| on_element(it).unwrap_or_default())
-                    .collect();
+                let on_element = |it: Document| it.get(path).map(|it| doc! { path: { "$elemMatch": it.clone() } });
+                return inner.into_iter().map(|it| on_element(it).unwrap_or_default()).collect();
             }
             _ => {
                 self.value(path, &[]);
@@ -275,10 +217,7 @@ impl<'t, 'f> Reader<'t, 'f> {
     fn flatten(&mut self, operands: Vec<Vec<Term>>) -> Vec<(Vec<Term>, bool)> {
         let mut elements = Vec::new();
         for terms in operands {
-            if !terms
-                .iter()
-                .any(|it| self.tracer.shape(*it) == Shape::Array)
-            {
+            if !terms.iter().any(|it| self.tracer.shape(*it) == Shape::Array) {
                 elements.push((terms, false));
                 continue;
             }
@@ -309,9 +248,7 @@ impl<'t, 'f> Reader<'t, 'f> {
                 return self.unknown();
             }
             let longer = lists.iter().flat_map(|list: &Vec<Document>| {
-                clause
-                    .iter()
-                    .map(move |it| list.iter().chain([it]).cloned().collect())
+                clause.iter().map(move |it| list.iter().chain([it]).cloned().collect())
             });
             lists = longer.collect();
         }

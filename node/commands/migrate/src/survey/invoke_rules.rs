@@ -34,10 +34,7 @@ const FOR_WEB: Text = Text::fixed(
     "These functions have web or HTTP callers, so all signed-in users can call them",
     "这些云函数有网页或 HTTP 调用方，因此所有已登录的用户都可以调用",
 );
-const DECLARED: Text = Text::fixed(
-    "cloudbaserc.json closes these functions",
-    "cloudbaserc.json 禁止调用这些云函数",
-);
+const DECLARED: Text = Text::fixed("cloudbaserc.json closes these functions", "cloudbaserc.json 禁止调用这些云函数");
 const RELAY: Text = Text::fixed(
     "users can reach these functions, which call functions by a computed name. Invoke rules do not apply to such calls, so a user who controls the name reaches even closed functions. Check the name against a list, or give `callers` to each function that users must not reach",
     "用户可以调用到这些云函数，而它们会调用名称在运行时才确定的云函数。调用规则对这类调用无效，因此能控制该名称的用户连已关闭的云函数也能调用。请用白名单校验名称，或为每个不应让用户调用到的云函数设置 `callers`",
@@ -110,12 +107,7 @@ fn text_of(rule: &Value) -> Option<String> {
     }
 }
 
-pub(super) fn choose(
-    sources: &Sources<'_>,
-    callers: &Callers<'_>,
-    survey: &mut Survey,
-    findings: &mut Vec<Finding>,
-) {
+pub(super) fn choose(sources: &Sources<'_>, callers: &Callers<'_>, survey: &mut Survey, findings: &mut Vec<Finding>) {
     let code = code_of_functions(sources);
     let callbacks = notices::callbacks(sources, findings);
     let preset = SETTINGS.iter().find(|it| it.name == INVOKE_DEFAULT);
@@ -126,13 +118,10 @@ pub(super) fn choose(
         && saved.may_choose(&["policy", INVOKE_DEFAULT])
         && !callers.is_open
         && sources.layout.kind != Kind::Web;
-    let users =
-        own_default.unwrap_or_else(|| if adds_default { WECHAT_USERS } else { preset }.to_owned());
+    let users = own_default.unwrap_or_else(|| if adds_default { WECHAT_USERS } else { preset }.to_owned());
     if users == WECHAT_USERS {
         let (rule, reason) = (WECHAT_USERS.into(), DEFAULT);
-        survey
-            .invoke_rules
-            .insert(INVOKE_DEFAULT.to_owned(), InvokeRule { rule, reason });
+        survey.invoke_rules.insert(INVOKE_DEFAULT.to_owned(), InvokeRule { rule, reason });
     }
     let wechat_users = match users.as_str() {
         "false" | WECHAT_USERS => users.clone(),
@@ -142,8 +131,7 @@ pub(super) fn choose(
     let mut to_close = Vec::new();
     let no_code = Code::default();
     let is_handler = |name: &str| {
-        code.get(name)
-            .is_some_and(|it| !it.signs.routes().is_empty())
+        code.get(name).is_some_and(|it| !it.signs.routes().is_empty())
             && callers.settings.get(name).is_some_and(|it| !it.serves_http)
     };
     let is_receiver = |name: &str| callbacks.contains_key(name) || is_handler(name);
@@ -154,18 +142,13 @@ pub(super) fn choose(
         let Code { files, signs, .. } = code.get(name).unwrap_or(&no_code);
         let orders = callbacks.get(name).map_or(&[][..], Vec::as_slice);
         for kind in signs.routes().into_iter().filter(|_| is_handler(name)) {
-            survey
-                .push_routes
-                .entry(kind.to_owned())
-                .or_insert_with(|| name.to_owned());
+            survey.push_routes.entry(kind.to_owned()).or_insert_with(|| name.to_owned());
         }
         let is_web = callers.web_names.contains(name);
         let may_be_called = callers.called.possible.contains(name);
         // A name such as `paid` is also a common string, which says little unless the function places its own orders.
-        let is_only_callback =
-            !orders.is_empty() && orders.iter().all(|order| !files.contains(&order.file()));
-        let is_called =
-            callers.called.known.contains(name) || ((may_be_called || is_web) && !is_only_callback);
+        let is_only_callback = !orders.is_empty() && orders.iter().all(|order| !files.contains(&order.file()));
+        let is_called = callers.called.known.contains(name) || ((may_be_called || is_web) && !is_only_callback);
         let is_needed = is_called || settings.serves_http;
         notices::report_members(sources, files, orders, is_needed, findings);
         findings.extend(notices::unchecked_refund(sources, files, orders).map(|it| it.about(name)));
@@ -174,8 +157,7 @@ pub(super) fn choose(
             && !routes::is_requested(sources, name)
             && !sources.layout.packages.is_empty()
             && ![SHARING_FUNCTION, phone_check::NAME].contains(&name);
-        let is_for_wechat =
-            signs.reads_openid && !signs.reads_uid && !is_web && !settings.serves_http;
+        let is_for_wechat = signs.reads_openid && !signs.reads_uid && !is_web && !settings.serves_http;
         let setting = format!("{INVOKE_PREFIX}{name}");
         let is_for_web = (is_web || (settings.serves_http && !callers.called.known.contains(name)))
             && (adds_default || is_for_web_users(&callers.policy[&setting]));
@@ -183,9 +165,7 @@ pub(super) fn choose(
         let is_users_choice = own.as_ref().is_some_and(|own| *own != wechat_users);
         let expects_users = is_needed || is_users_choice;
         let list_admits_users = declarations::own_list(sources, name)
-            .map_or(expects_users || !guarded.contains(name), |list| {
-                list.admits(USERS)
-            });
+            .map_or(expects_users || !guarded.contains(name), |list| list.admits(USERS));
         let chosen: Option<(Value, Text)> = match () {
             () if settings.is_public => Some(("true".into(), PUBLIC_PATH)),
             () if settings.is_closed => Some((false.into(), DECLARED)),
@@ -215,13 +195,9 @@ pub(super) fn choose(
             findings.push(finding.about(name).to(Task::Check));
         }
         let rule = own.or_else(|| text_of(&chosen.as_ref()?.0));
-        let names_users = ["auth.openid", "auth.uid"]
-            .iter()
-            .any(|id| rule.as_ref().unwrap_or(&users).contains(id));
+        let names_users = ["auth.openid", "auth.uid"].iter().any(|id| rule.as_ref().unwrap_or(&users).contains(id));
         let has_rule = rule.is_some();
-        let is_open = rule.map_or(!settings.is_triggered && users != "false", |rule| {
-            rule != "false"
-        });
+        let is_open = rule.map_or(!settings.is_triggered && users != "false", |rule| rule != "false");
         let role = Role {
             is_receiver: is_receiver(name),
             is_guarded: guarded.contains(name),
@@ -241,17 +217,11 @@ pub(super) fn choose(
             && let Some(folder) = sources.layout.functions.get(name)
         {
             let mut report = |message: Text, task| {
-                findings.push(
-                    Finding::new(folder, None, "access", message)
-                        .about(name)
-                        .to(task),
-                );
+                findings.push(Finding::new(folder, None, "access", message).about(name).to(task));
             };
             if is_uncalled && !is_users_choice {
                 to_close.push(format!("\"{INVOKE_PREFIX}{name}\": false"));
-                survey
-                    .proposals
-                    .push(Proposal::close_function(name, folder));
+                survey.proposals.push(Proposal::close_function(name, folder));
             }
             if signs.pays_out && !signs.reads_openid && !signs.reads_uid && !names_users {
                 report(PAYS_ANYBODY, Task::EditCode);
@@ -271,9 +241,7 @@ pub(super) fn choose(
             }
         }
         if let Some((rule, reason)) = chosen {
-            survey
-                .invoke_rules
-                .insert(setting, InvokeRule { rule, reason });
+            survey.invoke_rules.insert(setting, InvokeRule { rule, reason });
         }
     }
     let reached = declarations::with_callees(&code, |name| open.contains(name));
@@ -289,10 +257,7 @@ pub(super) fn choose(
             "Users can call some functions that no page seems to call. Unless the app needs them, close them with --apply, or replace their rules in `policy`; other functions still reach them: {lines}",
             "有些云函数似乎没有页面调用，但用户仍可调用。除非小程序需要，否则请用 --apply 关闭它们，或替换 `policy` 中的规则，其他云函数仍可调用：{lines}"
         );
-        survey.steps.push(Step {
-            topic: "access",
-            message,
-        });
+        survey.steps.push(Step { topic: "access", message });
     }
 }
 
@@ -300,37 +265,20 @@ pub(super) fn choose(
 /// The same holds for paying out.
 fn code_of_functions<'s>(sources: &'s Sources<'_>) -> BTreeMap<&'s str, Code<'s>> {
     // Payment libraries have a method of the same name as cloudPay's.
-    let refunds = sources.calls("refund").filter(|site| {
-        ["outRefundNo", "out_refund_no"]
-            .iter()
-            .any(|name| site.argument(0).has_member(name))
-    });
+    let refunds = sources
+        .calls("refund")
+        .filter(|site| ["outRefundNo", "out_refund_no"].iter().any(|name| site.argument(0).has_member(name)));
     let refunding: BTreeSet<FileId> = refunds.map(|site| site.file()).collect();
     let mut all = BTreeMap::new();
     for (name, folder) in &sources.layout.functions {
         let (files, mut signs) = sources.code_in(folder);
         signs.pays_out |= !files.is_disjoint(&refunding);
-        all.insert(
-            name.as_str(),
-            Code {
-                files,
-                signs,
-                ..Code::default()
-            },
-        );
+        all.insert(name.as_str(), Code { files, signs, ..Code::default() });
     }
     let mut calls = Vec::new();
-    for site in sources
-        .calls("callFunction")
-        .filter(|site| sources.is_in_function(*site))
-    {
-        let names = sources
-            .mentions
-            .complete(site.argument(0).member("name").strings());
-        for caller in all
-            .values_mut()
-            .filter(|it| it.files.contains(&site.file()))
-        {
+    for site in sources.calls("callFunction").filter(|site| sources.is_in_function(*site)) {
+        let names = sources.mentions.complete(site.argument(0).member("name").strings());
+        for caller in all.values_mut().filter(|it| it.files.contains(&site.file())) {
             caller.is_relay |= !names.is_complete();
             caller.callees.extend(&names.known);
         }
@@ -345,8 +293,7 @@ fn code_of_functions<'s>(sources: &'s Sources<'_>) -> BTreeMap<&'s str, Code<'s>
             let reads_openid = signs.reads_openid && !signs.reads_uid;
             let pays_out = signs.pays_out && !signs.reads_uid;
             for caller in all.values_mut().filter(|it| it.files.contains(file)) {
-                has_changed |=
-                    reads_openid && !std::mem::replace(&mut caller.signs.reads_openid, true);
+                has_changed |= reads_openid && !std::mem::replace(&mut caller.signs.reads_openid, true);
                 has_changed |= pays_out && !std::mem::replace(&mut caller.signs.pays_out, true);
             }
         }

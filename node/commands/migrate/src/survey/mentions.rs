@@ -46,9 +46,7 @@ impl Mentions {
         strings.hints.retain(|name| {
             let values = self.definitions.get(*name);
             let values = values.filter(|values| values.len() == 1 && is_constant(name));
-            strings
-                .known
-                .extend(values.into_iter().flatten().map(String::as_str));
+            strings.known.extend(values.into_iter().flatten().map(String::as_str));
             values.is_none()
         });
         strings
@@ -143,16 +141,10 @@ fn alternatives<'a>(value: &Expression<'a>) -> Vec<&'a str> {
     match value.get_inner_expression() {
         Expression::ObjectExpression(object) => {
             let members = object.properties.iter().filter_map(|it| it.as_property());
-            members
-                .filter_map(|member| script::string(&member.value))
-                .collect()
+            members.filter_map(|member| script::string(&member.value)).collect()
         }
-        Expression::ConditionalExpression(it) => {
-            [alternatives(&it.consequent), alternatives(&it.alternate)].concat()
-        }
-        Expression::LogicalExpression(it) => {
-            [alternatives(&it.left), alternatives(&it.right)].concat()
-        }
+        Expression::ConditionalExpression(it) => [alternatives(&it.consequent), alternatives(&it.alternate)].concat(),
+        Expression::LogicalExpression(it) => [alternatives(&it.left), alternatives(&it.right)].concat(),
         other => Vec::from_iter(script::string(other)),
     }
 }
@@ -166,16 +158,8 @@ impl<'a> Visit<'a> for Reader<'_, '_> {
         if self.side == Side::Function {
             unsupported::in_function(node, &mut self.report);
             self.signs.note(node);
-            self.mentions
-                .imports
-                .entry(self.file)
-                .or_default()
-                .note(node);
-            self.mentions
-                .event_reads
-                .entry(self.file)
-                .or_default()
-                .note(node);
+            self.mentions.imports.entry(self.file).or_default().note(node);
+            self.mentions.event_reads.entry(self.file).or_default().note(node);
         }
         if let AstKind::CallExpression(call) = node
             && let Some(method) = unsupported::openapi(&call.callee, &mut self.report)

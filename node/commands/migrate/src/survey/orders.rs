@@ -31,32 +31,17 @@ const MERCHANTS: Text = Text::fixed(
 );
 
 fn report_merchants(sources: &Sources<'_>, findings: &mut Vec<Finding>) {
-    let methods = [
-        "unifiedOrder",
-        "queryOrder",
-        "closeOrder",
-        "refund",
-        "queryRefund",
-    ];
+    let methods = ["unifiedOrder", "queryOrder", "closeOrder", "refund", "queryRefund"];
     let mut named = Vec::new();
     for site in methods.iter().flat_map(|method| sources.calls(method)) {
         for member in ["subMchId", "sub_mch_id"] {
             let ids = site.argument(0).member(member).strings().known;
-            named.extend(
-                ids.into_iter()
-                    .filter(|id| !id.is_empty())
-                    .map(|id| (id, site)),
-            );
+            named.extend(ids.into_iter().filter(|id| !id.is_empty()).map(|id| (id, site)));
         }
     }
     if named.windows(2).any(|pair| pair[0].0 != pair[1].0) {
         for (id, site) in named {
-            findings.push(
-                sources
-                    .finding(site, "merchant", MERCHANTS)
-                    .about(id)
-                    .to(Task::Check),
-            );
+            findings.push(sources.finding(site, "merchant", MERCHANTS).about(id).to(Task::Check));
         }
     }
 }
@@ -67,9 +52,7 @@ pub(super) fn report(sources: &Sources<'_>, survey: &mut Survey, findings: &mut 
     }
     report_merchants(sources, findings);
     let steps = [("refunds", REFUNDS), ("shipping", SHIPPING)];
-    survey
-        .steps
-        .extend(steps.map(|(topic, message)| Step { topic, message }));
+    survey.steps.extend(steps.map(|(topic, message)| Step { topic, message }));
     for method in ["uploadShippingInfo", "uploadCombinedShippingInfo"] {
         for site in sources.calls(method) {
             findings.push(sources.finding(site, "shipping", REPORT).to(Task::Check));
@@ -88,10 +71,7 @@ mod tests {
                 "cloud.cloudPay.unifiedOrder({{ subMchId: '11' }})\nconst id = '{second}'; cloud.cloudPay.refund({{ sub_mch_id: id }})"
             );
             let report = Project::with(&[("cloudfunctions/f/index.js", &code)]).migrate();
-            let found = report
-                .findings
-                .into_iter()
-                .filter(|it| it.kind == "merchant");
+            let found = report.findings.into_iter().filter(|it| it.kind == "merchant");
             assert_eq!(Vec::from_iter(found.filter_map(|it| it.name)), expected);
         }
     }

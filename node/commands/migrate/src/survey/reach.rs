@@ -19,23 +19,12 @@ fn stem(path: &str) -> &str {
 }
 
 /// Empty if the entry points are not known.
-pub(super) fn unused_files(
-    tree: &Tree,
-    sources: &Sources<'_>,
-    resolver: &Resolver<'_>,
-) -> BTreeSet<String> {
+pub(super) fn unused_files(tree: &Tree, sources: &Sources<'_>, resolver: &Resolver<'_>) -> BTreeSet<String> {
     let roots = sources.layout.app_roots();
-    roots
-        .flat_map(|root| unused_in(tree, sources, resolver, root))
-        .collect()
+    roots.flat_map(|root| unused_in(tree, sources, resolver, root)).collect()
 }
 
-fn unused_in(
-    tree: &Tree,
-    sources: &Sources<'_>,
-    resolver: &Resolver<'_>,
-    root: &str,
-) -> BTreeSet<String> {
+fn unused_in(tree: &Tree, sources: &Sources<'_>, resolver: &Resolver<'_>, root: &str) -> BTreeSet<String> {
     let (layout, flow) = (sources.layout, &sources.flow);
     let manifest = tree.json(&child(root, "app.json")).unwrap_or_default();
     if layout.kind != Kind::MiniProgram || pages(&manifest, root).is_empty() {
@@ -51,12 +40,7 @@ fn unused_in(
     let workers = workers.as_str().or(workers["path"].as_str());
     let workers = workers.and_then(|it| resolve(root, it));
     for folder in skill_folders(&manifest, root).chain(workers) {
-        pending.extend(
-            files
-                .keys()
-                .filter(|it| is_within(it, &folder))
-                .map(|&it| it.to_owned()),
-        );
+        pending.extend(files.keys().filter(|it| is_within(it, &folder)).map(|&it| it.to_owned()));
     }
     let mut reached = BTreeSet::new();
     let mut has_unknown_imports = false;
@@ -67,11 +51,7 @@ fn unused_in(
         for file in files.get(&*next).into_iter().flatten() {
             let (imports, has_others) = flow.imports(*file);
             has_unknown_imports |= has_others || sources.unread.contains(file);
-            pending.extend(
-                imports
-                    .iter()
-                    .map(|import| stem(flow.path(*import)).to_owned()),
-            );
+            pending.extend(imports.iter().map(|import| stem(flow.path(*import)).to_owned()));
         }
         let path = format!("{next}.json");
         let Ok(config) = tree.json(&path) else {
@@ -100,13 +80,8 @@ fn pages(manifest: &Value, root: &str) -> Vec<String> {
     let mut pages = Vec::new();
     for package in lists.into_iter().flatten().flatten().chain([manifest]) {
         let folder = child(root, package["root"].as_str().unwrap_or_default());
-        let listed = package["pages"]
-            .as_array()
-            .into_iter()
-            .flatten()
-            .chain([&package["entry"]]);
-        let listed =
-            listed.filter_map(|page| resolve(&folder, page.as_str()?.trim_end_matches(".js")));
+        let listed = package["pages"].as_array().into_iter().flatten().chain([&package["entry"]]);
+        let listed = listed.filter_map(|page| resolve(&folder, page.as_str()?.trim_end_matches(".js")));
         pages.extend(listed);
     }
     pages
@@ -114,9 +89,6 @@ fn pages(manifest: &Value, root: &str) -> Vec<String> {
 
 fn components(config: &Value) -> impl Iterator<Item = &str> {
     let tables = ["usingComponents", "componentGenerics"].map(|name| config[name].as_object());
-    let entries = tables
-        .into_iter()
-        .flatten()
-        .flat_map(|table| table.values());
+    let entries = tables.into_iter().flatten().flat_map(|table| table.values());
     entries.filter_map(|entry| entry.as_str().or(entry["default"].as_str()))
 }

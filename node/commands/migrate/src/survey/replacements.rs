@@ -63,27 +63,17 @@ fn for_manager(service: &str, method: &str) -> Text {
             "S3 API 的 ListObjectsV2 或 `yunbase storage ls`"
         ),
         ("storage", "getStorageAcl" | "setStorageAcl") | ("permission", _) => code("yunbase rules"),
-        ("storage", _) => text!(
-            "the S3 API, or `yunbase storage`",
-            "S3 API 或 `yunbase storage`"
-        ),
-        ("database", "createCollection" | "createCollectionIfNotExists") => {
-            code("db.createCollection()")
-        }
+        ("storage", _) => text!("the S3 API, or `yunbase storage`", "S3 API 或 `yunbase storage`"),
+        ("database", "createCollection" | "createCollectionIfNotExists") => code("db.createCollection()"),
         ("database", "updateCollection" | "checkIndexExists") => code("yunbase db index"),
         ("database", "import" | "export") => code(&format!("yunbase db {method}")),
         ("database", _) if method.contains("Collection") => code("yunbase db collection"),
         ("functions", "invokeFunction") => code("cloud.callFunction()"),
-        ("functions", _) if method.starts_with("create") || method.starts_with("update") => {
-            code("yunbase deploy")
-        }
+        ("functions", _) if method.starts_with("create") || method.starts_with("update") => code("yunbase deploy"),
         ("functions", _) => code("yunbase fn"),
         ("hosting", _) => code("yunbase site"),
         ("user", _) => code("yunbase user"),
-        _ => text!(
-            "the JSON API (/openapi.json), or remove the call",
-            "JSON API（/openapi.json），或删除该调用"
-        ),
+        _ => text!("the JSON API (/openapi.json), or remove the call", "JSON API（/openapi.json），或删除该调用"),
     };
     let chinese = replacement.chinese();
     text!(

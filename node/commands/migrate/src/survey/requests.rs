@@ -69,22 +69,12 @@ pub(super) fn find(sources: &Sources<'_>) -> Vec<(String, Request)> {
                 continue;
             };
             let names = |strings: Strings<'_>| collections::named_at(sources, site, strings);
-            let found =
-                tracer.for_each_caller(site, |tracer, call| read(tracer, call, method, &names));
+            let found = tracer.for_each_caller(site, |tracer, call| read(tracer, call, method, &names));
             for (caller, contents) in found {
                 let (file, line) = sources.place(caller);
                 for (name, content) in contents.into_iter().filter(|_| !sources.is_unused(file)) {
                     let (file, side) = (file.to_owned(), sources.side(caller.file()));
-                    requests.push((
-                        name,
-                        Request {
-                            file,
-                            line,
-                            side,
-                            method,
-                            content,
-                        },
-                    ));
+                    requests.push((name, Request { file, line, side, method, content }));
                 }
             }
         }

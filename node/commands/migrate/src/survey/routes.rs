@@ -38,11 +38,7 @@ pub(super) fn is_requested(sources: &Sources<'_>, function: &str) -> bool {
     paths.any(|(_, _, path)| path.split('/').any(|part| part == function))
 }
 
-pub(super) fn report(
-    sources: &Sources<'_>,
-    settings: &BTreeMap<String, Settings>,
-    findings: &mut Vec<Finding>,
-) {
+pub(super) fn report(sources: &Sources<'_>, settings: &BTreeMap<String, Settings>, findings: &mut Vec<Finding>) {
     let lacks_path = |name: &str| {
         let own = settings.get(name);
         own.is_some_and(|it| !it.serves_http && !it.is_closed)
@@ -66,10 +62,7 @@ pub(super) fn report(
         findings.push(finding.to(Task::EditProjectFile));
     }
     for (name, folder) in &sources.layout.functions {
-        if lacks_path(name)
-            && !is_requested(sources, name)
-            && sources.code_in(folder).1.reads_request
-        {
+        if lacks_path(name) && !is_requested(sources, name) && sources.code_in(folder).1.reads_request {
             let finding = Finding::new(folder, None, "route", NO_PATH);
             findings.push(finding.about(name).to(Task::EditProjectFile));
         }

@@ -36,9 +36,7 @@ fn check<'u>(uses: &'u Uses, rules: &Value) -> Option<Vec<(&'u Request, Verdict)
         let verdict = match checker.check(request) {
             // A preset hides nothing from a query that asks only for the user's documents.
             Verdict::Limited | Verdict::Unknown
-                if rules.is_string()
-                    && request.side == Side::App
-                    && own.check(request) == Verdict::Admitted =>
+                if rules.is_string() && request.side == Side::App && own.check(request) == Verdict::Admitted =>
             {
                 Verdict::Admitted
             }
@@ -54,11 +52,7 @@ pub(super) fn missing(uses: &Uses, name: &str, is_seeded: bool) -> Option<Withou
     let (file, line) = uses.place.clone().or(uses.web_place.clone())?;
     let verdicts = check(uses, &PRIVATE.into())?.into_iter();
     let refused = verdicts.filter_map(|(request, verdict)| {
-        Some(Refused {
-            file: request.file.clone(),
-            line: request.line,
-            reason: verdict.reason()?,
-        })
+        Some(Refused { file: request.file.clone(), line: request.line, reason: verdict.reason()? })
     });
     Some(WithoutRules {
         collection: name.to_owned(),
@@ -89,11 +83,7 @@ pub(super) fn report(survey: &Survey, project_file: &Value, findings: &mut Vec<F
                 // Pages list the documents of others, and a write to one of those changes nothing.
                 Verdict::ById | Verdict::Limited if rules == "READONLY" => Task::Check,
                 // A web user owns none of the Mini Program's documents.
-                Verdict::ById | Verdict::Limited
-                    if is_web && uses.place.is_some() && rules.is_string() =>
-                {
-                    Task::Check
-                }
+                Verdict::ById | Verdict::Limited if is_web && uses.place.is_some() && rules.is_string() => Task::Check,
                 _ => continue,
             };
             found.extend(verdict.reason().map(|message| {

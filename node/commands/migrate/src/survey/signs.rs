@@ -10,18 +10,9 @@ use crate::script;
 /// The event on which a function delivers the goods of a virtual payment.
 pub(super) const DELIVERY_EVENT: &str = "xpay_goods_deliver_notify";
 const EVENT_PREFIXES: [&str; 2] = ["subscribe_msg_", "trade_manage_"];
-const EVENTS: [&str; 3] = [
-    "user_enter_tempsession",
-    "wxa_media_check",
-    "wxa_trade_controlled",
-];
-const REQUEST_MEMBERS: [&str; 5] = [
-    "httpMethod",
-    "isBase64Encoded",
-    "multiValueHeaders",
-    "pathParameters",
-    "queryStringParameters",
-];
+const EVENTS: [&str; 3] = ["user_enter_tempsession", "wxa_media_check", "wxa_trade_controlled"];
+const REQUEST_MEMBERS: [&str; 5] =
+    ["httpMethod", "isBase64Encoded", "multiValueHeaders", "pathParameters", "queryStringParameters"];
 /// The ends of the URLs of WeChat Pay that take money from the merchant.
 const PAYOUT_PATHS: [&str; 6] = [
     "/secapi/pay/refund",
@@ -106,11 +97,7 @@ impl Signs {
 
     fn note_pattern(&mut self, owner: &str, pattern: &BindingPattern<'_>) {
         if let BindingPattern::ObjectPattern(pattern) = pattern {
-            for name in pattern
-                .properties
-                .iter()
-                .filter_map(|it| it.key.static_name())
-            {
+            for name in pattern.properties.iter().filter_map(|it| it.key.static_name()) {
                 self.note_read(owner, &name);
             }
         }

@@ -21,14 +21,7 @@ use crate::tree::{Tree, child, extension, file_name, is_within, parent};
 use crate::web::Web;
 
 const STYLES: [&str; 5] = ["wxss", "css", "less", "scss", "sass"];
-const MANIFESTS: [&str; 6] = [
-    "app.json",
-    "game.json",
-    "app.config.js",
-    "app.config.ts",
-    "pages.json",
-    "manifest.json",
-];
+const MANIFESTS: [&str; 6] = ["app.json", "game.json", "app.config.js", "app.config.ts", "pages.json", "manifest.json"];
 
 /// Collects the findings of one file.
 pub(super) struct Reporter<'r> {
@@ -100,10 +93,8 @@ impl<'s> Sources<'s> {
         };
         let resolver = Resolver::new(tree, layout, web);
         let cloudbaserc = child(&layout.project, "cloudbaserc.json");
-        let paths = tree
-            .files()
-            .chain(tree.outside_files())
-            .filter(|path| *path == cloudbaserc || is_surveyed(layout, path));
+        let paths =
+            tree.files().chain(tree.outside_files()).filter(|path| *path == cloudbaserc || is_surveyed(layout, path));
         let paths = paths.filter(|path| !web.pages.contains(*path) && !web.servers.contains(*path));
         let paths = paths.map(|path| match layout.is_function(path) {
             true => (sources.flow.module(path), Side::Function),
@@ -113,15 +104,9 @@ impl<'s> Sources<'s> {
         let mut seen: BTreeSet<FileId> = pending.iter().map(|(file, _)| *file).collect();
         // These come last, because a file that the app or a function imports belongs to it.
         let scripts = web.scripts.iter().map(|path| (path, Side::Script));
-        let mut others = web
-            .pages
-            .iter()
-            .map(|path| (path, Side::Web))
-            .chain(scripts);
+        let mut others = web.pages.iter().map(|path| (path, Side::Web)).chain(scripts);
         while let Some((file, side)) = pending.pop_front().or_else(|| {
-            let mut files = others
-                .by_ref()
-                .map(|(path, side)| (sources.flow.module(path), side));
+            let mut files = others.by_ref().map(|(path, side)| (sources.flow.module(path), side));
             files.find(|(file, _)| seen.insert(*file))
         }) {
             let path = sources.flow.path(file).to_owned();
@@ -130,19 +115,13 @@ impl<'s> Sources<'s> {
                 Some(text) => Ok(text.to_owned()),
                 None => tree.read(&path),
             };
-            let result = text
-                .map_err(|reason| Box::new(Finding::unreadable(&path, &reason)))
-                .and_then(|text| {
-                    let lines = Lines::of(&text);
-                    let report = Reporter {
-                        path: &path,
-                        lines: &lines,
-                        findings,
-                    };
-                    let result = sources.read_file(file, side, &text, &resolver, survey, report);
-                    sources.files.insert(file, Source { lines, side });
-                    result.map_err(|error| Box::new(Finding::unparsed(&path, &text, &error)))
-                });
+            let result = text.map_err(|reason| Box::new(Finding::unreadable(&path, &reason))).and_then(|text| {
+                let lines = Lines::of(&text);
+                let report = Reporter { path: &path, lines: &lines, findings };
+                let result = sources.read_file(file, side, &text, &resolver, survey, report);
+                sources.files.insert(file, Source { lines, side });
+                result.map_err(|error| Box::new(Finding::unparsed(&path, &text, &error)))
+            });
             if let Err(finding) = result {
                 findings.push(*finding);
                 sources.flow.skip(file);
@@ -152,10 +131,7 @@ impl<'s> Sources<'s> {
                 }
             }
             for import in sources.flow.imports(file).0.clone() {
-                if side == Side::Web
-                    && !seen.contains(&import)
-                    && web.servers.contains(sources.flow.path(import))
-                {
+                if side == Side::Web && !seen.contains(&import) && web.servers.contains(sources.flow.path(import)) {
                     sources.flow.skip(import);
                 } else if seen.insert(import) {
                     pending.push_back((import, side));
@@ -165,18 +141,10 @@ impl<'s> Sources<'s> {
         // Code without an SDK can still request the vendor's addresses.
         let read = BTreeSet::from_iter(seen.iter().map(|file| sources.flow.path(*file)));
         let unread = |path: &&str| !read.contains(path) && !is_excluded(path) && !is_library(path);
-        for path in tree
-            .files()
-            .filter(unread)
-            .filter(|it| script::has_code(it))
-        {
+        for path in tree.files().filter(unread).filter(|it| script::has_code(it)) {
             let text = tree.read_lossy(path);
             let lines = &Lines::of(&text);
-            let mut report = Reporter {
-                path,
-                lines,
-                findings,
-            };
+            let mut report = Reporter { path, lines, findings };
             unsupported::vendor_urls(&text, 0, &mut report);
         }
         sources.flow.solve();
@@ -204,8 +172,7 @@ impl<'s> Sources<'s> {
             unsupported::in_library(text, &mut report);
             return Ok(());
         }
-        let is_manifest =
-            parent(path) == self.layout.app_root(path) && MANIFESTS.contains(&file_name(path));
+        let is_manifest = parent(path) == self.layout.app_root(path) && MANIFESTS.contains(&file_name(path));
         let mut reader = Reader {
             file,
             kind,
@@ -240,10 +207,7 @@ impl<'s> Sources<'s> {
                 let whole = whole.filter(|script| script.read(|_| ()).is_ok());
                 let script = whole.unwrap_or_else(|| Script::of(path, text, kind));
                 if let Some(markup) = &script.markup {
-                    let styles = markup
-                        .find("<style")
-                        .filter(|_| !is_web)
-                        .unwrap_or(markup.len());
+                    let styles = markup.find("<style").filter(|_| !is_web).unwrap_or(markup.len());
                     reader.note_markup(markup, styles);
                 }
                 if side == Side::Function && ["js", "cjs", "mjs"].contains(&extension(path)) {
@@ -274,27 +238,20 @@ impl<'s> Sources<'s> {
 
     /// The scripts in `folder` and those that they import, and what they show together.
     pub(super) fn code_in(&self, folder: &str) -> (BTreeSet<FileId>, Signs) {
-        let own = self
-            .files()
-            .filter(|file| is_within(self.flow.path(*file), folder));
+        let own = self.files().filter(|file| is_within(self.flow.path(*file), folder));
         let mut pending: Vec<FileId> = own.collect();
         let (mut files, mut signs) = (BTreeSet::new(), Signs::default());
         while let Some(file) = pending.pop() {
             if files.insert(file) {
                 pending.extend(self.flow.imports(file).0);
-                self.signs
-                    .get(&file)
-                    .into_iter()
-                    .for_each(|own| signs.add(own));
+                self.signs.get(&file).into_iter().for_each(|own| signs.add(own));
             }
         }
         (files, signs)
     }
 
     pub(super) fn side(&self, file: FileId) -> Side {
-        self.files
-            .get(&file)
-            .map_or(Side::App, |source| source.side)
+        self.files.get(&file).map_or(Side::App, |source| source.side)
     }
 
     /// Whether the call runs with an administrator's rights.
@@ -303,8 +260,7 @@ impl<'s> Sources<'s> {
     }
 
     pub(super) fn may_use_web_sdk(&self, site: Site<'_>) -> bool {
-        self.side(site.file()) == Side::Web
-            || (self.has_sdk_in_app && self.is_in_page(site) && !site.is_on_cloud())
+        self.side(site.file()) == Side::Web || (self.has_sdk_in_app && self.is_in_page(site) && !site.is_on_cloud())
     }
 
     /// The files whose calls may go to js-sdk.
@@ -324,9 +280,7 @@ impl<'s> Sources<'s> {
 
     /// The calls with this name that may leave the project, which excludes the project's own wrappers.
     pub(super) fn calls(&self, name: &str) -> impl Iterator<Item = Site<'_>> {
-        self.flow
-            .sites()
-            .filter(move |site| site.is_external() && site.name() == name)
+        self.flow.sites().filter(move |site| site.is_external() && site.name() == name)
     }
 
     pub(super) fn place(&self, site: Site<'_>) -> (&str, usize) {
@@ -339,13 +293,7 @@ impl<'s> Sources<'s> {
         self.finding_at(site.file(), site.offset(), kind, message)
     }
 
-    pub(super) fn finding_at(
-        &self,
-        file: FileId,
-        offset: usize,
-        kind: &'static str,
-        message: Text,
-    ) -> Finding {
+    pub(super) fn finding_at(&self, file: FileId, offset: usize, kind: &'static str, message: Text) -> Finding {
         let line = self.files.get(&file).map_or(1, |it| it.lines.at(offset));
         Finding::new(self.flow.path(file), Some(line), kind, message)
     }
@@ -354,36 +302,18 @@ impl<'s> Sources<'s> {
 /// Whether the file is a test, a tool's settings, or written by this command.
 pub(crate) fn is_excluded(path: &str) -> bool {
     let name = file_name(path);
-    [
-        CLIENT,
-        SETUP,
-        VIEW_MODULE,
-        "yunbase.json",
-        "package-lock.json",
-    ]
-    .contains(&name)
+    [CLIENT, SETUP, VIEW_MODULE, "yunbase.json", "package-lock.json"].contains(&name)
         || (name.starts_with("project.") && name.ends_with("config.json"))
-        || [".d.ts", ".test.", ".spec."]
-            .iter()
-            .any(|part| name.contains(part))
-        || path
-            .split('/')
-            .any(|part| matches!(part, "__tests__" | "__mocks__"))
+        || [".d.ts", ".test.", ".spec."].iter().any(|part| name.contains(part))
+        || path.split('/').any(|part| matches!(part, "__tests__" | "__mocks__"))
         || (is_library(path) && extension(path) != "js")
 }
 
 /// Whether the file is a function's own test. It is still read if the function imports it.
 fn is_test_of_function(layout: &Layout, path: &str) -> bool {
-    let is_test = |path: &str| {
-        matches!(
-            path.split(['/', '.', '-', '_']).next(),
-            Some("test" | "tests")
-        )
-    };
+    let is_test = |path: &str| matches!(path.split(['/', '.', '-', '_']).next(), Some("test" | "tests"));
     layout.functions.iter().any(|(name, folder)| {
-        let inner = path
-            .strip_prefix(folder.as_str())
-            .and_then(|it| it.strip_prefix('/'));
+        let inner = path.strip_prefix(folder.as_str()).and_then(|it| it.strip_prefix('/'));
         let function = layout.outline.functions.get(name);
         inner.is_some_and(is_test) && function.is_none_or(|it| !is_test(&it.config().handler))
     })

@@ -20,13 +20,8 @@ use crate::script::{self, Script, range};
 const OPENAPI_METHODS: &str = include_str!("../../../../services/wechat/src/openapi/methods.txt");
 
 const FILE_HOST: &str = ".tcb.qcloud.la";
-const VENDOR_HOSTS: [&str; 5] = [
-    ".tcloudbasegateway.com",
-    FILE_HOST,
-    ".tcloudbaseapp.com",
-    ".tcloudbase.com",
-    "api.weixin.qq.com/tcb/",
-];
+const VENDOR_HOSTS: [&str; 5] =
+    [".tcloudbasegateway.com", FILE_HOST, ".tcloudbaseapp.com", ".tcloudbase.com", "api.weixin.qq.com/tcb/"];
 
 /// The vendor's templates contain these addresses, which belong to no environment of the project.
 const BADGE_PATH: &str = "/mcp/powered-by-cloudbase-badge.svg";
@@ -44,12 +39,8 @@ const INDEPENDENT: Text = Text::fixed(
 /// Whether the call only looks for a domain of the vendor in a string.
 pub(super) fn is_host_test(call: &CallExpression<'_>) -> bool {
     let first = call.arguments.first().and_then(|it| it.as_expression());
-    matches!(
-        script::last_name(&call.callee),
-        Some("endsWith" | "includes" | "indexOf")
-    ) && first
-        .and_then(script::string)
-        .is_some_and(|it| VENDOR_HOSTS.contains(&it))
+    matches!(script::last_name(&call.callee), Some("endsWith" | "includes" | "indexOf"))
+        && first.and_then(script::string).is_some_and(|it| VENDOR_HOSTS.contains(&it))
 }
 
 /// Reports addresses that stop working when the old environment is closed. `text` starts at `offset` in its file.
@@ -57,9 +48,7 @@ pub(super) fn vendor_urls(text: &str, offset: usize, report: &mut Reporter<'_>) 
     for (at, host) in VENDOR_HOSTS
         .iter()
         .flat_map(|host| text.match_indices(host))
-        .filter(|&(at, host)| {
-            !text[at + host.len()..].starts_with(BADGE_PATH) && !text[..at].ends_with(EXAMPLE_HOST)
-        })
+        .filter(|&(at, host)| !text[at + host.len()..].starts_with(BADGE_PATH) && !text[..at].ends_with(EXAMPLE_HOST))
     {
         let message = match host {
             FILE_HOST => text!(
@@ -77,10 +66,7 @@ pub(super) fn vendor_urls(text: &str, offset: usize, report: &mut Reporter<'_>) 
 
 /// Reports the first use, in a built npm library, of each call that needs a setting.
 pub(super) fn in_library(text: &str, report: &mut Reporter<'_>) {
-    for (call, command) in [
-        ("cloud.extend.AI", "ai"),
-        ("cloud.callContainer", "service"),
-    ] {
+    for (call, command) in [("cloud.extend.AI", "ai"), ("cloud.callContainer", "service")] {
         if let Some(offset) = text.find(call) {
             let message = text!(
                 "this library can call wx.{call}, which needs `yunbase {command} set`",
@@ -94,9 +80,7 @@ pub(super) fn in_library(text: &str, report: &mut Reporter<'_>) {
 pub(super) fn in_code(node: AstKind<'_>, kind: Kind, report: &mut Reporter<'_>) {
     match node {
         AstKind::StaticMemberExpression(member) => in_member(member, report),
-        AstKind::ObjectProperty(property)
-            if property.key.is_specific_static_name("resourceAppid") =>
-        {
+        AstKind::ObjectProperty(property) if property.key.is_specific_static_name("resourceAppid") => {
             let message = match kind {
                 Kind::Web => text!(
                     "WeChat's Web SDK reaches only the vendor's cloud; use @cloudbase/js-sdk, and run this command again",
@@ -109,16 +93,13 @@ pub(super) fn in_code(node: AstKind<'_>, kind: Kind, report: &mut Reporter<'_>) 
             };
             report.add(range(property).start, "shared-environment", message);
         }
-        AstKind::NumericLiteral(it)
-            if it.raw.is_some_and(|raw| raw.as_str() == VENDOR_MERCHANT) =>
-        {
+        AstKind::NumericLiteral(it) if it.raw.is_some_and(|raw| raw.as_str() == VENDOR_MERCHANT) => {
             report.add(range(it).start, "merchant", MERCHANT);
         }
         AstKind::AssignmentExpression(assignment)
             if kind == Kind::MiniGame
                 && assignment.left.get_identifier_name() == Some("src")
-                && script::string(&assignment.right)
-                    .is_some_and(|id| id.starts_with(FILE_ID_SCHEME)) =>
+                && script::string(&assignment.right).is_some_and(|id| id.starts_with(FILE_ID_SCHEME)) =>
         {
             let message = text!(
                 "cloud:// ids do not load in canvas images; use the URL from fileUrl(id)",
@@ -163,9 +144,7 @@ pub(super) fn early_error(script: &Script, report: &mut Reporter<'_>) {
             "该文件有语法错误，云函数无法加载它；请更正，或在部署时加上 --skip-broken"
         );
         let finding = report.finding(error.offset, "syntax", message);
-        report
-            .findings
-            .push(finding.about(&error.reason).to(Task::EditCode));
+        report.findings.push(finding.about(&error.reason).to(Task::EditCode));
     }
 }
 
@@ -184,8 +163,7 @@ fn in_member(member: &StaticMemberExpression<'_>, report: &mut Reporter<'_>) {
             ),
         ),
         name @ ("$runSQL" | "$runSQLRaw" | "rdb" | "mysql")
-            if name.starts_with('$')
-                || matches!(script::last_name(&member.object), Some("app" | "cloudbase")) =>
+            if name.starts_with('$') || matches!(script::last_name(&member.object), Some("app" | "cloudbase")) =>
         {
             (
                 "module",
@@ -301,9 +279,7 @@ pub(super) fn openapi(callee: &Expression<'_>, report: &mut Reporter<'_>) -> Opt
         ),
     };
     let finding = report.finding(range(rest).end, "openapi", problem);
-    report
-        .findings
-        .push(finding.about(&format!("openapi.{method}")).to(task));
+    report.findings.push(finding.about(&format!("openapi.{method}")).to(task));
     (task != Task::EditCode).then_some(method)
 }
 
@@ -326,14 +302,10 @@ pub(super) fn in_script_manifest(node: AstKind<'_>, kind: Kind, report: &mut Rep
         return;
     };
     match (property.key.static_name().as_deref(), &property.value) {
-        (Some("plugins"), Expression::ObjectExpression(plugins))
-            if !plugins.properties.is_empty() =>
-        {
+        (Some("plugins"), Expression::ObjectExpression(plugins)) if !plugins.properties.is_empty() => {
             report.add(range(property).start, "plugin", PLUGIN);
         }
-        (Some("independent"), Expression::BooleanLiteral(flag))
-            if flag.value && kind.is_bundled() =>
-        {
+        (Some("independent"), Expression::BooleanLiteral(flag)) if flag.value && kind.is_bundled() => {
             report.add(range(property).start, "build", INDEPENDENT);
         }
         _ => {}

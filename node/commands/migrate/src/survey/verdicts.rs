@@ -42,10 +42,7 @@ impl Verdict {
     pub(super) fn reason(self) -> Option<Text> {
         Some(match self {
             Self::Admitted => return None,
-            Self::ById | Self::Limited => text!(
-                "reaches only the user's own documents",
-                "只能访问当前用户自己的文档"
-            ),
+            Self::ById | Self::Limited => text!("reaches only the user's own documents", "只能访问当前用户自己的文档"),
             Self::Unknown => text!(
                 "not checked, because its filter or collection is computed",
                 "未能检查：查询条件或集合名在运行时才确定"
@@ -84,10 +81,7 @@ impl Checker {
 
     pub(super) fn check(&self, request: &Request) -> Verdict {
         let content = &request.content;
-        let verdicts = content
-            .filters
-            .iter()
-            .map(|filter| self.run(request, filter));
+        let verdicts = content.filters.iter().map(|filter| self.run(request, filter));
         let verdicts: Vec<Verdict> = verdicts.map(|it| it.unwrap_or(Verdict::Unknown)).collect();
         let worst = verdicts.iter().copied().max().unwrap_or(Verdict::Unknown);
         let action = match request.method {
@@ -99,12 +93,8 @@ impl Checker {
         match (worst, self.0.permission(action)) {
             _ if content.is_ambiguous => Verdict::Unknown,
             (Verdict::Refused, Permission::Nobody) => Verdict::Closed,
-            (Verdict::Refused | Verdict::Limited, _) if content.has_unknown_filter => {
-                Verdict::Unknown
-            }
-            (Verdict::Refused, Permission::When(rule)) if needs_values(&rule.source, request) => {
-                Verdict::Unknown
-            }
+            (Verdict::Refused | Verdict::Limited, _) if content.has_unknown_filter => Verdict::Unknown,
+            (Verdict::Refused, Permission::When(rule)) if needs_values(&rule.source, request) => Verdict::Unknown,
             (Verdict::Refused, _) if verdicts.iter().any(|it| *it != worst) => Verdict::Sometimes,
             _ => worst,
         }
@@ -127,49 +117,30 @@ impl Checker {
             _ => &*self.0,
         };
         let operation = operation(request.method, RawDocumentBuf::try_from(filter).ok()?);
-        let (asker, in_force) = (
-            Principal {
-                user: &user,
-                now_ms: 0,
-            },
-            InForce { rules, version: 0 },
-        );
-        Some(
-            match enforce(operation, asker, in_force, self).now_or_never()? {
-                Ok(Op::GuardedJoin { joined, .. })
-                    if joined.iter().any(|it| !it.visible.is_empty()) =>
-                {
-                    Verdict::Limited
+        let (asker, in_force) = (Principal { user: &user, now_ms: 0 }, InForce { rules, version: 0 });
+        Some(match enforce(operation, asker, in_force, self).now_or_never()? {
+            Ok(Op::GuardedJoin { joined, .. }) if joined.iter().any(|it| !it.visible.is_empty()) => Verdict::Limited,
+            Ok(Op::Guarded { guard, .. }) if !guard.visible.is_empty() || !guard.before.is_empty() => {
+                match rules {
+                    _ if Facts::of(filter).fixed().contains_key("_id") => Verdict::ById,
+                    // The engine has proved that the filter stays within the rule.
+                    Rules::Custom(_) => Verdict::Admitted,
+                    _ => Verdict::Limited,
                 }
-                Ok(Op::Guarded { guard, .. })
-                    if !guard.visible.is_empty() || !guard.before.is_empty() =>
-                {
-                    match rules {
-                        _ if Facts::of(filter).fixed().contains_key("_id") => Verdict::ById,
-                        // The engine has proved that the filter stays within the rule.
-                        Rules::Custom(_) => Verdict::Admitted,
-                        _ => Verdict::Limited,
-                    }
-                }
-                Ok(_) => Verdict::Admitted,
-                Err(failure) if failure.code == DENIED => Verdict::Refused,
-                Err(_) => return None,
-            },
-        )
+            }
+            Ok(_) => Verdict::Admitted,
+            Err(failure) if failure.code == DENIED => Verdict::Refused,
+            Err(_) => return None,
+        })
     }
 }
 
 /// Whether the rule reads something for which the check had only a placeholder.
 fn needs_values(rule: &str, request: &Request) -> bool {
-    let mut computed = request
-        .content
-        .compared
-        .iter()
-        .filter(|it| !(it.is_literal || it.has_openid));
+    let mut computed = request.content.compared.iter().filter(|it| !(it.is_literal || it.has_openid));
     rule.contains("request.data")
         || (matches!(request.method, Method::Add | Method::Set) && rule.contains("doc."))
-        || (request.side == Side::Web
-            && (rule.contains("auth.uid") || rule.contains("auth.loginType")))
+        || (request.side == Side::Web && (rule.contains("auth.uid") || rule.contains("auth.loginType")))
         || computed.any(|field| {
             let mut words = rule.split(|c: char| !c.is_alphanumeric() && !"._".contains(c));
             words.any(|word| word.strip_prefix("doc.") == Some(&field.path))
@@ -187,48 +158,22 @@ fn operation(method: Method, filter: RawDocumentBuf) -> Op {
             }],
             seed: 0,
         },
-        Method::Add => Op::Insert {
-            collection,
-            documents: vec![rawdoc! {}],
-        },
-        Method::Set => Op::Update {
-            collection,
-            update: UpdateOp {
-                filter,
-                replace: true,
-                upsert: true,
-                ..UpdateOp::default()
-            },
-        },
+        Method::Add => Op::Insert { collection, documents: vec![rawdoc! {}] },
+        Method::Set => {
+            Op::Update { collection, update: UpdateOp { filter, replace: true, upsert: true, ..UpdateOp::default() } }
+        }
         Method::Update => Op::Update {
             collection,
-            update: UpdateOp {
-                filter,
-                update: rawdoc! { "$set": { "a": 1 } },
-                ..UpdateOp::default()
-            },
+            update: UpdateOp { filter, update: rawdoc! { "$set": { "a": 1 } }, ..UpdateOp::default() },
         },
-        Method::Remove => Op::Remove {
-            collection,
-            filter,
-            multi: true,
-        },
+        Method::Remove => Op::Remove { collection, filter, multi: true },
     }
 }
 
 impl Documents for Checker {
-    fn document<'a>(
-        &'a self,
-        _: &'a str,
-        _: &'a Bson,
-    ) -> BoxFuture<'a, Result<Option<RawDocumentBuf>, Failure>> {
+    fn document<'a>(&'a self, _: &'a str, _: &'a Bson) -> BoxFuture<'a, Result<Option<RawDocumentBuf>, Failure>> {
         let message = "the documents are not known";
-        ready(Err(Failure::new(
-            ErrorCode::InvalidParam,
-            message,
-            Retry::Never,
-        )))
-        .boxed()
+        ready(Err(Failure::new(ErrorCode::InvalidParam, message, Retry::Never))).boxed()
     }
 }
 

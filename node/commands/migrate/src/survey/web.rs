@@ -61,10 +61,7 @@ pub(super) fn own_inits<'s>(sources: &'s Sources<'_>) -> BTreeSet<(&'s str, usiz
     let sites = sources.flow.sites();
     let own = sites.filter(|site| site.name() == "init" && !site.is_external());
     let own: BTreeSet<_> = own.map(|site| sources.place(site)).collect();
-    let others: BTreeSet<_> = sources
-        .calls("init")
-        .map(|site| sources.place(site))
-        .collect();
+    let others: BTreeSet<_> = sources.calls("init").map(|site| sources.place(site)).collect();
     &own - &others
 }
 
@@ -101,10 +98,7 @@ pub(super) fn report(
     if sources.web.clients.is_empty() {
         return;
     }
-    survey.steps.push(Step {
-        topic: "web",
-        message: PUBLISH,
-    });
+    survey.steps.push(Step { topic: "web", message: PUBLISH });
     let policy = &project_file["policy"];
     let is_open = project_file["preset"] == "open";
     let is_set = |setting: &str| is_open || !policy[setting].is_null();
@@ -136,8 +130,7 @@ pub(super) fn report(
             let own = rule_of(&format!("{INVOKE_PREFIX}{name}"));
             let is_opened = own.is_some_and(is_for_web_users);
             let rule = own.or(rule_of(INVOKE_DEFAULT).filter(|rule| is_for_wechat_users(rule)));
-            let is_shared =
-                sources.side(site.file()) == Side::Web && called.possible.contains(name);
+            let is_shared = sources.side(site.file()) == Side::Web && called.possible.contains(name);
             let advice = |for_web| if is_shared { SHARED } else { for_web };
             let (message, task) = match rule.filter(|_| !is_opened) {
                 None if is_anonymous && (is_opened || !is_set(INVOKE_DEFAULT)) => {
@@ -145,9 +138,7 @@ pub(super) fn report(
                 }
                 _ if sources.side(site.file()) != Side::Web => continue,
                 None => (advice(ADMITTED), Task::Check),
-                Some(rule) if *rule == false || is_for_wechat_users(rule) => {
-                    (OWN_RULE, Task::EditProjectFile)
-                }
+                Some(rule) if *rule == false || is_for_wechat_users(rule) => (OWN_RULE, Task::EditProjectFile),
                 Some(_) => continue,
             };
             let origin = site.origin(|caller| callers::passes(caller, name));

@@ -48,16 +48,11 @@ pub(super) fn wrap(attribute: &Attribute<'_>, module: &str) -> Result<Option<Str
     };
     let padding = if value.contains("{{ ") { " " } else { "" };
     let call = format!("{module}.url({argument}, {FILES_DATA})");
-    Ok(Some(format!(
-        "{leading}{{{{{padding}{call}{padding}}}}}{trailing}"
-    )))
+    Ok(Some(format!("{leading}{{{{{padding}{call}{padding}}}}}{trailing}")))
 }
 
 /// Like [`wrap`], for the argument of each `url()` that stands in the text of a style.
-pub(super) fn wrap_style(
-    style: &Attribute<'_>,
-    module: &str,
-) -> Result<Option<String>, Unquotable> {
+pub(super) fn wrap_style(style: &Attribute<'_>, module: &str) -> Result<Option<String>, Unquotable> {
     // Bindings are masked, because they may contain quotes and parentheses.
     let masked = style.pieces.iter().map(|piece| match piece {
         Piece::Text(text) => text.to_ascii_lowercase(),
@@ -67,13 +62,9 @@ pub(super) fn wrap_style(
     let (mut rest, mut edits) = (masked.as_str(), Vec::new());
     while let Some((_, after)) = rest.split_once("url(") {
         let after = after.trim_start();
-        let quote = ["'", "\"", "\\'", "\\\""]
-            .into_iter()
-            .find(|it| after.starts_with(it));
+        let quote = ["'", "\"", "\\'", "\\\""].into_iter().find(|it| after.starts_with(it));
         let argument = &after[quote.map_or(0, str::len)..];
-        let length = argument
-            .find(quote.unwrap_or(")"))
-            .unwrap_or(argument.len());
+        let length = argument.find(quote.unwrap_or(")")).unwrap_or(argument.len());
         let start = masked.len() - argument.len();
         let value = &style.value[start..start + length];
         let part = Attribute {
@@ -142,12 +133,8 @@ fn may_be_id(it: &Expression<'_>, continues: bool) -> bool {
         Expression::ConditionalExpression(it) => {
             may_be_id(&it.consequent, continues) || may_be_id(&it.alternate, continues)
         }
-        Expression::LogicalExpression(it) => {
-            may_be_id(&it.left, continues) || may_be_id(&it.right, continues)
-        }
-        Expression::BinaryExpression(it) if it.operator == BinaryOperator::Addition => {
-            may_be_id(&it.left, true)
-        }
+        Expression::LogicalExpression(it) => may_be_id(&it.left, continues) || may_be_id(&it.right, continues),
+        Expression::BinaryExpression(it) if it.operator == BinaryOperator::Addition => may_be_id(&it.left, true),
         other => script::string(other).is_none_or(|text| text_may_be_id(text, continues)),
     }
 }

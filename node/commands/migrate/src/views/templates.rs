@@ -23,12 +23,8 @@ pub(super) fn propagate(views: &mut [View<'_>], findings: &mut Vec<Finding>) {
     while changed {
         changed = false;
         for Dependency { view, tag, on } in &dependencies {
-            let needs_data = on
-                .iter()
-                .any(|(other, scope)| views[*other].needs_data.contains(scope));
-            let needs_module = on
-                .iter()
-                .any(|(other, scope)| scope.is_none() && views[*other].needs_module);
+            let needs_data = on.iter().any(|(other, scope)| views[*other].needs_data.contains(scope));
+            let needs_module = on.iter().any(|(other, scope)| scope.is_none() && views[*other].needs_module);
             let (index, view) = (*view, &mut views[*view]);
             changed |= needs_module && !std::mem::replace(&mut view.needs_module, true);
             if needs_data && passed.insert((index, *tag)) {
@@ -56,11 +52,7 @@ fn dependencies<'a>(views: &[View<'a>]) -> Vec<Dependency<'a>> {
         let mut reachable = BTreeSet::from([index]);
         let mut pending = vec![index];
         while let Some(next) = pending.pop() {
-            pending.extend(
-                neighbors[next]
-                    .iter()
-                    .filter(|other| reachable.insert(**other)),
-            );
+            pending.extend(neighbors[next].iter().filter(|other| reachable.insert(**other)));
         }
         let templates = reachable.into_iter().flat_map(|other| {
             let tags = views[other].document.tags.iter();
@@ -71,18 +63,12 @@ fn dependencies<'a>(views: &[View<'a>]) -> Vec<Dependency<'a>> {
             let on = match (tag.name, tag.value("is"), view.links.get(&at)) {
                 ("include", _, Some(&other)) => vec![(other, None)],
                 ("template", Some(name), _) => {
-                    let may_be = |(_, defined): &(usize, Option<&str>)| {
-                        name.contains("{{") || *defined == Some(name)
-                    };
+                    let may_be = |(_, defined): &(usize, Option<&str>)| name.contains("{{") || *defined == Some(name);
                     templates.iter().copied().filter(may_be).collect()
                 }
                 _ => continue,
             };
-            dependencies.push(Dependency {
-                view: index,
-                tag: at,
-                on,
-            });
+            dependencies.push(Dependency { view: index, tag: at, on });
         }
     }
     dependencies
@@ -94,10 +80,7 @@ fn pass_data(view: &mut View<'_>, tag: usize, findings: &mut Vec<Finding>) {
         return;
     };
     let (at, text) = match tag.attribute("data") {
-        None => (
-            is.range.end + 1,
-            format!(" data={0}{{{{{FILES_DATA}}}}}{0}", is.quote),
-        ),
+        None => (is.range.end + 1, format!(" data={0}{{{{{FILES_DATA}}}}}{0}", is.quote)),
         Some(data) => match data.pieces[..] {
             _ if data.value.contains(FILES_DATA) => return,
             [] => (data.range.start, format!("{{{{{FILES_DATA}}}}}")),

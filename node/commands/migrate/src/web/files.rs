@@ -50,14 +50,11 @@ pub(super) fn sdk_offset(text: &str) -> Option<usize> {
 
 /// The folders above `path`, from the nearest, without the top folder.
 fn folders(path: &str) -> impl Iterator<Item = &str> {
-    iter::successors(Some(parent(path)), |folder| Some(parent(folder)))
-        .take_while(|folder| !folder.is_empty())
+    iter::successors(Some(parent(path)), |folder| Some(parent(folder))).take_while(|folder| !folder.is_empty())
 }
 
 fn is_package(tree: &Tree, folder: &str) -> bool {
-    ["package.json", "pages.json"]
-        .iter()
-        .any(|name| tree.has(&child(folder, name)))
+    ["package.json", "pages.json"].iter().any(|name| tree.has(&child(folder, name)))
 }
 
 /// The nearest folder above `path` that is an npm package, or the top folder.
@@ -70,19 +67,14 @@ fn is_generated(tree: &Tree, path: &str, text: &str) -> bool {
     let is_minified = matches!(extension(path), "js" | "mjs")
         && (path.ends_with(".min.js") || text.len() > LINE_BYTES_MAX * text.lines().count());
     is_minified
-        || folders(path).any(|folder| {
-            OUTPUT_FOLDERS.contains(&file_name(folder)) && is_package(tree, parent(folder))
-        })
+        || folders(path).any(|folder| OUTPUT_FOLDERS.contains(&file_name(folder)) && is_package(tree, parent(folder)))
 }
 
 impl Files {
     pub(super) fn find(tree: &Tree, layout: &Layout) -> Self {
         let mut files = Self::default();
         let paths = tree.files().filter(|path| {
-            script::has_code(path)
-                && !is_excluded(path)
-                && !is_library(path)
-                && !layout.is_function(path)
+            script::has_code(path) && !is_excluded(path) && !is_library(path) && !layout.is_function(path)
         });
         for path in paths {
             match tree.read(path) {
@@ -108,22 +100,13 @@ impl Files {
         self.loaders.extend(path_if(is_loader));
         let is_server = names(&SERVER_SDKS) || names(&[MANAGER_SDK]);
         let may_start = is_server || names(&["cloudbase", "tcb", WRAPPER]);
-        self.starters
-            .extend(path_if(may_start && text.contains("init")));
-        self.managers.extend(path_if(
-            names(&[MANAGER_SDK]) && !layout.is_application(path),
-        ));
-        self.candidates
-            .extend(path_if(is_loader || !(is_server || names(&OTHER_CLIENTS))));
+        self.starters.extend(path_if(may_start && text.contains("init")));
+        self.managers.extend(path_if(names(&[MANAGER_SDK]) && !layout.is_application(path)));
+        self.candidates.extend(path_if(is_loader || !(is_server || names(&OTHER_CLIENTS))));
     }
 
     /// The files of web apps. One that the Mini Program imports belongs to it instead.
-    pub(super) fn pages(
-        &self,
-        tree: &Tree,
-        layout: &Layout,
-        clients: &BTreeSet<String>,
-    ) -> BTreeSet<String> {
+    pub(super) fn pages(&self, tree: &Tree, layout: &Layout, clients: &BTreeSet<String>) -> BTreeSet<String> {
         if clients.is_empty() {
             return BTreeSet::new();
         }
@@ -153,13 +136,10 @@ impl Files {
 
     /// The first file that loads js-sdk in each package that has none of the `settled` files.
     pub(super) fn without_init(&self, tree: &Tree, settled: &BTreeSet<&str>) -> Vec<&str> {
-        let mut packages: BTreeSet<&str> =
-            settled.iter().map(|path| package_of(tree, path)).collect();
+        let mut packages: BTreeSet<&str> = settled.iter().map(|path| package_of(tree, path)).collect();
         // A build may have been copied anywhere.
         let bundles = self.bundles.iter().filter(|_| settled.is_empty());
         let files = self.loaders.iter().chain(bundles).map(String::as_str);
-        files
-            .filter(|path| packages.insert(package_of(tree, path)))
-            .collect()
+        files.filter(|path| packages.insert(package_of(tree, path))).collect()
     }
 }

@@ -5,8 +5,8 @@ use std::ops::Range;
 
 use oxc_ast::AstKind;
 use oxc_ast::ast::{
-    Argument, AssignmentTarget, BindingIdentifier, BindingPattern, CallExpression, Expression,
-    Function, IdentifierReference,
+    Argument, AssignmentTarget, BindingIdentifier, BindingPattern, CallExpression, Expression, Function,
+    IdentifierReference,
 };
 use oxc_ast_visit::{Visit, walk};
 use oxc_semantic::{ScopeFlags, Scoping, SemanticBuilder, SymbolId};
@@ -14,8 +14,7 @@ use oxc_semantic::{ScopeFlags, Scoping, SemanticBuilder, SymbolId};
 use super::wrapper::{WRAPPER, Wrapper, is_wrapper};
 use crate::script::{self, Script, Unreadable, range};
 
-pub(super) const SERVER_SDKS: [&str; 3] =
-    ["@cloudbase/node-sdk", "tcb-admin-node", "wx-server-sdk"];
+pub(super) const SERVER_SDKS: [&str; 3] = ["@cloudbase/node-sdk", "tcb-admin-node", "wx-server-sdk"];
 const GLOBAL_OBJECTS: [&str; 4] = ["window", "globalThis", "self", "global"];
 
 /// What the object of a call is.
@@ -76,12 +75,8 @@ impl Inits {
     pub(super) fn of(script: &Script, has_legacy: bool) -> Result<Self, Unreadable> {
         script.read(|program| {
             let semantic = SemanticBuilder::new().build(program).semantic;
-            let mut finder = Finder {
-                scoping: semantic.scoping(),
-                has_legacy,
-                origins: HashMap::new(),
-                found: Self::default(),
-            };
+            let mut finder =
+                Finder { scoping: semantic.scoping(), has_legacy, origins: HashMap::new(), found: Self::default() };
             // A call can precede the assignment of its object.
             finder.visit_program(program);
             finder.found = Self::default();
@@ -92,8 +87,7 @@ impl Inits {
 
     pub(super) fn starts_web_sdk(&self) -> bool {
         let mut origins = self.calls.iter().map(|init| init.origin);
-        !self.wrappers.is_empty()
-            || origins.any(|it| matches!(it, Origin::JsSdk | Origin::Wrapped | Origin::Legacy))
+        !self.wrappers.is_empty() || origins.any(|it| matches!(it, Origin::JsSdk | Origin::Wrapped | Origin::Legacy))
     }
 
     /// The environment that an earlier run has written.
@@ -131,15 +125,11 @@ impl Finder<'_> {
             },
             Expression::AwaitExpression(it) => self.origin(&it.argument),
             Expression::ImportExpression(it) => Origin::of_import(script::string(&it.source)?),
-            Expression::CallExpression(it) if it.callee.is_specific_id(WRAPPER) => {
-                Some(Origin::Wrapped)
-            }
+            Expression::CallExpression(it) if it.callee.is_specific_id(WRAPPER) => Some(Origin::Wrapped),
             Expression::CallExpression(it) if it.callee.is_specific_id("require") => {
                 Origin::of_import(script::string(it.arguments.first()?.as_expression()?)?)
             }
-            Expression::LogicalExpression(it) => {
-                Origin::either(self.origin(&it.left), self.origin(&it.right))
-            }
+            Expression::LogicalExpression(it) => Origin::either(self.origin(&it.left), self.origin(&it.right)),
             Expression::ConditionalExpression(it) => {
                 Origin::either(self.origin(&it.consequent), self.origin(&it.alternate))
             }
@@ -161,8 +151,7 @@ impl Finder<'_> {
 
     fn assign(&mut self, symbol: Option<SymbolId>, origin: Option<Origin>) {
         let earlier = symbol.and_then(|symbol| self.origins.get(&symbol).copied());
-        self.origins
-            .extend(symbol.zip(Origin::either(earlier, origin)));
+        self.origins.extend(symbol.zip(Origin::either(earlier, origin)));
     }
 
     fn declare(&mut self, name: &BindingIdentifier<'_>, origin: Option<Origin>) {

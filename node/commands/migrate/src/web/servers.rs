@@ -36,18 +36,11 @@ pub(super) struct Imports {
 impl Imports {
     pub(super) fn of(text: &str) -> Self {
         let mut imports = Self::default();
-        let is_code = |line: &&str| {
-            !["//", "*", "import type "]
-                .iter()
-                .any(|it| line.starts_with(it))
-        };
+        let is_code = |line: &&str| !["//", "*", "import type "].iter().any(|it| line.starts_with(it));
         for line in text.lines().map(str::trim_start).filter(is_code) {
             let parts = line.split(['\'', '"', '`']);
             for (before, quoted) in parts.clone().map(str::trim_end).zip(parts.skip(1)) {
-                if ["require(", "import(", "import", "from"]
-                    .iter()
-                    .any(|it| before.ends_with(it))
-                {
+                if ["require(", "import(", "import", "from"].iter().any(|it| before.ends_with(it)) {
                     imports.modules.insert(quoted.to_owned());
                 } else if before.ends_with("src=") {
                     let path = quoted.split('?').next().unwrap_or_default();
@@ -95,28 +88,13 @@ pub(super) fn find(
             }
         }
     }
-    let with_sdk = reach(
-        clients.iter().map(String::as_str).collect(),
-        &importers,
-        |_| true,
-    );
-    let in_tags: BTreeSet<&str> = files
-        .values()
-        .flat_map(|it| &it.scripts)
-        .map(String::as_str)
-        .collect();
-    let may_serve = |path: &str| {
-        !with_sdk.contains(path) && matches!(extension(path), "js" | "cjs" | "mjs" | "ts")
-    };
+    let with_sdk = reach(clients.iter().map(String::as_str).collect(), &importers, |_| true);
+    let in_tags: BTreeSet<&str> = files.values().flat_map(|it| &it.scripts).map(String::as_str).collect();
+    let may_serve = |path: &str| !with_sdk.contains(path) && matches!(extension(path), "js" | "cjs" | "mjs" | "ts");
     servers.retain(|path| may_serve(path));
     let servers = reach(servers, &importers, may_serve);
-    let used = reach(servers.clone(), &imports, |it| {
-        may_serve(it) && !in_tags.contains(file_name(it))
-    });
-    let others = files
-        .keys()
-        .map(String::as_str)
-        .filter(|it| !used.contains(it));
+    let used = reach(servers.clone(), &imports, |it| may_serve(it) && !in_tags.contains(file_name(it)));
+    let others = files.keys().map(String::as_str).filter(|it| !used.contains(it));
     let pages = reach(others.collect(), &imports, |it| !servers.contains(it));
     used.difference(&pages).map(|&it| it.to_owned()).collect()
 }

@@ -6,8 +6,7 @@ use crate::report::{Report, Task};
 use crate::testing::{Project, URL, folder, places};
 
 const IMPORT: &str = "import sdk from '@cloudbase/js-sdk'\n";
-const TAG: &str =
-    "<script src=\"//static.cloudbase.net/cloudbase-js-sdk/2.7.1/cloudbase.full.js\"></script>";
+const TAG: &str = "<script src=\"//static.cloudbase.net/cloudbase-js-sdk/2.7.1/cloudbase.full.js\"></script>";
 const MAIN: &str = "exports.main = () => 1";
 
 fn site(files: &[(&str, &str)]) -> Project {
@@ -26,55 +25,29 @@ fn message<'r>(report: &'r Report, kind: &str) -> &'r str {
 #[test]
 fn init_is_wrapped_however_the_sdk_is_loaded() {
     for (path, code) in [
-        (
-            "a.js",
-            "import c from 'SDK'; export default «c».INIT // end",
-        ),
-        (
-            "a.tsx",
-            "import * as c from 'SDK/app'; const a = <A b={«c.default».INIT}/>",
-        ),
+        ("a.js", "import c from 'SDK'; export default «c».INIT // end"),
+        ("a.tsx", "import * as c from 'SDK/app'; const a = <A b={«c.default».INIT}/>"),
         ("a.cjs", "«require('SDK')».INIT.database()"),
-        (
-            "a.js",
-            "let c; function f() { «c»?.INIT } c = require('SDK')",
-        ),
-        (
-            "a.mjs",
-            "const { default: c } = await import('SDK'); «c».INIT",
-        ),
-        (
-            "a.ts",
-            "import('SDK').then((m) => { const c = m.default ?? m; «c».INIT })",
-        ),
+        ("a.js", "let c; function f() { «c»?.INIT } c = require('SDK')"),
+        ("a.mjs", "const { default: c } = await import('SDK'); «c».INIT"),
+        ("a.ts", "import('SDK').then((m) => { const c = m.default ?? m; «c».INIT })"),
         ("a.ts", "declare const cloudbase: any; «cloudbase».INIT"),
         ("a.ts", "«(window as any).cloudbase».INIT; «cloudbase».INIT"),
-        (
-            "a.vue",
-            "<template>中</template><script setup lang=\"ts\">import c from 'SDK'; «c».INIT</script>",
-        ),
+        ("a.vue", "<template>中</template><script setup lang=\"ts\">import c from 'SDK'; «c».INIT</script>"),
         (
             "a.html",
             "<script type=\"importmap\">{\"a\": 1}</script><script>a()</script><script>«cloudbase».INIT</script>",
         ),
     ] {
-        let code = code
-            .replace("SDK", "@cloudbase/js-sdk")
-            .replace("INIT", "init({ env: 'old' })");
+        let code = code.replace("SDK", "@cloudbase/js-sdk").replace("INIT", "init({ env: 'old' })");
         let project = site(&[(path, &code.replace(['«', '»'], ""))]);
         let report = project.migrate();
         let text = project.read(path);
         let (before, rest) = text.split_once("\n\n/* eslint-disable */").expect(&code);
         let (wrapper, after) = rest.split_once("/* eslint-enable */").unwrap();
-        assert_eq!(
-            [before, after].concat(),
-            code.replace('«', "withYunbase(").replace('»', ")")
-        );
+        assert_eq!([before, after].concat(), code.replace('«', "withYunbase(").replace('»', ")"));
         assert!(wrapper.contains("{ url: 'https://api.example.com', env: '' }"));
-        assert_eq!(
-            wrapper.contains(": any"),
-            path.contains(".ts") || path == "a.vue"
-        );
+        assert_eq!(wrapper.contains(": any"), path.contains(".ts") || path == "a.vue");
         assert!(report.aliases.iter().eq(["old"]), "{code}");
         assert_eq!(places(&report), [""; 0], "{code}");
     }
@@ -84,10 +57,7 @@ fn init_is_wrapped_however_the_sdk_is_loaded() {
 fn other_calls_of_init_are_not_edited() {
     let code = "sdk.init({ env: 'old' })";
     let others = [
-        (
-            "chart.js",
-            "import cloudbase from 'other'; cloudbase.init({ env }); echarts.init(a)",
-        ),
+        ("chart.js", "import cloudbase from 'other'; cloudbase.init({ env }); echarts.init(a)"),
         ("text.js", "a = `cloudbase.init({})` // cloudbase.init({})"),
         (
             "own.js",
@@ -127,31 +97,15 @@ fn a_later_run_updates_only_the_address_and_keeps_the_environment() {
 #[test]
 fn what_cannot_be_edited_is_named_with_its_remedy() {
     for (path, code, remedy) in [
-        (
-            "a.js",
-            "load('cloudbase.full.js', (c) =>\nc.init({ env: 'old' }))",
-            "withYunbase(SDK).init(",
-        ),
-        (
-            "a.js",
-            "\nimport p from '@cloudbase/vue-provider'",
-            "js-sdk directly",
-        ),
-        (
-            "a.js",
-            "import t from 'tcb-js-sdk'\nt.init({ env: 'old' })",
-            "js-sdk 1 instead",
-        ),
+        ("a.js", "load('cloudbase.full.js', (c) =>\nc.init({ env: 'old' }))", "withYunbase(SDK).init("),
+        ("a.js", "\nimport p from '@cloudbase/vue-provider'", "js-sdk directly"),
+        ("a.js", "import t from 'tcb-js-sdk'\nt.init({ env: 'old' })", "js-sdk 1 instead"),
         (
             "a.html",
             "<script src=/tcbjs/1.3.2/tcb.js></script>\n<script>tcb.init({ env: 'old' })</script>",
             "js-sdk 1 instead",
         ),
-        (
-            "a.js",
-            "app = cloudbase.init({ env: 'old' })\napp.registerHost(host)",
-            "sets the address",
-        ),
+        ("a.js", "app = cloudbase.init({ env: 'old' })\napp.registerHost(host)", "sets the address"),
         (
             "a.ejs",
             "<script src=cloudbase.full.js></script>\n<script>cloudbase.init(<%= a %>)</script>",
@@ -192,10 +146,7 @@ fn an_admin_is_told_what_it_needs_and_nothing_is_opened_for_it() {
         ]));
         let report = project.migrate();
         let expected = ["3 sign-in", "4 collection", "5 invoke"];
-        assert_eq!(
-            places(&report),
-            expected.map(|it| format!("admin/api.js:{it}"))
-        );
+        assert_eq!(places(&report), expected.map(|it| format!("admin/api.js:{it}")));
         let tasks = [Task::EditProjectFile, Task::Check, Task::EditProjectFile];
         assert!(report.findings.iter().map(|it| it.task).eq(tasks));
         assert!(message(&report, "sign-in").contains("\"sign_in.anonymous\": true"));
@@ -203,14 +154,8 @@ fn an_admin_is_told_what_it_needs_and_nothing_is_opened_for_it() {
         assert!(report.to_string().contains("`cors_origins`"));
         assert_eq!(report.without_rules[0].collection, "banners");
         let mut file = project_file(&project);
-        assert_eq!(
-            file["policy"]["invoke.report"],
-            "'ANONYMOUS' != auth.loginType"
-        );
-        assert!(
-            file["policy"]["invoke.nightly"].is_null()
-                && file["policy"]["sign_in.anonymous"].is_null()
-        );
+        assert_eq!(file["policy"]["invoke.report"], "'ANONYMOUS' != auth.loginType");
+        assert!(file["policy"]["invoke.nightly"].is_null() && file["policy"]["sign_in.anonymous"].is_null());
         assert_eq!(file["collections"], json!({ "banners": {} }));
 
         file["policy"] = json!({ "sign_in.anonymous": false, "invoke.report": "auth.uid == 'a'" });
@@ -227,24 +172,15 @@ fn names_pass_through_a_shared_module_and_build_variables() {
         export const list = (name: string) => app.database().collection(name).get()";
     let project = site(&[
         ("web/package.json", "{}"),
-        (
-            "web/.env.production",
-            "VITE_KEY=secret\nVITE_TCB=\"live-1a2b3\" # shop",
-        ),
+        ("web/.env.production", "VITE_KEY=secret\nVITE_TCB=\"live-1a2b3\" # shop"),
         ("web/.env.example", "VITE_TCB=example"),
         ("web/src/utils/cloudbase.ts", &[IMPORT, shared].concat()),
-        (
-            "web/src/A.vue",
-            "<script>import { list } from '@/utils/cloudbase'; list('notes')</script>",
-        ),
+        ("web/src/A.vue", "<script>import { list } from '@/utils/cloudbase'; list('notes')</script>"),
         ("server/db.js", "require('mongodb'); db.collection('other')"),
     ]);
     let report = project.migrate();
     assert!(report.aliases.iter().eq(["live-1a2b3"]));
-    assert_eq!(
-        project_file(&project)["collections"],
-        json!({ "notes": {} })
-    );
+    assert_eq!(project_file(&project)["collections"], json!({ "notes": {} }));
     let expected = ["3 key", "4 collection"].map(|it| format!("web/src/utils/cloudbase.ts:{it}"));
     assert_eq!(places(&report), expected);
     assert!(message(&report, "key").contains("key create --publishable"));
@@ -274,21 +210,11 @@ fn uni_app_pages_use_the_sdk_on_every_platform() {
         ("src/pages.json", "{}"),
         ("src/main.js", ""),
         ("src/App.vue", page),
-        (
-            "src/cloud.js",
-            &format!("{IMPORT}export const app = sdk.init({{ env: 'old' }})"),
-        ),
+        ("src/cloud.js", &format!("{IMPORT}export const app = sdk.init({{ env: 'old' }})")),
     ]);
     let report = project.migrate();
-    assert!(
-        project
-            .read("src/cloud.js")
-            .contains("withYunbase(sdk).init(")
-    );
+    assert!(project.read("src/cloud.js").contains("withYunbase(sdk).init("));
     assert!(report.collections.iter().eq(["notes"]));
-    assert_eq!(
-        places(&report),
-        ["src/App.vue:2 sign-in", "src/main.js:1 build"]
-    );
+    assert_eq!(places(&report), ["src/App.vue:2 sign-in", "src/main.js:1 build"]);
     assert!(message(&report, "sign-in").contains("useWxCloud: false"));
 }

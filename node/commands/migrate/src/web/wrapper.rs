@@ -55,8 +55,7 @@ pub(super) struct Wrapper {
 impl Wrapper {
     /// `None` if the user has changed the object to something other than two fixed strings.
     pub(super) fn of(function: &Function<'_>) -> Option<Self> {
-        let Statement::VariableDeclaration(first) = function.body.as_ref()?.statements.first()?
-        else {
+        let Statement::VariableDeclaration(first) = function.body.as_ref()?.statements.first()? else {
             return None;
         };
         let Some(Expression::ObjectExpression(object)) = &first.declarations.first()?.init else {
@@ -80,13 +79,7 @@ impl Wrapper {
 }
 
 /// `text` with each `init` of js-sdk wrapped. No line of a script moves.
-pub(super) fn edit(
-    text: &str,
-    script: &Script,
-    inits: &Inits,
-    url: &str,
-    env: Option<&str>,
-) -> String {
+pub(super) fn edit(text: &str, script: &Script, inits: &Inits, url: &str, env: Option<&str>) -> String {
     let cluster = format!("{{ url: '{url}', env: '{}' }}", env.unwrap_or_default());
     let mut edits = Vec::new();
     for init in inits.calls.iter().filter(|it| it.origin == Origin::JsSdk) {
@@ -104,13 +97,12 @@ pub(super) fn edit(
     }
     // The scripts of a page may be modules, which do not see each other's functions.
     for block in &script.blocks {
-        let is_needed = inits.calls.iter().any(|init| {
-            matches!(init.origin, Origin::JsSdk | Origin::Wrapped)
-                && block.contains(&init.sdk.start)
-        });
+        let is_needed = inits
+            .calls
+            .iter()
+            .any(|init| matches!(init.origin, Origin::JsSdk | Origin::Wrapped) && block.contains(&init.sdk.start));
         let mut wrappers = inits.wrappers.iter();
-        let is_present =
-            inits.has_own_wrapper || wrappers.any(|it| block.contains(&it.object.start));
+        let is_present = inits.has_own_wrapper || wrappers.any(|it| block.contains(&it.object.start));
         if is_needed && !is_present {
             let mut source = format!("\n\n{SOURCE}").replace('\n', line_ending(text));
             for (plain, typed) in TYPES.iter().filter(|_| script.is_typescript()) {

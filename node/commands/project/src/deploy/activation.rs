@@ -59,13 +59,8 @@ impl Activation {
     }
 
     /// Checks by itself each function that a refusal names. Fails if none is at fault alone, as when two have the same path.
-    async fn set_aside(
-        &mut self,
-        batch: &[DeployedFunction],
-        refusal: Error,
-    ) -> Result<(), CliError> {
-        let is_named =
-            |one: &DeployedFunction| refusal.message().contains(&format!("`{}`", one.name));
+    async fn set_aside(&mut self, batch: &[DeployedFunction], refusal: Error) -> Result<(), CliError> {
+        let is_named = |one: &DeployedFunction| refusal.message().contains(&format!("`{}`", one.name));
         let names_any = batch.iter().any(is_named);
         let before = self.broken.len();
         for suspect in batch.iter().filter(|one| !names_any || is_named(one)) {
@@ -80,13 +75,9 @@ impl Activation {
             };
             let reason = error.message().to_owned();
             let exit = CliError::from(error).exit;
-            for due in self
-                .due
-                .extract_if(.., |due| due.request.name == suspect.name)
-            {
+            for due in self.due.extract_if(.., |due| due.request.name == suspect.name) {
                 let error = CliError::new(exit, &reason);
-                self.broken
-                    .push(Broken::new(&suspect.name, &due.folder, error));
+                self.broken.push(Broken::new(&suspect.name, &due.folder, error));
             }
         }
         match self.broken.len() > before {

@@ -50,11 +50,7 @@ pub(super) struct Broken {
 
 impl Broken {
     pub(super) fn new(name: &str, folder: &Path, error: CliError) -> Self {
-        Self {
-            name: name.to_owned(),
-            folder: folder.to_owned(),
-            error,
-        }
+        Self { name: name.to_owned(), folder: folder.to_owned(), error }
     }
 
     fn describe(&self) -> String {
@@ -62,9 +58,8 @@ impl Broken {
         let reason = &self.error.message;
         let reason = reason.strip_prefix(&own).unwrap_or(reason);
         let remedy = REMEDIES.iter().find(|(sign, _)| reason.contains(sign));
-        let remedy = remedy.map_or_else(String::new, |(_, remedy)| {
-            say!("\nhint: {}", "\n建议：{}", remedy.localized())
-        });
+        let remedy =
+            remedy.map_or_else(String::new, |(_, remedy)| say!("\nhint: {}", "\n建议：{}", remedy.localized()));
         let reason = translated(&reason);
         let (name, folder) = (&self.name, self.folder.display());
         printable(&say!(
@@ -81,17 +76,11 @@ pub(super) fn refuse(broken: &[Broken], can_skip: bool) -> Result<(), CliError> 
     };
     let reasons: Vec<String> = broken.iter().map(Broken::describe).collect();
     let remedy = match can_skip {
-        true => say!(
-            "\nadd --skip-broken to deploy the other functions",
-            "\n加上 --skip-broken 可以部署其余云函数"
-        ),
+        true => say!("\nadd --skip-broken to deploy the other functions", "\n加上 --skip-broken 可以部署其余云函数"),
         false => String::new(),
     };
     let (names, reasons) = (names(broken), reasons.join("\n"));
-    let message = say!(
-        "cannot deploy {names}\n{reasons}{remedy}",
-        "无法部署 {names}\n{reasons}{remedy}"
-    );
+    let message = say!("cannot deploy {names}\n{reasons}{remedy}", "无法部署 {names}\n{reasons}{remedy}");
     Err(CliError::new(first.error.exit, message))
 }
 
@@ -102,10 +91,7 @@ pub(super) fn warn(broken: &[Broken]) {
     }
     if !broken.is_empty() {
         let names = names(broken);
-        print_warning(say!(
-            "skipped {names}; versions that were live stay live",
-            "已跳过 {names}；其线上版本保持不变"
-        ));
+        print_warning(say!("skipped {names}; versions that were live stay live", "已跳过 {names}；其线上版本保持不变"));
     }
 }
 

@@ -14,30 +14,12 @@ use yunbase_cli::say;
 
 pub(super) const FILE: &str = "cloudbaserc.json";
 /// Forms of the file that are programs or YAML, and its former name.
-pub(super) const UNREAD_FILES: [&str; 6] = [
-    "tcbrc.json",
-    "cloudbaserc",
-    "cloudbaserc.js",
-    "cloudbaserc.yaml",
-    "cloudbaserc.yml",
-    "cloudbase.config.js",
-];
+pub(super) const UNREAD_FILES: [&str; 6] =
+    ["tcbrc.json", "cloudbaserc", "cloudbaserc.js", "cloudbaserc.yaml", "cloudbaserc.yml", "cloudbase.config.js"];
 const FUNCTION_PLUGIN: &str = "@cloudbase/framework-plugin-function";
 /// Members that both the top level and the inputs of the function plugin have.
-const SHARED: [&str; 4] = [
-    "functions",
-    "functionDefaultConfig",
-    "servicePaths",
-    "serviceConfig",
-];
-const TOP_LEVEL: [&str; 6] = [
-    "$schema",
-    "gateway",
-    "version",
-    "envId",
-    "functionRoot",
-    "framework",
-];
+const SHARED: [&str; 4] = ["functions", "functionDefaultConfig", "servicePaths", "serviceConfig"];
+const TOP_LEVEL: [&str; 6] = ["$schema", "gateway", "version", "envId", "functionRoot", "framework"];
 
 /// What the file says about functions.
 #[derive(Debug, Default)]
@@ -73,28 +55,16 @@ impl Cloudbaserc {
     ) -> Result<Self, CliError> {
         let top = Members::of(value, FILE)?;
         top.report_others(&[&TOP_LEVEL[..], &SHARED].concat(), notes);
-        let mut reader = Reader {
-            folder,
-            placeholders,
-            notes,
-            read: Self::default(),
-        };
+        let mut reader = Reader { folder, placeholders, notes, read: Self::default() };
         // It is only reported, so a missing variable is no error.
         reader.read.env_id = reader.text(&top, "envId").unwrap_or_default();
         let results = [
-            reader
-                .path(&top, "functionRoot")
-                .map(|root| reader.read.root = root),
+            reader.path(&top, "functionRoot").map(|root| reader.read.root = root),
             reader.functions(&top, &top, None),
-            top.get("framework")
-                .map_or(Ok(()), |framework| reader.framework(framework, &top)),
-            top.get("gateway")
-                .map_or(Ok(()), |gateway| reader.gateway(gateway)),
+            top.get("framework").map_or(Ok(()), |framework| reader.framework(framework, &top)),
+            top.get("gateway").map_or(Ok(()), |gateway| reader.gateway(gateway)),
         ];
-        reader
-            .read
-            .errors
-            .extend(results.into_iter().filter_map(Result::err));
+        reader.read.errors.extend(results.into_iter().filter_map(Result::err));
         Ok(reader.read)
     }
 }
@@ -102,8 +72,7 @@ impl Cloudbaserc {
 impl Reader<'_> {
     fn text(&mut self, members: &Members<'_>, name: &str) -> Result<Option<String>, CliError> {
         let text = members.text(name)?.filter(|text| !text.is_empty());
-        text.map(|text| self.placeholders.filled(&text, self.notes))
-            .transpose()
+        text.map(|text| self.placeholders.filled(&text, self.notes)).transpose()
     }
 
     fn path(&mut self, members: &Members<'_>, name: &str) -> Result<Option<PathBuf>, CliError> {
@@ -121,10 +90,7 @@ impl Reader<'_> {
             // A version may follow the name.
             if !used.starts_with(FUNCTION_PLUGIN) {
                 let remedy = match used.rsplit('-').next() {
-                    Some("database") => say!(
-                        "; declare collections in yunbase.json",
-                        "；请在 yunbase.json 中声明集合"
-                    ),
+                    Some("database") => say!("; declare collections in yunbase.json", "；请在 yunbase.json 中声明集合"),
                     Some("website") => say!(
                         "; publish the built site with `yunbase site deploy`",
                         "；请用 `yunbase site deploy` 发布构建好的网站"
@@ -156,21 +122,11 @@ impl Reader<'_> {
     fn gateway(&mut self, gateway: &Value) -> Result<(), CliError> {
         let gateway = Members::of(gateway, "cloudbaserc.json, `gateway`")?;
         gateway.report_others(&["routes"], self.notes);
-        for (index, route) in gateway
-            .list("routes")?
-            .unwrap_or_default()
-            .iter()
-            .enumerate()
-        {
+        for (index, route) in gateway.list("routes")?.unwrap_or_default().iter().enumerate() {
             let place = say!("{FILE}, route {}", "{FILE} 的第 {} 条路由", index + 1);
             let route = Members::of(route, &place)?;
-            route.report_others(
-                &["path", "target", "enableAuth", "enablePathTransmission"],
-                self.notes,
-            );
-            let target = self
-                .placeholders
-                .filled(&route.required("target")?, self.notes)?;
+            route.report_others(&["path", "target", "enableAuth", "enablePathTransmission"], self.notes);
+            let target = self.placeholders.filled(&route.required("target")?, self.notes)?;
             let Some(function) = target.strip_prefix("function:") else {
                 self.notes.push(say!(
                     "{place}: ignoring the target `{target}`; publish a site with `yunbase site deploy`, and add a service with `yunbase service set`",
@@ -178,9 +134,7 @@ impl Reader<'_> {
                 ));
                 continue;
             };
-            let mut path = self
-                .placeholders
-                .filled(&route.required("path")?, self.notes)?;
+            let mut path = self.placeholders.filled(&route.required("path")?, self.notes)?;
             path.truncate(path.trim_end_matches("/*").len());
             if route.flag("enablePathTransmission")? != Some(true) {
                 path = format!("{}/*", path.trim_end_matches('/'));
@@ -192,12 +146,7 @@ impl Reader<'_> {
     }
 
     /// Reads the [`SHARED`] members of `section`. A plugin inherits the list and the defaults from `top`.
-    fn functions(
-        &mut self,
-        section: &Members<'_>,
-        top: &Members<'_>,
-        root: Option<&Path>,
-    ) -> Result<(), CliError> {
+    fn functions(&mut self, section: &Members<'_>, top: &Members<'_>, root: Option<&Path>) -> Result<(), CliError> {
         let owner = |name| section.get(name).map_or(top, |_| section);
         let defaults = owner("functionDefaultConfig").object("functionDefaultConfig")?;
         let defaults: Map<String, Value> = defaults.map(|(k, v)| (k.clone(), v.clone())).collect();
@@ -225,9 +174,7 @@ impl Reader<'_> {
             service.report_others(&["httpPath", "httpPathEnableAuth"], self.notes);
             let needs_auth = service.flag("httpPathEnableAuth")?;
             let entry = self.entry(name);
-            let path = service
-                .text("httpPath")?
-                .or_else(|| entry["path"].as_str().map(str::to_owned));
+            let path = service.text("httpPath")?.or_else(|| entry["path"].as_str().map(str::to_owned));
             if let Some(path) = path.filter(|path| !path.is_empty()) {
                 entry["path"] = closed_if(needs_auth, path).into();
             }

@@ -61,15 +61,8 @@ impl Source {
 }
 
 /// A function with what it needs.
-pub(super) async fn complete(
-    function: &LocalFunction,
-    installer: &mut Installer<'_>,
-) -> Result<Source, CliError> {
-    let LocalFunction {
-        name,
-        folder,
-        settings,
-    } = function;
+pub(super) async fn complete(function: &LocalFunction, installer: &mut Installer<'_>) -> Result<Source, CliError> {
+    let LocalFunction { name, folder, settings } = function;
     let own = || Source::Own(folder.clone(), settings.ignored.clone());
     if !settings.installs {
         return Ok(own());
@@ -82,9 +75,8 @@ pub(super) async fn complete(
     let mut included: Vec<String> = included.collect();
     // Packages that were installed for another platform need their binaries for that of the nodes.
     let natives = Natives::of(&folder.join(MODULES));
-    let is_foreign = !included.is_empty()
-        && !natives.is_empty()
-        && natives.are_foreign_to(&installer.platform().await?);
+    let is_foreign =
+        !included.is_empty() && !natives.is_empty() && natives.are_foreign_to(&installer.platform().await?);
     if is_foreign {
         included.clear();
     } else if lacking.is_empty() {
@@ -92,9 +84,7 @@ pub(super) async fn complete(
     }
     let completed = async {
         let input = NpmInput::of(folder, &included)?;
-        let failed = |error: io::Error| {
-            CliError::failed(say!("cannot copy it: {error}", "无法复制：{error}"))
-        };
+        let failed = |error: io::Error| CliError::failed(say!("cannot copy it: {error}", "无法复制：{error}"));
         let installation = installer.installation(name, &input).await?;
         let copy = tempfile::tempdir().map_err(failed)?;
         copy_folder(folder, copy.path(), Some((&ignored, ""))).map_err(failed)?;
@@ -141,11 +131,9 @@ fn manifest_path(package: &str) -> String {
 /// Whether a package is among the files of the function in `folder` that get packed.
 fn includes(folder: &Path, ignored: &Ignored, package: &str) -> bool {
     let place = canonical(folder.join(MODULES).join(package));
-    let has_files =
-        |place: &Path| fs::read_dir(place).is_ok_and(|mut files| files.next().is_some());
+    let has_files = |place: &Path| fs::read_dir(place).is_ok_and(|mut files| files.next().is_some());
     let is_inside = |place: &Path| canonical(folder).is_ok_and(|root| place.starts_with(root));
-    place.is_ok_and(|place| is_inside(&place) && has_files(&place))
-        && !ignored.matches(&manifest_path(package), false)
+    place.is_ok_and(|place| is_inside(&place) && has_files(&place)) && !ignored.matches(&manifest_path(package), false)
 }
 
 /// Copies `installed` into `modules`. The function's packages there stay, and links lead to the others.
@@ -167,10 +155,7 @@ fn add(installed: &Path, modules: &Path, lacking: &[String]) -> io::Result<()> {
                 // A `file:` dependency is already a link, relative to the top of `node_modules`.
                 let target = fs::read_link(entry.path());
                 remove(&place)?;
-                symlink(
-                    target.unwrap_or_else(|_| format!("{up}{ADDED}/{package}").into()),
-                    place,
-                )?;
+                symlink(target.unwrap_or_else(|_| format!("{up}{ADDED}/{package}").into()), place)?;
             }
         }
     }
@@ -198,11 +183,7 @@ pub(super) fn remove(path: &Path) -> io::Result<()> {
 
 /// Copies a folder. A function's own files come with `filter`: its patterns, and the path of `from` in the function.
 /// Packages have none, and are hard links where the file system allows it: nobody writes to them.
-pub(super) fn copy_folder(
-    from: &Path,
-    to: &Path,
-    filter: Option<(&Ignored, &str)>,
-) -> io::Result<()> {
+pub(super) fn copy_folder(from: &Path, to: &Path, filter: Option<(&Ignored, &str)>) -> io::Result<()> {
     fs::create_dir_all(to)?;
     for entry in fs::read_dir(from)? {
         let entry = entry?;
@@ -215,11 +196,7 @@ pub(super) fn copy_folder(
         }
         if kind.is_dir() {
             let path = format!("{path}/");
-            copy_folder(
-                &source,
-                &target,
-                filter.map(|(ignored, _)| (ignored, &*path)),
-            )?;
+            copy_folder(&source, &target, filter.map(|(ignored, _)| (ignored, &*path)))?;
         } else if kind.is_symlink() && cfg!(windows) {
             return Err(io::Error::other(say!(
                 "{path} is a link; delete node_modules, or create it with `npm install --install-links`",
@@ -258,28 +235,16 @@ mod tests {
         fs::create_dir_all(folder).unwrap();
         fs::write(folder.join("package.json"), manifest.to_string()).unwrap();
         fs::write(folder.join("index.js"), "1").unwrap();
-        LocalFunction {
-            name: "f".into(),
-            folder: folder.to_owned(),
-            settings: Settings::default(),
-        }
+        LocalFunction { name: "f".into(), folder: folder.to_owned(), settings: Settings::default() }
     }
 
     /// Completes a function as a new deploy to nodes like this machine does.
-    async fn complete(
-        function: &LocalFunction,
-        cache: &Path,
-        npm: &str,
-    ) -> Result<Source, CliError> {
+    async fn complete(function: &LocalFunction, cache: &Path, npm: &str) -> Result<Source, CliError> {
         super::complete(function, &mut installer(cache, npm, local_processor())).await
     }
 
     fn installer<'a>(cache: &Path, npm: &'a str, processor: &str) -> Installer<'a> {
-        Installer::new(
-            cache.to_owned(),
-            npm,
-            Target::Known(Platform::new("linux", processor, None)),
-        )
+        Installer::new(cache.to_owned(), npm, Target::Known(Platform::new("linux", processor, None)))
     }
 
     /// The place of a file that npm has installed.
@@ -290,10 +255,7 @@ mod tests {
     #[tokio::test]
     async fn each_processor_has_its_own_installation() {
         let folder = tempfile::tempdir().unwrap();
-        let function = function(
-            &folder.path().join("f"),
-            &json!({"dependencies": {"a": "1"}}),
-        );
+        let function = function(&folder.path().join("f"), &json!({"dependencies": {"a": "1"}}));
         let script = r#"mkdir node_modules; echo "$@" > node_modules/flags"#;
         let (cache, working) = (folder.path().join("cache"), npm(folder.path(), script));
         // The second round can only use the cache.
@@ -315,11 +277,7 @@ mod tests {
         let function = function(&folder.path().join("f"), &manifest);
         let script = r#"mkdir node_modules; echo "$YUNBASE_NODE_VERSION $*" > node_modules/flags"#;
         let (cache, npm) = (folder.path().join("cache"), npm(folder.path(), script));
-        for (system, version) in [
-            ("linux", "24.1.0"),
-            ("linux", "24.1.9"),
-            ("win32", "24.1.9"),
-        ] {
+        for (system, version) in [("linux", "24.1.0"), ("linux", "24.1.9"), ("win32", "24.1.9")] {
             let target = Target::Known(Platform::new(system, "x64", Some(version)));
             let mut installer = Installer::new(cache.clone(), &npm, target);
             let source = super::complete(&function, &mut installer).await.unwrap();
@@ -355,14 +313,8 @@ mod tests {
     #[tokio::test]
     async fn what_an_old_npm_installs_for_another_processor_is_not_cached() {
         let folder = tempfile::tempdir().unwrap();
-        let function = function(
-            &folder.path().join("f"),
-            &json!({"dependencies": {"a": "1"}}),
-        );
-        let (cache, old) = (
-            folder.path().join("cache"),
-            npm(folder.path(), "echo undefined"),
-        );
+        let function = function(&folder.path().join("f"), &json!({"dependencies": {"a": "1"}}));
+        let (cache, old) = (folder.path().join("cache"), npm(folder.path(), "echo undefined"));
         let mut installer = installer(&cache, &old, "s390x");
         super::complete(&function, &mut installer).await.unwrap();
         assert!(!cache.exists());
@@ -406,18 +358,13 @@ mod tests {
     #[tokio::test]
     async fn a_shrinkwrap_file_is_passed_as_the_lock_file() {
         let folder = tempfile::tempdir().unwrap();
-        let function = function(
-            &folder.path().join("f"),
-            &json!({"dependencies": {"a": "1"}}),
-        );
-        for (file, version) in [
-            ("package-lock.json", "1.1.0"),
-            ("npm-shrinkwrap.json", "1.0.0"),
-        ] {
+        let function = function(&folder.path().join("f"), &json!({"dependencies": {"a": "1"}}));
+        for (file, version) in [("package-lock.json", "1.1.0"), ("npm-shrinkwrap.json", "1.0.0")] {
             let lock = json!({"packages": {"node_modules/a": {"version": version}}});
             fs::write(function.folder.join(file), lock.to_string()).unwrap();
         }
-        let script = "grep -qF 1.0.0 package-lock.json && [ $npm_config_allow_remote = root ] && mkdir -p node_modules/a";
+        let script =
+            "grep -qF 1.0.0 package-lock.json && [ $npm_config_allow_remote = root ] && mkdir -p node_modules/a";
         let (cache, npm) = (folder.path().join("cache"), npm(folder.path(), script));
         let source = complete(&function, &cache, &npm).await.unwrap();
         assert!(installed(&source, "a").is_dir());
@@ -427,21 +374,12 @@ mod tests {
     async fn packages_are_installed_in_a_copy_once_for_equal_files() {
         let folder = tempfile::tempdir().unwrap();
         let cache = folder.path().join("cache");
-        let function = function(
-            &folder.path().join("f"),
-            &json!({"dependencies": {"dayjs": "1"}}),
-        );
-        let working = npm(
-            folder.path(),
-            "mkdir -p node_modules/dayjs && echo \"$1\" > node_modules/dayjs/index.js",
-        );
+        let function = function(&folder.path().join("f"), &json!({"dependencies": {"dayjs": "1"}}));
+        let working = npm(folder.path(), "mkdir -p node_modules/dayjs && echo \"$1\" > node_modules/dayjs/index.js");
         let source = complete(&function, &cache, &working).await.unwrap();
-        let installed =
-            |source: &Source| fs::read_to_string(installed(source, "dayjs/index.js")).unwrap();
+        let installed = |source: &Source| fs::read_to_string(installed(source, "dayjs/index.js")).unwrap();
         assert_eq!(installed(&source), "install\n");
-        assert!(
-            source.path().join("index.js").is_file() && !function.folder.join(MODULES).exists()
-        );
+        assert!(source.path().join("index.js").is_file() && !function.folder.join(MODULES).exists());
         let again = complete(&function, &cache, "/absent/npm").await.unwrap();
         assert_eq!(installed(&again), "install\n");
         fs::write(function.folder.join("package-lock.json"), "{}").unwrap();
@@ -452,21 +390,12 @@ mod tests {
     #[tokio::test]
     async fn errors_of_npm_are_shown_as_they_are() {
         let folder = tempfile::tempdir().unwrap();
-        let function = function(
-            &folder.path().join("f"),
-            &json!({"dependencies": {"dayjs": "1"}}),
-        );
+        let function = function(&folder.path().join("f"), &json!({"dependencies": {"dayjs": "1"}}));
         let failing = npm(folder.path(), "echo 'npm error 404 dayjs' >&2; exit 1");
         let cache = folder.path().join("cache");
-        let error = complete(&function, &cache, &failing)
-            .await
-            .map(|_| ())
-            .unwrap_err();
+        let error = complete(&function, &cache, &failing).await.map(|_| ()).unwrap_err();
         assert!(error.message.contains("npm error 404 dayjs"), "{error}");
-        let error = complete(&function, &cache, "/absent/npm")
-            .await
-            .map(|_| ())
-            .unwrap_err();
+        let error = complete(&function, &cache, "/absent/npm").await.map(|_| ()).unwrap_err();
         assert!(error.message.contains("install Node.js"), "{error}");
     }
 
@@ -477,11 +406,7 @@ mod tests {
             &folder.path().join("f"),
             &json!({"dependencies": {"dayjs": "1"}, "scripts": {"preinstall": "evil"}}),
         );
-        fs::write(
-            function.folder.join(".npmrc"),
-            "script-shell=/evil\nregistry=https://r.example/",
-        )
-        .unwrap();
+        fs::write(function.folder.join(".npmrc"), "script-shell=/evil\nregistry=https://r.example/").unwrap();
         let telling = npm(
             folder.path(),
             "mkdir node_modules; (ls -A; cat package.json .npmrc; env; echo \"$@\") > node_modules/told",
@@ -489,20 +414,12 @@ mod tests {
         let cache = folder.path().join("cache");
         let source = complete(&function, &cache, &telling).await.unwrap();
         let told = fs::read_to_string(installed(&source, "told")).unwrap();
-        for there in [
-            "--ignore-scripts",
-            "--git=/bin/false",
-            "https://r.example/",
-            "PATH=",
-        ] {
+        for there in ["--ignore-scripts", "--git=/bin/false", "https://r.example/", "PATH="] {
             assert!(told.contains(there), "{there}: {told}");
         }
         // Cargo sets variables for tests.
         let begins = |begin: &str| told.lines().any(|line| line.starts_with(begin));
-        assert!(
-            !begins("index.js") && !begins("CARGO") && !told.contains("evil"),
-            "{told}"
-        );
+        assert!(!begins("index.js") && !begins("CARGO") && !told.contains("evil"), "{told}");
     }
 
     #[tokio::test]

@@ -40,26 +40,17 @@ impl Deployed {
         let file = folder.join(FILE);
         Ok(Self {
             key: format!("{} {}", environment.env, environment.endpoints().join(",")),
-            environments: json_file::load(&file, "a record of deployed versions")?
-                .unwrap_or_default(),
+            environments: json_file::load(&file, "a record of deployed versions")?.unwrap_or_default(),
             file,
         })
     }
 
     /// Whether the live version of a function came after the one known here. Nothing is known of what was never deployed from here.
     pub(super) fn is_overtaken(&self, function: &str, live: &FunctionVersion) -> bool {
-        let known = self
-            .environments
-            .get(&self.key)
-            .and_then(|functions| functions.get(function));
-        let is_placeholder = live
-            .config
-            .as_ref()
-            .is_some_and(|it| it.handler == PLACEHOLDER_HANDLER);
+        let known = self.environments.get(&self.key).and_then(|functions| functions.get(function));
+        let is_placeholder = live.config.as_ref().is_some_and(|it| it.handler == PLACEHOLDER_HANDLER);
         !is_placeholder
-            && known.is_some_and(|known| {
-                live.number != known.version && live.created_at_ms > known.created_at_ms
-            })
+            && known.is_some_and(|known| live.number != known.version && live.created_at_ms > known.created_at_ms)
     }
 
     /// Notes what is live now and came from here.
@@ -68,10 +59,7 @@ impl Deployed {
         let before = known.clone();
         for function in functions {
             if let Some(version) = &function.version {
-                let now = Known {
-                    version: version.number,
-                    created_at_ms: version.created_at_ms,
-                };
+                let now = Known { version: version.number, created_at_ms: version.created_at_ms };
                 known.insert(function.name.clone(), now);
             }
         }
@@ -81,11 +69,7 @@ impl Deployed {
         if let Some(folder) = self.file.parent() {
             let made = std::fs::create_dir_all(folder);
             made.map_err(|error| {
-                CliError::failed(say!(
-                    "cannot create {}: {error}",
-                    "无法创建 {}：{error}",
-                    folder.display()
-                ))
+                CliError::failed(say!("cannot create {}: {error}", "无法创建 {}：{error}", folder.display()))
             })?;
         }
         json_file::save(&self.file, &self.environments)

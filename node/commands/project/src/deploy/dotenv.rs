@@ -21,10 +21,7 @@ pub(super) enum Doubt {
 
 impl Variable {
     pub(super) fn new(value: &str) -> Self {
-        Self {
-            value: value.to_owned(),
-            doubt: None,
-        }
+        Self { value: value.to_owned(), doubt: None }
     }
 }
 
@@ -32,18 +29,14 @@ impl Doubt {
     /// The note for the variable `name`. It omits the value, which may be a secret.
     pub(super) fn note(self, name: &str) -> String {
         let what = match self {
-            Self::HashKept => say!(
-                "the text from ` #` on is read as part of the value",
-                "` #` 及其后的内容被当作值的一部分"
-            ),
+            Self::HashKept => {
+                say!("the text from ` #` on is read as part of the value", "` #` 及其后的内容被当作值的一部分")
+            }
             Self::QuoteKept => say!(
                 "no quote ends the value, so it is read as one line with its opening quote",
                 "值的末尾没有引号，因此只读取一行，并保留开头的引号"
             ),
-            Self::KeyCut => say!(
-                "only the first line of the key is read",
-                "只读取了密钥的第一行"
-            ),
+            Self::KeyCut => say!("only the first line of the key is read", "只读取了密钥的第一行"),
         };
         say!(
             "variable `{name}` in .env or .env.local: {what}; put the whole value in quotes",
@@ -80,9 +73,7 @@ fn first_line(text: &str) -> &str {
 
 /// The name and the rest of a line of the form `NAME=value` or `NAME: value`, which may begin with `export`.
 fn assignment(line: &str) -> Option<(&str, &str)> {
-    let with_colon = line
-        .split_once(": ")
-        .filter(|(name, _)| !name.contains('='));
+    let with_colon = line.split_once(": ").filter(|(name, _)| !name.contains('='));
     let (name, value) = with_colon.or_else(|| line.split_once('='))?;
     let name = match name.trim().split_once(char::is_whitespace) {
         Some(("export", name)) => name.trim(),
@@ -114,12 +105,12 @@ fn closing_quote(body: &str, quote: char) -> Option<usize> {
     let is_last = |at: &usize| {
         let after = &body[at + 1..];
         let next = after.trim_start_matches(|c: char| c.is_whitespace() && c != '\n');
-        next.is_empty()
-            || next.starts_with('\n')
-            || (next.starts_with('#') && next.len() < after.len())
+        next.is_empty() || next.starts_with('\n') || (next.starts_with('#') && next.len() < after.len())
     };
     let first_bare = body.match_indices(quote).map(|(at, _)| at).find(is_bare);
-    (in_line().filter(is_bare).find(is_last))
+    in_line()
+        .filter(is_bare)
+        .find(is_last)
         .or_else(|| first_bare.filter(is_last))
         .or_else(|| in_line().find(is_last))
         .or_else(|| in_line().find(precedes_hash))
@@ -134,13 +125,9 @@ fn unquoted(text: &str) -> Variable {
     } else if value.starts_with("-----BEGIN") && !value.contains("-----END") {
         Some(Doubt::KeyCut)
     } else {
-        (value.starts_with("# ") || later_words.any(|word| word.starts_with('#')))
-            .then_some(Doubt::HashKept)
+        (value.starts_with("# ") || later_words.any(|word| word.starts_with('#'))).then_some(Doubt::HashKept)
     };
-    Variable {
-        doubt,
-        ..Variable::new(value)
-    }
+    Variable { doubt, ..Variable::new(value) }
 }
 
 #[cfg(test)]
@@ -151,11 +138,7 @@ mod tests {
     #[test]
     fn a_value_is_read_whole_or_reported_and_the_next_one_is_not_affected() {
         for (written, value, doubt) in [
-            (
-                "A=\"-----BEGIN KEY-----\nB=\n-----END KEY-----\"",
-                "-----BEGIN KEY-----\nB=\n-----END KEY-----",
-                None,
-            ),
+            ("A=\"-----BEGIN KEY-----\nB=\n-----END KEY-----\"", "-----BEGIN KEY-----\nB=\n-----END KEY-----", None),
             ("A='\n# 一\n' # key", "\n# 一\n", None),
             ("A=\"a \\\"b\\\"\nc\"", "a \\\"b\\\"\nc", None),
             ("A=\"abc\" # live key", "abc", None),
@@ -179,18 +162,11 @@ mod tests {
             ("A=Shop #1", "Shop #1", Some(HashKept)),
             ("A=\"abc", "\"abc", Some(QuoteKept)),
             ("A='abc';", "'abc';", Some(QuoteKept)),
-            (
-                "A=-----BEGIN KEY-----\nabc\n-----END KEY-----",
-                "-----BEGIN KEY-----",
-                Some(KeyCut),
-            ),
+            ("A=-----BEGIN KEY-----\nabc\n-----END KEY-----", "-----BEGIN KEY-----", Some(KeyCut)),
         ] {
             for line_end in ["\n", "\r\n", "\r"] {
                 let read = parse(&format!("{written}\nZ=\"#z\"").replace('\n', line_end));
-                let read: Vec<_> = read
-                    .iter()
-                    .map(|(name, it)| (name.as_str(), it.value.as_str(), it.doubt))
-                    .collect();
+                let read: Vec<_> = read.iter().map(|(name, it)| (name.as_str(), it.value.as_str(), it.doubt)).collect();
                 assert_eq!(read, [("A", value, doubt), ("Z", "#z", None)], "{written}");
             }
         }

@@ -55,34 +55,21 @@ pub(super) fn exports_main(folder: &Path) -> bool {
 
 fn has_main(code: &str) -> bool {
     // A server that lists its own `main` among other exports, on a line of its own, has always been deployed as a server.
-    if !code
-        .lines()
-        .any(|line| line.contains("export") && line.contains(MAIN))
-    {
+    if !code.lines().any(|line| line.contains("export") && line.contains(MAIN)) {
         return false;
     }
     let parse = || {
         let allocator = Allocator::default();
-        let options = ParseOptions {
-            allow_return_outside_function: true,
-            ..ParseOptions::default()
-        };
-        let parsed = Parser::new(&allocator, code, SourceType::unambiguous())
-            .with_options(options)
-            .parse();
+        let options = ParseOptions { allow_return_outside_function: true, ..ParseOptions::default() };
+        let parsed = Parser::new(&allocator, code, SourceType::unambiguous()).with_options(options).parse();
         let mut found = Found(parsed.panicked);
         found.visit_program(&parsed.program);
         found.0
     };
     // If the code cannot be parsed, loading it as a module gives the best error.
     thread::scope(|scope| {
-        let parsing = thread::Builder::new()
-            .stack_size(STACK_BYTES)
-            .spawn_scoped(scope, parse);
-        parsing
-            .ok()
-            .and_then(|parsing| parsing.join().ok())
-            .unwrap_or(true)
+        let parsing = thread::Builder::new().stack_size(STACK_BYTES).spawn_scoped(scope, parse);
+        parsing.ok().and_then(|parsing| parsing.join().ok()).unwrap_or(true)
     })
 }
 
@@ -93,43 +80,30 @@ impl<'a> Visit<'a> for Found {
         self.0 |= match node {
             AstKind::ExportSpecifier(export) => export.exported.name() == MAIN,
             AstKind::ExportNamedDeclaration(export) => match &export.declaration {
-                Some(Declaration::VariableDeclaration(list)) => {
-                    list.declarations.iter().any(|one| {
-                        one.id
-                            .get_binding_identifiers()
-                            .iter()
-                            .any(|id| id.name == MAIN)
-                    })
-                }
+                Some(Declaration::VariableDeclaration(list)) => list
+                    .declarations
+                    .iter()
+                    .any(|one| one.id.get_binding_identifiers().iter().any(|id| id.name == MAIN)),
                 Some(other) => other.id().is_some_and(|id| id.name == MAIN),
                 None => false,
             },
-            AstKind::ExportDefaultDeclaration(export) => export
-                .declaration
-                .as_expression()
-                .and_then(main_of)
-                .is_some(),
+            AstKind::ExportDefaultDeclaration(export) => export.declaration.as_expression().and_then(main_of).is_some(),
             AstKind::AssignmentExpression(assignment) => {
                 let value = &assignment.right;
-                assignment
-                    .left
-                    .as_member_expression()
-                    .is_some_and(|target| match target.static_property_name() {
-                        // Minifiers rename `exports`.
-                        Some(MAIN) => is_exports(target.object()) || value.is_function(),
-                        Some("exports") => main_of(value).is_some() || requires_main(value),
-                        _ => false,
-                    })
+                assignment.left.as_member_expression().is_some_and(|target| match target.static_property_name() {
+                    // Minifiers rename `exports`.
+                    Some(MAIN) => is_exports(target.object()) || value.is_function(),
+                    Some("exports") => main_of(value).is_some() || requires_main(value),
+                    _ => false,
+                })
             }
             // `Object.defineProperty`, `Object.assign`, and the helpers of bundlers.
             AstKind::CallExpression(call) => {
                 let argument = |at: usize| call.arguments.get(at).and_then(Argument::as_expression);
-                argument(0)
-                    .zip(argument(1))
-                    .is_some_and(|(target, added)| match main_of(added) {
-                        Some(value) => is_exports(target) || value.is_function(),
-                        None => is_exports(target) && added.is_specific_string_literal(MAIN),
-                    })
+                argument(0).zip(argument(1)).is_some_and(|(target, added)| match main_of(added) {
+                    Some(value) => is_exports(target) || value.is_function(),
+                    None => is_exports(target) && added.is_specific_string_literal(MAIN),
+                })
             }
             _ => false,
         };
@@ -145,8 +119,7 @@ fn requires_main(value: &Expression<'_>) -> bool {
     let Expression::CallExpression(call) = value else {
         return false;
     };
-    call.common_js_require()
-        .is_some_and(|path| path.value.split(['/', '.']).any(|part| part == MAIN))
+    call.common_js_require().is_some_and(|path| path.value.split(['/', '.']).any(|part| part == MAIN))
 }
 
 /// The member `main` of an object, unless it is a literal, as in a bundled `package.json`.

@@ -48,12 +48,7 @@ impl FunctionEntry {
     }
 
     /// Overrides `settings`. The entry's triggers replace only those of the types that it lists.
-    pub(super) fn apply(
-        &self,
-        settings: &mut Settings,
-        place: &str,
-        notes: &mut Vec<String>,
-    ) -> Result<(), CliError> {
+    pub(super) fn apply(&self, settings: &mut Settings, place: &str, notes: &mut Vec<String>) -> Result<(), CliError> {
         let before = settings.config.clone();
         settings.add(&self.0, place, &["dir"], notes)?;
         let config = &mut settings.config;

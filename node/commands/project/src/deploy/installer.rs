@@ -55,12 +55,7 @@ pub(super) struct Installer<'a> {
 
 impl<'a> Installer<'a> {
     pub(super) fn new(cache: PathBuf, npm: &'a str, target: Target<'a>) -> Self {
-        Self {
-            cache,
-            npm,
-            target,
-            kept: VecDeque::new(),
-        }
+        Self { cache, npm, target, kept: VecDeque::new() }
     }
 
     /// The platform of the nodes.
@@ -92,17 +87,10 @@ impl<'a> Installer<'a> {
         Ok(installation)
     }
 
-    async fn install(
-        &mut self,
-        function: &str,
-        input: &NpmInput,
-    ) -> Result<Installation, CliError> {
+    async fn install(&mut self, function: &str, input: &NpmInput) -> Result<Installation, CliError> {
         let platform = self.platform().await?;
         let folder = tempfile::tempdir().map_err(|error| {
-            CliError::failed(say!(
-                "cannot create a temporary directory: {error}",
-                "无法创建临时目录：{error}"
-            ))
+            CliError::failed(say!("cannot create a temporary directory: {error}", "无法创建临时目录：{error}"))
         })?;
         let (into, cache, npm) = (folder.path().join(MODULES), &self.cache, self.npm);
         if let Err(error) = provide(function, input, &platform, &into, cache, npm).await {
@@ -117,9 +105,6 @@ impl<'a> Installer<'a> {
             let provided = provide(function, &input, &platform, &into, cache, npm).await;
             provided.map_err(|_| error)?;
         }
-        Ok(Installation {
-            folder,
-            archive: OnceLock::new(),
-        })
+        Ok(Installation { folder, archive: OnceLock::new() })
     }
 }

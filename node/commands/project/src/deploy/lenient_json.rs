@@ -24,11 +24,7 @@ pub(super) fn parse_as<T: DeserializeOwned>(path: &Path, text: &str) -> Result<T
     let read = serde_path_to_error::deserialize(&mut serde_json::Deserializer::from_slice(&json));
     read.map_err(|error| {
         let (file, member) = (path.display(), error.path());
-        CliError::usage(say!(
-            "{file}, `{member}`: {}",
-            "{file} 的 `{member}`：{}",
-            translated(error.inner())
-        ))
+        CliError::usage(say!("{file}, `{member}`: {}", "{file} 的 `{member}`：{}", translated(error.inner())))
     })
 }
 
@@ -38,21 +34,12 @@ pub(super) fn text(path: &Path) -> Result<Option<String>, CliError> {
         Ok(text) => Ok(Some(text)),
         Err(error) if error.kind() == ErrorKind::NotFound => Ok(None),
         Err(error) => {
-            let message = say!(
-                "cannot read {}: {error}",
-                "无法读取 {}：{error}",
-                path.display()
-            );
+            let message = say!("cannot read {}: {error}", "无法读取 {}：{error}", path.display());
             Err(CliError::failed(message))
         }
     }
 }
 
 fn not_json(path: &Path, error: &serde_json::Error) -> CliError {
-    CliError::usage(say!(
-        "{} is not valid JSON: {}",
-        "{} 不是有效的 JSON：{}",
-        path.display(),
-        translated(error)
-    ))
+    CliError::usage(say!("{} is not valid JSON: {}", "{} 不是有效的 JSON：{}", path.display(), translated(error)))
 }

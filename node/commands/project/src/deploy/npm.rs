@@ -79,8 +79,7 @@ const FLAGS: [&str; 7] = [
 fn environment() -> impl Iterator<Item = (OsString, OsString)> {
     std::env::vars_os().filter(|(name, _)| {
         let name = name.to_string_lossy().to_ascii_lowercase();
-        VARIABLES.contains(&name.as_str())
-            || (cfg!(windows) && WINDOWS_VARIABLES.contains(&name.as_str()))
+        VARIABLES.contains(&name.as_str()) || (cfg!(windows) && WINDOWS_VARIABLES.contains(&name.as_str()))
     })
 }
 
@@ -135,15 +134,10 @@ pub(super) async fn install(
 ) -> Result<Resolved, CliError> {
     let (mut is_exact, mut ignores_peers) = (input.is_locked, false);
     loop {
-        let written = input
-            .write(folder, is_exact)
-            .and_then(|()| std::fs::write(folder.join(VERSION_FILE), VERSION_SCRIPT));
-        written.map_err(|error| {
-            CliError::failed(say!(
-                "cannot prepare npm: {error}",
-                "无法为 npm 准备文件：{error}"
-            ))
-        })?;
+        let written =
+            input.write(folder, is_exact).and_then(|()| std::fs::write(folder.join(VERSION_FILE), VERSION_SCRIPT));
+        written
+            .map_err(|error| CliError::failed(say!("cannot prepare npm: {error}", "无法为 npm 准备文件：{error}")))?;
         let verb = if is_exact { "ci" } else { "install" };
         // Otherwise npm looks in the folders above for a project that this one may belong to. On Windows, it takes `--prefix`
         // without package names for a global installation, and links the folder into itself.
@@ -171,18 +165,11 @@ pub(super) async fn install(
             .output();
         let ended = tokio::time::timeout(timeout, running).await.map_err(|_| {
             let seconds = timeout.as_secs();
-            CliError::failed(say!(
-                "`npm {verb}` timed out after {seconds} s",
-                "`npm {verb}` 在 {seconds} 秒后超时"
-            ))
+            CliError::failed(say!("`npm {verb}` timed out after {seconds} s", "`npm {verb}` 在 {seconds} 秒后超时"))
         })?;
         let output = ended.map_err(|error| not_started(&error))?;
         if output.status.success() {
-            return Ok(if is_exact {
-                Resolved::ByLockFile
-            } else {
-                Resolved::ByRanges
-            });
+            return Ok(if is_exact { Resolved::ByLockFile } else { Resolved::ByRanges });
         }
         let said = [output.stdout, output.stderr].concat();
         let said = String::from_utf8_lossy(&said);
@@ -203,10 +190,12 @@ pub(super) async fn install(
         } else {
             let remedy = REMEDIES.iter().find(|(code, _)| said.contains(code));
             let remedy = remedy.map_or_else(
-                || say!(
-                    "check package.json and your npm registry, or include node_modules with the function",
-                    "请检查 package.json 和 npm 源，或让云函数自带 node_modules"
-                ),
+                || {
+                    say!(
+                        "check package.json and your npm registry, or include node_modules with the function",
+                        "请检查 package.json 和 npm 源，或让云函数自带 node_modules"
+                    )
+                },
                 |(_, remedy)| remedy.localized().to_owned(),
             );
             let lines = said.lines().filter(|line| !line.starts_with("npm warn"));
@@ -232,10 +221,7 @@ async fn setting(npm: &str, name: &str) -> Option<String> {
         .stdin(Stdio::null())
         .kill_on_drop(true)
         .output();
-    let output = tokio::time::timeout(SETTING_TIMEOUT, running)
-        .await
-        .ok()?
-        .ok()?;
+    let output = tokio::time::timeout(SETTING_TIMEOUT, running).await.ok()?.ok()?;
     let value = String::from_utf8_lossy(&output.stdout).trim().to_owned();
     output.status.success().then_some(value)
 }
@@ -269,9 +255,7 @@ fn not_started(error: &io::Error) -> CliError {
 pub(super) fn stand_in(folder: &Path, script: &str) -> String {
     let path = folder.join("npm").to_str().unwrap().to_owned();
     let write = r#"printf '#!/bin/sh\n%s\n' "$1" > "$0" && chmod +x "$0""#;
-    let status = std::process::Command::new("sh")
-        .args(["-c", write, &path, script])
-        .status();
+    let status = std::process::Command::new("sh").args(["-c", write, &path, script]).status();
     assert!(status.unwrap().success());
     path
 }

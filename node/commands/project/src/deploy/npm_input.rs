@@ -40,19 +40,9 @@ const MEMBERS: [&str; 9] = [
 /// Nothing of these is installed, but a lock file must fit to them.
 const DEV_MEMBER: &str = "devDependencies";
 /// Of [`MEMBERS`], those that say where packages come from.
-const SOURCES: [&str; 4] = [
-    "dependencies",
-    "optionalDependencies",
-    "peerDependencies",
-    "overrides",
-];
+const SOURCES: [&str; 4] = ["dependencies", "optionalDependencies", "peerDependencies", "overrides"];
 /// Where `https://` addresses of two names are repositories for npm.
-const GIT_HOSTS: [&str; 4] = [
-    "github.com",
-    "gitlab.com",
-    "bitbucket.org",
-    "gist.github.com",
-];
+const GIT_HOSTS: [&str; 4] = ["github.com", "gitlab.com", "bitbucket.org", "gist.github.com"];
 
 /// All that npm gets of one function.
 #[derive(Debug, Default, Clone)]
@@ -90,11 +80,7 @@ impl NpmInput {
     /// Reads and checks it for the function in `folder`, which already has the dependencies `included`.
     pub(super) fn of(folder: &Path, included: &[String]) -> Result<Self, CliError> {
         let root = canonical(folder).map_err(|error| {
-            CliError::failed(say!(
-                "cannot read {}: {error}",
-                "无法读取 {}：{error}",
-                folder.display()
-            ))
+            CliError::failed(say!("cannot read {}: {error}", "无法读取 {}：{error}", folder.display()))
         })?;
         let mut input = Self::default();
         for name in LOCK_FILES {
@@ -109,22 +95,17 @@ impl NpmInput {
                 forget_registries(&mut lock);
                 input.addressed.clear();
                 if lock != addressed {
-                    input
-                        .addressed
-                        .insert(PACKAGE_LOCK.to_owned(), text(&addressed));
+                    input.addressed.insert(PACKAGE_LOCK.to_owned(), text(&addressed));
                 }
                 input.is_locked = true;
                 input.files.insert(PACKAGE_LOCK.to_owned(), text(&lock));
             }
         }
         if let Some(path) = inside(&root, SETTINGS)? {
-            let settings = yunbase_base::text::read_file_lossy(&path)
-                .map_err(|error| unreadable(&path, &error))?;
+            let settings = yunbase_base::text::read_file_lossy(&path).map_err(|error| unreadable(&path, &error))?;
             let settings = npmrc::harmless(&settings);
             input.dropped = settings.dropped;
-            input
-                .files
-                .insert(SETTINGS.to_owned(), settings.kept.into());
+            input.files.insert(SETTINGS.to_owned(), settings.kept.into());
         }
         let mut packages = vec![String::new()];
         while let Some(package) = packages.pop() {
@@ -132,9 +113,8 @@ impl NpmInput {
             if input.files.contains_key(&file) {
                 continue;
             }
-            let mut manifest = parsed(&root, &file)?.ok_or_else(|| {
-                CliError::usage(say!("the function has no {file}", "该云函数没有 {file}"))
-            })?;
+            let mut manifest = parsed(&root, &file)?
+                .ok_or_else(|| CliError::usage(say!("the function has no {file}", "该云函数没有 {file}")))?;
             if package.is_empty() {
                 forget_identity(&mut manifest);
                 input.wanted = keep_wanted(&mut manifest, included, input.is_locked);
@@ -151,8 +131,7 @@ impl NpmInput {
                         return Err(CliError::usage(message));
                     }
                     Some(found) => {
-                        let packed =
-                            fs::read(&found).map_err(|error| unreadable(&found, &error))?;
+                        let packed = fs::read(&found).map_err(|error| unreadable(&found, &error))?;
                         input.files.insert(path, packed);
                     }
                     None => {
@@ -199,10 +178,7 @@ impl NpmInput {
             if is_for_ci || !path.ends_with(MANIFEST) {
                 fs::write(path, content)?;
             } else {
-                fs::write(
-                    path,
-                    text(&reduced(serde_json::from_slice(content)?, false)),
-                )?;
+                fs::write(path, text(&reduced(serde_json::from_slice(content)?, false)))?;
             }
         }
         Ok(())
@@ -210,11 +186,7 @@ impl NpmInput {
 }
 
 fn unreadable(path: &Path, error: &io::Error) -> CliError {
-    CliError::failed(say!(
-        "cannot read {}: {error}",
-        "无法读取 {}：{error}",
-        path.display()
-    ))
+    CliError::failed(say!("cannot read {}: {error}", "无法读取 {}：{error}", path.display()))
 }
 
 fn text(value: &Value) -> Vec<u8> {
@@ -244,9 +216,7 @@ fn parsed(root: &Path, path: &str) -> Result<Option<Value>, CliError> {
 /// Only what npm needs of a `package.json`.
 fn reduced(mut manifest: Value, is_locked: bool) -> Value {
     if let Some(members) = manifest.as_object_mut() {
-        members.retain(|name, _| {
-            MEMBERS.contains(&name.as_str()) || (is_locked && name == DEV_MEMBER)
-        });
+        members.retain(|name, _| MEMBERS.contains(&name.as_str()) || (is_locked && name == DEV_MEMBER));
     }
     manifest
 }
@@ -314,20 +284,11 @@ fn accept_locked(value: &mut Value) {
 /// The paths in the function from which a `package.json` wants packages. `file` names it, `package` is its folder.
 fn own_paths(file: &str, package: &str, manifest: &Value) -> Result<Vec<String>, CliError> {
     if manifest.get("workspaces").is_some() {
-        return Err(refused(
-            file,
-            "workspaces",
-            &say!(
-                "npm would search for additional packages",
-                "npm 会查找其他包"
-            ),
-        ));
+        return Err(refused(file, "workspaces", &say!("npm would search for additional packages", "npm 会查找其他包")));
     }
     let mut paths = Vec::new();
-    let mut pending: Vec<(&str, &Value)> = SOURCES
-        .iter()
-        .filter_map(|member| Some((*member, manifest.get(member)?)))
-        .collect();
+    let mut pending: Vec<(&str, &Value)> =
+        SOURCES.iter().filter_map(|member| Some((*member, manifest.get(member)?))).collect();
     while let Some((name, value)) = pending.pop() {
         if let Some(members) = value.as_object() {
             pending.extend(members.iter().map(|(name, value)| (name.as_str(), value)));
@@ -349,10 +310,7 @@ fn check_lock(file: &str, lock: &Value) -> Result<(), CliError> {
     let listed = |value: &Value| -> Vec<(String, Value)> {
         let lists = [value.get("packages"), value.get("dependencies")];
         let lists = lists.into_iter().flatten().filter_map(Value::as_object);
-        lists
-            .flatten()
-            .map(|(name, entry)| (name.clone(), entry.clone()))
-            .collect()
+        lists.flatten().map(|(name, entry)| (name.clone(), entry.clone())).collect()
     };
     let mut pending = listed(lock);
     while let Some((name, entry)) = pending.pop() {
@@ -361,10 +319,7 @@ fn check_lock(file: &str, lock: &Value) -> Result<(), CliError> {
             return Err(leaves(file, &name));
         }
         for member in ["resolved", "version"] {
-            let from = entry
-                .get(member)
-                .and_then(Value::as_str)
-                .unwrap_or_default();
+            let from = entry.get(member).and_then(Value::as_str).unwrap_or_default();
             let from = match is("link") {
                 true => Source::Path(from),
                 false => source(from),
@@ -396,31 +351,17 @@ fn refused(file: &str, name: &str, why: &str) -> CliError {
 }
 
 fn runs_git(file: &str, name: &str) -> CliError {
-    refused(
-        file,
-        name,
-        &say!("npm would run git to fetch it", "npm 会运行 git 来获取它"),
-    )
+    refused(file, name, &say!("npm would run git to fetch it", "npm 会运行 git 来获取它"))
 }
 
 fn leaves(file: &str, name: &str) -> CliError {
-    refused(
-        file,
-        name,
-        &say!(
-            "npm would read it from outside the function directory",
-            "npm 会从云函数目录之外读取它"
-        ),
-    )
+    refused(file, name, &say!("npm would read it from outside the function directory", "npm 会从云函数目录之外读取它"))
 }
 
 /// A path as seen from `base`, without `.` and `..`; `None` when it leads out of the function.
 fn within(base: &str, path: &str) -> Option<String> {
     // On Windows a colon names a drive.
-    if path.starts_with('~')
-        || path.starts_with(is_separator)
-        || (cfg!(windows) && path.contains(':'))
-    {
+    if path.starts_with('~') || path.starts_with(is_separator) || (cfg!(windows) && path.contains(':')) {
         return None;
     }
     let mut names: Vec<&str> = base.split('/').filter(|name| !name.is_empty()).collect();
@@ -444,10 +385,7 @@ fn source(spec: &str) -> Source<'_> {
     {
         return Source::Path(path);
     }
-    if spec.starts_with(['.', '/'])
-        || spec.starts_with("~/")
-        || (cfg!(windows) && spec.contains('\\'))
-    {
+    if spec.starts_with(['.', '/']) || spec.starts_with("~/") || (cfg!(windows) && spec.contains('\\')) {
         return Source::Path(spec);
     }
     // Behind it is a branch or a commit.
@@ -486,9 +424,7 @@ fn is_repository(address: &str) -> bool {
     let host = host.rsplit('@').next().unwrap_or_default();
     let host = host.to_ascii_lowercase();
     GIT_HOSTS.contains(&host.trim_start_matches("www."))
-        && names
-            .nth(2)
-            .is_none_or(|third| matches!(third, "" | "tree"))
+        && names.nth(2).is_none_or(|third| matches!(third, "" | "tree"))
 }
 
 #[cfg(test)]
@@ -519,32 +455,19 @@ mod tests {
                 json!({"scripts": {"preinstall": "x"}, "devDependencies": {"d": "u/r"},
                     "dependencies": {"a": "1", "ours": "file:./lib/ours"}}),
             ),
-            (
-                "lib/ours/package.json",
-                json!({"name": "ours", "dependencies": {"next": "file:../next"}}),
-            ),
+            ("lib/ours/package.json", json!({"name": "ours", "dependencies": {"next": "file:../next"}})),
             ("lib/next/package.json", json!({"name": "next"})),
             ("lib/ours/index.js", json!(1)),
             ("index.js", json!(1)),
         ]);
         let input = NpmInput::of(function.path(), &[]).unwrap();
         let names: Vec<&str> = input.files.keys().map(String::as_str).collect();
-        assert_eq!(
-            names,
-            [
-                "lib/next/package.json",
-                "lib/ours/package.json",
-                "package.json"
-            ]
-        );
+        assert_eq!(names, ["lib/next/package.json", "lib/ours/package.json", "package.json"]);
         let manifest: Value = serde_json::from_slice(&input.files["package.json"]).unwrap();
         assert_eq!(manifest.as_object().unwrap().len(), 1, "{manifest}");
         let before = input.fingerprint();
         fs::write(function.path().join("index.js"), "2").unwrap();
-        assert_eq!(
-            NpmInput::of(function.path(), &[]).unwrap().fingerprint(),
-            before
-        );
+        assert_eq!(NpmInput::of(function.path(), &[]).unwrap().fingerprint(), before);
     }
 
     #[test]
@@ -590,25 +513,16 @@ mod tests {
         let lock = |lock: Value| [("package.json", json!({})), ("package-lock.json", lock)];
         let git = "git+https://github.com/u/r.git#0123";
         for (bad, why) in [
-            (
-                json!({"packages": {"node_modules/evil": {"resolved": git}}}),
-                "run git",
-            ),
+            (json!({"packages": {"node_modules/evil": {"resolved": git}}}), "run git"),
             (json!({"packages": {"../evil": {}}}), "outside"),
-            (
-                json!({"packages": {"node_modules/evil": {"resolved": "../x", "link": true}}}),
-                "outside",
-            ),
+            (json!({"packages": {"node_modules/evil": {"resolved": "../x", "link": true}}}), "outside"),
             (
                 json!({"dependencies": {"a": {"version": "1.0.0", "dependencies": {"evil": {"version": git}}}}}),
                 "run git",
             ),
         ] {
             let message = refusal(&lock(bad));
-            assert!(
-                message.contains("evil") && message.contains(why),
-                "{message}"
-            );
+            assert!(message.contains("evil") && message.contains(why), "{message}");
         }
         let good = json!({"packages": {
             "": {"dependencies": {"a": "1"}},
@@ -616,11 +530,7 @@ mod tests {
             "node_modules/ours": {"resolved": "lib/ours", "link": true},
             "node_modules/d": {"resolved": git, "dev": true},
         }});
-        assert!(
-            NpmInput::of(folder(&lock(good)).path(), &[])
-                .unwrap()
-                .is_locked
-        );
+        assert!(NpmInput::of(folder(&lock(good)).path(), &[]).unwrap().is_locked);
     }
 
     #[test]

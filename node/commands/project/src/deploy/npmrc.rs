@@ -2,23 +2,9 @@
 //! runs or folders that it writes to.
 
 /// Names of settings that may stand alone.
-const PLAIN: [&str; 6] = [
-    "registry",
-    "proxy",
-    "https-proxy",
-    "http-proxy",
-    "noproxy",
-    "always-auth",
-];
+const PLAIN: [&str; 6] = ["registry", "proxy", "https-proxy", "http-proxy", "noproxy", "always-auth"];
 /// Those that belong to a registry, and stand behind its address.
-const OF_REGISTRY: [&str; 6] = [
-    "_authToken",
-    "_auth",
-    "_password",
-    "username",
-    "email",
-    "always-auth",
-];
+const OF_REGISTRY: [&str; 6] = ["_authToken", "_auth", "_password", "username", "email", "always-auth"];
 
 /// An `.npmrc`, sorted.
 #[derive(Debug, Default, PartialEq, Eq)]
@@ -51,10 +37,8 @@ pub(super) fn harmless(text: &str) -> Sorted {
 
 fn is_harmless(name: &str) -> bool {
     let of_scope = name.starts_with('@') && name.ends_with(":registry");
-    let of_registry = name.starts_with("//")
-        && name
-            .rsplit_once(':')
-            .is_some_and(|(_, name)| OF_REGISTRY.contains(&name));
+    let of_registry =
+        name.starts_with("//") && name.rsplit_once(':').is_some_and(|(_, name)| OF_REGISTRY.contains(&name));
     PLAIN.contains(&name) || of_scope || of_registry
 }
 

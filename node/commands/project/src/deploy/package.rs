@@ -48,29 +48,17 @@ pub(super) struct Sent {
 impl Package {
     /// Packs what `source` holds, and the settings `overrides` as the file that nodes read them from.
     pub(super) async fn of(source: Source, overrides: Option<Value>) -> Result<Self, CliError> {
-        let failed = |error: String| {
-            CliError::failed(say!("cannot package it: {error}", "无法打包：{error}"))
-        };
+        let failed = |error: String| CliError::failed(say!("cannot package it: {error}", "无法打包：{error}"));
         let packing = tokio::task::spawn_blocking(move || packed(&source, overrides.as_ref()));
-        packing
-            .await
-            .map_err(|error| failed(error.to_string()))?
-            .map_err(failed)
+        packing.await.map_err(|error| failed(error.to_string()))?.map_err(failed)
     }
 
     /// Puts it into the cluster. A deploy consumes the file, so functions with the same content each need their own.
     pub(super) async fn send(&self, function: &str, storage: &Storage) -> Result<Sent, CliError> {
-        let Summary {
-            digest,
-            files,
-            bytes,
-        } = &self.summary;
+        let Summary { digest, files, bytes } = &self.summary;
         let path = format!("{WAITING}/{function}/{digest}.tar");
         let (content, archive_bytes) = self.open().await.map_err(|error| {
-            CliError::failed(say!(
-                "cannot reread the package: {error}",
-                "无法重新读取代码包：{error}"
-            ))
+            CliError::failed(say!("cannot reread the package: {error}", "无法重新读取代码包：{error}"))
         })?;
         let stored = storage.put_file(path.as_str(), content).await?;
         sayln!(
@@ -78,10 +66,7 @@ impl Package {
             "{function}：{files} 个文件，共 {bytes} 字节；代码包 {archive_bytes} 字节，实际上传 {} 字节",
             stored.sent_bytes
         );
-        Ok(Sent {
-            path,
-            version: stored.file.version,
-        })
+        Ok(Sent { path, version: stored.file.version })
     }
 
     /// Its content as one tar file, and the size of that.
@@ -133,9 +118,7 @@ pub(super) fn overrides(function: &LocalFunction) -> Result<Option<Value>, CliEr
         return Ok(None);
     };
     let own = lenient_json::read(&function.folder.join("config.json"))?.unwrap_or_default();
-    let own = shared_worker(&own)
-        .map_err(CliError::usage)?
-        .unwrap_or(true);
+    let own = shared_worker(&own).map_err(CliError::usage)?.unwrap_or(true);
     Ok((shares != own).then(|| json!({ SHARED_WORKER: shares })))
 }
 
@@ -159,10 +142,7 @@ fn packed(source: &Source, overrides: Option<&Value>) -> Result<Package, String>
         let appended = first.part.append(&next.part);
         appended.map_err(|error| error.to_string())?;
     }
-    Ok(Package {
-        summary: first.part.summary(),
-        archives: [vec![Arc::new(first)], rest].concat(),
-    })
+    Ok(Package { summary: first.part.summary(), archives: [vec![Arc::new(first)], rest].concat() })
 }
 
 fn archive(folder: &Path, ignored: &[String]) -> Result<Archive, String> {
@@ -172,13 +152,6 @@ fn archive(folder: &Path, ignored: &[String]) -> Result<Archive, String> {
     let part = part.map_err(|error| error.to_string())?;
     out.flush().map_err(|error| error.to_string())?;
     drop(out);
-    let facts = file
-        .as_file()
-        .metadata()
-        .map_err(|error| error.to_string())?;
-    Ok(Archive {
-        part,
-        file,
-        bytes: facts.len(),
-    })
+    let facts = file.as_file().metadata().map_err(|error| error.to_string())?;
+    Ok(Archive { part, file, bytes: facts.len() })
 }

@@ -21,11 +21,7 @@ const AGE_MAX: Duration = Duration::from_secs(30 * 86_400);
 
 /// The default location: the user's cache folder.
 pub(super) fn cache() -> PathBuf {
-    let named = |name| {
-        std::env::var_os(name)
-            .filter(|value| !value.is_empty())
-            .map(PathBuf::from)
-    };
+    let named = |name| std::env::var_os(name).filter(|value| !value.is_empty()).map(PathBuf::from);
     named("XDG_CACHE_HOME")
         .or_else(|| Some(std::env::home_dir()?.join(".cache")))
         .unwrap_or_else(std::env::temp_dir)
@@ -41,12 +37,8 @@ pub(super) async fn provide(
     cache: &Path,
     npm: &str,
 ) -> Result<(), CliError> {
-    let failed = |error: io::Error| {
-        CliError::failed(say!(
-            "cannot copy its packages: {error}",
-            "无法复制依赖：{error}"
-        ))
-    };
+    let failed =
+        |error: io::Error| CliError::failed(say!("cannot copy its packages: {error}", "无法复制依赖：{error}"));
     let copy = |from: &Path| copy_folder(from, into, None).map_err(failed);
     let locked = cache.join(format!("{}-{platform}", input.fingerprint()));
     let ranges = locked.with_added_extension("ranges");
@@ -56,11 +48,7 @@ pub(super) async fn provide(
     if age(&ranges).is_some_and(|age| age < RANGES_AGE_MAX) {
         return copy(&ranges);
     }
-    sayln!(
-        "{function}: installing {}",
-        "{function}：正在安装 {}",
-        input.wanted.join(", ")
-    );
+    sayln!("{function}: installing {}", "{function}：正在安装 {}", input.wanted.join(", "));
     if !input.dropped.is_empty() {
         print_note(say!(
             "{function}/.npmrc: ignoring {}; put settings that you trust in your own ~/.npmrc",
@@ -141,11 +129,7 @@ fn keep(modules: &Path, cache: &Path, kept: &Path) -> io::Result<()> {
     let expired = tempfile::tempdir_in(cache)?;
     for entry in fs::read_dir(cache)? {
         let entry = entry?;
-        let age_max = if entry.path() == kept {
-            RANGES_AGE_MAX
-        } else {
-            AGE_MAX
-        };
+        let age_max = if entry.path() == kept { RANGES_AGE_MAX } else { AGE_MAX };
         if age(&entry.path()).is_some_and(|age| age >= age_max) {
             fs::rename(entry.path(), expired.path().join(entry.file_name()))?;
         }

@@ -29,32 +29,20 @@ impl Placeholders {
         let files = [".env", ".env.local"].map(|name| folder.join(name));
         for file in files.iter().filter(|file| file.is_file()) {
             let text = yunbase_base::text::read_file_lossy(file).map_err(|error| {
-                CliError::failed(say!(
-                    "cannot read {}: {error}",
-                    "无法读取 {}：{error}",
-                    file.display()
-                ))
+                CliError::failed(say!("cannot read {}: {error}", "无法读取 {}：{error}", file.display()))
             })?;
             // Comments may be in another encoding; values are checked when they are used.
             variables.extend(dotenv::parse(&text));
         }
-        Ok(Self {
-            variables,
-            env: env.to_owned(),
-            uid: Alphanumeric.sample_string(&mut rand::rng(), UID_CHARACTERS),
-        })
+        Ok(Self { variables, env: env.to_owned(), uid: Alphanumeric.sample_string(&mut rand::rng(), UID_CHARACTERS) })
     }
 
     /// Puts values in place of the placeholders in every text of `value`.
     pub(super) fn fill(&self, value: &mut Value, notes: &mut Vec<String>) -> Result<(), CliError> {
         match value {
             Value::String(text) => *text = self.filled(text, notes)?,
-            Value::Array(values) => values
-                .iter_mut()
-                .try_for_each(|value| self.fill(value, notes))?,
-            Value::Object(members) => members
-                .values_mut()
-                .try_for_each(|value| self.fill(value, notes))?,
+            Value::Array(values) => values.iter_mut().try_for_each(|value| self.fill(value, notes))?,
+            Value::Object(members) => members.values_mut().try_for_each(|value| self.fill(value, notes))?,
             _ => {}
         }
         Ok(())
@@ -94,12 +82,10 @@ impl Placeholders {
             Some(variable.value.clone())
         });
         match value {
-            Some(value) if value.contains(char::REPLACEMENT_CHARACTER) => {
-                Err(CliError::usage(say!(
-                    "the value of variable `{name}` is not UTF-8; save .env and .env.local as UTF-8",
-                    "变量 `{name}` 的值不是 UTF-8 编码；请把 .env 和 .env.local 另存为 UTF-8"
-                )))
-            }
+            Some(value) if value.contains(char::REPLACEMENT_CHARACTER) => Err(CliError::usage(say!(
+                "the value of variable `{name}` is not UTF-8; save .env and .env.local as UTF-8",
+                "变量 `{name}` 的值不是 UTF-8 编码；请把 .env 和 .env.local 另存为 UTF-8"
+            ))),
             Some(value) => Ok(value),
             None => Err(CliError::usage(say!(
                 "cloudbaserc.json requires variable `{name}`; set it in the environment, or in .env or .env.local next to that file",
@@ -123,17 +109,13 @@ mod tests {
         let local = "\u{feff}YB_T_TIME=\"7\\n\"";
         std::fs::write(folder.path().join(".env.local"), local).unwrap();
         let placeholders = Placeholders::of(folder.path(), "demo").unwrap();
-        let mut value = json!({"a": ["<{{env.YB_T_KEY}}|{{ env.YB_T_TIME }}>"], "b": "{{other}} {{open", "c": "{{tcb.envId}}"});
+        let mut value =
+            json!({"a": ["<{{env.YB_T_KEY}}|{{ env.YB_T_TIME }}>"], "b": "{{other}} {{open", "c": "{{tcb.envId}}"});
         let mut notes = Vec::new();
         placeholders.fill(&mut value, &mut notes).unwrap();
-        assert_eq!(
-            value,
-            json!({"a": ["<a b|7\n>"], "b": "{{other}} {{open", "c": "demo"})
-        );
+        assert_eq!(value, json!({"a": ["<a b|7\n>"], "b": "{{other}} {{open", "c": "demo"}));
         assert!(notes.len() == 1 && notes[0].contains("{{other}}"));
-        let error = placeholders
-            .filled("{{env.YB_T_ABSENT}}", &mut notes)
-            .unwrap_err();
+        let error = placeholders.filled("{{env.YB_T_ABSENT}}", &mut notes).unwrap_err();
         assert!(error.message.contains("`YB_T_ABSENT`"));
         placeholders.filled("{{env.YB_T_CUT}}", &mut notes).unwrap();
         assert!(notes[1].contains("`YB_T_CUT`") && !notes[1].contains("hunter2"));

@@ -38,8 +38,7 @@ impl Change {
         variables: &BTreeMap<String, String>,
         live: Option<&FunctionInfo>,
     ) -> Self {
-        let Some((live, version)) = live.and_then(|live| Some((live, live.version.as_ref()?)))
-        else {
+        let Some((live, version)) = live.and_then(|live| Some((live, live.version.as_ref()?))) else {
             return Self::New;
         };
         if version.digest != digest {
@@ -73,11 +72,7 @@ fn normal(config: &FunctionConfig) -> FunctionConfig {
             kinds = ["insert", "update", "delete"].map(str::to_owned).to_vec();
         }
         kinds.sort();
-        ChangeTrigger {
-            kinds,
-            retries: or_number(change.retries, 5),
-            ..change.clone()
-        }
+        ChangeTrigger { kinds, retries: or_number(change.retries, 5), ..change.clone() }
     };
     let (timeout_s, concurrency) = match config.handler == server::BOOTSTRAP {
         true => (server::TIMEOUT_S, server::CONCURRENCY),
@@ -129,31 +124,19 @@ mod tests {
             http_paths: vec!["/pay".into()],
             ..FunctionConfig::default()
         };
-        let version = FunctionVersion {
-            digest: "d".into(),
-            config: Some(told),
-            ..FunctionVersion::default()
-        };
+        let version = FunctionVersion { digest: "d".into(), config: Some(told), ..FunctionVersion::default() };
         let live = FunctionInfo {
             version: Some(version),
             variables: [("A".into(), "1".into()), ("B".into(), "2".into())].into(),
             ..FunctionInfo::default()
         };
         let variables = |value: &str| BTreeMap::from([("A".to_owned(), value.to_owned())]);
-        let change = |digest, config: &FunctionConfig, a| {
-            Change::between(digest, config, &variables(a), Some(&live))
-        };
+        let change = |digest, config: &FunctionConfig, a| Change::between(digest, config, &variables(a), Some(&live));
         assert_eq!(change("d", &asked, "1"), Change::None);
         assert_eq!(change("d", &asked, "2"), Change::Settings);
         assert_eq!(change("e", &asked, "1"), Change::Code);
-        let slower = FunctionConfig {
-            timeout_s: 6,
-            ..asked.clone()
-        };
+        let slower = FunctionConfig { timeout_s: 6, ..asked.clone() };
         assert_eq!(change("d", &slower, "1"), Change::Settings);
-        assert_eq!(
-            Change::between("d", &asked, &variables("1"), None),
-            Change::New
-        );
+        assert_eq!(Change::between("d", &asked, &variables("1"), None), Change::New);
     }
 }

@@ -62,13 +62,9 @@ impl Natives {
 
     /// Whether none of them runs on `platform`, as after `npm install` on another kind of machine.
     pub(super) fn are_foreign_to(&self, platform: &Platform) -> bool {
-        let allows = |list: &Value, name: &str| {
-            list.as_array()
-                .is_none_or(|list| list.iter().any(|entry| entry == name))
-        };
-        !self.0.iter().any(|own| {
-            allows(&own["os"], &platform.system) && allows(&own["cpu"], &platform.processor)
-        })
+        let allows =
+            |list: &Value, name: &str| list.as_array().is_none_or(|list| list.iter().any(|entry| entry == name));
+        !self.0.iter().any(|own| allows(&own["os"], &platform.system) && allows(&own["cpu"], &platform.processor))
     }
 }
 

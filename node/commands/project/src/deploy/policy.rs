@@ -45,17 +45,13 @@ impl PolicyPlan {
         let trial = |declared: Declared| UpdatePolicyRequest {
             env: environment.env.clone(),
             preset: preset.map_or("", Preset::as_str).to_owned(),
-            set: (declared.into_iter())
-                .map(|(name, value)| PolicyOverride { name, value })
-                .collect(),
+            set: declared.into_iter().map(|(name, value)| PolicyOverride { name, value }).collect(),
             unset: Vec::new(),
             dry_run: true,
         };
         let is_too_old = |error: &CliError| {
             setting(&before, COMPATIBILITY).is_none()
-                || error
-                    .message
-                    .contains(&format!("feature level {DECLARATIONS_LEVEL}"))
+                || error.message.contains(&format!("feature level {DECLARATIONS_LEVEL}"))
         };
         let mut request = trial(declared.clone());
         let mut tried = management.update_policy(request.clone()).await;
@@ -81,19 +77,11 @@ impl PolicyPlan {
     }
 
     /// Makes the change. A function that is `skipped` keeps its list, because the new one may rely on a check in the new code.
-    pub(super) async fn apply(
-        &self,
-        environment: &Environment,
-        skipped: &[Broken],
-    ) -> Result<(), CliError> {
+    pub(super) async fn apply(&self, environment: &Environment, skipped: &[Broken]) -> Result<(), CliError> {
         let Some((mut request, text)) = self.change.clone() else {
             return Ok(());
         };
-        (request.set).retain(|one| {
-            skipped
-                .iter()
-                .all(|function| one.name != callers::setting(&function.name))
-        });
+        request.set.retain(|one| skipped.iter().all(|function| one.name != callers::setting(&function.name)));
         let management = Management::of(&environment.cluster).await?;
         let updated = management.update_policy(request).await;
         updated.map_err(|error| interrupted(&text, &error))?;
@@ -104,11 +92,9 @@ impl PolicyPlan {
 
 /// Lists the changed settings. Those that only follow from a new preset are counted, and the preset is explained.
 fn describe(before: &Policy, after: &Policy, env: &str) -> String {
-    let is_own = |name: &str| {
-        before.preset == after.preset || setting(after, name).is_none_or(|one| one.overridden)
-    };
+    let is_own = |name: &str| before.preset == after.preset || setting(after, name).is_none_or(|one| one.overridden);
     let (own, implied): (Vec<_>, Vec<_>) =
-        (policy::differences(before, after).into_iter()).partition(|(name, ..)| is_own(name));
+        policy::differences(before, after).into_iter().partition(|(name, ..)| is_own(name));
     let mut text = say!("apply the {} policy", "应用 {} 策略", after.preset);
     if before.preset != after.preset {
         text += &match after.preset == Preset::Production.as_str() {
@@ -136,11 +122,7 @@ fn describe(before: &Policy, after: &Policy, env: &str) -> String {
 }
 
 fn declared(project: &Project) -> Result<Declared, CliError> {
-    let mut declared: Declared = project
-        .file
-        .iter()
-        .flat_map(ProjectFile::policy_overrides)
-        .collect();
+    let mut declared: Declared = project.file.iter().flat_map(ProjectFile::policy_overrides).collect();
     for function in &project.functions {
         let name = callers::setting(&function.name);
         if let Some(list) = &function.settings.callers
@@ -193,11 +175,7 @@ fn for_older_cluster(declared: Declared, live: &Policy) -> (Declared, Vec<String
     for (name, value) in declared {
         if name == COMPATIBILITY {
             let compatibility = Compatibility::parse(value.trim()).unwrap_or_default();
-            substitutes.extend(
-                compatibility
-                    .defaults()
-                    .map(|(name, value)| (name.to_owned(), value.to_owned())),
-            );
+            substitutes.extend(compatibility.defaults().map(|(name, value)| (name.to_owned(), value.to_owned())));
             missing.extend((compatibility >= Compatibility::V0_6).then(|| say!(
                 "the cluster lacks the rules of `compatibility` {value} for callers and undefined conditions, and gets only its switches; upgrade it, finalize the upgrade and deploy again",
                 "集群不支持 `compatibility` {value} 关于调用方和 undefined 条件的规则，只会应用其中的开关；请升级集群、完成升级后重新部署"
@@ -238,32 +216,21 @@ mod tests {
 
     #[test]
     fn a_new_project_has_the_newest_compatibility() {
-        let file: Value =
-            serde_json::from_str(include_str!("../init/sample/yunbase.json")).unwrap();
-        assert_eq!(
-            file["policy"][COMPATIBILITY],
-            Compatibility::NEWEST.as_str()
-        );
+        let file: Value = serde_json::from_str(include_str!("../init/sample/yunbase.json")).unwrap();
+        assert_eq!(file["policy"][COMPATIBILITY], Compatibility::NEWEST.as_str());
     }
 
     #[test]
     fn an_older_cluster_gets_the_switches_that_it_knows_and_closed_functions() {
-        let settings =
-            ["shared_workers", "auto_indexes", "prefix_redirects"].map(|name| PolicySetting {
-                name: name.to_owned(),
-                overridden: name == "prefix_redirects",
-                ..PolicySetting::default()
-            });
-        let live = Policy {
-            settings: settings.into(),
-            ..Policy::default()
-        };
+        let settings = ["shared_workers", "auto_indexes", "prefix_redirects"].map(|name| PolicySetting {
+            name: name.to_owned(),
+            overridden: name == "prefix_redirects",
+            ..PolicySetting::default()
+        });
+        let live = Policy { settings: settings.into(), ..Policy::default() };
         let declared = json!({ "compatibility": "0.6", "auto_indexes": "false", "callers.paid": "@wechat", "callers.pay": "@users,@wechat" });
         let (known, missing) = for_older_cluster(serde_json::from_value(declared).unwrap(), &live);
-        assert_eq!(
-            json!(known),
-            json!({ "auto_indexes": "false", "invoke.paid": "false", "shared_workers": "true" })
-        );
+        assert_eq!(json!(known), json!({ "auto_indexes": "false", "invoke.paid": "false", "shared_workers": "true" }));
         for name in ["`compatibility`", "`paid`", "`pay`", "`strict_callbacks`"] {
             assert!(missing.concat().contains(name), "{name}: {missing:?}");
         }

@@ -19,12 +19,7 @@ use yunbase_cli::say;
 
 pub(super) const WECHAT_FILE: &str = "project.config.json";
 /// Where functions are when the project's files do not say it.
-const USUAL_FOLDERS: [&str; 4] = [
-    "cloudfunctions",
-    "functions",
-    "src/cloudfunctions",
-    "cloud/functions",
-];
+const USUAL_FOLDERS: [&str; 4] = ["cloudfunctions", "functions", "src/cloudfunctions", "cloud/functions"];
 
 /// A function as a project has it.
 #[derive(Debug, Clone, PartialEq)]
@@ -76,10 +71,7 @@ impl Project {
         let folder = existing(folder).unwrap_or_else(|_| folder.to_owned());
         let root = Files::read(&folder, env, ProjectFile::read(&folder));
         let file = project_above(&folder).map(|above| above.join(PROJECT_FILE));
-        (
-            root.map_or_else(|| usual_root(&folder), |files| files.root),
-            file,
-        )
+        (root.map_or_else(|| usual_root(&folder), |files| files.root), file)
     }
 
     /// Functions by their folders or zip files, with the settings of the project that they belong to. `name` is for a single one;
@@ -103,20 +95,12 @@ impl Project {
             let is_zip = is_zip(path);
             let found = match is_zip {
                 true => canonical(path).map_err(|error| {
-                    CliError::failed(say!(
-                        "cannot read {}: {error}",
-                        "无法读取 {}：{error}",
-                        path.display()
-                    ))
+                    CliError::failed(say!("cannot read {}: {error}", "无法读取 {}：{error}", path.display()))
                 })?,
                 false => existing(path)?,
             };
             let above = found.parent().map(Path::to_owned);
-            if above.is_none()
-                || root
-                    .as_ref()
-                    .is_some_and(|root| above.as_ref() != Some(root))
-            {
+            if above.is_none() || root.as_ref().is_some_and(|root| above.as_ref() != Some(root)) {
                 return Err(CliError::usage(say!(
                     "functions deployed together must have the same parent directory",
                     "一起部署的云函数必须位于同一个目录下"
@@ -125,18 +109,12 @@ impl Project {
             root = above;
             // A folder may be given as `.`, but a zip file has the name that it is given by.
             let own = match is_zip {
-                true => path
-                    .file_stem()
-                    .and_then(|stem| stem.to_str())
-                    .map(str::to_owned),
+                true => path.file_stem().and_then(|stem| stem.to_str()).map(str::to_owned),
                 false => name_of(&found),
             };
             let name = name.map(str::to_owned).or(own).unwrap_or_default();
             if places.iter().any(|(other, _)| *other == name) {
-                return Err(CliError::usage(say!(
-                    "duplicate function name `{name}`",
-                    "云函数名称 `{name}` 重复"
-                )));
+                return Err(CliError::usage(say!("duplicate function name `{name}`", "云函数名称 `{name}` 重复")));
             }
             let folder = match is_zip {
                 true => {
@@ -155,20 +133,14 @@ impl Project {
             };
             places.push((name, folder));
         }
-        let root = root.ok_or_else(|| {
-            CliError::usage(say!("specify a function directory", "请指定云函数目录"))
-        })?;
+        let root = root.ok_or_else(|| CliError::usage(say!("specify a function directory", "请指定云函数目录")))?;
         let mut files = Files::around(&root, env)?.unwrap_or_else(|| Files::none(&root));
         // A zip file or a build may lie elsewhere in the project.
         if let (None, Some(above)) = (&files.file, project_above(&root)) {
-            let lists_any =
-                |file: &ProjectFile| places.iter().any(|(name, _)| file.function(name).is_some());
+            let lists_any = |file: &ProjectFile| places.iter().any(|(name, _)| file.function(name).is_some());
             files.file = ProjectFile::read(above)?.filter(lists_any);
         }
-        let project = Self {
-            is_whole: false,
-            ..files.project(places)
-        };
+        let project = Self { is_whole: false, ..files.project(places) };
         project.only_functions()
     }
 
@@ -194,11 +166,8 @@ impl Project {
     /// Only the functions of these names; the whole project when there are none.
     pub(crate) fn only(mut self, names: &[String]) -> Result<Self, CliError> {
         if let Some(missing) = names.iter().find(|name| !self.has(name)) {
-            let message = say!(
-                "function `{missing}` not found in {}",
-                "{} 中没有云函数 `{missing}`",
-                self.root.display()
-            );
+            let message =
+                say!("function `{missing}` not found in {}", "{} 中没有云函数 `{missing}`", self.root.display());
             return Err(CliError::new(Exit::NotFound, message));
         }
         if names.is_empty() {
@@ -212,29 +181,19 @@ impl Project {
 
     /// Whether it has a function of this name.
     pub(crate) fn has(&self, name: &str) -> bool {
-        self.functions.iter().any(|one| one.name == name)
-            || self.broken.iter().any(|one| one.name == name)
+        self.functions.iter().any(|one| one.name == name) || self.broken.iter().any(|one| one.name == name)
     }
 }
 
 /// The nearest folder with a project file, beginning with `folder`.
 fn project_above(folder: &Path) -> Option<&Path> {
-    folder
-        .ancestors()
-        .find(|above| above.join(PROJECT_FILE).is_file())
+    folder.ancestors().find(|above| above.join(PROJECT_FILE).is_file())
 }
 
 fn existing(folder: &Path) -> Result<PathBuf, CliError> {
     let found = canonical(folder).ok().filter(|folder| folder.is_dir());
     found.ok_or_else(|| {
-        CliError::new(
-            Exit::NotFound,
-            say!(
-                "directory {} does not exist",
-                "目录 {} 不存在",
-                folder.display()
-            ),
-        )
+        CliError::new(Exit::NotFound, say!("directory {} does not exist", "目录 {} 不存在", folder.display()))
     })
 }
 

@@ -13,9 +13,7 @@ use yunbase_base::call::is_system;
 use yunbase_base::collections::check_env_name;
 use yunbase_base::policy::{Policy, Preset};
 use yunbase_client::Index;
-use yunbase_docdb_core::limits::{
-    ACCESS_BYTES_MAX, INDEX_FIELDS_MAX, INDEX_PATH_BYTES_MAX, NAME_BYTES_MAX,
-};
+use yunbase_docdb_core::limits::{ACCESS_BYTES_MAX, INDEX_FIELDS_MAX, INDEX_PATH_BYTES_MAX, NAME_BYTES_MAX};
 
 use super::function_entries::FunctionEntry;
 use super::lenient_json;
@@ -82,10 +80,8 @@ impl TryFrom<Value> for Access {
             _ if rules.is_object() => {
                 let text = rules.to_string();
                 if text.len() > ACCESS_BYTES_MAX {
-                    let message = say!(
-                        "the rules exceed {ACCESS_BYTES_MAX} bytes",
-                        "安全规则超过了 {ACCESS_BYTES_MAX} 字节"
-                    );
+                    let message =
+                        say!("the rules exceed {ACCESS_BYTES_MAX} bytes", "安全规则超过了 {ACCESS_BYTES_MAX} 字节");
                     return Err(CliError::usage(message));
                 }
                 doc! { "mode": "CUSTOM", "rule": ejson::parse_document("the rule", &text)? }
@@ -121,10 +117,7 @@ impl DeclaredIndex {
         for (path, direction) in &self.keys.0 {
             let is_invalid = |part: &str| part.is_empty() || part.starts_with('$');
             if path.split('.').any(is_invalid) || path.len() > INDEX_PATH_BYTES_MAX {
-                return Err(say!(
-                    "`keys` has the invalid field path {path:?}",
-                    "`keys` 中的字段路径 {path:?} 无效"
-                ));
+                return Err(say!("`keys` has the invalid field path {path:?}", "`keys` 中的字段路径 {path:?} 无效"));
             }
             if is_text {
                 if direction != "text" || self.unique {
@@ -159,14 +152,9 @@ impl DeclaredIndex {
                 }
             });
         }
-        let mut index = index
-            .filter(|_| self.keys.0.len() <= INDEX_FIELDS_MAX)
-            .ok_or_else(|| {
-                say!(
-                    "`keys` must have 1 to {INDEX_FIELDS_MAX} fields",
-                    "`keys` 必须有 1 到 {INDEX_FIELDS_MAX} 个字段"
-                )
-            })?;
+        let mut index = index.filter(|_| self.keys.0.len() <= INDEX_FIELDS_MAX).ok_or_else(|| {
+            say!("`keys` must have 1 to {INDEX_FIELDS_MAX} fields", "`keys` 必须有 1 到 {INDEX_FIELDS_MAX} 个字段")
+        })?;
         if let Some(name) = &self.name {
             index = index.named(name);
         }
@@ -205,8 +193,7 @@ impl ProjectFile {
         let file: Self = lenient_json::parse_as(&path, text)?;
         let file = Self { path, ..file };
         for (at, alias) in file.aliases.iter().enumerate() {
-            check_env_name(alias)
-                .map_err(|why| file.invalid(&format!("aliases[{at}]"), &why.message))?;
+            check_env_name(alias).map_err(|why| file.invalid(&format!("aliases[{at}]"), &why.message))?;
         }
         for (name, collection) in &file.collections.0 {
             let member = format!("collections.{name}");
@@ -223,10 +210,7 @@ impl ProjectFile {
                 let invalid = |why: &str| file.invalid(&format!("{member}.indexes[{at}]"), why);
                 let name = index.index().map_err(|why| invalid(&why))?.name();
                 if names.contains(&name) {
-                    return Err(invalid(&say!(
-                        "duplicate index name `{name}`",
-                        "索引名称 `{name}` 重复"
-                    )));
+                    return Err(invalid(&say!("duplicate index name `{name}`", "索引名称 `{name}` 重复")));
                 }
                 names.push(name);
             }
@@ -252,9 +236,7 @@ impl ProjectFile {
     /// The members of `policy`, with their values as text.
     pub(super) fn policy_overrides(&self) -> impl Iterator<Item = (String, String)> {
         self.policy.0.iter().map(|(name, value)| {
-            let text = value
-                .as_str()
-                .map_or_else(|| value.to_string(), str::to_owned);
+            let text = value.as_str().map_or_else(|| value.to_string(), str::to_owned);
             (name.clone(), text)
         })
     }
@@ -262,18 +244,13 @@ impl ProjectFile {
     /// The error for one member of the file.
     pub(super) fn invalid(&self, member: &str, why: &str) -> CliError {
         let why = translated(&why);
-        CliError::usage(say!(
-            "{}, `{member}`: {why}",
-            "{} 的 `{member}`：{why}",
-            self.path.display()
-        ))
+        CliError::usage(say!("{}, `{member}`: {why}", "{} 的 `{member}`：{why}", self.path.display()))
     }
 }
 
 /// The database's rule for the names of collections and indexes, applied before anything is changed.
 fn check_name(name: &str) -> Result<(), String> {
-    if (1..=NAME_BYTES_MAX).contains(&name.len()) && !name.starts_with('$') && !name.contains('\0')
-    {
+    if (1..=NAME_BYTES_MAX).contains(&name.len()) && !name.starts_with('$') && !name.contains('\0') {
         return Ok(());
     }
     Err(say!(
@@ -307,10 +284,7 @@ impl<'de, T: Deserialize<'de>> Deserialize<'de> for Named<T> {
                 let mut members: Vec<(String, T)> = Vec::new();
                 while let Some((name, value)) = map.next_entry()? {
                     if members.iter().any(|(other, _)| *other == name) {
-                        return Err(de::Error::custom(say!(
-                            "duplicate member `{name}`",
-                            "字段 `{name}` 重复"
-                        )));
+                        return Err(de::Error::custom(say!("duplicate member `{name}`", "字段 `{name}` 重复")));
                     }
                     members.push((name, value));
                 }

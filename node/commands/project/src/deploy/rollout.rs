@@ -72,11 +72,7 @@ struct Rollout<'a> {
 
 /// Deploys a project; answers with a row for each function, also for those that are left alone. With a project file there
 /// is also one for each collection, index, rule and alias.
-pub(crate) async fn roll_out(
-    project: Project,
-    environment: &Environment,
-    how: How,
-) -> Result<Vec<Value>, CliError> {
+pub(crate) async fn roll_out(project: Project, environment: &Environment, how: How) -> Result<Vec<Value>, CliError> {
     environment.cluster.require_credentials()?;
     let client = environment.builder().connect_lazily()?;
     for note in &project.notes {
@@ -138,11 +134,7 @@ pub(crate) async fn roll_out(
 }
 
 impl Rollout<'_> {
-    async fn run(
-        &mut self,
-        functions: Vec<LocalFunction>,
-        deployed: &Deployed,
-    ) -> Result<(), CliError> {
+    async fn run(&mut self, functions: Vec<LocalFunction>, deployed: &Deployed) -> Result<(), CliError> {
         let target = Target::Of(self.environment);
         let mut installer = Installer::new(cache(), super::npm::PROGRAM, target);
         for function in functions {
@@ -156,13 +148,7 @@ impl Rollout<'_> {
         }
         drop(installer);
         self.announce();
-        let changes_schema = self
-            .schema
-            .iter()
-            .flat_map(Schema::changes)
-            .chain(self.policy.change())
-            .next()
-            .is_some();
+        let changes_schema = self.schema.iter().flat_map(Schema::changes).chain(self.policy.change()).next().is_some();
         // One atomic request checks its functions itself; anything more needs a check beforehand.
         if !self.how.dry_run && (changes_schema || self.activation.is_split()) {
             self.activation.submit(true).await?;
@@ -170,9 +156,7 @@ impl Rollout<'_> {
             if let Some(schema) = &self.schema {
                 schema.apply(&self.client, self.environment).await?;
             }
-            (self.policy)
-                .apply(self.environment, &self.activation.broken)
-                .await?;
+            self.policy.apply(self.environment, &self.activation.broken).await?;
         }
         let mut answer = self.activation.submit(self.how.dry_run).await?;
         self.refuse_broken()?;
@@ -200,17 +184,8 @@ impl Rollout<'_> {
     }
 
     /// Compares a function with its live version, and uploads its code if that differs.
-    async fn add(
-        &mut self,
-        function: LocalFunction,
-        package: &Package,
-        deployed: &Deployed,
-    ) -> Result<(), CliError> {
-        let LocalFunction {
-            name,
-            folder,
-            settings,
-        } = function;
+    async fn add(&mut self, function: LocalFunction, package: &Package, deployed: &Deployed) -> Result<(), CliError> {
+        let LocalFunction { name, folder, settings } = function;
         let live = self.live.get(&name);
         if let Some(live) = live {
             note_undeclared_optional(&name, &settings.variables, &live.variables);
@@ -222,18 +197,13 @@ impl Rollout<'_> {
             let live = detail.function.and_then(|function| function.version);
             // Only the times of a timer that is ahead differ from those in the list of versions. A deploy resets it.
             let is_ahead = |listed: &FunctionVersion| {
-                (live.as_ref()).is_some_and(|live| {
-                    live.number == listed.number && live.config != listed.config
-                })
+                live.as_ref().is_some_and(|live| live.number == listed.number && live.config != listed.config)
             };
             if detail.versions.iter().any(is_ahead) {
                 change = Change::Settings;
             }
         }
-        self.steps.push(Step {
-            name: name.clone(),
-            change,
-        });
+        self.steps.push(Step { name: name.clone(), change });
         if change == Change::None {
             return Ok(());
         }
@@ -270,41 +240,19 @@ impl Rollout<'_> {
         let target = self.environment.describe();
         if self.schema.is_some() || self.policy.change().is_some() {
             let functions = due().map(|step| {
-                say!(
-                    "deploy function {} ({})",
-                    "部署云函数 {}（{}）",
-                    step.name,
-                    word(step.change.shown())
-                )
+                say!("deploy function {} ({})", "部署云函数 {}（{}）", step.name, word(step.change.shown()))
             });
-            let changes = self
-                .schema
-                .iter()
-                .flat_map(Schema::changes)
-                .chain(self.policy.change());
+            let changes = self.schema.iter().flat_map(Schema::changes).chain(self.policy.change());
             let mut lines: Vec<String> = changes.map(printable).chain(functions).collect();
             if lines.is_empty() {
                 lines.push(say!("nothing to change", "无需改动"));
             }
-            sayln!(
-                "plan for {target}:\n  {}",
-                "{target}的部署计划：\n  {}",
-                lines.join("\n  ")
-            );
+            sayln!("plan for {target}:\n  {}", "{target}的部署计划：\n  {}", lines.join("\n  "));
         } else if due().next().is_some() {
-            let verb = if self.how.dry_run {
-                say!("checking", "正在检查")
-            } else {
-                say!("deploying", "正在部署")
-            };
-            let (count, all) = (
-                due().count(),
-                self.steps.len() + self.activation.broken.len(),
-            );
-            sayln!(
-                "{verb} {count} of {all} functions: {target}",
-                "{verb} {all} 个云函数中的 {count} 个：{target}"
-            );
+            let verb =
+                if self.how.dry_run { say!("checking", "正在检查") } else { say!("deploying", "正在部署") };
+            let (count, all) = (due().count(), self.steps.len() + self.activation.broken.len());
+            sayln!("{verb} {count} of {all} functions: {target}", "{verb} {all} 个云函数中的 {count} 个：{target}");
         }
         if self.activation.is_split() {
             print_note(say!(
@@ -318,8 +266,7 @@ impl Rollout<'_> {
     fn refuse_broken(&mut self) -> Result<(), CliError> {
         let broken = &mut self.activation.broken;
         broken.sort_by(|one, other| one.name.cmp(&other.name));
-        self.steps
-            .retain(|step| broken.iter().all(|one| one.name != step.name));
+        self.steps.retain(|step| broken.iter().all(|one| one.name != step.name));
         let has_rest = !self.steps.is_empty() || self.schema.is_some();
         match self.how.skip_broken && has_rest {
             true => Ok(()),
@@ -328,15 +275,8 @@ impl Rollout<'_> {
     }
 
     fn rows(self) -> Vec<Value> {
-        let steps = self
-            .steps
-            .iter()
-            .map(|step| (&step.name, step.change.shown()));
-        let skipped = self
-            .activation
-            .broken
-            .iter()
-            .map(|one| (&one.name, "skipped"));
+        let steps = self.steps.iter().map(|step| (&step.name, step.change.shown()));
+        let skipped = self.activation.broken.iter().map(|one| (&one.name, "skipped"));
         let mut changes: Vec<_> = steps.chain(skipped).collect();
         for name in self.live.keys() {
             if changes.iter().all(|(other, _)| *other != name) {
@@ -364,27 +304,19 @@ impl Rollout<'_> {
     }
 }
 
-async fn packed(
-    function: &LocalFunction,
-    installer: &mut Installer<'_>,
-) -> Result<Package, CliError> {
+async fn packed(function: &LocalFunction, installer: &mut Installer<'_>) -> Result<Package, CliError> {
     check_main(function)?;
     Package::of(complete(function, installer).await?, overrides(function)?).await
 }
 
 fn by_name(functions: Vec<FunctionInfo>) -> BTreeMap<String, FunctionInfo> {
-    functions
-        .into_iter()
-        .map(|function| (function.name.clone(), function))
-        .collect()
+    functions.into_iter().map(|function| (function.name.clone(), function)).collect()
 }
 
 /// The next times at which timers call a version, at most `count`.
 pub(crate) fn next_runs(version: &FunctionVersion, count: usize) -> Vec<String> {
     let timers = version.config.iter().flat_map(|config| &config.timers);
-    let mut times: Vec<i64> = timers
-        .flat_map(|timer| timer.next_ms.iter().copied())
-        .collect();
+    let mut times: Vec<i64> = timers.flat_map(|timer| timer.next_ms.iter().copied()).collect();
     times.sort_unstable();
     times.into_iter().take(count).map(shown).collect()
 }

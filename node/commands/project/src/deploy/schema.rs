@@ -46,25 +46,13 @@ pub(super) struct Schema {
 
 impl Schema {
     /// Finds the changes without making any. Refuses those that are known to fail.
-    pub(super) async fn plan(
-        file: &ProjectFile,
-        client: &Client,
-        environment: &Environment,
-    ) -> Result<Self, CliError> {
+    pub(super) async fn plan(file: &ProjectFile, client: &Client, environment: &Environment) -> Result<Self, CliError> {
         let mut plan = Self::default();
-        let mut live = by_name(
-            client
-                .list_collections()
-                .await?
-                .into_iter()
-                .map(ejson::to_json),
-        );
+        let mut live = by_name(client.list_collections().await?.into_iter().map(ejson::to_json));
         for (name, declared) in &file.collections.0 {
             let live = live.remove(name);
-            plan.collection(client, name, declared, live.as_ref())
-                .await?;
-            plan.indexes(file, client, name, declared, live.as_ref())
-                .await?;
+            plan.collection(client, name, declared, live.as_ref()).await?;
+            plan.indexes(file, client, name, declared, live.as_ref()).await?;
         }
         for name in live.keys().filter(|name| !is_system(name)) {
             plan.row("collection", name, LEFT_ALONE);
@@ -91,8 +79,7 @@ impl Schema {
                 "{kind} {name} 不在 yunbase.json 中，保持原样"
             ));
         }
-        self.rows
-            .push(json!({ "kind": kind, "name": name, "change": change }));
+        self.rows.push(json!({ "kind": kind, "name": name, "change": change }));
     }
 
     async fn collection(
@@ -113,19 +100,13 @@ impl Schema {
                     text.push_str(&say!(" with rules {}", "，安全规则为 {}", shown(access)));
                     self.row("rules", name, "new");
                 }
-                self.actions
-                    .push((Action::CreateCollection(name.to_owned(), access), text));
+                self.actions.push((Action::CreateCollection(name.to_owned(), access), text));
             }
         }
         Ok(())
     }
 
-    async fn rules(
-        &mut self,
-        client: &Client,
-        name: &str,
-        access: &Access,
-    ) -> Result<(), CliError> {
+    async fn rules(&mut self, client: &Client, name: &str, access: &Access) -> Result<(), CliError> {
         let live = rules::access_of(client, name).await?;
         if live == access.0 {
             self.row("rules", name, UNCHANGED);
@@ -135,28 +116,17 @@ impl Schema {
                 && live.get_str("mode").is_ok_and(|mode| mode == "PRIVATE")
                 && collection.access().await?.is_empty()
             {
-                let text = say!(
-                    "keep the default rules PRIVATE for {name}",
-                    "保留 {name} 的默认安全规则 PRIVATE"
-                );
-                self.actions
-                    .push((Action::SetRules(name.to_owned(), live), text));
+                let text = say!("keep the default rules PRIVATE for {name}", "保留 {name} 的默认安全规则 PRIVATE");
+                self.actions.push((Action::SetRules(name.to_owned(), live), text));
             }
             return Ok(());
         }
         self.row("rules", name, "changed");
-        let subject = if name == FILES {
-            say!("all files", "所有文件")
-        } else {
-            name.to_owned()
-        };
+        let subject = if name == FILES { say!("all files", "所有文件") } else { name.to_owned() };
         let (from, to) = (shown(&live), shown(&access.0));
-        let text = say!(
-            "change the rules of {subject} from {from} to {to}",
-            "修改安全规则（{subject}）：从 {from} 改为 {to}"
-        );
-        self.actions
-            .push((Action::SetRules(name.to_owned(), access.0.clone()), text));
+        let text =
+            say!("change the rules of {subject} from {from} to {to}", "修改安全规则（{subject}）：从 {from} 改为 {to}");
+        self.actions.push((Action::SetRules(name.to_owned(), access.0.clone()), text));
         Ok(())
     }
 
@@ -171,16 +141,11 @@ impl Schema {
         let indexes = live.and_then(|live| live["indexes"].as_array());
         let mut indexes = by_name(indexes.into_iter().flatten().cloned());
         // The built-in index does not count, and a declared index of its name replaces it.
-        indexes.retain(|name, index| {
-            name != "_openid_1" || index["sparse"] != true || index["unique"] == true
-        });
+        indexes.retain(|name, index| name != "_openid_1" || index["sparse"] != true || index["unique"] == true);
         for (at, declared) in declared.indexes.iter().enumerate() {
             let member = format!("collections.{collection}.indexes[{at}]");
-            let conflict =
-                |why: String| CliError::new(Exit::Conflict, file.invalid(&member, &why).message);
-            let index = declared
-                .index()
-                .map_err(|why| file.invalid(&member, &why))?;
+            let conflict = |why: String| CliError::new(Exit::Conflict, file.invalid(&member, &why).message);
+            let index = declared.index().map_err(|why| file.invalid(&member, &why))?;
             let name = index.name();
             let drop = say!(
                 "drop it with `yunbase db index drop {collection} {name}`",
@@ -215,12 +180,8 @@ impl Schema {
             }
             self.row("index", &format!("{collection}.{name}"), change);
             if change != UNCHANGED {
-                let text = say!(
-                    "build index {name} of {collection}",
-                    "构建 {collection} 的索引 {name}"
-                );
-                self.actions
-                    .push((Action::BuildIndex(collection.to_owned(), index), text));
+                let text = say!("build index {name} of {collection}", "构建 {collection} 的索引 {name}");
+                self.actions.push((Action::BuildIndex(collection.to_owned(), index), text));
             }
         }
         let count = declared.indexes.len() + indexes.len();
@@ -237,11 +198,7 @@ impl Schema {
         Ok(())
     }
 
-    async fn aliases(
-        &mut self,
-        file: &ProjectFile,
-        environment: &Environment,
-    ) -> Result<(), CliError> {
+    async fn aliases(&mut self, file: &ProjectFile, environment: &Environment) -> Result<(), CliError> {
         if file.aliases.is_empty() {
             return Ok(());
         }
@@ -250,19 +207,12 @@ impl Schema {
         for other in aliases.iter().filter(|alias| !file.aliases.contains(alias)) {
             self.row("alias", other, LEFT_ALONE);
         }
-        for alias in file
-            .aliases
-            .iter()
-            .filter(|alias| **alias != environment.env)
-        {
+        for alias in file.aliases.iter().filter(|alias| **alias != environment.env) {
             let is_new = !aliases.contains(alias);
             self.row("alias", alias, if is_new { "new" } else { UNCHANGED });
             if is_new {
                 aliases.push(alias.clone());
-                self.actions.push((
-                    Action::AddAlias(alias.clone()),
-                    say!("add alias {alias}", "添加别名 {alias}"),
-                ));
+                self.actions.push((Action::AddAlias(alias.clone()), say!("add alias {alias}", "添加别名 {alias}")));
             }
         }
         if aliases.len() > ALIASES_MAX {
@@ -282,11 +232,7 @@ impl Schema {
     }
 
     /// Makes the changes. Each can be repeated, so another deploy completes one that was interrupted.
-    pub(super) async fn apply(
-        &self,
-        client: &Client,
-        environment: &Environment,
-    ) -> Result<(), CliError> {
+    pub(super) async fn apply(&self, client: &Client, environment: &Environment) -> Result<(), CliError> {
         for (action, text) in &self.actions {
             let applied = action.apply(client, environment).await;
             applied.map_err(|error| interrupted(text, &error))?;

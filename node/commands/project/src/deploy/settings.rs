@@ -40,10 +40,7 @@ pub(super) const APPLIED: [&str; 15] = [
 static EXPLANATIONS: [(&str, Text); 7] = [
     (
         "app",
-        Text::fixed(
-            "publish the built site with `yunbase site deploy`",
-            "请用 `yunbase site deploy` 发布构建好的网站",
-        ),
+        Text::fixed("publish the built site with `yunbase site deploy`", "请用 `yunbase site deploy` 发布构建好的网站"),
     ),
     (
         "hosting",
@@ -66,13 +63,7 @@ static EXPLANATIONS: [(&str, Text); 7] = [
             "`yunbase migrate` 会把其中各集合的安全规则复制到 yunbase.json",
         ),
     ),
-    (
-        "permissions",
-        Text::fixed(
-            "move it to the function's config.json",
-            "请把它移到云函数的 config.json",
-        ),
-    ),
+    ("permissions", Text::fixed("move it to the function's config.json", "请把它移到云函数的 config.json")),
     (
         "vpc",
         Text::fixed(
@@ -80,13 +71,7 @@ static EXPLANATIONS: [(&str, Text); 7] = [
             "要访问内网，请设置节点的 `functions_allowed_networks`",
         ),
     ),
-    (
-        "layers",
-        Text::fixed(
-            "include their files with the function",
-            "请把层中的文件放入云函数目录",
-        ),
-    ),
+    ("layers", Text::fixed("include their files with the function", "请把层中的文件放入云函数目录")),
 ];
 
 /// What the files of a project say of one function.
@@ -156,8 +141,7 @@ impl Settings {
             config.timers.clear();
             config.changes.clear();
             config.http_paths.clear();
-            triggers::add(config, given, place, notes)
-                .inspect_err(|_| self.has_invalid_trigger = true)?;
+            triggers::add(config, given, place, notes).inspect_err(|_| self.has_invalid_trigger = true)?;
         }
         if let Some(path) = members.text("path")?.filter(|path| !path.is_empty())
             && !config.http_paths.contains(&path)
@@ -196,11 +180,7 @@ impl Settings {
             self.runtime = Some((label, place.to_owned()));
         }
         // `protocolType` needs nothing: every HTTP function may accept WebSockets.
-        match members
-            .text("type")?
-            .map(|kind| kind.to_ascii_lowercase())
-            .as_deref()
-        {
+        match members.text("type")?.map(|kind| kind.to_ascii_lowercase()).as_deref() {
             None => {}
             Some("http") => self.is_server = Some(true),
             Some("event") => self.is_server = Some(false),
@@ -213,16 +193,10 @@ impl Settings {
     }
 
     /// Settles what depends on all files together, for the function in `folder`.
-    pub(super) fn complete(
-        &mut self,
-        folder: &Path,
-        notes: &mut Vec<String>,
-    ) -> Result<(), CliError> {
+    pub(super) fn complete(&mut self, folder: &Path, notes: &mut Vec<String>) -> Result<(), CliError> {
         let handler = self.config.handler.as_str();
         let is_server = self.is_server.unwrap_or_else(|| match handler {
-            "" | "index.main" => {
-                folder.join(BOOTSTRAP).is_file() && !entry_module::exports_main(folder)
-            }
+            "" | "index.main" => folder.join(BOOTSTRAP).is_file() && !entry_module::exports_main(folder),
             handler => handler == BOOTSTRAP,
         });
         if is_server {
@@ -230,11 +204,7 @@ impl Settings {
         }
         match &self.runtime {
             // A server is whatever its script starts.
-            Some((label, _))
-                if is_server && !label.to_ascii_lowercase().starts_with(RUNTIME_LABEL) =>
-            {
-                Ok(())
-            }
+            Some((label, _)) if is_server && !label.to_ascii_lowercase().starts_with(RUNTIME_LABEL) => Ok(()),
             Some((label, place)) => check_runtime(label, place, notes),
             None => Ok(()),
         }
@@ -274,9 +244,8 @@ pub(super) struct Members<'a> {
 impl<'a> Members<'a> {
     pub(super) fn of(value: &'a Value, place: &'a str) -> Result<Self, CliError> {
         let members = value.as_object();
-        let members = members.ok_or_else(|| {
-            CliError::usage(say!("{place} must be an object", "{place} 必须是对象"))
-        })?;
+        let members =
+            members.ok_or_else(|| CliError::usage(say!("{place} must be an object", "{place} 必须是对象")))?;
         Ok(Self { members, place })
     }
 
@@ -291,8 +260,7 @@ impl<'a> Members<'a> {
             if is_empty || known.contains(&name.as_str()) {
                 continue;
             }
-            let more =
-                explanation(name).map_or_else(String::new, |more| say!("; {more}", "；{more}"));
+            let more = explanation(name).map_or_else(String::new, |more| say!("; {more}", "；{more}"));
             notes.push(say!(
                 "{}: ignoring unsupported `{name}`{more}",
                 "{}：已忽略不支持的 `{name}`{more}",
@@ -303,20 +271,10 @@ impl<'a> Members<'a> {
 
     /// Fails for the first member that is not `known`.
     pub(super) fn refuse_others(&self, known: &[&str]) -> Result<(), CliError> {
-        let Some(name) = self
-            .members
-            .keys()
-            .find(|name| !known.contains(&name.as_str()))
-        else {
+        let Some(name) = self.members.keys().find(|name| !known.contains(&name.as_str())) else {
             return Ok(());
         };
-        let expected = || {
-            say!(
-                "expected one of `{}`",
-                "可用的字段有 `{}`",
-                known.join("`, `")
-            )
-        };
+        let expected = || say!("expected one of `{}`", "可用的字段有 `{}`", known.join("`, `"));
         let remedy = explanation(name).map_or_else(expected, str::to_owned);
         Err(CliError::usage(say!(
             "{}: unknown member `{name}`; {remedy}",
@@ -330,32 +288,18 @@ impl<'a> Members<'a> {
         &self,
         name: &str,
     ) -> Result<impl Iterator<Item = (&'a String, &'a Value)> + use<'a>, CliError> {
-        let object = |value: &'a Value| {
-            value
-                .as_object()
-                .ok_or_else(|| self.wrong(name, &say!("an object", "是对象")))
-        };
-        Ok(self
-            .get(name)
-            .map(object)
-            .transpose()?
-            .into_iter()
-            .flatten())
+        let object = |value: &'a Value| value.as_object().ok_or_else(|| self.wrong(name, &say!("an object", "是对象")));
+        Ok(self.get(name).map(object).transpose()?.into_iter().flatten())
     }
 
     /// A boolean, also one that a placeholder has made a text.
     pub(super) fn flag(&self, name: &str) -> Result<Option<bool>, CliError> {
         let flag = self.get(name).map(|value| plain(value).trim().parse());
-        flag.transpose()
-            .map_err(|_| self.wrong(name, &say!("true or false", "是 true 或 false")))
+        flag.transpose().map_err(|_| self.wrong(name, &say!("true or false", "是 true 或 false")))
     }
 
     fn wrong(&self, name: &str, what: &str) -> CliError {
-        CliError::usage(say!(
-            "{}: `{name}` must be {what}",
-            "{}：`{name}` 必须{what}",
-            self.place
-        ))
+        CliError::usage(say!("{}: `{name}` must be {what}", "{}：`{name}` 必须{what}", self.place))
     }
 
     pub(super) fn text(&self, name: &str) -> Result<Option<String>, CliError> {
@@ -377,9 +321,7 @@ impl<'a> Members<'a> {
             return Ok(None);
         };
         let number = plain(value).trim().parse();
-        number
-            .map(Some)
-            .map_err(|_| self.wrong(name, &say!("an integer", "是整数")))
+        number.map(Some).map_err(|_| self.wrong(name, &say!("an integer", "是整数")))
     }
 
     pub(super) fn list(&self, name: &str) -> Result<Option<&'a [Value]>, CliError> {
@@ -393,9 +335,7 @@ impl<'a> Members<'a> {
     /// Texts; none where there is no such member.
     pub(super) fn texts(&self, name: &str) -> Result<Vec<String>, CliError> {
         let values = self.list(name)?.unwrap_or_default().iter();
-        let texts: Option<Vec<String>> = values
-            .map(|value| value.as_str().map(str::to_owned))
-            .collect();
+        let texts: Option<Vec<String>> = values.map(|value| value.as_str().map(str::to_owned)).collect();
         texts.ok_or_else(|| self.wrong(name, &say!("a list of strings", "是字符串数组")))
     }
 }
@@ -419,33 +359,16 @@ mod tests {
         let (mut settings, mut notes) = (Settings::default(), Vec::new());
         let own = json!({"permissions": {"openapi": ["wxacode.get"]}, "timeout": 20,
             "triggers": [{"name": "a", "type": "timer", "config": "0 0 3 * * * *"}]});
-        settings
-            .add(&own, "config.json", &["permissions"], &mut notes)
-            .unwrap();
+        settings.add(&own, "config.json", &["permissions"], &mut notes).unwrap();
         let project = json!({"name": "pay", "timeout": "30", "memorySize": null, "runtime": "Nodejs10.15", "installDependency": false,
             "envVariables": {"A": "x", "B": 2}, "ignore": ["*.md"], "handler": "app.main", "vpc": {"vpcId": "v"}, "layers": []});
-        settings
-            .add(&project, "cloudbaserc.json", &["name"], &mut notes)
-            .unwrap();
+        settings.add(&project, "cloudbaserc.json", &["name"], &mut notes).unwrap();
         settings.complete(Path::new("absent"), &mut notes).unwrap();
-        assert_eq!(
-            (settings.config.timeout_s, settings.config.memory_mib),
-            (30, 0)
-        );
+        assert_eq!((settings.config.timeout_s, settings.config.memory_mib), (30, 0));
         assert_eq!(settings.config.timers.len(), 1);
-        assert_eq!(
-            settings.variables,
-            BTreeMap::from([("A".into(), "x".into()), ("B".into(), "2".into())])
-        );
-        assert!(
-            !settings.installs
-                && settings.config.handler == "app.main"
-                && settings.ignored == ["*.md"]
-        );
-        assert!(
-            notes.len() == 2 && notes[0].contains("`vpc`") && notes[1].contains("Nodejs10.15"),
-            "{notes:?}"
-        );
+        assert_eq!(settings.variables, BTreeMap::from([("A".into(), "x".into()), ("B".into(), "2".into())]));
+        assert!(!settings.installs && settings.config.handler == "app.main" && settings.ignored == ["*.md"]);
+        assert!(notes.len() == 2 && notes[0].contains("`vpc`") && notes[1].contains("Nodejs10.15"), "{notes:?}");
     }
 
     #[test]
@@ -462,9 +385,7 @@ mod tests {
         ] {
             let mut settings = Settings::default();
             let added = settings.add(&value, "config.json", &[], &mut Vec::new());
-            let error = added
-                .and_then(|()| settings.complete(Path::new("absent"), &mut Vec::new()))
-                .unwrap_err();
+            let error = added.and_then(|()| settings.complete(Path::new("absent"), &mut Vec::new())).unwrap_err();
             assert!(error.message.contains(said), "{error}");
         }
     }

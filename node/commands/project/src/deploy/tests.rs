@@ -58,26 +58,16 @@ impl Fixture {
     async fn changes(&self, words: &[&str]) -> Vec<(String, String)> {
         let text = |row: &Value, name: &str| row[name].as_str().unwrap().to_owned();
         let rows = self.run(words).await.unwrap();
-        rows.iter()
-            .map(|row| (text(row, "function"), text(row, "change")))
-            .collect()
+        rows.iter().map(|row| (text(row, "function"), text(row, "change"))).collect()
     }
 
     fn requests(&self, method: &str) -> usize {
-        self.fake
-            .functions()
-            .requests
-            .iter()
-            .filter(|seen| **seen == method)
-            .count()
+        self.fake.functions().requests.iter().filter(|seen| **seen == method).count()
     }
 }
 
 fn told(changes: &[(&str, &str)]) -> Vec<(String, String)> {
-    changes
-        .iter()
-        .map(|(name, change)| ((*name).to_owned(), (*change).to_owned()))
-        .collect()
+    changes.iter().map(|(name, change)| ((*name).to_owned(), (*change).to_owned())).collect()
 }
 
 #[tokio::test]
@@ -87,40 +77,24 @@ async fn only_what_has_changed_is_deployed_and_all_of_it_at_once() {
     let all_new = told(&[("login", "new"), ("pay", "new"), ("report", "left alone")]);
     assert_eq!(bed.changes(&[]).await, all_new);
     assert_eq!(bed.requests("Deploy"), 1);
-    let unchanged = told(&[
-        ("login", "unchanged"),
-        ("pay", "unchanged"),
-        ("report", "left alone"),
-    ]);
+    let unchanged = told(&[("login", "unchanged"), ("pay", "unchanged"), ("report", "left alone")]);
     assert_eq!(bed.changes(&[]).await, unchanged);
     // The second request has no functions: it asks only whether they can run.
     assert_eq!(bed.requests("Deploy"), 2);
     assert!(bed.fake.functions().deployed.is_empty());
     bed.write("cloud/pay/index.js", "exports.main = async () => 3");
-    bed.write(
-        "cloud/login/config.json",
-        "{\"timeout\": 20, \"envVariables\": {\"A\": \"1\"}}",
-    );
+    bed.write("cloud/login/config.json", "{\"timeout\": 20, \"envVariables\": {\"A\": \"1\"}}");
     bed.write(".yunbaseignore", "");
     assert_eq!(bed.changes(&["--only", "pay"]).await[0].1, "code");
     assert_eq!(bed.fake.functions().deployed[0].base, 1);
-    assert!(
-        bed.fake.files().contents().is_empty(),
-        "packages do not stay"
-    );
+    assert!(bed.fake.files().contents().is_empty(), "packages do not stay");
 }
 
 #[tokio::test]
 async fn a_dry_run_checks_everything_and_leaves_nothing_behind() {
     let bed = Fixture::start().await;
-    assert_eq!(
-        bed.changes(&["--dry-run"]).await,
-        told(&[("login", "new"), ("pay", "new")])
-    );
-    assert_eq!(
-        (bed.requests("Deploy"), bed.fake.functions().live("pay")),
-        (1, 0)
-    );
+    assert_eq!(bed.changes(&["--dry-run"]).await, told(&[("login", "new"), ("pay", "new")]));
+    assert_eq!((bed.requests("Deploy"), bed.fake.functions().live("pay")), (1, 0));
     assert!(bed.fake.files().contents().is_empty());
     assert!(!bed.project().join(".yunbase").exists());
 }
@@ -132,10 +106,7 @@ async fn work_of_others_is_not_overwritten_unseen() {
     bed.fake.functions().deploy_as("ann", "pay", "hers");
     let error = bed.run(&[]).await.unwrap_err();
     assert_eq!(error.exit, Exit::Conflict);
-    assert!(
-        error.message.contains("ann") && error.message.contains("--force"),
-        "{error}"
-    );
+    assert!(error.message.contains("ann") && error.message.contains("--force"), "{error}");
     assert_eq!(bed.fake.functions().live("pay"), 2);
     bed.run(&["--force"]).await.unwrap();
     assert_eq!(bed.fake.functions().live("pay"), 3);
@@ -148,21 +119,11 @@ async fn work_of_others_is_not_overwritten_unseen() {
 async fn more_functions_than_fit_one_request_are_all_checked_before_any_goes_live() {
     let bed = Fixture::start().await;
     for number in 0..DEPLOYED_MAX {
-        bed.write(
-            &format!("cloud/f{number}/index.js"),
-            "exports.main = () => 1",
-        );
+        bed.write(&format!("cloud/f{number}/index.js"), "exports.main = () => 1");
     }
     let changes = bed.changes(&[]).await;
-    assert_eq!(
-        (changes.len(), bed.requests("Deploy")),
-        (DEPLOYED_MAX + 2, 4)
-    );
-    assert!(
-        changes
-            .iter()
-            .all(|(name, _)| bed.fake.functions().live(name) == 1)
-    );
+    assert_eq!((changes.len(), bed.requests("Deploy")), (DEPLOYED_MAX + 2, 4));
+    assert!(changes.iter().all(|(name, _)| bed.fake.functions().live(name) == 1));
 }
 
 #[tokio::test]
@@ -170,8 +131,5 @@ async fn a_placeholder_that_another_command_has_deployed_is_replaced() {
     let bed = Fixture::start().await;
     bed.run(&["--only", "login"]).await.unwrap();
     bed.fake.functions().deploy_as("ann", "pay", "placeholder");
-    assert_eq!(
-        bed.changes(&[]).await,
-        told(&[("login", "unchanged"), ("pay", "code")])
-    );
+    assert_eq!(bed.changes(&[]).await, told(&[("login", "unchanged"), ("pay", "code")]));
 }

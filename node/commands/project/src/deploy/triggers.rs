@@ -36,11 +36,7 @@ pub(super) fn closed_if(needs_auth: Option<bool>, path: String) -> String {
 }
 
 /// The `retries` of a database trigger as the API takes them. There, 0 stands for the default.
-fn retries_of(
-    members: &Members<'_>,
-    place: &str,
-    notes: &mut Vec<String>,
-) -> Result<u32, CliError> {
+fn retries_of(members: &Members<'_>, place: &str, notes: &mut Vec<String>) -> Result<u32, CliError> {
     let retries = members.number("retries")?;
     if retries == Some(0) {
         notes.push(say!(
@@ -117,29 +113,16 @@ mod tests {
         add(&mut config, triggers.as_array().unwrap(), "f", &mut notes).unwrap();
         let timer = &config.timers[0];
         assert_eq!(
-            (
-                timer.name.as_str(),
-                timer.cron.as_str(),
-                timer.missed.as_str()
-            ),
+            (timer.name.as_str(), timer.cron.as_str(), timer.missed.as_str()),
             ("nightly", "0 0 3 * * * *", "skip")
         );
         let change = &config.changes[0];
-        assert_eq!(
-            (change.name.as_str(), change.filter.as_str(), change.retries),
-            ("change2", r#"{"paid":true}"#, 2)
-        );
+        assert_eq!((change.name.as_str(), change.filter.as_str(), change.retries), ("change2", r#"{"paid":true}"#, 2));
         assert_eq!(config.http_paths, ["/pay"]);
-        assert!(
-            notes.len() == 2 && notes[0].contains("`ckafka`") && notes[1].contains("`path`"),
-            "{notes:?}"
-        );
+        assert!(notes.len() == 2 && notes[0].contains("`ckafka`") && notes[1].contains("`path`"), "{notes:?}");
         let wrong = json!([{"name": "t", "type": "timer"}]);
         let error = add(&mut config, wrong.as_array().unwrap(), "f", &mut notes).unwrap_err();
-        assert!(
-            error.message.contains("f, trigger 1") && error.message.contains("`config`"),
-            "{error}"
-        );
+        assert!(error.message.contains("f, trigger 1") && error.message.contains("`config`"), "{error}");
     }
 
     #[test]

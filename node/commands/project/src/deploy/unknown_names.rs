@@ -49,10 +49,7 @@ pub(super) fn note_functions(project: &Project, live: &BTreeMap<String, Function
 /// Warns of functions that run by themselves although the project does not have them, as after a folder was renamed.
 pub(super) fn warn_of_other_triggers(project: &Project, live: &BTreeMap<String, FunctionInfo>) {
     for (name, function) in live {
-        let config = function
-            .version
-            .as_ref()
-            .and_then(|version| version.config.as_ref());
+        let config = function.version.as_ref().and_then(|version| version.config.as_ref());
         let Some(config) = config.filter(|_| project.is_whole && !project.has(name)) else {
             continue;
         };
@@ -83,10 +80,7 @@ pub(super) async fn note_collections(project: &Project, client: &Client) {
         Ok(live) => live,
         Err(error) => return print_note(format_args!("cannot check collection names: {error}")),
     };
-    let mut known: BTreeSet<&str> = live
-        .iter()
-        .filter_map(|one| one.get_str("name").ok())
-        .collect();
+    let mut known: BTreeSet<&str> = live.iter().filter_map(|one| one.get_str("name").ok()).collect();
     let declared = project.file.iter().flat_map(|file| &file.collections.0);
     known.extend(declared.map(|(name, _)| name.as_str()));
     for (function, collection) in triggers {

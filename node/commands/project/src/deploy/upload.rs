@@ -33,12 +33,7 @@ pub(super) struct UploadArgs {
     #[arg(long, value_name = "VERSION", requires = "send", value_parser = NonEmptyStringValueParser::new())]
     upload_version: Option<String>,
     /// Description of the upload
-    #[arg(
-        long,
-        value_name = "TEXT",
-        requires = "send",
-        allow_hyphen_values = true
-    )]
+    #[arg(long, value_name = "TEXT", requires = "send", allow_hyphen_values = true)]
     upload_description: Option<String>,
     /// File with the code upload private key from WeChat's Mini Program console
     #[arg(long, value_name = "FILE", requires = "send")]
@@ -64,17 +59,10 @@ impl UploadArgs {
         // `miniprogram-ci` requires a version for a preview too.
         let version = self.upload_version.as_deref().unwrap_or("0.0.0");
         let missing = |what: String| CliError::new(Exit::NotFound, format!("--{verb}: {what}"));
-        let config = lenient_json::read(&project.join(WECHAT_FILE))?.ok_or_else(|| {
-            missing(say!(
-                "{} has no {WECHAT_FILE}",
-                "{} 中没有 {WECHAT_FILE}",
-                project.display()
-            ))
-        })?;
+        let config = lenient_json::read(&project.join(WECHAT_FILE))?
+            .ok_or_else(|| missing(say!("{} has no {WECHAT_FILE}", "{} 中没有 {WECHAT_FILE}", project.display())))?;
         let config = Members::of(&config, WECHAT_FILE)?;
-        let appid = config
-            .text("appid")?
-            .filter(|appid| appid.starts_with("wx"));
+        let appid = config.text("appid")?.filter(|appid| appid.starts_with("wx"));
         let appid = appid.ok_or_else(|| {
             CliError::usage(say!(
                 "--{verb}: `appid` in {WECHAT_FILE} must be the AppID of the Mini Program",
@@ -89,9 +77,7 @@ impl UploadArgs {
         };
         let program = project.join(PROGRAM);
         let facts = program.metadata();
-        if !facts
-            .is_ok_and(|facts| facts.is_file() && yunbase_base::files::mode(&facts) & 0o111 != 0)
-        {
+        if !facts.is_ok_and(|facts| facts.is_file() && yunbase_base::files::mode(&facts) & 0o111 != 0) {
             return Err(missing(say!(
                 "miniprogram-ci is not installed; run `npm install --save-dev miniprogram-ci` in {}",
                 "没有安装 miniprogram-ci；请在 {} 中运行 `npm install --save-dev miniprogram-ci`",
@@ -99,11 +85,7 @@ impl UploadArgs {
             )));
         }
         let (key, converted_key) = readable_key(key).map_err(|error| {
-            missing(say!(
-                "cannot read the key {}: {error}",
-                "无法读取密钥 {}：{error}",
-                key.display()
-            ))
+            missing(say!("cannot read the key {}: {error}", "无法读取密钥 {}：{error}", key.display()))
         })?;
 
         // With `=`, a value that begins with `-` is not taken for an option.
@@ -134,11 +116,7 @@ impl UploadArgs {
                 command.env_remove(name);
             }
         }
-        Ok(Some(Upload {
-            command,
-            verb,
-            _converted_key: converted_key,
-        }))
+        Ok(Some(Upload { command, verb, _converted_key: converted_key }))
     }
 }
 
@@ -156,17 +134,10 @@ fn readable_key(key: &Path) -> std::io::Result<(PathBuf, Option<TempPath>)> {
 
 impl Upload {
     pub(super) async fn run(mut self, dry_run: bool) -> Result<(), CliError> {
-        let action = if self.verb == "preview" {
-            "预览"
-        } else {
-            "上传"
-        };
+        let action = if self.verb == "preview" { "预览" } else { "上传" };
         let verb = self.verb;
         if dry_run {
-            sayln!(
-                "would {verb} the Mini Program with miniprogram-ci",
-                "将用 miniprogram-ci {action}小程序"
-            );
+            sayln!("would {verb} the Mini Program with miniprogram-ci", "将用 miniprogram-ci {action}小程序");
             return Ok(());
         }
         let why = match self.command.status().await {
@@ -175,10 +146,7 @@ impl Upload {
                 "miniprogram-ci ended with {status}; see its output above",
                 "miniprogram-ci 失败（{status}）；请查看上面的输出"
             ),
-            Err(error) => say!(
-                "cannot start miniprogram-ci: {error}",
-                "无法启动 miniprogram-ci：{error}"
-            ),
+            Err(error) => say!("cannot start miniprogram-ci: {error}", "无法启动 miniprogram-ci：{error}"),
         };
         Err(CliError::failed(say!(
             "the deploy succeeded, but the Mini Program was not {verb}ed: {why}",

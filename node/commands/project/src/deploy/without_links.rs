@@ -36,9 +36,8 @@ pub(super) fn add(installed: &Path, folder: &Path, lacking: &[String]) -> io::Re
     let (added, kept): (Vec<String>, Vec<String>) = packages(installed)?
         .into_iter()
         .partition(|package| lacking.contains(package) || !modules.join(package).exists());
-    let differs = |package: &String| {
-        manifest(&installed.join(package))["version"] != manifest(&modules.join(package))["version"]
-    };
+    let differs =
+        |package: &String| manifest(&installed.join(package))["version"] != manifest(&modules.join(package))["version"];
     let shadowed: BTreeSet<String> = kept.into_iter().filter(differs).collect();
     let copy = |package: &str, to: &Path| {
         let mut from = installed.join(package);
@@ -75,9 +74,7 @@ fn manifest(package: &Path) -> Value {
 /// The names that a package and the packages within it may load.
 fn needs(package: &Path) -> Vec<String> {
     let (manifest, modules) = (manifest(package), package.join(MODULES));
-    let own = NEEDS
-        .iter()
-        .filter_map(|member| manifest[member].as_object());
+    let own = NEEDS.iter().filter_map(|member| manifest[member].as_object());
     let mut names: Vec<String> = own.flat_map(|names| names.keys().cloned()).collect();
     for nested in packages(&modules).unwrap_or_default() {
         names.extend(needs(&modules.join(nested)));
@@ -92,10 +89,7 @@ mod tests {
     use super::*;
 
     fn package(folder: &Path, version: &str, needed: &[&str]) {
-        let needed: serde_json::Map<_, _> = needed
-            .iter()
-            .map(|name| ((*name).to_owned(), json!("*")))
-            .collect();
+        let needed: serde_json::Map<_, _> = needed.iter().map(|name| ((*name).to_owned(), json!("*"))).collect();
         let manifest = json!({"version": version, "dependencies": needed});
         fs::create_dir_all(folder).unwrap();
         fs::write(folder.join("package.json"), manifest.to_string()).unwrap();

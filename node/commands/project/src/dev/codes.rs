@@ -25,10 +25,7 @@ pub(super) async fn follow(layout: &Layout, nodes: u16) {
         for (log, line) in &mut logs {
             // The node empties a log that has grown too large.
             let length = log.get_ref().metadata().map_or(u64::MAX, |file| file.len());
-            if log
-                .stream_position()
-                .is_ok_and(|position| position > length)
-            {
+            if log.stream_position().is_ok_and(|position| position > length) {
                 let _ = log.rewind();
             }
             while log.read_until(b'\n', line).is_ok() && line.ends_with(b"\n") {

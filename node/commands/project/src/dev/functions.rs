@@ -49,11 +49,7 @@ async fn deploy(
     skip_broken: bool,
     since: Instant,
 ) -> Result<(), CliError> {
-    let how = How {
-        dry_run: false,
-        force: true,
-        skip_broken,
-    };
+    let how = How { dry_run: false, force: true, skip_broken };
     let rows = roll_out(project, environment, how).await?;
     let took = since.elapsed().as_millis();
     for row in rows {
@@ -77,11 +73,7 @@ async fn deploy_changes(folder: &Path, environment: &Environment) {
     let changes = Arc::new(Changes::default());
     let watcher = watch(&root, file, changes.clone());
     if let Err(error) = &watcher {
-        print_error(say!(
-            "cannot watch {} for changes: {error}",
-            "无法监视 {} 的改动：{error}",
-            root.display()
-        ));
+        print_error(say!("cannot watch {} for changes: {error}", "无法监视 {} 的改动：{error}", root.display()));
     }
     changes.note(PROJECT_FILE.to_owned());
     loop {
@@ -112,11 +104,7 @@ async fn deploy_some(
     if names.contains(PROJECT_FILE) {
         return deploy(project, environment, true, since).await;
     }
-    let names: Vec<String> = names
-        .iter()
-        .filter(|name| project.has(name))
-        .cloned()
-        .collect();
+    let names: Vec<String> = names.iter().filter(|name| project.has(name)).cloned().collect();
     match names.is_empty() {
         true => Ok(()),
         false => deploy(project.only(&names)?, environment, true, since).await,
@@ -142,12 +130,7 @@ impl Changes {
     /// Waits for a change, then for a quiet period. Returns the changed names and the time of the first change.
     async fn settled(&self) -> (BTreeSet<String>, Instant) {
         self.changed.notified().await;
-        let calm = async {
-            while tokio::time::timeout(CALM, self.changed.notified())
-                .await
-                .is_ok()
-            {}
-        };
+        let calm = async { while tokio::time::timeout(CALM, self.changed.notified()).await.is_ok() {} };
         let _ = tokio::time::timeout(CALM_MAX, calm).await;
         let since = self.since.lock().take().unwrap_or_else(Instant::now);
         (std::mem::take(&mut *self.names.lock()), since)
@@ -155,19 +138,13 @@ impl Changes {
 }
 
 /// Notes each function in which something changes, and changes of the project `file`, for as long as the watcher lives.
-fn watch(
-    root: &Path,
-    file: Option<PathBuf>,
-    changes: Arc<Changes>,
-) -> notify::Result<notify::RecommendedWatcher> {
+fn watch(root: &Path, file: Option<PathBuf>, changes: Arc<Changes>) -> notify::Result<notify::RecommendedWatcher> {
     let folder = root.to_owned();
     // Editors replace a file when they save it, so its folder is watched.
     let above = file.as_deref().and_then(Path::parent).map(Path::to_owned);
     let mut watcher = notify::recommended_watcher(move |event: notify::Result<notify::Event>| {
         // Packing reads files, which is an event too.
-        let event = event
-            .ok()
-            .filter(|event| !matches!(event.kind, EventKind::Access(_)));
+        let event = event.ok().filter(|event| !matches!(event.kind, EventKind::Access(_)));
         let paths = event.into_iter().flat_map(|event| event.paths);
         paths
             .filter_map(|path| match Some(&path) == file.as_ref() {
@@ -188,26 +165,16 @@ fn watch(
 
 /// The function that a changed path belongs to.
 fn function_of(root: &Path, path: &Path) -> Option<String> {
-    let mut names = path
-        .strip_prefix(root)
-        .ok()?
-        .iter()
-        .map(|name| name.to_str());
+    let mut names = path.strip_prefix(root).ok()?.iter().map(|name| name.to_str());
     let function = names.next()??.to_owned();
-    let is_noise = function.starts_with('.')
-        || names.any(|name| name.is_some_and(|name| NOISE.contains(&name)));
+    let is_noise = function.starts_with('.') || names.any(|name| name.is_some_and(|name| NOISE.contains(&name)));
     (!is_noise).then_some(function)
 }
 
 async fn print_logs(environment: &Environment) {
-    let mut since_ms = SystemTime::now()
-        .duration_since(UNIX_EPOCH)
-        .map_or(0, |since| since.as_millis() as i64);
+    let mut since_ms = SystemTime::now().duration_since(UNIX_EPOCH).map_or(0, |since| since.as_millis() as i64);
     loop {
-        let query = LogQuery {
-            since_ms,
-            ..LogQuery::default().following()
-        };
+        let query = LogQuery { since_ms, ..LogQuery::default().following() };
         if let Ok(client) = environment.builder().connect_lazily() {
             let mut entries = std::pin::pin!(client.functions().logs(query));
             while let Ok(Some(entry)) = entries.try_next().await {

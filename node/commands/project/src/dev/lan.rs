@@ -51,9 +51,7 @@ fn choose(fib_trie: &str, route: &str) -> Option<Ipv4Addr> {
     let local = local.filter(|(_, next)| next.trim() == "/32 host LOCAL");
     let local = local.filter_map(|(line, _)| line.rsplit(' ').next()?.parse::<Ipv4Addr>().ok());
     let gateway = default_gateway(route).unwrap_or(Ipv4Addr::BROADCAST);
-    local
-        .filter(Ipv4Addr::is_private)
-        .min_by_key(|address| address.to_bits() ^ gateway.to_bits())
+    local.filter(Ipv4Addr::is_private).min_by_key(|address| address.to_bits() ^ gateway.to_bits())
 }
 
 /// The gateway of the default route with the lowest metric.
@@ -76,9 +74,7 @@ mod tests {
     fn trie(addresses: &[&str]) -> String {
         let entry = |address: &&str| format!("   |-- {address}\n      /32 host LOCAL\n");
         let local: String = addresses.iter().map(entry).collect();
-        format!(
-            "Main:\n   |-- 10.1.2.0\n      /24 link UNICAST\n{local}   |-- 10.1.2.255\n      /32 link BROADCAST\n"
-        )
+        format!("Main:\n   |-- 10.1.2.0\n      /24 link UNICAST\n{local}   |-- 10.1.2.255\n      /32 link BROADCAST\n")
     }
 
     #[test]

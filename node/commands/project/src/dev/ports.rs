@@ -11,15 +11,13 @@ const LISTENING: &str = "0A";
 /// Describes the first of a node's addresses that cannot be bound.
 pub(super) fn unavailable(addresses: &Addresses) -> Option<String> {
     let Addresses { http, peer, s3 } = addresses;
-    [("HTTP", http), ("peer", peer), ("S3", s3)]
-        .into_iter()
-        .find_map(|(purpose, address)| {
-            let error = TcpListener::bind(address).err()?;
-            Some(say!(
-                "cannot use {address} as its {purpose} port: {error}",
-                "无法把 {address} 用作 {purpose} 端口：{error}"
-            ))
-        })
+    [("HTTP", http), ("peer", peer), ("S3", s3)].into_iter().find_map(|(purpose, address)| {
+        let error = TcpListener::bind(address).err()?;
+        Some(say!(
+            "cannot use {address} as its {purpose} port: {error}",
+            "无法把 {address} 用作 {purpose} 端口：{error}"
+        ))
+    })
 }
 
 /// Whether a process other than `pid` listens on `address`. Returns false if `/proc` does not show it.
@@ -37,14 +35,12 @@ pub(super) fn belongs_to_another(address: &str, pid: u32) -> bool {
     let port = format!(":{:04X}", address.port());
     let listeners: Vec<String> = table
         .lines()
-        .filter_map(
-            |line| match line.split_whitespace().collect::<Vec<_>>()[..] {
-                [_, local, _, LISTENING, _, _, _, _, _, inode, ..] if local.ends_with(&port) => {
-                    Some(format!("socket:[{inode}]"))
-                }
-                _ => None,
-            },
-        )
+        .filter_map(|line| match line.split_whitespace().collect::<Vec<_>>()[..] {
+            [_, local, _, LISTENING, _, _, _, _, _, inode, ..] if local.ends_with(&port) => {
+                Some(format!("socket:[{inode}]"))
+            }
+            _ => None,
+        })
         .collect();
     !listeners.is_empty()
         && !descriptors
@@ -62,10 +58,7 @@ mod tests {
         let address = listener.local_addr().unwrap().to_string();
         assert!(!belongs_to_another(&address, std::process::id()));
 
-        let mut other = std::process::Command::new("cat")
-            .stdin(std::process::Stdio::piped())
-            .spawn()
-            .unwrap();
+        let mut other = std::process::Command::new("cat").stdin(std::process::Stdio::piped()).spawn().unwrap();
         let foreign = belongs_to_another(&address, other.id());
         other.wait().unwrap();
         assert!(foreign);

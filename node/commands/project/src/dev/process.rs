@@ -55,10 +55,7 @@ pub(super) async fn stopped_elsewhere(layout: &Layout) {
 
 /// Starts node `k`; its output goes to its log file. Returns its process id.
 pub(super) fn start(layout: &Layout, k: u16, lifetime: Lifetime) -> io::Result<u32> {
-    let log = OpenOptions::new()
-        .create(true)
-        .append(true)
-        .open(layout.node_log(k))?;
+    let log = OpenOptions::new().create(true).append(true).open(layout.node_log(k))?;
     let mut command = Command::new(std::env::current_exe()?);
     command
         // `serve` with the development sign-in enabled.
@@ -76,11 +73,7 @@ pub(super) fn start(layout: &Layout, k: u16, lifetime: Lifetime) -> io::Result<u
 
 /// The process id of node `k` while it runs.
 pub(super) fn running(layout: &Layout, k: u16) -> Option<u32> {
-    let pid: u32 = std::fs::read_to_string(layout.node_pid(k))
-        .ok()?
-        .trim()
-        .parse()
-        .ok()?;
+    let pid: u32 = std::fs::read_to_string(layout.node_pid(k)).ok()?.trim().parse().ok()?;
     system::is_running(layout, k, pid).then_some(pid)
 }
 

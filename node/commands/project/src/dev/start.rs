@@ -42,11 +42,7 @@ static KEEPS_PORTS: Text = Text::fixed(
 /// Runs `yunbase dev`. `lan` is the flag `--lan` with its optional value.
 pub(super) async fn run(args: StartArgs, lan: Option<Option<Ipv4Addr>>) -> Result<Exit, Problem> {
     if let Some(folder) = args.functions.as_ref().filter(|folder| !folder.is_dir()) {
-        let message = say!(
-            "--functions: directory {} does not exist",
-            "--functions：目录 {} 不存在",
-            folder.display()
-        );
+        let message = say!("--functions: directory {} does not exist", "--functions：目录 {} 不存在", folder.display());
         return Err(Problem::new(Exit::NotFound, message));
     }
     let lan = lan.map(lan::address).transpose()?;
@@ -64,11 +60,7 @@ pub(super) async fn run(args: StartArgs, lan: Option<Option<Ipv4Addr>>) -> Resul
             ),
         ));
     }
-    let lifetime = if args.detach {
-        Lifetime::Detached
-    } else {
-        Lifetime::WithParent
-    };
+    let lifetime = if args.detach { Lifetime::Detached } else { Lifetime::WithParent };
     process::claim(&layout)?;
     let started = start_all(&layout, &settings, &args.env, lan, lifetime).await;
     let json = match started {
@@ -111,10 +103,7 @@ pub(super) async fn run(args: StartArgs, lan: Option<Option<Ipv4Addr>>) -> Resul
     let dir = layout.path().display();
     match settings.ephemeral {
         true => sayln!("stopping, and deleting {dir}", "正在停止，并删除 {dir}"),
-        false => sayln!(
-            "stopping; data is kept in {dir}",
-            "正在停止；数据保留在 {dir}"
-        ),
+        false => sayln!("stopping; data is kept in {dir}", "正在停止；数据保留在 {dir}"),
     }
     process::stop(&layout, 1..=settings.nodes);
     if settings.ephemeral {
@@ -126,11 +115,7 @@ pub(super) async fn run(args: StartArgs, lan: Option<Option<Ipv4Addr>>) -> Resul
 /// The settings of the folder, fresh or as it was first used.
 fn settings(layout: &Layout, args: &StartArgs) -> Result<Settings, Problem> {
     let Some(present) = layout.settings()? else {
-        let settings = Settings::new(
-            args.port.unwrap_or(DEFAULT_PORT),
-            args.nodes.unwrap_or(1),
-            args.ephemeral,
-        );
+        let settings = Settings::new(args.port.unwrap_or(DEFAULT_PORT), args.nodes.unwrap_or(1), args.ephemeral);
         if settings.port == 0 || Addresses::of(settings.port, settings.nodes).is_none() {
             return Err(Problem::new(
                 Exit::Usage,
@@ -154,9 +139,7 @@ fn settings(layout: &Layout, args: &StartArgs) -> Result<Settings, Problem> {
         return Ok(settings);
     };
     // Members know each other by these addresses, so a folder keeps what it began with.
-    if args.nodes.is_some_and(|nodes| nodes != present.nodes)
-        || args.port.is_some_and(|port| port != present.port)
-    {
+    if args.nodes.is_some_and(|nodes| nodes != present.nodes) || args.port.is_some_and(|port| port != present.port) {
         return Err(Problem::new(
             Exit::Conflict,
             say!(
@@ -186,11 +169,7 @@ async fn start_all(
         if !cfg!(target_os = "linux")
             && let Some(reason) = ports::unavailable(&addresses)
         {
-            let message = say!(
-                "node {k} {reason}; {}",
-                "节点 {k} {reason}；{}",
-                KEEPS_PORTS.localized()
-            );
+            let message = say!("node {k} {reason}; {}", "节点 {k} {reason}；{}", KEEPS_PORTS.localized());
             return Err(Problem::new(Exit::Failed, message));
         }
         std::fs::create_dir_all(layout.node(k))?;
@@ -215,20 +194,11 @@ async fn start_all(
     let json = DevJson {
         version: 1,
         env: env.to_owned(),
-        http: nodes
-            .iter()
-            .map(|node| format!("http://{}", node.http))
-            .collect(),
-        s3: nodes
-            .iter()
-            .map(|node| format!("http://{}", node.s3))
-            .collect(),
+        http: nodes.iter().map(|node| format!("http://{}", node.http)).collect(),
+        s3: nodes.iter().map(|node| format!("http://{}", node.s3)).collect(),
         secret_id: settings.secret_id.clone(),
         secret_key: settings.secret_key.clone(),
-        operator: Operator {
-            username: OPERATOR.to_owned(),
-            password: settings.operator_password.clone(),
-        },
+        operator: Operator { username: OPERATOR.to_owned(), password: settings.operator_password.clone() },
         nodes,
     };
     json.write(layout)?;
@@ -236,8 +206,7 @@ async fn start_all(
 }
 
 fn addresses(settings: &Settings, k: u16) -> Result<Addresses, Problem> {
-    Addresses::of(settings.port, k)
-        .ok_or_else(|| Problem::new(Exit::Usage, "all node ports must be below 65536"))
+    Addresses::of(settings.port, k).ok_or_else(|| Problem::new(Exit::Usage, "all node ports must be below 65536"))
 }
 
 /// Whether all nodes have been members before, so that no token is needed.
@@ -256,10 +225,7 @@ async fn wait_joined(layout: &Layout, settings: &Settings, k: u16) -> Result<(),
             let log = process::log_tail(layout, k);
             return Err(Problem::new(
                 Exit::Failed,
-                say!(
-                    "node {k} did not join the cluster; log output:\n{log}",
-                    "节点 {k} 未能加入集群；日志：\n{log}"
-                ),
+                say!("node {k} did not join the cluster; log output:\n{log}", "节点 {k} 未能加入集群；日志：\n{log}"),
             ));
         }
         tokio::time::sleep(READY_POLL).await;
@@ -271,27 +237,16 @@ async fn wait_joined(layout: &Layout, settings: &Settings, k: u16) -> Result<(),
 async fn join_token(layout: &Layout, settings: &Settings) -> Result<String, Problem> {
     wait_ready(layout, settings, 1..=1).await?;
     let url = format!("http://{}", addresses(settings, 1)?.http);
-    let credentials = Credentials::SecretKey {
-        secret_id: settings.secret_id.clone(),
-        secret_key: settings.secret_key.clone(),
-    };
+    let credentials =
+        Credentials::SecretKey { secret_id: settings.secret_id.clone(), secret_key: settings.secret_key.clone() };
     let unavailable = |status: tonic::Status| {
         Problem::new(
             Exit::Unavailable,
-            say!(
-                "cannot get a join token from node 1: {}",
-                "无法从节点 1 获取加入令牌：{}",
-                status.message()
-            ),
+            say!("cannot get a join token from node 1: {}", "无法从节点 1 获取加入令牌：{}", status.message()),
         )
     };
-    let mut management = Management::connect(&url, credentials, ANSWER_TIMEOUT)
-        .await
-        .map_err(unavailable)?;
-    let response = management
-        .join_token(JoinTokenRequest {})
-        .await
-        .map_err(unavailable)?;
+    let mut management = Management::connect(&url, credentials, ANSWER_TIMEOUT).await.map_err(unavailable)?;
+    let response = management.join_token(JoinTokenRequest {}).await.map_err(unavailable)?;
     Ok(response.token)
 }
 
@@ -305,12 +260,8 @@ fn write_config(
 ) -> Result<(), Problem> {
     let own = addresses(settings, k)?;
     let mut table = toml::Table::new();
-    let mut set =
-        |key: &str, value: String| table.insert(key.to_owned(), toml::Value::String(value));
-    set(
-        "data_dir",
-        layout.node(k).join("data").display().to_string(),
-    );
+    let mut set = |key: &str, value: String| table.insert(key.to_owned(), toml::Value::String(value));
+    set("data_dir", layout.node(k).join("data").display().to_string());
     let marker = process::lan_marker(layout, k);
     if let Some(address) = lan {
         let port = own.http.rsplit(':').next().unwrap_or_default();
@@ -335,10 +286,7 @@ fn write_config(
         set("bootstrap_secret_id", settings.secret_id.clone());
         set("bootstrap_secret_key", settings.secret_key.clone());
         set("bootstrap_operator", OPERATOR.to_owned());
-        set(
-            "bootstrap_operator_password",
-            settings.operator_password.clone(),
-        );
+        set("bootstrap_operator_password", settings.operator_password.clone());
         set("replicas", settings.nodes.to_string());
     } else if let Some(token) = token {
         set("join_token", token.to_owned());
@@ -385,10 +333,7 @@ pub(super) async fn wait_ready(
                 return Err(Problem::new(Exit::Unavailable, message));
             }
             if last_message.elapsed() >= PROGRESS_INTERVAL {
-                sayln!(
-                    "waiting for node {k}: {reason}",
-                    "正在等待节点 {k}：{reason}"
-                );
+                sayln!("waiting for node {k}: {reason}", "正在等待节点 {k}：{reason}");
                 last_message = Instant::now();
             }
             tokio::time::sleep(READY_POLL).await;
@@ -406,11 +351,7 @@ fn require_running(layout: &Layout, settings: &Settings, k: u16) -> Result<u32, 
     // A node that is exiting may still hold its own ports, so its log has to confirm the cause.
     let taken = ports::unavailable(&addresses(settings, k)?);
     let message = match taken.filter(|_| log.contains("failed to listen")) {
-        Some(reason) => say!(
-            "node {k} {reason}; {}",
-            "节点 {k} {reason}；{}",
-            KEEPS_PORTS.localized()
-        ),
+        Some(reason) => say!("node {k} {reason}; {}", "节点 {k} {reason}；{}", KEEPS_PORTS.localized()),
         None => say!(
             "node {k} exited while starting; fix the cause below, or start a new cluster with another --dir and --port. Log output from {}:\n{log}",
             "节点 {k} 在启动时退出；请排除下面的故障，或用另外的 --dir 和 --port 启动新集群。{} 中的日志：\n{log}",
@@ -425,21 +366,11 @@ async fn probe(address: &str) -> std::io::Result<(u16, String)> {
     const ANSWER_BYTES_MAX: u64 = 64 << 10;
     let mut stream = TcpStream::connect(address).await?;
     stream
-        .write_all(
-            format!("GET /readyz HTTP/1.1\r\nHost: {address}\r\nConnection: close\r\n\r\n")
-                .as_bytes(),
-        )
+        .write_all(format!("GET /readyz HTTP/1.1\r\nHost: {address}\r\nConnection: close\r\n\r\n").as_bytes())
         .await?;
     let mut answer = String::new();
-    stream
-        .take(ANSWER_BYTES_MAX)
-        .read_to_string(&mut answer)
-        .await?;
-    let status = answer
-        .split(' ')
-        .nth(1)
-        .and_then(|status| status.parse().ok())
-        .unwrap_or(0);
+    stream.take(ANSWER_BYTES_MAX).read_to_string(&mut answer).await?;
+    let status = answer.split(' ').nth(1).and_then(|status| status.parse().ok()).unwrap_or(0);
     let body = answer.split_once("\r\n\r\n").map_or("", |(_, body)| body);
     Ok((status, body.trim().to_owned()))
 }
@@ -456,10 +387,7 @@ fn environment(json: &DevJson) -> Environment {
         }),
         deadline: ANSWER_TIMEOUT,
     };
-    Environment {
-        cluster,
-        env: json.env.clone(),
-    }
+    Environment { cluster, env: json.env.clone() }
 }
 
 /// Says at the start what would otherwise show only at the first call of a function.
@@ -496,20 +424,15 @@ fn announce(layout: &Layout, json: &DevJson) {
         sayln!("console: {url}/console/", "控制台：{url}/console/");
     }
     let Operator { username, password } = &json.operator;
-    sayln!(
-        "console login: {username}, initial password {password}",
-        "控制台账号：{username}，初始密码 {password}"
-    );
+    sayln!("console login: {username}, initial password {password}", "控制台账号：{username}，初始密码 {password}");
     sayln!(
         "development sign-in is on: a Mini Program whose AppID is not configured signs in without WeChat",
         "已开启开发登录：未配置 AppID 的小程序无需经过微信即可登录"
     );
     let (env, file) = (&json.env, layout.dev_json());
     let file = file.display();
-    let ready = text!(
-        "environment `{env}` is ready; keys and addresses: {file}",
-        "环境 `{env}` 已就绪；密钥和地址见 {file}"
-    );
+    let ready =
+        text!("environment `{env}` is ready; keys and addresses: {file}", "环境 `{env}` 已就绪；密钥和地址见 {file}");
     eprintln!("{}", ready.get(Language::of_markers()));
 }
 

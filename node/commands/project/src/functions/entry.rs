@@ -25,20 +25,15 @@ pub(crate) fn text(entry: &FunctionLogEntry) -> String {
         out.push_str(&format!("\n  {:<5} {}", line.level, plain(&line.text)));
     }
     if entry.cut_bytes > 0 {
-        out.push_str(&format!(
-            "\n  … {} more bytes were truncated",
-            entry.cut_bytes
-        ));
+        out.push_str(&format!("\n  … {} more bytes were truncated", entry.cut_bytes));
     }
     out
 }
 
 /// For programs.
 pub(super) fn json(entry: &FunctionLogEntry) -> Value {
-    let lines = entry
-        .lines
-        .iter()
-        .map(|line| json!({ "at": shown(line.at_ms), "level": line.level, "text": line.text }));
+    let lines =
+        entry.lines.iter().map(|line| json!({ "at": shown(line.at_ms), "level": line.level, "text": line.text }));
     json!({
         "request_id": entry.request_id, "function": entry.function, "version": entry.number,
         "started": shown(entry.started_at_ms), "took_us": entry.took_us, "outcome": entry.outcome, "message": entry.message,
@@ -55,11 +50,7 @@ mod tests {
 
     #[test]
     fn calls_are_told_in_lines_that_cannot_steer_a_terminal() {
-        let line = |text: &str| FunctionLogLine {
-            at_ms: 0,
-            level: "info".into(),
-            text: text.into(),
-        };
+        let line = |text: &str| FunctionLogLine { at_ms: 0, level: "info".into(), text: text.into() };
         let entry = FunctionLogEntry {
             request_id: "r1".into(),
             function: "pay".into(),

@@ -15,9 +15,7 @@ use yunbase_cli::trials;
 const EVENT_BYTES_MAX: u64 = 6 << 20;
 
 #[derive(Debug, Args)]
-#[command(
-    after_help = "Without --as, the call has no end user, so getWXContext() returns no OPENID."
-)]
+#[command(after_help = "Without --as, the call has no end user, so getWXContext() returns no OPENID.")]
 pub(super) struct InvokeArgs {
     /// Function name
     name: String,
@@ -36,11 +34,7 @@ pub(super) struct InvokeArgs {
 }
 
 impl InvokeArgs {
-    pub(super) async fn run(
-        self,
-        session: &Session,
-        output: OutputArgs,
-    ) -> Result<Printed, CliError> {
+    pub(super) async fn run(self, session: &Session, output: OutputArgs) -> Result<Printed, CliError> {
         let event = event(&self.data)?;
         let result = match &self.user {
             Some(user) => trials::call_as_user(&session.target, &self.name, event, user).await?,
@@ -48,18 +42,13 @@ impl InvokeArgs {
         };
         Ok(match output.output {
             None | Some(Format::Table) => Printed::Text("result", result),
-            Some(_) => {
-                Printed::Value(serde_json::from_str(&result).unwrap_or(Value::String(result)))
-            }
+            Some(_) => Printed::Value(serde_json::from_str(&result).unwrap_or(Value::String(result))),
         })
     }
 
     async fn call(&self, session: &Session, event: String) -> Result<String, CliError> {
         let request_id = self.request_id.as_deref();
-        let called = session
-            .functions
-            .invoke_version(&self.name, self.number, event, request_id)
-            .await?;
+        let called = session.functions.invoke_version(&self.name, self.number, event, request_id).await?;
         let call = called.entry.unwrap_or_default();
         // A successful request to an HTTP function has no log entry.
         if !call.outcome.is_empty() {
@@ -67,10 +56,7 @@ impl InvokeArgs {
         }
         if !matches!(call.outcome.as_str(), OK | "") {
             let exit = Exit::of_code(&call.outcome);
-            return Err(CliError::new(
-                exit,
-                format!("{}: {}", call.outcome, call.message),
-            ));
+            return Err(CliError::new(exit, format!("{}: {}", call.outcome, call.message)));
         }
         Ok(String::from_utf8_lossy(&called.result).into_owned())
     }
@@ -85,10 +71,7 @@ fn event(data: &str) -> Result<String, CliError> {
     };
     match serde_json::from_str::<serde::de::IgnoredAny>(&text) {
         Ok(_) => Ok(text),
-        Err(error) => Err(CliError::usage(format!(
-            "--data {}",
-            ejson::not_json(&text, &error)
-        ))),
+        Err(error) => Err(CliError::usage(format!("--data {}", ejson::not_json(&text, &error)))),
     }
 }
 

@@ -39,11 +39,7 @@ pub(super) struct LogArgs {
 }
 
 impl LogArgs {
-    pub(super) async fn run(
-        self,
-        session: &Session,
-        output: OutputArgs,
-    ) -> Result<Option<Printed>, CliError> {
+    pub(super) async fn run(self, session: &Session, output: OutputArgs) -> Result<Option<Printed>, CliError> {
         let (follow, limit, until) = (self.follow, self.limit, self.until);
         // The logs of a deleted function remain, so an unknown name is not an error.
         if let Some(name) = &self.name
@@ -61,9 +57,7 @@ impl LogArgs {
         let entries = match found {
             Some(found) => stream::iter(found.calls).map(Ok).left_stream(),
             None if until.is_some() => {
-                return Err(CliError::failed(
-                    "this node does not support --until; upgrade it",
-                ));
+                return Err(CliError::failed("this node does not support --until; upgrade it"));
             }
             None => session.functions.logs(query).right_stream(),
         };
@@ -83,9 +77,7 @@ impl LogArgs {
             eprintln!("output reached --limit {limit}; older calls may exist");
         }
         if let Some(rest) = rest.map(shown) {
-            eprintln!(
-                "the search stopped at {rest}; to search older calls, repeat it with --until {rest}"
-            );
+            eprintln!("the search stopped at {rest}; to search older calls, repeat it with --until {rest}");
         }
         Ok((format == Format::Json).then_some(Printed::Rows(rows)))
     }

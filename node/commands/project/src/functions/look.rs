@@ -11,14 +11,10 @@ use yunbase_cli::sharing;
 
 pub(super) async fn list(session: &Session) -> Result<Printed, CliError> {
     let functions = session.functions.list().await?;
-    let listed = sharing::list(&session.target)
-        .await
-        .unwrap_or_else(|error| {
-            print_warning(format_args!(
-                "cannot tell which functions share a worker or are closed: {error}"
-            ));
-            Vec::new()
-        });
+    let listed = sharing::list(&session.target).await.unwrap_or_else(|error| {
+        print_warning(format_args!("cannot tell which functions share a worker or are closed: {error}"));
+        Vec::new()
+    });
     let rows = functions.iter().map(|function| {
         let version = function.version.clone().unwrap_or_default();
         let config = version.config.clone().unwrap_or_default();

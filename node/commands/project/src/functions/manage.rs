@@ -26,11 +26,7 @@ pub(super) struct RollbackArgs {
 }
 
 impl RollbackArgs {
-    pub(super) async fn run(
-        self,
-        session: &Session,
-        output: OutputArgs,
-    ) -> Result<Printed, CliError> {
+    pub(super) async fn run(self, session: &Session, output: OutputArgs) -> Result<Printed, CliError> {
         let Self { name, to, change } = self;
         let plan = Plan::of(&session.target, Some(&name), to).await;
         if change.dry_run {
@@ -51,21 +47,14 @@ impl RollbackArgs {
 }
 
 /// The live version, and the one that a node of release 0.5.0 or earlier would return to.
-async fn versions_on_older_node(
-    session: &Session,
-    name: &str,
-    to: Option<u64>,
-) -> Result<(u64, u64), CliError> {
+async fn versions_on_older_node(session: &Session, name: &str, to: Option<u64>) -> Result<(u64, u64), CliError> {
     let detail = session.functions.describe(name).await?;
     let live = detail.function.and_then(|function| function.version);
     let live = live.map_or(0, |version| version.number);
     let mut numbers = detail.versions.iter().map(|version| version.number);
     let found = numbers.find(|number| to.map_or(*number < live, |to| *number == to));
     let message = format!("`{name}` has no such version; see `yunbase fn versions {name}`");
-    Ok((
-        live,
-        found.ok_or_else(|| CliError::new(Exit::NotFound, message))?,
-    ))
+    Ok((live, found.ok_or_else(|| CliError::new(Exit::NotFound, message))?))
 }
 
 #[derive(Debug, Args)]
@@ -91,17 +80,11 @@ impl DeleteArgs {
             if self.change.dry_run {
                 return Ok(would(loss));
             }
-            let message = format!(
-                "this would {loss} from {}; add --yes to confirm",
-                session.target.describe()
-            );
+            let message = format!("this would {loss} from {}; add --yes to confirm", session.target.describe());
             return Err(CliError::new(Exit::Unsafe, message));
         }
         if !session.functions.delete(name).await? {
-            return Err(CliError::new(
-                Exit::NotFound,
-                format!("function `{name}` does not exist"),
-            ));
+            return Err(CliError::new(Exit::NotFound, format!("function `{name}` does not exist")));
         }
         Ok(Printed::Value(json!({ "deleted": name })))
     }
@@ -137,9 +120,7 @@ impl ConfigArgs {
             let live = detail.function.unwrap_or_default();
             for removed in &settings.removed {
                 if !live.variables.contains_key(removed) && !live.secrets.contains(removed) {
-                    print_note(format_args!(
-                        "function `{name}` has no variable or secret `{removed}`"
-                    ));
+                    print_note(format_args!("function `{name}` has no variable or secret `{removed}`"));
                 }
             }
         }
@@ -162,16 +143,8 @@ impl ConfigArgs {
         };
         let variables: Option<Vec<_>> = self.set.iter().map(variable).collect();
         let variables = variables.ok_or_else(|| CliError::usage("--set requires NAME=VALUE"))?;
-        let secrets: Result<Vec<_>, CliError> = self
-            .secret
-            .iter()
-            .map(|secret| read_secret(secret))
-            .collect();
-        Ok(Settings {
-            variables,
-            secrets: secrets?,
-            removed: self.unset,
-        })
+        let secrets: Result<Vec<_>, CliError> = self.secret.iter().map(|secret| read_secret(secret)).collect();
+        Ok(Settings { variables, secrets: secrets?, removed: self.unset })
     }
 }
 
@@ -195,19 +168,12 @@ fn read_secret(given: &str) -> Result<(String, String), CliError> {
                 ))
             })?;
             let file = std::fs::File::open(path);
-            (
-                name,
-                file.and_then(|file| text::read(file, SECRET_BYTES_MAX + 1)),
-            )
+            (name, file.and_then(|file| text::read(file, SECRET_BYTES_MAX + 1)))
         }
     };
-    let value =
-        read.map_err(|error| CliError::failed(format!("cannot read secret `{name}`: {error}")))?;
+    let value = read.map_err(|error| CliError::failed(format!("cannot read secret `{name}`: {error}")))?;
     if value.len() as u64 > SECRET_BYTES_MAX {
-        return Err(CliError::new(
-            Exit::Limit,
-            format!("secret `{name}` is larger than {SECRET_BYTES_MAX} bytes"),
-        ));
+        return Err(CliError::new(Exit::Limit, format!("secret `{name}` is larger than {SECRET_BYTES_MAX} bytes")));
     }
     // Editors and `echo` end a text with a line break that nobody means.
     let value = value.strip_suffix('\n').unwrap_or(&value);
@@ -221,7 +187,5 @@ fn read_secret(given: &str) -> Result<(String, String), CliError> {
 
 fn shown(function: &FunctionInfo) -> Printed {
     let variables: std::collections::BTreeMap<_, _> = function.variables.iter().collect();
-    Printed::Value(
-        json!({ "function": function.name, "variables": variables, "secrets": function.secrets }),
-    )
+    Printed::Value(json!({ "function": function.name, "variables": variables, "secrets": function.secrets }))
 }

@@ -78,12 +78,7 @@ impl Template {
 
 impl NewArgs {
     pub(super) fn run(self) -> Result<Printed, CliError> {
-        let Self {
-            name,
-            template,
-            dir,
-            change,
-        } = self;
+        let Self { name, template, dir, change } = self;
         check_name(&name)?;
         let is_in_project = dir.is_none() && Path::new(crate::deploy::PROJECT_FILE).is_file();
         let dir = match dir {
@@ -92,10 +87,7 @@ impl NewArgs {
         };
         let folder = dir.join(&name);
         if folder.exists() {
-            return Err(CliError::new(
-                Exit::Conflict,
-                say!("{} already exists", "{} 已存在", folder.display()),
-            ));
+            return Err(CliError::new(Exit::Conflict, say!("{} already exists", "{} 已存在", folder.display())));
         }
         if change.dry_run {
             return Ok(would(format!("create {}", folder.display())));
@@ -110,35 +102,21 @@ impl NewArgs {
             ("config.json", format!("{:#}\n", template.config(&name))),
         ];
         if template == Template::Server {
-            files.push((
-                "scf_bootstrap",
-                "#!/bin/sh\nexec node index.js\n".to_owned(),
-            ));
+            files.push(("scf_bootstrap", "#!/bin/sh\nexec node index.js\n".to_owned()));
         }
         write(&folder, &files).map_err(|error| {
-            CliError::failed(say!(
-                "cannot write {}: {error}",
-                "无法写入 {}：{error}",
-                folder.display()
-            ))
+            CliError::failed(say!("cannot write {}: {error}", "无法写入 {}：{error}", folder.display()))
         })?;
         let command = match is_in_project {
             true => "yunbase deploy".to_owned(),
-            false => format!(
-                "yunbase fn deploy {}",
-                yunbase_cli::output::shell::word(&folder)
-            ),
+            false => format!("yunbase fn deploy {}", yunbase_cli::output::shell::word(&folder)),
         };
         sayln!("deploy it with: {command}", "部署命令：{command}");
-        Ok(Printed::Value(
-            json!({ "function": name, "folder": folder.display().to_string() }),
-        ))
+        Ok(Printed::Value(json!({ "function": name, "folder": folder.display().to_string() })))
     }
 }
 
 fn write(folder: &Path, files: &[(&str, String)]) -> std::io::Result<()> {
     fs::create_dir_all(folder)?;
-    files
-        .iter()
-        .try_for_each(|(name, text)| fs::write(folder.join(name), text))
+    files.iter().try_for_each(|(name, text)| fs::write(folder.join(name), text))
 }

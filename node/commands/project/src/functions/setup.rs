@@ -42,35 +42,19 @@ impl SetupArgs {
         let node = node_package()?;
         // What nodes load beforehand are the dependencies; Node.js itself is none of them.
         let wanted = format!("{node}@{NODE_VERSION}");
-        let installs: [(&str, &[&str]); 2] = [
-            ("--save-optional", &[wanted.as_str()]),
-            ("--save", &PRELOADED),
-        ];
+        let installs: [(&str, &[&str]); 2] = [("--save-optional", &[wanted.as_str()]), ("--save", &PRELOADED)];
         if self.change.dry_run {
-            let packages = installs
-                .iter()
-                .flat_map(|(_, packages)| packages.iter().copied());
+            let packages = installs.iter().flat_map(|(_, packages)| packages.iter().copied());
             let packages: Vec<&str> = packages.collect();
-            return Ok(would(format!(
-                "install {} into {}",
-                packages.join(", "),
-                dir.display()
-            )));
+            return Ok(would(format!("install {} into {}", packages.join(", "), dir.display())));
         }
         std::fs::create_dir_all(&dir).map_err(|error| {
             let what = if error.kind() == ErrorKind::PermissionDenied {
-                say!(
-                    "; choose a writable directory with --dir",
-                    "；请用 --dir 指定可写的目录"
-                )
+                say!("; choose a writable directory with --dir", "；请用 --dir 指定可写的目录")
             } else {
                 String::new()
             };
-            CliError::failed(say!(
-                "cannot create {}: {error}{what}",
-                "无法创建 {}：{error}{what}",
-                dir.display()
-            ))
+            CliError::failed(say!("cannot create {}: {error}{what}", "无法创建 {}：{error}{what}", dir.display()))
         })?;
         for (kind, packages) in installs {
             sayln!("installing {}", "正在安装 {}", packages.join(", "));
@@ -79,15 +63,9 @@ impl SetupArgs {
         let programs = dir.join("node_modules").join(node).join("bin");
         let program = programs.join(format!("node{}", std::env::consts::EXE_SUFFIX));
         if !program.is_file() {
-            return Err(CliError::failed(say!(
-                "npm did not install {}",
-                "npm 没有安装 {}",
-                program.display()
-            )));
+            return Err(CliError::failed(say!("npm did not install {}", "npm 没有安装 {}", program.display())));
         }
-        Ok(Printed::Value(
-            json!({ "dir": dir.display().to_string(), "node": program.display().to_string() }),
-        ))
+        Ok(Printed::Value(json!({ "dir": dir.display().to_string(), "node": program.display().to_string() })))
     }
 }
 
@@ -116,14 +94,7 @@ fn node_package() -> Result<&'static str, CliError> {
 async fn npm(dir: &Path, kind: &str, packages: &[&str]) -> Result<(), CliError> {
     // Everything that npm says goes to standard error: standard output is for the result.
     let status = tokio::process::Command::new(NPM)
-        .args([
-            "install",
-            kind,
-            "--ignore-scripts",
-            "--no-audit",
-            "--no-fund",
-            "--prefix",
-        ])
+        .args(["install", kind, "--ignore-scripts", "--no-audit", "--no-fund", "--prefix"])
         .arg(dir)
         .args(packages)
         .stdin(Stdio::null())
@@ -142,9 +113,6 @@ async fn npm(dir: &Path, kind: &str, packages: &[&str]) -> Result<(), CliError> 
             "没有安装 npm；请先安装（Debian：apt install npm），或在有 npm 的机器上运行此命令，再把 {} 复制过来",
             dir.display()
         ))),
-        Err(error) => Err(CliError::failed(say!(
-            "cannot start npm: {error}",
-            "无法启动 npm：{error}"
-        ))),
+        Err(error) => Err(CliError::failed(say!("cannot start npm: {error}", "无法启动 npm：{error}"))),
     }
 }

@@ -60,21 +60,12 @@ async fn versions_are_listed_and_an_earlier_one_becomes_live_again() {
     let bed = Fixture::start().await;
     assert_eq!(bed.value(&["list"]).await[0]["version"], 2);
     let plan = bed.value(&["rollback", "pay", "--dry-run"]).await;
-    assert!(
-        plan["would"].as_str().unwrap().contains("version 1"),
-        "{plan}"
-    );
+    assert!(plan["would"].as_str().unwrap().contains("version 1"), "{plan}");
     assert_eq!(bed.fake.functions().live("pay"), 2);
     assert_eq!(bed.value(&["rollback", "pay"]).await["version"], 1);
     let versions = bed.value(&["versions", "pay"]).await;
-    assert_eq!(
-        (&versions[0]["live"], &versions[1]["live"]),
-        (&json!(false), &json!(true))
-    );
-    assert_eq!(
-        bed.exit(&["rollback", "pay", "--to", "9"]).await,
-        Exit::NotFound
-    );
+    assert_eq!((&versions[0]["live"], &versions[1]["live"]), (&json!(false), &json!(true)));
+    assert_eq!(bed.exit(&["rollback", "pay", "--to", "9"]).await, Exit::NotFound);
     assert_eq!(bed.exit(&["versions", "absent"]).await, Exit::NotFound);
 }
 
@@ -96,25 +87,13 @@ async fn secrets_come_from_files_and_are_never_shown() {
     let secret = format!("KEY=@{}", bed.at("key.pem"));
     let words = ["config", "pay", "--set", "A=1=2", "--secret", &secret];
     let shown = bed.value(&words).await;
-    assert_eq!(
-        shown,
-        json!({"function": "pay", "variables": {"A": "1=2"}, "secrets": ["KEY"]})
-    );
+    assert_eq!(shown, json!({"function": "pay", "variables": {"A": "1=2"}, "secrets": ["KEY"]}));
     assert_eq!(bed.fake.functions().secrets["KEY"], "BEGIN\nhush");
     let plan = bed.value(&[&words[..], &["--dry-run"]].concat()).await;
     assert!(!plan.to_string().contains("hush"), "{plan}");
-    assert_eq!(
-        bed.exit(&["config", "pay", "--secret", "KEY=hush"]).await,
-        Exit::Usage
-    );
-    assert_eq!(
-        bed.exit(&["config", "pay", "--set", "A"]).await,
-        Exit::Usage
-    );
-    assert_eq!(
-        bed.value(&["config", "pay", "--unset", "KEY"]).await["secrets"],
-        json!([])
-    );
+    assert_eq!(bed.exit(&["config", "pay", "--secret", "KEY=hush"]).await, Exit::Usage);
+    assert_eq!(bed.exit(&["config", "pay", "--set", "A"]).await, Exit::Usage);
+    assert_eq!(bed.value(&["config", "pay", "--unset", "KEY"]).await["secrets"], json!([]));
 }
 
 #[tokio::test]
@@ -125,22 +104,13 @@ async fn a_call_that_fails_fails_the_command() {
     let named = ["invoke", "pay", "--data", &file, "--request-id", "r1"];
     let result = bed.run(&named).await.unwrap();
     assert_eq!(result, Some(Printed::Text("result", "{\"a\": 1}".into())));
-    assert_eq!(
-        bed.exit(&["invoke", "pay", "-d", FAILING_EVENT]).await,
-        Exit::Failed
-    );
-    assert_eq!(
-        bed.exit(&["invoke", "pay", "-d", "{a: 1}"]).await,
-        Exit::Usage
-    );
+    assert_eq!(bed.exit(&["invoke", "pay", "-d", FAILING_EVENT]).await, Exit::Failed);
+    assert_eq!(bed.exit(&["invoke", "pay", "-d", "{a: 1}"]).await, Exit::Usage);
     assert_eq!(bed.exit(&["invoke", "absent"]).await, Exit::NotFound);
     let failures = bed.value(&["logs", "pay", "--errors", "-o", "json"]).await;
     assert_eq!(failures.as_array().unwrap().len(), 1);
     let all = bed.value(&["logs", "-o", "json"]).await;
-    assert_eq!(
-        (all.as_array().unwrap().len(), &all[0]["request_id"]),
-        (2, &json!("r1"))
-    );
+    assert_eq!((all.as_array().unwrap().len(), &all[0]["request_id"]), (2, &json!("r1")));
 }
 
 #[tokio::test]
@@ -149,27 +119,18 @@ async fn zip_files_are_deployed_under_their_names() {
     let code = "exports.main = async () => 1";
     let (plain, nested) = (bed.at("login.zip"), bed.at("shop-main (1).ZIP"));
     std::fs::write(&plain, zip(&[("index.js", code, 0)])).unwrap();
-    let within = [
-        ("shop-main/", "", 0o40_755),
-        ("shop-main/index.js", code, 0o100_644),
-        ("__MACOSX/._index.js", "", 0),
-    ];
+    let within =
+        [("shop-main/", "", 0o40_755), ("shop-main/index.js", code, 0o100_644), ("__MACOSX/._index.js", "", 0)];
     std::fs::write(&nested, zip(&within)).unwrap();
     assert_eq!(bed.value(&["deploy", &plain]).await[0]["function"], "login");
     let unnamed = bed.run(&["deploy", &nested]).await.unwrap_err();
     assert!(unnamed.message.contains("--name"), "{unnamed}");
     let named = bed.value(&["deploy", &nested, "--name", "shop"]).await;
-    assert_eq!(
-        (&named[0]["function"], &named[0]["change"]),
-        (&json!("shop"), &json!("new"))
-    );
+    assert_eq!((&named[0]["function"], &named[0]["change"]), (&json!("shop"), &json!("new")));
     // The same files in a folder are the same function.
     std::fs::create_dir(bed.at("shop")).unwrap();
     std::fs::write(bed.at("shop/index.js"), code).unwrap();
-    assert_eq!(
-        bed.value(&["deploy", &bed.at("shop")]).await[0]["change"],
-        "unchanged"
-    );
+    assert_eq!(bed.value(&["deploy", &bed.at("shop")]).await[0]["change"], "unchanged");
     let two = ["deploy", &plain, &bed.at("shop"), "--name", "x1"];
     assert_eq!(bed.exit(&two).await, Exit::Usage);
 }
@@ -179,29 +140,20 @@ async fn hostile_zip_files_are_refused_before_anything_is_sent() {
     let bed = Fixture::start().await;
     let path = bed.at("evil.zip");
     let mut bomb = zip(&[("index.js", "1", 0)]);
-    let listed = bomb
-        .windows(4)
-        .rposition(|bytes| bytes == b"PK\x01\x02")
-        .unwrap();
+    let listed = bomb.windows(4).rposition(|bytes| bytes == b"PK\x01\x02").unwrap();
     bomb[listed + 24..][..4].copy_from_slice(&(400_u32 << 20).to_le_bytes());
     for (bytes, part) in [
         (bomb, "100 times its own size"),
         (zip(&[("index.js", "1", 0), ("../a", "", 0)]), "`..`"),
         (zip(&[("index.js", "1", 0), ("/etc/a", "", 0)]), "absolute"),
-        (
-            zip(&[("index.js", "1", 0), ("a", "../../b", 0o120_777)]),
-            "outside the package",
-        ),
+        (zip(&[("index.js", "1", 0), ("a", "../../b", 0o120_777)]), "outside the package"),
         (zip(&[("a", "", 0), ("a", "", 0)]), "twice"),
         (zip(&[("app.js", "1", 0)]), "no module \"index\""),
         (b"no zip file".to_vec(), "not a zip file"),
     ] {
         std::fs::write(&path, bytes).unwrap();
         let error = bed.run(&["deploy", &path]).await.unwrap_err();
-        assert!(
-            error.message.contains("evil") && error.message.contains(part),
-            "{part}: {error}"
-        );
+        assert!(error.message.contains("evil") && error.message.contains(part), "{part}: {error}");
     }
     assert!(bed.fake.files().contents().is_empty());
     assert!(!bed.fake.functions().requests.contains(&"Deploy"));
@@ -213,23 +165,14 @@ async fn every_template_is_a_function_that_can_be_deployed() {
     let dir = bed.at("cloudfunctions");
     for template in ["hello", "database", "http", "timer", "login"] {
         let name = format!("my-{template}");
-        bed.value(&["new", &name, "--template", template, "--dir", &dir])
-            .await;
-        assert_eq!(
-            bed.exit(&["new", &name, "--dir", &dir]).await,
-            Exit::Conflict
-        );
+        bed.value(&["new", &name, "--template", template, "--dir", &dir]).await;
+        assert_eq!(bed.exit(&["new", &name, "--dir", &dir]).await, Exit::Conflict);
     }
     let project = Project::find(Path::new(&dir), "demo").unwrap();
     for template in ["hello", "database", "http", "timer", "login"] {
         assert!(project.has(&format!("my-{template}")));
         let config = format!("{dir}/my-{template}/config.json");
-        assert!(
-            !tokio::fs::read_to_string(config)
-                .await
-                .unwrap()
-                .contains("concurrency")
-        );
+        assert!(!tokio::fs::read_to_string(config).await.unwrap().contains("concurrency"));
     }
     assert_eq!(bed.exit(&["new", "../x", "--dir", &dir]).await, Exit::Usage);
 }

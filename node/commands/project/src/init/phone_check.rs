@@ -10,26 +10,11 @@ macro_rules! client_file {
 }
 
 const FILES: [(&str, &str); 5] = [
-    (
-        "cloudfunctions/yunbase-check/index.js",
-        client_file!("src/check/function.cjs"),
-    ),
-    (
-        "miniprogram/yunbase-check/index.js",
-        client_file!("dist/check/index.js"),
-    ),
-    (
-        "miniprogram/yunbase-check/index.json",
-        client_file!("src/check/index.json"),
-    ),
-    (
-        "miniprogram/yunbase-check/index.wxml",
-        client_file!("src/check/index.wxml"),
-    ),
-    (
-        "miniprogram/yunbase-check/index.wxss",
-        client_file!("src/check/index.wxss"),
-    ),
+    ("cloudfunctions/yunbase-check/index.js", client_file!("src/check/function.cjs")),
+    ("miniprogram/yunbase-check/index.js", client_file!("dist/check/index.js")),
+    ("miniprogram/yunbase-check/index.json", client_file!("src/check/index.json")),
+    ("miniprogram/yunbase-check/index.wxml", client_file!("src/check/index.wxml")),
+    ("miniprogram/yunbase-check/index.wxss", client_file!("src/check/index.wxss")),
 ];
 
 pub(super) static NEXT_STEP: Text = Text::fixed(
@@ -53,8 +38,7 @@ pub(super) fn add(files: &mut Vec<(&'static str, String)>) -> serde_json::Result
                 file["condition"] = json!({ "miniprogram": { "list": [mode] } });
             }
             "yunbase.json" => {
-                for (name, collection) in settings["collections"].as_object().into_iter().flatten()
-                {
+                for (name, collection) in settings["collections"].as_object().into_iter().flatten() {
                     file["collections"][name] = collection.clone();
                 }
             }

@@ -43,19 +43,10 @@ pub(super) fn files(urls: &[String], env: &str, appid: &str) -> Vec<(&'static st
     let others = [
         // Stored without the dot, so that it does not apply to this repository.
         (".gitignore", include_str!("sample/gitignore")),
-        (
-            "miniprogram/wx-cloud.js",
-            include_str!("../../../../../client/js/dist/wx-cloud.js"),
-        ),
-        (
-            "miniprogram/wx-cloud.wxs",
-            include_str!("../../../../../client/js/dist/wx-cloud.wxs"),
-        ),
+        ("miniprogram/wx-cloud.js", include_str!("../../../../../client/js/dist/wx-cloud.js")),
+        ("miniprogram/wx-cloud.wxs", include_str!("../../../../../client/js/dist/wx-cloud.wxs")),
     ];
-    let mut files = vec![
-        ("project.config.json", project),
-        ("miniprogram/app.js", app),
-    ];
+    let mut files = vec![("project.config.json", project), ("miniprogram/app.js", app)];
     let unchanged = sample.into_iter().chain(others);
     files.extend(unchanged.map(|(path, text)| (path, text.to_owned())));
     files.sort_unstable();

@@ -42,10 +42,7 @@ impl DeployArgs {
             cache_rules: self.cache_control,
         };
         let sites = target.connect().await?.sites();
-        let Deployed {
-            response,
-            sent_bytes,
-        } = sites.deploy(listing.files, settings, dry_run).await?;
+        let Deployed { response, sent_bytes } = sites.deploy(listing.files, settings, dry_run).await?;
         for warning in &response.warnings {
             print_warning(warning);
         }
@@ -77,10 +74,9 @@ impl DeployArgs {
 
 fn cache_rule(text: &str) -> Result<SiteCacheRule, String> {
     match text.split_once('=') {
-        Some((pattern, value)) if !pattern.is_empty() => Ok(SiteCacheRule {
-            pattern: pattern.to_owned(),
-            cache_control: value.to_owned(),
-        }),
+        Some((pattern, value)) if !pattern.is_empty() => {
+            Ok(SiteCacheRule { pattern: pattern.to_owned(), cache_control: value.to_owned() })
+        }
         _ => Err("expected PATTERN=VALUE, such as '*.png=max-age=3600'".to_owned()),
     }
 }

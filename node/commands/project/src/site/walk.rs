@@ -26,31 +26,21 @@ pub(super) struct Listing {
 impl Listing {
     pub(super) fn of(dir: &Path) -> Result<Self, CliError> {
         if !dir.is_dir() {
-            let message = format!(
-                "{} is not a directory; give the directory with the built site, such as dist",
-                dir.display()
-            );
+            let message =
+                format!("{} is not a directory; give the directory with the built site, such as dist", dir.display());
             return Err(CliError::new(Exit::NotFound, message));
         }
         let root = fs::canonicalize(dir).map_err(|error| unreadable(dir, &error))?;
         let mut listing = Self::default();
         listing.add_directory("", &mut vec![root.clone()], &root)?;
         if listing.files.is_empty() {
-            return Err(CliError::usage(format!(
-                "{} has no files to publish; build the site first",
-                dir.display()
-            )));
+            return Err(CliError::usage(format!("{} has no files to publish; build the site first", dir.display())));
         }
         Ok(listing)
     }
 
     /// `ancestors` holds the real paths of the directories from the root down to `dir`.
-    fn add_directory(
-        &mut self,
-        prefix: &str,
-        ancestors: &mut Vec<PathBuf>,
-        dir: &Path,
-    ) -> Result<(), CliError> {
+    fn add_directory(&mut self, prefix: &str, ancestors: &mut Vec<PathBuf>, dir: &Path) -> Result<(), CliError> {
         let entries = fs::read_dir(dir).and_then(Iterator::collect::<Result<Vec<_>, _>>);
         let mut entries = entries.map_err(|error| unreadable(dir, &error))?;
         entries.sort_by_key(fs::DirEntry::file_name);
@@ -89,12 +79,7 @@ impl Listing {
         check_limit(&format!("{:?}", file.path), bytes, FILE_BYTES_MAX, "bytes")?;
         self.files.push(file);
         self.bytes += bytes;
-        check_limit(
-            "the site",
-            self.files.len() as u64,
-            FILES_MAX as u64,
-            "files",
-        )?;
+        check_limit("the site", self.files.len() as u64, FILES_MAX as u64, "files")?;
         check_limit("the site", self.bytes, SITE_BYTES_MAX, "bytes")
     }
 }
@@ -167,10 +152,7 @@ mod tests {
         }
         let listing = Listing::of(&dir).unwrap();
         let paths: Vec<&str> = listing.files.iter().map(|file| &*file.path).collect();
-        assert_eq!(
-            paths,
-            [".well-known/a.txt", "docs/页.html", "latest/页.html"]
-        );
+        assert_eq!(paths, [".well-known/a.txt", "docs/页.html", "latest/页.html"]);
         assert_eq!((listing.bytes, listing.skipped.len()), (9, 12));
     }
 

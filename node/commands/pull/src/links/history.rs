@@ -33,19 +33,13 @@ impl History {
             }
             offset = sorted.stream_position()?;
         }
-        Ok(Self {
-            sorted,
-            blocks,
-            journal,
-        })
+        Ok(Self { sorted, blocks, journal })
     }
 
     /// The link that `path` had when the history was opened.
     pub(super) fn get(&mut self, path: &str) -> io::Result<Option<String>> {
         let path = path.as_bytes();
-        let after = self
-            .blocks
-            .partition_point(|(first, _)| first.as_slice() <= path);
+        let after = self.blocks.partition_point(|(first, _)| first.as_slice() <= path);
         let Some(&(_, offset)) = self.blocks[..after].last() else {
             return Ok(None);
         };
@@ -81,15 +75,11 @@ mod tests {
     fn the_latest_link_of_each_path_is_found_in_every_block() {
         let folder = tempfile::tempdir().unwrap();
         let open = || History::open(folder.path(), "files").unwrap();
-        let paths: Vec<_> = (0..=2 * BLOCK_RECORDS)
-            .map(|n| format!("{n}.png"))
-            .collect();
+        let paths: Vec<_> = (0..=2 * BLOCK_RECORDS).map(|n| format!("{n}.png")).collect();
         let mut links: Vec<_> = paths.iter().map(|path| Some(format!("/{path}"))).collect();
         open().record(&paths, &links).unwrap();
         links[1] = Some("/new".to_owned());
-        open()
-            .record(&paths[..2], &[None, links[1].clone()])
-            .unwrap();
+        open().record(&paths[..2], &[None, links[1].clone()]).unwrap();
         let mut history = open();
         for (path, link) in paths.iter().zip(links) {
             assert_eq!(history.get(path).unwrap(), link);

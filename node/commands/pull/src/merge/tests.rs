@@ -30,11 +30,7 @@ impl Store for Sides {
 
     async fn next_items(&mut self, _: &mut Tally) -> Result<Vec<Item<u32>>, CliError> {
         let next = self.unread.drain(..self.unread.len().min(3));
-        let item = |(key, value)| Item {
-            key: vec![key],
-            version: version(Some(&value)),
-            content: Some(value),
-        };
+        let item = |(key, value)| Item { key: vec![key], version: version(Some(&value)), content: Some(value) };
         Ok(next.map(item).collect())
     }
 
@@ -46,8 +42,7 @@ impl Store for Sides {
     async fn apply(&self, changes: &[Change<'_, u32>]) -> Result<Vec<Applied>, CliError> {
         for Change { item, .. } in changes {
             let left = self.changes_left.get().checked_sub(1);
-            self.changes_left
-                .set(left.ok_or_else(|| CliError::failed("interrupted"))?);
+            self.changes_left.set(left.ok_or_else(|| CliError::failed("interrupted"))?);
             match item.content {
                 Some(value) => self.here.borrow_mut().insert(item.key[0], value),
                 None => self.here.borrow_mut().remove(&item.key[0]),
@@ -104,9 +99,7 @@ async fn each_combination_of_changes_has_its_result() {
     ];
     let data = |values: [Option<u32>; 10]| -> Data {
         let pairs = (0..).zip(values);
-        pairs
-            .filter_map(|(key, value)| Some((key, value?)))
-            .collect()
+        pairs.filter_map(|(key, value)| Some((key, value?))).collect()
     };
     let mut sides = Sides::new(data([Some(0); 10]));
     assert_eq!(sides.pull(true, false).await.unwrap().written, 10);

@@ -11,20 +11,14 @@ const WEB_DOMAINS: Text = Text::fixed("allowed web domains", "Web 安全域名")
 const SIGN_IN: Text = Text::fixed("sign-in settings", "登录配置");
 
 /// The lists of resources, each with the number of entries that are copied.
-const RESOURCES: [(&str, usize); 5] = [
-    ("Databases", 1),
-    ("Storages", 1),
-    ("StaticStorages", 0),
-    ("PostgreSQL", 0),
-    ("CustomLogServices", 0),
-];
+const RESOURCES: [(&str, usize); 5] =
+    [("Databases", 1), ("Storages", 1), ("StaticStorages", 0), ("PostgreSQL", 0), ("CustomLogServices", 0)];
 
 impl Reader<'_> {
     pub(super) async fn report_environment(&mut self, info: &Value) -> Result<(), CliError> {
         for (name, copied) in RESOURCES {
             if let Some(rest @ [_, ..]) = items(&info[name]).get(copied..) {
-                self.findings
-                    .add(&ENVIRONMENT, dropped::message(name, &rest.into()));
+                self.findings.add(&ENVIRONMENT, dropped::message(name, &rest.into()));
             }
         }
         let is_opa = |entry: &Value| entry["Key"] == "authz_engine" && entry["Value"] == "opa";
@@ -36,13 +30,8 @@ impl Reader<'_> {
             self.findings.add(&ENVIRONMENT, message);
         }
         let answer = self.describe(&WEB_DOMAINS, "DescribeAuthDomains").await?;
-        let own = items(&answer["Domains"])
-            .iter()
-            .filter(|one| one["Type"] == "USER" && one["Status"] != "DISABLE");
-        let own = own
-            .map(|one| text(&one["Domain"]))
-            .collect::<Vec<_>>()
-            .join(", ");
+        let own = items(&answer["Domains"]).iter().filter(|one| one["Type"] == "USER" && one["Status"] != "DISABLE");
+        let own = own.map(|one| text(&one["Domain"])).collect::<Vec<_>>().join(", ");
         if !own.is_empty() {
             let message = yunbase_cli::text!(
                 "the list ({own}) is not copied; set `cors_origins` on the nodes, which allow all origins by default",

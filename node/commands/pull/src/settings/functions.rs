@@ -17,10 +17,7 @@ const PAGE_ITEMS: usize = 100;
 /// Far more than the vendor allows; ends a listing that does not end by itself.
 const PAGES_MAX: usize = 100;
 /// The vendor's name of each limit, ours, and the most that yunbase allows.
-const LIMITS: [(&str, &str, u64); 2] = [
-    ("Timeout", "timeout", 900),
-    ("MemorySize", "memorySize", 3072),
-];
+const LIMITS: [(&str, &str, u64); 2] = [("Timeout", "timeout", 900), ("MemorySize", "memorySize", 3072)];
 
 /// The HTTP paths that anybody may request, by function.
 pub(super) type Paths = BTreeMap<String, BTreeSet<String>>;
@@ -35,31 +32,24 @@ impl Reader<'_> {
         let body = json!({"Namespace": self.vendor.env});
         let listed = self.list((SETTINGS, "Functions"), service, "ListFunctions", body);
         let listed = listed.await?.unwrap_or_default();
-        let (present, missing): (Vec<&str>, Vec<&str>) = listed
-            .iter()
-            .map(|function| text(&function["FunctionName"]))
-            .partition(|name| in_project.contains(*name));
+        let (present, missing): (Vec<&str>, Vec<&str>) =
+            listed.iter().map(|function| text(&function["FunctionName"])).partition(|name| in_project.contains(*name));
         if !missing.is_empty() {
             let missing = missing.join(", ");
             let message = yunbase_cli::text!(
                 "the project lacks {missing}; download those that are in use with DevTools, and run the command again",
                 "项目中缺少 {missing}；请用微信开发者工具下载仍在使用的云函数，然后重新运行本命令"
             );
-            self.findings
-                .add(&Text::fixed("functions", "云函数"), message);
+            self.findings.add(&Text::fixed("functions", "云函数"), message);
         }
         let paths = self.paths().await?;
         for name in &present {
-            let body =
-                json!({"Namespace": self.vendor.env, "FunctionName": name, "ShowCode": "FALSE"});
+            let body = json!({"Namespace": self.vendor.env, "FunctionName": name, "ShowCode": "FALSE"});
             let answer = self.ask_service(SETTINGS, name, service, "GetFunction", &body);
             if let Some(Value::Object(details)) = answer.await? {
                 // Only the listing has the reserved and provisioned concurrency.
                 let summary = listed.iter().find(|one| one["FunctionName"] == *name);
-                let mut function = summary
-                    .and_then(Value::as_object)
-                    .cloned()
-                    .unwrap_or_default();
+                let mut function = summary.and_then(Value::as_object).cloned().unwrap_or_default();
                 function.extend(details);
                 self.read_function(name, &function.into(), paths.as_ref());
             }
@@ -80,10 +70,7 @@ impl Reader<'_> {
         for _ in 0..PAGES_MAX {
             body["Offset"] = all.len().into();
             body["Limit"] = PAGE_ITEMS.into();
-            let Some(answer) = self
-                .ask_service(what.clone(), "", service, action, &body)
-                .await?
-            else {
+            let Some(answer) = self.ask_service(what.clone(), "", service, action, &body).await? else {
                 return Ok(None);
             };
             let (page, total) = (items(&answer[member]), answer["TotalCount"].as_u64());
@@ -97,10 +84,7 @@ impl Reader<'_> {
 
     /// `None` if the vendor refuses.
     async fn paths(&mut self) -> Result<Option<Paths>, CliError> {
-        let (action, body) = (
-            "DescribeHTTPServiceRoute",
-            json!({"EnvId": self.vendor.env}),
-        );
+        let (action, body) = ("DescribeHTTPServiceRoute", json!({"EnvId": self.vendor.env}));
         let domains = self.list((PATHS, "Domains"), Service::CLOUDBASE, action, body);
         let Some(domains) = domains.await? else {
             return Ok(None);
@@ -109,11 +93,8 @@ impl Reader<'_> {
         for domain in &domains {
             self.report_domain(domain);
         }
-        let routes = domains.iter().flat_map(|domain| {
-            items(&domain["Routes"])
-                .iter()
-                .map(move |route| (domain, route))
-        });
+        let routes =
+            domains.iter().flat_map(|domain| items(&domain["Routes"]).iter().map(move |route| (domain, route)));
         for (domain, route) in routes {
             let (path, target) = (text(&route["Path"]), text(&route["UpstreamResourceName"]));
             let subject = yunbase_cli::text!("HTTP path {path}", "HTTP 路径 {path}");

@@ -15,10 +15,7 @@ impl Reader<'_> {
     /// The rules as JSON text; `None` if the vendor refuses.
     async fn invoke_rules(&mut self) -> Result<Option<String>, CliError> {
         let body = json!({"ResourceType": "function"});
-        let answer = self
-            .try_ask("DescribeResourcePermission", body)
-            .await?
-            .unwrap_or_default();
+        let answer = self.try_ask("DescribeResourcePermission", body).await?.unwrap_or_default();
         if let [permission] = items(&answer["Data"]["PermissionList"])
             && !text(&permission["SecurityRule"]).is_empty()
         {
@@ -26,9 +23,7 @@ impl Reader<'_> {
         }
         // A key may permit only this earlier, undocumented action.
         let body = json!({"ResourceType": "FUNCTION"});
-        let answer = self
-            .ask(INVOKE_RULES, "", "DescribeSecurityRule", body)
-            .await?;
+        let answer = self.ask(INVOKE_RULES, "", "DescribeSecurityRule", body).await?;
         Ok(answer.map(|answer| text(&answer["Rule"]).to_owned()))
     }
 
@@ -48,11 +43,7 @@ impl Reader<'_> {
         }
     }
 
-    pub(super) async fn read_invoke_rules(
-        &mut self,
-        names: &[&str],
-        paths: Option<&Paths>,
-    ) -> Result<(), CliError> {
+    pub(super) async fn read_invoke_rules(&mut self, names: &[&str], paths: Option<&Paths>) -> Result<(), CliError> {
         let rules = self.invoke_rules().await?;
         let rules = rules.map(|rules| self.parse_invoke_rules(&rules));
         for &name in ["*"].iter().chain(names) {
@@ -60,19 +51,14 @@ impl Reader<'_> {
                 "*" => INVOKE_DEFAULT.to_owned(),
                 name => format!("{INVOKE_PREFIX}{name}"),
             };
-            let mut rule = rules
-                .as_ref()
-                .and_then(|rules| match &rules[name]["invoke"] {
-                    Value::Null => None,
-                    Value::String(rule) => Some(rule.clone()),
-                    other => Some(other.to_string()),
-                });
+            let mut rule = rules.as_ref().and_then(|rules| match &rules[name]["invoke"] {
+                Value::Null => None,
+                Value::String(rule) => Some(rule.clone()),
+                other => Some(other.to_string()),
+            });
             rule = rule.and_then(|rule| translate(name, rule));
             if paths.is_some_and(|paths| paths.contains_key(name)) {
-                if let Some(rule) = rule
-                    .replace("true".to_owned())
-                    .filter(|rule| rule != "true")
-                {
+                if let Some(rule) = rule.replace("true".to_owned()).filter(|rule| rule != "true") {
                     let message = yunbase_cli::text!(
                         "its HTTP path needs the invoke rule `true` instead of `{rule}`; check the caller in its code",
                         "它的 HTTP 路径要求调用规则为 `true`，而不是 `{rule}`；请在代码中校验调用方"

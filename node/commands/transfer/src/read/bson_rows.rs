@@ -38,22 +38,14 @@ pub fn read_length(reader: &mut impl BufRead, bytes: &mut Vec<u8>) -> io::Result
 }
 
 /// Reads what follows the length. An invalid length is an error, because the next document cannot be found.
-pub fn read_rest(
-    reader: &mut impl BufRead,
-    length: i32,
-    document: &mut Vec<u8>,
-) -> io::Result<Next> {
+pub fn read_rest(reader: &mut impl BufRead, length: i32, document: &mut Vec<u8>) -> io::Result<Next> {
     let length = usize::try_from(length)
         .ok()
         .filter(|length| (DOCUMENT_BYTES_MIN..=ROW_BYTES_MAX).contains(length))
         .ok_or_else(|| malformed("expected the start of a BSON document"))?;
     let rest = length - document.len();
     let count = reader.take(rest as u64).read_to_end(document)?;
-    Ok(if count == rest {
-        Next::Value
-    } else {
-        Next::Cut
-    })
+    Ok(if count == rest { Next::Value } else { Next::Cut })
 }
 
 /// An error for input that cannot be read any further.

@@ -53,7 +53,7 @@ pub(super) fn is_identical(one: Option<&Bson>, other: Option<&Bson>) -> bool {
 }
 
 fn raw(document: &Document) -> Result<RawDocumentBuf, Message> {
-    (document.to_vec().and_then(RawDocumentBuf::from_bytes)).map_err(invalid_document)
+    document.to_vec().and_then(RawDocumentBuf::from_bytes).map_err(invalid_document)
 }
 
 /// The fields that `other` does not have with the same value.
@@ -67,11 +67,7 @@ fn differing(document: &Document, other: &Document) -> Document {
 
 impl Change {
     /// What the edit from `base` to `wanted`, which have the same `_id`, does to `current`. A conflict is an error.
-    pub(super) fn new(
-        base: &Document,
-        wanted: &Document,
-        current: Option<&Document>,
-    ) -> Result<Self, Message> {
+    pub(super) fn new(base: &Document, wanted: &Document, current: Option<&Document>) -> Result<Self, Message> {
         let id = base.get("_id").cloned().unwrap_or_default();
         let (from, to) = (differing(base, wanted), differing(wanted, base));
         Self::merged(id, raw(&from)?, raw(&to)?, current)
@@ -97,8 +93,7 @@ impl Change {
         }
         let merged = Document::from_reader(merged.document.as_bytes()).map_err(invalid_document)?;
         let mut paths = Paths::default();
-        let is_replacement =
-            !paths.add("", current, &merged) || paths.expected.len() > UPDATE_CHANGES_MAX;
+        let is_replacement = !paths.add("", current, &merged) || paths.expected.len() > UPDATE_CHANGES_MAX;
         let mut filter = doc! {"_id": {"$eq": id.clone()}};
         let update = if is_replacement {
             let is_current = doc! {"$eq": ["$$ROOT", {"$literal": current.clone()}]};
@@ -114,14 +109,7 @@ impl Change {
                 .map(|(name, operand)| (name.to_owned(), operand.into()))
                 .collect()
         };
-        Ok(Self::Edit(Box::new(Edit {
-            id,
-            filter,
-            update,
-            is_replacement,
-            base,
-            wanted,
-        })))
+        Ok(Self::Edit(Box::new(Edit { id, filter, update, is_replacement, base, wanted })))
     }
 
     /// The approximate memory that this takes.
@@ -154,14 +142,10 @@ impl Paths {
     /// Adds the differences of two objects. Returns false, and adds nothing, if a path cannot name one of them.
     fn add(&mut self, prefix: &str, current: &Document, merged: &Document) -> bool {
         let changed = differing(merged, current);
-        let removed: Vec<&String> = (current.keys())
-            .filter(|name| !merged.contains_key(name))
-            .collect();
-        let is_unusable =
-            |name: &String| name.is_empty() || name.contains('.') || name.starts_with('$');
+        let removed: Vec<&String> = current.keys().filter(|name| !merged.contains_key(name)).collect();
+        let is_unusable = |name: &String| name.is_empty() || name.contains('.') || name.starts_with('$');
         // An object that loses a field is set as a whole, so that a merge needs only `$set`.
-        if (!prefix.is_empty() && !removed.is_empty())
-            || (changed.keys().chain(removed.iter().copied())).any(is_unusable)
+        if (!prefix.is_empty() && !removed.is_empty()) || changed.keys().chain(removed.iter().copied()).any(is_unusable)
         {
             return false;
         }
@@ -202,11 +186,8 @@ fn edit_conflict(id: Bson, conflicts: Vec<Conflict>) -> Message {
         let field = excerpt(&conflict.field);
         let values = [conflict.base, conflict.wanted, conflict.current];
         let values = values.map(|one| value(one).map(shown));
-        let [base, wanted, current] =
-            (values.each_ref()).map(|one| one.as_deref().unwrap_or("missing"));
-        sentences.push(format!(
-            "{field:?} was {base}, is {wanted} in the table, and is now {current}"
-        ));
+        let [base, wanted, current] = values.each_ref().map(|one| one.as_deref().unwrap_or("missing"));
+        sentences.push(format!("{field:?} was {base}, is {wanted} in the table, and is now {current}"));
         let values = values.each_ref().map(|one| one.as_deref().unwrap_or("-"));
         cells.push(format!("{field}: {}", values.join(" / ")));
     }

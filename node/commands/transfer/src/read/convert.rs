@@ -26,22 +26,14 @@ pub enum Conversion {
 
 /// Applies `rules` to each value of `document`, however deep.
 pub(super) fn convert(document: Document, rules: &[Conversion]) -> Document {
-    document
-        .into_iter()
-        .map(|(name, value)| (name, converted(value, rules)))
-        .collect()
+    document.into_iter().map(|(name, value)| (name, converted(value, rules))).collect()
 }
 
 fn converted(value: Bson, rules: &[Conversion]) -> Bson {
     let applies = |rule| rules.contains(&rule);
     match value {
         Bson::Document(inner) => Bson::Document(convert(inner, rules)),
-        Bson::Array(elements) => Bson::Array(
-            elements
-                .into_iter()
-                .map(|element| converted(element, rules))
-                .collect(),
-        ),
+        Bson::Array(elements) => Bson::Array(elements.into_iter().map(|element| converted(element, rules)).collect()),
         Bson::Decimal128(decimal) if applies(Conversion::Decimal) => number(&decimal.to_string()),
         Bson::Symbol(text) if applies(Conversion::Symbol) => Bson::String(text),
         Bson::JavaScriptCode(code) if applies(Conversion::Code) => Bson::String(code),
@@ -57,10 +49,7 @@ fn number(decimal: &str) -> Bson {
     let significant = digits.trim_start_matches('0').trim_end_matches('0').len();
     match decimal.parse::<f64>() {
         // Out of the range of a double it would be infinite, or zero without being so.
-        Ok(number)
-            if significant <= DOUBLE_DIGITS
-                && (number.is_normal() || (number == 0.0 && significant == 0)) =>
-        {
+        Ok(number) if significant <= DOUBLE_DIGITS && (number.is_normal() || (number == 0.0 && significant == 0)) => {
             Bson::Double(number)
         }
         Ok(number) if digits.is_empty() => Bson::Double(number),
@@ -88,11 +77,7 @@ mod tests {
             ("Infinity", Bson::Double(f64::INFINITY)),
         ] {
             let value = Bson::Decimal128(decimal.parse::<Decimal128>().unwrap());
-            assert_eq!(
-                converted(value, &[Conversion::Decimal]),
-                expected,
-                "{decimal}"
-            );
+            assert_eq!(converted(value, &[Conversion::Decimal]), expected, "{decimal}");
         }
     }
 
@@ -101,14 +86,8 @@ mod tests {
         let id = ObjectId::parse_str("507f1f77bcf86cd799439011").unwrap();
         let document = doc! {"_id": id, "a": [{"s": Bson::Symbol("x".into())}, Bson::Undefined], "c": Bson::JavaScriptCode("f".into())};
         assert_eq!(convert(document.clone(), &[]), document);
-        let all = [
-            Conversion::Symbol,
-            Conversion::Undefined,
-            Conversion::Code,
-            Conversion::ObjectId,
-        ];
-        let expected =
-            doc! {"_id": "507f1f77bcf86cd799439011", "a": [{"s": "x"}, Bson::Null], "c": "f"};
+        let all = [Conversion::Symbol, Conversion::Undefined, Conversion::Code, Conversion::ObjectId];
+        let expected = doc! {"_id": "507f1f77bcf86cd799439011", "a": [{"s": "x"}, Bson::Null], "c": "f"};
         assert_eq!(convert(document, &all), expected);
     }
 }

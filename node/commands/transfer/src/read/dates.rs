@@ -59,10 +59,7 @@ impl Zone {
     /// The zone of `--timezone`, or that of the machine.
     pub(super) fn of(options: &Options) -> Self {
         let system = || Self(TimeZone::try_system().unwrap_or(TimeZone::UTC));
-        let zone = options
-            .timezone
-            .as_ref()
-            .or(options.local_timezone.as_ref());
+        let zone = options.timezone.as_ref().or(options.local_timezone.as_ref());
         zone.cloned().unwrap_or_else(system)
     }
 
@@ -113,12 +110,7 @@ pub(super) fn parse(text: &str) -> Option<Written> {
     if !scanner.0.is_empty() {
         offset = Some(scanner.offset()?);
     }
-    scanner.0.is_empty().then_some(Written {
-        day_first,
-        month_first,
-        time,
-        offset,
-    })
+    scanner.0.is_empty().then_some(Written { day_first, month_first, time, offset })
 }
 
 /// Parses all of `text` as a time of day.
@@ -176,11 +168,7 @@ impl<'a> Scanner<'a> {
         const SEPARATORS: &[&str] = &["-", "/", "."];
         let first = self.digits();
         let (year, month, day) = match first.len() {
-            8 => (
-                first[..4].parse().ok()?,
-                small(&first[4..6])?,
-                small(&first[6..])?,
-            ),
+            8 => (first[..4].parse().ok()?, small(&first[4..6])?, small(&first[6..])?),
             4 => {
                 self.skip(&["-", "/", ".", "年"]).then_some(())?;
                 let month = self.small()?;
@@ -270,9 +258,7 @@ impl<'a> Scanner<'a> {
             _ => (small(digits)?, 0),
         };
         let seconds = i32::from(hours) * 3600 + i32::from(minutes) * 60;
-        Offset::from_seconds(sign * seconds)
-            .ok()
-            .filter(|_| minutes < 60)
+        Offset::from_seconds(sign * seconds).ok().filter(|_| minutes < 60)
     }
 }
 

@@ -72,10 +72,7 @@ impl Destination {
             }
             after = page.next;
             if after.is_empty() || documents.len() >= limit || bytes >= FOUND_BYTES_MAX {
-                return Ok(Found {
-                    is_complete: after.is_empty() && documents.len() < limit,
-                    documents,
-                });
+                return Ok(Found { is_complete: after.is_empty() && documents.len() < limit, documents });
             }
         }
     }

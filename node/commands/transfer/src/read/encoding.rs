@@ -80,14 +80,11 @@ pub(super) fn sample(mut reader: impl BufRead) -> io::Result<Vec<u8>> {
     const CONTEXT_BYTES: usize = 16;
     loop {
         let buffer = reader.fill_buf()?;
-        let (length, ascii) = (
-            buffer.len(),
-            encoding_rs::Encoding::ascii_valid_up_to(buffer),
-        );
+        let (length, ascii) = (buffer.len(), encoding_rs::Encoding::ascii_valid_up_to(buffer));
         if length == 0 || ascii < length {
             reader.consume(ascii.saturating_sub(CONTEXT_BYTES));
             let mut sample = Vec::new();
-            (reader.take(SAMPLE_BYTES as u64)).read_to_end(&mut sample)?;
+            reader.take(SAMPLE_BYTES as u64).read_to_end(&mut sample)?;
             return Ok(sample);
         }
         reader.consume(length);
@@ -113,9 +110,8 @@ pub(super) fn guess(sample: &[u8]) -> Result<Known, Known> {
     let mut detector = EncodingDetector::new(Iso2022JpDetection::Deny);
     detector.feed(sample, false);
     let guess = detector.guess(None, Utf8Detection::Deny);
-    let is_common_big5 =
-        |lead, trail| matches!((lead, trail), (0xa1..=0xc6, 0x40..=0x7e | 0xa1..=0xfe));
-    let has_run = (sample.windows(3)).any(|run| !run[0].is_ascii() && !run[2].is_ascii());
+    let is_common_big5 = |lead, trail| matches!((lead, trail), (0xa1..=0xc6, 0x40..=0x7e | 0xa1..=0xfe));
+    let has_run = sample.windows(3).any(|run| !run[0].is_ascii() && !run[2].is_ascii());
     if guess == GBK {
         Ok(GB18030)
     } else if guess == BIG5 || (is_short && has_run && has_only_pairs(sample, is_common_big5)) {
@@ -166,8 +162,7 @@ impl BufRead for Decoded {
             let input = self.source.fill_buf()?;
             let is_last = input.is_empty();
             let output = &mut self.buffer[..BUFFER_BYTES - 1];
-            let (result, read, written) =
-                decoder.decode_to_utf8_without_replacement(input, output, is_last);
+            let (result, read, written) = decoder.decode_to_utf8_without_replacement(input, output, is_last);
             self.source.consume(read);
             (self.start, self.end) = (0, written);
             match result {

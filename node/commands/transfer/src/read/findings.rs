@@ -49,10 +49,7 @@ pub struct Column {
 impl Message {
     /// Whether this note says that the import may well do something other than what was meant.
     pub fn is_warning(&self) -> bool {
-        matches!(
-            self.code,
-            "id_column_missing" | "base_foreign" | "cells_misfit" | "columns_numbered"
-        )
+        matches!(self.code, "id_column_missing" | "base_foreign" | "cells_misfit" | "columns_numbered")
     }
 }
 

@@ -41,19 +41,12 @@ impl Finisher {
 
     /// A finisher for rows that have their `_id` already.
     pub(super) fn without_id_field(&self) -> Self {
-        Self {
-            id_field: None,
-            ..self.clone()
-        }
+        Self { id_field: None, ..self.clone() }
     }
 
     /// The bytes to store, and the approximate size of their `_id`. `is_checked` says that `bytes` are well formed and have
     /// only supported types.
-    pub fn finish(
-        &self,
-        mut bytes: Vec<u8>,
-        mut is_checked: bool,
-    ) -> Result<(Bytes, Option<usize>), Message> {
+    pub fn finish(&self, mut bytes: Vec<u8>, mut is_checked: bool) -> Result<(Bytes, Option<usize>), Message> {
         if self.id_field.is_some() || !self.types.is_empty() || !self.convert.is_empty() {
             let document = Document::from_reader(bytes.as_slice()).map_err(not_bson)?;
             let mut document = convert(document, &self.convert);
@@ -88,13 +81,9 @@ pub(super) fn invalid_document(error: impl Display) -> Message {
 
 fn copy_id(document: &mut Document, field: &str) -> Result<(), Message> {
     let id = match document.get(field) {
-        Some(
-            id @ (Bson::String(_)
-            | Bson::Int32(_)
-            | Bson::Int64(_)
-            | Bson::Double(_)
-            | Bson::ObjectId(_)),
-        ) => id.clone(),
+        Some(id @ (Bson::String(_) | Bson::Int32(_) | Bson::Int64(_) | Bson::Double(_) | Bson::ObjectId(_))) => {
+            id.clone()
+        }
         Some(_) => {
             return Err(message!(
                 "id_field_type",
@@ -103,11 +92,7 @@ fn copy_id(document: &mut Document, field: &str) -> Result<(), Message> {
             ));
         }
         None => {
-            return Err(message!(
-                "id_field_missing",
-                "has no field {field:?} to use as _id",
-                field
-            ));
+            return Err(message!("id_field_missing", "has no field {field:?} to use as _id", field));
         }
     };
     document.insert("_id", id);
@@ -126,11 +111,7 @@ fn id_bytes(id: RawBsonRef<'_>) -> Result<usize, Message> {
         RawBsonRef::Double(number) if number.is_finite() => Ok(FIXED_ID_BYTES),
         other => {
             let kind = format!("{:?}", other.element_type());
-            Err(message!(
-                "id_type",
-                "_id has type {kind}; it must be a string or a number",
-                kind
-            ))
+            Err(message!("id_type", "_id has type {kind}; it must be a string or a number", kind))
         }
     }
 }

@@ -86,11 +86,7 @@ impl Input {
     }
 
     fn of(origin: Origin) -> Self {
-        Self {
-            origin,
-            name: String::new(),
-            position: Position::default(),
-        }
+        Self { origin, name: String::new(), position: Position::default() }
     }
 
     /// Reads the content in a single pass, decompressing it if necessary. A compressed input also has a position.
@@ -207,9 +203,7 @@ impl Seek for Raw {
             (Handle::File(file), _) => Some(file.seek(to)?),
             (_, SeekFrom::Start(offset)) => Some(offset),
             (_, SeekFrom::Current(step)) => self.offset.checked_add_signed(step),
-            (Handle::Stream(spool), SeekFrom::End(step)) => {
-                lock(spool).kept_bytes.checked_add_signed(step)
-            }
+            (Handle::Stream(spool), SeekFrom::End(step)) => lock(spool).kept_bytes.checked_add_signed(step),
         };
         self.offset = offset.ok_or(io::ErrorKind::InvalidInput)?;
         Ok(self.offset)
@@ -228,13 +222,8 @@ impl Text {
     pub(super) fn new(input: Input, is_bson: bool) -> io::Result<Self> {
         let mut beginning = Vec::new();
         input.raw()?.take(3).read_to_end(&mut beginning)?;
-        let is_plain_bson =
-            is_bson && matches!(input.origin, Origin::File(_)) && !input.name.ends_with(".gz");
-        Ok(Self {
-            input,
-            is_gzip: beginning == GZIP_MAGIC && !is_plain_bson,
-            encoding: UTF_8,
-        })
+        let is_plain_bson = is_bson && matches!(input.origin, Origin::File(_)) && !input.name.ends_with(".gz");
+        Ok(Self { input, is_gzip: beginning == GZIP_MAGIC && !is_plain_bson, encoding: UTF_8 })
     }
 
     /// Whether offsets in the text are offsets in the input.
@@ -270,7 +259,7 @@ impl Text {
     /// The first `bytes` bytes, or all if there are fewer.
     pub(super) fn beginning(&self, bytes: usize) -> io::Result<Vec<u8>> {
         let mut beginning = Vec::new();
-        (self.open(0)?.take(bytes as u64)).read_to_end(&mut beginning)?;
+        self.open(0)?.take(bytes as u64).read_to_end(&mut beginning)?;
         Ok(beginning)
     }
 }

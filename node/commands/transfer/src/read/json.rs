@@ -170,10 +170,7 @@ impl<R: BufRead> JsonRows<R> {
     }
 
     /// The next document, or why its row is invalid. Replaces `text` with the text of the row.
-    pub(super) fn read(
-        &mut self,
-        text: &mut Vec<u8>,
-    ) -> io::Result<Option<Result<Transcoded, Message>>> {
+    pub(super) fn read(&mut self, text: &mut Vec<u8>) -> io::Result<Option<Result<Transcoded, Message>>> {
         let Some(Entry { key }) = self.read_text(text)? else {
             return Ok(None);
         };
@@ -203,8 +200,8 @@ impl<R: BufRead> JsonRows<R> {
     }
 
     fn convert(&mut self, row: &Transcoded, key: Option<String>) -> Result<Transcoded, Message> {
-        let mut document = Document::from_reader(row.bytes.as_slice())
-            .map_err(|error| messages::not_storable(&error))?;
+        let mut document =
+            Document::from_reader(row.bytes.as_slice()).map_err(|error| messages::not_storable(&error))?;
         if let Some(key) = key {
             document = products::with_id(key, document)?;
         }

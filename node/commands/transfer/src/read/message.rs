@@ -27,11 +27,7 @@ pub type Refusal = Message;
 impl Message {
     /// A message without parameters.
     pub fn new(code: &'static str, message: impl Into<String>) -> Self {
-        Self {
-            code,
-            parameters: Map::new(),
-            message: message.into(),
-        }
+        Self { code, parameters: Map::new(), message: message.into() }
     }
 
     /// Adds a parameter.

@@ -113,8 +113,7 @@ pub(super) fn is_code(number: &str) -> bool {
     }
     let digits = [whole, fraction].concat();
     let significant = digits.trim_matches('0').len();
-    significant > PRINTED_DIGITS_MAX
-        || (significant > 0 && !number.parse().is_ok_and(f64::is_normal))
+    significant > PRINTED_DIGITS_MAX || (significant > 0 && !number.parse().is_ok_and(f64::is_normal))
 }
 
 /// A normalized number as an integer if it is written as one, otherwise as a double.

@@ -61,9 +61,7 @@ impl FromStr for Separator {
         match text.as_bytes() {
             b"tab" | b"\\t" => Ok(Self(b'\t')),
             &[byte] if !b"\"\r\n".contains(&byte) => Ok(Self(byte)),
-            _ => Err(format!(
-                "{text:?} is not a separator; use `tab` or one ASCII character other than a quote"
-            )),
+            _ => Err(format!("{text:?} is not a separator; use `tab` or one ASCII character other than a quote")),
         }
     }
 }
@@ -171,9 +169,6 @@ pub struct Options {
 impl Options {
     pub(super) fn temporary_file(&self) -> SpooledTempFile {
         let directory = self.temporary_directory.clone();
-        SpooledTempFile::new_in(
-            IN_MEMORY_BYTES_MAX,
-            directory.unwrap_or_else(std::env::temp_dir),
-        )
+        SpooledTempFile::new_in(IN_MEMORY_BYTES_MAX, directory.unwrap_or_else(std::env::temp_dir))
     }
 }

@@ -143,9 +143,7 @@ fn ids_as_text(value: Bson) -> Bson {
         Bson::ObjectId(id) => Bson::String(id.to_hex()),
         Bson::Array(elements) => Bson::Array(elements.into_iter().map(ids_as_text).collect()),
         Bson::Document(fields) => {
-            let fields = fields
-                .into_iter()
-                .map(|(name, value)| (name, ids_as_text(value)));
+            let fields = fields.into_iter().map(|(name, value)| (name, ids_as_text(value)));
             Bson::Document(fields.collect())
         }
         other => other,
@@ -174,7 +172,5 @@ fn point(longitude: &Bson, latitude: &Bson) -> Option<Bson> {
 }
 
 fn binary(base64: &str) -> Option<Bson> {
-    bson::Binary::from_base64(base64, None)
-        .ok()
-        .map(Bson::Binary)
+    bson::Binary::from_base64(base64, None).ok().map(Bson::Binary)
 }

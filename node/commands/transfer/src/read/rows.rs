@@ -41,24 +41,12 @@ pub struct Row {
 
 impl Row {
     /// A row without a line or an offset. `text` is called only if the row is invalid.
-    pub fn new(
-        number: u64,
-        finished: Result<(Bytes, Option<usize>), Message>,
-        text: impl FnOnce() -> String,
-    ) -> Self {
+    pub fn new(number: u64, finished: Result<(Bytes, Option<usize>), Message>, text: impl FnOnce() -> String) -> Self {
         let (document, id_bytes, text) = match finished {
             Ok((bytes, id_bytes)) => (Ok(bytes), id_bytes, String::new()),
             Err(error) => (Err(error), None, text()),
         };
-        Self {
-            number,
-            line: None,
-            change: None,
-            document,
-            text,
-            id_bytes,
-            end_offset: 0,
-        }
+        Self { number, line: None, change: None, document, text, id_bytes, end_offset: 0 }
     }
 }
 
@@ -113,16 +101,12 @@ impl Rows {
             None => Ok(None),
             Some(Source::Table(table)) => table.read(&self.finisher),
             Some(Source::Json(json)) => Ok(json.read(text)?.map(|read| {
-                let finished =
-                    read.and_then(|read| self.finisher.finish(read.bytes, read.is_plain));
+                let finished = read.and_then(|read| self.finisher.finish(read.bytes, read.is_plain));
                 let shown = || {
                     let text = &text[..text.len().min(TEXT_BYTES_MAX)];
                     String::from_utf8_lossy(text).trim_end().to_owned()
                 };
-                Row {
-                    end_offset: self.offset + json.count(),
-                    ..Row::new(self.number, finished, shown)
-                }
+                Row { end_offset: self.offset + json.count(), ..Row::new(self.number, finished, shown) }
             })),
             Some(Source::Bson(reader)) => {
                 text.clear();
@@ -132,10 +116,7 @@ impl Rows {
                     Next::End => return Ok(None),
                 };
                 self.offset += text.len() as u64;
-                Ok(Some(Row {
-                    end_offset: self.offset,
-                    ..Row::new(self.number, finished, || bson_rows::shown(text))
-                }))
+                Ok(Some(Row { end_offset: self.offset, ..Row::new(self.number, finished, || bson_rows::shown(text)) }))
             }
         }
     }

@@ -51,16 +51,14 @@ pub(super) fn identify(input: Input, options: &Options) -> Result<(FileFormat, T
         };
     }
     refuse_other_files(&raw)?;
-    if options.format == Some(FileFormat::Xlsx)
-        || (raw.is_empty() && text.input.extension() == "xlsx")
-    {
+    if options.format == Some(FileFormat::Xlsx) || (raw.is_empty() && text.input.extension() == "xlsx") {
         return Err(Refusal::new(
             "not_a_workbook",
             "the file is empty or is not an .xlsx workbook; save it again from the spreadsheet program",
         ));
     }
 
-    let known = (options.encoding.map(|given| given.0)).or_else(|| encoding::evident(&raw));
+    let known = options.encoding.map(|given| given.0).or_else(|| encoding::evident(&raw));
     if known.is_none() && !json::is_json(&raw) && is_binary(&raw) {
         return Err(Refusal::new(
             "binary_file",

@@ -28,8 +28,8 @@ use super::input::Text;
 use super::rows::TEXT_BYTES_MAX;
 use super::types::{Style, Type};
 use super::{
-    Column, Destination, Existing, FileFormat, Findings, Finisher, Message, Options, Reader,
-    Refusal, Row, STORED_TYPES_KEY,
+    Column, Destination, Existing, FileFormat, Findings, Finisher, Message, Options, Reader, Refusal, Row,
+    STORED_TYPES_KEY,
 };
 use delimited::{Delimited, Dialect};
 use encode::{ELEMENT_BYTES, Encoder};
@@ -122,11 +122,9 @@ struct Located {
 impl Located {
     /// Adds the alternative to a refusal for a column without a name.
     fn explain(&self, refusal: Refusal) -> Refusal {
-        let column = (refusal.parameters.get("column")).and_then(|column| column.as_str());
+        let column = refusal.parameters.get("column").and_then(|column| column.as_str());
         match (refusal.code, column, self.alternative) {
-            ("name_missing", Some(column), Some(proposed)) => {
-                messages::header_proposed(column, self.line, proposed)
-            }
+            ("name_missing", Some(column), Some(proposed)) => messages::header_proposed(column, self.line, proposed),
             _ => refusal,
         }
     }
@@ -148,17 +146,12 @@ pub(super) fn inspect(
     let names = read_names(&mut records, header.line, options)?;
     let root = names::tree(&names, options.flat_names)?;
     let dotted = root.children.iter().find(|field| field.name.contains('.'));
-    (findings.notes).extend(dotted.map(|field| messages::name_has_dot(&field.name)));
+    findings.notes.extend(dotted.map(|field| messages::name_has_dot(&field.name)));
     let numbered = names.iter().find(|name| names::is_first_element(name));
-    (findings.notes).extend(numbered.map(|name| messages::columns_numbered(name)));
+    findings.notes.extend(numbered.map(|name| messages::columns_numbered(name)));
 
-    let mut context = Context {
-        options,
-        style: Style::of(options),
-        separator: origin.separator(),
-        decimal: None,
-        order: None,
-    };
+    let mut context =
+        Context { options, style: Style::of(options), separator: origin.separator(), decimal: None, order: None };
     let mut surveys = surveys(&names, options)?;
     let mut shape = Shape::new(&names, origin.separator().is_none());
     let filler = match &origin {
@@ -190,9 +183,7 @@ pub(super) fn inspect(
         filler,
         matcher: None,
     };
-    let existing = destination
-        .as_ref()
-        .map_or(Existing::Keep, |to| to.existing);
+    let existing = destination.as_ref().map_or(Existing::Keep, |to| to.existing);
     if let Some(sample) = destination.map(Sample::read).transpose()?.flatten() {
         plan.root = names::tree(&sample.field_names(&names), options.flat_names)?;
         let (mut zone, mut base) = (None, None);
@@ -202,14 +193,7 @@ pub(super) fn inspect(
                 base = Base::read(&text.input, &sample.destination, options, findings)?;
             }
         }
-        let matcher = sample.learn(
-            plan.records(text, 0)?,
-            &surveys,
-            zone.as_ref(),
-            base,
-            &context,
-            findings,
-        )?;
+        let matcher = sample.learn(plan.records(text, 0)?, &surveys, zone.as_ref(), base, &context, findings)?;
         for column in (0..names.len()).filter(|column| matcher.is_typed(*column)) {
             surveys[column].forget_types();
         }
@@ -224,12 +208,7 @@ pub(super) fn inspect(
     plan.readings = readings(&surveys, &context, findings)?;
     let mut repeats = (existing != Existing::Keep).then(|| Repeats::new(options));
     if let Some(matcher) = &plan.matcher {
-        matcher.check(
-            plan.records(text, 0)?,
-            &plan.readings,
-            repeats.as_mut(),
-            findings,
-        )?;
+        matcher.check(plan.records(text, 0)?, &plan.readings, repeats.as_mut(), findings)?;
     } else if let Some(repeats) = &mut repeats {
         plan.add_ids(text, options, repeats)?;
     }
@@ -291,15 +270,15 @@ fn surveys(names: &[String], options: &Options) -> Result<Vec<Survey>, Refusal> 
     let mut declared = vec![None; names.len()];
     for entry in options.types.iter().filter(|_| !names.is_empty()) {
         let unescaped = |name: &String| name.replace("\\.", ".") == entry.field;
-        let column = (names.iter().position(|name| *name == entry.field))
+        let column = names
+            .iter()
+            .position(|name| *name == entry.field)
             .or_else(|| names.iter().position(unescaped))
             .ok_or_else(|| entry.unmatched(names))?;
         declared[column] = Some(entry.wanted);
     }
     let pairs = names.iter().cloned().zip(declared);
-    Ok(pairs
-        .map(|(name, wanted)| Survey::new(name, wanted))
-        .collect())
+    Ok(pairs.map(|(name, wanted)| Survey::new(name, wanted)).collect())
 }
 
 /// Passes each row of data to `shape` and `surveys`, and returns the last one.
@@ -338,7 +317,7 @@ fn scan(
         }
         std::mem::swap(&mut record, &mut last);
     }
-    (findings.notes).extend(guarded_line.map(messages::apostrophes_removed));
+    findings.notes.extend(guarded_line.map(messages::apostrophes_removed));
     Ok(last)
 }
 
@@ -347,20 +326,13 @@ fn unanimous<T: PartialEq>(mut votes: impl Iterator<Item = T>) -> Option<T> {
     votes.all(|vote| vote == first).then_some(first)
 }
 
-fn readings(
-    surveys: &[Survey],
-    context: &Context<'_>,
-    findings: &mut Findings,
-) -> Result<Vec<Reading>, Refusal> {
+fn readings(surveys: &[Survey], context: &Context<'_>, findings: &mut Findings) -> Result<Vec<Reading>, Refusal> {
     let (mut readings, mut needs_zone) = (Vec::new(), false);
     for survey in surveys {
         let reading = survey.conclude(context, &mut findings.notes)?;
         needs_zone |= survey.needs_zone(&reading);
         if !survey.name.is_empty() {
-            findings.columns.push(Column {
-                name: survey.name.clone(),
-                kind: survey.kind(&reading),
-            });
+            findings.columns.push(Column { name: survey.name.clone(), kind: survey.kind(&reading) });
         }
         readings.push(reading);
     }
@@ -384,7 +356,7 @@ impl TablePlan {
                 parts.extend((!dialect.has_quotes).then(|| "no quotes".to_owned()));
             }
         }
-        parts.extend((self.has_title).then(|| format!("header on line {}", self.header_line)));
+        parts.extend(self.has_title.then(|| format!("header on line {}", self.header_line)));
         parts.extend(self.matcher.as_ref().map(|_| STORED_TYPES_KEY.to_owned()));
         parts
     }
@@ -400,12 +372,7 @@ impl TablePlan {
     }
 
     /// Passes the `_id` of each row to `repeats`, for a destination without documents.
-    fn add_ids(
-        &self,
-        text: &Text,
-        options: &Options,
-        repeats: &mut Repeats,
-    ) -> Result<(), Refusal> {
+    fn add_ids(&self, text: &Text, options: &Options, repeats: &mut Repeats) -> Result<(), Refusal> {
         let name = options.id_field.as_deref().unwrap_or("_id");
         let field = self.root.children.iter().find(|field| field.name == name);
         let Some(column) = field.and_then(|field| field.column) else {
@@ -430,7 +397,7 @@ impl TablePlan {
             record: Record::default(),
             pairs: Pairs::default(),
             overhead_bytes: names.map(|bytes| bytes + ELEMENT_BYTES).sum(),
-            has_json: (self.readings.iter()).any(|reading| reading.wanted == Some(Type::Json)),
+            has_json: self.readings.iter().any(|reading| reading.wanted == Some(Type::Json)),
             plan: self.clone(),
         })
     }
@@ -479,9 +446,7 @@ impl TableRows {
             let Some(pair) = self.pairs.next(&mut self.records, matcher)? else {
                 return Ok(None);
             };
-            let encoded = self
-                .check_width(&pair.record)
-                .and_then(|()| matcher.encode(&pair, &self.plan));
+            let encoded = self.check_width(&pair.record).and_then(|()| matcher.encode(&pair, &self.plan));
             let finished = encoded.and_then(|(bytes, has_id)| match has_id {
                 true => finisher.without_id_field().finish(bytes, false),
                 false => finisher.finish(bytes, false),
@@ -493,7 +458,7 @@ impl TableRows {
             self.record = pair.record;
             (pair.number, finished)
         } else if self.records.read(&mut self.record)? {
-            let finished = (self.encode()).and_then(|bytes| finisher.finish(bytes, !self.has_json));
+            let finished = self.encode().and_then(|bytes| finisher.finish(bytes, !self.has_json));
             (self.records.number, finished)
         } else {
             return Ok(None);
@@ -521,11 +486,7 @@ impl TableRows {
         self.check_width(record)?;
         // A row of a wide table may fill only a few columns.
         let overhead_bytes = self.overhead_bytes.min(record.text.len() * 4 + 256);
-        let mut encoder = Encoder {
-            record,
-            readings,
-            bytes: Vec::with_capacity(record.text.len() + overhead_bytes),
-        };
+        let mut encoder = Encoder { record, readings, bytes: Vec::with_capacity(record.text.len() + overhead_bytes) };
         encoder.document(&self.plan.root)?;
         Ok(encoder.bytes)
     }

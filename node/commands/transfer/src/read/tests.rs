@@ -40,10 +40,7 @@ impl Imported {
 pub(super) fn try_import(bytes: impl AsRef<[u8]>, flags: &str) -> Result<Imported, Refusal> {
     let words = ["import"].into_iter().chain(flags.split_whitespace());
     let options = Flags::parse_from(words).options;
-    let plan = inspect(
-        Input::stream(Cursor::new(bytes.as_ref().to_vec())),
-        &options,
-    )?;
+    let plan = inspect(Input::stream(Cursor::new(bytes.as_ref().to_vec())), &options)?;
     let rows: Vec<Row> = plan.rows(Place::default())?.collect::<Result<_, _>>()?;
 
     let file = tempfile::NamedTempFile::new().unwrap();
@@ -51,17 +48,14 @@ pub(super) fn try_import(bytes: impl AsRef<[u8]>, flags: &str) -> Result<Importe
     let again = inspect(Input::file(file.path()), &options).unwrap();
     let essence = |row: &Row| (row.number, row.line, row.document.clone().ok());
     for (done, row) in (1..).zip(&rows).take(3) {
-        let place = Place {
-            offset: row.end_offset,
-            rows: done as u64,
-        };
+        let place = Place { offset: row.end_offset, rows: done as u64 };
         let rest = again.rows(place).unwrap().map(|row| essence(&row.unwrap()));
         assert!(rest.eq(rows[done..].iter().map(essence)), "after {done}");
     }
     let decode = |bytes: bytes::Bytes| Document::from_reader(&*bytes).unwrap();
     Ok(Imported {
         findings: plan.findings().clone(),
-        rows: (rows.into_iter().map(|row| row.document.map(decode))).collect(),
+        rows: rows.into_iter().map(|row| row.document.map(decode)).collect(),
     })
 }
 
@@ -84,10 +78,7 @@ fn utf16(text: &str, unit: fn(u16) -> [u8; 2]) -> Vec<u8> {
 
 #[test]
 fn every_encoding_gives_the_same_documents() {
-    let expected = [
-        doc! {"姓名": "王小明", "城市": "台北"},
-        doc! {"姓名": "林美玲", "城市": "高雄"},
-    ];
+    let expected = [doc! {"姓名": "王小明", "城市": "台北"}, doc! {"姓名": "林美玲", "城市": "高雄"}];
     for text in [
         "姓名,城市\r\n王小明,台北\r\n林美玲,高雄\r\n",
         "姓名\t城市\r\n王小明\t台北\r\n林美玲\t高雄\r\n",
@@ -161,10 +152,7 @@ fn the_content_tells_the_format() {
 #[test]
 fn json_after_a_comment_is_not_read_as_csv() {
     let array = |remark: &str| format!("{remark}\n[\n {{\n  \"a\": 1\n }}\n]\n");
-    assert_eq!(
-        import(array("// exported"), "").documents(),
-        [doc! {"a": 1}]
-    );
+    assert_eq!(import(array("// exported"), "").documents(), [doc! {"a": 1}]);
     for remark in ["# exported", "```json"] {
         assert_refused(array(remark), "", "json_leading_text", "before `[`");
         let lines = import(format!("{remark}\n{{\"a\": 1}}\n"), "");
@@ -231,9 +219,8 @@ fn random_bytes_never_panic() {
     let mut pieces: Vec<&[u8]> = pieces.split(' ').map(str::as_bytes).collect();
     pieces.extend([&b" "[..], b"\xff", b"\xd5\xc5"]);
     for round in 0..1500 {
-        let bytes: Vec<u8> = (0..rng.random_range(0..30))
-            .flat_map(|_| pieces[rng.random_range(0..pieces.len())].to_vec())
-            .collect();
+        let bytes: Vec<u8> =
+            (0..rng.random_range(0..30)).flat_map(|_| pieces[rng.random_range(0..pieces.len())].to_vec()).collect();
         let options = Options {
             format: [None, Some(FileFormat::Csv), Some(FileFormat::Bson)][round % 3],
             infer_types: true,

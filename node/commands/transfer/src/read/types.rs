@@ -27,15 +27,8 @@ pub(super) enum Type {
 }
 
 impl Type {
-    const DECLARABLE: [Self; 7] = [
-        Self::String,
-        Self::Int,
-        Self::Double,
-        Self::Bool,
-        Self::Date,
-        Self::ObjectId,
-        Self::Json,
-    ];
+    const DECLARABLE: [Self; 7] =
+        [Self::String, Self::Int, Self::Double, Self::Bool, Self::Date, Self::ObjectId, Self::Json];
 
     pub(super) fn name(self) -> &'static str {
         match self {
@@ -68,13 +61,10 @@ impl FromStr for FieldType {
             .filter(|(field, _)| !field.is_empty())
             .ok_or_else(|| format!("{text:?} is not of the form FIELD:TYPE"))?;
         let mut types = Type::DECLARABLE.into_iter();
-        let wanted = types.find(|wanted| wanted.name() == name).ok_or_else(|| {
-            format!("{name:?} is not string, int, double, bool, date, objectid or json")
-        })?;
-        Ok(Self {
-            field: field.to_owned(),
-            wanted,
-        })
+        let wanted = types
+            .find(|wanted| wanted.name() == name)
+            .ok_or_else(|| format!("{name:?} is not string, int, double, bool, date, objectid or json"))?;
+        Ok(Self { field: field.to_owned(), wanted })
     }
 }
 
@@ -157,13 +147,9 @@ impl Fault {
     pub(super) fn message(self, field: &str, value: &str, wanted: Type) -> Message {
         let (field, value, kind) = (excerpt(field), excerpt(value), wanted.name());
         match self {
-            Self::Invalid => message!(
-                "value_invalid",
-                "field {field:?} cannot be parsed as {kind}: {value:?}",
-                field,
-                kind,
-                value
-            ),
+            Self::Invalid => {
+                message!("value_invalid", "field {field:?} cannot be parsed as {kind}: {value:?}", field, kind, value)
+            }
             Self::AmbiguousDate => message!(
                 "date_ambiguous",
                 "field {field:?} has the date {value:?}, which can start with the day or the month; use --date-order dmy or --date-order mdy",
@@ -196,11 +182,7 @@ pub(super) struct Style {
 
 impl Style {
     pub(super) fn of(options: &Options) -> Self {
-        Self {
-            zone: Zone::of(options),
-            order: options.date_order,
-            decimal: options.decimal,
-        }
+        Self { zone: Zone::of(options), order: options.date_order, decimal: options.decimal }
     }
 
     pub(super) fn parse(&self, text: &str, wanted: Type) -> Result<Bson, Fault> {
@@ -223,10 +205,7 @@ impl Style {
     fn number(&self, text: &str, convert: fn(&str) -> Option<Bson>) -> Result<Option<Bson>, Fault> {
         let text = numbers::cleaned(text);
         let number = numbers::normalized(&text, self.decimal.unwrap_or(Decimal::Point));
-        if self.decimal.is_none()
-            && text.contains(',')
-            && numbers::normalized(&text, Decimal::Comma).is_some()
-        {
+        if self.decimal.is_none() && text.contains(',') && numbers::normalized(&text, Decimal::Comma).is_some() {
             return Err(Fault::AmbiguousNumber);
         }
         Ok(number.and_then(|number| convert(&number)))
@@ -271,11 +250,7 @@ mod tests {
     use super::*;
 
     fn style(zone: &str) -> Style {
-        Style {
-            zone: zone.parse().unwrap(),
-            order: None,
-            decimal: None,
-        }
+        Style { zone: zone.parse().unwrap(), order: None, decimal: None }
     }
 
     fn typed(types: &str, mut document: Document) -> Result<Document, Message> {
@@ -291,8 +266,7 @@ mod tests {
         let id = ObjectId::parse_str("507f1f77bcf86cd799439011").unwrap();
         let document = doc! {"lat": "-1.50", "n": " 7", "big": "5000000000", "on": "TRUE", "s": "9",
         "id": id.to_hex(), "j": "{\"a\":[1]}", "phone": 13_800_000_001_i64, "kept": 1.5};
-        let types =
-            "lat:double,n:int,big:int,on:bool,id:objectid,j:json,phone:string,kept:int,absent:int";
+        let types = "lat:double,n:int,big:int,on:bool,id:objectid,j:json,phone:string,kept:int,absent:int";
         let expected = doc! {"lat": -1.5, "n": 7, "big": 5_000_000_000_i64, "on": true, "s": "9",
         "id": id, "j": {"a": [1]}, "phone": "13800000001", "kept": 1.5};
         assert_eq!(typed(types, document), Ok(expected));
@@ -353,10 +327,7 @@ mod tests {
     #[test]
     fn errors_name_the_field_and_the_value() {
         let error = typed("a:double", doc! {"a": "1x"}).unwrap_err();
-        assert_eq!(
-            error.message,
-            r#"field "a" cannot be parsed as double: "1x""#
-        );
+        assert_eq!(error.message, r#"field "a" cannot be parsed as double: "1x""#);
         for entry in ["a", ":int", "a:float"] {
             assert!(entry.parse::<FieldType>().is_err(), "{entry}");
         }

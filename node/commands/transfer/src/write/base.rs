@@ -22,15 +22,11 @@ pub(super) fn write(
     header: &Header,
     documents: impl Iterator<Item = io::Result<Document>>,
 ) -> io::Result<()> {
-    let sheet = (workbook.add_worksheet_with_constant_memory()).map_err(io::Error::other)?;
+    let sheet = workbook.add_worksheet_with_constant_memory().map_err(io::Error::other)?;
     sheet.set_name(SHEET_NAME).map_err(io::Error::other)?;
     sheet.set_hidden(true);
-    (sheet.write_string(0, 0, EXPLANATION)).map_err(io::Error::other)?;
-    let cells = Cells {
-        sheet,
-        row: 0,
-        pending: Vec::with_capacity(CELL_BYTES),
-    };
+    sheet.write_string(0, 0, EXPLANATION).map_err(io::Error::other)?;
+    let cells = Cells { sheet, row: 0, pending: Vec::with_capacity(CELL_BYTES) };
     let mut stream = GzEncoder::new(cells, Compression::fast());
     stream.write_all(&bson::serialize_to_vec(header).map_err(io::Error::other)?)?;
     for document in documents {
@@ -63,7 +59,7 @@ impl Write for Cells<'_> {
             self.row += 1;
             let text = STANDARD.encode(&self.pending);
             self.pending.clear();
-            (self.sheet.write_string(self.row, 0, text)).map_err(io::Error::other)?;
+            self.sheet.write_string(self.row, 0, text).map_err(io::Error::other)?;
         }
         Ok(())
     }

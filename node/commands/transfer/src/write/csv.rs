@@ -11,12 +11,7 @@ use super::{Error, Options, cell};
 
 const BYTE_ORDER_MARK: &[u8] = b"\xef\xbb\xbf";
 
-pub(super) fn write(
-    out: &mut impl Write,
-    columns: &[Column],
-    rows: Rows<'_>,
-    options: &Options,
-) -> Result<(), Error> {
+pub(super) fn write(out: &mut impl Write, columns: &[Column], rows: Rows<'_>, options: &Options) -> Result<(), Error> {
     if columns.is_empty() {
         return Ok(());
     }
@@ -62,8 +57,7 @@ fn write_cell(out: &mut impl Write, text: &str, guards: bool) -> io::Result<()> 
 
 /// Whether a spreadsheet would evaluate `text`, or an import would remove an apostrophe from it.
 fn needs_guard(text: &str) -> bool {
-    text.trim_start_matches('\'')
-        .starts_with(['=', '+', '-', '@', '\t', '\r'])
+    text.trim_start_matches('\'').starts_with(['=', '+', '-', '@', '\t', '\r'])
 }
 
 /// Other common separators are quoted too, for readers that detect the separator.

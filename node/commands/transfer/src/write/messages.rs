@@ -55,9 +55,7 @@ pub(super) fn cell_too_long(column: &str, row: u32, id: Option<&str>, length: us
 
 pub(super) fn unknown_zone(zone: &str) -> Message {
     let zone = excerpt(zone);
-    let message = format!(
-        "{zone:?} is not a time zone; use a name such as Asia/Shanghai or an offset such as +08:00"
-    );
+    let message = format!("{zone:?} is not a time zone; use a name such as Asia/Shanghai or an offset such as +08:00");
     Message::new("export_unknown_timezone", message).with("zone", zone)
 }
 
@@ -130,11 +128,7 @@ impl Loss {
         if columns.len() > LISTED_MAX {
             names = format!("{names} and {} more", columns.len() - LISTED_MAX);
         }
-        let noun = if columns.len() == 1 {
-            "column"
-        } else {
-            "columns"
-        };
+        let noun = if columns.len() == 1 { "column" } else { "columns" };
         Message::new(code, format!("{noun} {names}: {what}; {remedy}"))
             .with("columns", listed)
             .with("count", columns.len())

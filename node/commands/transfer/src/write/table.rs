@@ -50,11 +50,7 @@ struct Survey {
 
 impl Table {
     /// A table whose first `count` documents are in the file that `open` returns.
-    pub(super) fn new(
-        options: &Options,
-        count: u64,
-        open: impl FnOnce() -> io::Result<File>,
-    ) -> Result<Self, Error> {
+    pub(super) fn new(options: &Options, count: u64, open: impl FnOnce() -> io::Result<File>) -> Result<Self, Error> {
         let is_workbook = options.format == Format::Xlsx;
         let zone = is_workbook.then(|| Zone::new(options.timezone.as_deref()));
         let zone = zone.transpose()?;
@@ -62,19 +58,14 @@ impl Table {
         let mut file = open()?;
         let mut reader = BufReader::with_capacity(BUFFER_BYTES, &file);
         for _ in 0..count {
-            let document = Document::from_reader(&mut reader).map_err(|_| {
-                io::Error::other("the spool file has fewer documents than the checkpoint records")
-            })?;
+            let document = Document::from_reader(&mut reader)
+                .map_err(|_| io::Error::other("the spool file has fewer documents than the checkpoint records"))?;
             survey.add(&document)?;
         }
         let end = reader.stream_position()?;
         file.set_len(end)?;
         file.seek(io::SeekFrom::Start(end))?;
-        Ok(Self {
-            survey,
-            spool: BufWriter::with_capacity(BUFFER_BYTES, file),
-            zone,
-        })
+        Ok(Self { survey, spool: BufWriter::with_capacity(BUFFER_BYTES, file), zone })
     }
 
     pub(super) fn add(&mut self, document: &[u8]) -> Result<(), Error> {
@@ -92,20 +83,15 @@ impl Table {
         let survey = self.survey;
         let file = self.spool.into_inner().map_err(io::Error::from)?;
         let mut rows = spooled(&file, survey.documents).map(|document| Ok(survey.row(document?)));
-        let mut summary = Summary {
-            documents: survey.documents,
-            notes: survey.notes(),
-            import_arguments: survey.import_arguments(),
-        };
+        let mut summary =
+            Summary { documents: survey.documents, notes: survey.notes(), import_arguments: survey.import_arguments() };
         let (columns, options) = (&survey.columns, &survey.options);
         let Some(zone) = self.zone else {
             csv::write(out, columns, &mut rows, options)?;
             return Ok(summary);
         };
-        let base = survey
-            .base()
-            .map(|header| (header, spooled(&file, survey.documents)));
-        (summary.notes).extend(base.is_some().then(messages::base_recorded));
+        let base = survey.base().map(|header| (header, spooled(&file, survey.documents)));
+        summary.notes.extend(base.is_some().then(messages::base_recorded));
         if xlsx::write(out, columns, &mut rows, base, options, &zone)?.has_dates {
             summary.notes.push(messages::dates_in_zone(&zone.name));
             let arguments = ["--timezone".to_owned(), zone.name];
@@ -151,10 +137,7 @@ impl Survey {
         if self.header_bytes > HEADER_BYTES_MAX {
             return Err(Error::Limit(messages::header_too_long()));
         }
-        let mut column = Column {
-            name,
-            ..Column::default()
-        };
+        let mut column = Column { name, ..Column::default() };
         if column.name.is_empty() || column.name.trim() != column.name {
             column.losses.insert(Loss::Name);
         }
@@ -197,9 +180,7 @@ impl Survey {
             document.into_iter().filter_map(cell).collect()
         } else {
             let values = self.paths.iter().map(|path| find(&document, path));
-            let cell = |(index, found): (usize, Result<Option<&Bson>, Loss>)| {
-                Some((index, found.ok()??.clone()))
-            };
+            let cell = |(index, found): (usize, Result<Option<&Bson>, Loss>)| Some((index, found.ok()??.clone()));
             values.enumerate().filter_map(cell).collect()
         };
         row.retain(|(_, value)| omission(value, &self.options).is_none());
@@ -272,9 +253,7 @@ fn omission(value: &Bson, options: &Options) -> Option<Loss> {
     match value {
         _ if options.precision == Precision::Canonical => None,
         Bson::Null => Some(Loss::Null),
-        Bson::String(text) if text.is_empty() && options.format == Format::Xlsx => {
-            Some(Loss::EmptyText)
-        }
+        Bson::String(text) if text.is_empty() && options.format == Format::Xlsx => Some(Loss::EmptyText),
         _ => None,
     }
 }

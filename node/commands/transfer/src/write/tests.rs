@@ -20,17 +20,10 @@ struct Flags {
 }
 
 pub(crate) fn options(format: Format) -> Options {
-    Options {
-        format,
-        timezone: Some("Europe/Berlin".to_owned()),
-        ..Options::default()
-    }
+    Options { format, timezone: Some("Europe/Berlin".to_owned()), ..Options::default() }
 }
 
-pub(crate) fn export(
-    documents: &[Document],
-    options: &Options,
-) -> Result<(Vec<u8>, Summary), Error> {
+pub(crate) fn export(documents: &[Document], options: &Options) -> Result<(Vec<u8>, Summary), Error> {
     let (mut writer, mut out) = (Writer::new(options)?, Vec::new());
     for document in documents {
         writer.write(&mut out, &document.to_vec().unwrap())?;
@@ -50,21 +43,10 @@ fn round_trip(documents: &[Document], options: &Options) -> Result<Vec<Document>
     let name = format!("file.{:?}", options.format);
     let input = Input::stream(Cursor::new(file)).named(&name);
     let rows = inspect(input, &Flags::parse_from(words).options)?.rows(Place::default())?;
-    rows.map(|row| Ok(Document::from_reader(&*row?.document?).unwrap()))
-        .collect()
+    rows.map(|row| Ok(Document::from_reader(&*row?.document?).unwrap())).collect()
 }
 
-pub(crate) const NAMES: [&str; 9] = [
-    "name",
-    "姓名",
-    "phone",
-    "a.b",
-    "No.",
-    "=sum",
-    "a b",
-    "x;y",
-    "say \"x\"",
-];
+pub(crate) const NAMES: [&str; 9] = ["name", "姓名", "phone", "a.b", "No.", "=sum", "a b", "x;y", "say \"x\""];
 const PIECES: [&str; 24] = [
     "a",
     "茶",
@@ -96,10 +78,7 @@ const KINDS: u8 = 10;
 
 pub(crate) fn value(rng: &mut StdRng, kind: u8) -> Bson {
     match kind {
-        0 | 1 => (0..rng.random_range(1..6))
-            .map(|_| *PIECES.choose(rng).unwrap())
-            .collect::<String>()
-            .into(),
+        0 | 1 => (0..rng.random_range(1..6)).map(|_| *PIECES.choose(rng).unwrap()).collect::<String>().into(),
         2 => rng.random::<i32>().into(),
         3 => rng.random_range(1 << 31..i64::MAX).into(),
         4 => (rng.random_range(-1e3..1e3) * 10_f64.powi(rng.random_range(-30..30))).into(),
@@ -111,15 +90,9 @@ pub(crate) fn value(rng: &mut StdRng, kind: u8) -> Bson {
         10 => Bson::Null,
         11 => "".into(),
         12 => i64::from(rng.random::<i8>()).into(),
-        13 => (*[f64::NAN, f64::INFINITY, -0.0, 5e-324, 3.0]
-            .choose(rng)
-            .unwrap())
-        .into(),
+        13 => (*[f64::NAN, f64::INFINITY, -0.0, 5e-324, 3.0].choose(rng).unwrap()).into(),
         14 => DateTime::from_millis(rng.random::<i64>() >> 12).into(),
-        _ => Bson::Binary(Binary {
-            subtype: BinarySubtype::Generic,
-            bytes: rng.random::<[u8; 5]>().to_vec(),
-        }),
+        _ => Bson::Binary(Binary { subtype: BinarySubtype::Generic, bytes: rng.random::<[u8; 5]>().to_vec() }),
     }
 }
 
@@ -155,15 +128,8 @@ fn an_import_returns_the_exported_documents() {
         for &precision in Precision::value_variants() {
             let documents = documents(&mut rng, precision);
             for &format in Format::value_variants() {
-                for unguarded in [false, true]
-                    .into_iter()
-                    .take(1 + usize::from(format == Format::Csv))
-                {
-                    let options = Options {
-                        precision,
-                        unguarded,
-                        ..options(format)
-                    };
+                for unguarded in [false, true].into_iter().take(1 + usize::from(format == Format::Csv)) {
+                    let options = Options { precision, unguarded, ..options(format) };
                     let imported = round_trip(&documents, &options).map(|found| exact(&found));
                     assert_eq!(imported, Ok(exact(&documents)), "seed {seed}, {options:?}");
                 }
@@ -190,31 +156,19 @@ fn csv_has_all_fields_and_guards_formulas() {
 
 #[test]
 fn chosen_columns_may_be_nested_or_absent() {
-    let options = Options {
-        fields: ["d.n", "at", "no"].map(str::to_owned).into(),
-        unguarded: true,
-        ..options(Format::Csv)
-    };
+    let options =
+        Options { fields: ["d.n", "at", "no"].map(str::to_owned).into(), unguarded: true, ..options(Format::Csv) };
     let documents = [doc! {"_id": 1, "at": DateTime::from_millis(0), "d": {"n": 2}}];
-    assert_eq!(
-        text(&documents, &options),
-        "d.n,at,no\n2,1970-01-01T00:00:00Z,\n"
-    );
+    assert_eq!(text(&documents, &options), "d.n,at,no\n2,1970-01-01T00:00:00Z,\n");
     assert_eq!(text(&[], &options), "d.n,at,no\n");
 }
 
 #[test]
 fn what_a_table_loses_is_reported() {
-    let documents = [
-        doc! {"a": "x", "b": Bson::Null, "zip": "010"},
-        doc! {"a": 1},
-    ];
+    let documents = [doc! {"a": "x", "b": Bson::Null, "zip": "010"}, doc! {"a": 1}];
     let (_, summary) = export(&documents, &options(Format::Csv)).unwrap();
     let codes: Vec<_> = summary.notes.iter().map(|note| note.code).collect();
-    assert_eq!(
-        codes,
-        ["export_nulls", "export_mixed_types", "export_digits"]
-    );
+    assert_eq!(codes, ["export_nulls", "export_mixed_types", "export_digits"]);
 }
 
 #[test]
@@ -238,9 +192,7 @@ fn a_table_resumes_after_the_synced_documents() {
     writer.sync().unwrap();
     drop(writer);
     let mut writer = Writer::resume(&options, 1, &spool).unwrap();
-    writer
-        .write(&mut out, &doc! {"b": 2}.to_vec().unwrap())
-        .unwrap();
+    writer.write(&mut out, &doc! {"b": 2}.to_vec().unwrap()).unwrap();
     writer.finish(&mut out).unwrap();
     assert_eq!(String::from_utf8(out).unwrap(), "\u{feff}a,b\n1,\n,2\n");
 }
@@ -267,11 +219,6 @@ fn the_extension_of_an_unsupported_format_is_refused() {
     }
     for name in ["a.xls", "a.TSV", "a.parquet", "a.csv.zip"] {
         let refusal = Format::of_file_name(name).unwrap_err();
-        assert!(
-            refusal
-                .message
-                .contains(".jsonl, .json, .csv, .xlsx or .bson"),
-            "{name}"
-        );
+        assert!(refusal.message.contains(".jsonl, .json, .csv, .xlsx or .bson"), "{name}");
     }
 }

@@ -53,19 +53,14 @@ impl Zone {
         let system = TimeZone::system();
         let name = name.or(system.iana_name()).unwrap_or("UTC");
         let zone = DateTimeParser::new().parse_time_zone(name);
-        Ok(Self {
-            zone: zone.map_err(|_| Error::Invalid(messages::unknown_zone(name)))?,
-            name: name.to_owned(),
-        })
+        Ok(Self { zone: zone.map_err(|_| Error::Invalid(messages::unknown_zone(name)))?, name: name.to_owned() })
     }
 
     /// Excel's number for an instant, unless it is out of range or its local time occurs twice.
     fn serial(&self, ms: i64) -> Option<f64> {
         let instant = Timestamp::from_millisecond(ms).ok()?;
         let offset = self.zone.to_offset(instant);
-        let local = self
-            .zone
-            .to_ambiguous_timestamp(offset.to_datetime(instant));
+        let local = self.zone.to_ambiguous_timestamp(offset.to_datetime(instant));
         let serial_ms = ms + i64::from(offset.seconds()) * 1000 + EPOCH_DAY * DAY_MS;
         (!local.is_ambiguous() && DAYS.contains(&serial_ms.div_euclid(DAY_MS)))
             .then(|| serial_ms as f64 / DAY_MS as f64)
@@ -152,9 +147,7 @@ impl Sheet<'_> {
             self.cells.set_column_width(at, width).map_err(failed)?;
             // What is typed into an empty cell or a new row then keeps its leading zeros.
             if column.classes.is_only_text() {
-                self.cells
-                    .set_column_format(at, &self.text)
-                    .map_err(failed)?;
+                self.cells.set_column_format(at, &self.text).map_err(failed)?;
             }
             if let Some(length) = excess_length(&column.name) {
                 let message = messages::cell_too_long(&column.name, 1, None, length);
@@ -178,8 +171,7 @@ impl Sheet<'_> {
             if let Some(length) = excess_length(&text) {
                 let id = row.iter().find(|(at, _)| self.columns[*at].name == "_id");
                 let id = id.map(|(_, id)| Precision::Relaxed.json(id.clone()).to_string());
-                let message =
-                    messages::cell_too_long(&column.name, number + 1, id.as_deref(), length);
+                let message = messages::cell_too_long(&column.name, number + 1, id.as_deref(), length);
                 return Err(Error::Limit(message));
             }
             self.written.xml_bytes += TEXT_XML_BYTES * text.len() as u64;
@@ -189,21 +181,14 @@ impl Sheet<'_> {
     }
 
     /// Writes a number, boolean or date cell. Returns false if `value` needs a text cell.
-    fn write_native(
-        &mut self,
-        (row, column): (u32, u16),
-        value: &Bson,
-        wanted: Type,
-    ) -> Result<bool, XlsxError> {
+    fn write_native(&mut self, (row, column): (u32, u16), value: &Bson, wanted: Type) -> Result<bool, XlsxError> {
         let number = match *value {
             _ if wanted == Type::Json && self.precision == Precision::Canonical => {
                 return Ok(false);
             }
             Bson::Int32(number) => f64::from(number),
             Bson::Int64(number) if fits_cell(number) => number as f64,
-            Bson::Double(number) if number.to_bits() == 0 || MAGNITUDES.contains(&number.abs()) => {
-                number
-            }
+            Bson::Double(number) if number.to_bits() == 0 || MAGNITUDES.contains(&number.abs()) => number,
             Bson::Boolean(value) => {
                 self.cells.write_boolean(row, column, value)?;
                 return Ok(true);
@@ -213,13 +198,13 @@ impl Sheet<'_> {
                     return Ok(false);
                 };
                 self.written.has_dates = true;
-                (self.cells).write_number_with_format(row, column, serial, &self.date)?;
+                self.cells.write_number_with_format(row, column, serial, &self.date)?;
                 return Ok(true);
             }
             _ => return Ok(false),
         };
         if number.fract() == 0.0 && ABBREVIATED.contains(&number.abs()) {
-            (self.cells).write_number_with_format(row, column, number, &self.integer)?;
+            self.cells.write_number_with_format(row, column, number, &self.integer)?;
         } else {
             self.cells.write_number(row, column, number)?;
         }
@@ -235,12 +220,7 @@ fn excess_length(text: &str) -> Option<usize> {
 
 /// The library writes a control character as `_xHHHH_`, whose first underscore would complete an escape in text such as
 /// `_x0041`. Such text is split into runs, which are escaped separately.
-fn write_text(
-    cells: &mut Worksheet,
-    (row, column): (u32, u16),
-    text: &str,
-    format: &Format,
-) -> Result<(), XlsxError> {
+fn write_text(cells: &mut Worksheet, (row, column): (u32, u16), text: &str, format: &Format) -> Result<(), XlsxError> {
     let is_escaped = |next: char| next < ' ' || matches!(next, '\u{fffe}' | '\u{ffff}');
     let ends = text.match_indices("_x").filter_map(|(start, _)| {
         let end = start + "_xHHHH".len();

@@ -35,19 +35,16 @@ pub fn check(env: &str, op: &Op, now_ms: i64) -> Result<(), Failure> {
 
 /// Whether everything that a transaction writes to the log is new.
 fn only_adds(transaction: &Transaction, log: &str) -> bool {
-    transaction
-        .writes
-        .iter()
-        .filter(|write| write.collection == log)
-        .all(|write| adds(transaction, write))
+    transaction.writes.iter().filter(|write| write.collection == log).all(|write| adds(transaction, write))
 }
 
 /// Whether a write puts a document where the transaction makes sure that there is none.
 fn adds(transaction: &Transaction, write: &WrittenDocument) -> bool {
     write.document.is_some()
-        && transaction.reads.iter().any(|read| {
-            read.collection == write.collection && read.id == write.id && read.fingerprint.is_none()
-        })
+        && transaction
+            .reads
+            .iter()
+            .any(|read| read.collection == write.collection && read.id == write.id && read.fingerprint.is_none())
 }
 
 /// Whether a filter is exactly `{at_ms: {$lt: T}}` with a `T` that has been long ago.
@@ -79,28 +76,15 @@ mod tests {
     const NOW_MS: i64 = 1_700_000_000_000;
 
     fn remove(collection: &str, filter: RawDocumentBuf, multi: bool) -> Op {
-        Op::Remove {
-            collection: collection.to_owned(),
-            filter,
-            multi,
-        }
+        Op::Remove { collection: collection.to_owned(), filter, multi }
     }
 
     fn commit(collection: &str, read: bool, document: Option<RawDocumentBuf>) -> Op {
         let id = rawdoc! { "": "x" };
-        let reads = read.then(|| ReadDocument {
-            collection: collection.to_owned(),
-            id: id.clone(),
-            fingerprint: None,
-        });
+        let reads = read.then(|| ReadDocument { collection: collection.to_owned(), id: id.clone(), fingerprint: None });
         Op::Commit(Box::new(Transaction {
             reads: reads.into_iter().collect(),
-            writes: vec![WrittenDocument {
-                collection: collection.to_owned(),
-                id,
-                document,
-                is_replacement: false,
-            }],
+            writes: vec![WrittenDocument { collection: collection.to_owned(), id, document, is_replacement: false }],
         }))
     }
 
@@ -118,21 +102,12 @@ mod tests {
     #[test]
     fn only_new_entries_go_in_and_only_old_ones_go_out() {
         let day = days_ms(1);
-        for (env, log, other) in [
-            (CLUSTER_ENV, "audit", "_sys.audit"),
-            ("demo", "_sys.audit", "audit"),
-        ] {
+        for (env, log, other) in [(CLUSTER_ENV, "audit", "_sys.audit"), ("demo", "_sys.audit", "audit")] {
             let collection = log.to_owned();
             let entry = rawdoc! { "_id": "x" };
             let allowed = [
-                Op::Insert {
-                    collection: collection.clone(),
-                    documents: vec![entry.clone()],
-                },
-                Op::Count {
-                    collection: collection.clone(),
-                    filter: RawDocumentBuf::new(),
-                },
+                Op::Insert { collection: collection.clone(), documents: vec![entry.clone()] },
+                Op::Count { collection: collection.clone(), filter: RawDocumentBuf::new() },
                 remove(log, rawdoc! { "at_ms": { "$lt": NOW_MS - day } }, true),
                 commit(log, true, Some(entry.clone())),
                 commit(other, false, None),
@@ -144,36 +119,17 @@ mod tests {
                 assert_eq!(check(env, &op, NOW_MS), Ok(()), "{op:?}");
             }
             let refused = [
-                Op::Update {
-                    collection: collection.clone(),
-                    update: UpdateOp::default(),
-                },
-                Op::DropCollection {
-                    collection: collection.clone(),
-                },
-                Op::DropIndex {
-                    collection: collection.clone(),
-                    name: "at_ms_1".into(),
-                },
-                Op::SetAccess {
-                    collection,
-                    access: RawDocumentBuf::new(),
-                },
+                Op::Update { collection: collection.clone(), update: UpdateOp::default() },
+                Op::DropCollection { collection: collection.clone() },
+                Op::DropIndex { collection: collection.clone(), name: "at_ms_1".into() },
+                Op::SetAccess { collection, access: RawDocumentBuf::new() },
                 remove(log, RawDocumentBuf::new(), true),
                 remove(log, rawdoc! { "_id": "x" }, false),
                 remove(log, rawdoc! { "at_ms": { "$lt": NOW_MS - day } }, false),
                 remove(log, rawdoc! { "at_ms": { "$lt": NOW_MS - day + 1 } }, true),
                 remove(log, rawdoc! { "at_ms": { "$gt": 0_i64 } }, true),
-                remove(
-                    log,
-                    rawdoc! { "at_ms": { "$lt": 5_i64, "$exists": true } },
-                    true,
-                ),
-                remove(
-                    log,
-                    rawdoc! { "at_ms": { "$lt": 5_i64 }, "by": "key:x" },
-                    true,
-                ),
+                remove(log, rawdoc! { "at_ms": { "$lt": 5_i64, "$exists": true } }, true),
+                remove(log, rawdoc! { "at_ms": { "$lt": 5_i64 }, "by": "key:x" }, true),
                 commit(log, false, Some(entry.clone())),
                 commit(log, true, None),
                 commit(log, false, None),

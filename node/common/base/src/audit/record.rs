@@ -15,21 +15,14 @@ pub const ENV_AUDIT: &str = "_sys.audit";
 
 /// The collection that holds the log of `env`.
 pub fn collection_of(env: &str) -> &'static str {
-    if env == CLUSTER_ENV {
-        CLUSTER_AUDIT
-    } else {
-        ENV_AUDIT
-    }
+    if env == CLUSTER_ENV { CLUSTER_AUDIT } else { ENV_AUDIT }
 }
 
 /// The index that a log is read and shortened by.
 pub fn index_by_time() -> IndexSpec {
     IndexSpec {
         name: "at_ms_1".to_owned(),
-        fields: vec![IndexField {
-            path: "at_ms".to_owned(),
-            descending: false,
-        }],
+        fields: vec![IndexField { path: "at_ms".to_owned(), descending: false }],
         unique: false,
     }
 }
@@ -84,11 +77,7 @@ pub struct Act {
 impl Act {
     /// `action` on `target`.
     pub fn new(action: &'static str, target: impl Into<String>) -> Self {
-        Self {
-            action,
-            target: target.into(),
-            detail: String::new(),
-        }
+        Self { action, target: target.into(), detail: String::new() }
     }
 
     /// The same with more to know.

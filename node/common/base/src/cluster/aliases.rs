@@ -79,18 +79,9 @@ impl Aliases {
 
     /// The environment that `name` is an alias of, for a caller whose credentials are limited to `own`. Without such
     /// credentials, an environment of that name comes first, then the one that has had the alias longest.
-    pub fn resolve<'a>(
-        &'a self,
-        name: &str,
-        own: Option<&'a str>,
-        is_env: bool,
-    ) -> Option<&'a str> {
+    pub fn resolve<'a>(&'a self, name: &str, own: Option<&'a str>, is_env: bool) -> Option<&'a str> {
         match own {
-            Some(own) => self
-                .of(own)
-                .iter()
-                .any(|alias| alias == name)
-                .then_some(own),
+            Some(own) => self.of(own).iter().any(|alias| alias == name).then_some(own),
             None if is_env => None,
             None => self.first_env.get(name).map(String::as_str),
         }

@@ -98,25 +98,10 @@ impl Cluster {
 
     /// The first `count` replicas of each group, with the group of each. A group weighs 1 more than its environments.
     fn replica_items(&self, count: usize) -> (Vec<u32>, Vec<Item>) {
-        let weights = totals(
-            self.groups.keys().map(|group| u64::from(*group)),
-            &self.environment_items(),
-        );
-        let replicas =
-            self.groups
-                .iter()
-                .zip(weights.values())
-                .flat_map(|((group, nodes), weight)| {
-                    nodes.iter().take(count).map(move |node| {
-                        (
-                            *group,
-                            Item {
-                                place: *node,
-                                weight: 1.0 + weight,
-                            },
-                        )
-                    })
-                });
+        let weights = totals(self.groups.keys().map(|group| u64::from(*group)), &self.environment_items());
+        let replicas = self.groups.iter().zip(weights.values()).flat_map(|((group, nodes), weight)| {
+            nodes.iter().take(count).map(move |node| (*group, Item { place: *node, weight: 1.0 + weight }))
+        });
         replicas.unzip()
     }
 
@@ -136,63 +121,35 @@ impl Cluster {
                 *load += item.weight;
             }
         }
-        level(loads, &mut items, |_, at, _| {
-            !self.environments[at].is_fixed
+        level(loads, &mut items, |_, at, _| !self.environments[at].is_fixed);
+        let moved = self.environments.iter_mut().zip(items).filter_map(|(env, item)| {
+            let from = std::mem::replace(&mut env.group, item.place as u32).into();
+            (from != item.place).then(|| Step { subject: Subject::Environment(env.name.clone()), from, to: item.place })
         });
-        let moved = self
-            .environments
-            .iter_mut()
-            .zip(items)
-            .filter_map(|(env, item)| {
-                let from = std::mem::replace(&mut env.group, item.place as u32).into();
-                (from != item.place).then(|| Step {
-                    subject: Subject::Environment(env.name.clone()),
-                    from,
-                    to: item.place,
-                })
-            });
         moved.collect()
     }
 
     fn balance_replicas(&mut self) -> Vec<Step> {
         let (groups, mut items) = self.replica_items(usize::MAX);
         let zoned = self.nodes.iter().filter(|node| !node.zone.is_empty());
-        let zones: BTreeMap<NodeId, &str> =
-            zoned.map(|node| (node.id, node.zone.as_str())).collect();
+        let zones: BTreeMap<NodeId, &str> = zoned.map(|node| (node.id, node.zone.as_str())).collect();
         let share_zone = |a, b| zones.contains_key(&a) && zones.get(&a) == zones.get(&b);
         let span = |group: u32| {
-            groups.partition_point(|other| *other < group)
-                ..groups.partition_point(|other| *other <= group)
+            groups.partition_point(|other| *other < group)..groups.partition_point(|other| *other <= group)
         };
-        level(
-            totals(self.node_ids(), &items),
-            &mut items,
-            |items, at, to| {
-                // A replica stays in its zone, or goes to one that its group does not use.
-                let keeps_zone = share_zone(items[at].place, to);
-                items[span(groups[at])]
-                    .iter()
-                    .all(|other| other.place != to && (keeps_zone || !share_zone(other.place, to)))
-            },
-        );
+        level(totals(self.node_ids(), &items), &mut items, |items, at, to| {
+            // A replica stays in its zone, or goes to one that its group does not use.
+            let keeps_zone = share_zone(items[at].place, to);
+            items[span(groups[at])]
+                .iter()
+                .all(|other| other.place != to && (keeps_zone || !share_zone(other.place, to)))
+        });
         let mut steps = Vec::new();
         for (group, nodes) in &mut self.groups {
             let chosen: Vec<NodeId> = items[span(*group)].iter().map(|item| item.place).collect();
-            let added: Vec<NodeId> = chosen
-                .iter()
-                .copied()
-                .filter(|node| !nodes.contains(node))
-                .collect();
-            for (node, to) in nodes
-                .iter_mut()
-                .filter(|node| !chosen.contains(node))
-                .zip(added)
-            {
-                steps.push(Step {
-                    subject: Subject::Replica(*group),
-                    from: std::mem::replace(node, to),
-                    to,
-                });
+            let added: Vec<NodeId> = chosen.iter().copied().filter(|node| !nodes.contains(node)).collect();
+            for (node, to) in nodes.iter_mut().filter(|node| !chosen.contains(node)).zip(added) {
+                steps.push(Step { subject: Subject::Replica(*group), from: std::mem::replace(node, to), to });
             }
         }
         steps
@@ -205,19 +162,12 @@ impl Cluster {
             let nodes = &self.groups[&groups[at]];
             nodes[..(nodes.len() - 1) | 1].contains(&to)
         });
-        let moved = groups
-            .into_iter()
-            .zip(items)
-            .filter_map(|(group, Item { place: to, .. })| {
-                let nodes = self.groups.get_mut(&group)?;
-                let from = nodes[0];
-                nodes.sort_by_key(|node| *node != to);
-                (from != to).then_some(Step {
-                    subject: Subject::Leader(group),
-                    from,
-                    to,
-                })
-            });
+        let moved = groups.into_iter().zip(items).filter_map(|(group, Item { place: to, .. })| {
+            let nodes = self.groups.get_mut(&group)?;
+            let from = nodes[0];
+            nodes.sort_by_key(|node| *node != to);
+            (from != to).then_some(Step { subject: Subject::Leader(group), from, to })
+        });
         moved.collect()
     }
 }
@@ -226,19 +176,13 @@ impl Cluster {
 fn totals(places: impl Iterator<Item = u64>, items: &[Item]) -> BTreeMap<u64, f64> {
     let mut loads: BTreeMap<u64, f64> = places.map(|place| (place, 0.0)).collect();
     for item in items {
-        loads
-            .entry(item.place)
-            .and_modify(|load| *load += item.weight);
+        loads.entry(item.place).and_modify(|load| *load += item.weight);
     }
     loads
 }
 
 /// Moves items until each place is within the tolerance or no move helps. `may_move` gets an item's index and a place.
-fn level(
-    mut loads: BTreeMap<u64, f64>,
-    items: &mut [Item],
-    may_move: impl Fn(&[Item], usize, u64) -> bool,
-) {
+fn level(mut loads: BTreeMap<u64, f64>, items: &mut [Item], may_move: impl Fn(&[Item], usize, u64) -> bool) {
     let mean = loads.values().sum::<f64>() / loads.len() as f64;
     let (low, high) = (mean * (1.0 - TOLERANCE), mean * (1.0 + TOLERANCE));
     let mut held: BTreeMap<u64, Vec<usize>> = BTreeMap::new();
@@ -250,27 +194,17 @@ fn level(
         ranked.sort_by(|a, b| loads[a].total_cmp(&loads[b]));
         let best_between = |from: u64, to: u64| {
             let gap = loads[&from] - loads[&to];
-            let fits =
-                |at: &usize| items[*at].weight < gap * GAP_SHARE_MAX && may_move(items, *at, to);
+            let fits = |at: &usize| items[*at].weight < gap * GAP_SHARE_MAX && may_move(items, *at, to);
             let remaining = |at: &usize| (gap - 2.0 * items[*at].weight).abs();
             let fitting = held.get(&from)?.iter().copied().filter(fits);
-            Some((
-                fitting.min_by(|a, b| remaining(a).total_cmp(&remaining(b)))?,
-                to,
-            ))
+            Some((fitting.min_by(|a, b| remaining(a).total_cmp(&remaining(b)))?, to))
         };
         let next = ranked.iter().rev().find_map(|from| {
             let limit = if loads[from] > high { loads[from] } else { low };
-            ranked
-                .iter()
-                .take_while(|to| loads[to] < limit)
-                .find_map(|to| best_between(*from, *to))
+            ranked.iter().take_while(|to| loads[to] < limit).find_map(|to| best_between(*from, *to))
         });
         let Some((at, to)) = next else { return };
-        let Item {
-            place: from,
-            weight,
-        } = items[at];
+        let Item { place: from, weight } = items[at];
         items[at].place = to;
         held.entry(from).or_default().retain(|other| *other != at);
         held.entry(to).or_default().push(at);

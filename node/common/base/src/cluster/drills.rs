@@ -7,9 +7,7 @@ pub const SCRATCH_PREFIX: &str = "backup-drill-";
 
 /// Whether a restore with this target belongs to a drill.
 pub fn is_scratch(target: &str) -> bool {
-    target
-        .strip_prefix(SCRATCH_PREFIX)
-        .is_some_and(|hash| hash.len() == 16 && hex::decode(hash).is_ok())
+    target.strip_prefix(SCRATCH_PREFIX).is_some_and(|hash| hash.len() == 16 && hex::decode(hash).is_ok())
 }
 
 /// Whether a drill restores into this area. Its files lack the content that the drill's sample left out.

@@ -146,7 +146,7 @@ impl Lifecycle {
     pub fn group_of(&self, name: &str) -> Option<GroupId> {
         let env = manage::owner_of(name).unwrap_or(name);
         let hidden = || self.hidden().find(|(name, _)| *name == env);
-        (self.active.get(env).copied()).or_else(|| hidden().map(|(_, group)| group))
+        self.active.get(env).copied().or_else(|| hidden().map(|(_, group)| group))
     }
 
     /// Everything that may reference chunks, with its group. Restore areas come first, because their collections move to

@@ -17,9 +17,7 @@ use yunbase_docdb_core::Position;
 
 use super::aliases::Aliases;
 use super::placement::{Candidate, Placement, place};
-use super::records::{
-    CLUSTER_ENV, EnvRecord, KeyRecord, NodeRecord, PublishedKey, RemovedNode, SettingsRecord,
-};
+use super::records::{CLUSTER_ENV, EnvRecord, KeyRecord, NodeRecord, PublishedKey, RemovedNode, SettingsRecord};
 use super::refresh::Loaded;
 use crate::call::{KeyDirectory, SecretKey};
 use crate::fitness::Fitness;
@@ -62,11 +60,7 @@ impl ClusterMap {
         let mut map = Self {
             nodes: records::<NodeRecord>(nodes)?
                 .into_iter()
-                .map(|node| {
-                    u64::try_from(node.id)
-                        .map(|id| (id, node))
-                        .map_err(|_| "negative node id".to_owned())
-                })
+                .map(|node| u64::try_from(node.id).map(|id| (id, node)).map_err(|_| "negative node id".to_owned()))
                 .collect::<Result<_, _>>()?,
             removed: records::<RemovedNode>(removed)?
                 .into_iter()
@@ -81,22 +75,16 @@ impl ClusterMap {
                     (env.name.clone(), keys.into())
                 })
                 .collect(),
-            environments_made_at_ms: environments
-                .iter()
-                .map(|env| (env.name.clone(), env.created_at_ms))
-                .collect(),
+            environments_made_at_ms: environments.iter().map(|env| (env.name.clone(), env.created_at_ms)).collect(),
             environments: environments
                 .into_iter()
                 .map(|env| {
-                    let group = u32::try_from(env.group)
-                        .map_err(|_| format!("environment {}: invalid group", env.name))?;
+                    let group =
+                        u32::try_from(env.group).map_err(|_| format!("environment {}: invalid group", env.name))?;
                     Ok((env.name, GroupId(group)))
                 })
                 .collect::<Result<_, String>>()?,
-            keys: records::<KeyRecord>(keys)?
-                .into_iter()
-                .map(|key| (key.id.clone(), key))
-                .collect(),
+            keys: records::<KeyRecord>(keys)?.into_iter().map(|key| (key.id.clone(), key)).collect(),
             settings: records::<SettingsRecord>(settings)?.into_iter().next(),
             placements: Vec::new(),
         };
@@ -112,9 +100,7 @@ impl ClusterMap {
         let replicas = self.replicas();
         let groups = u32::try_from(settings.groups).unwrap_or(0);
         let nodes = self.candidates();
-        self.placements = (0..=groups)
-            .map(|group| place(GroupId(group), &nodes, replicas))
-            .collect();
+        self.placements = (0..=groups).map(|group| place(GroupId(group), &nodes, replicas)).collect();
         // It serves for as long as its files are being moved, and must know who may do what and who the others are.
         if let Some(cluster) = self.placements.first_mut() {
             let leaving = self.nodes.iter();
@@ -125,9 +111,7 @@ impl ClusterMap {
 
     /// The number of copies that each data group should have.
     pub fn replicas(&self) -> usize {
-        self.settings.as_ref().map_or(1, |settings| {
-            usize::try_from(settings.replicas).unwrap_or(1)
-        })
+        self.settings.as_ref().map_or(1, |settings| usize::try_from(settings.replicas).unwrap_or(1))
     }
 
     /// Where a group belongs; `None` before the cluster has been bootstrapped.
@@ -145,11 +129,7 @@ impl ClusterMap {
 
     /// The group that holds an environment.
     pub fn group_of(&self, env: &str) -> Option<GroupId> {
-        if env == CLUSTER_ENV {
-            Some(GroupId(0))
-        } else {
-            self.environments.get(env).copied()
-        }
+        if env == CLUSTER_ENV { Some(GroupId(0)) } else { self.environments.get(env).copied() }
     }
 
     /// The members that groups are placed on: all but those that are leaving.
@@ -157,34 +137,20 @@ impl ClusterMap {
         self.nodes
             .iter()
             .filter(|(_, node)| node.leaving_since_ms.is_none())
-            .map(|(id, node)| Candidate {
-                id: *id,
-                zone: node.zone.clone(),
-            })
+            .map(|(id, node)| Candidate { id: *id, zone: node.zone.clone() })
             .collect()
     }
 
     /// The data group with the fewest environments, the lowest of equals: where a new environment goes.
     pub fn emptiest_group(&self) -> GroupId {
-        let groups = self.settings.as_ref().map_or(1, |settings| {
-            u32::try_from(settings.groups).unwrap_or(1).max(1)
-        });
+        let groups = self.settings.as_ref().map_or(1, |settings| u32::try_from(settings.groups).unwrap_or(1).max(1));
         self.emptiest_of(groups)
     }
 
     /// The same among groups 1 to `groups`.
     pub fn emptiest_of(&self, groups: u32) -> GroupId {
-        let load = |group: u32| {
-            self.environments
-                .values()
-                .filter(|present| present.0 == group)
-                .count()
-        };
-        GroupId(
-            (1..=groups)
-                .min_by_key(|group| (load(*group), *group))
-                .unwrap_or(1),
-        )
+        let load = |group: u32| self.environments.values().filter(|present| present.0 == group).count();
+        GroupId((1..=groups).min_by_key(|group| (load(*group), *group)).unwrap_or(1))
     }
 }
 
@@ -276,14 +242,7 @@ impl SharedMap {
 
     /// Replaces everything with what was read from group 0, unless that is older or this node cannot decrypt it.
     pub(crate) fn install(&self, loaded: Loaded) {
-        let Loaded {
-            position,
-            mut map,
-            aliases,
-            policies,
-            lifecycle,
-            token_salts,
-        } = loaded;
+        let Loaded { position, mut map, aliases, policies, lifecycle, token_salts } = loaded;
         let mut installed = self.refreshes.position.lock();
         if position < *installed {
             return;
@@ -294,7 +253,7 @@ impl SharedMap {
             self.encryption.error.send_replace(Some(error));
             return;
         }
-        (self.encryption.is_active).store(is_active, Ordering::Release);
+        self.encryption.is_active.store(is_active, Ordering::Release);
         self.aliases.store(Arc::new(aliases));
         self.policies.store(Arc::new(policies));
         self.lifecycle.store(Arc::new(lifecycle));
@@ -345,16 +304,14 @@ impl SharedMap {
         // The lifecycle is replaced before the map, so it may already list an undeleted environment as active.
         let lifecycle = self.lifecycle.load();
         let deleted = lifecycle.deleted.get(name);
-        lifecycle.active.contains_key(name)
-            || deleted.is_some_and(|one| one.state != Deletion::Purged)
+        lifecycle.active.contains_key(name) || deleted.is_some_and(|one| one.state != Deletion::Purged)
     }
 
     /// Whether `env` has the name of a deleted environment as an alias, without having taken that name over.
     fn is_copy_of_deleted(&self, env: &str) -> bool {
         let (lifecycle, aliases) = (self.lifecycle.load(), self.aliases.load());
         aliases.of(env).iter().any(|alias| {
-            lifecycle.deleted.contains_key(alias)
-                && self.resolve_alias(alias, None).as_deref() != Some(env)
+            lifecycle.deleted.contains_key(alias) && self.resolve_alias(alias, None).as_deref() != Some(env)
         })
     }
 
@@ -530,29 +487,18 @@ mod tests {
         for (name, only) in [("a", Some("a")), ("b", None)] {
             let mut environments = shared.get().environments.clone();
             environments.insert(name.into(), GroupId(1));
-            shared.set(ClusterMap {
-                environments,
-                ..ClusterMap::default()
-            });
+            shared.set(ClusterMap { environments, ..ClusterMap::default() });
             assert_eq!(shared.only_env().as_deref(), only);
         }
     }
 
     #[test]
     fn keys_are_permanent_unless_their_record_says_otherwise() {
-        let permanent =
-            bson::rawdoc! { "_id": "p", "secret": "s", "env": null, "created_at_ms": 0_i64 };
+        let permanent = bson::rawdoc! { "_id": "p", "secret": "s", "env": null, "created_at_ms": 0_i64 };
         let temporary = bson::rawdoc! { "_id": "t", "secret": "s", "env": "demo", "created_at_ms": 0_i64, "session_token": "x", "expires_at_ms": 5_i64 };
         let shared = SharedMap::default();
-        shared.set(
-            ClusterMap::from_documents(&[], &[], &[], &[permanent, temporary], &[])
-                .expect("readable"),
-        );
-        let found = |id| {
-            shared
-                .find(id)
-                .map(|key| (key.session_token, key.expires_at_ms))
-        };
+        shared.set(ClusterMap::from_documents(&[], &[], &[], &[permanent, temporary], &[]).expect("readable"));
+        let found = |id| shared.find(id).map(|key| (key.session_token, key.expires_at_ms));
         assert_eq!(found("p"), Some((None, None)));
         assert_eq!(found("t"), Some((Some("x".to_owned()), Some(5))));
     }

@@ -51,53 +51,22 @@ pub fn place(group: GroupId, nodes: &[Candidate], replicas: usize) -> Placement 
 }
 
 /// Like [`place`], and ranks `preferred` first as far as the zones allow.
-pub fn place_preferring(
-    group: GroupId,
-    nodes: &[Candidate],
-    replicas: usize,
-    preferred: &[NodeId],
-) -> Placement {
-    let wanted = if group.0 == 0 {
-        META_VOTERS_MAX
-    } else {
-        replicas
-    };
+pub fn place_preferring(group: GroupId, nodes: &[Candidate], replicas: usize, preferred: &[NodeId]) -> Placement {
+    let wanted = if group.0 == 0 { META_VOTERS_MAX } else { replicas };
     let ranked = ranked(group, nodes, preferred);
     let copies = wanted.min(ranked.len());
-    let voter_count = if copies.is_multiple_of(2) {
-        copies.saturating_sub(1)
-    } else {
-        copies
-    };
+    let voter_count = if copies.is_multiple_of(2) { copies.saturating_sub(1) } else { copies };
     let voters: BTreeSet<NodeId> = ranked.iter().take(voter_count).copied().collect();
     let follows = if group.0 == 0 { ranked.len() } else { copies };
-    let learners = ranked
-        .iter()
-        .take(follows)
-        .copied()
-        .filter(|id| !voters.contains(id))
-        .collect();
-    Placement {
-        preferred_leader: ranked.first().copied(),
-        voters,
-        learners,
-        departing: BTreeSet::new(),
-    }
+    let learners = ranked.iter().take(follows).copied().filter(|id| !voters.contains(id)).collect();
+    Placement { preferred_leader: ranked.first().copied(), voters, learners, departing: BTreeSet::new() }
 }
 
 /// Node ids by falling score, one zone after the other.
 fn ranked(group: GroupId, nodes: &[Candidate], preferred: &[NodeId]) -> Vec<NodeId> {
-    let mut scored: Vec<(u64, &Candidate)> = nodes
-        .iter()
-        .map(|node| (score(group, node.id), node))
-        .collect();
+    let mut scored: Vec<(u64, &Candidate)> = nodes.iter().map(|node| (score(group, node.id), node)).collect();
     scored.sort_by(|a, b| b.0.cmp(&a.0).then(a.1.id.cmp(&b.1.id)));
-    scored.sort_by_key(|(_, node)| {
-        preferred
-            .iter()
-            .position(|id| *id == node.id)
-            .unwrap_or(usize::MAX)
-    });
+    scored.sort_by_key(|(_, node)| preferred.iter().position(|id| *id == node.id).unwrap_or(usize::MAX));
     let mut ranked = Vec::with_capacity(scored.len());
     while !scored.is_empty() {
         let mut zones = BTreeSet::new();
@@ -114,9 +83,7 @@ fn ranked(group: GroupId, nodes: &[Candidate], preferred: &[NodeId]) -> Vec<Node
 
 fn score(group: GroupId, node: NodeId) -> u64 {
     let mut hasher = blake3::Hasher::new();
-    hasher
-        .update(&group.0.to_le_bytes())
-        .update(&node.to_le_bytes());
+    hasher.update(&group.0.to_le_bytes()).update(&node.to_le_bytes());
     let mut first = [0; 8];
     first.copy_from_slice(&hasher.finalize().as_bytes()[..8]);
     u64::from_le_bytes(first)
@@ -156,17 +123,9 @@ pub struct Members {
 /// Two voters that stay in the group continue to vote until there is a third, although one alone would be available as
 /// often: what was acknowledged is then on two disks, also while a node is being replaced.
 pub fn voters_to_be(target: &Placement, now: &BTreeSet<NodeId>) -> BTreeSet<NodeId> {
-    let staying: BTreeSet<NodeId> = target
-        .voters
-        .union(&target.learners)
-        .copied()
-        .filter(|id| now.contains(id))
-        .collect();
-    if target.voters.len() == 1 && staying.len() == 2 {
-        staying
-    } else {
-        target.voters.clone()
-    }
+    let staying: BTreeSet<NodeId> =
+        target.voters.union(&target.learners).copied().filter(|id| now.contains(id)).collect();
+    if target.voters.len() == 1 && staying.len() == 2 { staying } else { target.voters.clone() }
 }
 
 /// The next step from `members` to `target`, or `None` when nothing is to be done or can be done yet.
@@ -175,25 +134,17 @@ pub fn voters_to_be(target: &Placement, now: &BTreeSet<NodeId>) -> BTreeSet<Node
 /// copies never falls on purpose. A leader that goes hands over first.
 pub fn next_step(target: &Placement, members: &Members) -> Option<Step> {
     let present: BTreeSet<NodeId> = members.voters.union(&members.learners).copied().collect();
-    let wanted = target
-        .voters
-        .union(&target.learners)
-        .copied()
-        .collect::<BTreeSet<_>>();
+    let wanted = target.voters.union(&target.learners).copied().collect::<BTreeSet<_>>();
     if let Some(missing) = wanted.difference(&present).next() {
         return Some(Step::AddLearner(*missing));
     }
     let voters = voters_to_be(target, &members.voters);
     if members.voters != voters {
-        let ready = voters
-            .iter()
-            .all(|id| members.voters.contains(id) || members.caught_up.contains(id));
+        let ready = voters.iter().all(|id| members.voters.contains(id) || members.caught_up.contains(id));
         if !ready {
             return None;
         }
-        let heir = voters
-            .iter()
-            .find(|id| members.voters.contains(id) && members.caught_up.contains(id));
+        let heir = voters.iter().find(|id| members.voters.contains(id) && members.caught_up.contains(id));
         return Some(match heir {
             Some(heir) if !voters.contains(&members.leader) => Step::HandOver(*heir, voters),
             _ => Step::SetVoters(voters),
@@ -213,32 +164,17 @@ mod tests {
     use super::*;
 
     fn nodes(zones: &[&str]) -> Vec<Candidate> {
-        zones
-            .iter()
-            .zip(1..)
-            .map(|(zone, id)| Candidate {
-                id,
-                zone: (*zone).to_owned(),
-            })
-            .collect()
+        zones.iter().zip(1..).map(|(zone, id)| Candidate { id, zone: (*zone).to_owned() }).collect()
     }
 
     #[test]
     fn voters_are_odd_and_the_rest_follows() {
         for (count, voters, learners) in [(1, 1, 0), (2, 1, 1), (3, 3, 0), (4, 3, 0), (7, 3, 0)] {
             let placement = place(GroupId(1), &nodes(&vec![""; count]), 3);
-            assert_eq!(
-                (placement.voters.len(), placement.learners.len()),
-                (voters, learners),
-                "{count} nodes"
-            );
+            assert_eq!((placement.voters.len(), placement.learners.len()), (voters, learners), "{count} nodes");
         }
         let meta = place(GroupId(0), &nodes(&[""; 7]), 3);
-        assert_eq!(
-            (meta.voters.len(), meta.learners.len()),
-            (5, 2),
-            "every node follows group 0"
-        );
+        assert_eq!((meta.voters.len(), meta.learners.len()), (5, 2), "every node follows group 0");
     }
 
     #[test]
@@ -246,11 +182,8 @@ mod tests {
         for group in 1..50 {
             let all = nodes(&["a", "a", "a", "b", "c"]);
             let placement = place(GroupId(group), &all, 3);
-            let zones: BTreeSet<_> = all
-                .iter()
-                .filter(|node| placement.voters.contains(&node.id))
-                .map(|node| &node.zone)
-                .collect();
+            let zones: BTreeSet<_> =
+                all.iter().filter(|node| placement.voters.contains(&node.id)).map(|node| &node.zone).collect();
             assert_eq!(zones.len(), 3);
         }
         let moved: usize = (1..200)
@@ -266,21 +199,13 @@ mod tests {
     #[test]
     fn steps_lead_from_one_node_to_the_placement() {
         let target = place(GroupId(1), &nodes(&[""; 3]), 3);
-        let mut members = Members {
-            voters: [1].into(),
-            leader: 1,
-            caught_up: [1].into(),
-            ..Members::default()
-        };
+        let mut members = Members { voters: [1].into(), leader: 1, caught_up: [1].into(), ..Members::default() };
         let mut steps = 0;
         while let Some(step) = next_step(&target, &members) {
             match step {
                 Step::AddLearner(id) => {
                     members.learners.insert(id);
-                    assert!(
-                        !matches!(next_step(&target, &members), Some(Step::SetVoters(_))),
-                        "not caught up yet"
-                    );
+                    assert!(!matches!(next_step(&target, &members), Some(Step::SetVoters(_))), "not caught up yet");
                     members.caught_up.insert(id);
                 }
                 Step::SetVoters(voters) => {
@@ -303,12 +228,8 @@ mod tests {
     fn a_leader_that_goes_hands_over_and_two_stay_voters_until_there_is_a_third() {
         let remaining: Vec<Candidate> = nodes(&[""; 2]);
         let target = place(GroupId(1), &remaining, 3);
-        let mut members = Members {
-            voters: [1, 2, 3].into(),
-            leader: 3,
-            caught_up: [1, 3].into(),
-            ..Members::default()
-        };
+        let mut members =
+            Members { voters: [1, 2, 3].into(), leader: 3, caught_up: [1, 3].into(), ..Members::default() };
         let both: BTreeSet<NodeId> = [1, 2].into();
         let step = next_step(&target, &members);
         assert_eq!(step, Some(Step::HandOver(1, both.clone())));
@@ -317,27 +238,16 @@ mod tests {
         members.voters = [1, 2].into();
         members.learners = [3].into();
         assert_eq!(next_step(&target, &members), Some(Step::Remove(3)));
-        let patient = Placement {
-            departing: [3].into(),
-            ..target.clone()
-        };
+        let patient = Placement { departing: [3].into(), ..target.clone() };
         let step = next_step(&patient, &members);
         assert!(!matches!(step, Some(Step::Remove(_))), "{step:?}");
         members.learners = BTreeSet::new();
         assert_ne!(next_step(&patient, &members), Some(Step::AddLearner(3)));
         let step = next_step(&target, &members);
-        assert!(
-            matches!(step, None | Some(Step::TransferLeader(_))),
-            "{step:?}"
-        );
+        assert!(matches!(step, None | Some(Step::TransferLeader(_))), "{step:?}");
 
         // Nobody to hand over to: the only voter goes when the next one is ready.
-        let alone = Members {
-            voters: [3].into(),
-            learners: [1, 2].into(),
-            caught_up: [1, 2, 3].into(),
-            leader: 3,
-        };
+        let alone = Members { voters: [3].into(), learners: [1, 2].into(), caught_up: [1, 2, 3].into(), leader: 3 };
         let step = next_step(&target, &alone);
         assert_eq!(step, Some(Step::SetVoters(target.voters)));
     }

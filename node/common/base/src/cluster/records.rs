@@ -115,10 +115,7 @@ impl KeyRecord {
     /// The record with its secrets encrypted by `key`, if there is one and they are not encrypted yet.
     pub fn encrypted(mut self, key: Option<&MasterKey>) -> Self {
         let place = key_place(&self.id);
-        for secret in [&mut self.secret]
-            .into_iter()
-            .chain(&mut self.session_token)
-        {
+        for secret in [&mut self.secret].into_iter().chain(&mut self.session_token) {
             if let Some(key) = key.filter(|_| !is_encrypted(secret)) {
                 *secret = key.encrypt(&place, secret);
             }

@@ -3,8 +3,8 @@
 
 use super::layout::{BALANCER, GROUPS, GroupRecord, Layout, MOVES, MoveRecord};
 use super::lifecycle::{
-    DELETED, DeletedEnv, FEATURE_LEVEL, FinishedRestore, LevelRecord, Lifecycle, OpenRestore,
-    RECOVERIES, RESTORED, RESTORES,
+    DELETED, DeletedEnv, FEATURE_LEVEL, FinishedRestore, LevelRecord, Lifecycle, OpenRestore, RECOVERIES, RESTORED,
+    RESTORES,
 };
 use std::collections::{BTreeMap, HashMap};
 use std::sync::Arc;
@@ -127,18 +127,9 @@ fn read_collection(database: &Database, collection: &str) -> Result<Vec<RawDocum
     let mut documents = Vec::new();
     let mut after = Vec::new();
     loop {
-        let op = Op::Find {
-            collection: collection.to_owned(),
-            find: FindOp {
-                after,
-                ..FindOp::default()
-            },
-        };
+        let op = Op::Find { collection: collection.to_owned(), find: FindOp { after, ..FindOp::default() } };
         match database.read(CLUSTER_ENV, &op, &Budget::new(&|| false), 0) {
-            Ok(OpReply::Found {
-                documents: page,
-                next,
-            }) => {
+            Ok(OpReply::Found { documents: page, next }) => {
                 documents.extend(page);
                 if next.is_empty() {
                     return Ok(documents);
@@ -165,13 +156,8 @@ fn parse(documents: &MapDocuments) -> Result<Loaded, String> {
         let found = documents.collections.get(name);
         found.ok_or_else(|| format!("collection `{name}` is missing from the cluster map"))
     };
-    let mut map = ClusterMap::from_documents(
-        all(NODES)?,
-        all(REMOVED_NODES)?,
-        all(ENVIRONMENTS)?,
-        all(KEYS)?,
-        all(SETTINGS)?,
-    )?;
+    let mut map =
+        ClusterMap::from_documents(all(NODES)?, all(REMOVED_NODES)?, all(ENVIRONMENTS)?, all(KEYS)?, all(SETTINGS)?)?;
     let policies = records::<PolicyRecord>(all(POLICIES)?)?.into_iter();
     let policies = policies.map(|record| (record.env.clone(), Arc::new(record.into())));
     let level = records::<LevelRecord>(all(FEATURE_LEVEL)?)?.pop();

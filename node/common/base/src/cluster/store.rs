@@ -17,8 +17,7 @@ use crate::audit::record::{CLUSTER_AUDIT, index_by_time};
 use crate::call::{Execute, Failure, ReadLevel};
 use crate::identity::random_id;
 use crate::system_store::{
-    Changes, Kept, Layout, Scope, SystemStore, committed, inserted, is_missing, or_empty, raw,
-    record,
+    Changes, Kept, Layout, Scope, SystemStore, committed, inserted, is_missing, or_empty, raw, record,
 };
 
 /// Typed access to environment `_cluster`.
@@ -28,11 +27,7 @@ pub struct ClusterStore(SystemStore);
 impl ClusterStore {
     /// A store over `execute`; each call waits at most `timeout`.
     pub fn new(execute: Arc<dyn Execute>, timeout: Duration) -> Self {
-        Self(SystemStore::new(
-            execute,
-            timeout,
-            Arc::new(|_| Layout::default()),
-        ))
+        Self(SystemStore::new(execute, timeout, Arc::new(|_| Layout::default())))
     }
 
     /// Creates a collection unless it exists.
@@ -41,37 +36,21 @@ impl ClusterStore {
     }
 
     /// Inserts a record; `false` when one with its `_id` exists already.
-    pub async fn insert<T: Serialize>(
-        &self,
-        collection: &str,
-        record: &T,
-    ) -> Result<bool, Failure> {
-        let op = Op::Insert {
-            collection: collection.to_owned(),
-            documents: vec![raw(record)?],
-        };
+    pub async fn insert<T: Serialize>(&self, collection: &str, record: &T) -> Result<bool, Failure> {
+        let op = Op::Insert { collection: collection.to_owned(), documents: vec![raw(record)?] };
         inserted(self.0.run(&scope(), op).await)
     }
 
     /// All records that match `filter`.
-    pub async fn find<T: DeserializeOwned>(
-        &self,
-        collection: &str,
-        filter: Document,
-    ) -> Result<Vec<T>, Failure> {
+    pub async fn find<T: DeserializeOwned>(&self, collection: &str, filter: Document) -> Result<Vec<T>, Failure> {
         let found = self.documents(ReadLevel::Linearizable, collection, &filter);
         found.await?.iter().map(record).collect()
     }
 
     /// All records that match `filter`, each as it must still be for [`ClusterStore::commit`]. None
     /// where there is no such collection yet.
-    pub async fn kept<T: DeserializeOwned>(
-        &self,
-        collection: &str,
-        filter: Document,
-    ) -> Result<Vec<Kept<T>>, Failure> {
-        self.kept_at(ReadLevel::Linearizable, collection, filter)
-            .await
+    pub async fn kept<T: DeserializeOwned>(&self, collection: &str, filter: Document) -> Result<Vec<Kept<T>>, Failure> {
+        self.kept_at(ReadLevel::Linearizable, collection, filter).await
     }
 
     async fn kept_at<T: DeserializeOwned>(
@@ -93,15 +72,8 @@ impl ClusterStore {
         Box::pin(async move {
             let (mut documents, mut after) = (Vec::new(), Vec::new());
             loop {
-                let find = FindOp {
-                    filter: raw(filter)?,
-                    after,
-                    ..FindOp::default()
-                };
-                let (page, next) = self
-                    .0
-                    .find_existing(&scope(), collection, find, level)
-                    .await?;
+                let find = FindOp { filter: raw(filter)?, after, ..FindOp::default() };
+                let (page, next) = self.0.find_existing(&scope(), collection, find, level).await?;
                 documents.extend(page);
                 if next.is_empty() {
                     return Ok(documents);
@@ -112,21 +84,13 @@ impl ClusterStore {
     }
 
     /// The record with `id`, likewise.
-    pub async fn kept_one<T: DeserializeOwned>(
-        &self,
-        collection: &str,
-        id: &str,
-    ) -> Result<Option<Kept<T>>, Failure> {
+    pub async fn kept_one<T: DeserializeOwned>(&self, collection: &str, id: &str) -> Result<Option<Kept<T>>, Failure> {
         let found = self.kept(collection, doc! { "_id": id }).await?;
         Ok(found.into_iter().next())
     }
 
     /// The record with `id` as this node's own replica has it, which may lag: a look that costs no other node anything.
-    pub async fn glance<T: DeserializeOwned>(
-        &self,
-        collection: &str,
-        id: &str,
-    ) -> Result<Option<T>, Failure> {
+    pub async fn glance<T: DeserializeOwned>(&self, collection: &str, id: &str) -> Result<Option<T>, Failure> {
         let filter = doc! { "_id": id };
         let found = self.kept_at(ReadLevel::Stale, collection, filter).await?;
         Ok(found.into_iter().next().map(|kept: Kept<T>| kept.record))
@@ -148,9 +112,7 @@ impl ClusterStore {
                         self.ensure_collection(&collection).await?;
                         if collection == CLUSTER_AUDIT {
                             let index = index_by_time();
-                            self.0
-                                .run(&scope, Op::CreateIndex { collection, index })
-                                .await?;
+                            self.0.run(&scope, Op::CreateIndex { collection, index }).await?;
                         }
                     }
                     self.0.run(&scope, op).await
@@ -185,8 +147,5 @@ impl ClusterStore {
 }
 
 fn scope() -> Scope {
-    Scope {
-        env: CLUSTER_ENV.to_owned(),
-        request_id: random_id(),
-    }
+    Scope { env: CLUSTER_ENV.to_owned(), request_id: random_id() }
 }

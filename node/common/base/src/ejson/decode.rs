@@ -47,21 +47,13 @@ pub fn decode_from_sdk(text: &str, context: &Context) -> Result<Root, Error> {
 fn decode_root(text: &str, context: &Context, is_from_sdk: bool) -> Result<Root, Error> {
     let text = &*well_formed(text);
     check_depth(text, context.depth_max).map_err(|error| Error(error.to_string()))?;
-    let mut writer = Writer {
-        out: Vec::with_capacity(text.len()),
-        names: Vec::new(),
-        context: *context,
-        is_from_sdk,
-    };
+    let mut writer = Writer { out: Vec::with_capacity(text.len()), names: Vec::new(), context: *context, is_from_sdk };
     let mut json = serde_json::Deserializer::from_str(text);
-    let kind = Value {
-        writer: &mut writer,
-    }
-    .deserialize(&mut json)
-    .and_then(|kind| json.end().map(|()| kind))
-    .map_err(|error| Error(error.to_string()))?;
-    let document =
-        |bytes| RawDocumentBuf::from_bytes(bytes).map_err(|error| Error(error.to_string()));
+    let kind = Value { writer: &mut writer }
+        .deserialize(&mut json)
+        .and_then(|kind| json.end().map(|()| kind))
+        .map_err(|error| Error(error.to_string()))?;
+    let document = |bytes| RawDocumentBuf::from_bytes(bytes).map_err(|error| Error(error.to_string()));
     match kind {
         ElementType::EmbeddedDocument => document(writer.out).map(Root::Document),
         ElementType::Array => document(writer.out).map(Root::Array),
@@ -80,10 +72,7 @@ struct Writer {
 impl Writer {
     fn check_size<E: serde::de::Error>(&self) -> Result<(), E> {
         if self.out.len() > self.context.bytes_max {
-            return Err(E::custom(format!(
-                "the value is larger than {} bytes",
-                self.context.bytes_max
-            )));
+            return Err(E::custom(format!("the value is larger than {} bytes", self.context.bytes_max)));
         }
         Ok(())
     }
@@ -106,9 +95,7 @@ impl Writer {
     /// Writes a placeholder type and the element's name; returns where the type belongs.
     fn begin_element<E: serde::de::Error>(&mut self, name: &str) -> Result<usize, E> {
         if name.contains('\0') {
-            return Err(E::custom(
-                "a field name contains the character U+0000; rename the field",
-            ));
+            return Err(E::custom("a field name contains the character U+0000; rename the field"));
         }
         let type_at = self.out.len();
         self.out.push(0);
@@ -164,9 +151,7 @@ impl Writer {
         for pair in names.windows(2) {
             if out[pair[0].clone()] == out[pair[1].clone()] {
                 let name = String::from_utf8_lossy(&out[pair[0].clone()]);
-                return Err(E::custom(format!(
-                    "the name `{name}` appears twice in one object"
-                )));
+                return Err(E::custom(format!("the name `{name}` appears twice in one object")));
             }
         }
         self.names.truncate(mark);
@@ -231,14 +216,10 @@ impl<'de> Visitor<'de> for Value<'_> {
         let mut digits = String::new();
         for index in 0_usize.. {
             digits.clear();
-            fmt::Write::write_fmt(&mut digits, format_args!("{index}"))
-                .map_err(A::Error::custom)?;
+            fmt::Write::write_fmt(&mut digits, format_args!("{index}")).map_err(A::Error::custom)?;
             let before = writer.out.len();
             let type_at = writer.begin_element(&digits)?;
-            let Some(kind) = elements.next_element_seed(Value {
-                writer: &mut *writer,
-            })?
-            else {
+            let Some(kind) = elements.next_element_seed(Value { writer: &mut *writer })? else {
                 writer.out.truncate(before);
                 break;
             };
@@ -253,12 +234,8 @@ impl<'de> Visitor<'de> for Value<'_> {
         let writer = self.writer;
         let start = writer.open();
         let mark = writer.names.len();
-        while let Some(type_at) = members.next_key_seed(Name {
-            writer: &mut *writer,
-        })? {
-            let kind = members.next_value_seed(Value {
-                writer: &mut *writer,
-            })?;
+        while let Some(type_at) = members.next_key_seed(Name { writer: &mut *writer })? {
+            let kind = members.next_value_seed(Value { writer: &mut *writer })?;
             writer.out[type_at] = kind as u8;
             writer.check_size()?;
         }
@@ -305,9 +282,7 @@ impl Visitor<'_> for Name<'_> {
 
     fn visit_str<E: serde::de::Error>(self, name: &str) -> Result<usize, E> {
         let type_at = self.writer.begin_element(name)?;
-        self.writer
-            .names
-            .push(type_at + 1..type_at + 1 + name.len());
+        self.writer.names.push(type_at + 1..type_at + 1 + name.len());
         Ok(type_at)
     }
 }

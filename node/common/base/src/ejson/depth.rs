@@ -3,12 +3,7 @@
 /// Refuses JSON text nested deeper than `depth_max`, before any recursive parser sees it.
 pub fn check_depth(text: &str, depth_max: usize) -> Result<(), TooDeep> {
     // Counting is vectorized, and settles most requests.
-    if text
-        .bytes()
-        .filter(|byte| (*byte == b'{') | (*byte == b'['))
-        .count()
-        <= depth_max
-    {
+    if text.bytes().filter(|byte| (*byte == b'{') | (*byte == b'[')).count() <= depth_max {
         return Ok(());
     }
     let (mut depth, mut in_string, mut escaped) = (0_usize, false, false);

@@ -21,20 +21,12 @@ pub enum Dialect {
 }
 
 /// Appends the text of a document.
-pub fn write_document(
-    out: &mut String,
-    document: &RawDocument,
-    dialect: Dialect,
-) -> Result<(), Error> {
+pub fn write_document(out: &mut String, document: &RawDocument, dialect: Dialect) -> Result<(), Error> {
     Writer::<false> { out, dialect }.object(document, DEPTH_MAX)
 }
 
 /// Appends a JSON string that contains the text of a document.
-pub fn write_document_as_string(
-    out: &mut String,
-    document: &RawDocument,
-    dialect: Dialect,
-) -> Result<(), Error> {
+pub fn write_document_as_string(out: &mut String, document: &RawDocument, dialect: Dialect) -> Result<(), Error> {
     out.push('"');
     Writer::<true> { out, dialect }.object(document, DEPTH_MAX)?;
     out.push('"');
@@ -76,9 +68,8 @@ impl<const IN_STRING: bool> Writer<'_, IN_STRING> {
     }
 
     fn value(&mut self, value: RawBsonRef<'_>, depth_left: usize) -> Result<(), Error> {
-        let depth_left = depth_left
-            .checked_sub(1)
-            .ok_or_else(|| Error("a stored document is nested too deeply".into()))?;
+        let depth_left =
+            depth_left.checked_sub(1).ok_or_else(|| Error("a stored document is nested too deeply".into()))?;
         match value {
             RawBsonRef::Document(document) => self.object(document, depth_left)?,
             RawBsonRef::Array(array) => {
@@ -105,11 +96,7 @@ impl<const IN_STRING: bool> Writer<'_, IN_STRING> {
             RawBsonRef::ObjectId(id) => self.typed("$oid", &id.to_hex()),
             RawBsonRef::RegularExpression(regex) => {
                 let (open, middle, close) = match self.dialect {
-                    Dialect::Canonical => (
-                        r#"{"$regularExpression":{"pattern":"#,
-                        r#","options":"#,
-                        "}}",
-                    ),
+                    Dialect::Canonical => (r#"{"$regularExpression":{"pattern":"#, r#","options":"#, "}}"),
                     Dialect::Json => (r#"{"$regex":"#, r#","$options":"#, "}"),
                 };
                 self.json(open);
@@ -199,8 +186,7 @@ fn unreadable(error: impl std::fmt::Display) -> Error {
 /// Does not stop at the first match, so that the compiler can vectorize it.
 fn needs_escape(text: &str) -> bool {
     let is_special = |byte: u8| (byte < 0x20) | (byte == b'"') | (byte == b'\\');
-    text.bytes()
-        .fold(false, |found, byte| found | is_special(byte))
+    text.bytes().fold(false, |found, byte| found | is_special(byte))
 }
 
 fn escape(out: &mut String, text: &str) {

@@ -25,9 +25,7 @@ pub fn well_formed(json: &str) -> Cow<'_, str> {
         }
         let next = at + ESCAPE_BYTES;
         at = match code_unit(bytes, at) {
-            Some(0xd800..=0xdbff) if matches!(code_unit(bytes, next), Some(0xdc00..=0xdfff)) => {
-                next + ESCAPE_BYTES
-            }
+            Some(0xd800..=0xdbff) if matches!(code_unit(bytes, next), Some(0xdc00..=0xdfff)) => next + ESCAPE_BYTES,
             Some(0xd800..=0xdfff) => {
                 repaired.to_mut().replace_range(at..next, "\\ufffd");
                 next
@@ -50,9 +48,7 @@ pub fn well_formed_bytes(json: Bytes) -> Bytes {
 /// The value of the `\u` escape that begins at `at`, if there is one.
 fn code_unit(json: &[u8], at: usize) -> Option<u32> {
     let digits = json.get(at..at + ESCAPE_BYTES)?.strip_prefix(b"\\u")?;
-    digits.iter().try_fold(0, |unit, digit| {
-        Some(unit * 16 + char::from(*digit).to_digit(16)?)
-    })
+    digits.iter().try_fold(0, |unit, digit| Some(unit * 16 + char::from(*digit).to_digit(16)?))
 }
 
 #[cfg(test)]
@@ -61,13 +57,9 @@ mod tests {
 
     #[test]
     fn other_text_is_not_copied() {
-        for text in [
-            "",
-            r#"{"a":"云😀\n\u0000\ud83d\ude00\uD83D\uDE00"}"#,
-            r#""\\ud83d""#,
-            r"\ud83",
-            r"\u云云\云\ud8云\u+d80\",
-        ] {
+        for text in
+            ["", r#"{"a":"云😀\n\u0000\ud83d\ude00\uD83D\uDE00"}"#, r#""\\ud83d""#, r"\ud83", r"\u云云\云\ud8云\u+d80\"]
+        {
             assert!(matches!(well_formed(text), Cow::Borrowed(_)), "{text}");
         }
     }

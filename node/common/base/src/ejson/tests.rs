@@ -7,11 +7,7 @@ use rand::{Rng, RngCore, SeedableRng};
 
 use super::{Context, Dialect, Root, decode, decode_from_sdk, to_relaxed, write_document};
 
-const CONTEXT: Context = Context {
-    now_unix_ms: 1_000_000,
-    depth_max: 100,
-    bytes_max: 1 << 20,
-};
+const CONTEXT: Context = Context { now_unix_ms: 1_000_000, depth_max: 100, bytes_max: 1 << 20 };
 
 fn document(text: &str) -> Document {
     match decode(text, &CONTEXT) {
@@ -26,12 +22,7 @@ fn refusal(text: &str) -> String {
 
 fn canonical(document: &Document) -> String {
     let mut out = String::new();
-    write_document(
-        &mut out,
-        &RawDocumentBuf::try_from(document).unwrap(),
-        Dialect::Canonical,
-    )
-    .unwrap();
+    write_document(&mut out, &RawDocumentBuf::try_from(document).unwrap(), Dialect::Canonical).unwrap();
     let (raw, mut nested) = (RawDocumentBuf::try_from(document).unwrap(), String::new());
     super::write_document_as_string(&mut nested, &raw, Dialect::Canonical).unwrap();
     assert_eq!(serde_json::from_str::<String>(&nested).unwrap(), out);
@@ -39,10 +30,7 @@ fn canonical(document: &Document) -> String {
 }
 
 fn regex(pattern: &str, options: &str) -> Bson {
-    Bson::RegularExpression(Regex {
-        pattern: pattern.try_into().unwrap(),
-        options: options.try_into().unwrap(),
-    })
+    Bson::RegularExpression(Regex { pattern: pattern.try_into().unwrap(), options: options.try_into().unwrap() })
 }
 
 #[test]
@@ -54,12 +42,7 @@ fn numbers_find_their_type() {
         "h": -7, "i": 7_i64, "j": 7.0, "k": f64::NEG_INFINITY,
     };
     assert_eq!(document(text), expected);
-    assert!(
-        document(r#"{"n":{"$numberDouble":"NaN"}}"#)
-            .get_f64("n")
-            .unwrap()
-            .is_nan()
-    );
+    assert!(document(r#"{"n":{"$numberDouble":"NaN"}}"#).get_f64("n").unwrap().is_nan());
 }
 
 #[test]
@@ -74,10 +57,7 @@ fn dates_come_in_many_forms() {
         (r#"{"$date":"1970-01-01T01:00:00+01:00"}"#, 0),
         (r#"{"$date":{"offset":60}}"#, 1_000_060),
         (r#"{"$date":{"offset":{"$numberInt":"-60"}}}"#, 999_940),
-        (
-            r#"{"$tcb_server_date":{"offset":{"$numberInt":"0"}}}"#,
-            1_000_000,
-        ),
+        (r#"{"$tcb_server_date":{"offset":{"$numberInt":"0"}}}"#, 1_000_000),
         (r#"{"$tcb_server_date":{"offset":1}}"#, 1_000_001),
     ] {
         let document = document(&format!(r#"{{"at":{text}}}"#));
@@ -104,21 +84,14 @@ fn rare_types_are_read() {
 #[test]
 fn regular_expressions_lose_the_flags_of_searching() {
     for (text, options) in [
-        (
-            r#"{"$regularExpression":{"pattern":"^a","options":"gimyu"}}"#,
-            "im",
-        ),
+        (r#"{"$regularExpression":{"pattern":"^a","options":"gimyu"}}"#, "im"),
         (r#"{"$regularExpression":{"pattern":"^a"}}"#, ""),
         (r#"{"$regex":"^a","$options":"sxmig"}"#, "imsx"),
         (r#"{"$options":"i","$regex":"^a"}"#, "i"),
         (r#"{"$regex":"^a"}"#, ""),
     ] {
         let document = document(&format!(r#"{{"r":[{text}]}}"#));
-        assert_eq!(
-            document.get_array("r").unwrap()[0],
-            regex("^a", options),
-            "{text}"
-        );
+        assert_eq!(document.get_array("r").unwrap()[0], regex("^a", options), "{text}");
     }
     assert!(refusal(r#"{"r":{"$regex":"a","$options":"q"}}"#).contains("unknown flag 'q'"));
 }
@@ -150,53 +123,20 @@ fn operators_are_never_taken_for_values() {
 #[test]
 fn bad_notations_name_themselves() {
     for (text, reason) in [
-        (
-            r#"{"a":{"$numberInt":"2147483648"}}"#,
-            "invalid `$numberInt`: expected",
-        ),
-        (
-            r#"{"a":{"$numberInt":1}}"#,
-            "invalid `$numberInt`: expected a string",
-        ),
-        (
-            r#"{"a":{"$numberLong":""}}"#,
-            "invalid `$numberLong`: expected",
-        ),
-        (
-            r#"{"a":{"$numberDouble":"inf"}}"#,
-            "invalid `$numberDouble`: expected",
-        ),
-        (
-            r#"{"a":{"$numberDouble":"nan"}}"#,
-            "invalid `$numberDouble`: expected",
-        ),
+        (r#"{"a":{"$numberInt":"2147483648"}}"#, "invalid `$numberInt`: expected"),
+        (r#"{"a":{"$numberInt":1}}"#, "invalid `$numberInt`: expected a string"),
+        (r#"{"a":{"$numberLong":""}}"#, "invalid `$numberLong`: expected"),
+        (r#"{"a":{"$numberDouble":"inf"}}"#, "invalid `$numberDouble`: expected"),
+        (r#"{"a":{"$numberDouble":"nan"}}"#, "invalid `$numberDouble`: expected"),
         (r#"{"a":{"$date":"tomorrow"}}"#, "invalid `$date`: expected"),
         (r#"{"a":{"$date":1.5}}"#, "invalid `$date`: expected"),
-        (
-            r#"{"a":{"$date":{"offset":"1"}}}"#,
-            "invalid `$date`: expected",
-        ),
-        (
-            r#"{"a":{"$date":{"offset":9223372036854775807}}}"#,
-            "smaller `offset`",
-        ),
-        (
-            r#"{"a":{"$tcb_server_date":1}}"#,
-            "invalid `$tcb_server_date`: expected",
-        ),
+        (r#"{"a":{"$date":{"offset":"1"}}}"#, "invalid `$date`: expected"),
+        (r#"{"a":{"$date":{"offset":9223372036854775807}}}"#, "smaller `offset`"),
+        (r#"{"a":{"$tcb_server_date":1}}"#, "invalid `$tcb_server_date`: expected"),
         (r#"{"a":{"$oid":"xyz"}}"#, "invalid `$oid`: expected"),
-        (
-            r#"{"a":{"$binary":{"base64":"?","subType":"00"}}}"#,
-            "invalid `$binary`: expected",
-        ),
-        (
-            r#"{"a":{"$binary":{"base64":"AQI=","subType":"02"}}}"#,
-            "other than 02",
-        ),
-        (
-            r#"{"a":{"$timestamp":{"t":-1,"i":0}}}"#,
-            "invalid `$timestamp`: expected",
-        ),
+        (r#"{"a":{"$binary":{"base64":"?","subType":"00"}}}"#, "invalid `$binary`: expected"),
+        (r#"{"a":{"$binary":{"base64":"AQI=","subType":"02"}}}"#, "other than 02"),
+        (r#"{"a":{"$timestamp":{"t":-1,"i":0}}}"#, "invalid `$timestamp`: expected"),
         (r#"{"a":{"$code":"x"}}"#, "not supported"),
         (r#"{"a":1,"a":2}"#, "`a` appears twice"),
         ("{\"a\\u0000\":1}", "U+0000"),
@@ -217,16 +157,8 @@ fn depth_and_size_are_bounded() {
     let nested = |depth: usize| format!("{}1{}", r#"{"a":"#.repeat(depth), "}".repeat(depth));
     assert!(decode(&nested(100), &CONTEXT).is_ok());
     assert!(refusal(&nested(101)).contains("more than 100 levels"));
-    let small = Context {
-        bytes_max: 1000,
-        ..CONTEXT
-    };
-    assert!(
-        decode(&format!("[{}1]", "1,".repeat(2000)), &small)
-            .unwrap_err()
-            .to_string()
-            .contains("larger than 1000")
-    );
+    let small = Context { bytes_max: 1000, ..CONTEXT };
+    assert!(decode(&format!("[{}1]", "1,".repeat(2000)), &small).unwrap_err().to_string().contains("larger than 1000"));
     assert!(decode(&format!(r#"{{"a":"{}"}}"#, "x".repeat(2000)), &small).is_err());
 }
 
@@ -243,12 +175,7 @@ fn the_json_dialect_is_plain() {
         "s": "q\"\\\n\u{1}\u{e9}", "o": bson::oid::ObjectId::parse_str("0123456789abcdef01234567").unwrap(),
     };
     let mut out = String::new();
-    write_document(
-        &mut out,
-        &RawDocumentBuf::try_from(&document).unwrap(),
-        Dialect::Json,
-    )
-    .unwrap();
+    write_document(&mut out, &RawDocumentBuf::try_from(&document).unwrap(), Dialect::Json).unwrap();
     let expected = concat!(
         r#"{"i":1,"l":1099511627776,"d":1.5,"n":{"$numberDouble":"NaN"},"at":{"$date":5},"r":{"$regex":"a\"","$options":"i"},"#,
         r#""s":"q\"\\\n\u0001"#,
@@ -284,10 +211,7 @@ fn doubles_keep_their_bits_in_every_form() {
     let mut random = StdRng::seed_from_u64(30);
     let edges = [0.0, -0.0, 5e-324, f64::MAX, f64::INFINITY, 7.0, 1e15, 1e16];
     let others = std::iter::repeat_with(|| f64::from_bits(random.next_u64()));
-    for double in edges
-        .into_iter()
-        .chain(others.filter(|double| !double.is_nan()).take(20_000))
-    {
+    for double in edges.into_iter().chain(others.filter(|double| !double.is_nan()).take(20_000)) {
         let original = doc! { "a": double };
         let mut plain = String::new();
         let raw = RawDocumentBuf::try_from(&original).unwrap();
@@ -321,10 +245,7 @@ fn relaxed_dates_are_exact() {
         (-1, r#"{"$numberLong":"-1"}"#),
     ] {
         let value = doc! { "b": [DateTime::from_millis(ms)], "a": 1 };
-        assert_eq!(
-            to_relaxed(value.into()).to_string(),
-            format!(r#"{{"b":[{{"$date":{date}}}],"a":1}}"#)
-        );
+        assert_eq!(to_relaxed(value.into()).to_string(), format!(r#"{{"b":[{{"$date":{date}}}],"a":1}}"#));
     }
 }
 
@@ -341,10 +262,7 @@ fn binary_values_from_an_sdk_are_restored_or_refused() {
     let sent = |data: &str, rest: &str| {
         format!(r#"{{"a":{{"sub_type":0,"buffer":{{"type":"Buffer","data":[{data}]}},{rest}}}}}"#)
     };
-    for (data, rest, base64) in [
-        ("97,98", r#""position":2"#, "YWI="),
-        ("", r#""position":0"#, ""),
-    ] {
+    for (data, rest, base64) in [("97,98", r#""position":2"#, "YWI="), ("", r#""position":0"#, "")] {
         let binary = format!(r#"{{"a":{{"$binary":{{"base64":"{base64}","subType":"00"}}}}}}"#);
         let text = sent(data, rest);
         assert_eq!(decode_from_sdk(&text, &CONTEXT), decode(&binary, &CONTEXT));
@@ -372,63 +290,29 @@ fn random_value(random: &mut StdRng, depth: usize) -> Bson {
         5 => Bson::Double(f64::from(random.random_range(-9..9))),
         6 => Bson::DateTime(DateTime::from_millis(random.random())),
         7 => Bson::ObjectId(bson::oid::ObjectId::from_bytes(random.random())),
-        8 => Bson::Timestamp(Timestamp {
-            time: random.random(),
-            increment: random.random(),
-        }),
+        8 => Bson::Timestamp(Timestamp { time: random.random(), increment: random.random() }),
         9 => {
-            let bytes: Vec<u8> = (0..random.random_range(0..20))
-                .map(|_| random.random())
-                .collect();
-            Bson::Binary(Binary {
-                subtype: [0, 0, 1, 4, 0x80, 0xff_u8][random.random_range(0..6)].into(),
-                bytes,
-            })
+            let bytes: Vec<u8> = (0..random.random_range(0..20)).map(|_| random.random()).collect();
+            Bson::Binary(Binary { subtype: [0, 0, 1, 4, 0x80, 0xff_u8][random.random_range(0..6)].into(), bytes })
         }
-        10 => regex(
-            &random_text(random).replace('\0', ""),
-            ["", "i", "ims"][random.random_range(0..3)],
-        ),
+        10 => regex(&random_text(random).replace('\0', ""), ["", "i", "ims"][random.random_range(0..3)]),
         11 => [Bson::MinKey, Bson::MaxKey][random.random_range(0..2)].clone(),
         12 | 13 => Bson::String(random_text(random)),
-        14 => Bson::Array(
-            (0..random.random_range(0..5))
-                .map(|_| random_value(random, depth - 1))
-                .collect(),
-        ),
+        14 => Bson::Array((0..random.random_range(0..5)).map(|_| random_value(random, depth - 1)).collect()),
         _ => Bson::Document(random_document(random, depth - 1)),
     }
 }
 
 fn random_text(random: &mut StdRng) -> String {
-    let alphabet = [
-        'a',
-        'b',
-        '"',
-        '\\',
-        '\n',
-        '\0',
-        '\u{7f}',
-        '\u{e9}',
-        '\u{2028}',
-        '\u{1f600}',
-        '/',
-        '$',
-        '.',
-    ];
-    (0..random.random_range(0..12))
-        .map(|_| alphabet[random.random_range(0..alphabet.len())])
-        .collect()
+    let alphabet = ['a', 'b', '"', '\\', '\n', '\0', '\u{7f}', '\u{e9}', '\u{2028}', '\u{1f600}', '/', '$', '.'];
+    (0..random.random_range(0..12)).map(|_| alphabet[random.random_range(0..alphabet.len())]).collect()
 }
 
 fn random_document(random: &mut StdRng, depth: usize) -> Document {
     let mut document = Document::new();
     for index in 0..random.random_range(0..6) {
         // A stored name never begins with `$`.
-        document.insert(
-            format!("f{index}{}", random_text(random).replace('\0', "")),
-            random_value(random, depth),
-        );
+        document.insert(format!("f{index}{}", random_text(random).replace('\0', "")), random_value(random, depth));
     }
     document
 }

@@ -49,13 +49,8 @@ pub(super) fn resolve(object: &RawDocument, now_unix_ms: i64) -> Result<Option<S
     let Some(first) = members.next() else {
         return Ok(None);
     };
-    let (name, value) = first
-        .map(|(name, value)| (name.as_str(), value))
-        .map_err(|error| error.to_string())?;
-    let second = members
-        .next()
-        .transpose()
-        .map_err(|error| error.to_string())?;
+    let (name, value) = first.map(|(name, value)| (name.as_str(), value)).map_err(|error| error.to_string())?;
+    let second = members.next().transpose().map_err(|error| error.to_string())?;
     let second = second.map(|(name, value)| (name.as_str(), value));
     let more = members.next().is_some();
 
@@ -71,14 +66,9 @@ pub(super) fn resolve(object: &RawDocument, now_unix_ms: i64) -> Result<Option<S
         }
     }
     let scalar = match name {
-        "$numberInt" => text(name, value)?
-            .parse()
-            .map(Scalar::Int32)
-            .map_err(|_| wrong(name, "a 32-bit integer")),
+        "$numberInt" => text(name, value)?.parse().map(Scalar::Int32).map_err(|_| wrong(name, "a 32-bit integer")),
         "$numberLong" => long(text(name, value)?).ok_or_else(|| wrong(name, "a 64-bit integer")),
-        "$numberDouble" => double(text(name, value)?)
-            .map(Scalar::Double)
-            .ok_or_else(|| wrong(name, "a number")),
+        "$numberDouble" => double(text(name, value)?).map(Scalar::Double).ok_or_else(|| wrong(name, "a number")),
         "$numberDecimal" => Decimal128::from_str(text(name, value)?)
             .map(|decimal| Scalar::Decimal128(decimal.bytes()))
             .map_err(|_| wrong(name, "a decimal number")),
@@ -88,34 +78,24 @@ pub(super) fn resolve(object: &RawDocument, now_unix_ms: i64) -> Result<Option<S
             .map(|id| Scalar::ObjectId(id.bytes()))
             .map_err(|_| wrong(name, "24 hex digits")),
         "$uuid" => Uuid::parse_str(text(name, value)?)
-            .map(|uuid| Scalar::Binary {
-                subtype: BinarySubtype::Uuid.into(),
-                bytes: uuid.bytes().to_vec(),
-            })
+            .map(|uuid| Scalar::Binary { subtype: BinarySubtype::Uuid.into(), bytes: uuid.bytes().to_vec() })
             .map_err(|_| wrong(name, "a UUID")),
         "$binary" => binary(value),
         "$regularExpression" => regular_expression(value),
         "$timestamp" => timestamp(value),
         "$minKey" => Ok(Scalar::MinKey),
         "$maxKey" => Ok(Scalar::MaxKey),
-        "$code" | "$symbol" | "$dbPointer" | "$undefined" => {
-            Err(format!("`{name}` values are not supported"))
-        }
+        "$code" | "$symbol" | "$dbPointer" | "$undefined" => Err(format!("`{name}` values are not supported")),
         _ => return Ok(None),
     }?;
     if second.is_some() {
-        return Err(format!(
-            "`{name}` is a type wrapper and must be the only member of its object"
-        ));
+        return Err(format!("`{name}` is a type wrapper and must be the only member of its object"));
     }
     Ok(Some(scalar))
 }
 
 /// Notations of two members.
-fn pair(
-    first: (&str, RawBsonRef<'_>),
-    second: (&str, RawBsonRef<'_>),
-) -> Result<Option<Scalar>, String> {
+fn pair(first: (&str, RawBsonRef<'_>), second: (&str, RawBsonRef<'_>)) -> Result<Option<Scalar>, String> {
     let (pattern, options) = match (first.0, second.0) {
         ("$regex", "$options") => (first.1, second.1),
         ("$options", "$regex") => (second.1, first.1),
@@ -126,9 +106,7 @@ fn pair(
         _ => return Ok(None),
     };
     match (pattern, options) {
-        (RawBsonRef::String(pattern), RawBsonRef::String(options)) => {
-            regex(pattern, options).map(Some)
-        }
+        (RawBsonRef::String(pattern), RawBsonRef::String(options)) => regex(pattern, options).map(Some),
         _ => Ok(None),
     }
 }
@@ -157,10 +135,7 @@ fn double(text: &str) -> Option<f64> {
         "Infinity" => Some(f64::INFINITY),
         "-Infinity" => Some(f64::NEG_INFINITY),
         // Rust reads `inf` and `nan` too, which no client writes.
-        _ if text
-            .bytes()
-            .all(|b| b.is_ascii_digit() || matches!(b, b'+' | b'-' | b'.' | b'e' | b'E')) =>
-        {
+        _ if text.bytes().all(|b| b.is_ascii_digit() || matches!(b, b'+' | b'-' | b'.' | b'e' | b'E')) => {
             text.parse().ok()
         }
         _ => None,
@@ -172,9 +147,7 @@ fn integer(value: RawBsonRef<'_>) -> Option<i64> {
     match value {
         RawBsonRef::Int32(value) => Some(value.into()),
         RawBsonRef::Int64(value) => Some(value),
-        RawBsonRef::Double(value) if value.fract() == 0.0 && value.abs() < 9e15 => {
-            Some(value as i64)
-        }
+        RawBsonRef::Double(value) if value.fract() == 0.0 && value.abs() < 9e15 => Some(value as i64),
         _ => None,
     }
 }
@@ -183,12 +156,7 @@ fn date(value: RawBsonRef<'_>, now_unix_ms: i64) -> Result<i64, String> {
     match value {
         RawBsonRef::String(text) => DateTime::parse_rfc3339_str(text)
             .map(DateTime::timestamp_millis)
-            .map_err(|_| {
-                wrong(
-                    "$date",
-                    "milliseconds or an ISO date such as 2026-01-31T12:00:00.000Z",
-                )
-            }),
+            .map_err(|_| wrong("$date", "milliseconds or an ISO date such as 2026-01-31T12:00:00.000Z")),
         RawBsonRef::Document(_) => server_date("$date", value, now_unix_ms),
         _ => integer(value).ok_or_else(|| wrong("$date", "milliseconds, an ISO date or an offset")),
     }
@@ -200,9 +168,7 @@ fn server_date(name: &str, value: RawBsonRef<'_>, now_unix_ms: i64) -> Result<i6
         _ => None,
     };
     let offset = offset.ok_or_else(|| wrong(name, "an `offset` in whole milliseconds"))?;
-    now_unix_ms
-        .checked_add(offset)
-        .ok_or_else(|| wrong(name, "a smaller `offset`"))
+    now_unix_ms.checked_add(offset).ok_or_else(|| wrong(name, "a smaller `offset`"))
 }
 
 fn member<'a>(object: &'a RawDocument, name: &str) -> Result<Option<RawBsonRef<'a>>, String> {
@@ -210,15 +176,10 @@ fn member<'a>(object: &'a RawDocument, name: &str) -> Result<Option<RawBsonRef<'
 }
 
 fn regular_expression(value: RawBsonRef<'_>) -> Result<Scalar, String> {
-    let object = value
-        .as_document()
-        .ok_or_else(|| wrong("$regularExpression", "`pattern` and `options`"))?;
+    let object = value.as_document().ok_or_else(|| wrong("$regularExpression", "`pattern` and `options`"))?;
     let pattern = member(object, "pattern")?.and_then(RawBsonRef::as_str);
     let options = member(object, "options")?.and_then(RawBsonRef::as_str);
-    regex(
-        pattern.ok_or_else(|| wrong("$regularExpression", "a `pattern`"))?,
-        options.unwrap_or_default(),
-    )
+    regex(pattern.ok_or_else(|| wrong("$regularExpression", "a `pattern`"))?, options.unwrap_or_default())
 }
 
 /// The flags of JavaScript that say how to search rather than what to find are dropped.
@@ -226,34 +187,19 @@ fn regex(pattern: &str, flags: &str) -> Result<Scalar, String> {
     if pattern.contains('\0') {
         return Err("a regular expression contains the character U+0000".into());
     }
-    let mut options: Vec<char> = flags
-        .chars()
-        .filter(|flag| !matches!(flag, 'g' | 'u' | 'y'))
-        .collect();
+    let mut options: Vec<char> = flags.chars().filter(|flag| !matches!(flag, 'g' | 'u' | 'y')).collect();
     options.sort_unstable();
     options.dedup();
-    if let Some(unknown) = options
-        .iter()
-        .find(|flag| !matches!(flag, 'i' | 'm' | 's' | 'x'))
-    {
-        return Err(format!(
-            "the regular expression has the unknown flag {unknown:?}: use i, m, s or x"
-        ));
+    if let Some(unknown) = options.iter().find(|flag| !matches!(flag, 'i' | 'm' | 's' | 'x')) {
+        return Err(format!("the regular expression has the unknown flag {unknown:?}: use i, m, s or x"));
     }
-    Ok(Scalar::Regex {
-        pattern: pattern.to_owned(),
-        options: options.into_iter().collect(),
-    })
+    Ok(Scalar::Regex { pattern: pattern.to_owned(), options: options.into_iter().collect() })
 }
 
 fn binary(value: RawBsonRef<'_>) -> Result<Scalar, String> {
-    let object = value
-        .as_document()
-        .ok_or_else(|| wrong("$binary", "`base64` and `subType`"))?;
+    let object = value.as_document().ok_or_else(|| wrong("$binary", "`base64` and `subType`"))?;
     let part = |name| {
-        member(object, name)?
-            .and_then(RawBsonRef::as_str)
-            .ok_or_else(|| wrong("$binary", "`base64` and `subType`"))
+        member(object, name)?.and_then(RawBsonRef::as_str).ok_or_else(|| wrong("$binary", "`base64` and `subType`"))
     };
     base64(part("base64")?, subtype(part("subType")?)?)
 }
@@ -267,26 +213,15 @@ fn subtype(hex_digits: &str) -> Result<u8, String> {
 }
 
 fn base64(text: &str, subtype: u8) -> Result<Scalar, String> {
-    let binary = Binary::from_base64(text, Some(subtype.into()))
-        .map_err(|_| wrong("$binary", "base64 text"))?;
-    Ok(Scalar::Binary {
-        subtype,
-        bytes: binary.bytes,
-    })
+    let binary = Binary::from_base64(text, Some(subtype.into())).map_err(|_| wrong("$binary", "base64 text"))?;
+    Ok(Scalar::Binary { subtype, bytes: binary.bytes })
 }
 
 fn timestamp(value: RawBsonRef<'_>) -> Result<Scalar, String> {
-    let object = value
-        .as_document()
-        .ok_or_else(|| wrong("$timestamp", "`t` and `i`"))?;
+    let object = value.as_document().ok_or_else(|| wrong("$timestamp", "`t` and `i`"))?;
     let part = |name| {
-        let number = member(object, name)?
-            .and_then(integer)
-            .and_then(|number| u32::try_from(number).ok());
+        let number = member(object, name)?.and_then(integer).and_then(|number| u32::try_from(number).ok());
         number.ok_or_else(|| wrong("$timestamp", "`t` and `i` as unsigned 32-bit integers"))
     };
-    Ok(Scalar::Timestamp {
-        time: part("t")?,
-        increment: part("i")?,
-    })
+    Ok(Scalar::Timestamp { time: part("t")?, increment: part("i")? })
 }

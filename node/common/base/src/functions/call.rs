@@ -35,13 +35,7 @@ pub enum Source {
 
 impl Source {
     /// All sources.
-    pub const ALL: [Self; 5] = [
-        Self::Call,
-        Self::Http,
-        Self::Timer,
-        Self::Change,
-        Self::Invoke,
-    ];
+    pub const ALL: [Self; 5] = [Self::Call, Self::Http, Self::Timer, Self::Change, Self::Invoke];
 
     /// Its name.
     pub fn as_str(self) -> &'static str {
@@ -105,11 +99,7 @@ pub trait CallFunctions: Send + Sync + 'static {
 
     /// The same, with what lets the node save work.
     #[doc(hidden)]
-    fn call_as(
-        &self,
-        call: FunctionCall,
-        _arrival: Arrival,
-    ) -> BoxFuture<'_, Result<FunctionAnswer, Failure>> {
+    fn call_as(&self, call: FunctionCall, _arrival: Arrival) -> BoxFuture<'_, Result<FunctionAnswer, Failure>> {
         self.call(call)
     }
 
@@ -154,12 +144,7 @@ pub struct Arrival {
 impl Arrival {
     /// A call that arrives now, from a client that does not count.
     pub fn now() -> Self {
-        Self {
-            at: Instant::now(),
-            attempt: None,
-            request_id: None,
-            parent_id: None,
-        }
+        Self { at: Instant::now(), attempt: None, request_id: None, parent_id: None }
     }
 }
 
@@ -186,9 +171,7 @@ impl FunctionBackend {
         };
         FunctionCall {
             depth: right.depth,
-            caller: right
-                .user
-                .map_or(call.caller, |user| Caller::User(std::sync::Arc::new(user))),
+            caller: right.user.map_or(call.caller, |user| Caller::User(std::sync::Arc::new(user))),
             ..call
         }
     }

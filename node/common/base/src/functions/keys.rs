@@ -134,28 +134,18 @@ pub struct FunctionKeys {
 impl FunctionKeys {
     /// Keys of the cluster whose map this is.
     pub fn of_cluster(map: SharedMap) -> Self {
-        Self {
-            seal: TokenSigner::of_cluster(map.clone()),
-            map,
-        }
+        Self { seal: TokenSigner::of_cluster(map.clone()), map }
     }
 
     /// Signs with `key` instead of the cluster's key.
     #[cfg(any(test, feature = "testing"))]
     pub fn fixed(key: [u8; 32]) -> Self {
-        Self {
-            seal: TokenSigner::fixed(key),
-            map: SharedMap::default(),
-        }
+        Self { seal: TokenSigner::fixed(key), map: SharedMap::default() }
     }
 
     /// A key with this right; `None` until the node knows its cluster.
     pub fn issue(&self, right: &Right) -> Option<IssuedKey> {
-        self.issue_grant(&Grant {
-            right: right.clone(),
-            source: String::new(),
-            openapi: Vec::new(),
-        })
+        self.issue_grant(&Grant { right: right.clone(), source: String::new(), openapi: Vec::new() })
     }
 
     /// A key with this grant; `None` until the node knows its cluster.
@@ -171,45 +161,28 @@ impl FunctionKeys {
 
     /// Like [`Self::issue_for_call`]. Calls with the key count as those of `function`.
     #[doc(hidden)]
-    pub fn issue_to(
-        &self,
-        function: Option<&str>,
-        grant: &Grant,
-        call_id: Option<&str>,
-    ) -> Option<IssuedKey> {
+    pub fn issue_to(&self, function: Option<&str>, grant: &Grant, call_id: Option<&str>) -> Option<IssuedKey> {
         self.seal(&self.payload_for(function, grant, call_id))
     }
 
     /// Like [`Self::issue_to`]. This node looks the key up instead of verifying it, until the [`KeyInUse`] is dropped.
     #[doc(hidden)]
-    pub fn issue_in_use(
-        &self,
-        function: &str,
-        grant: Grant,
-        call_id: &str,
-    ) -> Option<(IssuedKey, KeyInUse)> {
+    pub fn issue_in_use(&self, function: &str, grant: Grant, call_id: &str) -> Option<(IssuedKey, KeyInUse)> {
         let payload = self.payload_for(Some(function), grant, Some(call_id));
         let key = self.seal(&payload)?;
         let (id, secret) = (Arc::<str>::from(&*key.id), key.secret.clone());
         let all = self.map.keys_in_use().clone();
-        (all.0.lock()).insert(id.clone(), Arc::new(Opened { payload, secret }));
+        all.0.lock().insert(id.clone(), Arc::new(Opened { payload, secret }));
         Some((key, KeyInUse { all, id }))
     }
 
-    fn payload_for<T: Borrow<Grant>>(
-        &self,
-        function: Option<&str>,
-        grant: T,
-        call_id: Option<&str>,
-    ) -> Payload<T> {
+    fn payload_for<T: Borrow<Grant>>(&self, function: Option<&str>, grant: T, call_id: Option<&str>) -> Payload<T> {
         Payload {
             nonce: rand::random(),
             function: function.map(str::to_owned),
             issued_at_ms: function.map(|_| crate::clock::now_ms()),
             // A longer id could make the key too long.
-            call_id: call_id
-                .filter(|id| id.len() <= CALL_ID_BYTES_MAX)
-                .map(str::to_owned),
+            call_id: call_id.filter(|id| id.len() <= CALL_ID_BYTES_MAX).map(str::to_owned),
             env_created_at_ms: self.map.env_created_at_ms(&grant.borrow().right.env),
             content: grant,
         }
@@ -219,17 +192,12 @@ impl FunctionKeys {
         let mut text = Vec::with_capacity(TYPICAL_PAYLOAD_BYTES);
         serde_json::to_writer(&mut text, payload).ok()?;
         let sealed = self.seal.seal(Kind::FunctionKey, "", &text)?;
-        Some(IssuedKey {
-            id: [PREFIX, &sealed].concat(),
-            secret: self.secret(&text)?,
-        })
+        Some(IssuedKey { id: [PREFIX, &sealed].concat(), secret: self.secret(&text)? })
     }
 
     /// Derived with a different environment name than the signed token, so that neither reveals the other.
     fn secret(&self, payload: &[u8]) -> Option<String> {
-        self.seal
-            .key(Kind::FunctionKey, "secret", payload)
-            .map(hex::encode)
+        self.seal.key(Kind::FunctionKey, "secret", payload).map(hex::encode)
     }
 
     /// What a key's public half says, if it was given out here or on another node; whether its time has come is for the caller
@@ -275,24 +243,18 @@ impl FunctionKeys {
     }
 
     fn open(&self, id: &str) -> Option<Arc<Opened>> {
-        let sealed = (id.strip_prefix(PREFIX)).filter(|_| id.len() <= ID_BYTES_MAX)?;
+        let sealed = id.strip_prefix(PREFIX).filter(|_| id.len() <= ID_BYTES_MAX)?;
         if let Some(in_use) = self.map.keys_in_use().0.lock().get(id) {
             return Some(in_use.clone());
         }
         let text = self.seal.open(Kind::FunctionKey, "", sealed)?;
-        Some(Arc::new(Opened {
-            payload: serde_json::from_slice(&text).ok()?,
-            secret: self.secret(&text)?,
-        }))
+        Some(Arc::new(Opened { payload: serde_json::from_slice(&text).ok()?, secret: self.secret(&text)? }))
     }
 
     /// The key with this public half.
     pub fn find(&self, id: &str) -> Option<SecretKey> {
         let opened = self.open(id)?;
-        let (right, created_ms) = (
-            &opened.payload.content.right,
-            opened.payload.env_created_at_ms,
-        );
+        let (right, created_ms) = (&opened.payload.content.right, opened.payload.env_created_at_ms);
         if created_ms.is_some() && created_ms != self.map.env_created_at_ms(&right.env) {
             return None;
         }
@@ -341,11 +303,8 @@ mod tests {
     #[test]
     fn a_key_in_use_says_the_same_as_when_it_is_verified() {
         let keys = FunctionKeys::fixed([1; 32]);
-        let grant = Grant {
-            right: right("ann"),
-            source: "wx_client".into(),
-            openapi: vec!["subscribeMessage.send".into()],
-        };
+        let grant =
+            Grant { right: right("ann"), source: "wx_client".into(), openapi: vec!["subscribeMessage.send".into()] };
         let (issued, in_use) = keys.issue_in_use("pay", grant.clone(), "call-1").unwrap();
         let said = || {
             let (id, found) = (&*issued.id, keys.find(&issued.id).unwrap());
@@ -365,17 +324,8 @@ mod tests {
         let keys = FunctionKeys::fixed([1; 32]);
         let foreign = FunctionKeys::fixed([2; 32]).issue(&right("ann"));
         let foreign = foreign.expect("issued").id;
-        for id in [
-            foreign.as_str(),
-            "fn-",
-            "fn-AAAA",
-            "AKID",
-            &"fn-A".repeat(2000),
-        ] {
-            assert!(
-                keys.find(id).is_none() && keys.right_of(id).is_none(),
-                "{id}"
-            );
+        for id in [foreign.as_str(), "fn-", "fn-AAAA", "AKID", &"fn-A".repeat(2000)] {
+            assert!(keys.find(id).is_none() && keys.right_of(id).is_none(), "{id}");
         }
     }
 }

@@ -58,19 +58,12 @@ impl Paths {
 
     /// The same, as fresh as `level` says.
     #[doc(hidden)]
-    pub async fn route_at(
-        &self,
-        scope: &Scope,
-        path: &str,
-        level: ReadLevel,
-    ) -> Result<Option<PathRecord>, Failure> {
+    pub async fn route_at(&self, scope: &Scope, path: &str, level: ReadLevel) -> Result<Option<PathRecord>, Failure> {
         let above = paths_above(path).into_iter();
         let above: Vec<String> = above.flat_map(|path| [other_form(&path), path]).collect();
         let filter = bson::RawDocumentBuf::try_from(&doc! { "_id": { "$in": above } });
         let find = FindOp {
-            filter: filter.map_err(|error| {
-                Failure::new(ErrorCode::SysErr, error.to_string(), Retry::Never)
-            })?,
+            filter: filter.map_err(|error| Failure::new(ErrorCode::SysErr, error.to_string(), Retry::Never))?,
             ..FindOp::default()
         };
         let found = self.store.find(scope, PATHS, find, level);
@@ -130,10 +123,7 @@ mod tests {
             ("/api/*", "/api/", "/"),
             ("/*", "/users", "/users"),
         ] {
-            let record = PathRecord {
-                path: own.to_owned(),
-                function: "f".to_owned(),
-            };
+            let record = PathRecord { path: own.to_owned(), function: "f".to_owned() };
             assert_eq!(record.event_path(requested), seen, "{own} {requested}");
             assert_eq!(other_form(&other_form(own)), own);
         }

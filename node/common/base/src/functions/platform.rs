@@ -50,11 +50,7 @@ impl Platform {
 
 impl fmt::Display for Platform {
     fn fmt(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(
-            out,
-            "{}-{}-{}",
-            self.system, self.processor, self.node_version
-        )
+        write!(out, "{}-{}-{}", self.system, self.processor, self.node_version)
     }
 }
 
@@ -76,13 +72,7 @@ mod tests {
     fn only_the_displayed_form_is_parsed() {
         let platform = Platform::new("win32", "x64", Some("22.1.0"));
         assert_eq!(Platform::parse(&platform.to_string()), Some(platform));
-        for text in [
-            "",
-            "linux-x64",
-            "linux-../x-1.2.3",
-            "linux-x64-1.2",
-            "a-b-1.2.'",
-        ] {
+        for text in ["", "linux-x64", "linux-../x-1.2.3", "linux-x64-1.2", "a-b-1.2.'"] {
             assert_eq!(Platform::parse(text), None, "{text}");
         }
         let unknown = Platform::new("linux", "x64", Some("nightly"));

@@ -52,8 +52,7 @@ pub fn declaration<'a>(function: &str, entries: impl IntoIterator<Item = &'a str
 /// The stored form of a list, or a description of the expected form.
 pub fn stored<'a>(entries: impl IntoIterator<Item = &'a str>) -> Result<String, String> {
     let entries: BTreeSet<&str> = entries.into_iter().collect();
-    let is_valid =
-        |entry: &&str| [WECHAT, USERS, USERS_ANY_EVENT].contains(entry) || is_function_name(entry);
+    let is_valid = |entry: &&str| [WECHAT, USERS, USERS_ANY_EVENT].contains(entry) || is_function_name(entry);
     let entries = Vec::from_iter(entries);
     let text = entries.join(",");
     if entries.is_empty() || text == NONE {

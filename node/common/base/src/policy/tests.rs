@@ -38,13 +38,9 @@ fn the_open_preset_allows_everything_and_overrides_outlast_a_change_of_preset() 
 fn only_level_3_implies_switches_and_an_override_wins() {
     let mut policy = Policy::default();
     policy.set(INFER_CSV_TYPES, "false").unwrap();
-    for (level, origin, is_on) in [
-        (None, "", false),
-        (None, "a", true),
-        (Some(2), "a", false),
-        (Some(3), "a", true),
-        (Some(4), "a", false),
-    ] {
+    for (level, origin, is_on) in
+        [(None, "", false), (None, "a", true), (Some(2), "a", false), (Some(3), "a", true), (Some(4), "a", false)]
+    {
         let restored = Policy::from_backup(policy.record("demo"), level, origin);
         assert_eq!(restored.allows_at(4, PREFIX_REDIRECTS), is_on, "{level:?}");
         assert!(!restored.allows_at(3, INFER_CSV_TYPES));
@@ -79,9 +75,7 @@ fn values_are_checked_and_sizes_take_units() {
 fn the_url_of_files_is_an_origin() {
     let mut policy = Policy::default();
     assert_eq!(policy.files_url(), None);
-    policy
-        .set(FILES_URL, "HTTPS://Img.example.com:8443/")
-        .unwrap();
+    policy.set(FILES_URL, "HTTPS://Img.example.com:8443/").unwrap();
     for bad in [
         "",
         "img.example.com",
@@ -117,13 +111,7 @@ fn the_most_specific_invoke_rule_applies() {
 #[test]
 fn compatibility_supplies_defaults_between_the_preset_and_the_overrides() {
     let mut released = Policy::default();
-    for name in [
-        SHARED_WORKERS,
-        AUTO_INDEXES,
-        PREFIX_REDIRECTS,
-        STRICT_CALLBACKS,
-        HOLD_CONNECTIONS,
-    ] {
+    for name in [SHARED_WORKERS, AUTO_INDEXES, PREFIX_REDIRECTS, STRICT_CALLBACKS, HOLD_CONNECTIONS] {
         released.set(name, "true").unwrap();
     }
     released.set(ENV_RESULT_BYTES, "4GiB").unwrap();
@@ -133,11 +121,7 @@ fn compatibility_supplies_defaults_between_the_preset_and_the_overrides() {
         policy.set(COMPATIBILITY, value).unwrap();
         assert_eq!(policy.compatibility().as_str(), value);
         for Setting { name, .. } in SETTINGS.iter().filter(|one| one.name != COMPATIBILITY) {
-            assert_eq!(
-                policy.value(name),
-                released.value(name),
-                "{name} at {value}"
-            );
+            assert_eq!(policy.value(name), released.value(name), "{name} at {value}");
         }
         policy.set(SHARED_WORKERS, "false").unwrap();
         assert!(!policy.allows(SHARED_WORKERS));
@@ -152,9 +136,7 @@ fn compatibility_supplies_defaults_between_the_preset_and_the_overrides() {
 #[test]
 fn a_list_of_callers_has_one_stored_form() {
     let mut policy = Policy::default();
-    policy
-        .set("callers.paid", "pay, @users:any-event,pay")
-        .unwrap();
+    policy.set("callers.paid", "pay, @users:any-event,pay").unwrap();
     let list = policy.callers("paid").unwrap();
     assert_eq!(list.0, "@users:any-event,pay");
     assert!(list.admits(callers::USERS) && list.admits("pay"));

@@ -32,12 +32,10 @@ impl Subject {
     /// Documents whose text in `field` matches `pattern`, in which `{}` stands for one of the owners.
     pub(super) fn by_pattern(&self, field: &str, pattern: &str) -> Document {
         let regex = |owner: &String| {
-            let escaped = owner
-                .chars()
-                .map(|c| match c.is_ascii() && !c.is_ascii_alphanumeric() {
-                    true => format!("\\x{:02x}", u32::from(c)),
-                    false => c.to_string(),
-                });
+            let escaped = owner.chars().map(|c| match c.is_ascii() && !c.is_ascii_alphanumeric() {
+                true => format!("\\x{:02x}", u32::from(c)),
+                false => c.to_string(),
+            });
             let pattern = pattern.replace("{}", &escaped.collect::<String>());
             Some(Bson::RegularExpression(Regex {
                 pattern: pattern.try_into().ok()?,
@@ -64,10 +62,7 @@ impl Subject {
     pub(super) fn messages(&self) -> Document {
         let mut filter = self.by_pattern("event", "\"(openId|FromUserName)\":\"{}\"");
         filter.insert("_id", doc! { "$gte": "push/", "$lt": "push0" });
-        filter.insert(
-            "out_trade_no",
-            doc! { "$not": { "$gte": "xpay_", "$lt": "xpay`" } },
-        );
+        filter.insert("out_trade_no", doc! { "$not": { "$gte": "xpay_", "$lt": "xpay`" } });
         filter
     }
 }

@@ -8,22 +8,8 @@ use super::Restore::{Custom, Keep, KeepSecret, Merge, Revocable, RollBack};
 use super::User::{Account, Content, Expires, Items, Residue, Retain, Unrelated};
 use super::{Backup, Copied, Home, Restore, State, User};
 
-const fn row(
-    name: &'static str,
-    home: Home,
-    backup: Backup,
-    restore: Restore,
-    copy: Copied,
-    user: User,
-) -> State {
-    State {
-        name,
-        home,
-        backup,
-        restore,
-        copy,
-        user,
-    }
+const fn row(name: &'static str, home: Home, backup: Backup, restore: Restore, copy: Copied, user: User) -> State {
+    State { name, home, backup, restore, copy, user }
 }
 
 const TOPOLOGY: Backup = No("it describes the machines and the history of one cluster");

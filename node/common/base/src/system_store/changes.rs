@@ -22,10 +22,7 @@ pub struct Kept<T> {
 impl<T: DeserializeOwned> Kept<T> {
     /// Reads a record.
     pub fn of(document: RawDocumentBuf) -> Result<Self, Failure> {
-        Ok(Self {
-            record: super::record(&document)?,
-            bytes: document,
-        })
+        Ok(Self { record: super::record(&document)?, bytes: document })
     }
 }
 
@@ -55,45 +52,25 @@ impl Changes {
     }
 
     /// Adds a record, if there is none of this `_id`.
-    pub fn add<T: Serialize>(
-        &mut self,
-        collection: &str,
-        id: &str,
-        record: &T,
-    ) -> Result<(), Failure> {
+    pub fn add<T: Serialize>(&mut self, collection: &str, id: &str, record: &T) -> Result<(), Failure> {
         self.expect_none(collection, id);
         self.put(collection, id, record)
     }
 
     /// Likewise, where `_id`s are numbers.
-    pub fn add_numbered<T: Serialize>(
-        &mut self,
-        collection: &str,
-        id: i64,
-        record: &T,
-    ) -> Result<(), Failure> {
+    pub fn add_numbered<T: Serialize>(&mut self, collection: &str, id: i64, record: &T) -> Result<(), Failure> {
         self.read(collection, rawdoc! { "": id }, None);
         self.put_numbered(collection, id, record)
     }
 
     /// Puts a record in the place of the one with this `_id`.
-    pub fn put<T: Serialize>(
-        &mut self,
-        collection: &str,
-        id: &str,
-        record: &T,
-    ) -> Result<(), Failure> {
+    pub fn put<T: Serialize>(&mut self, collection: &str, id: &str, record: &T) -> Result<(), Failure> {
         self.write(collection, rawdoc! { "": id }, Some(raw(record)?));
         Ok(())
     }
 
     /// Puts a record in the place of the one with this `_id`, where `_id`s are numbers.
-    pub fn put_numbered<T: Serialize>(
-        &mut self,
-        collection: &str,
-        id: i64,
-        record: &T,
-    ) -> Result<(), Failure> {
+    pub fn put_numbered<T: Serialize>(&mut self, collection: &str, id: i64, record: &T) -> Result<(), Failure> {
         self.write(collection, rawdoc! { "": id }, Some(raw(record)?));
         Ok(())
     }
@@ -137,8 +114,7 @@ impl Changes {
 
     /// The collections concerned.
     pub(crate) fn collections(&self) -> Vec<String> {
-        let mut collections: Vec<String> =
-            self.transaction.collections().map(str::to_owned).collect();
+        let mut collections: Vec<String> = self.transaction.collections().map(str::to_owned).collect();
         collections.sort();
         collections.dedup();
         collections

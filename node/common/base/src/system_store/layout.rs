@@ -51,11 +51,7 @@ pub struct Index {
 impl Index {
     /// An index of one or several fields.
     pub fn of(name: &'static str, paths: &[&'static str]) -> Self {
-        Self {
-            name,
-            paths: paths.to_vec(),
-            options: IndexOptions::default(),
-        }
+        Self { name, paths: paths.to_vec(), options: IndexOptions::default() }
     }
 
     /// Has records end some time after the date in `path`.
@@ -117,11 +113,7 @@ impl Described {
 
 impl SystemStore {
     /// Lays out those of `collections` that this process has not seen laid out yet.
-    pub(super) async fn lay_out_once(
-        &self,
-        scope: &Scope,
-        collections: &[&str],
-    ) -> Result<(), Failure> {
+    pub(super) async fn lay_out_once(&self, scope: &Scope, collections: &[&str]) -> Result<(), Failure> {
         let is_new = |name: &&str| !self.laid_out.has(scope, name);
         let new: Vec<&str> = collections.iter().copied().filter(is_new).collect();
         if new.is_empty() {
@@ -138,9 +130,7 @@ impl SystemStore {
     ) -> BoxFuture<'a, Result<(), Failure>> {
         Box::pin(async move {
             let names = collections.iter().map(|name| (*name).to_owned());
-            let op = Op::DescribeCollections {
-                collections: names.collect(),
-            };
+            let op = Op::DescribeCollections { collections: names.collect() };
             let OpReply::Described { documents } = self.run(scope, op).await? else {
                 return Err(unexpected());
             };
@@ -175,45 +165,26 @@ impl SystemStore {
             );
             return Err(Failure::new(ErrorCode::SysErr, message, Retry::Never));
         }
-        let op = Op::CreateCollection {
-            collection: collection.to_owned(),
-        };
+        let op = Op::CreateCollection { collection: collection.to_owned() };
         match self.run(scope, op).await {
-            Err(failure) if failure.code != ErrorCode::DatabaseCollectionAlreadyExist => {
-                Err(failure)
-            }
+            Err(failure) if failure.code != ErrorCode::DatabaseCollectionAlreadyExist => Err(failure),
             _ => Ok(()),
         }
     }
 
     /// Has the database sum up a field of a collection's records. Again, it changes nothing.
-    pub async fn keep_total(
-        &self,
-        scope: &Scope,
-        collection: &str,
-        path: &str,
-    ) -> Result<(), Failure> {
-        let op = Op::KeepTotal {
-            collection: collection.to_owned(),
-            path: path.to_owned(),
-        };
+    pub async fn keep_total(&self, scope: &Scope, collection: &str, path: &str) -> Result<(), Failure> {
+        let op = Op::KeepTotal { collection: collection.to_owned(), path: path.to_owned() };
         self.run(scope, op).await?;
         Ok(())
     }
 
     /// Adds an index. Again, it changes nothing.
     async fn index(&self, scope: &Scope, collection: &str, index: Index) -> Result<(), Failure> {
-        let fields = index.paths.into_iter().map(|path| IndexField {
-            path: path.to_owned(),
-            descending: false,
-        });
+        let fields = index.paths.into_iter().map(|path| IndexField { path: path.to_owned(), descending: false });
         let op = Op::CreateIndexWith {
             collection: collection.to_owned(),
-            index: IndexSpec {
-                name: index.name.to_owned(),
-                fields: fields.collect(),
-                unique: false,
-            },
+            index: IndexSpec { name: index.name.to_owned(), fields: fields.collect(), unique: false },
             options: index.options,
         };
         self.run(scope, op).await?;
@@ -243,8 +214,7 @@ mod tests {
     impl Execute for Line {
         fn execute(&self, call: Call) -> CallFuture {
             self.calls.fetch_add(1, Ordering::Relaxed);
-            let is_lost = matches!(call.op, Op::CreateIndexWith { .. })
-                && self.loses_indexes.load(Ordering::Relaxed);
+            let is_lost = matches!(call.op, Op::CreateIndexWith { .. }) && self.loses_indexes.load(Ordering::Relaxed);
             let bed = self.bed.clone();
             Box::pin(async move {
                 tokio::task::yield_now().await;
@@ -259,20 +229,13 @@ mod tests {
 
     impl Line {
         fn new() -> Arc<Self> {
-            Arc::new(Self {
-                bed: Fixture::new(),
-                calls: AtomicU64::new(0),
-                loses_indexes: AtomicBool::new(false),
-            })
+            Arc::new(Self { bed: Fixture::new(), calls: AtomicU64::new(0), loses_indexes: AtomicBool::new(false) })
         }
 
         /// What a process that has just started knows; its records live so long.
         fn store(self: &Arc<Self>, life_s: u64) -> SystemStore {
             let layouts = move |_: &str| Layout {
-                indexes: vec![
-                    Index::of("by_n", &["n"]),
-                    Index::expiry("at", Duration::from_secs(life_s)),
-                ],
+                indexes: vec![Index::of("by_n", &["n"]), Index::expiry("at", Duration::from_secs(life_s))],
                 total: Some("n"),
             };
             SystemStore::new(self.clone(), Duration::from_secs(5), Arc::new(layouts))
@@ -287,10 +250,7 @@ mod tests {
     }
 
     fn scope() -> Scope {
-        Scope {
-            env: ENV.to_owned(),
-            request_id: "r".to_owned(),
-        }
+        Scope { env: ENV.to_owned(), request_id: "r".to_owned() }
     }
 
     async fn insert(store: &SystemStore, id: &str) -> Result<bool, Failure> {
@@ -303,8 +263,7 @@ mod tests {
 
     async fn indexes(store: &SystemStore) -> Vec<String> {
         let collection = RECORDS.to_owned();
-        let OpReply::Described { documents } = run(store, Op::ListIndexes { collection }).await
-        else {
+        let OpReply::Described { documents } = run(store, Op::ListIndexes { collection }).await else {
             panic!("no indexes");
         };
         let names = documents.iter().map(|index| index.get_str("name").unwrap());

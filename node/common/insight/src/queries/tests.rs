@@ -12,13 +12,7 @@ use yunbase_docdb_core::op::{FindOp, IndexField, IndexSpec, UpdateOp};
 use super::*;
 
 fn find(collection: &str, filter: RawDocumentBuf) -> Op {
-    Op::Find {
-        collection: collection.into(),
-        find: FindOp {
-            filter,
-            ..FindOp::default()
-        },
-    }
+    Op::Find { collection: collection.into(), find: FindOp { filter, ..FindOp::default() } }
 }
 
 /// Records a find with this duration and no results.
@@ -71,14 +65,9 @@ async fn a_query_that_looks_at_far_more_than_it_finds_is_told_of() {
     let bed = Fixture::new();
     let collection = || "c".to_owned();
     let documents = (0..1_000).map(|n| rawdoc! { "_id": n, "n": n, "k": n % 2 });
-    let create = Op::CreateCollection {
-        collection: collection(),
-    };
+    let create = Op::CreateCollection { collection: collection() };
     run(&bed, create).await;
-    let insert = Op::Insert {
-        collection: collection(),
-        documents: documents.collect(),
-    };
+    let insert = Op::Insert { collection: collection(), documents: documents.collect() };
     run(&bed, insert).await;
     let queries = CostlyQueries::default();
     look(&queries, &bed, rawdoc! { "k": 1 });
@@ -88,23 +77,14 @@ async fn a_query_that_looks_at_far_more_than_it_finds_is_told_of() {
     assert_eq!(reported.len(), 1);
     let query = &reported[0];
     assert_eq!((query.examined, query.returned), (1_000, 1));
-    assert_eq!(
-        (query.form.as_str(), query.index.as_str()),
-        (r#"{"n":"?"}"#, "")
-    );
+    assert_eq!((query.form.as_str(), query.index.as_str()), (r#"{"n":"?"}"#, ""));
 
     let index = IndexSpec {
         name: "n_1".into(),
-        fields: vec![IndexField {
-            path: "n".into(),
-            descending: false,
-        }],
+        fields: vec![IndexField { path: "n".into(), descending: false }],
         unique: false,
     };
-    let create = Op::CreateIndex {
-        collection: collection(),
-        index,
-    };
+    let create = Op::CreateIndex { collection: collection(), index };
     run(&bed, create).await;
     bed.finish_builds();
     let examined = look(&queries, &bed, rawdoc! { "n": 6 });
@@ -179,16 +159,10 @@ fn slow_queries_of_one_form_are_together_and_those_of_the_system_are_its_own() {
     let reported = together(queries.of(ENV, START_MS), usize::MAX);
     let reported = reported.iter().map(|query| {
         let max_ms = query.max_us / 1_000;
-        format!(
-            "{} {} {} {} {max_ms}",
-            query.operation, query.collection, query.sort, query.count
-        )
+        format!("{} {} {} {} {max_ms}", query.operation, query.collection, query.sort, query.count)
     });
     let reported: Vec<String> = reported.collect();
-    assert_eq!(
-        reported,
-        ["find c  2 70", "find d  1 80", r#"update c {"n":-1} 1 65"#]
-    );
+    assert_eq!(reported, ["find c  2 70", "find d  1 80", r#"update c {"n":-1} 1 65"#]);
     assert_eq!(queries.of("", START_MS).len(), 4);
     assert!(queries.of("", START_MS + QUERY_LIFE_MS).is_empty());
 }
@@ -206,11 +180,7 @@ fn the_least_costly_make_way() {
     }
     let reported = queries.of("", START_MS);
     assert_eq!(reported.len(), QUERIES_MAX);
-    let has = |number: usize| {
-        reported
-            .iter()
-            .any(|query| query.collection == format!("c{number}"))
-    };
+    let has = |number: usize| reported.iter().any(|query| query.collection == format!("c{number}"));
     assert!(has(0) && has(QUERIES_MAX - 2) && has(QUERIES_MAX + 1));
     assert!(!has(QUERIES_MAX - 1) && !has(QUERIES_MAX));
 }
@@ -226,11 +196,7 @@ fn what_nodes_tell_is_added_up() {
         last_request_id: last_at_ms.to_string(),
         ..SlowQuery::default()
     };
-    let other = SlowQuery {
-        form: "other".into(),
-        total_us: 50,
-        ..SlowQuery::default()
-    };
+    let other = SlowQuery { form: "other".into(), total_us: 50, ..SlowQuery::default() };
     let all = together([other, reported(2, 30, 9), reported(3, 20, 5)], 10);
     assert_eq!(all.len(), 2);
     assert_eq!((all[0].count, all[0].total_us, all[0].max_us), (5, 120, 30));
@@ -243,13 +209,7 @@ fn reports_are_compatible_with_nodes_that_know_no_suggestions() {
     use yunbase_protocol::proto::SlowQueriesResponse;
 
     let queries = CostlyQueries::default();
-    note(
-        &queries,
-        &Fixture::new(),
-        ENV,
-        &find("c", rawdoc! { "a": 1 }),
-        100,
-    );
+    note(&queries, &Fixture::new(), ENV, &find("c", rawdoc! { "a": 1 }), 100);
     let report = queries.report(ENV, START_MS);
     let older = SlowQueriesResponse::decode(&*report.encode_to_vec()).unwrap();
     assert_eq!(older.queries.len(), 1);

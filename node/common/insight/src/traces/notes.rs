@@ -11,9 +11,7 @@ use parking_lot::Mutex;
 use yunbase_base::error_code::ErrorCode;
 use yunbase_base::retention;
 
-use super::{
-    FUNCTION, LIFE_MS, MESSAGE_BYTES_MAX, NAME_BYTES_MAX, Note, Notes, Span, Traces, shorten,
-};
+use super::{FUNCTION, LIFE_MS, MESSAGE_BYTES_MAX, NAME_BYTES_MAX, Note, Notes, Span, Traces, shorten};
 use crate::form;
 
 /// The operation of a function's call.
@@ -62,10 +60,7 @@ impl Book {
         let (_, note) = notes.entry(key).or_insert_with(|| (env.to_owned(), new()));
         note.count = note.count.saturating_add(1);
         note.last_at_ms = now_ms;
-        if !user.is_empty()
-            && note.users.len() < USERS_MAX
-            && note.users.iter().all(|one| one != user)
-        {
+        if !user.is_empty() && note.users.len() < USERS_MAX && note.users.iter().all(|one| one != user) {
             note.users.push(user.to_owned());
         }
     }
@@ -90,7 +85,7 @@ impl Book {
 
     /// Drops the notes of each environment that are older than the time that `limit_ms` gives for it.
     pub(super) fn drop_before(&self, limit_ms: impl Fn(&str) -> i64) {
-        (self.notes.lock()).retain(|_, (env, note)| note.last_at_ms >= limit_ms(env));
+        self.notes.lock().retain(|_, (env, note)| note.last_at_ms >= limit_ms(env));
     }
 
     pub(super) fn forget(&self, env: &str, uids: &[String]) {
@@ -103,7 +98,7 @@ impl Book {
 impl Traces {
     /// Whether this node belongs to `yunbase dev`.
     pub fn is_development(&self) -> bool {
-        (self.settings.get()).is_some_and(|(_, is_development)| *is_development)
+        self.settings.get().is_some_and(|(_, is_development)| *is_development)
     }
 
     /// Whether the next database request of an end user is to be noted. Each `true` uses up some of the node's budget.
@@ -112,14 +107,7 @@ impl Traces {
     }
 
     /// Counts a request of the user `uid`. Its query, if it has one, is kept without values.
-    pub fn add_note(
-        &self,
-        env: &str,
-        uid: &str,
-        mut note: Note,
-        query: Option<&RawDocument>,
-        now_ms: i64,
-    ) {
+    pub fn add_note(&self, env: &str, uid: &str, mut note: Note, query: Option<&RawDocument>, now_ms: i64) {
         if !self.is_development() || !self.is_on(env) {
             return;
         }
@@ -135,8 +123,7 @@ impl Traces {
     pub fn notes(&self, env: &str, now_ms: i64) -> Notes {
         let since_ms = now_ms - retention::limited_ms(LIFE_MS);
         let notes = self.book.notes.lock();
-        let notes =
-            (notes.values()).filter(|(own, note)| own == env && note.last_at_ms >= since_ms);
+        let notes = notes.values().filter(|(own, note)| own == env && note.last_at_ms >= since_ms);
         Notes {
             notes: notes.map(|(_, note)| note.clone()).collect(),
             is_incomplete: self.book.skipped_at_ms.load(Relaxed) > since_ms,
@@ -160,10 +147,7 @@ mod tests {
     }
 
     fn add(traces: &Traces, uid: &str, target: &str) {
-        let note = Note {
-            target: target.to_owned(),
-            ..Note::default()
-        };
+        let note = Note { target: target.to_owned(), ..Note::default() };
         traces.add_note("shop", uid, note, Some(&rawdoc! { "phone": uid }), NOW_MS);
     }
 
@@ -171,10 +155,7 @@ mod tests {
     fn a_production_node_notes_nothing() {
         let traces = node(false);
         add(&traces, "ann", "posts");
-        let call = Span {
-            action: FUNCTION.to_owned(),
-            ..Span::default()
-        };
+        let call = Span { action: FUNCTION.to_owned(), ..Span::default() };
         traces.add("shop", call, std::time::Duration::ZERO, NOW_MS);
         assert!(!traces.admits_note("shop"));
         assert_eq!(traces.notes("shop", NOW_MS), Notes::default());
@@ -188,11 +169,7 @@ mod tests {
         }
         traces.forget("shop", &["ann".to_owned()]);
         let notes = traces.notes("shop", NOW_MS).notes;
-        let seen = Vec::from_iter(
-            notes
-                .iter()
-                .map(|one| (&*one.form, one.count, one.users.join(","))),
-        );
+        let seen = Vec::from_iter(notes.iter().map(|one| (&*one.form, one.count, one.users.join(","))));
         assert_eq!(seen, [(r#"{"phone":"?"}"#, 4, "bob".to_owned())]);
         assert!(traces.notes("other", NOW_MS).notes.is_empty());
         assert!(traces.notes("shop", NOW_MS + LIFE_MS + 1).notes.is_empty());

@@ -17,14 +17,7 @@ pub use self::proto::{Note, Notes, SpansRequest};
 use crate::limits::MESSAGE_BYTES_MAX;
 use crate::{InsightPeers, Recorder};
 
-#[allow(
-    unreachable_pub,
-    unused_qualifications,
-    missing_docs,
-    clippy::all,
-    clippy::pedantic,
-    reason = "generated code"
-)]
+#[allow(unreachable_pub, unused_qualifications, missing_docs, clippy::all, clippy::pedantic, reason = "generated code")]
 mod proto {
     tonic::include_proto!("yunbase.peer.v1");
 }
@@ -40,19 +33,13 @@ pub async fn of_peers(peers: &InsightPeers, query: &SpansRequest) -> Vec<(u64, T
 
 /// [`super::Traces::refusals`] and the notes of the other nodes that respond. An older node returns other failures too.
 pub async fn refusals_of_peers(peers: &InsightPeers, env: &str) -> Vec<(u64, Counted, Notes)> {
-    let query = SpansRequest {
-        env: env.to_owned(),
-        refusals: true,
-        ..SpansRequest::default()
-    };
+    let query = SpansRequest { env: env.to_owned(), refusals: true, ..SpansRequest::default() };
     let answers = ask(peers, &query).await.into_iter();
     let counted = answers.map(|(node, mut trace, response)| {
         let (mut counts, notes) = (response.counts, response.notes.unwrap_or_default());
         if counts.is_empty() {
             // An older node returns both the call of a function and its request.
-            trace
-                .spans
-                .retain(|span| !span.action.starts_with("functions."));
+            trace.spans.retain(|span| !span.action.starts_with("functions."));
             counts.resize(trace.spans.len(), 1);
         }
         (node, trace.spans.into_iter().zip(counts).collect(), notes)
@@ -62,15 +49,12 @@ pub async fn refusals_of_peers(peers: &InsightPeers, env: &str) -> Vec<(u64, Cou
 
 async fn ask(peers: &InsightPeers, query: &SpansRequest) -> Vec<(u64, Trace, SpansResponse)> {
     let answers = peers.ask_by(|channel| {
-        let (mut client, query) = (
-            SpansClient::new(channel).max_decoding_message_size(MESSAGE_BYTES_MAX),
-            query.clone(),
-        );
+        let (mut client, query) =
+            (SpansClient::new(channel).max_decoding_message_size(MESSAGE_BYTES_MAX), query.clone());
         async move { client.find(query).await }
     });
-    let decoded = |(node, response): (u64, SpansResponse)| {
-        Some((node, Trace::decode(&*response.answer).ok()?, response))
-    };
+    let decoded =
+        |(node, response): (u64, SpansResponse)| Some((node, Trace::decode(&*response.answer).ok()?, response));
     answers.await.into_iter().filter_map(decoded).collect()
 }
 
@@ -78,57 +62,34 @@ async fn ask(peers: &InsightPeers, query: &SpansRequest) -> Vec<(u64, Trace, Spa
 pub async fn forget_on_peers(peers: &InsightPeers, env: &str, uids: &[String]) -> Vec<u64> {
     let answers = peers.ask_by(|channel| {
         let (env, uids) = (env.to_owned(), uids.to_vec());
-        async move {
-            SpansClient::new(channel)
-                .forget(ForgetRequest { env, uids })
-                .await
-        }
+        async move { SpansClient::new(channel).forget(ForgetRequest { env, uids }).await }
     });
     answers.await.into_iter().map(|(node, _)| node).collect()
 }
 
 /// Adds the service to `routes`, for the members of `map`.
 pub fn serve_peers(routes: Routes, recorder: Arc<Recorder>, map: SharedMap) -> Routes {
-    routes.add_service(SpansServer::with_interceptor(
-        PeerService(recorder),
-        PeerAuth::new(map),
-    ))
+    routes.add_service(SpansServer::with_interceptor(PeerService(recorder), PeerAuth::new(map)))
 }
 
 struct PeerService(Arc<Recorder>);
 
 #[tonic::async_trait]
 impl Spans for PeerService {
-    async fn find(
-        &self,
-        request: Request<SpansRequest>,
-    ) -> Result<Response<SpansResponse>, Status> {
+    async fn find(&self, request: Request<SpansRequest>) -> Result<Response<SpansResponse>, Status> {
         let (traces, query) = (&self.0.traces, request.get_ref());
         let (trace, counts) = if query.refusals {
             let (spans, counts) = traces.refusals(&query.env, now_ms()).into_iter().unzip();
-            (
-                Trace {
-                    spans,
-                    ..Trace::default()
-                },
-                counts,
-            )
+            (Trace { spans, ..Trace::default() }, counts)
         } else {
             (traces.find(query, now_ms()), Vec::new())
         };
         let answer = trace.encode_to_vec();
         let notes = query.refusals.then(|| traces.notes(&query.env, now_ms()));
-        Ok(Response::new(SpansResponse {
-            answer,
-            counts,
-            notes,
-        }))
+        Ok(Response::new(SpansResponse { answer, counts, notes }))
     }
 
-    async fn forget(
-        &self,
-        request: Request<ForgetRequest>,
-    ) -> Result<Response<ForgetResponse>, Status> {
+    async fn forget(&self, request: Request<ForgetRequest>) -> Result<Response<ForgetResponse>, Status> {
         let ForgetRequest { env, uids } = request.get_ref();
         self.0.traces.forget(env, uids);
         Ok(Response::new(ForgetResponse {}))

@@ -90,8 +90,7 @@ impl Traces {
         let is_listed = |span: &Span| {
             let is_thrown = span.action == FUNCTION && THROWN.contains(&span.code.as_str());
             let is_missing = span.code == ErrorCode::PathNotFound.as_str();
-            CODES.contains(&span.code.as_str())
-                || (self.is_development() && (is_thrown || is_missing))
+            CODES.contains(&span.code.as_str()) || (self.is_development() && (is_thrown || is_missing))
         };
         all.retain(|span| span.started_at_ms >= since_ms && is_listed(span));
         let explained: HashSet<_> = all.iter().map(|span| &span.parent_id).collect();

@@ -31,8 +31,7 @@ pub(super) fn bytes_of(span: &Span) -> usize {
 }
 
 fn ended_at_ms(span: &Span) -> i64 {
-    span.started_at_ms
-        .saturating_add_unsigned(span.took_us / 1000)
+    span.started_at_ms.saturating_add_unsigned(span.took_us / 1000)
 }
 
 impl Ring {
@@ -49,11 +48,7 @@ impl Ring {
 
 impl Rings {
     pub(super) fn new(bytes_max: usize) -> Self {
-        Self {
-            rings: HashMap::new(),
-            bytes: 0,
-            bytes_max,
-        }
+        Self { rings: HashMap::new(), bytes: 0, bytes_max }
     }
 
     pub(super) fn push(&mut self, env: &str, span: Arc<Span>) {
@@ -82,12 +77,9 @@ impl Rings {
             return Vec::new();
         };
         let latest = ring.spans.iter().rev().take(CHILDREN_SCAN_MAX);
-        let count = latest
-            .take_while(|span| ended_at_ms(span) >= call.started_at_ms - 1)
-            .count();
+        let count = latest.take_while(|span| ended_at_ms(span) >= call.started_at_ms - 1).count();
         let during = ring.spans.drain(ring.spans.len() - count..);
-        let (children, others): (Vec<_>, Vec<_>) =
-            during.partition(|span| span.parent_id == call.call_id);
+        let (children, others): (Vec<_>, Vec<_>) = during.partition(|span| span.parent_id == call.call_id);
         ring.spans.extend(others);
         let bytes: usize = children.iter().map(|span| bytes_of(span)).sum();
         ring.bytes -= bytes;
@@ -99,11 +91,7 @@ impl Rings {
     pub(super) fn drop_before(&mut self, limit_ms: impl Fn(&str) -> i64) {
         self.rings.retain(|env, ring| {
             let limit_ms = limit_ms(env);
-            while ring
-                .spans
-                .front()
-                .is_some_and(|span| ended_at_ms(span) < limit_ms)
-            {
+            while ring.spans.front().is_some_and(|span| ended_at_ms(span) < limit_ms) {
                 self.bytes -= ring.pop();
             }
             !ring.spans.is_empty()
@@ -119,12 +107,6 @@ impl Rings {
     }
 
     pub(super) fn copy_to(&self, env: &str, spans: &mut Vec<Arc<Span>>) {
-        spans.extend(
-            self.rings
-                .get(env)
-                .into_iter()
-                .flat_map(|ring| &ring.spans)
-                .cloned(),
-        );
+        spans.extend(self.rings.get(env).into_iter().flat_map(|ring| &ring.spans).cloned());
     }
 }

@@ -56,7 +56,7 @@ pub struct Waiting(pub Arc<Waiter>);
 impl Waiter {
     /// Counts the time until the result is dropped.
     pub fn wait(self: Arc<Self>) -> Waiting {
-        (self.state.lock().running.get_or_insert((0, Instant::now()))).0 += 1;
+        self.state.lock().running.get_or_insert((0, Instant::now())).0 += 1;
         Waiting(self)
     }
 
@@ -67,13 +67,13 @@ impl Waiter {
 
     /// When its scans were stopped or its time ran out.
     pub fn ended_at(&self) -> Option<Instant> {
-        (self.state.lock().ends_at).filter(|at| *at <= Instant::now())
+        self.state.lock().ends_at.filter(|at| *at <= Instant::now())
     }
 
     /// Records what a scan has found out.
     pub fn advise(&self, hint: &Hint) {
         let known = &mut self.state.lock().hint;
-        if (known.as_ref()).is_none_or(|known| known.documents <= hint.documents) {
+        if known.as_ref().is_none_or(|known| known.documents <= hint.documents) {
             *known = Some(hint.clone());
         }
     }
@@ -153,25 +153,12 @@ impl Waiters {
     }
 
     /// Registers a call under the ids of its keys.
-    pub fn open_call<'k>(
-        &self,
-        key_ids: impl Iterator<Item = &'k str>,
-        timeout: Duration,
-    ) -> OpenCall<'_> {
+    pub fn open_call<'k>(&self, key_ids: impl Iterator<Item = &'k str>, timeout: Duration) -> OpenCall<'_> {
         let ids: Vec<CallId> = key_ids.map(|id| self.call_id(id)).collect();
-        let waiter = Arc::new(Waiter {
-            timeout: Some(timeout),
-            ..Waiter::default()
-        });
+        let waiter = Arc::new(Waiter { timeout: Some(timeout), ..Waiter::default() });
         let mut entries = self.entries.lock();
-        ids.iter()
-            .for_each(|id| entries.insert(id.0, &waiter, None));
-        OpenCall {
-            waiters: self,
-            waiter,
-            ids,
-            is_settled: false,
-        }
+        ids.iter().for_each(|id| entries.insert(id.0, &waiter, None));
+        OpenCall { waiters: self, waiter, ids, is_settled: false }
     }
 
     /// A call that runs on this node, or has just ended.
@@ -183,10 +170,7 @@ impl Waiters {
     pub fn open_request(&self, env: &str, request_id: &str) -> Arc<Waiter> {
         let waiter = self.request(env, request_id).unwrap_or_default();
         if !request_id.is_empty() {
-            let (id, until) = (
-                self.hasher.hash_one((env, request_id)),
-                Instant::now() + LINGER,
-            );
+            let (id, until) = (self.hasher.hash_one((env, request_id)), Instant::now() + LINGER);
             self.entries.lock().insert(id, &waiter, Some(until));
         }
         waiter
@@ -200,11 +184,7 @@ impl Waiters {
 
     /// Gives a failed span the advice that its caller did not get.
     pub(super) fn explain(&self, env: &str, span: &mut Span) {
-        let id = if span.call_id.is_empty() {
-            &span.request_id
-        } else {
-            &span.call_id
-        };
+        let id = if span.call_id.is_empty() { &span.request_id } else { &span.call_id };
         if let Some(waiter) = self.request(env, id)
             && let Some((told, full)) = &waiter.state.lock().messages
             && *told == span.message
@@ -219,10 +199,8 @@ impl OpenCall<'_> {
     pub fn time_out(self, limit: Duration) -> Option<Hint> {
         self.waiter.stop();
         let state = self.waiter.state.lock();
-        let running = state
-            .running
-            .map_or(Duration::ZERO, |(_, since)| since.elapsed());
-        (state.hint.clone()).filter(|_| state.waited + running >= limit / CAUSE_DIVISOR)
+        let running = state.running.map_or(Duration::ZERO, |(_, since)| since.elapsed());
+        state.hint.clone().filter(|_| state.waited + running >= limit / CAUSE_DIVISOR)
     }
 }
 
@@ -250,11 +228,9 @@ mod tests {
     #[test]
     fn work_that_is_not_awaited_may_scan_until_the_time_limit() {
         let waiters = Waiters::default();
-        for (timeout, is_settled, has_ended) in [
-            (HOUR, false, Some(false)),
-            (Duration::ZERO, false, Some(true)),
-            (HOUR, true, None),
-        ] {
+        for (timeout, is_settled, has_ended) in
+            [(HOUR, false, Some(false)), (Duration::ZERO, false, Some(true)), (HOUR, true, None)]
+        {
             let mut open = waiters.open_call(["fn-a", "fn-b"].into_iter(), timeout);
             open.is_settled = is_settled;
             let ended = || Some(waiters.call(waiters.call_id("fn-b"))?.ended_at().is_some());
@@ -271,10 +247,7 @@ mod tests {
             let open = waiters.open_call(["fn-a"].into_iter(), limit);
             let scan = waiters.call(waiters.call_id("fn-a")).unwrap().wait();
             for documents in [1, 9, 5] {
-                scan.0.advise(&Hint {
-                    documents,
-                    text: "scans".into(),
-                });
+                scan.0.advise(&Hint { documents, text: "scans".into() });
             }
             std::thread::sleep(took);
             assert_eq!(open.time_out(limit).map(|hint| hint.documents), expected);

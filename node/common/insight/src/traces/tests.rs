@@ -7,20 +7,11 @@ use super::*;
 const NOW_MS: i64 = 1_767_225_600_000;
 
 fn request(id: &str, parent_id: &str, code: &str) -> Span {
-    Span {
-        request_id: id.into(),
-        parent_id: parent_id.into(),
-        code: code.into(),
-        ..Span::default()
-    }
+    Span { request_id: id.into(), parent_id: parent_id.into(), code: code.into(), ..Span::default() }
 }
 
 fn call(id: &str, call_id: &str, parent_id: &str, code: &str) -> Span {
-    Span {
-        action: FUNCTION.into(),
-        call_id: call_id.into(),
-        ..request(id, parent_id, code)
-    }
+    Span { action: FUNCTION.into(), call_id: call_id.into(), ..request(id, parent_id, code) }
 }
 
 fn add(traces: &Traces, env: &str, span: Span) {
@@ -52,11 +43,7 @@ fn any_id_of_a_trace_finds_all_of_it_and_nothing_else() {
     add(&traces, "a", call("other", "other", "", ""));
     add(&traces, "b", request("foreign", "key", ""));
     for id in ["page", "key", "inner", "query"] {
-        assert_eq!(
-            found(&traces, "a", &[id]),
-            ["inner", "page", "query"],
-            "{id}"
-        );
+        assert_eq!(found(&traces, "a", &[id]), ["inner", "page", "query"], "{id}");
     }
     assert_eq!(found(&traces, "a", &[]), ["page"]);
     assert_eq!(found(&traces, "a", &[""]), [""; 0]);
@@ -77,10 +64,7 @@ fn floods_displace_neither_failures_nor_other_environments() {
     assert_eq!(found(&traces, "a", &["old", "failed"]), ["failed", "step"]);
     assert_eq!(found(&traces, "b", &["quiet"]), ["quiet"]);
     let flood = traces.find(&query("a", &["flood"]), NOW_MS);
-    assert_eq!(
-        (flood.spans.len(), &*flood.spans[0].request_id),
-        (SPANS_MAX, "last")
-    );
+    assert_eq!((flood.spans.len(), &*flood.spans[0].request_id), (SPANS_MAX, "last"));
     assert!((10_000..BYTES_MAX / size_of::<Span>()).contains(&(flood.omitted as usize)));
 }
 
@@ -90,24 +74,15 @@ fn spans_end_with_their_environment_and_after_a_day() {
     for env in ["kept", "deleted", "recreated", UNPLACED] {
         add(&traces, env, request(env, "", "FAILED"));
     }
-    add(
-        &traces,
-        "kept",
-        request("expired token", "", "ACCESS_TOKEN_EXPIRED"),
-    );
+    add(&traces, "kept", request("expired token", "", "ACCESS_TOKEN_EXPIRED"));
     traces.follow(&ClusterMap {
-        environments: ["kept", "recreated"]
-            .map(|env| (env.to_owned(), GroupId(1)))
-            .into(),
+        environments: ["kept", "recreated"].map(|env| (env.to_owned(), GroupId(1))).into(),
         environments_made_at_ms: [("recreated".to_owned(), NOW_MS + 1)].into(),
         ..ClusterMap::default()
     });
     let counts = ["kept", "deleted", "recreated"].map(|env| found(&traces, env, &[]).len());
     assert_eq!(counts, [1, 0, 0]);
-    let all = SpansRequest {
-        with_unplaced: true,
-        ..query("kept", &[])
-    };
+    let all = SpansRequest { with_unplaced: true, ..query("kept", &[]) };
     assert_eq!(traces.find(&all, NOW_MS).spans.len(), 2);
     assert_eq!(traces.find(&all, NOW_MS + LIFE_MS).spans, []);
     traces.expire(NOW_MS + LIFE_MS + 1);
@@ -116,21 +91,14 @@ fn spans_end_with_their_environment_and_after_a_day() {
 
 #[test]
 fn a_long_payload_is_cut_between_characters() {
-    assert_eq!(
-        payload("茶".repeat(2000).as_bytes()),
-        "茶".repeat(1365) + "…"
-    );
+    assert_eq!(payload("茶".repeat(2000).as_bytes()), "茶".repeat(1365) + "…");
     assert_eq!(payload(b"{}"), "{}");
 }
 
 #[test]
 fn forgetting_a_user_removes_her_calls_and_what_they_called() {
     let traces = Traces::new(1);
-    let by = |uid: &str, span| Span {
-        caller_kind: "user".into(),
-        caller: uid.into(),
-        ..span
-    };
+    let by = |uid: &str, span| Span { caller_kind: "user".into(), caller: uid.into(), ..span };
     add(&traces, "demo", request("query", "inner", ""));
     add(&traces, "demo", call("nested", "inner", "outer", ""));
     add(&traces, "demo", by("ann", call("hers", "outer", "", "")));
@@ -145,10 +113,7 @@ fn forgetting_a_user_removes_her_calls_and_what_they_called() {
 fn frequent_refusals_and_invented_names_hide_no_other_refusal() {
     let traces = Traces::new(1);
     let refuse = |code: ErrorCode, target: &str| {
-        let span = Span {
-            target: target.into(),
-            ..request("r", "", code.as_str())
-        };
+        let span = Span { target: target.into(), ..request("r", "", code.as_str()) };
         add(&traces, "shop", span);
     };
     refuse(ErrorCode::DatabasePermissionDenied, "rare");
@@ -159,10 +124,7 @@ fn frequent_refusals_and_invented_names_hide_no_other_refusal() {
     }
     let found = traces.refusals("shop", NOW_MS);
     let count = |target: &str| Some(found.iter().find(|(span, _)| span.target == target)?.1);
-    assert_eq!(
-        ["rare", "frequent", "failed"].map(count),
-        [Some(1), Some(600), None]
-    );
+    assert_eq!(["rare", "frequent", "failed"].map(count), [Some(1), Some(600), None]);
     assert_eq!(found.len(), 2 + refusals::PER_CODE_MAX);
     assert_eq!(traces.refusals("shop", NOW_MS + LIFE_MS), []);
 }

@@ -10,10 +10,7 @@ const DOCUMENTS: u64 = 10_000;
 const BUILD: u64 = DOCUMENTS * BUILD_COST;
 
 fn fields(paths: &str) -> Vec<IndexField> {
-    let field = |path: &str| IndexField {
-        path: path.to_owned(),
-        descending: false,
-    };
+    let field = |path: &str| IndexField { path: path.to_owned(), descending: false };
     paths.split(',').map(field).collect()
 }
 
@@ -29,20 +26,11 @@ fn scan(paths: &str, wasted: u64) -> Finding {
 }
 
 fn by(requester: Option<u64>) -> Origin<'static> {
-    Origin {
-        env: "shop",
-        request_id: "r",
-        requester,
-        cause: "find",
-    }
+    Origin { env: "shop", request_id: "r", requester, cause: "find" }
 }
 
 fn users(waste: &Waste) -> Vec<Option<u64>> {
-    waste
-        .demands(1)
-        .iter()
-        .map(|demand| demand.requesters.user())
-        .collect()
+    waste.demands(1).iter().map(|demand| demand.requesters.user()).collect()
 }
 
 #[test]
@@ -62,16 +50,7 @@ fn a_node_asks_at_its_share_of_the_cost_and_for_longer_indexes_first() {
 fn a_scan_that_was_cut_off_counts_in_full() {
     let waste = Waste::default();
     for _ in 0..=BUILD_COST {
-        waste.add(
-            &by(None),
-            &[
-                Finding {
-                    is_cut_off: true,
-                    ..scan("a", 1)
-                },
-                scan("b", 1),
-            ],
-        );
+        waste.add(&by(None), &[Finding { is_cut_off: true, ..scan("a", 1) }, scan("b", 1)]);
     }
     assert_eq!(users(&waste), [None]);
 }
@@ -79,28 +58,10 @@ fn a_scan_that_was_cut_off_counts_in_full() {
 #[test]
 fn internal_scans_small_collections_and_ids_in_paths_do_not_count() {
     let (waste, large) = (Waste::default(), || scan("a", 2 * BUILD));
-    waste.add(
-        &Origin {
-            request_id: BACKUP_REQUEST_ID,
-            ..by(None)
-        },
-        &[large()],
-    );
-    waste.add(
-        &Origin {
-            env: &restore_area("shop"),
-            ..by(None)
-        },
-        &[large()],
-    );
-    let system = Finding {
-        collection: "_sys.users".into(),
-        ..large()
-    };
-    let small = Finding {
-        documents: DOCUMENTS_MIN - 1,
-        ..large()
-    };
+    waste.add(&Origin { request_id: BACKUP_REQUEST_ID, ..by(None) }, &[large()]);
+    waste.add(&Origin { env: &restore_area("shop"), ..by(None) }, &[large()]);
+    let system = Finding { collection: "_sys.users".into(), ..large() };
+    let small = Finding { documents: DOCUMENTS_MIN - 1, ..large() };
     waste.add(&by(None), &[system, small]);
     assert!(waste.entries.lock().is_empty());
 }
@@ -109,11 +70,7 @@ fn internal_scans_small_collections_and_ids_in_paths_do_not_count() {
 fn old_waste_decays() {
     let (waste, now) = (Waste::default(), Instant::now());
     for (half_lives, demands) in [(0, 0), (1, 0), (1, 1)] {
-        waste.add_at(
-            &by(None),
-            &[scan("a", BUILD * 6 / 10)],
-            now + HALF_LIFE * half_lives,
-        );
+        waste.add_at(&by(None), &[scan("a", BUILD * 6 / 10)], now + HALF_LIFE * half_lives);
         assert_eq!(waste.demands(1).len(), demands);
     }
 }
@@ -142,14 +99,7 @@ fn invented_queries_evict_nothing_of_the_app() {
     let floods: [(Flood, _, _); 3] = [
         (|_| by(Some(9)), Some(1), USER_ENTRIES_MAX + 1),
         (|n| by(Some(n)), None, ENTRIES_MAX + 1),
-        (
-            |_| Origin {
-                env: "other",
-                ..by(None)
-            },
-            None,
-            ENTRIES_MAX,
-        ),
+        (|_| Origin { env: "other", ..by(None) }, None, ENTRIES_MAX),
     ];
     for (flood, requester, entries) in floods {
         let waste = Waste::default();
@@ -171,16 +121,7 @@ fn a_successor_of_the_same_name_inherits_nothing() {
         ..ClusterMap::default()
     };
     let (waste, most) = (Waste::default(), || scan("a", BUILD * 9 / 10));
-    waste.add(
-        &by(None),
-        &[
-            most(),
-            Finding {
-                collection_id: 8,
-                ..most()
-            },
-        ],
-    );
+    waste.add(&by(None), &[most(), Finding { collection_id: 8, ..most() }]);
     for (created_ms, entries) in [(1, 2), (1, 2), (2, 0)] {
         waste.follow(&map(created_ms));
         assert_eq!(waste.entries.lock().len(), entries);
@@ -201,10 +142,7 @@ fn users_who_wait_for_the_index_of_another_make_it_the_apps() {
         uses: 0,
         bytes: 0,
     }];
-    let waiting = [Finding {
-        advice: Advice::Building("auto_a_1".to_owned()),
-        ..scan("a", 1)
-    }];
+    let waiting = [Finding { advice: Advice::Building("auto_a_1".to_owned()), ..scan("a", 1) }];
     let waste = Waste::default();
     for user in 1..=3 {
         waste.track(&indexes);

@@ -41,29 +41,19 @@ async fn an_operation_without_a_turn_by_its_deadline_never_begins() {
     let _all = environment.queues[Work::Call as usize].try_acquire_many(PERMITS);
     let deadline = (Instant::now() + TURN_MAX).into_std();
     let share = |work| Share(Some((environment.clone(), work)));
-    assert_eq!(
-        share(Work::Call).run(deadline, async { 1 }).await,
-        Err(Late)
-    );
-    assert_eq!(
-        share(Work::Database).run(deadline, async { 1 }).await,
-        Ok(1)
-    );
+    assert_eq!(share(Work::Call).run(deadline, async { 1 }).await, Err(Late));
+    assert_eq!(share(Work::Database).run(deadline, async { 1 }).await, Ok(1));
 }
 
 /// The turns after 20 periods in which each environment has this CPU time, time in turn, and queue.
 fn turns_after<const N: usize>(is_saturated: bool, use_ms: [(u64, u64, bool); N]) -> [u32; N] {
     let environments = [(); N].map(|()| Arc::new(Environment::default()));
     let mut state = Shares::default().state.into_inner();
-    state.environments = (0..N)
-        .map(|n| (n.to_string(), environments[n].clone()))
-        .collect();
+    state.environments = (0..N).map(|n| (n.to_string(), environments[n].clone())).collect();
     for _ in 0..20 {
         for (environment, (cpu_ms, in_turn_ms, has_queued)) in environments.iter().zip(use_ms) {
             Share(Some((environment.clone(), Work::Call))).charge(Duration::from_millis(cpu_ms));
-            environment
-                .in_turn_ns
-                .store(in_turn_ms * 1_000_000, Relaxed);
+            environment.in_turn_ns.store(in_turn_ms * 1_000_000, Relaxed);
             environment.has_queued.store(has_queued, Relaxed);
         }
         state.adjust(ADJUST_EVERY, is_saturated);
@@ -76,10 +66,7 @@ fn only_an_environment_that_delays_a_lighter_one_loses_turns() {
     let (few, all) = (turns_min(), turns_max());
     let (flood, steady, rare) = ((80, 3000, true), (2, 90, false), (1, 10, false));
     assert_eq!(turns_after(true, [flood, steady]), [few, all]);
-    assert_eq!(
-        turns_after(true, [flood, (5, 90, false), steady]),
-        [few, all, all]
-    );
+    assert_eq!(turns_after(true, [flood, (5, 90, false), steady]), [few, all, all]);
     assert_eq!(turns_after(false, [flood, steady]), [all, all]);
     assert_eq!(turns_after(true, [flood, rare]), [all, all]);
     assert_eq!(turns_after(true, [flood, (50, 3000, true)]), [all, all]);

@@ -24,10 +24,7 @@ fn members_keep_their_bytes() {
 
 #[test]
 fn bodies_that_are_no_object_are_refused() {
-    let limits = Limits {
-        body_members_max: 2,
-        ..Limits::default()
-    };
+    let limits = Limits { body_members_max: 2, ..Limits::default() };
     for (body, reason) in [
         (&b""[..], "one JSON object"),
         (b"[]", "one JSON object"),
@@ -54,10 +51,7 @@ fn depth_counts_brackets_outside_strings() {
 
 #[test]
 fn strings_are_unescaped_only_when_needed() {
-    assert!(matches!(
-        string_of(r#""plain""#),
-        Some(std::borrow::Cow::Borrowed("plain"))
-    ));
+    assert!(matches!(string_of(r#""plain""#), Some(std::borrow::Cow::Borrowed("plain"))));
     assert_eq!(string_of(r#""a\"b""#).unwrap(), "a\"b");
     assert_eq!(string_of("12"), None);
     assert_eq!(string_of("\""), None);
@@ -65,40 +59,23 @@ fn strings_are_unescaped_only_when_needed() {
 
 #[tokio::test]
 async fn large_bodies_are_refused_and_give_their_memory_back() {
-    let limits = Limits {
-        body_bytes_max: 10,
-        body_drain_bytes_max: 40,
-        ..Limits::default()
-    };
+    let limits = Limits { body_bytes_max: 10, body_drain_bytes_max: 40, ..Limits::default() };
     let memory = Arc::new(Semaphore::new(15));
-    let held = read(Body::from("0123456789"), &limits, &memory)
-        .await
-        .unwrap();
+    let held = read(Body::from("0123456789"), &limits, &memory).await.unwrap();
     assert_eq!(held.bytes, b"0123456789");
     assert_eq!(memory.available_permits(), 5);
-    let failure = read(Body::from("0123456"), &limits, &memory)
-        .await
-        .unwrap_err();
+    let failure = read(Body::from("0123456"), &limits, &memory).await.unwrap_err();
     assert_eq!(failure.code, "EXCEED_CONCURRENT_REQUEST_LIMIT");
     drop(held);
-    let failure = read(Body::from("0123456789a"), &limits, &memory)
-        .await
-        .unwrap_err();
+    let failure = read(Body::from("0123456789a"), &limits, &memory).await.unwrap_err();
     assert_eq!(failure.code, "EXCEED_REQUEST_SIZE_LIMIT");
     assert_eq!(memory.available_permits(), 15);
 }
 
 #[tokio::test]
 async fn a_body_that_never_ends_is_given_up() {
-    let limits = Limits {
-        body_read_timeout: Duration::from_millis(20),
-        ..Limits::default()
-    };
-    let endless = Body::from_stream(futures::stream::pending::<
-        Result<bytes::Bytes, std::io::Error>,
-    >());
-    let failure = read(endless, &limits, &Arc::new(Semaphore::new(100)))
-        .await
-        .unwrap_err();
+    let limits = Limits { body_read_timeout: Duration::from_millis(20), ..Limits::default() };
+    let endless = Body::from_stream(futures::stream::pending::<Result<bytes::Bytes, std::io::Error>>());
+    let failure = read(endless, &limits, &Arc::new(Semaphore::new(100))).await.unwrap_err();
     assert_eq!(failure.code, "SERVER_TIMEOUT");
 }

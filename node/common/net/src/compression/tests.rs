@@ -60,9 +60,7 @@ async fn bodies_of_any_size_and_content_decode_to_the_same_bytes() {
             assert_eq!(response.headers()["vary"], "accept-encoding");
             let bytes = response.into_body().collect().await.unwrap().to_bytes();
             let mut decoded = Vec::new();
-            GzDecoder::new(&bytes[..])
-                .read_to_end(&mut decoded)
-                .unwrap();
+            GzDecoder::new(&bytes[..]).read_to_end(&mut decoded).unwrap();
             assert!(decoded == sent, "{size} bytes with the mask {mask}");
         }
     }

@@ -91,11 +91,7 @@ impl Drain {
         let count = &mut self.counts.lock()[began as usize];
         count.running += 1;
         count.last_start = Some(Instant::now());
-        Work {
-            drain: self.clone(),
-            began,
-            is_stream: false,
-        }
+        Work { drain: self.clone(), began, is_stream: false }
     }
 
     /// Whether any such work is in progress, not counting idle streams.
@@ -106,7 +102,7 @@ impl Drain {
 
     /// Whether any work has started in the last `period`.
     pub fn has_started_within(&self, period: Duration) -> bool {
-        (self.counts.lock().iter()).any(|count| is_within(count.last_start, period))
+        self.counts.lock().iter().any(|count| is_within(count.last_start, period))
     }
 }
 
@@ -128,11 +124,7 @@ impl Work {
         });
         let drain = self.drain.clone();
         let over = async move { drain.reached(Phase::Over).await };
-        Body::new(Streamed {
-            body,
-            work: self,
-            over: over.boxed().fuse(),
-        })
+        Body::new(Streamed { body, work: self, over: over.boxed().fuse() })
     }
 
     fn update(&self, change: impl FnOnce(&mut Count)) {
@@ -159,13 +151,10 @@ impl HttpBody for Streamed {
     type Data = Bytes;
     type Error = axum::Error;
 
-    fn poll_frame(
-        mut self: Pin<&mut Self>,
-        cx: &mut Context<'_>,
-    ) -> Poll<Option<Result<Frame<Bytes>, axum::Error>>> {
+    fn poll_frame(mut self: Pin<&mut Self>, cx: &mut Context<'_>) -> Poll<Option<Result<Frame<Bytes>, axum::Error>>> {
         let next = Pin::new(&mut self.body).poll_frame(cx);
         if next.is_ready() {
-            (self.work).update(|count| count.last_frame = Some(Instant::now()));
+            self.work.update(|count| count.last_frame = Some(Instant::now()));
             return next;
         }
         ready!(self.over.poll_unpin(cx));

@@ -92,16 +92,13 @@ impl HttpBody for Interleaved {
     type Data = Bytes;
     type Error = axum::Error;
 
-    fn poll_frame(
-        mut self: Pin<&mut Self>,
-        cx: &mut Context<'_>,
-    ) -> Poll<Option<Result<Frame<Bytes>, axum::Error>>> {
+    fn poll_frame(mut self: Pin<&mut Self>, cx: &mut Context<'_>) -> Poll<Option<Result<Frame<Bytes>, axum::Error>>> {
         let next = ready!(Pin::new(&mut self.body).poll_frame(cx));
         if let Some(Ok(frame)) = &next
             && let Some(data) = frame.data_ref()
         {
             self.kind.count(data.len());
-            (self.meter.counted_ahead).fetch_add(data.len(), Ordering::Relaxed);
+            self.meter.counted_ahead.fetch_add(data.len(), Ordering::Relaxed);
         }
         Poll::Ready(next)
     }
@@ -127,11 +124,7 @@ impl Connected for PeerSocket {
 }
 
 impl AsyncRead for PeerSocket {
-    fn poll_read(
-        mut self: Pin<&mut Self>,
-        cx: &mut Context<'_>,
-        into: &mut ReadBuf<'_>,
-    ) -> Poll<io::Result<()>> {
+    fn poll_read(mut self: Pin<&mut Self>, cx: &mut Context<'_>, into: &mut ReadBuf<'_>) -> Poll<io::Result<()>> {
         let before = into.filled().len();
         ready!(Pin::new(&mut self.0).poll_read(cx, into))?;
         Kind::Nodes.count(into.filled().len() - before);
@@ -140,11 +133,7 @@ impl AsyncRead for PeerSocket {
 }
 
 impl AsyncWrite for PeerSocket {
-    fn poll_write(
-        mut self: Pin<&mut Self>,
-        cx: &mut Context<'_>,
-        bytes: &[u8],
-    ) -> Poll<io::Result<usize>> {
+    fn poll_write(mut self: Pin<&mut Self>, cx: &mut Context<'_>, bytes: &[u8]) -> Poll<io::Result<usize>> {
         let written = ready!(Pin::new(&mut self.0).poll_write(cx, bytes))?;
         Kind::Nodes.count(written);
         Poll::Ready(Ok(written))
@@ -195,7 +184,7 @@ mod tests {
     #[tokio::test]
     async fn an_interleaved_body_is_not_counted_again_at_the_socket() {
         let meter = Arc::new(Meter::default());
-        let body = (meter.clone()).interleaved(Body::from(vec![0_u8; 100]), Kind::Sites);
+        let body = meter.clone().interleaved(Body::from(vec![0_u8; 100]), Kind::Sites);
         assert_eq!(body.size_hint().exact(), Some(100));
         axum::body::to_bytes(body, 100).await.unwrap();
         assert_eq!(Kind::Sites.sent(), 100);

@@ -95,9 +95,7 @@ impl Server {
         }
         let socket = Box::new(socket);
         Ok(match &self.port.tls {
-            Some(tls) if first == [TLS_HANDSHAKE] => {
-                tls.accept(socket).await?.map(|socket| (socket, true))
-            }
+            Some(tls) if first == [TLS_HANDSHAKE] => tls.accept(socket).await?.map(|socket| (socket, true)),
             _ => Some((socket, false)),
         })
     }
@@ -127,13 +125,9 @@ impl Server {
             has_sent_request: AtomicBool::new(false),
             meter,
         });
-        let builder = builder(HttpLimits {
-            header_timeout: idle_timeout,
-            ..limits
-        });
+        let builder = builder(HttpLimits { header_timeout: idle_timeout, ..limits });
         let service = service_fn(|request| client.clone().respond(request));
-        let mut connection =
-            pin!(builder.serve_connection_with_upgrades(TokioIo::new(socket), service));
+        let mut connection = pin!(builder.serve_connection_with_upgrades(TokioIo::new(socket), service));
         let silent = async {
             sleep_until(deadline).await;
             if client.has_sent_request.load(Ordering::Relaxed) {
@@ -153,10 +147,7 @@ impl Server {
 }
 
 impl Client {
-    async fn respond(
-        self: Arc<Self>,
-        mut request: Request<Incoming>,
-    ) -> Result<Response, Infallible> {
+    async fn respond(self: Arc<Self>, mut request: Request<Incoming>) -> Result<Response, Infallible> {
         let (Server { router, port }, began) = (&*self.server, Instant::now());
         self.has_sent_request.store(true, Ordering::Relaxed);
         let address = port.proxies.client_of(self.peer, request.headers());
@@ -169,7 +160,7 @@ impl Client {
             add_host(&mut request);
         }
         let is_http1 = request.version() <= Version::HTTP_11;
-        let kind = (port.counters.traffic).unwrap_or_else(|| kind_of_path(request.uri().path()));
+        let kind = port.counters.traffic.unwrap_or_else(|| kind_of_path(request.uri().path()));
         let drain = port.connections.drain();
         let work = delays_stop(request.uri().path(), kind).then(|| drain.start());
         let needs_tls = port.tls.is_some() && !self.is_secure && !self.is_proxy;
@@ -232,10 +223,7 @@ mod tests {
     struct OneByte;
 
     impl Tls for OneByte {
-        fn accept(
-            &self,
-            mut socket: Box<dyn Socket>,
-        ) -> BoxFuture<'_, std::io::Result<Option<Box<dyn Socket>>>> {
+        fn accept(&self, mut socket: Box<dyn Socket>) -> BoxFuture<'_, std::io::Result<Option<Box<dyn Socket>>>> {
             Box::pin(async move { socket.read_u8().await.map(|_| Some(socket)) })
         }
     }
@@ -245,10 +233,7 @@ mod tests {
         let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
         let address = listener.local_addr().unwrap();
         let port = Port {
-            limits: HttpLimits {
-                header_timeout: Duration::from_secs(1),
-                ..HttpLimits::default()
-            },
+            limits: HttpLimits { header_timeout: Duration::from_secs(1), ..HttpLimits::default() },
             proxies: TrustedProxies::parse(proxies).unwrap(),
             connections: Connections::new(4, 0),
             tls: Some(Arc::new(OneByte)),
@@ -284,10 +269,7 @@ mod tests {
         let router = Router::new().fallback(async || "served");
         tokio::spawn(serve_port(listener, router, port, stopping));
         for mut stream in queued {
-            stream
-                .write_all(b"GET / HTTP/1.1\r\nhost: a\r\n\r\n")
-                .await
-                .unwrap();
+            stream.write_all(b"GET / HTTP/1.1\r\nhost: a\r\n\r\n").await.unwrap();
             let mut response = String::new();
             stream.read_to_string(&mut response).await.unwrap();
             assert!(response.contains("connection: close") && response.ends_with("served"));

@@ -22,7 +22,7 @@ pub(super) type FenceOfKey = Arc<dyn Fn(&str) -> Option<Arc<dyn Fence>> + Send +
 
 /// The key is not verified here: a fence can only refuse a request.
 fn key_id(authorization: &str) -> Option<&str> {
-    (authorization.split([' ', '=', '.', '/'])).find(|word| FunctionKeys::is_id(word))
+    authorization.split([' ', '=', '.', '/']).find(|word| FunctionKeys::is_id(word))
 }
 
 pub(super) async fn serve(fence_of: FenceOfKey, request: Request, next: Next) -> Response {

@@ -52,8 +52,7 @@ pub(super) fn position(offset: u64) -> Vec<u8> {
 }
 
 fn may_be_sorted(find: &FindOp) -> bool {
-    let is_by_id = find.sort.is_empty()
-        || (find.sort == bson::rawdoc! { "_id": 1 } && !has_option(find, "$collation"));
+    let is_by_id = find.sort.is_empty() || (find.sort == bson::rawdoc! { "_id": 1 } && !has_option(find, "$collation"));
     let mut windows = find.filter.as_bytes().windows(NEAR.len());
     !is_by_id || windows.any(|bytes| bytes == NEAR)
 }

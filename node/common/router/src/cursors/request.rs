@@ -43,9 +43,7 @@ impl Request {
             && let Some(token) = find.after.strip_prefix(TOKEN_PREFIX)
         {
             let request = Self::of_token(token);
-            return request
-                .map(Some)
-                .ok_or_else(|| invalid("the token is truncated"));
+            return request.map(Some).ok_or_else(|| invalid("the token is truncated"));
         }
         let Some((op, options)) = split(op)? else {
             return Ok(None);
@@ -63,24 +61,12 @@ impl Request {
         let (snapshot, rest) = token.split_first_chunk()?;
         let (query, rest) = rest.split_first_chunk()?;
         let (page, _position) = rest.split_first_chunk()?;
-        Some(Self {
-            snapshot: *snapshot,
-            query: *query,
-            page: u64::from_be_bytes(*page),
-            opens: None,
-        })
+        Some(Self { snapshot: *snapshot, query: *query, page: u64::from_be_bytes(*page), opens: None })
     }
 
     /// The token of a page. It ends with the `after` that continues a find without the cursor.
     pub(super) fn token(snapshot: Id, query: Id, page: u64, position: &[u8]) -> Vec<u8> {
-        [
-            &TOKEN_PREFIX[..],
-            &snapshot,
-            &query,
-            &page.to_be_bytes(),
-            position,
-        ]
-        .concat()
+        [&TOKEN_PREFIX[..], &snapshot, &query, &page.to_be_bytes(), position].concat()
     }
 
     /// Whether the request begins a snapshot, which needs a read barrier.
@@ -122,14 +108,14 @@ fn split(op: &Op) -> Result<Option<(Op, Options)>, Failure> {
         Op::Aggregate { pipeline, .. } => pipeline.last().map(AsRef::as_ref),
         _ => None,
     };
-    let Some((holder, Ok(Some(operand)))) = holder.map(|holder| (holder, holder.get("$cursor")))
-    else {
+    let Some((holder, Ok(Some(operand)))) = holder.map(|holder| (holder, holder.get("$cursor"))) else {
         return Ok(None);
     };
     let options = match operand {
         RawBsonRef::Boolean(true) => Options::default(),
-        RawBsonRef::Document(options) => bson::deserialize_from_slice(options.as_bytes())
-            .map_err(|error| invalid(&error.to_string()))?,
+        RawBsonRef::Document(options) => {
+            bson::deserialize_from_slice(options.as_bytes()).map_err(|error| invalid(&error.to_string()))?
+        }
         _ => return Err(invalid("'$cursor' is neither true nor an object")),
     };
     let mut rest = RawDocumentBuf::new();
@@ -150,10 +136,7 @@ fn split(op: &Op) -> Result<Option<(Op, Options)>, Failure> {
 
 fn id_of(name: &str) -> Id {
     let mut id = Id::default();
-    blake3::Hasher::new()
-        .update(name.as_bytes())
-        .finalize_xof()
-        .fill(&mut id);
+    blake3::Hasher::new().update(name.as_bytes()).finalize_xof().fill(&mut id);
     id
 }
 

@@ -63,16 +63,8 @@ impl Worker {
     pub(super) fn run(self, now_ms: i64) {
         let active_at = Cell::new(Instant::now());
         let expired = || self.has_expired(&active_at);
-        let budget = Budget {
-            documents_examined_max: u64::MAX,
-            ..Budget::new(&expired).with_spill(&self.spill)
-        };
-        let mut session = Session {
-            worker: &self,
-            active_at: &active_at,
-            pending: None,
-            sent: None,
-        };
+        let budget = Budget { documents_examined_max: u64::MAX, ..Budget::new(&expired).with_spill(&self.spill) };
+        let mut session = Session { worker: &self, active_at: &active_at, pending: None, sent: None };
         let served = self.database.with_reader(&budget, now_ms, |reader| {
             while session.serve_query(reader) {}
             Ok(())
@@ -83,9 +75,7 @@ impl Worker {
     }
 
     fn has_expired(&self, active_at: &Cell<Instant>) -> bool {
-        self.threads.is_stopping()
-            || self.database.is_restoring()
-            || active_at.get().elapsed() > IDLE_TIMEOUT
+        self.threads.is_stopping() || self.database.is_restoring() || active_at.get().elapsed() > IDLE_TIMEOUT
     }
 }
 
@@ -127,10 +117,7 @@ impl Session<'_> {
         };
         let (outcome, findings) = advice::observe(|| reader.stream(&worker.key.0, &op, &mut add));
         origin.report(&findings, || cause_of_read(&op));
-        let last = outcome.map_err(Failure::from).map(|()| OpReply::Found {
-            documents: page,
-            next: Vec::new(),
-        });
+        let last = outcome.map_err(Failure::from).map(|()| OpReply::Found { documents: page, next: Vec::new() });
         let is_complete = is_wanted && self.deliver(query, number, last);
         // A query that was not read to its end has expired, or has been replaced by the pending one.
         self.pending.is_some() || (is_complete && keep)
@@ -170,9 +157,7 @@ impl Session<'_> {
             };
             self.active_at.set(Instant::now());
             match &self.sent {
-                Some((query, page, reply))
-                    if (*query, *page) == (ask.request.query, ask.request.page) =>
-                {
+                Some((query, page, reply)) if (*query, *page) == (ask.request.query, ask.request.page) => {
                     let _ = ask.reply.send(reply.clone());
                 }
                 _ => return Some(ask),

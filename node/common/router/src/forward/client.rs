@@ -49,11 +49,7 @@ pub struct ForwardPool {
 impl ForwardPool {
     /// A pool without connections.
     pub fn new(endpoints: EndpointFactory) -> Self {
-        Self {
-            endpoints,
-            limits: StreamLimits::default(),
-            streams: Mutex::new(HashMap::new()),
-        }
+        Self { endpoints, limits: StreamLimits::default(), streams: Mutex::new(HashMap::new()) }
     }
 
     /// Sends `request` to node `to` and waits for its answer until `deadline`.
@@ -67,37 +63,23 @@ impl ForwardPool {
         let stream = self.stream(to)?;
         let Ok(answer) = stream.waiting.wait() else {
             self.forget(to, &stream);
-            return Err(ForwardError::NotSent(
-                to,
-                "the stream has just closed".to_owned(),
-            ));
+            return Err(ForwardError::NotSent(to, "the stream has just closed".to_owned()));
         };
-        let item = ForwardItem {
-            id: answer.id(),
-            body: body.into(),
-        };
+        let item = ForwardItem { id: answer.id(), body: body.into() };
         let late = tokio::time::Instant::from_std(deadline);
         match tokio::time::timeout_at(late, stream.outbound.send(item)).await {
             Ok(Ok(())) => {}
             Ok(Err(_)) | Err(_) => {
                 self.forget(to, &stream);
-                return Err(ForwardError::NotSent(
-                    to,
-                    "the stream is closed or full".to_owned(),
-                ));
+                return Err(ForwardError::NotSent(to, "the stream is closed or full".to_owned()));
             }
         }
-        tokio::time::timeout_at(late, answer)
-            .await
-            .unwrap_or(Err(ForwardError::Unknown(to)))
+        tokio::time::timeout_at(late, answer).await.unwrap_or(Err(ForwardError::Unknown(to)))
     }
 
     fn stream(&self, to: u64) -> Result<Arc<PeerStream>, ForwardError> {
         let mut streams = self.streams.lock();
-        if let Some(stream) = streams
-            .get(&to)
-            .filter(|stream| !stream.waiting.has_ended())
-        {
+        if let Some(stream) = streams.get(&to).filter(|stream| !stream.waiting.has_ended()) {
             return Ok(stream.clone());
         }
         let endpoint = (self.endpoints)(to).map_err(|reason| ForwardError::NotSent(to, reason))?;
@@ -108,10 +90,7 @@ impl ForwardPool {
 
     fn forget(&self, to: u64, stream: &Arc<PeerStream>) {
         let mut streams = self.streams.lock();
-        if streams
-            .get(&to)
-            .is_some_and(|present| Arc::ptr_eq(present, stream))
-        {
+        if streams.get(&to).is_some_and(|present| Arc::ptr_eq(present, stream)) {
             streams.remove(&to);
         }
     }
@@ -128,10 +107,7 @@ struct PeerStream {
 impl PeerStream {
     fn open(to: u64, endpoint: Endpoint, limits: StreamLimits) -> Arc<Self> {
         let (outbound, queued) = mpsc::channel(limits.in_flight_max);
-        let stream = Arc::new(Self {
-            outbound,
-            waiting: Waiting::default(),
-        });
+        let stream = Arc::new(Self { outbound, waiting: Waiting::default() });
         let waiting = stream.waiting.clone();
         tokio::spawn(async move {
             let failure = run(to, endpoint, limits, queued, &waiting).await;
@@ -164,8 +140,7 @@ async fn run(
     let mut client = ForwardClient::new(channel)
         .max_decoding_message_size(FRAME_BYTES_MAX)
         .max_encoding_message_size(FRAME_BYTES_MAX);
-    let frames = batches(queued, limits, |item: &ForwardItem| item.body.len())
-        .map(|items| ForwardFrame { items });
+    let frames = batches(queued, limits, |item: &ForwardItem| item.body.len()).map(|items| ForwardFrame { items });
     let mut inbound = match client.open(frames).await {
         Ok(response) => response.into_inner(),
         Err(_) => return ForwardError::Unknown(to),

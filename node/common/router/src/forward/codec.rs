@@ -5,9 +5,7 @@ use bincode::Options as _;
 use bson::RawDocumentBuf;
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
-use yunbase_base::call::{
-    Caller, EndUser, Failure, ReadLevel, Retry, SessionSequence, login_type_of,
-};
+use yunbase_base::call::{Caller, EndUser, Failure, ReadLevel, Retry, SessionSequence, login_type_of};
 use yunbase_base::transact::Step;
 use yunbase_docdb_core::change_log::Change;
 use yunbase_docdb_core::op::{FindOp, Op, OpReply};
@@ -170,15 +168,12 @@ pub enum ForwardResponse {
 impl ForwardRequest {
     /// The caller, as authenticated by the sending node.
     pub fn caller(&self) -> Caller {
-        self.key_id
-            .clone()
-            .map_or(Caller::System, |key_id| Caller::Administrator { key_id })
+        self.key_id.clone().map_or(Caller::System, |key_id| Caller::Administrator { key_id })
     }
 
     /// The exactly-once name.
     pub fn session(&self) -> Option<SessionSequence> {
-        self.session
-            .map(|(session, sequence)| SessionSequence { session, sequence })
+        self.session.map(|(session, sequence)| SessionSequence { session, sequence })
     }
 }
 
@@ -189,11 +184,7 @@ impl From<Failure> for ForwardResponse {
             Retry::Safe => 1,
             Retry::SameSequence => 2,
         };
-        Self::Failed {
-            code: failure.code.into_owned(),
-            message: failure.message,
-            retry,
-        }
+        Self::Failed { code: failure.code.into_owned(), message: failure.message, retry }
     }
 }
 
@@ -226,10 +217,7 @@ pub fn level(code: u8) -> ReadLevel {
 }
 
 fn options() -> impl bincode::Options {
-    bincode::DefaultOptions::new()
-        .with_fixint_encoding()
-        .reject_trailing_bytes()
-        .with_limit(MESSAGE_BYTES_MAX)
+    bincode::DefaultOptions::new().with_fixint_encoding().reject_trailing_bytes().with_limit(MESSAGE_BYTES_MAX)
 }
 
 /// Encodes a message with its envelope.
@@ -244,12 +232,12 @@ pub fn encode<T: Serialize>(message: &T) -> Result<Vec<u8>, String> {
 /// Decodes a message; refuses other versions, damage and trailing bytes.
 pub fn decode<T: DeserializeOwned>(bytes: &[u8]) -> Result<T, String> {
     match bytes {
-        [MAGIC, VERSION, body @ ..] => options()
-            .deserialize(body)
-            .map_err(|error| format!("failed to decode a forwarded call: {error}")),
-        [MAGIC, version, ..] => Err(format!(
-            "forwarded call has version {version}; this node supports version {VERSION}"
-        )),
+        [MAGIC, VERSION, body @ ..] => {
+            options().deserialize(body).map_err(|error| format!("failed to decode a forwarded call: {error}"))
+        }
+        [MAGIC, version, ..] => {
+            Err(format!("forwarded call has version {version}; this node supports version {VERSION}"))
+        }
         _ => Err("not a forwarded call".to_owned()),
     }
 }
@@ -263,9 +251,7 @@ mod tests {
         let request = ForwardRequest {
             env: "demo".into(),
             group: 3,
-            body: ForwardBody::Write(Op::CreateCollection {
-                collection: "todo".into(),
-            }),
+            body: ForwardBody::Write(Op::CreateCollection { collection: "todo".into() }),
             key_id: Some("AK".into()),
             session: Some((7, 9)),
             remaining_ms: 100,

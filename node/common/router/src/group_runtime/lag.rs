@@ -30,8 +30,7 @@ impl Lag {
 
     /// Records that a barrier has taken too long.
     pub(super) fn note(&self, now: Instant) {
-        self.until_ms
-            .fetch_max(self.millis(now + DIVERSION), Relaxed);
+        self.until_ms.fetch_max(self.millis(now + DIVERSION), Relaxed);
     }
 
     /// Reads the clock only during a diversion.
@@ -41,10 +40,7 @@ impl Lag {
             return false;
         }
         self.millis(now()) < until_ms
-            || (self
-                .until_ms
-                .compare_exchange(until_ms, 0, Relaxed, Relaxed))
-            .is_err_and(|newer| newer != 0)
+            || self.until_ms.compare_exchange(until_ms, 0, Relaxed, Relaxed).is_err_and(|newer| newer != 0)
     }
 }
 
@@ -60,10 +56,7 @@ mod tests {
         assert!(!lag.diverts(|| unreachable!()));
         lag.note(at(3));
         lag.note(at(1));
-        assert_eq!(
-            [7, 8].map(|seconds| lag.diverts(|| at(seconds))),
-            [true, false]
-        );
+        assert_eq!([7, 8].map(|seconds| lag.diverts(|| at(seconds))), [true, false]);
         assert!(!lag.diverts(|| unreachable!()));
     }
 }

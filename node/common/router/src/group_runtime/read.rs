@@ -52,12 +52,7 @@ impl GroupRuntime {
             Err(failure) => return Attempt::Done(Err(failure)),
         };
         let barrier = match level {
-            _ if cursor
-                .as_ref()
-                .is_some_and(|cursor| !cursor.takes_snapshot()) =>
-            {
-                None
-            }
+            _ if cursor.as_ref().is_some_and(|cursor| !cursor.takes_snapshot()) => None,
             ReadLevel::Stale => None,
             _ if self.needs_no_barrier(env) => None,
             ReadLevel::Lease => Some(Barrier::Lease),
@@ -67,8 +62,7 @@ impl GroupRuntime {
         if let Some(barrier) = barrier {
             // Without group 0, a node knows no other node to ask.
             let may_divert = self.id().0 != 0 && !self.is_leader();
-            let patience =
-                Some(began + BARRIER_WAIT_MAX).filter(|end| may_divert && *end < deadline);
+            let patience = Some(began + BARRIER_WAIT_MAX).filter(|end| may_divert && *end < deadline);
             let late = patience.unwrap_or(deadline).into();
             if let Err(error) = self.group.read_barrier_by(barrier, late).await {
                 let now = Instant::now();
@@ -85,13 +79,11 @@ impl GroupRuntime {
         let now_ms = (self.now_ms)();
         let origin = || self.origin(env, request_id, requester::current());
         if let Some(request) = cursor {
-            return Attempt::Done(
-                Box::pin(self.cursors.page(origin(), request, now_ms, deadline)).await,
-            );
+            return Attempt::Done(Box::pin(self.cursors.page(origin(), request, now_ms, deadline)).await);
         }
         let cost = ReadCost::of(&op);
         if cost == ReadCost::Point {
-            let outcome = (self.database).read(env, &op, &Budget::new(&|| false), now_ms);
+            let outcome = self.database.read(env, &op, &Budget::new(&|| false), now_ms);
             return Attempt::Done(outcome.map_err(Failure::from));
         }
         let profile = Profile::of(env, &op, cost);
@@ -104,9 +96,12 @@ impl GroupRuntime {
             outcome: Ok(OpReply::Done),
         };
         let mut search = Search::new(query, origin(), profile, deadline);
-        Attempt::Done(search.run().await.and_then(|()| {
-            Ok(search.finish(|query| std::mem::replace(&mut query.outcome, Ok(OpReply::Done)))?)
-        }))
+        Attempt::Done(
+            search
+                .run()
+                .await
+                .and_then(|()| Ok(search.finish(|query| std::mem::replace(&mut query.outcome, Ok(OpReply::Done)))?)),
+        )
     }
 }
 
@@ -122,24 +117,19 @@ struct Query {
 impl Job for Query {
     type Output = ();
 
-    fn attempt(
-        &mut self,
-        database: &Database,
-        env: &str,
-        expired: &dyn Fn() -> bool,
-    ) -> Result<(), Failure> {
+    fn attempt(&mut self, database: &Database, env: &str, expired: &dyn Fn() -> bool) -> Result<(), Failure> {
         let budget = Budget {
             documents_examined_max: self.documents_examined_max,
             ..Budget::new(expired).with_spill(&self.spill)
         };
         self.outcome = database.read(env, &self.op, &budget, self.now_ms);
         self.examined = budget.examined.get();
-        (self.outcome.as_ref().map(drop)).map_err(|error| error.clone().into())
+        self.outcome.as_ref().map(drop).map_err(|error| error.clone().into())
     }
 
     fn collection(&self) -> Option<&str> {
         // Looking at a plan must not create an index.
-        (self.op.collection()).filter(|_| !matches!(*self.op, Op::Explain(_)))
+        self.op.collection().filter(|_| !matches!(*self.op, Op::Explain(_)))
     }
 
     fn cause(&self) -> String {

@@ -21,16 +21,8 @@ impl GroupRuntime {
     /// Carries out a write: plans it here and proposes it, step by step. `request_id` is what it is remembered by should it be costly
     /// to find its documents.
     pub async fn write(&self, request: WriteRequest, request_id: &str) -> Attempt<OpReply> {
-        let WriteRequest {
-            env,
-            op,
-            session,
-            deadline,
-        } = request;
-        let session = SessionSequence {
-            session: session.session,
-            sequence: session.sequence,
-        };
+        let WriteRequest { env, op, session, deadline } = request;
+        let session = SessionSequence { session: session.session, sequence: session.sequence };
         if let Some(bytes) = self.database.index_bytes(&env, &op)
             && let Err(failure) = self.recorder.room().check_index(bytes)
         {
@@ -40,9 +32,7 @@ impl GroupRuntime {
         let profile = Profile::of(&env, &op, ReadCost::of(&op));
         let author = author::current().map(Arc::unwrap_or_clone);
         let plan = match WritePlan::new(&env, op, Some(session)) {
-            Ok(plan) => Box::new(
-                (plan.with_author(author)).with_documents_examined_max(documents_examined_max),
-            ),
+            Ok(plan) => Box::new(plan.with_author(author).with_documents_examined_max(documents_examined_max)),
             Err(error) => return Attempt::Done(Err(error.into())),
         };
         let has_patterns = plan.has_patterns();
@@ -60,11 +50,7 @@ impl GroupRuntime {
                 changed: 0,
             };
             let origin = self.origin(&env, request_id, requester::current());
-            let profile = if has_patterns {
-                profile.with_patterns()
-            } else {
-                profile
-            };
+            let profile = if has_patterns { profile.with_patterns() } else { profile };
             Planner::Searching(Search::new(lookup, origin, profile, deadline))
         } else {
             Planner::Direct(plan)
@@ -72,12 +58,7 @@ impl GroupRuntime {
         self.take_steps(planner, has_patterns, deadline).await
     }
 
-    async fn take_steps(
-        &self,
-        mut planner: Planner,
-        has_patterns: bool,
-        deadline: Instant,
-    ) -> Attempt<OpReply> {
+    async fn take_steps(&self, mut planner: Planner, has_patterns: bool, deadline: Instant) -> Attempt<OpReply> {
         // Once a step was carried out, a later one that did nothing must not read as "nothing happened".
         let mut has_begun = false;
         let refused = |failure: Failure, has_begun: bool| match has_begun {
@@ -88,9 +69,7 @@ impl GroupRuntime {
         };
         loop {
             let step = match &mut planner {
-                Planner::Direct(plan) => {
-                    (plan.next(&self.database, (self.now_ms)(), &|| false)).map_err(Failure::from)
-                }
+                Planner::Direct(plan) => plan.next(&self.database, (self.now_ms)(), &|| false).map_err(Failure::from),
                 // A write that has been applied must not wait for a place, nor fail for lack of one.
                 Planner::Searching(search) if search.with_job(|lookup| lookup.plan.is_done()) => {
                     search.with_job(|lookup| lookup.next(&self.database, &|| false))
@@ -101,10 +80,9 @@ impl GroupRuntime {
                 Ok(Step::Propose(command)) => command,
                 Ok(Step::Done(reply)) => return Attempt::Done(Ok(reply)),
                 // A forwarded write has a deadline for each attempt, and the next attempt resumes it.
-                Err(failure)
-                    if Instant::now() >= deadline && (has_begun || planner.has_matched()) =>
-                {
-                    let reason = "this write ran out of time between two steps, so some of its documents may be written";
+                Err(failure) if Instant::now() >= deadline && (has_begun || planner.has_matched()) => {
+                    let reason =
+                        "this write ran out of time between two steps, so some of its documents may be written";
                     return Attempt::Unknown(format!("{reason}: {}", failure.message));
                 }
                 Err(failure) => return refused(failure, has_begun),
@@ -174,10 +152,7 @@ struct Lookup {
 impl Lookup {
     fn next(&mut self, database: &Database, expired: &dyn Fn() -> bool) -> Result<Step, Failure> {
         let step = self.plan.next(database, (self.now_ms)(), expired)?;
-        if let Step::Done(
-            OpReply::Updated { matched: count, .. } | OpReply::Removed { removed: count },
-        ) = &step
-        {
+        if let Step::Done(OpReply::Updated { matched: count, .. } | OpReply::Removed { removed: count }) = &step {
             self.changed = *count;
         }
         Ok(step)
@@ -187,12 +162,7 @@ impl Lookup {
 impl Job for Lookup {
     type Output = Step;
 
-    fn attempt(
-        &mut self,
-        database: &Database,
-        _env: &str,
-        expired: &dyn Fn() -> bool,
-    ) -> Result<Step, Failure> {
+    fn attempt(&mut self, database: &Database, _env: &str, expired: &dyn Fn() -> bool) -> Result<Step, Failure> {
         let before = self.plan.examined();
         if let Some(from) = self.failed_from {
             self.repeated.keys += before.keys - from.keys;
@@ -253,10 +223,7 @@ mod tests {
         let Attempt::Done(Ok(session)) = runtime.open_session(later).await else {
             panic!("no session");
         };
-        let session = yunbase_base::call::SessionSequence {
-            session,
-            sequence: 1,
-        };
+        let session = yunbase_base::call::SessionSequence { session, sequence: 1 };
         let mut has_begun = false;
         for millis in 1.. {
             let request = WriteRequest {
@@ -274,10 +241,7 @@ mod tests {
                 }
                 _ => {}
             }
-            let count = Op::Count {
-                collection: "c".to_owned(),
-                filter: bson::rawdoc! { "n": 1 },
-            };
+            let count = Op::Count { collection: "c".to_owned(), filter: bson::rawdoc! { "n": 1 } };
             has_begun = as_admin(&pair.near, count).await != OpReply::Counted { count: 0 };
         }
     }

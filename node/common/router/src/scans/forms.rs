@@ -45,10 +45,9 @@ fn hash_op(op: &Op, hasher: &mut DefaultHasher, left: &mut usize) {
                 hash_names(stage, hasher, left);
             }
         }
-        Op::Guarded { op, .. }
-        | Op::GuardedJoin { op, .. }
-        | Op::Positioned(op)
-        | Op::Explain(op) => hash_op(op, hasher, left),
+        Op::Guarded { op, .. } | Op::GuardedJoin { op, .. } | Op::Positioned(op) | Op::Explain(op) => {
+            hash_op(op, hasher, left)
+        }
         _ => {}
     }
 }
@@ -97,9 +96,7 @@ impl Forms {
     /// Records that a scan of `form` was long.
     pub(super) fn note(&self, form: Form, change: impl FnOnce(&mut Long)) {
         let mut forms = self.0.lock();
-        let known = forms
-            .remove(&form)
-            .filter(|(_, seen)| seen.elapsed() < LIFE);
+        let known = forms.remove(&form).filter(|(_, seen)| seen.elapsed() < LIFE);
         let mut long = known.map(|(long, _)| long).unwrap_or_default();
         change(&mut long);
         if forms.len() >= FORMS_MAX {

@@ -17,24 +17,14 @@ pub(super) fn of_findings(env: &str, findings: &[Finding]) -> Option<Hint> {
         Advice::Unused(_) | Advice::Nothing => 0,
     };
     let finding = findings.iter().max_by_key(|one| weight(one))?;
-    let Finding {
-        collection,
-        documents,
-        advice,
-        ..
-    } = finding;
+    let Finding { collection, documents, advice, .. } = finding;
     let remedy = match advice {
         Advice::Create(indexes) => {
             let commands = indexes.iter().take(COMMANDS_MAX);
-            let commands: Vec<_> = commands
-                .map(|fields| command(env, collection, fields))
-                .collect();
+            let commands: Vec<_> = commands.map(|fields| command(env, collection, fields)).collect();
             format!("add an index with {}", commands.join(" and "))
         }
-        Advice::Building(name) => format!(
-            "its index `{}` is being built, so retry later",
-            plain(name, "NAME")
-        ),
+        Advice::Building(name) => format!("its index `{}` is being built, so retry later", plain(name, "NAME")),
         Advice::Unused(_) | Advice::Nothing => NO_INDEX.to_owned(),
     };
     Some(Hint {
@@ -45,17 +35,12 @@ pub(super) fn of_findings(env: &str, findings: &[Finding]) -> Option<Hint> {
 
 /// The hint for a long query that needs all that it reads.
 pub(super) fn without_waste(collection: &str) -> Option<Hint> {
-    (!is_system(collection)).then(|| Hint {
-        documents: 0,
-        text: format!("processes much of collection `{collection}`; {NO_INDEX}").into(),
-    })
+    (!is_system(collection))
+        .then(|| Hint { documents: 0, text: format!("processes much of collection `{collection}`; {NO_INDEX}").into() })
 }
 
 fn command(env: &str, collection: &str, fields: &[IndexField]) -> String {
-    let mut command = format!(
-        "yunbase db index create {}",
-        plain(collection, "COLLECTION")
-    );
+    let mut command = format!("yunbase db index create {}", plain(collection, "COLLECTION"));
     for field in fields {
         let direction = if field.descending { ":-1" } else { "" };
         command.extend([" ", plain(&field.path, "FIELD"), direction]);
@@ -67,9 +52,7 @@ fn command(env: &str, collection: &str, fields: &[IndexField]) -> String {
 fn plain<'a>(name: &'a str, placeholder: &'a str) -> &'a str {
     let is_plain = name.len() <= NAME_BYTES_MAX
         && !name.starts_with('-')
-        && name
-            .chars()
-            .all(|c| c.is_alphanumeric() || "_-.".contains(c));
+        && name.chars().all(|c| c.is_alphanumeric() || "_-.".contains(c));
     if is_plain { name } else { placeholder }
 }
 
@@ -79,10 +62,8 @@ mod tests {
 
     #[test]
     fn a_command_has_only_names_that_are_safe_to_paste() {
-        let fields = ["城市.id", "a b", "--unique", "at"].map(|path| IndexField {
-            path: path.to_owned(),
-            descending: path == "at",
-        });
+        let fields = ["城市.id", "a b", "--unique", "at"]
+            .map(|path| IndexField { path: path.to_owned(), descending: path == "at" });
         assert_eq!(
             command("shop", "orders", &fields),
             "`yunbase db index create orders 城市.id FIELD FIELD at:-1 --env shop`"

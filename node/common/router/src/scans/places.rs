@@ -41,11 +41,7 @@ impl Places {
     }
 
     /// A free place, or else the way to a later one for a search that should end by `due`.
-    pub(super) fn take(
-        self: &Arc<Self>,
-        form: Form,
-        due: Instant,
-    ) -> Result<Place, oneshot::Receiver<Place>> {
+    pub(super) fn take(self: &Arc<Self>, form: Form, due: Instant) -> Result<Place, oneshot::Receiver<Place>> {
         let mut state = self.0.lock();
         if state.free > 0 {
             state.free -= 1;
@@ -58,10 +54,7 @@ impl Places {
             !line.is_empty()
         });
         let ((sender, receiver), now) = (oneshot::channel(), Instant::now());
-        let entry = Entry {
-            fresh_until: now + (due - now) / 2,
-            sender,
-        };
+        let entry = Entry { fresh_until: now + (due - now) / 2, sender };
         match state.lines.iter_mut().find(|(other, _)| *other == form) {
             Some((_, line)) => line.push_back(entry),
             None => state.lines.push_back((form, [entry].into())),

@@ -40,27 +40,17 @@ pub(crate) struct Profile {
 impl Profile {
     pub(crate) fn of(env: &str, op: &Op, cost: ReadCost) -> Self {
         let is_plain = cost != ReadCost::Unknown;
-        Self {
-            form: Form::of(env, op),
-            is_plain,
-            may_run_inline: is_plain,
-        }
+        Self { form: Form::of(env, op), is_plain, may_run_inline: is_plain }
     }
 
     /// For a write that tries patterns on its documents.
     pub(crate) fn with_patterns(self) -> Self {
-        Self {
-            is_plain: false,
-            ..self.never_inline()
-        }
+        Self { is_plain: false, ..self.never_inline() }
     }
 
     /// For a job that does more than search.
     pub(crate) fn never_inline(self) -> Self {
-        Self {
-            may_run_inline: false,
-            ..self
-        }
+        Self { may_run_inline: false, ..self }
     }
 }
 
@@ -112,11 +102,7 @@ impl Signals {
     async fn next(&self) -> Stop {
         loop {
             let now = Instant::now();
-            if let Some(stop) = self
-                .is_late(now)
-                .then_some(Stop::Late)
-                .or_else(|| self.poll())
-            {
+            if let Some(stop) = self.is_late(now).then_some(Stop::Late).or_else(|| self.poll()) {
                 return stop;
             }
             tokio::time::sleep_until(self.deadline.min(now + POLL_INTERVAL).into()).await;
@@ -210,9 +196,7 @@ impl<J: Job> Search<J> {
         let waiting = slow_requests::current_call(&self.scans.recorder).map(Waiter::wait);
         let call = waiting.as_ref().map(|waiting| &waiting.0);
         let timeout = call.and_then(|call| call.timeout);
-        let due = timeout.map_or(self.deadline, |timeout| {
-            self.deadline.min(self.began + timeout)
-        });
+        let due = timeout.map_or(self.deadline, |timeout| self.deadline.min(self.began + timeout));
         let mut tier = self.first_tier();
         loop {
             let signals = self.signals(tier, call);
@@ -249,11 +233,7 @@ impl<J: Job> Search<J> {
             Some(long) => work.earlier.cpu >= BRIEF_CPU_MAX || long.overruns,
             None => work.is_long(),
         };
-        if is_long || self.kept.is_some() {
-            Tier::Long
-        } else {
-            Tier::Brief
-        }
+        if is_long || self.kept.is_some() { Tier::Long } else { Tier::Brief }
     }
 
     /// Leaves the hint where the request's error, or the node that has forwarded it, finds it.
@@ -286,9 +266,7 @@ impl<J: Job> Search<J> {
         if work.job.may_stop() {
             (signals.call, signals.request) = (call.cloned(), Some(request));
             signals.awaited = work.findings().iter().find_map(|one| match &one.advice {
-                Advice::Building(name)
-                    if self.scans.database.is_building(env, &one.collection, name) =>
-                {
+                Advice::Building(name) if self.scans.database.is_building(env, &one.collection, name) => {
                     Some((env.clone(), one.collection.clone(), name.clone()))
                 }
                 _ => None,
@@ -325,8 +303,7 @@ impl<J: Job> Search<J> {
             (Tier::Medium, Some(_)) => Err(Stop::Spent(Tier::Long)),
             // It cannot finish in time, and would only slow down the build of its index.
             (Tier::Long, Some(long))
-                if signals.awaited.is_some()
-                    && Instant::now() + long.unfinished_after * 5 / 4 > due =>
+                if signals.awaited.is_some() && Instant::now() + long.unfinished_after * 5 / 4 > due =>
             {
                 drop(place);
                 Err(signals.next().await)
@@ -374,11 +351,7 @@ impl<J: Job> Search<J> {
                 scans.note_plain_search(took);
             }
             let keeps_place = tier == Tier::Long && outcome.is_ok();
-            (
-                outcome,
-                stop,
-                keeps_place.then_some(limit.place.into_inner()),
-            )
+            (outcome, stop, keeps_place.then_some(limit.place.into_inner()))
         };
         let (outcome, stop, kept) = self.scans.threads.run_for(at_normal_priority, scan).await?;
         self.kept = kept;
@@ -433,7 +406,6 @@ impl Limit<'_> {
 }
 
 fn call_ended() -> Failure {
-    let message =
-        "the query exceeds the time limit of its function; add an index or narrow the filter";
+    let message = "the query exceeds the time limit of its function; add an index or narrow the filter";
     Failure::new(ErrorCode::ExceedRequestLimit, message, Retry::Never)
 }

@@ -28,7 +28,7 @@ const MINUTE: Duration = Duration::from_secs(60);
 const COMMAND: &str = "`yunbase db index create orders no --env";
 
 fn origin(pair: &Pair) -> Origin {
-    (pair.near.router.group(GROUP).unwrap()).origin(ENV, "", Requester::App)
+    pair.near.router.group(GROUP).unwrap().origin(ENV, "", Requester::App)
 }
 
 fn take_all(places: &Arc<Places>) -> Vec<Place> {
@@ -49,12 +49,7 @@ struct Spin(Duration, Arc<AtomicU32>);
 impl Job for Spin {
     type Output = ();
 
-    fn attempt(
-        &mut self,
-        _: &Database,
-        _: &str,
-        expired: &dyn Fn() -> bool,
-    ) -> Result<(), Failure> {
+    fn attempt(&mut self, _: &Database, _: &str, expired: &dyn Fn() -> bool) -> Result<(), Failure> {
         self.1.fetch_add(1, Relaxed);
         let began = Instant::now();
         while began.elapsed() < self.0 {
@@ -83,15 +78,7 @@ impl Job for Spin {
 fn spin(pair: &Pair, form: &str, time: Duration) -> (Search<Spin>, Arc<AtomicU32>) {
     let profile = Profile::of(ENV, &count(form, doc! {}), ReadCost::Unknown);
     let (attempts, deadline) = (Arc::<AtomicU32>::default(), Instant::now() + 10 * MINUTE);
-    (
-        Search::new(
-            Spin(time, attempts.clone()),
-            origin(pair),
-            profile,
-            deadline,
-        ),
-        attempts,
-    )
+    (Search::new(Spin(time, attempts.clone()), origin(pair), profile, deadline), attempts)
 }
 
 #[tokio::test]
@@ -118,13 +105,7 @@ async fn a_medium_scan_passes_long_ones_which_stop_when_they_are_dropped() {
 async fn busy() -> (Pair, Arc<Scans>, [Vec<Place>; 2]) {
     let pair = pair().await;
     for (collection, batches, size) in [("orders", 8, 1000), ("shops", 1, 3)] {
-        as_admin(
-            &pair.near,
-            Op::CreateCollection {
-                collection: collection.into(),
-            },
-        )
-        .await;
+        as_admin(&pair.near, Op::CreateCollection { collection: collection.into() }).await;
         for batch in 0..batches {
             // Each element is compared, which makes a scan slow in any build.
             let document = |n| doc! { "_id": batch * size + n, "no": vec![n; 20] };
@@ -137,16 +118,9 @@ async fn busy() -> (Pair, Arc<Scans>, [Vec<Place>; 2]) {
     (pair, scans, held)
 }
 
-fn send(
-    side: &Side,
-    key_id: &str,
-    op: Op,
-    time: Duration,
-) -> tokio::task::JoinHandle<Result<OpReply, Failure>> {
+fn send(side: &Side, key_id: &str, op: Op, time: Duration) -> tokio::task::JoinHandle<Result<OpReply, Failure>> {
     tokio::spawn(RouterHandle(side.router.clone()).execute(Call {
-        caller: Caller::Administrator {
-            key_id: key_id.into(),
-        },
+        caller: Caller::Administrator { key_id: key_id.into() },
         env: ENV.into(),
         op,
         session: None,
@@ -182,12 +156,7 @@ async fn short_searches_pass_and_a_late_one_names_its_index_to_the_owner() {
     let (_medium, mut sent) = (take_all(&scans.medium), Vec::new());
     for side in [&pair.near; 3] {
         for op in searches("orders") {
-            sent.push(send(
-                side,
-                &format!("AK{}", sent.len()),
-                op,
-                Duration::from_secs(1),
-            ));
+            sent.push(send(side, &format!("AK{}", sent.len()), op, Duration::from_secs(1)));
         }
     }
     for (number, request) in sent.into_iter().enumerate() {
@@ -209,33 +178,14 @@ async fn searches_stop_with_their_function_and_only_its_trace_names_the_index() 
         let call = traces.waiters.call(traces.waiters.call_id(&key)).unwrap();
         let request = send(side, &key, op, MINUTE);
         until(|| call.hint().is_some()).await;
-        assert!(
-            open.time_out(Duration::ZERO)
-                .unwrap()
-                .text
-                .contains(COMMAND)
-        );
+        assert!(open.time_out(Duration::ZERO).unwrap().text.contains(COMMAND));
         let failure = request.await.unwrap().unwrap_err();
-        assert!(
-            failure.message.contains("of its function") && !failure.message.contains("orders"),
-            "{failure}"
-        );
-        let mut span = Span {
-            request_id: key.clone(),
-            ..Span::default()
-        };
+        assert!(failure.message.contains("of its function") && !failure.message.contains("orders"), "{failure}");
+        let mut span = Span { request_id: key.clone(), ..Span::default() };
         fail(&mut span, &failure);
         traces.add(ENV, span, Duration::ZERO, now_ms());
-        let wanted = SpansRequest {
-            env: ENV.into(),
-            ids: vec![key],
-            ..SpansRequest::default()
-        };
-        assert!(
-            traces.find(&wanted, now_ms()).spans[0]
-                .message
-                .contains(COMMAND)
-        );
+        let wanted = SpansRequest { env: ENV.into(), ids: vec![key], ..SpansRequest::default() };
+        assert!(traces.find(&wanted, now_ms()).spans[0].message.contains(COMMAND));
     });
     futures::future::join_all(checks).await;
 }
@@ -246,49 +196,24 @@ async fn a_write_that_has_changed_a_document_outlives_its_function() {
     drop(held);
     let waiters = &scans.recorder.traces.waiters;
     let open = waiters.open_call(["fn-a"].into_iter(), MINUTE);
-    let op = update_all(
-        "orders",
-        doc! { "_id": { "$lt": 1600 } },
-        doc! { "$set": { "paid": true } },
-    );
+    let op = update_all("orders", doc! { "_id": { "$lt": 1600 } }, doc! { "$set": { "paid": true } });
     // Its steps then run in the tier that looks for the end of the call.
-    scans
-        .forms
-        .note(Form::of(ENV, &op), |long| long.overruns = true);
+    scans.forms.note(Form::of(ENV, &op), |long| long.overruns = true);
     open.time_out(MINUTE);
     let reply = send(&pair.near, "fn-a", op, MINUTE).await.unwrap();
-    assert!(
-        matches!(reply, Ok(OpReply::Updated { modified: 1600, .. })),
-        "{reply:?}"
-    );
+    assert!(matches!(reply, Ok(OpReply::Updated { modified: 1600, .. })), "{reply:?}");
 }
 
 #[tokio::test]
 async fn a_scan_that_cannot_finish_waits_for_its_index_and_then_uses_it() {
     let (pair, scans, held) = busy().await;
     drop(held);
-    let fields = vec![IndexField {
-        path: "no".into(),
-        descending: false,
-    }];
-    let index = IndexSpec {
-        name: "by_no".into(),
-        fields,
-        unique: false,
-    };
-    as_admin(
-        &pair.near,
-        Op::CreateIndex {
-            collection: "orders".into(),
-            index,
-        },
-    )
-    .await;
+    let fields = vec![IndexField { path: "no".into(), descending: false }];
+    let index = IndexSpec { name: "by_no".into(), fields, unique: false };
+    as_admin(&pair.near, Op::CreateIndex { collection: "orders".into(), index }).await;
     let mut sent = Vec::new();
     for op in searches("orders") {
-        scans
-            .forms
-            .note(Form::of(ENV, &op), |long| long.unfinished_after = MINUTE);
+        scans.forms.note(Form::of(ENV, &op), |long| long.unfinished_after = MINUTE);
         let key = format!("AK{}", sent.len());
         sent.push(send(&pair.near, &key, op, MINUTE));
         let hint = || scans.recorder.traces.waiters.request(ENV, &key)?.hint();

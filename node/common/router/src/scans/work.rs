@@ -20,12 +20,7 @@ pub(crate) trait Job: Send + 'static {
     type Output: Send + 'static;
 
     /// Runs it, or its next step. It may be repeated after `expired` has made it fail.
-    fn attempt(
-        &mut self,
-        database: &Database,
-        env: &str,
-        expired: &dyn Fn() -> bool,
-    ) -> Result<Self::Output, Failure>;
+    fn attempt(&mut self, database: &Database, env: &str, expired: &dyn Fn() -> bool) -> Result<Self::Output, Failure>;
 
     /// The collection that it searches. Without one, nothing is reported.
     fn collection(&self) -> Option<&str>;
@@ -115,8 +110,7 @@ impl<J: Job> Work<J> {
         cpu: &dyn Fn() -> Duration,
     ) -> (Result<J::Output, Failure>, Duration) {
         let (Origin { scans, env, .. }, began) = (&self.origin, Instant::now());
-        let (outcome, findings) =
-            advice::observe(|| self.job.attempt(&scans.database, env, expired));
+        let (outcome, findings) = advice::observe(|| self.job.attempt(&scans.database, env, expired));
         (self.has_failed, self.is_report_due) = (outcome.is_err(), true);
         // An attempt that is stopped at once knows less than the one before it.
         if outcome.is_ok() || !findings.is_empty() {
@@ -128,19 +122,8 @@ impl<J: Job> Work<J> {
 
     /// Adds the last attempt to the finished steps.
     pub(super) fn end_step(&mut self) {
-        let (
-            Effort {
-                cpu,
-                took,
-                findings,
-            },
-            earlier,
-        ) = (std::mem::take(&mut self.latest), &mut self.earlier);
-        earlier.cpu = if findings.is_empty() {
-            Duration::ZERO
-        } else {
-            earlier.cpu + cpu
-        };
+        let (Effort { cpu, took, findings }, earlier) = (std::mem::take(&mut self.latest), &mut self.earlier);
+        earlier.cpu = if findings.is_empty() { Duration::ZERO } else { earlier.cpu + cpu };
         earlier.took += took;
         if earlier.findings.is_empty() {
             earlier.findings = findings;
@@ -148,10 +131,7 @@ impl<J: Job> Work<J> {
         }
         // Only writes have steps, and they search one collection.
         for (sum, next) in earlier.findings.iter_mut().zip(findings) {
-            *sum = Finding {
-                wasted: sum.wasted + next.wasted,
-                ..next
-            };
+            *sum = Finding { wasted: sum.wasted + next.wasted, ..next };
         }
     }
 
@@ -171,7 +151,8 @@ impl<J: Job> Work<J> {
         let (Origin { scans, env, .. }, collection) = (&self.origin, self.job.collection()?);
         let known = || self.has_failed.then(|| scans.forms.get(self.form)?.hint)?;
         let own = hint::of_findings(env, self.findings());
-        (own.clone().filter(|hint| hint.documents > 0))
+        own.clone()
+            .filter(|hint| hint.documents > 0)
             .or_else(known)
             .or(own)
             .or_else(|| self.is_long().then(|| hint::without_waste(collection))?)
@@ -196,8 +177,7 @@ impl<J: Job> Work<J> {
         }
         self.end_step();
         let is_reported = self.origin.request_id != crate::notes::REQUEST_ID;
-        let (origin, Some(collection), true) = (&self.origin, self.job.collection(), is_reported)
-        else {
+        let (origin, Some(collection), true) = (&self.origin, self.job.collection(), is_reported) else {
             return;
         };
         let (recorder, findings) = (&origin.scans.recorder, &self.earlier.findings);
@@ -210,9 +190,7 @@ impl<J: Job> Work<J> {
             examined: self.job.examined(),
         };
         self.job.record(&recorder.queries, &ran, findings);
-        recorder
-            .waste
-            .add_use(&ran, collection, || origin.requester.id());
+        recorder.waste.add_use(&ran, collection, || origin.requester.id());
         origin.report(findings, || self.job.cause());
     }
 }

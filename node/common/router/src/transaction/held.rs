@@ -25,9 +25,7 @@ pub(super) struct Held {
 impl Held {
     fn by(guard: Box<Guard>, now_ms: i64) -> Result<Self, Failure> {
         let checks = Checks::parse(&guard, now_ms)?;
-        Ok(Self {
-            guard: Some((guard, checks)),
-        })
+        Ok(Self { guard: Some((guard, checks)) })
     }
 
     pub(super) fn guard(&self) -> Option<&Guard> {
@@ -76,11 +74,7 @@ impl Held {
     }
 
     /// A new document as it has to be.
-    pub(super) fn created(
-        &self,
-        document: RawDocumentBuf,
-        collection: &str,
-    ) -> Result<RawDocumentBuf, Failure> {
+    pub(super) fn created(&self, document: RawDocumentBuf, collection: &str) -> Result<RawDocumentBuf, Failure> {
         let Some((guard, checks)) = &self.guard else {
             return Ok(document);
         };
@@ -98,14 +92,8 @@ impl InTransaction<'_> {
         };
         let (_, collection) = subject_of(op)?;
         let (version, rules) = self.rules(collection).await?;
-        let asker = Principal {
-            user,
-            now_ms: self.now_ms,
-        };
-        let in_force = InForce {
-            rules: &rules,
-            version,
-        };
+        let asker = Principal { user, now_ms: self.now_ms };
+        let in_force = InForce { rules: &rules, version };
         match enforce(op.clone(), asker, in_force, self).await {
             Ok(Op::Guarded { op, guard }) => Ok((*op, Held::by(guard, self.now_ms)?)),
             Ok(op) => Ok((op, Held::default())),
@@ -119,9 +107,7 @@ impl InTransaction<'_> {
     }
 
     async fn rules_afresh(&self, collection: &str) -> Result<(u64, Arc<Rules>), Failure> {
-        let get = Op::GetAccess {
-            collection: collection.to_owned(),
-        };
+        let get = Op::GetAccess { collection: collection.to_owned() };
         let group = self.router.group_of(&self.call.env)?;
         let call = own(self.call, get);
         self.router.rules_of(group, &call, collection, true).await
@@ -153,10 +139,7 @@ impl Documents for InTransaction<'_> {
 }
 
 impl Collections for InTransaction<'_> {
-    fn rules<'a>(
-        &'a self,
-        collection: &'a str,
-    ) -> BoxFuture<'a, Result<(u64, Arc<Rules>), Failure>> {
+    fn rules<'a>(&'a self, collection: &'a str) -> BoxFuture<'a, Result<(u64, Arc<Rules>), Failure>> {
         Box::pin(async move {
             if let Some(known) = self.open.set.lock().await.rules(collection) {
                 return Ok(known);

@@ -43,12 +43,7 @@ impl Found {
 
 impl<'a> InTransaction<'a> {
     pub(super) fn new(router: &'a Router, open: &'a Open, call: &'a TransactionCall) -> Self {
-        Self {
-            router,
-            open,
-            call,
-            now_ms: now_ms(),
-        }
+        Self { router, open, call, now_ms: now_ms() }
     }
 
     pub(super) async fn run(&self, op: &Op) -> Result<OpReply, Failure> {
@@ -63,25 +58,14 @@ impl<'a> InTransaction<'a> {
         let (op, held) = self.held(op).await?;
         match op {
             Op::Find { collection, find } => self.find(&collection, &find, &held).await,
-            Op::Insert {
-                collection,
-                documents,
-            } => self.insert(&collection, documents, &held).await,
+            Op::Insert { collection, documents } => self.insert(&collection, documents, &held).await,
             Op::Update { collection, update } => self.update(&collection, &update, &held).await,
-            Op::Remove {
-                collection,
-                filter,
-                multi,
-            } => {
+            Op::Remove { collection, filter, multi } => {
                 let unsorted = RawDocumentBuf::new();
-                let found = self
-                    .matches(&collection, &filter, &unsorted, None, &held)
-                    .await?;
+                let found = self.matches(&collection, &filter, &unsorted, None, &held).await?;
                 let most = if multi { found.len() } else { 1 };
                 let removals = found.iter().take(most);
-                let removals = removals
-                    .map(|document| Write::removal(document))
-                    .collect::<Result<Vec<_>, _>>()?;
+                let removals = removals.map(|document| Write::removal(document)).collect::<Result<Vec<_>, _>>()?;
                 let removed = removals.len() as u64;
                 self.write(&collection, removals).await?;
                 Ok(OpReply::Removed { removed })
@@ -94,33 +78,21 @@ impl<'a> InTransaction<'a> {
         let has_own = self.open.set.lock().await.has_written_to(collection);
         let found = if has_own || named_id(&find.filter).is_some() {
             let wanted = find.limit.map(|limit| limit.saturating_add(find.skip));
-            let found = self
-                .matches(collection, &find.filter, &find.sort, wanted, held)
-                .await?;
+            let found = self.matches(collection, &find.filter, &find.sort, wanted, held).await?;
             let skip = usize::try_from(find.skip).unwrap_or(usize::MAX);
             let limit = find.limit.and_then(|limit| usize::try_from(limit).ok());
             let shown = found.into_iter().skip(skip);
             shown.take(limit.unwrap_or(usize::MAX)).collect()
         } else {
             // Nothing of its own can be among them, so the database may cut the result.
-            let whole = FindOp {
-                projection: RawDocumentBuf::new(),
-                ..find.clone()
-            };
+            let whole = FindOp { projection: RawDocumentBuf::new(), ..find.clone() };
             let found = self.read(collection, &whole, held).await?;
             self.overlay(collection, found).await?
         };
-        Ok(OpReply::Found {
-            documents: self.projected(find, found)?,
-            next: Vec::new(),
-        })
+        Ok(OpReply::Found { documents: self.projected(find, found)?, next: Vec::new() })
     }
 
-    fn projected(
-        &self,
-        find: &FindOp,
-        found: Vec<RawDocumentBuf>,
-    ) -> Result<Vec<RawDocumentBuf>, Error> {
+    fn projected(&self, find: &FindOp, found: Vec<RawDocumentBuf>) -> Result<Vec<RawDocumentBuf>, Error> {
         if find.projection.is_empty() {
             return Ok(found);
         }
@@ -128,20 +100,10 @@ impl<'a> InTransaction<'a> {
         let filter = Filter::parse(&find.filter, &FilterContext { now_ms })?;
         let projection = Projection::for_query(&find.projection, &filter, now_ms)?;
         // This thread serves others too.
-        within_write_budget(|| {
-            found
-                .iter()
-                .map(|document| projection.apply(document))
-                .collect()
-        })
+        within_write_budget(|| found.iter().map(|document| projection.apply(document)).collect())
     }
 
-    async fn insert(
-        &self,
-        collection: &str,
-        documents: Vec<RawDocumentBuf>,
-        held: &Held,
-    ) -> Result<OpReply, Failure> {
+    async fn insert(&self, collection: &str, documents: Vec<RawDocumentBuf>, held: &Held) -> Result<OpReply, Failure> {
         let mut ids = Vec::with_capacity(documents.len());
         let mut inserts: Vec<Write> = Vec::with_capacity(documents.len());
         for document in documents {
@@ -150,14 +112,9 @@ impl<'a> InTransaction<'a> {
             // Read with the node's own rights: an existing `_id` is taken even if the user cannot see its document.
             let is_taken = self.get(collection, id, &Held::default()).await?.is_some();
             if is_taken || inserts.iter().any(|other| other.id == insert.id) {
-                let message = format!(
-                    "a document with this _id already exists in collection '{collection}'; choose another _id"
-                );
-                return Err(Failure::new(
-                    ErrorCode::DatabaseDuplicateWrite,
-                    message,
-                    Retry::Never,
-                ));
+                let message =
+                    format!("a document with this _id already exists in collection '{collection}'; choose another _id");
+                return Err(Failure::new(ErrorCode::DatabaseDuplicateWrite, message, Retry::Never));
             }
             ids.push(insert.id.clone());
             inserts.push(insert);
@@ -166,16 +123,9 @@ impl<'a> InTransaction<'a> {
         Ok(OpReply::Inserted { ids })
     }
 
-    async fn update(
-        &self,
-        collection: &str,
-        update: &UpdateOp,
-        held: &Held,
-    ) -> Result<OpReply, Failure> {
+    async fn update(&self, collection: &str, update: &UpdateOp, held: &Held) -> Result<OpReply, Failure> {
         let wanted = (!update.multi).then_some(1);
-        let found = self
-            .matches(collection, &update.filter, &update.sort, wanted, held)
-            .await?;
+        let found = self.matches(collection, &update.filter, &update.sort, wanted, held).await?;
         if found.is_empty() && update.upsert {
             return self.upsert(collection, update, held).await;
         }
@@ -207,12 +157,7 @@ impl<'a> InTransaction<'a> {
             Ok::<_, Failure>(())
         })?;
         self.write(collection, changes).await?;
-        Ok(OpReply::Updated {
-            matched,
-            modified,
-            upserted_id: None,
-            document: last.filter(|_| update.return_document),
-        })
+        Ok(OpReply::Updated { matched, modified, upserted_id: None, document: last.filter(|_| update.return_document) })
     }
 
     /// The parsed update; `None` for a replacement.
@@ -220,18 +165,11 @@ impl<'a> InTransaction<'a> {
         if update.replace {
             return Ok(None);
         }
-        let context = UpdateContext {
-            now_ms: self.now_ms,
-        };
+        let context = UpdateContext { now_ms: self.now_ms };
         Update::parse_for(&update.update, &update.filter, &context).map(Some)
     }
 
-    async fn upsert(
-        &self,
-        collection: &str,
-        update: &UpdateOp,
-        held: &Held,
-    ) -> Result<OpReply, Failure> {
+    async fn upsert(&self, collection: &str, update: &UpdateOp, held: &Held) -> Result<OpReply, Failure> {
         let Some(named) = named_id(&update.filter) else {
             let message = "an upsert inside a transaction must select the document by its _id";
             return Err(Error::invalid(message).into());
@@ -296,18 +234,11 @@ impl<'a> InTransaction<'a> {
             let found = self.get(collection, id, held).await?;
             return Ok(found.into_iter().collect());
         }
-        let find = FindOp {
-            filter: filter.to_owned(),
-            sort: sort.to_owned(),
-            ..FindOp::default()
-        };
+        let find = FindOp { filter: filter.to_owned(), sort: sort.to_owned(), ..FindOp::default() };
         let found = self.read(collection, &find, held).await?;
         let has_own = self.open.set.lock().await.has_written_to(collection);
         // A full sorted result has no `next`, and nothing is known about what follows its last document.
-        let cut_at = found
-            .documents
-            .get(READ_RESULT_DOCUMENTS_MAX as usize - 1)
-            .cloned();
+        let cut_at = found.documents.get(READ_RESULT_DOCUMENTS_MAX as usize - 1).cloned();
         let mut seen = self.overlay(collection, found).await?;
         if has_own && !sort.is_empty() {
             let sort = Sort::parse(sort)?;
@@ -329,11 +260,7 @@ impl<'a> InTransaction<'a> {
     }
 
     /// What a query found with what the transaction has written; the query counts as read.
-    async fn overlay(
-        &self,
-        collection: &str,
-        found: Found,
-    ) -> Result<Vec<RawDocumentBuf>, Failure> {
+    async fn overlay(&self, collection: &str, found: Found) -> Result<Vec<RawDocumentBuf>, Failure> {
         let Found { documents, query } = found;
         let mut set = self.open.set.lock().await;
         let seen = set.overlay(collection, documents, &query.filter, self.now_ms)?;
@@ -342,51 +269,26 @@ impl<'a> InTransaction<'a> {
     }
 
     /// Runs a query on the latest state of the database.
-    pub(super) async fn read_latest(
-        &self,
-        collection: &str,
-        find: FindOp,
-        held: &Held,
-    ) -> Result<Found, Failure> {
+    pub(super) async fn read_latest(&self, collection: &str, find: FindOp, held: &Held) -> Result<Found, Failure> {
         let limit = find.limit;
         let filter = held.narrowed(&find.filter);
-        let op = Op::Find {
-            collection: collection.to_owned(),
-            find,
-        };
+        let op = Op::Find { collection: collection.to_owned(), find };
         let op = match held.guard() {
-            Some(guard) => Op::Guarded {
-                op: Box::new(op),
-                guard: Box::new(guard.clone()),
-            },
+            Some(guard) => Op::Guarded { op: Box::new(op), guard: Box::new(guard.clone()) },
             None => op,
         };
-        let reply = self
-            .router
-            .run_inside(self.call, Op::Positioned(Box::new(op)))
-            .await
-            .map_err(|failure| match failure.known_code() {
+        let reply = self.router.run_inside(self.call, Op::Positioned(Box::new(op))).await.map_err(|failure| {
+            match failure.known_code() {
                 Some(ErrorCode::AccessChanged) => conflict(),
                 _ => failure,
-            })?;
-        let OpReply::Positioned {
-            reply,
-            as_of,
-            now_ms,
-        } = reply
-        else {
+            }
+        })?;
+        let OpReply::Positioned { reply, as_of, now_ms } = reply else {
             return Err(unexpected());
         };
-        let query = ReadQuery {
-            collection: collection.to_owned(),
-            filter,
-            now_ms,
-            as_of,
-        };
+        let query = ReadQuery { collection: collection.to_owned(), filter, now_ms, as_of };
         match *reply {
-            OpReply::Found { documents, next }
-                if next.is_empty() || limit == Some(documents.len() as u64) =>
-            {
+            OpReply::Found { documents, next } if next.is_empty() || limit == Some(documents.len() as u64) => {
                 Ok(Found { documents, query })
             }
             OpReply::Found { .. } => Err(too_many()),
@@ -412,21 +314,14 @@ fn outside() -> Failure {
 }
 
 fn unexpected() -> Failure {
-    Failure::new(
-        ErrorCode::SysErr,
-        "unexpected reply from the database",
-        Retry::Never,
-    )
+    Failure::new(ErrorCode::SysErr, "unexpected reply from the database", Retry::Never)
 }
 
 /// The query for one document.
 pub(super) fn by_id(id: RawBsonRef<'_>) -> FindOp {
     let mut filter = RawDocumentBuf::new();
     filter.append(bson::cstr!("_id"), id);
-    FindOp {
-        filter,
-        ..FindOp::default()
-    }
+    FindOp { filter, ..FindOp::default() }
 }
 
 /// The `_id` that a filter names, if that is all it says.

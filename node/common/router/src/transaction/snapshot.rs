@@ -43,12 +43,7 @@ type Past = BTreeMap<Named, Option<RawDocumentBuf>>;
 
 impl InTransaction<'_> {
     /// Runs a query in the transaction's snapshot, after waiting for the turn on the contended documents that it finds.
-    pub(super) async fn read(
-        &self,
-        collection: &str,
-        find: &FindOp,
-        held: &Held,
-    ) -> Result<Found, Failure> {
+    pub(super) async fn read(&self, collection: &str, find: &FindOp, held: &Held) -> Result<Found, Failure> {
         let found = Box::pin(self.read_snapshot(collection, find, held)).await?;
         let unread = self.unread(collection, find, &found).await;
         if !self.router.take_turns(self.open, self.call, &unread).await {
@@ -69,20 +64,15 @@ impl InTransaction<'_> {
         }
         let mut documents: Vec<Named> = match named_id(&find.filter) {
             Some(id) => Named::of(collection, id).into_iter().collect(),
-            None => (found.documents.iter())
-                .filter_map(|document| Named::of_document(collection, document).ok())
-                .collect(),
+            None => {
+                found.documents.iter().filter_map(|document| Named::of_document(collection, document).ok()).collect()
+            }
         };
         documents.retain(|named| set.fingerprint_of(named).is_none());
         documents
     }
 
-    async fn read_snapshot(
-        &self,
-        collection: &str,
-        find: &FindOp,
-        held: &Held,
-    ) -> Result<Found, Failure> {
+    async fn read_snapshot(&self, collection: &str, find: &FindOp, held: &Held) -> Result<Found, Failure> {
         let mut found = self.read_latest(collection, find.clone(), held).await?;
         let (snapshot, compared) = {
             let mut set = self.open.set.lock().await;
@@ -113,9 +103,7 @@ impl InTransaction<'_> {
                 return Ok(found);
             }
             self.open.set.lock().await.snapshot.is_pinned = true;
-            self.router
-                .leave_turns(self.open, self.call, &[], false)
-                .await;
+            self.router.leave_turns(self.open, self.call, &[], false).await;
         }
         Box::pin(self.undo(find, held, found, as_of)).await
     }
@@ -152,13 +140,7 @@ impl InTransaction<'_> {
     }
 
     /// Turns the latest result of `find` into its result at `as_of`.
-    async fn undo(
-        &self,
-        find: &FindOp,
-        held: &Held,
-        mut found: Found,
-        as_of: Position,
-    ) -> Result<Found, Failure> {
+    async fn undo(&self, find: &FindOp, held: &Held, mut found: Found, as_of: Position) -> Result<Found, Failure> {
         let mut past = self.past(&found.query, as_of).await?;
         if !past.is_empty() {
             let collection = found.query.collection.clone();
@@ -167,11 +149,7 @@ impl InTransaction<'_> {
             let most = wanted.map_or(u64::MAX, |wanted| wanted.saturating_add(spare));
             let most = most.min(READ_RESULT_DOCUMENTS_MAX);
             if find.skip > 0 || find.limit.is_some() {
-                let whole = FindOp {
-                    skip: 0,
-                    limit: Some(most),
-                    ..find.clone()
-                };
+                let whole = FindOp { skip: 0, limit: Some(most), ..find.clone() };
                 found = self.read_latest(&collection, whole, held).await?;
                 past = self.past(&found.query, as_of).await?;
             }
@@ -239,11 +217,7 @@ impl InTransaction<'_> {
         let (changes, next) = match local.filter(|page| page.has_more || page.next >= to) {
             Some(Changes { changes, next, .. }) => (changes, next),
             None => {
-                let body = ForwardBody::Changes {
-                    after,
-                    count_max: PAGE_CHANGES_MAX,
-                    bytes_max: PAGE_BYTES_MAX,
-                };
+                let body = ForwardBody::Changes { after, count_max: PAGE_CHANGES_MAX, bytes_max: PAGE_BYTES_MAX };
                 match Box::pin(router.ask_leader(group, env, body, self.call.deadline)).await? {
                     ForwardResponse::Changes { changes, next, .. } => (changes, next),
                     _ => return Err(conflict()),
@@ -271,12 +245,8 @@ fn merge(
     past: Past,
 ) -> Result<Vec<RawDocumentBuf>, Failure> {
     let sort = Sort::parse(&find.sort)?;
-    let place = |document: &RawDocument| {
-        Ok::<_, Failure>((
-            sort.key(document)?,
-            Named::of_document(collection, document)?,
-        ))
-    };
+    let place =
+        |document: &RawDocument| Ok::<_, Failure>((sort.key(document)?, Named::of_document(collection, document)?));
     let (mut ordered, mut last) = (BTreeMap::new(), None);
     for document in latest {
         let place = place(&document)?;

@@ -9,17 +9,13 @@ use yunbase_base::collections::SESSIONS;
 use yunbase_base::transact::{Step, TransactionCall};
 use yunbase_docdb_core::op::{FindOp, Op, OpReply};
 use yunbase_rules::refusal::DENIED;
-use yunbase_rules::testing::{
-    ENV, count, find, found, insert, raw, remove, set, update, update_all, upsert, user,
-};
+use yunbase_rules::testing::{ENV, count, find, found, insert, raw, remove, set, update, update_all, upsert, user};
 
 use crate::transactions::{CONFLICT, NOT_EXIST};
 use crate::user::tests::{Pair, Side, as_admin, call, pair};
 
 fn administrator() -> Caller {
-    Caller::Administrator {
-        key_id: "AK".into(),
-    }
+    Caller::Administrator { key_id: "AK".into() }
 }
 
 fn as_user(name: &str) -> Caller {
@@ -36,11 +32,7 @@ struct Begun<'p> {
 impl<'p> Begun<'p> {
     fn new(pair: &'p Pair, caller: Caller) -> Self {
         let id = pair.near.router.begin_transaction(ENV, &caller);
-        Self {
-            through: &pair.far,
-            caller,
-            id: id.expect("begun"),
-        }
+        Self { through: &pair.far, caller, id: id.expect("begun") }
     }
 
     async fn step_as(&self, caller: &Caller, step: Step) -> Result<OpReply, Failure> {
@@ -81,9 +73,7 @@ impl<'p> Begun<'p> {
 async fn world(access: Document) -> Pair {
     let pair = pair().await;
     for collection in ["c", SESSIONS] {
-        let create = Op::CreateCollection {
-            collection: collection.into(),
-        };
+        let create = Op::CreateCollection { collection: collection.into() };
         let done = call(&pair.near, Caller::System, create).await;
         assert_eq!(done, Ok(OpReply::Done));
     }
@@ -92,19 +82,13 @@ async fn world(access: Document) -> Pair {
     let inserted = call(&pair.near, Caller::System, insert(SESSIONS, &[session])).await;
     assert!(inserted.is_ok(), "{inserted:?}");
     set_access(&pair, access).await;
-    let documents = [
-        doc! { "_id": "m", "_openid": "me", "n": 1 },
-        doc! { "_id": "y", "_openid": "you", "n": 1 },
-    ];
+    let documents = [doc! { "_id": "m", "_openid": "me", "n": 1 }, doc! { "_id": "y", "_openid": "you", "n": 1 }];
     as_admin(&pair.near, insert("c", &documents)).await;
     pair
 }
 
 async fn set_access(pair: &Pair, access: Document) {
-    let set = Op::SetAccess {
-        collection: "c".into(),
-        access: raw(&access),
-    };
+    let set = Op::SetAccess { collection: "c".into(), access: raw(&access) };
     as_admin(&pair.near, set).await;
 }
 
@@ -122,23 +106,15 @@ async fn a_user_sees_and_changes_its_own_documents() {
     assert!(own.find("c", doc! { "_id": "y" }).await.is_empty());
     let bump = doc! { "$inc": { "n": 1 } };
     for (filter, expected) in [("m", 1), ("y", 0)] {
-        let reply = own
-            .run(update("c", doc! { "_id": filter }, bump.clone()))
-            .await;
+        let reply = own.run(update("c", doc! { "_id": filter }, bump.clone())).await;
         let Ok(OpReply::Updated { modified, .. }) = reply else {
             panic!("{reply:?}");
         };
         assert_eq!(modified, expected, "{filter}");
     }
-    own.run(insert("c", &[doc! { "_id": "new", "n": 5 }]))
-        .await
-        .expect("inserted");
-    own.run(set("c", doc! { "_id": "set" }, doc! { "n": 6 }))
-        .await
-        .expect("set");
-    own.run(set("c", doc! { "_id": "new" }, doc! { "n": 7 }))
-        .await
-        .expect("replaced");
+    own.run(insert("c", &[doc! { "_id": "new", "n": 5 }])).await.expect("inserted");
+    own.run(set("c", doc! { "_id": "set" }, doc! { "n": 6 })).await.expect("set");
+    own.run(set("c", doc! { "_id": "new" }, doc! { "n": 7 })).await.expect("replaced");
     let removed = own.run(remove("c", doc! { "_id": "y" }, false)).await;
     assert_eq!(removed, Ok(OpReply::Removed { removed: 0 }));
     let seen = own.find("c", doc! { "n": { "$gte": 2 } }).await;
@@ -162,21 +138,12 @@ async fn positional_and_pipeline_updates_work_inside() {
     let own = Begun::new(&pair, administrator());
     let by_id = doc! { "_id": "m" };
     for (filter, change) in [
-        (
-            by_id.clone(),
-            doc! { "$pipeline": [{ "$set": { "l": ["$n", 2] } }] },
-        ),
+        (by_id.clone(), doc! { "$pipeline": [{ "$set": { "l": ["$n", 2] } }] }),
         (doc! { "l": 2 }, doc! { "$inc": { "l.$": 5 } }),
-        (
-            by_id,
-            doc! { "$push": { "l": { "$each": [0], "$slice": 2 } } },
-        ),
+        (by_id, doc! { "$push": { "l": { "$each": [0], "$slice": 2 } } }),
     ] {
         let reply = own.run(update("c", filter, change)).await;
-        assert!(
-            matches!(reply, Ok(OpReply::Updated { modified: 1, .. })),
-            "{reply:?}"
-        );
+        assert!(matches!(reply, Ok(OpReply::Updated { modified: 1, .. })), "{reply:?}");
     }
     let projected = Op::Find {
         collection: "c".into(),
@@ -203,11 +170,7 @@ async fn what_the_rules_forbid_is_refused_inside_too() {
         update("c", by_id("y"), doc! { "$set": { "n": 2 } }),
         update("c", by_id("m"), doc! { "$set": { "n": 10 } }),
         update("c", by_id("m"), doc! { "$set": { "_openid": "you" } }),
-        update(
-            "c",
-            by_id("m"),
-            doc! { "$pipeline": [{ "$set": { "_openid": "you" } }] },
-        ),
+        update("c", by_id("m"), doc! { "$pipeline": [{ "$set": { "_openid": "you" } }] }),
         update_all("c", doc! {}, doc! { "$set": { "n": 2 } }),
         upsert("c", by_id("y"), doc! { "$set": { "n": 2 } }),
         set("c", by_id("y"), doc! { "n": 2 }),
@@ -222,32 +185,21 @@ async fn what_the_rules_forbid_is_refused_inside_too() {
         assert_eq!(own.refused(op).await, DENIED);
     }
     // Before and after in the transaction's own view.
-    own.run(update("c", by_id("m"), doc! { "$set": { "n": 9 } }))
-        .await
-        .expect("within the rule");
+    own.run(update("c", by_id("m"), doc! { "$set": { "n": 9 } })).await.expect("within the rule");
     let over = update("c", by_id("m"), doc! { "$inc": { "n": 1 } });
     assert_eq!(own.refused(over).await, DENIED);
     // A step that is refused in its second document leaves nothing of the first.
     let two = [doc! { "_id": "a", "n": 1 }, doc! { "_id": "b", "n": -1 }];
     assert_eq!(own.refused(insert("c", &two)).await, DENIED);
-    for op in [
-        count("c", doc! {}),
-        Op::ListCollections,
-        Op::Aggregate {
-            collection: "c".into(),
-            pipeline: vec![],
-            seed: 0,
-        },
-    ] {
+    for op in
+        [count("c", doc! {}), Op::ListCollections, Op::Aggregate { collection: "c".into(), pipeline: vec![], seed: 0 }]
+    {
         assert_eq!(own.refused(op).await, "INVALID_PARAM");
     }
     own.commit().await.expect("committed");
     assert_eq!(
         all(&pair).await,
-        [
-            doc! { "_id": "m", "_openid": "me", "n": 9 },
-            doc! { "_id": "y", "_openid": "you", "n": 1 },
-        ]
+        [doc! { "_id": "m", "_openid": "me", "n": 9 }, doc! { "_id": "y", "_openid": "you", "n": 1 },]
     );
     let denials = pair.near.router.denials().recent(ENV, 100);
     assert!(denials.len() >= 14, "{}", denials.len());
@@ -261,19 +213,13 @@ async fn a_change_of_rules_and_the_end_of_a_session_come_before_the_commit() {
     let writing = Begun::new(&pair, as_user("me"));
     writing.run(write.clone()).await.expect("updated");
     let adding = Begun::new(&pair, as_user("me"));
-    adding
-        .run(insert("c", &[doc! { "_id": "new" }]))
-        .await
-        .expect("added");
+    adding.run(insert("c", &[doc! { "_id": "new" }])).await.expect("added");
     let reading = Begun::new(&pair, as_user("me"));
     assert_eq!(reading.find("c", doc! {}).await.len(), 2);
     set_access(&pair, doc! { "mode": "ADMINONLY" }).await;
     writing.lost().await;
     adding.lost().await;
-    assert_eq!(
-        reading.refused(find("c", doc! { "_id": "y" })).await,
-        CONFLICT
-    );
+    assert_eq!(reading.refused(find("c", doc! { "_id": "y" })).await, CONFLICT);
     // When run again, it receives the actual error.
     let again = Begun::new(&pair, as_user("me"));
     assert_eq!(again.refused(write.clone()).await, DENIED);
@@ -282,56 +228,31 @@ async fn a_change_of_rules_and_the_end_of_a_session_come_before_the_commit() {
     let early = Begun::new(&pair, as_user("me"));
     assert_eq!(early.find("c", doc! {}).await.len(), 2);
     set_access(&pair, doc! { "mode": "READONLY" }).await;
-    assert_eq!(
-        early.refused(insert("c", &[doc! { "_id": "new" }])).await,
-        CONFLICT
-    );
+    assert_eq!(early.refused(insert("c", &[doc! { "_id": "new" }])).await, CONFLICT);
 
     let last = Begun::new(&pair, as_user("me"));
     last.run(write).await.expect("updated");
     let ended = call(&pair.far, Caller::System, remove(SESSIONS, doc! {}, true)).await;
     assert_eq!(ended, Ok(OpReply::Removed { removed: 1 }));
     last.lost().await;
-    assert_eq!(
-        all(&pair).await[0],
-        doc! { "_id": "m", "_openid": "me", "n": 1 }
-    );
+    assert_eq!(all(&pair).await[0], doc! { "_id": "m", "_openid": "me", "n": 1 });
 }
 
 #[tokio::test(flavor = "multi_thread")]
 async fn what_get_reads_is_part_of_the_transaction() {
     let pair = world(doc! {}).await;
-    let create = Op::CreateCollection {
-        collection: "teams".into(),
-    };
+    let create = Op::CreateCollection { collection: "teams".into() };
     as_admin(&pair.near, create).await;
-    as_admin(
-        &pair.near,
-        insert("teams", &[doc! { "_id": "me", "open": true }]),
-    )
-    .await;
+    as_admin(&pair.near, insert("teams", &[doc! { "_id": "me", "open": true }])).await;
     let rule = "get(`database.teams.${auth.uid}`).open == true";
-    set_access(
-        &pair,
-        doc! { "mode": "CUSTOM", "rule": { "read": true, "write": rule } },
-    )
-    .await;
+    set_access(&pair, doc! { "mode": "CUSTOM", "rule": { "read": true, "write": rule } }).await;
     let own = Begun::new(&pair, as_user("me"));
-    own.run(insert("c", &[doc! { "_id": "new" }]))
-        .await
-        .expect("the team is open");
-    let close = update(
-        "teams",
-        doc! { "_id": "me" },
-        doc! { "$set": { "open": false } },
-    );
+    own.run(insert("c", &[doc! { "_id": "new" }])).await.expect("the team is open");
+    let close = update("teams", doc! { "_id": "me" }, doc! { "$set": { "open": false } });
     as_admin(&pair.near, close).await;
     own.lost().await;
     let again = Begun::new(&pair, as_user("me"));
-    assert_eq!(
-        again.refused(insert("c", &[doc! { "_id": "new" }])).await,
-        DENIED
-    );
+    assert_eq!(again.refused(insert("c", &[doc! { "_id": "new" }])).await, DENIED);
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -351,14 +272,8 @@ async fn what_a_user_cannot_see_does_not_stand_in_its_way() {
     // Until it becomes the user's.
     let own = Begun::new(&pair, as_user("me"));
     assert!(own.find("c", doc! { "_id": "y" }).await.is_empty());
-    own.run(insert("c", &[doc! { "_id": "new" }]))
-        .await
-        .expect("added");
-    let give = update(
-        "c",
-        doc! { "_id": "y" },
-        doc! { "$set": { "_openid": "me" } },
-    );
+    own.run(insert("c", &[doc! { "_id": "new" }])).await.expect("added");
+    let give = update("c", doc! { "_id": "y" }, doc! { "$set": { "_openid": "me" } });
     as_admin(&pair.near, give).await;
     own.lost().await;
 }
@@ -384,9 +299,7 @@ async fn nothing_appears_behind_a_query() {
     let sees_two = async || {
         let own = Begun::new(&pair, administrator());
         assert_eq!(own.find("c", doc! { "n": { "$gt": 0 } }).await.len(), 2);
-        own.run(insert("c", &[doc! { "_id": "sum", "n": 0, "of": 2 }]))
-            .await
-            .expect("added");
+        own.run(insert("c", &[doc! { "_id": "sum", "n": 0, "of": 2 }])).await.expect("added");
         own
     };
     let admin = async |op: Op| {
@@ -395,22 +308,12 @@ async fn nothing_appears_behind_a_query() {
     let own = sees_two().await;
     admin(insert("c", &[doc! { "_id": "x", "n": 3 }])).await;
     own.lost().await;
-    admin(update(
-        "c",
-        doc! { "_id": "x" },
-        doc! { "$set": { "n": -1 } },
-    ))
-    .await;
+    admin(update("c", doc! { "_id": "x" }, doc! { "$set": { "n": -1 } })).await;
 
     // What does not concern it does not.
     let own = sees_two().await;
     admin(insert("c", &[doc! { "_id": "w", "n": -3 }])).await;
-    admin(update(
-        "c",
-        doc! { "_id": "x" },
-        doc! { "$set": { "n": -2 } },
-    ))
-    .await;
+    admin(update("c", doc! { "_id": "x" }, doc! { "$set": { "n": -2 } })).await;
     own.commit().await.expect("committed");
     admin(remove("c", doc! { "_id": "sum" }, false)).await;
 
@@ -418,9 +321,7 @@ async fn nothing_appears_behind_a_query() {
     for (id, n) in [("x", 5), ("x", -5), ("m", 2)] {
         let own = Begun::new(&pair, administrator());
         own.find("c", doc! { "n": { "$gt": 0 } }).await;
-        own.run(insert("c", &[doc! { "_id": "sum" }]))
-            .await
-            .expect("added");
+        own.run(insert("c", &[doc! { "_id": "sum" }])).await.expect("added");
         admin(update("c", doc! { "_id": id }, doc! { "$set": { "n": n } })).await;
         own.lost().await;
     }
@@ -428,19 +329,13 @@ async fn nothing_appears_behind_a_query() {
     let own = Begun::new(&pair, administrator());
     let none = update_all("c", doc! { "n": 77 }, doc! { "$inc": { "n": 1 } });
     own.run(none).await.expect("nothing");
-    own.run(insert("c", &[doc! { "_id": "none" }]))
-        .await
-        .expect("added");
+    own.run(insert("c", &[doc! { "_id": "none" }])).await.expect("added");
     admin(insert("c", &[doc! { "_id": "late", "n": 77 }])).await;
     own.lost().await;
     let own = Begun::new(&pair, administrator());
     let first = Op::Find {
         collection: "c".into(),
-        find: FindOp {
-            filter: raw(&doc! { "n": 77 }),
-            limit: Some(1),
-            ..FindOp::default()
-        },
+        find: FindOp { filter: raw(&doc! { "n": 77 }), limit: Some(1), ..FindOp::default() },
     };
     own.run(first).await.expect("found");
     admin(remove("c", doc! { "_id": "late" }, false)).await;
@@ -458,7 +353,7 @@ async fn a_node_without_a_replica_keeps_snapshots_and_takes_turns_at_the_leader(
     let pair = world(doc! {}).await;
     let begin = |caller: Caller| Begun {
         through: &pair.far,
-        id: (pair.far.router.begin_transaction(ENV, &caller)).expect("begun"),
+        id: pair.far.router.begin_transaction(ENV, &caller).expect("begun"),
         caller,
     };
     let queued_at = |begun: &Begun<'_>| {
@@ -497,22 +392,13 @@ async fn a_node_without_a_replica_keeps_snapshots_and_takes_turns_at_the_leader(
 #[tokio::test(flavor = "multi_thread")]
 async fn a_snapshot_shows_a_user_nothing_from_before_the_rules_allowed_it() {
     let pair = world(doc! { "mode": "READONLY" }).await;
-    let create = Op::CreateCollection {
-        collection: "drafts".into(),
-    };
+    let create = Op::CreateCollection { collection: "drafts".into() };
     as_admin(&pair.near, create).await;
     as_admin(&pair.near, insert("drafts", &[doc! { "_id": "secret" }])).await;
     let own = Begun::new(&pair, as_user("me"));
     assert_eq!(n_of(&own, "m").await, 1);
-    let publish = Op::SetAccess {
-        collection: "drafts".into(),
-        access: raw(&doc! { "mode": "READONLY" }),
-    };
-    for op in [
-        remove("c", doc! {}, true),
-        remove("drafts", doc! {}, true),
-        publish,
-    ] {
+    let publish = Op::SetAccess { collection: "drafts".into(), access: raw(&doc! { "mode": "READONLY" }) };
+    for op in [remove("c", doc! {}, true), remove("drafts", doc! {}, true), publish] {
         as_admin(&pair.near, op).await;
     }
     assert_eq!(own.refused(find("drafts", doc! {})).await, CONFLICT);

@@ -25,45 +25,28 @@ const TURNS: &str = "turns";
 /// A request to the queues of a node.
 #[derive(Serialize, Deserialize)]
 pub(crate) enum TurnRequest {
-    Take {
-        transaction: Key,
-        documents: Vec<Key>,
-        wait: Duration,
-    },
-    Leave {
-        transaction: Key,
-        written: Vec<Key>,
-        is_conflict: bool,
-    },
+    Take { transaction: Key, documents: Vec<Key>, wait: Duration },
+    Leave { transaction: Key, written: Vec<Key>, is_conflict: bool },
 }
 
 impl TurnRequest {
     /// The request that a forwarded call carries, if any.
     pub(crate) fn of(body: &ForwardBody) -> Option<Self> {
         match body {
-            ForwardBody::Transaction {
-                id,
-                step: Step::Run(Op::Find { find, .. }),
-            } if id == TURNS => decode(&find.after).ok(),
+            ForwardBody::Transaction { id, step: Step::Run(Op::Find { find, .. }) } if id == TURNS => {
+                decode(&find.after).ok()
+            }
             _ => None,
         }
     }
 
     fn forwarded(&self) -> Option<ForwardRequest> {
-        let op = Op::Find {
-            collection: TURNS.to_owned(),
-            find: FindOp {
-                after: encode(self).ok()?,
-                ..FindOp::default()
-            },
-        };
+        let op =
+            Op::Find { collection: TURNS.to_owned(), find: FindOp { after: encode(self).ok()?, ..FindOp::default() } };
         Some(ForwardRequest {
             env: String::new(),
             group: 0,
-            body: ForwardBody::Transaction {
-                id: TURNS.to_owned(),
-                step: Step::Run(op),
-            },
+            body: ForwardBody::Transaction { id: TURNS.to_owned(), step: Step::Run(op) },
             key_id: None,
             session: None,
             remaining_ms: 0,
@@ -87,11 +70,7 @@ impl Drop for LeaveOnDrop<'_> {
             && let Ok(runtime) = tokio::runtime::Handle::try_current()
         {
             let node = self.node;
-            let leave = TurnRequest::Leave {
-                transaction,
-                written: Vec::new(),
-                is_conflict: false,
-            };
+            let leave = TurnRequest::Leave { transaction, written: Vec::new(), is_conflict: false };
             runtime.spawn(async move { router.ask_queues(node, leave, Duration::ZERO).await });
         }
     }
@@ -99,12 +78,7 @@ impl Drop for LeaveOnDrop<'_> {
 
 impl Router {
     /// Waits for the turn on each contended one of `documents`. Returns whether the transaction may have waited.
-    pub(super) async fn take_turns(
-        &self,
-        open: &Open,
-        call: &TransactionCall,
-        documents: &[Named],
-    ) -> bool {
+    pub(super) async fn take_turns(&self, open: &Open, call: &TransactionCall, documents: &[Named]) -> bool {
         if documents.is_empty() || open.owner().is_some() {
             return false;
         }
@@ -118,18 +92,10 @@ impl Router {
         let transaction = key_of(&[call.id.as_bytes()]);
         let mut documents = keys(&call.env, documents);
         documents.sort_unstable();
-        let take = TurnRequest::Take {
-            transaction,
-            documents,
-            wait,
-        };
+        let take = TurnRequest::Take { transaction, documents, wait };
         // A rollback may arrive during the wait.
         open.queued.lock().node = Some(node);
-        let mut guard = LeaveOnDrop {
-            router: self,
-            node,
-            transaction: Some(transaction),
-        };
+        let mut guard = LeaveOnDrop { router: self, node, transaction: Some(transaction) };
         let has_queued = self.ask_queues(node, take, wait).await;
         guard.transaction.take();
         let mut queued = open.queued.lock();
@@ -142,13 +108,7 @@ impl Router {
     }
 
     /// Ends the turns of a transaction. After a conflict, `written` is contended before the client can retry.
-    pub(super) async fn leave_turns(
-        &self,
-        open: &Open,
-        call: &TransactionCall,
-        written: &[Named],
-        is_conflict: bool,
-    ) {
+    pub(super) async fn leave_turns(&self, open: &Open, call: &TransactionCall, written: &[Named], is_conflict: bool) {
         let queued_at = open.queued.lock().node.take();
         let is_news = is_conflict && open.owner().is_none();
         let leader = is_news.then(|| self.leader_of(&call.env)).flatten();
@@ -186,19 +146,11 @@ impl Router {
 
     async fn use_queues(&self, request: TurnRequest) -> bool {
         match request {
-            TurnRequest::Take {
-                transaction,
-                documents,
-                wait,
-            } => {
+            TurnRequest::Take { transaction, documents, wait } => {
                 let until = Instant::now() + wait.min(WAIT_MAX);
                 self.queues.take(transaction, &documents, until).await
             }
-            TurnRequest::Leave {
-                transaction,
-                written,
-                is_conflict,
-            } => {
+            TurnRequest::Leave { transaction, written, is_conflict } => {
                 self.queues.leave(transaction, &written, is_conflict);
                 false
             }
@@ -212,7 +164,7 @@ impl Router {
             return local.leader();
         }
         let map = self.map.get();
-        (self.hints).whom_to_ask(group, self.node_id, false, None, &map)
+        self.hints.whom_to_ask(group, self.node_id, false, None, &map)
     }
 }
 

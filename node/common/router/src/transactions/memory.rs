@@ -16,10 +16,7 @@ pub(super) struct Memory(Arc<AtomicUsize>);
 impl Memory {
     /// The share of one transaction, nothing so far.
     pub(super) fn share(&self) -> Share {
-        Share {
-            memory: self.clone(),
-            bytes: 0,
-        }
+        Share { memory: self.clone(), bytes: 0 }
     }
 }
 
@@ -39,10 +36,7 @@ impl Share {
         } else {
             let more = bytes - self.bytes;
             let grown = |used: usize| used.checked_add(more).filter(|sum| *sum <= BYTES_MAX);
-            if used
-                .fetch_update(Ordering::Relaxed, Ordering::Relaxed, grown)
-                .is_err()
-            {
+            if used.fetch_update(Ordering::Relaxed, Ordering::Relaxed, grown).is_err() {
                 return Err(Failure::new(
                     ErrorCode::ExceedRequestLimit,
                     format!(

@@ -114,20 +114,12 @@ impl Queues {
 
 impl State {
     /// Puts a transaction into the queue of a document, unless it need not or cannot wait.
-    fn join(
-        &mut self,
-        transaction: Key,
-        document: Key,
-        now: Instant,
-    ) -> Option<oneshot::Receiver<()>> {
+    fn join(&mut self, transaction: Key, document: Key, now: Instant) -> Option<oneshot::Receiver<()>> {
         self.sweep(now);
         self.stop_waiting(transaction);
         let id = *self.documents.get(&document)?;
         let queue = self.queues.get_mut(&id)?;
-        if queue.contended_until <= now
-            || queue.holder == Some(transaction)
-            || self.waiting.len() >= WAITING_MAX
-        {
+        if queue.contended_until <= now || queue.holder == Some(transaction) || self.waiting.len() >= WAITING_MAX {
             return None;
         }
         let is_holder = self.holders.contains_key(&transaction);
@@ -136,11 +128,7 @@ impl State {
             false => queue.waiters.len(),
         };
         let (wake, woken) = oneshot::channel();
-        let waiter = Waiter {
-            transaction,
-            is_holder,
-            _wake: wake,
-        };
+        let waiter = Waiter { transaction, is_holder, _wake: wake };
         queue.waiters.insert(place, waiter);
         self.waiting.insert(transaction, id);
         if let Some(others) = self.cycle(id, transaction) {
@@ -197,12 +185,8 @@ impl State {
             return;
         }
         self.last_id += 1;
-        let queue = Queue {
-            holder: None,
-            waiters: VecDeque::new(),
-            turn: TURN_MAX,
-            contended_until: now + CONTENDED_FOR,
-        };
+        let queue =
+            Queue { holder: None, waiters: VecDeque::new(), turn: TURN_MAX, contended_until: now + CONTENDED_FOR };
         self.queues.insert(self.last_id, queue);
         self.documents.insert(document, self.last_id);
     }
@@ -210,7 +194,7 @@ impl State {
     fn stop_waiting(&mut self, transaction: Key) {
         let id = self.waiting.remove(&transaction);
         if let Some(queue) = id.and_then(|id| self.queues.get_mut(&id)) {
-            (queue.waiters).retain(|waiter| waiter.transaction != transaction);
+            queue.waiters.retain(|waiter| waiter.transaction != transaction);
         }
     }
 
@@ -228,8 +212,7 @@ impl State {
 
     /// Grants the turn to the first waiter if it is free or has expired.
     fn advance(&mut self, id: QueueId, now: Instant) {
-        let is_due =
-            |queue: &Queue| !queue.waiters.is_empty() && self.end_of_turn(queue, now) <= now;
+        let is_due = |queue: &Queue| !queue.waiters.is_empty() && self.end_of_turn(queue, now) <= now;
         if !self.queues.get(&id).is_some_and(is_due) {
             return;
         }
@@ -245,10 +228,7 @@ impl State {
         } else if let Some(waiter) = queue.waiters.pop_front() {
             queue.holder = Some(waiter.transaction);
             self.waiting.remove(&waiter.transaction);
-            let holder = self.holders.entry(waiter.transaction).or_insert(Holder {
-                queues: Vec::new(),
-                since: now,
-            });
+            let holder = self.holders.entry(waiter.transaction).or_insert(Holder { queues: Vec::new(), since: now });
             holder.queues.push(id);
             holder.since = now;
         }
@@ -300,8 +280,7 @@ impl State {
         self.documents.retain(|_, id| queues.contains_key(id));
         self.holders.retain(|transaction, holder| {
             let holds = |queue: &Queue| queue.holder == Some(*transaction);
-            now < holder.since + SLOW_TURN_MAX
-                || (holder.queues.iter()).any(|id| queues.get(id).is_some_and(holds))
+            now < holder.since + SLOW_TURN_MAX || holder.queues.iter().any(|id| queues.get(id).is_some_and(holds))
         });
     }
 }

@@ -66,8 +66,7 @@ impl Open {
     }
 
     fn is_over(&self, now: Instant) -> bool {
-        now.duration_since(self.began) > AGE_MAX
-            || now.saturating_duration_since(*self.used.lock()) > IDLE_MAX
+        now.duration_since(self.began) > AGE_MAX || now.saturating_duration_since(*self.used.lock()) > IDLE_MAX
     }
 }
 
@@ -153,17 +152,11 @@ impl Registry {
 }
 
 /// Refuses one more where there are too many.
-fn room(
-    open: &HashMap<String, Arc<Open>>,
-    env: &str,
-    owner: Option<&EndUser>,
-) -> Result<(), Failure> {
+fn room(open: &HashMap<String, Arc<Open>>, env: &str, owner: Option<&EndUser>) -> Result<(), Failure> {
     let full = |most: usize, whose: &str| {
         Err(Failure::new(
             ErrorCode::ExceedRequestLimit,
-            format!(
-                "the limit of {most} open transactions {whose} on this node is reached; retry later"
-            ),
+            format!("the limit of {most} open transactions {whose} on this node is reached; retry later"),
             Retry::Safe,
         ))
     };
@@ -217,15 +210,8 @@ mod tests {
     fn nobody_goes_on_with_what_somebody_else_began() {
         let registry = Registry::default();
         let me = Caller::User(Arc::new(user("me")));
-        let elsewhere = EndUser {
-            session: "another".into(),
-            ..user("me")
-        };
-        let others = [
-            Caller::User(Arc::new(user("you"))),
-            Caller::User(Arc::new(elsewhere)),
-            ADMINISTRATOR,
-        ];
+        let elsewhere = EndUser { session: "another".into(), ..user("me") };
+        let others = [Caller::User(Arc::new(user("you"))), Caller::User(Arc::new(elsewhere)), ADMINISTRATOR];
         let id = registry.begin(1, "shop", &me).unwrap();
         for other in &others {
             assert!(registry.find(&id, "shop", other).is_err(), "{other:?}");

@@ -13,12 +13,12 @@ use yunbase_base::error_code::ErrorCode;
 use yunbase_docdb_core::change_log::{Change, ChangeKind};
 use yunbase_docdb_core::filter::{Filter, FilterContext, within_write_budget};
 use yunbase_docdb_core::limits::{
-    TRANSACTION_BYTES_MAX, TRANSACTION_CONDITIONS_MAX, TRANSACTION_DOCUMENTS_MAX,
-    TRANSACTION_QUERIES_MAX, TRANSACTION_QUERY_BYTES_MAX,
+    TRANSACTION_BYTES_MAX, TRANSACTION_CONDITIONS_MAX, TRANSACTION_DOCUMENTS_MAX, TRANSACTION_QUERIES_MAX,
+    TRANSACTION_QUERY_BYTES_MAX,
 };
 use yunbase_docdb_core::transaction::{
-    AccessVersion, CheckedTransaction, Fingerprint, ReadDocument, ReadQuery, RequiredDocument,
-    Transaction, WrittenDocument, fingerprint, id_key,
+    AccessVersion, CheckedTransaction, Fingerprint, ReadDocument, ReadQuery, RequiredDocument, Transaction,
+    WrittenDocument, fingerprint, id_key,
 };
 use yunbase_docdb_core::{Error, Position};
 use yunbase_rules::Rules;
@@ -51,11 +51,7 @@ impl Named {
 
     /// The document's key in the queues.
     pub(crate) fn queue_key(&self, env: &str) -> Key {
-        key_of(&[
-            env.as_bytes(),
-            self.collection.as_bytes(),
-            self.key.as_slice(),
-        ])
+        key_of(&[env.as_bytes(), self.collection.as_bytes(), self.key.as_slice()])
     }
 }
 
@@ -73,10 +69,7 @@ pub(crate) fn replaces_collection(change: &Change, collection: &str) -> bool {
     match change.kind {
         ChangeKind::DropCollection => change.collection == collection,
         ChangeKind::RenameCollection => {
-            let to = change
-                .after
-                .as_ref()
-                .and_then(|name| name.get_str("to").ok());
+            let to = change.after.as_ref().and_then(|name| name.get_str("to").ok());
             change.collection == collection || to == Some(collection)
         }
         _ => false,
@@ -113,20 +106,12 @@ pub struct Write {
 impl Write {
     /// A whole document, under the `_id` that it has.
     pub fn of(document: RawDocumentBuf, is_replacement: bool) -> Result<Self, Failure> {
-        Ok(Self {
-            id: id_of(&document)?,
-            document: Some(document),
-            is_replacement,
-        })
+        Ok(Self { id: id_of(&document)?, document: Some(document), is_replacement })
     }
 
     /// The removal of a document.
     pub fn removal(document: &RawDocument) -> Result<Self, Failure> {
-        Ok(Self {
-            id: id_of(document)?,
-            document: None,
-            is_replacement: false,
-        })
+        Ok(Self { id: id_of(document)?, document: None, is_replacement: false })
     }
 }
 
@@ -148,34 +133,22 @@ fn id_of(document: &RawDocument) -> Result<RawDocumentBuf, Failure> {
 impl WorkingSet {
     /// An empty one, which holds no more than its share of memory allows.
     pub(super) fn new(memory: Share) -> Self {
-        Self {
-            memory,
-            ..Self::default()
-        }
+        Self { memory, ..Self::default() }
     }
 
     fn named(collection: &str, id: &RawDocument) -> Result<Named, Failure> {
-        Ok(Named {
-            collection: collection.to_owned(),
-            key: id_key(id)?,
-        })
+        Ok(Named { collection: collection.to_owned(), key: id_key(id)? })
     }
 
     /// What the transaction itself has made of the document with this `_id`; `None` when it has not touched it.
-    pub fn own(
-        &self,
-        collection: &str,
-        id: RawBsonRef<'_>,
-    ) -> Result<Option<Option<RawDocumentBuf>>, Failure> {
+    pub fn own(&self, collection: &str, id: RawBsonRef<'_>) -> Result<Option<Option<RawDocumentBuf>>, Failure> {
         let named = Self::named(collection, &wrapped(id))?;
         Ok(self.writes.get(&named).map(|write| write.document.clone()))
     }
 
     /// Whether the transaction has written to a collection.
     pub fn has_written_to(&self, collection: &str) -> bool {
-        self.writes
-            .keys()
-            .any(|named| named.collection == collection)
+        self.writes.keys().any(|named| named.collection == collection)
     }
 
     /// Whether it has read nothing yet.
@@ -191,14 +164,11 @@ impl WorkingSet {
     /// Its reads, if all were by `_id` and there are fewer than `limit`.
     pub(crate) fn few_reads(&self, limit: u64) -> Option<Vec<ReadDocument>> {
         let are_few = self.queries.is_empty() && (self.reads.len() as u64) < limit;
-        let reads = self
-            .reads
-            .iter()
-            .map(|(named, (id, fingerprint))| ReadDocument {
-                collection: named.collection.clone(),
-                id: id.clone(),
-                fingerprint: *fingerprint,
-            });
+        let reads = self.reads.iter().map(|(named, (id, fingerprint))| ReadDocument {
+            collection: named.collection.clone(),
+            id: id.clone(),
+            fingerprint: *fingerprint,
+        });
         are_few.then(|| reads.collect())
     }
 
@@ -212,10 +182,8 @@ impl WorkingSet {
     /// Whether one of `changes` affects a document that it has read, or the result of one of its queries.
     pub(crate) fn is_changed_by(&self, changes: &[Change]) -> bool {
         let changes_read = |change: &Change| match change.id() {
-            Some(id) => {
-                Named::of(&change.collection, id).is_ok_and(|named| self.reads.contains_key(&named))
-            }
-            None => (self.reads.keys()).any(|named| replaces_collection(change, &named.collection)),
+            Some(id) => Named::of(&change.collection, id).is_ok_and(|named| self.reads.contains_key(&named)),
+            None => self.reads.keys().any(|named| replaces_collection(change, &named.collection)),
         };
         let is_outdated = |query: &ReadQuery| {
             let now_ms = query.now_ms;
@@ -233,8 +201,7 @@ impl WorkingSet {
                 change.collection == query.collection && images.any(matches)
             })
         };
-        changes.iter().any(changes_read)
-            || within_write_budget(|| self.queries.iter().any(is_outdated))
+        changes.iter().any(changes_read) || within_write_budget(|| self.queries.iter().any(is_outdated))
     }
 
     /// The rules of a collection that it is held to, once it has been there.
@@ -243,12 +210,7 @@ impl WorkingSet {
     }
 
     /// Holds it to the rules of a collection.
-    pub fn hold_to(
-        &mut self,
-        collection: &str,
-        version: u64,
-        rules: Arc<Rules>,
-    ) -> Result<(), Failure> {
+    pub fn hold_to(&mut self, collection: &str, version: u64, rules: Arc<Rules>) -> Result<(), Failure> {
         if self.rules.len() >= COLLECTIONS_MAX {
             return Err(too_large());
         }
@@ -257,22 +219,12 @@ impl WorkingSet {
     }
 
     /// Notes what was found under an `_id`.
-    pub fn note(
-        &mut self,
-        collection: &str,
-        id: RawBsonRef<'_>,
-        found: Option<&RawDocument>,
-    ) -> Result<(), Failure> {
+    pub fn note(&mut self, collection: &str, id: RawBsonRef<'_>, found: Option<&RawDocument>) -> Result<(), Failure> {
         self.looks += 1;
         self.note_one(collection, id, found)
     }
 
-    fn note_one(
-        &mut self,
-        collection: &str,
-        id: RawBsonRef<'_>,
-        found: Option<&RawDocument>,
-    ) -> Result<(), Failure> {
+    fn note_one(&mut self, collection: &str, id: RawBsonRef<'_>, found: Option<&RawDocument>) -> Result<(), Failure> {
         let id = wrapped(id);
         let named = Self::named(collection, &id)?;
         let found = found.map(fingerprint);
@@ -332,10 +284,7 @@ impl WorkingSet {
             self.note_one(collection, value, Some(&document))?;
             seen.push(document);
         }
-        let own = self
-            .writes
-            .iter()
-            .filter(|(named, _)| named.collection == collection);
+        let own = self.writes.iter().filter(|(named, _)| named.collection == collection);
         for document in own.filter_map(|(_, write)| write.document.as_ref()) {
             if within_write_budget(|| filter.matches(document))? {
                 seen.push(document.clone());
@@ -346,11 +295,8 @@ impl WorkingSet {
 
     /// Takes over the writes of a step, all of them or none.
     pub fn write(&mut self, collection: &str, writes: Vec<Write>) -> Result<(), Failure> {
-        let size = |document: &Option<RawDocumentBuf>| {
-            document
-                .as_ref()
-                .map_or(0, |document| document.as_bytes().len())
-        };
+        let size =
+            |document: &Option<RawDocumentBuf>| document.as_ref().map_or(0, |document| document.as_bytes().len());
         let mut named = BTreeMap::new();
         for write in writes {
             named.insert(Self::named(collection, &write.id)?, write);
@@ -392,25 +338,15 @@ impl WorkingSet {
         if self.writes.is_empty() && self.looks <= 1 {
             return None;
         }
-        let reads = self
-            .reads
-            .into_iter()
-            .map(|(named, (id, fingerprint))| ReadDocument {
-                collection: named.collection,
-                id,
-                fingerprint,
-            });
-        let access = (self.rules.into_iter())
-            .map(|(collection, (version, _))| AccessVersion {
-                collection,
-                version,
-            })
-            .collect();
+        let reads = self.reads.into_iter().map(|(named, (id, fingerprint))| ReadDocument {
+            collection: named.collection,
+            id,
+            fingerprint,
+        });
+        let access =
+            self.rules.into_iter().map(|(collection, (version, _))| AccessVersion { collection, version }).collect();
         Some(CheckedTransaction {
-            transaction: Transaction {
-                reads: reads.collect(),
-                writes: self.writes.into_values().collect(),
-            },
+            transaction: Transaction { reads: reads.collect(), writes: self.writes.into_values().collect() },
             queries: self.queries,
             access,
             required,
@@ -445,13 +381,9 @@ mod tests {
         assert_eq!(set.note("c", id, Some(&other)).unwrap_err().code, CONFLICT);
         assert_eq!(set.note("c", id, None).unwrap_err().code, CONFLICT);
         assert_eq!(set.own("c", id), Ok(None));
-        set.write("c", vec![Write::of(other.clone(), false).unwrap()])
-            .unwrap();
+        set.write("c", vec![Write::of(other.clone(), false).unwrap()]).unwrap();
         // The same number of another type names the same document.
-        assert_eq!(
-            set.own("c", RawBsonRef::Double(1.0)),
-            Ok(Some(Some(other.clone())))
-        );
+        assert_eq!(set.own("c", RawBsonRef::Double(1.0)), Ok(Some(Some(other.clone()))));
         let found = vec![one.clone(), rawdoc! { "_id": 2, "n": 2 }];
         let seen = set.overlay("c", found, &rawdoc! { "n": 2 }, 0).unwrap();
         assert_eq!(seen, [rawdoc! { "_id": 2, "n": 2 }, other]);
@@ -497,12 +429,7 @@ mod tests {
         }
         assert!(set.note("c", id(-1), None).is_err());
         assert!(set.note("c", id(0), None).is_ok());
-        let query = || ReadQuery {
-            collection: "c".into(),
-            filter: rawdoc! {},
-            now_ms: 0,
-            as_of: Position::default(),
-        };
+        let query = || ReadQuery { collection: "c".into(), filter: rawdoc! {}, now_ms: 0, as_of: Position::default() };
         for _ in 0..TRANSACTION_QUERIES_MAX {
             set.note_query(query()).unwrap();
         }

@@ -13,8 +13,7 @@ use yunbase_base::cluster::map::{ClusterMap, SharedMap};
 use yunbase_base::scan_threads::ScanThreads;
 use yunbase_base::spill::SpillFolder;
 use yunbase_consensus::{
-    ClusterId, GrpcNetwork, Host, HostOptions, LogEngine, LogOptions, Peer, RaftOptions,
-    plain_endpoints,
+    ClusterId, GrpcNetwork, Host, HostOptions, LogEngine, LogOptions, Peer, RaftOptions, plain_endpoints,
 };
 use yunbase_docdb_core::memory::MemoryStore;
 use yunbase_docdb_core::{Database, Options};
@@ -50,26 +49,17 @@ async fn side(id: u64, folder: &Path, forward: ForwardPool) -> Side {
         ..RaftOptions::default()
     };
     let host = Host::start(options, log).expect("a host");
-    let database =
-        Database::open(Box::new(MemoryStore::new()), Options::default()).expect("a database");
+    let database = Database::open(Box::new(MemoryStore::new()), Options::default()).expect("a database");
     let database = Arc::new(database);
     let state = Arc::new(DatabaseState::new(database.clone()));
     let applied = state.watch_applied();
     let group = host.open_group(GROUP, state).await.expect("a group");
     if id == 1 {
-        let own = Peer {
-            address: "127.0.0.1:1".into(),
-        };
-        group
-            .bootstrap(BTreeMap::from([(id, own)]))
-            .await
-            .expect("founded");
+        let own = Peer { address: "127.0.0.1:1".into() };
+        group.bootstrap(BTreeMap::from([(id, own)])).await.expect("founded");
     }
     let map = SharedMap::default();
-    map.set(ClusterMap {
-        environments: BTreeMap::from([(ENV.to_owned(), GROUP)]),
-        ..ClusterMap::default()
-    });
+    map.set(ClusterMap { environments: BTreeMap::from([(ENV.to_owned(), GROUP)]), ..ClusterMap::default() });
     let router = Router::new(id, map, forward, Duration::from_secs(10));
     let spill = SpillFolder::open(folder.join("spill")).expect("a folder");
     router.add_group(GroupRuntime::new(
@@ -81,10 +71,7 @@ async fn side(id: u64, folder: &Path, forward: ForwardPool) -> Side {
         router.recorder().clone(),
         now_ms,
     ));
-    Side {
-        router,
-        _host: host,
-    }
+    Side { router, _host: host }
 }
 
 pub(crate) struct Pair {
@@ -100,25 +87,16 @@ pub(crate) async fn pair() -> Pair {
     let near = side(1, folder.path(), nowhere).await;
     let listener = TcpListener::bind("127.0.0.1:0").await.expect("a port");
     let address = listener.local_addr().expect("an address");
-    let service = forward_server::ForwardServer::new(ForwardServer::new(Arc::new(RouterHandle(
-        near.router.clone(),
-    ))));
+    let service = forward_server::ForwardServer::new(ForwardServer::new(Arc::new(RouterHandle(near.router.clone()))));
     tokio::spawn(
-        tonic::transport::Server::builder()
-            .add_service(service)
-            .serve_with_incoming(TcpIncoming::from(listener)),
+        tonic::transport::Server::builder().add_service(service).serve_with_incoming(TcpIncoming::from(listener)),
     );
     let to_near = ForwardPool::new(Arc::new(move |_| {
-        tonic::transport::Endpoint::from_shared(format!("http://{address}"))
-            .map_err(|error| error.to_string())
+        tonic::transport::Endpoint::from_shared(format!("http://{address}")).map_err(|error| error.to_string())
     }));
     let far = side(2, folder.path(), to_near).await;
     far.router.hints.learn(GROUP, Some(1));
-    Pair {
-        near,
-        far,
-        _folder: folder,
-    }
+    Pair { near, far, _folder: folder }
 }
 
 pub(crate) async fn call(side: &Side, caller: Caller, op: Op) -> Result<OpReply, Failure> {
@@ -136,9 +114,7 @@ pub(crate) async fn call(side: &Side, caller: Caller, op: Op) -> Result<OpReply,
 }
 
 pub(crate) async fn as_admin(side: &Side, op: Op) -> OpReply {
-    let caller = Caller::Administrator {
-        key_id: "AK".into(),
-    };
+    let caller = Caller::Administrator { key_id: "AK".into() };
     call(side, caller, op).await.expect("done")
 }
 
@@ -147,57 +123,30 @@ pub(crate) async fn as_user(side: &Side, name: &str, op: Op) -> Result<OpReply, 
 }
 
 async fn set_access(side: &Side, access: Document) {
-    let set = Op::SetAccess {
-        collection: "c".into(),
-        access: raw(&access),
-    };
+    let set = Op::SetAccess { collection: "c".into(), access: raw(&access) };
     as_admin(side, set).await;
 }
 
 async fn create(side: &Side) {
-    as_admin(
-        side,
-        Op::CreateCollection {
-            collection: "c".into(),
-        },
-    )
-    .await;
+    as_admin(side, Op::CreateCollection { collection: "c".into() }).await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
 async fn rules_hold_on_every_node_from_their_commit_on() {
     let pair = pair().await;
     create(&pair.near).await;
-    as_user(&pair.near, "me", insert("c", &[doc! { "_id": 1 }]))
-        .await
-        .expect("inserted");
-    as_user(&pair.far, "you", insert("c", &[doc! { "_id": 2 }]))
-        .await
-        .expect("inserted");
+    as_user(&pair.near, "me", insert("c", &[doc! { "_id": 1 }])).await.expect("inserted");
+    as_user(&pair.far, "you", insert("c", &[doc! { "_id": 2 }])).await.expect("inserted");
     let all = as_admin(&pair.far, find("c", doc! {})).await;
-    assert_eq!(
-        found(all),
-        [
-            doc! { "_id": 1, "_openid": "me" },
-            doc! { "_id": 2, "_openid": "you" }
-        ]
-    );
+    assert_eq!(found(all), [doc! { "_id": 1, "_openid": "me" }, doc! { "_id": 2, "_openid": "you" }]);
     // Back and forth, each node asked right after a change through the other.
     for round in 0..10 {
-        let (setter, asked) = if round % 2 == 0 {
-            (&pair.near, &pair.far)
-        } else {
-            (&pair.far, &pair.near)
-        };
+        let (setter, asked) = if round % 2 == 0 { (&pair.near, &pair.far) } else { (&pair.far, &pair.near) };
         set_access(setter, doc! { "mode": "READONLY" }).await;
-        let seen = as_user(asked, "me", find("c", doc! {}))
-            .await
-            .expect("read");
+        let seen = as_user(asked, "me", find("c", doc! {})).await.expect("read");
         assert_eq!(found(seen).len(), 2, "round {round}");
         set_access(setter, doc! {}).await;
-        let seen = as_user(asked, "me", find("c", doc! {}))
-            .await
-            .expect("read");
+        let seen = as_user(asked, "me", find("c", doc! {})).await.expect("read");
         assert_eq!(found(seen).len(), 1, "round {round}");
         set_access(setter, doc! { "mode": "ADMINONLY" }).await;
         for op in [
@@ -214,12 +163,7 @@ async fn rules_hold_on_every_node_from_their_commit_on() {
     assert_eq!(denials.len(), 20);
     let last = &denials[0];
     assert_eq!(
-        (
-            last.request_id.as_str(),
-            last.collection.as_str(),
-            last.operation,
-            last.uid.as_str()
-        ),
+        (last.request_id.as_str(), last.collection.as_str(), last.operation, last.uid.as_str()),
         ("r1", "c", "create", "me")
     );
 }
@@ -235,11 +179,7 @@ async fn no_read_slips_through_a_change_of_rules() {
         .map(|number| {
             let (pair, stop, answer) = (pair.clone(), stop.clone(), answer.clone());
             tokio::spawn(async move {
-                let side = if number % 2 == 0 {
-                    &pair.near
-                } else {
-                    &pair.far
-                };
+                let side = if number % 2 == 0 { &pair.near } else { &pair.far };
                 let by_id = number < 2;
                 while !stop.load(Ordering::Relaxed) {
                     // A refusal may come without any wait, and others need the threads too.
@@ -263,11 +203,7 @@ async fn no_read_slips_through_a_change_of_rules() {
         })
         .collect();
     drop(answer);
-    as_admin(
-        &pair.near,
-        insert("c", &[doc! { "_id": 1, "secret": false }]),
-    )
-    .await;
+    as_admin(&pair.near, insert("c", &[doc! { "_id": 1, "secret": false }])).await;
     for _ in 0..15 {
         set_access(&pair.near, doc! { "mode": "READONLY" }).await;
         answered.mark_unchanged();
@@ -288,16 +224,12 @@ async fn no_read_slips_through_a_change_of_rules() {
 async fn only_rules_that_make_sense_are_set_and_get_reads_through_the_cluster() {
     let pair = pair().await;
     create(&pair.near).await;
-    let caller = Caller::Administrator {
-        key_id: "AK".into(),
-    };
+    let caller = Caller::Administrator { key_id: "AK".into() };
     let nonsense = Op::SetAccess {
         collection: "c".into(),
         access: raw(&doc! { "mode": "CUSTOM", "rule": { "read": "doc.a ==" } }),
     };
-    let refused = call(&pair.far, caller, nonsense)
-        .await
-        .expect_err("refused");
+    let refused = call(&pair.far, caller, nonsense).await.expect_err("refused");
     assert_eq!(refused.code, "INVALID_PARAM");
     assert!(refused.message.contains("at character 9"), "{refused}");
     let rule = doc! { "read": "get(`database.users.${auth.uid}`).admin == true" };
@@ -306,18 +238,8 @@ async fn only_rules_that_make_sense_are_set_and_get_reads_through_the_cluster() 
         let refused = as_user(side, "me", find("c", doc! {})).await;
         assert_eq!(refused.expect_err("no users yet").code, DENIED);
     }
-    as_admin(
-        &pair.far,
-        Op::CreateCollection {
-            collection: "users".into(),
-        },
-    )
-    .await;
-    as_admin(
-        &pair.far,
-        insert("users", &[doc! { "_id": "me", "admin": true }]),
-    )
-    .await;
+    as_admin(&pair.far, Op::CreateCollection { collection: "users".into() }).await;
+    as_admin(&pair.far, insert("users", &[doc! { "_id": "me", "admin": true }])).await;
     for side in [&pair.near, &pair.far] {
         as_user(side, "me", find("c", doc! {})).await.expect("read");
         let refused = as_user(side, "you", find("c", doc! {})).await;

@@ -34,14 +34,7 @@ pub(super) async fn search(
     deliver: Option<Deliver>,
 ) -> Result<Option<Found>, Failure> {
     let profile = Profile::of(&origin.env, &op, ReadCost::of(&op)).never_inline();
-    let job = FirstResult {
-        op,
-        now_ms,
-        limits,
-        deliver,
-        examined: Examined::default(),
-        count: 0,
-    };
+    let job = FirstResult { op, now_ms, limits, deliver, examined: Examined::default(), count: 0 };
     Search::new(job, origin, profile, deadline).run().await
 }
 
@@ -54,15 +47,7 @@ impl Job for FirstResult {
         env: &str,
         expired: &dyn Fn() -> bool,
     ) -> Result<Option<Found>, Failure> {
-        let found = find_until(
-            database,
-            env,
-            &self.op,
-            self.now_ms,
-            &self.limits,
-            expired,
-            &mut self.examined,
-        )?;
+        let found = find_until(database, env, &self.op, self.now_ms, &self.limits, expired, &mut self.examined)?;
         self.count = found.0.len() as u64;
         let Some(deliver) = self.deliver.take() else {
             return Ok(Some(found));

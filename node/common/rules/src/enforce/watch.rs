@@ -50,11 +50,7 @@ pub struct Decision {
 
 impl Decision {
     /// Decides at `now_ms`, or refuses.
-    pub async fn new(
-        watcher: Watcher,
-        now_ms: i64,
-        documents: &dyn Collections,
-    ) -> Result<Self, Failure> {
+    pub async fn new(watcher: Watcher, now_ms: i64, documents: &dyn Collections) -> Result<Self, Failure> {
         Self::after(&Condition::Always, &Arc::new(watcher), now_ms, documents).await
     }
 
@@ -97,13 +93,8 @@ impl Decision {
             return Err(judge.refused(Action::Read, source));
         }
         add_equalities(&decision.condition, &mut query.fixed);
-        let scope = Scope {
-            user,
-            now_ms,
-            data: Data::Nothing,
-            subject: Subject::Fixed(&query.fixed),
-            fetched: &judge.fetched,
-        };
+        let scope =
+            Scope { user, now_ms, data: Data::Nothing, subject: Subject::Fixed(&query.fixed), fetched: &judge.fetched };
         decision.add_inputs(&source.root, &scope);
         if !fixes_id && query.facts.imply(&decision.condition).is_err() {
             judge.demand(&query, &decision.at(watcher.opened_ms), source)?;
@@ -116,15 +107,11 @@ impl Decision {
         match &expr.kind {
             Kind::Now => self.end_at(Some(scope.now_ms + OPAQUE_TIME_LIFE_MS)),
             Kind::Get { field, .. } => {
-                self.fields
-                    .insert(field.first().cloned().unwrap_or_default());
+                self.fields.insert(field.first().cloned().unwrap_or_default());
             }
             Kind::Compare(_, left, right) if left.kind == Kind::Now || right.kind == Kind::Now => {
                 children.retain(|child| child.kind != Kind::Now);
-                match children
-                    .first()
-                    .map(|other| Folder::new(scope).value(other))
-                {
+                match children.first().map(|other| Folder::new(scope).value(other)) {
                     Some(Ok(Value::Known(value))) => self.end_at(crossing(&value, scope.now_ms)),
                     Some(Ok(Value::Field(path))) => self.timed.push((expr.span, path)),
                     // The comparison is constant, or the evaluation did not reach it.

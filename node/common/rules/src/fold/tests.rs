@@ -14,13 +14,7 @@ fn folded(source: &str, subject: Subject<'_>) -> Result<Condition, Stop> {
     let me = user("me");
     fold(
         &expression,
-        &Scope {
-            user: &me,
-            now_ms: NOW_MS,
-            data: Data::Document(&data),
-            subject,
-            fetched: &Fetched::new(),
-        },
+        &Scope { user: &me, now_ms: NOW_MS, data: Data::Document(&data), subject, fetched: &Fetched::new() },
     )
 }
 
@@ -33,9 +27,7 @@ fn on(source: &str, document: &Document) -> bool {
 }
 
 fn as_filter(source: &str) -> Document {
-    folded(source, Subject::Fixed(&BTreeMap::new()))
-        .unwrap_or_else(|stop| panic!("{source}: {stop:?}"))
-        .to_filter()
+    folded(source, Subject::Fixed(&BTreeMap::new())).unwrap_or_else(|stop| panic!("{source}: {stop:?}")).to_filter()
 }
 
 #[test]
@@ -46,16 +38,10 @@ fn what_is_known_of_the_caller_becomes_constants() {
         ("auth != null", true),
         ("auth == null", false),
         ("now >= 1700000000000 && now < 1700000000001", true),
-        (
-            "request.data.title == 't' && request.data.nested.x == 1",
-            true,
-        ),
+        ("request.data.title == 't' && request.data.nested.x == 1", true),
         ("request.data.missing == null", true),
         ("request.data.list == [1] && request.data.list.0 == 1", true),
-        (
-            "request.data.list.1 == null && request.data.list.x != null",
-            true,
-        ),
+        ("request.data.list.1 == null && request.data.list.x != null", true),
         ("auth.openid in ['you', 'me']", true),
         ("auth.openid in request.data.list", false),
         ("1 < 'a' || 'a' < 1 || null <= null", false),
@@ -63,11 +49,7 @@ fn what_is_known_of_the_caller_becomes_constants() {
         // What stands behind a decided operand is not evaluated: this get() has no document.
         ("auth.openid == 'you' && get('database.c.1').x == 1", false),
     ] {
-        assert_eq!(
-            folded(source, Subject::Fixed(&BTreeMap::new())),
-            Ok(Condition::constant(expected)),
-            "{source}"
-        );
+        assert_eq!(folded(source, Subject::Fixed(&BTreeMap::new())), Ok(Condition::constant(expected)), "{source}");
     }
 }
 
@@ -76,10 +58,7 @@ fn what_is_not_known_becomes_a_filter() {
     let plain = |path: &str, value: Bson| {
         doc! { path: { "$eq": value, "$not": { "$type": "array" } } }
     };
-    assert_eq!(
-        as_filter("doc._openid == auth.openid"),
-        plain("_openid", "me".into())
-    );
+    assert_eq!(as_filter("doc._openid == auth.openid"), plain("_openid", "me".into()));
     assert_eq!(as_filter("doc.open"), plain("open", true.into()));
     assert_eq!(
         as_filter("auth.openid == 'you' || 5 > doc.n"),
@@ -96,10 +75,7 @@ fn what_is_not_known_becomes_a_filter() {
 
 #[test]
 fn an_array_never_passes_for_its_element() {
-    for document in [
-        doc! { "role": ["user", "admin"] },
-        doc! { "role": [["user"]] },
-    ] {
+    for document in [doc! { "role": ["user", "admin"] }, doc! { "role": [["user"]] }] {
         assert!(!on("doc.role == 'user'", &document));
         assert!(on("doc.role != 'user'", &document));
     }
@@ -112,22 +88,13 @@ fn an_array_never_passes_for_its_element() {
 fn documents_that_are_missing_equal_nothing() {
     let expression = Expression::parse("get('database.c.1').owner == doc.owner").expect("parsed");
     let me = user("me");
-    let key = DocumentKey {
-        collection: "c".into(),
-        id: "1".into(),
-    };
+    let key = DocumentKey { collection: "c".into(), id: "1".into() };
     let document = rawdoc! {};
     let mut fetched = Fetched::new();
     let judge = |fetched: &Fetched| {
         fold(
             &expression,
-            &Scope {
-                user: &me,
-                now_ms: NOW_MS,
-                data: Data::Nothing,
-                subject: Subject::Document(&document),
-                fetched,
-            },
+            &Scope { user: &me, now_ms: NOW_MS, data: Data::Nothing, subject: Subject::Document(&document), fetched },
         )
     };
     assert_eq!(judge(&fetched), Err(Stop::Fetch(key.clone())));
@@ -139,17 +106,10 @@ fn documents_that_are_missing_equal_nothing() {
 
 #[test]
 fn a_get_demands_the_field_that_named_its_document() {
-    let expression =
-        Expression::parse("!(get(`database.rooms.${doc.room}`).closed == true)").expect("parsed");
+    let expression = Expression::parse("!(get(`database.rooms.${doc.room}`).closed == true)").expect("parsed");
     let me = user("me");
     let mut fetched = Fetched::new();
-    fetched.insert(
-        DocumentKey {
-            collection: "rooms".into(),
-            id: "r1".into(),
-        },
-        Some(rawdoc! { "closed": false }),
-    );
+    fetched.insert(DocumentKey { collection: "rooms".into(), id: "r1".into() }, Some(rawdoc! { "closed": false }));
     let judge = |fixed: &BTreeMap<String, Bson>| {
         fold(
             &expression,
@@ -164,10 +124,7 @@ fn a_get_demands_the_field_that_named_its_document() {
     };
     assert_eq!(judge(&BTreeMap::new()), Err(Stop::Unfixed("room".into())));
     let condition = judge(&BTreeMap::from([("room".to_owned(), "r1".into())])).expect("folded");
-    assert_eq!(
-        condition.to_filter(),
-        doc! { "room": { "$eq": "r1", "$not": { "$type": "array" } } }
-    );
+    assert_eq!(condition.to_filter(), doc! { "room": { "$eq": "r1", "$not": { "$type": "array" } } });
 }
 
 fn value(random: &mut StdRng, depth: usize) -> Bson {
@@ -179,9 +136,7 @@ fn value(random: &mut StdRng, depth: usize) -> Bson {
         4 => Bson::Double(1.5),
         5 => "me".into(),
         6 => "x".into(),
-        7 => Bson::DateTime(bson::DateTime::from_millis(
-            NOW_MS + random.random_range(-1..2),
-        )),
+        7 => Bson::DateTime(bson::DateTime::from_millis(NOW_MS + random.random_range(-1..2))),
         8 => Bson::Int64(NOW_MS + random.random_range(-1..2)),
         9 | 10 => {
             let count = random.random_range(0..3);
@@ -235,28 +190,10 @@ fn condition(random: &mut StdRng, depth: usize) -> String {
     match random.random_range(0..pieces) {
         0 => pick(random, &["doc.a", "doc.b", "doc.a.b", "true", "false"]).to_owned(),
         1 => format!("{} in {}", operand(random), operand(random)),
-        2 => format!(
-            "{} in [{}, {}]",
-            operand(random),
-            operand(random),
-            operand(random)
-        ),
-        3 => format!(
-            "{} {} {}",
-            operand(random),
-            pick(random, &["==", "!=", "<", "<=", ">", ">="]),
-            operand(random)
-        ),
-        4 => format!(
-            "({} && {})",
-            condition(random, depth - 1),
-            condition(random, depth - 1)
-        ),
-        5 => format!(
-            "({} || {})",
-            condition(random, depth - 1),
-            condition(random, depth - 1)
-        ),
+        2 => format!("{} in [{}, {}]", operand(random), operand(random), operand(random)),
+        3 => format!("{} {} {}", operand(random), pick(random, &["==", "!=", "<", "<=", ">", ">="]), operand(random)),
+        4 => format!("({} && {})", condition(random, depth - 1), condition(random, depth - 1)),
+        5 => format!("({} || {})", condition(random, depth - 1), condition(random, depth - 1)),
         _ => format!("!({})", condition(random, depth - 1)),
     }
 }
@@ -271,14 +208,13 @@ fn filters_agree_with_evaluation() {
     for round in 0..6000 {
         let source = condition(&mut random, 2);
         let filter = as_filter(&source);
-        let parsed = Filter::parse(&raw(&filter), &context).unwrap_or_else(|error| {
-            panic!("seed {SEED} round {round}: {source}: {filter}: {error}")
-        });
+        let parsed = Filter::parse(&raw(&filter), &context)
+            .unwrap_or_else(|error| panic!("seed {SEED} round {round}: {source}: {filter}: {error}"));
         for _ in 0..12 {
             let document = document(&mut random, 2);
-            let matches = parsed.matches(&raw(&document)).unwrap_or_else(|error| {
-                panic!("seed {SEED} round {round}: {source} on {document}: {error}")
-            });
+            let matches = parsed
+                .matches(&raw(&document))
+                .unwrap_or_else(|error| panic!("seed {SEED} round {round}: {source} on {document}: {error}"));
             assert_eq!(
                 matches,
                 on(&source, &document),

@@ -34,50 +34,23 @@ fn queries_that_imply_the_rule_pass() {
     for (query, rule) in [
         (doc! {}, "auth.openid == 'me'"),
         (doc! { "o": "me" }, "doc.o == auth.openid"),
-        (
-            doc! { "o": { "$eq": "me" }, "x": 1 },
-            "auth.openid == doc.o",
-        ),
-        (
-            doc! { "$and": [{ "x": 1 }, { "o": "me" }] },
-            "doc.o == auth.openid",
-        ),
+        (doc! { "o": { "$eq": "me" }, "x": 1 }, "auth.openid == doc.o"),
+        (doc! { "$and": [{ "x": 1 }, { "o": "me" }] }, "doc.o == auth.openid"),
         (doc! { "o": { "$in": ["me"] } }, "doc.o == auth.openid"),
-        (
-            doc! { "s": { "$in": ["a", "b"] } },
-            "doc.s in ['a', 'b', 'c']",
-        ),
-        (
-            doc! { "s": { "$in": ["a", "b"] } },
-            "doc.s == 'a' || doc.s == 'b'",
-        ),
-        (
-            doc! { "$or": [{ "s": "a" }, { "o": "me" }] },
-            "doc.o == auth.openid || doc.s == 'a'",
-        ),
+        (doc! { "s": { "$in": ["a", "b"] } }, "doc.s in ['a', 'b', 'c']"),
+        (doc! { "s": { "$in": ["a", "b"] } }, "doc.s == 'a' || doc.s == 'b'"),
+        (doc! { "$or": [{ "s": "a" }, { "o": "me" }] }, "doc.o == auth.openid || doc.s == 'a'"),
         (doc! { "n": 5 }, "doc.n > 4 && doc.n <= 5"),
         (doc! { "n": { "$gt": 5 } }, "doc.n >= 5"),
-        (
-            doc! { "n": { "$gte": 6, "$lt": 8 } },
-            "doc.n > 5 && doc.n < 9",
-        ),
+        (doc! { "n": { "$gte": 6, "$lt": 8 } }, "doc.n > 5 && doc.n < 9"),
         (doc! { "n": { "$lte": 7 } }, "doc.n < 8"),
         (doc! { "n": { "$gt": 5 } }, "doc.n != 3"),
         (doc! { "s": "b" }, "doc.s != 'a'"),
         (doc! { "s": { "$ne": "a" } }, "doc.s != 'a'"),
-        (
-            doc! { "s": { "$nin": ["a", "b"] } },
-            "!(doc.s in ['a', 'b'])",
-        ),
+        (doc! { "s": { "$nin": ["a", "b"] } }, "!(doc.s in ['a', 'b'])"),
         (doc! { "m": "me" }, "auth.openid in doc.m"),
-        (
-            doc! { "m": { "$all": ["you", "me"] } },
-            "auth.openid in doc.m",
-        ),
-        (
-            doc! { "m": { "$elemMatch": { "$eq": "me" } } },
-            "auth.openid in doc.m",
-        ),
+        (doc! { "m": { "$all": ["you", "me"] } }, "auth.openid in doc.m"),
+        (doc! { "m": { "$elemMatch": { "$eq": "me" } } }, "auth.openid in doc.m"),
         (doc! { "a": 1, "b": 1 }, "doc.a == doc.b"),
         (doc! { "a": 1, "b": 2 }, "doc.a < doc.b"),
         (doc! { "open": true }, "doc.open"),
@@ -90,55 +63,19 @@ fn queries_that_imply_the_rule_pass() {
 fn queries_that_do_not_are_told_what_is_missing() {
     for (query, rule, missing) in [
         (doc! {}, "doc.o == auth.openid", "doc.o == auth.openid"),
-        (
-            doc! { "o": "you" },
-            "doc.o == auth.openid",
-            "doc.o == auth.openid",
-        ),
-        (
-            doc! { "o": { "$ne": "you" } },
-            "doc.o == auth.openid",
-            "doc.o == auth.openid",
-        ),
-        (
-            doc! { "o": { "$gt": "" } },
-            "doc.o == auth.openid",
-            "doc.o == auth.openid",
-        ),
-        (
-            doc! { "o": { "$in": ["me", "you"] } },
-            "doc.o == auth.openid",
-            "doc.o == auth.openid",
-        ),
-        (
-            doc! { "o": { "$not": { "$ne": "me" } } },
-            "doc.o == auth.openid",
-            "doc.o == auth.openid",
-        ),
-        (
-            doc! { "$nor": [{ "o": "you" }] },
-            "doc.o == auth.openid",
-            "doc.o == auth.openid",
-        ),
-        (
-            doc! { "$or": [{ "o": "me" }, {}] },
-            "doc.o == auth.openid",
-            "doc.o == auth.openid",
-        ),
-        (
-            doc! { "o": "me" },
-            "doc.o == auth.openid && doc.s == 'a'",
-            "doc.s == 'a'",
-        ),
+        (doc! { "o": "you" }, "doc.o == auth.openid", "doc.o == auth.openid"),
+        (doc! { "o": { "$ne": "you" } }, "doc.o == auth.openid", "doc.o == auth.openid"),
+        (doc! { "o": { "$gt": "" } }, "doc.o == auth.openid", "doc.o == auth.openid"),
+        (doc! { "o": { "$in": ["me", "you"] } }, "doc.o == auth.openid", "doc.o == auth.openid"),
+        (doc! { "o": { "$not": { "$ne": "me" } } }, "doc.o == auth.openid", "doc.o == auth.openid"),
+        (doc! { "$nor": [{ "o": "you" }] }, "doc.o == auth.openid", "doc.o == auth.openid"),
+        (doc! { "$or": [{ "o": "me" }, {}] }, "doc.o == auth.openid", "doc.o == auth.openid"),
+        (doc! { "o": "me" }, "doc.o == auth.openid && doc.s == 'a'", "doc.s == 'a'"),
         (doc! { "n": { "$gte": 5 } }, "doc.n > 5", "doc.n > 5"),
         (doc! { "n": { "$gt": 4 } }, "doc.n > 5", "doc.n > 5"),
         (doc! { "n": { "$lt": 5 } }, "doc.n > 1", "doc.n > 1"),
         (doc! { "n": { "$gt": "a" } }, "doc.n > 1", "doc.n > 1"),
-        (
-            doc! { "s": { "$in": ["a", "d"] } },
-            "doc.s in ['a', 'b']",
-            "doc.s in ['a', 'b']",
-        ),
+        (doc! { "s": { "$in": ["a", "d"] } }, "doc.s in ['a', 'b']", "doc.s in ['a', 'b']"),
         (doc! { "s": { "$ne": "b" } }, "doc.s != 'a'", "doc.s != 'a'"),
         (doc! { "a": 1 }, "doc.a == doc.b", "doc.a == doc.b"),
     ] {
@@ -169,9 +106,7 @@ fn cases_are_bounded() {
 fn huge_queries_are_judged_quickly() {
     let values: Vec<i32> = (0..60_000).collect();
     let branches = |count: i32| -> Vec<Document> {
-        (0..count)
-            .map(|x| doc! { "$or": [{ "x": x, "text": "x".repeat(5000) }] })
-            .collect()
+        (0..count).map(|x| doc! { "$or": [{ "x": x, "text": "x".repeat(5000) }] }).collect()
     };
     let query = doc! { "a": { "$nin": values.clone() }, "b": { "$ne": "x".repeat(1 << 20) }, "$and": branches(250) };
     assert!(implied(&query, "doc.o == auth.openid").is_err());

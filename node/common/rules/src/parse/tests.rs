@@ -46,10 +46,7 @@ fn everything_that_the_language_has_is_understood() {
 
 #[test]
 fn resource_is_another_name_for_the_document() {
-    for (source, same) in [
-        ("resource.openid", "doc.openid"),
-        ("resource['a b'].c", "doc['a b'].c"),
-    ] {
+    for (source, same) in [("resource.openid", "doc.openid"), ("resource['a b'].c", "doc['a b'].c")] {
         assert_eq!(kind(source), kind(same), "{source}");
     }
     assert!(mistake("resource == null").contains("a field of `resource`"));
@@ -73,70 +70,31 @@ fn and_binds_closer_than_or_and_not_closest() {
 fn mistakes_are_placed_and_say_what_was_expected() {
     for (source, expected) in [
         ("", "at character 1: expected a value, found the end"),
-        (
-            "doc.a ==",
-            "at character 9: expected a value, found the end",
-        ),
+        ("doc.a ==", "at character 9: expected a value, found the end"),
         ("doc.a = 1", "at character 7: expected `==`, found `=`"),
         ("doc.a === 1", "at character 7: expected `==`, found `===`"),
         ("doc.a & doc.b", "at character 7: expected `&&`, found `&`"),
-        (
-            "doc.a == 1 doc.b",
-            "at character 12: expected `&&`, `||` or the end, found `doc`",
-        ),
-        (
-            "'文' == 1 )",
-            "at character 10: expected `&&`, `||` or the end, found `)`",
-        ),
-        (
-            "doc",
-            "at character 4: expected `.` and a field of `doc`, found the end",
-        ),
-        (
-            "doc.",
-            "at character 5: expected a field name, found the end",
-        ),
-        (
-            "doc.a.0 == 1",
-            "at character 7: expected a field name (use `in`",
-        ),
+        ("doc.a == 1 doc.b", "at character 12: expected `&&`, `||` or the end, found `doc`"),
+        ("'文' == 1 )", "at character 10: expected `&&`, `||` or the end, found `)`"),
+        ("doc", "at character 4: expected `.` and a field of `doc`, found the end"),
+        ("doc.", "at character 5: expected a field name, found the end"),
+        ("doc.a.0 == 1", "at character 7: expected a field name (use `in`"),
         ("doc['$a'] == 1", "expected the name of a field"),
         ("docs.a == 1", "at character 1: expected a value: `auth`"),
-        (
-            "auth.name == 1",
-            "expected `openid`, `uid` or `loginType` of `auth`",
-        ),
+        ("auth.name == 1", "expected `openid`, `uid` or `loginType` of `auth`"),
         ("request.body == 1", "expected `.data` of `request`"),
-        (
-            "auth.openid",
-            "at character 1: expected a condition such as `a == b`, found `auth`",
-        ),
-        (
-            "1 && true",
-            "at character 1: expected a condition such as `a == b`, found a literal",
-        ),
+        ("auth.openid", "at character 1: expected a condition such as `a == b`, found `auth`"),
+        ("1 && true", "at character 1: expected a condition such as `a == b`, found a literal"),
         ("doc.a == 1 == true", "comparisons do not chain"),
-        (
-            "(doc.a == 1) == true",
-            "expected a value, found a condition",
-        ),
+        ("(doc.a == 1) == true", "expected a value, found a condition"),
         ("!doc.a == 1", "write `!(a == b)`"),
-        (
-            "doc.a == 'x",
-            "at character 10: expected the end of the string",
-        ),
+        ("doc.a == 'x", "at character 10: expected the end of the string"),
         ("doc.a in [1, 2", "expected `,` or `]`, found the end"),
         ("doc.a == 'a' + 'b'", "concatenate strings with a template"),
-        (
-            "get('users.1').a == 1",
-            "at character 5: expected 'database.<collection>.<id>'",
-        ),
+        ("get('users.1').a == 1", "at character 5: expected 'database.<collection>.<id>'"),
         ("get('database._sys.x').a == 1", "non-system collection"),
         ("get(`database.u.${auth.uid`).a == 1", "expected `}`"),
-        (
-            "get(`database.u.${auth.uid now}`).a == 1",
-            "expected `}`, found `now`",
-        ),
+        ("get(`database.u.${auth.uid now}`).a == 1", "expected `}`, found `now`"),
         ("doc.a == 99999999999999999999", "expected a 64-bit number"),
         ("doc.a == #", "found `#`"),
     ] {
@@ -149,11 +107,7 @@ fn mistakes_are_placed_and_say_what_was_expected() {
 fn limits_are_kept() {
     let long = format!("doc.a == '{}'", "x".repeat(EXPRESSION_BYTES_MAX));
     assert!(mistake(&long).contains("bytes"));
-    let at_limit = format!(
-        "{}doc.a{}",
-        "(".repeat(EXPRESSION_DEPTH_MAX),
-        ")".repeat(EXPRESSION_DEPTH_MAX)
-    );
+    let at_limit = format!("{}doc.a{}", "(".repeat(EXPRESSION_DEPTH_MAX), ")".repeat(EXPRESSION_DEPTH_MAX));
     assert!(Expression::parse(&at_limit).is_ok());
     for deep in [
         format!("({at_limit})"),
@@ -163,10 +117,7 @@ fn limits_are_kept() {
         "get(".repeat(1000),
     ] {
         let error = mistake(&deep);
-        assert!(
-            error.contains("deeper") || error.contains("get()"),
-            "{error}"
-        );
+        assert!(error.contains("deeper") || error.contains("get()"), "{error}");
     }
     let wide = format!("doc.a in [{}1]", "1,".repeat(EXPRESSION_NODES_MAX));
     assert!(mistake(&wide).contains("parts"));
@@ -179,20 +130,15 @@ fn limits_are_kept() {
 fn garbage_is_refused_and_never_more() {
     use rand::{Rng as _, SeedableRng as _};
     const WORDS: [&str; 30] = [
-        "doc", ".", "a", "auth", "openid", "==", "!=", "<", "(", ")", "[", "]", ",", "&&", "||",
-        "!", "'x'", "`", "${", "}", "get", "1", "1.5", "-", " ", "in", "now", "null", "\\", "字",
+        "doc", ".", "a", "auth", "openid", "==", "!=", "<", "(", ")", "[", "]", ",", "&&", "||", "!", "'x'", "`", "${",
+        "}", "get", "1", "1.5", "-", " ", "in", "now", "null", "\\", "字",
     ];
     let mut random = rand::rngs::StdRng::seed_from_u64(7);
     for _ in 0..20_000 {
         let count = random.random_range(0..12);
-        let source: String = (0..count)
-            .map(|_| WORDS[random.random_range(0..WORDS.len())])
-            .collect();
+        let source: String = (0..count).map(|_| WORDS[random.random_range(0..WORDS.len())]).collect();
         if let Err(error) = Expression::parse(&source) {
-            assert!(
-                error.position <= source.chars().count() + 1,
-                "{source}: {error}"
-            );
+            assert!(error.position <= source.chars().count() + 1, "{source}: {error}");
         }
     }
 }

@@ -55,10 +55,7 @@ impl Situation<'_> {
             let is_narrower = designs.iter().all(|it| it.len() > narrowing.len());
             is_narrower.then_some(designs)
         });
-        let single = narrowing
-            .sorted(self.query)
-            .into_iter()
-            .chain([narrowing.clone()]);
+        let single = narrowing.sorted(self.query).into_iter().chain([narrowing.clone()]);
         let options = unions.chain(single.filter(|it| it.len() > 0).map(|it| vec![it]));
         let mut last_resort = Advice::Nothing;
         for designs in options {
@@ -92,9 +89,7 @@ impl Situation<'_> {
         // Further fields change the order of the entries. That matters if the plan has read far more matches than it needed.
         let needs_order = self.query.wanted().is_some()
             && (design.is_sorted || (design.rest.is_empty() && self.query.id_order().is_some()))
-            && self
-                .plan
-                .is_some_and(|it| !it.streams() && it.access.branches().len() == 1);
+            && self.plan.is_some_and(|it| !it.streams() && it.access.branches().len() == 1);
         let fitting = self.collection.indexes.iter().filter(|index| {
             let is_longer = index.spec.fields.len() > design.len();
             design.is_prefix_of(index) && !(is_longer && needs_order && index.is_ready())
@@ -117,22 +112,16 @@ impl<'a> Design<'a> {
         for path in paths.filter(|path| path != "_id" && is_indexable(path)) {
             let intervals = filter.constraints(&path, true);
             // One byte selects only a type, as for a pattern without a prefix.
-            let is_narrow =
-                |it: &Interval| it.start.len().max(it.end.as_ref().map_or(0, Vec::len)) > 1;
+            let is_narrow = |it: &Interval| it.start.len().max(it.end.as_ref().map_or(0, Vec::len)) > 1;
             if intervals.iter().all(|interval| interval.point) {
-                let is_id = intervals
-                    .iter()
-                    .any(|it| it.start.len() >= ID_KEY_BYTES_MIN);
+                let is_id = intervals.iter().any(|it| it.start.len() >= ID_KEY_BYTES_MIN);
                 equalities.push((!is_id, path));
             } else if intervals.iter().any(is_narrow) {
                 ranges.push(path);
             }
         }
         equalities.sort();
-        let ascending = |path| IndexField {
-            path,
-            descending: false,
-        };
+        let ascending = |path| IndexField { path, descending: false };
         let equalities = equalities.into_iter().take(PARTS_MAX);
         Self {
             filter,
@@ -144,10 +133,11 @@ impl<'a> Design<'a> {
 
     /// The index for the same equalities and the query's sort, if that lets it stop early.
     fn sorted(&self, query: &Query) -> Option<Self> {
-        let sort = query.sort.fields().iter().map(|field| IndexField {
-            path: field.path.as_str().to_owned(),
-            descending: field.descending,
-        });
+        let sort = query
+            .sort
+            .fields()
+            .iter()
+            .map(|field| IndexField { path: field.path.as_str().to_owned(), descending: field.descending });
         let mut rest: Vec<_> = sort.filter(|it| !self.has_equality(&it.path)).collect();
         // Every entry ends with the `_id`.
         rest.pop_if(|last| last.path == "_id" && (!last.descending || query.id_order().is_some()));
@@ -155,11 +145,7 @@ impl<'a> Design<'a> {
             && !query.sort.is_collated()
             && (1..=PARTS_MAX).contains(&rest.len())
             && rest.iter().all(|field| is_indexable(&field.path));
-        is_useful.then(|| Self {
-            rest,
-            is_sorted: true,
-            ..self.clone()
-        })
+        is_useful.then(|| Self { rest, is_sorted: true, ..self.clone() })
     }
 
     fn has_equality(&self, path: &str) -> bool {
@@ -183,9 +169,7 @@ impl<'a> Design<'a> {
         let reads = |is_forward| pairs().all(|(a, b)| (a.descending == b.descending) == is_forward);
         index.is_maintained()
             && holds_all_matches(index, self.filter)
-            && equalities
-                .iter()
-                .all(|field| self.has_equality(&field.path))
+            && equalities.iter().all(|field| self.has_equality(&field.path))
             && pairs().all(|(a, b)| a.path == b.path)
             && (!self.is_sorted || reads(true) || (reads(false) && !index.is_automatic()))
     }

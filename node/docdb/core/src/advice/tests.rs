@@ -34,45 +34,23 @@ fn the_advised_indexes_remove_the_waste() {
     let by_variable = [doc! { "$match": { "$expr": { "$eq": ["$user", "$$u"] } } }].to_vec();
     for (op, indexes) in [
         (newest(&doc! {}), vec![doc! { "at": -1 }]),
-        (
-            newest(&doc! { "gone": false, "user": openid(7) }),
-            vec![doc! { "user": 1, "gone": 1, "at": -1 }],
-        ),
-        (
-            count_op(&doc! { "at": { "$gt": 490 }, "gone": false }),
-            vec![doc! { "gone": 1, "at": 1 }],
-        ),
+        (newest(&doc! { "gone": false, "user": openid(7) }), vec![doc! { "user": 1, "gone": 1, "at": -1 }]),
+        (count_op(&doc! { "at": { "$gt": 490 }, "gone": false }), vec![doc! { "gone": 1, "at": 1 }]),
         (count_op(&doc! { "tags": 7 }), vec![doc! { "tags": 1 }]),
+        (count_op(&doc! { "items": { "$elemMatch": { "sku": 7 } } }), vec![doc! { "items.sku": 1 }]),
+        (newest(&doc! { "$or": [{ "user": openid(7) }, { "tags": 9 }] }), vec![doc! { "user": 1 }, doc! { "tags": 1 }]),
         (
-            count_op(&doc! { "items": { "$elemMatch": { "sku": 7 } } }),
-            vec![doc! { "items.sku": 1 }],
-        ),
-        (
-            newest(&doc! { "$or": [{ "user": openid(7) }, { "tags": 9 }] }),
-            vec![doc! { "user": 1 }, doc! { "tags": 1 }],
-        ),
-        (
-            join(
-                doc! { "from": COLLECTION, "localField": "user", "foreignField": "user", "as": "j" },
-            ),
+            join(doc! { "from": COLLECTION, "localField": "user", "foreignField": "user", "as": "j" }),
             vec![doc! { "user": 1 }],
         ),
         (
-            join(
-                doc! { "from": COLLECTION, "let": { "u": "$user" }, "pipeline": by_variable, "as": "j" },
-            ),
+            join(doc! { "from": COLLECTION, "let": { "u": "$user" }, "pipeline": by_variable, "as": "j" }),
             vec![doc! { "user": 1 }],
         ),
     ] {
         let (db, wanted): (_, Vec<_>) = (shop(), indexes.iter().map(fields).collect());
         assert_eq!(advice(&db, &op), [Advice::Create(wanted.clone())]);
-        assert_eq!(
-            db.explain(op.clone())
-                .get_array("suggestedIndexes")
-                .unwrap()
-                .len(),
-            wanted.len()
-        );
+        assert_eq!(db.explain(op.clone()).get_array("suggestedIndexes").unwrap().len(), wanted.len());
         for fields in wanted {
             db.request_index(fields, None);
         }
@@ -92,22 +70,14 @@ fn no_index_is_advised_where_none_can_help() {
     ] {
         assert_eq!(advice(&db, &count_op(&filter)), [Advice::Nothing]);
     }
-    assert_eq!(
-        advice(&db, &aggregate_op(&[doc! { "$match": { "gone": false } }])),
-        []
-    );
+    assert_eq!(advice(&db, &aggregate_op(&[doc! { "$match": { "gone": false } }])), []);
 
     let search = count_op(&doc! { "gone": false, "user": { "$regex": "x" } });
     db.request_index(fields(&doc! { "gone": 1 }), None);
     db.finish_builds();
     let (name, is_unhelpful) = ("auto_gone_1".to_owned(), true);
     assert_eq!(advice(&db, &search), [Advice::Unused(name.clone())]);
-    db.write(
-        Step::Retire { name, is_unhelpful }
-            .into_op(COLLECTION)
-            .unwrap(),
-    )
-    .unwrap();
+    db.write(Step::Retire { name, is_unhelpful }.into_op(COLLECTION).unwrap()).unwrap();
     assert_eq!(advice(&db, &search), [Advice::Nothing]);
 }
 
@@ -116,21 +86,14 @@ fn a_scan_that_times_out_has_advice() {
     let (db, budget) = (shop(), Budget::new(&|| true));
     let (_, findings) = observe(|| db.database.read(ENV, &newest(&doc! {}), &budget, 0));
     assert_eq!((findings[0].is_cut_off, findings[0].documents), (true, 500));
-    assert_eq!(
-        findings[0].advice,
-        Advice::Create(vec![fields(&doc! { "at": -1 })])
-    );
+    assert_eq!(findings[0].advice, Advice::Create(vec![fields(&doc! { "at": -1 })]));
 }
 
 #[test]
 fn explain_advises_on_an_empty_collection_and_on_places() {
     let near = doc! { "a": { "$geoWithin": { "$centerSphere": [[116, 40], 0.001] } } };
     for (filter, direction) in [(doc! { "a": 7 }, bson!(1)), (near, bson!("2dsphere"))] {
-        let index =
-            doc! { "collection": COLLECTION, "fields": [{ "path": "a", "direction": direction }] };
-        assert_eq!(
-            Fixture::with(&[]).explain(count_op(&filter))["suggestedIndexes"],
-            bson!([index])
-        );
+        let index = doc! { "collection": COLLECTION, "fields": [{ "path": "a", "direction": direction }] };
+        assert_eq!(Fixture::with(&[]).explain(count_op(&filter))["suggestedIndexes"], bson!([index]));
     }
 }

@@ -80,8 +80,7 @@ pub(super) struct Array {
 impl Array {
     fn push(&mut self, value: RawBsonRef<'_>) -> Result<usize> {
         let before = self.elements.len();
-        self.elements
-            .value(index_name(self.count, &mut [0; 20]), value)?;
+        self.elements.value(index_name(self.count, &mut [0; 20]), value)?;
         self.count += 1;
         if self.elements.len() > DOCUMENT_BYTES_MAX {
             return Err(too_large());
@@ -111,21 +110,13 @@ fn broken() -> Error {
 }
 
 fn binary(bytes: &[u8]) -> RawBsonRef<'_> {
-    RawBsonRef::Binary(RawBinaryRef {
-        subtype: BinarySubtype::Generic,
-        bytes,
-    })
+    RawBsonRef::Binary(RawBinaryRef { subtype: BinarySubtype::Generic, bytes })
 }
 
 /// Completes the document in `out` without the limit on document size, which does not apply to spilled states.
 fn spill_record(out: &Writer) -> Vec<u8> {
     let length = (out.len() as u32 + 1).to_le_bytes();
-    [
-        &length,
-        out.bytes().get(length.len()..).unwrap_or_default(),
-        &[0],
-    ]
-    .concat()
+    [&length, out.bytes().get(length.len()..).unwrap_or_default(), &[0]].concat()
 }
 
 /// Bytes of a value outside of its state.
@@ -165,9 +156,7 @@ impl<'p> State<'p> {
     pub(super) fn add(&mut self, argument: &Expression, document: &RawDocument) -> Result<usize> {
         let value = argument.value(document)?;
         match self {
-            Self::Select(selection) => {
-                selection.add(value.get().unwrap_or(RawBsonRef::Null), document)
-            }
+            Self::Select(selection) => selection.add(value.get().unwrap_or(RawBsonRef::Null), document),
             _ => self.add_value(value.get()),
         }
     }
@@ -198,20 +187,13 @@ impl<'p> State<'p> {
             Self::Last(last) => {
                 let before = last.as_ref().map_or(0, size_of_value);
                 *last = value.map(Into::into);
-                Ok(last
-                    .as_ref()
-                    .map_or(0, size_of_value)
-                    .saturating_sub(before))
+                Ok(last.as_ref().map_or(0, size_of_value).saturating_sub(before))
             }
             Self::Push(array) => value.map_or(Ok(0), |value| array.push(value)),
-            Self::AddToSet(array, known) => {
-                value.map_or(Ok(0), |value| insert(array, known, value))
-            }
+            Self::AddToSet(array, known) => value.map_or(Ok(0), |value| insert(array, known, value)),
             Self::Merge(merged) => merge_object(merged, value),
             Self::Concat(array) => add_elements("$concatArrays", value, |value| array.push(value)),
-            Self::Union(array, known) => {
-                add_elements("$setUnion", value, |value| insert(array, known, value))
-            }
+            Self::Union(array, known) => add_elements("$setUnion", value, |value| insert(array, known, value)),
             Self::Percentile(_, samples) => {
                 let before = samples.capacity();
                 samples.extend(value.and_then(sample));
@@ -227,22 +209,17 @@ impl<'p> State<'p> {
         match self {
             Self::Sum(sum) => out.value(name, sum.total().as_raw_bson_ref()),
             Self::Average(sum) => out.value(name, optional(sum.mean())),
-            Self::Deviation(deviation, is_sample) => {
-                out.value(name, optional(deviation.value(*is_sample)))
-            }
+            Self::Deviation(deviation, is_sample) => out.value(name, optional(deviation.value(*is_sample))),
             Self::Min(value) | Self::Max(value) | Self::Last(value) | Self::First(Some(value)) => {
                 let value = value.as_ref().map(RawBson::as_raw_bson_ref);
                 out.value(name, value.unwrap_or(RawBsonRef::Null))
             }
             Self::First(None) => out.value(name, RawBsonRef::Null),
-            Self::Push(array)
-            | Self::AddToSet(array, _)
-            | Self::Concat(array)
-            | Self::Union(array, _) => array.write(name, out),
-            Self::Select(selection) => selection.write(name, out),
-            Self::Percentile(percentiles, samples) => {
-                out.value(name, percentiles.of(samples).as_raw_bson_ref())
+            Self::Push(array) | Self::AddToSet(array, _) | Self::Concat(array) | Self::Union(array, _) => {
+                array.write(name, out)
             }
+            Self::Select(selection) => selection.write(name, out),
+            Self::Percentile(percentiles, samples) => out.value(name, percentiles.of(samples).as_raw_bson_ref()),
             Self::Merge(merged) => out.value(name, RawBsonRef::Document(merged)),
         }
     }
@@ -254,10 +231,7 @@ impl<'p> State<'p> {
             Self::Deviation(deviation, _) => out.value(b"", binary(&deviation.to_bytes())),
             Self::Select(selection) => out.value(b"", binary(&selection.to_bytes()?)),
             Self::Percentile(_, samples) => {
-                let bytes: Vec<u8> = samples
-                    .iter()
-                    .flat_map(|sample| sample.to_le_bytes())
-                    .collect();
+                let bytes: Vec<u8> = samples.iter().flat_map(|sample| sample.to_le_bytes()).collect();
                 out.value(b"", binary(&bytes))
             }
             Self::Min(value) | Self::Max(value) | Self::Last(value) => {
@@ -269,11 +243,9 @@ impl<'p> State<'p> {
                 let value = value.map(RawBson::as_raw_bson_ref);
                 out.value(b"", value.unwrap_or(RawBsonRef::Undefined))
             }
-            Self::Push(_)
-            | Self::AddToSet(..)
-            | Self::Merge(_)
-            | Self::Concat(_)
-            | Self::Union(..) => self.write(b"", out),
+            Self::Push(_) | Self::AddToSet(..) | Self::Merge(_) | Self::Concat(_) | Self::Union(..) => {
+                self.write(b"", out)
+            }
         }
     }
 
@@ -328,10 +300,7 @@ fn add_elements(
 ) -> Result<usize> {
     match value {
         None => Ok(0),
-        Some(RawBsonRef::Array(array)) => array
-            .into_iter()
-            .map(|element| add(element.map_err(malformed)?))
-            .sum(),
+        Some(RawBsonRef::Array(array)) => array.into_iter().map(|element| add(element.map_err(malformed)?)).sum(),
         Some(other) => Err(Error::new(
             ErrorCode::RequestFailed,
             format!(
@@ -352,10 +321,7 @@ fn extreme(
         None | Some(RawBsonRef::Null | RawBsonRef::Undefined) => return 0,
         Some(value) => value,
     };
-    if kept
-        .as_ref()
-        .is_some_and(|kept| !is_better(compare(value, kept.as_raw_bson_ref())))
-    {
+    if kept.as_ref().is_some_and(|kept| !is_better(compare(value, kept.as_raw_bson_ref()))) {
         return 0;
     }
     let before = kept.as_ref().map_or(0, size_of_value);
@@ -365,11 +331,7 @@ fn extreme(
     grown
 }
 
-fn insert(
-    array: &mut Array,
-    known: &mut HashSet<Box<[u8]>>,
-    value: RawBsonRef<'_>,
-) -> Result<usize> {
+fn insert(array: &mut Array, known: &mut HashSet<Box<[u8]>>, value: RawBsonRef<'_>) -> Result<usize> {
     let mut key = Vec::with_capacity(16);
     encode_value(value, false, &mut key)?;
     if known.contains(key.as_slice()) {
@@ -388,10 +350,7 @@ fn merge_object(merged: &mut RawDocumentBuf, value: Option<RawBsonRef<'_>>) -> R
         Some(other) => {
             return Err(Error::new(
                 ErrorCode::RequestFailed,
-                format!(
-                    "accumulator '$mergeObjects' takes objects, not {}",
-                    type_name(other)
-                ),
+                format!("accumulator '$mergeObjects' takes objects, not {}", type_name(other)),
             ));
         }
     };

@@ -22,29 +22,18 @@ pub(super) fn raw(document: &Document) -> RawDocumentBuf {
 }
 
 fn aggregate_op(collection: &str, pipeline: &[Document]) -> Op {
-    Op::Aggregate {
-        collection: collection.into(),
-        pipeline: pipeline.iter().map(raw).collect(),
-        seed: 7,
-    }
+    Op::Aggregate { collection: collection.into(), pipeline: pipeline.iter().map(raw).collect(), seed: 7 }
 }
 
 impl Db {
     pub(super) fn new() -> Self {
         let store = Box::new(MemoryStore::new());
-        Self {
-            database: Database::open(store, Options::default()).unwrap(),
-            log_index: 0,
-        }
+        Self { database: Database::open(store, Options::default()).unwrap(), log_index: 0 }
     }
 
     fn apply(&mut self, payload: &[u8]) -> Vec<u8> {
         self.log_index += 1;
-        let entry = Entry {
-            log_index: self.log_index,
-            position: 0,
-            payload,
-        };
+        let entry = Entry { log_index: self.log_index, position: 0, payload };
         let applied = self.database.apply(&[entry], b"p").unwrap();
         applied.into_iter().next().unwrap()
     }
@@ -63,30 +52,19 @@ impl Db {
     }
 
     pub(super) fn collection(&mut self, name: &str, documents: &[Document]) {
-        self.write(Op::CreateCollection {
-            collection: name.into(),
-        });
+        self.write(Op::CreateCollection { collection: name.into() });
         for documents in documents.chunks(500) {
-            self.write(Op::Insert {
-                collection: name.into(),
-                documents: documents.iter().map(raw).collect(),
-            });
+            self.write(Op::Insert { collection: name.into(), documents: documents.iter().map(raw).collect() });
         }
     }
 
     pub(super) fn index(&mut self, collection: &str, path: &str) {
         let index = IndexSpec {
             name: path.into(),
-            fields: vec![IndexField {
-                path: path.into(),
-                descending: false,
-            }],
+            fields: vec![IndexField { path: path.into(), descending: false }],
             unique: false,
         };
-        self.write(Op::CreateIndex {
-            collection: collection.into(),
-            index,
-        });
+        self.write(Op::CreateIndex { collection: collection.into(), index });
         loop {
             let commands = self.database.pending_builds(0).unwrap();
             if commands.is_empty() {
@@ -104,23 +82,13 @@ impl Db {
         collection: &str,
         pipeline: &[Document],
     ) -> Result<Vec<Document>, Error> {
-        let reply = self
-            .database
-            .read(ENV, &aggregate_op(collection, pipeline), budget, 0)?;
-        let OpReply::Found { documents, .. } = reply else {
-            panic!("{reply:?}")
-        };
+        let reply = self.database.read(ENV, &aggregate_op(collection, pipeline), budget, 0)?;
+        let OpReply::Found { documents, .. } = reply else { panic!("{reply:?}") };
         let documents = documents.into_iter();
-        Ok(documents
-            .map(|document| Document::try_from(document).unwrap())
-            .collect())
+        Ok(documents.map(|document| Document::try_from(document).unwrap()).collect())
     }
 
-    pub(super) fn try_run(
-        &self,
-        collection: &str,
-        pipeline: &[Document],
-    ) -> Result<Vec<Document>, Error> {
+    pub(super) fn try_run(&self, collection: &str, pipeline: &[Document]) -> Result<Vec<Document>, Error> {
         self.try_within(&Budget::new(&|| false), collection, pipeline)
     }
 
@@ -130,13 +98,8 @@ impl Db {
 
     pub(super) fn explain(&self, collection: &str, pipeline: &[Document]) -> Document {
         let op = Op::Explain(Box::new(aggregate_op(collection, pipeline)));
-        let reply = self
-            .database
-            .read(ENV, &op, &Budget::new(&|| false), 0)
-            .unwrap();
-        let OpReply::Described { documents } = reply else {
-            panic!("{reply:?}")
-        };
+        let reply = self.database.read(ENV, &op, &Budget::new(&|| false), 0).unwrap();
+        let OpReply::Described { documents } = reply else { panic!("{reply:?}") };
         Document::try_from(documents[0].clone()).unwrap()
     }
 }
@@ -214,16 +177,10 @@ fn buckets() {
     let auto = doc! { "$bucketAuto": { "groupBy": "$age", "buckets": 2 } };
     assert_eq!(
         db.run("people", &[auto]),
-        [
-            doc! { "_id": { "min": 20, "max": 30 }, "count": 2 },
-            doc! { "_id": { "min": 30, "max": 40.0 }, "count": 2 },
-        ]
+        [doc! { "_id": { "min": 20, "max": 30 }, "count": 2 }, doc! { "_id": { "min": 30, "max": 40.0 }, "count": 2 },]
     );
     let counted = doc! { "$sortByCount": "$city" };
-    assert_eq!(
-        db.run("people", &[counted, doc! { "$limit": 1 }]),
-        [doc! { "_id": "A", "count": 2 }]
-    );
+    assert_eq!(db.run("people", &[counted, doc! { "$limit": 1 }]), [doc! { "_id": "A", "count": 2 }]);
 }
 
 #[test]
@@ -243,10 +200,7 @@ fn shapes() {
         shape(doc! { "$project": { "_id": 0, "tags": 0, "boss": false } }),
         doc! { "name": "Ann", "city": "A", "age": 30 }
     );
-    assert_eq!(
-        shape(doc! { "$unset": ["name", "city", "tags", "boss"] }),
-        doc! { "_id": 1, "age": 30 }
-    );
+    assert_eq!(shape(doc! { "$unset": ["name", "city", "tags", "boss"] }), doc! { "_id": 1, "age": 30 });
     let set = doc! { "$set": { "age": "$$REMOVE", "name": { "first": "$name" }, "tags.t": 1, "new.deep": "$city", "boss": 5 } };
     assert_eq!(
         shape(set),
@@ -257,9 +211,7 @@ fn shapes() {
         shape(doc! { "$replaceWith": { "$mergeObjects": [{ "x": 1 }, { "y": "$age" }] } }),
         doc! { "x": 1, "y": 30 }
     );
-    let error = db
-        .try_run("people", &[doc! { "$replaceRoot": { "newRoot": "$in" } }])
-        .unwrap_err();
+    let error = db.try_run("people", &[doc! { "$replaceRoot": { "newRoot": "$in" } }]).unwrap_err();
     assert_eq!(error.code, ErrorCode::RequestFailed, "{error}");
 }
 
@@ -267,24 +219,15 @@ fn shapes() {
 fn unwinding() {
     let db = people();
     let unwind = |spec: Bson| {
-        let stages = [
-            doc! { "$unwind": spec },
-            doc! { "$project": { "tags": 1, "i": 1 } },
-        ];
+        let stages = [doc! { "$unwind": spec }, doc! { "$project": { "tags": 1, "i": 1 } }];
         db.run("people", &stages)
     };
     assert_eq!(
         unwind(bson!("$tags")),
-        [
-            doc! { "_id": 1, "tags": "x" },
-            doc! { "_id": 1, "tags": "y" },
-            doc! { "_id": 3, "tags": "y" },
-        ]
+        [doc! { "_id": 1, "tags": "x" }, doc! { "_id": 1, "tags": "y" }, doc! { "_id": 3, "tags": "y" },]
     );
     assert_eq!(
-        unwind(
-            bson!({ "path": "$tags", "preserveNullAndEmptyArrays": true, "includeArrayIndex": "i" })
-        ),
+        unwind(bson!({ "path": "$tags", "preserveNullAndEmptyArrays": true, "includeArrayIndex": "i" })),
         [
             doc! { "_id": 1, "tags": "x", "i": 0_i64 },
             doc! { "_id": 1, "tags": "y", "i": 1_i64 },
@@ -311,10 +254,7 @@ fn lookups_by_field_hash_and_index() {
     assert_eq!(db.run("cities", &pipeline), expected);
     // Too little for a table of the other collection, and too little for what is found.
     let within = |aggregate_memory_bytes_max| {
-        let budget = Budget {
-            aggregate_memory_bytes_max,
-            ..Budget::new(&|| false)
-        };
+        let budget = Budget { aggregate_memory_bytes_max, ..Budget::new(&|| false) };
         db.try_within(&budget, "cities", &pipeline)
     };
     assert_eq!(within(700).unwrap(), expected);
@@ -322,12 +262,7 @@ fn lookups_by_field_hash_and_index() {
     db.index("people", "city");
     assert_eq!(db.run("cities", &pipeline), expected);
     let unknown = doc! { "$lookup": { "from": "nowhere", "localField": "a", "foreignField": "b", "as": "c" } };
-    assert!(
-        db.run("cities", &[unknown])[0]
-            .get_array("c")
-            .unwrap()
-            .is_empty()
-    );
+    assert!(db.run("cities", &[unknown])[0].get_array("c").unwrap().is_empty());
 }
 
 #[test]
@@ -353,11 +288,7 @@ fn lookups_with_pipelines() {
         doc! { "$project": { "n": { "$first": "$p.n" } } },
     ];
     assert_eq!(db.run("cities", &constant).len(), 3);
-    assert!(
-        db.run("cities", &constant)
-            .iter()
-            .all(|one| one.get_i32("n").ok() == Some(4))
-    );
+    assert!(db.run("cities", &constant).iter().all(|one| one.get_i32("n").ok() == Some(4)));
     let nested = doc! { "$lookup": { "from": "cities", "let": { "outer": "$_id" }, "as": "x", "pipeline": [
         { "$lookup": { "from": "people", "let": { "inner": "$_id" }, "as": "y", "pipeline": [
             { "$match": { "$expr": { "$and": [{ "$eq": ["$city", "$$inner"] }, { "$gt": ["$_id", "$$outer"] }] } } },
@@ -367,20 +298,11 @@ fn lookups_with_pipelines() {
         { "$project": { "y": "$y._id" } },
     ] } };
     let found = db.run("people", &[doc! { "$match": { "_id": 1 } }, nested]);
-    assert_eq!(
-        found[0].get_array("x").unwrap(),
-        &[
-            bson!({ "_id": "A", "y": [3] }),
-            bson!({ "_id": "B", "y": [2] })
-        ]
-    );
+    assert_eq!(found[0].get_array("x").unwrap(), &[bson!({ "_id": "A", "y": [3] }), bson!({ "_id": "B", "y": [2] })]);
     let both = doc! { "$lookup": { "from": "people", "localField": "_id", "foreignField": "city", "as": "p",
     "pipeline": [{ "$sort": { "age": -1 } }, { "$limit": 1 }, { "$project": { "_id": 1 } }] } };
     assert_eq!(
-        db.run(
-            "cities",
-            &[both, doc! { "$limit": 1 }, doc! { "$project": { "p": 1 } }]
-        ),
+        db.run("cities", &[both, doc! { "$limit": 1 }, doc! { "$project": { "p": 1 } }]),
         [doc! { "_id": "A", "p": [{ "_id": 3 }] }]
     );
 }
@@ -399,18 +321,9 @@ fn graphs_unions_facets_and_redaction() {
             doc! { "$project": { "_id": "$chain._id", "depth": "$chain.depth" } },
         ],
     );
-    assert_eq!(
-        found,
-        [
-            doc! { "_id": 3, "depth": 0_i64 },
-            doc! { "_id": 1, "depth": 1_i64 }
-        ]
-    );
+    assert_eq!(found, [doc! { "_id": 3, "depth": 0_i64 }, doc! { "_id": 1, "depth": 1_i64 }]);
     let union = doc! { "$unionWith": { "coll": "cities", "pipeline": [{ "$match": { "area": { "$gt": 6 } } }] } };
-    assert_eq!(
-        db.run("people", &[union.clone(), doc! { "$count": "n" }]),
-        [doc! { "n": 6 }]
-    );
+    assert_eq!(db.run("people", &[union.clone(), doc! { "$count": "n" }]), [doc! { "n": 6 }]);
     assert_eq!(db.run("people", &[union, doc! { "$limit": 3 }]).len(), 3);
     let facet = doc! { "$facet": {
         "oldest": [{ "$sort": { "age": -1 } }, { "$limit": 1 }, { "$project": { "name": 1 } }],
@@ -426,11 +339,9 @@ fn graphs_unions_facets_and_redaction() {
         "levels",
         &[doc! { "_id": 1, "l": 1, "a": { "l": 5, "x": 1 }, "b": [{ "l": 1, "y": { "l": 9 } }, { "l": 7 }, 3] }],
     );
-    let redact = doc! { "$redact": { "$cond": [{ "$gt": ["$l", { "$add": ["$$ROOT.l", 3] }] }, "$$PRUNE", "$$DESCEND"] } };
-    assert_eq!(
-        db.run("levels", &[redact]),
-        [doc! { "_id": 1, "l": 1, "b": [{ "l": 1 }, 3] }]
-    );
+    let redact =
+        doc! { "$redact": { "$cond": [{ "$gt": ["$l", { "$add": ["$$ROOT.l", 3] }] }, "$$PRUNE", "$$DESCEND"] } };
+    assert_eq!(db.run("levels", &[redact]), [doc! { "_id": 1, "l": 1, "b": [{ "l": 1 }, 3] }]);
 }
 
 #[test]
@@ -439,10 +350,7 @@ fn each_rand_of_a_pipeline_has_its_own_value() {
     db.collection("c", &[doc! { "_id": 1 }]);
     let both = doc! { "$project": { "a": { "$rand": {} }, "b": { "$rand": {} } } };
     let found = db.run("c", &[both]);
-    assert_ne!(
-        found[0].get_f64("a").unwrap(),
-        found[0].get_f64("b").unwrap()
-    );
+    assert_ne!(found[0].get_f64("a").unwrap(), found[0].get_f64("b").unwrap());
 }
 
 #[test]
@@ -467,22 +375,10 @@ fn samples_are_drawn_from_the_request() {
     let drawn = db.run("c", &sample);
     assert_eq!(drawn.len(), 10);
     assert_eq!(drawn, db.run("c", &sample));
-    let ids: std::collections::BTreeSet<_> = drawn
-        .iter()
-        .map(|one| one.get_i32("_id").unwrap())
-        .collect();
+    let ids: std::collections::BTreeSet<_> = drawn.iter().map(|one| one.get_i32("_id").unwrap()).collect();
     assert_eq!(ids.len(), 10);
-    let op = Op::Aggregate {
-        collection: "c".into(),
-        pipeline: sample.iter().map(raw).collect(),
-        seed: 8,
-    };
-    let other = db
-        .database
-        .read(ENV, &op, &Budget::new(&|| false), 0)
-        .unwrap();
-    let OpReply::Found { documents, .. } = other else {
-        panic!("documents")
-    };
+    let op = Op::Aggregate { collection: "c".into(), pipeline: sample.iter().map(raw).collect(), seed: 8 };
+    let other = db.database.read(ENV, &op, &Budget::new(&|| false), 0).unwrap();
+    let OpReply::Found { documents, .. } = other else { panic!("documents") };
     assert_ne!(documents, drawn.iter().map(raw).collect::<Vec<_>>());
 }

@@ -22,13 +22,7 @@ pub(super) struct Bucketing<'p> {
 
 impl<'p> Bucketing<'p> {
     pub(super) fn new(spec: &'p BucketAuto, resources: &'p Resources<'p>) -> Self {
-        Self {
-            spec,
-            resources,
-            sorter: Some(Sorter::new(resources, None)),
-            count: 0,
-            key: Vec::new(),
-        }
+        Self { spec, resources, sorter: Some(Sorter::new(resources, None)), count: 0, key: Vec::new() }
     }
 
     fn value(&self, document: &RawDocument) -> Result<RawBson> {
@@ -116,14 +110,10 @@ impl Operator for Bucketing<'_> {
             let (start, end) = match self.spec.granularity {
                 None => (least, following.unwrap_or(&most).clone()),
                 Some(granularity) => {
-                    let start = previous_end
-                        .take()
-                        .unwrap_or_else(|| granularity.below(&least));
+                    let start = previous_end.take().unwrap_or_else(|| granularity.below(&least));
                     let end = match following {
                         // Zero has no next value in a series.
-                        Some(value) if is_equal(&most, &RawBson::Int32(0)) => {
-                            granularity.below(value)
-                        }
+                        Some(value) if is_equal(&most, &RawBson::Int32(0)) => granularity.below(value),
                         _ => boundary.unwrap_or_else(|| granularity.above(&most)),
                     };
                     previous_end = Some(end.clone());

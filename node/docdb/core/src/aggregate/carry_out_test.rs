@@ -24,11 +24,7 @@ fn what_does_not_fit_is_spilled_and_comes_back_the_same() {
             doc! { "$project": { "k": 1 } },
             doc! { "$group": { "_id": null, "ids": { "$push": "$_id" } } },
         ],
-        vec![
-            doc! { "$sort": { "k": 1 } },
-            doc! { "$skip": 500 },
-            doc! { "$limit": 900 },
-        ],
+        vec![doc! { "$sort": { "k": 1 } }, doc! { "$skip": 500 }, doc! { "$limit": 900 }],
         vec![
             doc! { "$group": { "_id": { "$mod": ["$_id", 700] }, "n": { "$sum": 1 }, "mean": { "$avg": "$k" }, "s": { "$sum": "$f" },
             "ids": { "$push": "$_id" }, "set": { "$addToSet": "$k" }, "first": { "$first": "$k" },
@@ -42,18 +38,12 @@ fn what_does_not_fit_is_spilled_and_comes_back_the_same() {
     let spill = MemorySpill;
     for pipeline in pipelines {
         let expected = db.run("c", &pipeline);
-        let small = Budget {
-            aggregate_memory_bytes_max: 60_000,
-            ..Budget::new(&|| false)
-        };
+        let small = Budget { aggregate_memory_bytes_max: 60_000, ..Budget::new(&|| false) };
         let refused = db.try_within(&small, "c", &pipeline).unwrap_err();
         assert_eq!(refused.code, ErrorCode::ExceedBudget, "{refused}");
         let spilling = small.with_spill(&spill);
         assert_eq!(db.try_within(&spilling, "c", &pipeline).unwrap(), expected);
-        let tight = Budget {
-            spill_bytes_max: 1000,
-            ..spilling
-        };
+        let tight = Budget { spill_bytes_max: 1000, ..spilling };
         let refused = db.try_within(&tight, "c", &pipeline).unwrap_err();
         assert!(refused.message.contains("temporary"), "{refused}");
     }
@@ -62,34 +52,20 @@ fn what_does_not_fit_is_spilled_and_comes_back_the_same() {
 #[test]
 fn indexes_serve_leading_stages() {
     let mut db = Db::new();
-    let documents: Vec<_> = (0..500_i32)
-        .map(|n| doc! { "_id": n, "k": n % 10, "age": (n * 37) % 101 })
-        .collect();
+    let documents: Vec<_> = (0..500_i32).map(|n| doc! { "_id": n, "k": n % 10, "age": (n * 37) % 101 }).collect();
     db.collection("c", &documents);
     let pipelines = [
-        vec![
-            doc! { "$match": { "k": 3 } },
-            doc! { "$group": { "_id": null, "n": { "$sum": 1 } } },
-        ],
-        vec![
-            doc! { "$match": { "k": { "$gte": 8 } } },
-            doc! { "$limit": 30 },
-        ],
+        vec![doc! { "$match": { "k": 3 } }, doc! { "$group": { "_id": null, "n": { "$sum": 1 } } }],
+        vec![doc! { "$match": { "k": { "$gte": 8 } } }, doc! { "$limit": 30 }],
         vec![
             doc! { "$sort": { "age": -1 } },
             doc! { "$match": { "k": 3 } },
             doc! { "$limit": 5 },
             doc! { "$project": { "age": 1 } },
         ],
-        vec![
-            doc! { "$addFields": { "x": 1 } },
-            doc! { "$match": { "k": 3, "x": 1 } },
-        ],
+        vec![doc! { "$addFields": { "x": 1 } }, doc! { "$match": { "k": 3, "x": 1 } }],
     ];
-    let before: Vec<_> = pipelines
-        .iter()
-        .map(|pipeline| db.run("c", pipeline))
-        .collect();
+    let before: Vec<_> = pipelines.iter().map(|pipeline| db.run("c", pipeline)).collect();
     db.index("c", "k");
     db.index("c", "age");
     for (pipeline, expected) in pipelines.iter().zip(before) {
@@ -98,10 +74,7 @@ fn indexes_serve_leading_stages() {
     let plan = db.explain("c", &pipelines[0]);
     assert_eq!(plan.get_str("index").ok(), Some("k"), "{plan}");
     assert_eq!(plan.get_i64("documentsExamined").ok(), Some(50));
-    assert_eq!(
-        plan.get_array("stages").unwrap(),
-        &[bson!({ "stage": "$group", "documentsIn": 50_i64 })]
-    );
+    assert_eq!(plan.get_array("stages").unwrap(), &[bson!({ "stage": "$group", "documentsIn": 50_i64 })]);
     let plan = db.explain("c", &pipelines[3]);
     assert_eq!(plan.get_str("index").ok(), Some("k"), "{plan}");
     let sorted = [doc! { "$sort": { "age": 1 } }, doc! { "$limit": 3 }];
@@ -112,9 +85,7 @@ fn indexes_serve_leading_stages() {
 
 fn stages_of(pipeline: &[Document]) -> String {
     let texts: Vec<_> = pipeline.iter().map(raw).collect();
-    let mut stages = parse::Parser::new(Bindings::default())
-        .pipeline(&texts)
-        .unwrap();
+    let mut stages = parse::Parser::new(Bindings::default()).pipeline(&texts).unwrap();
     super::optimize::optimize(&mut stages);
     let names = stages.iter().map(|stage| match stage {
         Stage::Sort(_, Some(limit)) => format!("$sort({limit})"),
@@ -131,98 +102,47 @@ fn filters_and_limits_move_only_where_that_is_sound() {
     let sort = doc! { "$sort": { "a": 1 } };
     let on_a = doc! { "$match": { "a": 1 } };
     check(&[sort.clone(), on_a.clone()], "$match $sort");
+    check(&[sort.clone(), doc! { "$limit": 5 }, on_a.clone()], "$sort(5) $match");
     check(
-        &[sort.clone(), doc! { "$limit": 5 }, on_a.clone()],
-        "$sort(5) $match",
-    );
-    check(
-        &[
-            sort.clone(),
-            doc! { "$project": { "a": 1 } },
-            doc! { "$skip": 2 },
-            doc! { "$limit": 3 },
-        ],
+        &[sort.clone(), doc! { "$project": { "a": 1 } }, doc! { "$skip": 2 }, doc! { "$limit": 3 }],
         "$sort(5) $skip(2) $project",
     );
-    check(
-        &[
-            doc! { "$addFields": { "a.b": 1 } },
-            doc! { "$match": { "a.c": 1, "b": 2 } },
-        ],
-        "$match $addFields $match",
-    );
-    check(
-        &[doc! { "$project": { "b": 1 } }, on_a.clone()],
-        "$project $match",
-    );
-    check(
-        &[doc! { "$project": { "a": 1 } }, on_a.clone()],
-        "$match $project",
-    );
+    check(&[doc! { "$addFields": { "a.b": 1 } }, doc! { "$match": { "a.c": 1, "b": 2 } }], "$match $addFields $match");
+    check(&[doc! { "$project": { "b": 1 } }, on_a.clone()], "$project $match");
+    check(&[doc! { "$project": { "a": 1 } }, on_a.clone()], "$match $project");
     check(&[doc! { "$unwind": "$a" }, on_a.clone()], "$unwind $match");
+    check(&[doc! { "$unwind": "$b" }, on_a.clone(), on_a.clone()], "$match $unwind");
     check(
-        &[doc! { "$unwind": "$b" }, on_a.clone(), on_a.clone()],
-        "$match $unwind",
-    );
-    check(
-        &[
-            doc! { "$addFields": { "b": 1 } },
-            doc! { "$match": { "$expr": { "$eq": ["$$ROOT", 1] } } },
-        ],
+        &[doc! { "$addFields": { "b": 1 } }, doc! { "$match": { "$expr": { "$eq": ["$$ROOT", 1] } } }],
         "$addFields $match",
     );
     // An expression must not meet documents that it did not meet before.
     let expression = doc! { "$match": { "$expr": { "$divide": [1, "$a"] } } };
+    check(&[doc! { "$unwind": "$b" }, expression.clone()], "$unwind $match");
     check(
-        &[doc! { "$unwind": "$b" }, expression.clone()],
-        "$unwind $match",
-    );
-    check(
-        &[
-            doc! { "$unwind": "$b" },
-            doc! { "$match": { "b": 1 } },
-            expression.clone(),
-            on_a.clone(),
-        ],
+        &[doc! { "$unwind": "$b" }, doc! { "$match": { "b": 1 } }, expression.clone(), on_a.clone()],
         "$match $unwind $match",
     );
     check(&[sort.clone(), expression], "$match $sort");
+    check(&[doc! { "$group": { "_id": "$a" } }, on_a.clone()], "$group $match");
     check(
-        &[doc! { "$group": { "_id": "$a" } }, on_a.clone()],
-        "$group $match",
-    );
-    check(
-        &[
-            doc! { "$limit": 7 },
-            doc! { "$limit": 5 },
-            doc! { "$skip": 1 },
-            doc! { "$skip": 2 },
-        ],
+        &[doc! { "$limit": 7 }, doc! { "$limit": 5 }, doc! { "$skip": 1 }, doc! { "$skip": 2 }],
         "$limit(5) $skip(3)",
     );
-    check(
-        &[doc! { "$unwind": "$b" }, doc! { "$limit": 7 }],
-        "$unwind $limit(7)",
-    );
+    check(&[doc! { "$unwind": "$b" }, doc! { "$limit": 7 }], "$unwind $limit(7)");
 }
 
 #[test]
 fn refusals_name_what_is_wrong() {
     let db = people();
     let refused = |stage: Document, code: ErrorCode, names: &str| {
-        let error = db
-            .try_run("people", std::slice::from_ref(&stage))
-            .unwrap_err();
+        let error = db.try_run("people", std::slice::from_ref(&stage)).unwrap_err();
         assert_eq!(error.code, code, "{stage}: {error}");
         assert!(error.message.contains(names), "{stage}: {error}");
     };
     use ErrorCode::{InvalidOperator, InvalidParam};
     refused(doc! { "$out": "x" }, InvalidOperator, "$out");
-    refused(
-        doc! { "$merge": { "into": "x" } },
-        InvalidOperator,
-        "$merge",
-    );
+    refused(doc! { "$merge": { "into": "x" } }, InvalidOperator, "$merge");
     refused(doc! { "$geoNear": {} }, InvalidParam, "distanceField");
     refused(doc! { "$collStats": {} }, InvalidOperator, "$collStats");
     refused(doc! { "$what": 1 }, InvalidOperator, "$what");
@@ -230,54 +150,18 @@ fn refusals_name_what_is_wrong() {
     refused(doc! { "$limit": 0 }, InvalidParam, "$limit");
     refused(doc! { "$skip": -1 }, InvalidParam, "$skip");
     refused(doc! { "$sort": {} }, InvalidParam, "$sort");
-    refused(
-        doc! { "$sort": { "a": { "$meta": "textScore" } } },
-        InvalidOperator,
-        "$meta",
-    );
-    refused(
-        doc! { "$group": { "n": { "$sum": 1 } } },
-        InvalidParam,
-        "_id",
-    );
-    refused(
-        doc! { "$group": { "_id": 1, "n": { "$what": 1 } } },
-        InvalidOperator,
-        "$what",
-    );
-    refused(
-        doc! { "$group": { "_id": 1, "n": { "$accumulator": {} } } },
-        InvalidOperator,
-        "$accumulator",
-    );
-    refused(
-        doc! { "$group": { "_id": 1, "n": { "$sum": ["$a"] } } },
-        InvalidParam,
-        "$sum",
-    );
+    refused(doc! { "$sort": { "a": { "$meta": "textScore" } } }, InvalidOperator, "$meta");
+    refused(doc! { "$group": { "n": { "$sum": 1 } } }, InvalidParam, "_id");
+    refused(doc! { "$group": { "_id": 1, "n": { "$what": 1 } } }, InvalidOperator, "$what");
+    refused(doc! { "$group": { "_id": 1, "n": { "$accumulator": {} } } }, InvalidOperator, "$accumulator");
+    refused(doc! { "$group": { "_id": 1, "n": { "$sum": ["$a"] } } }, InvalidParam, "$sum");
     refused(doc! { "$project": { "a": 1, "b": 0 } }, InvalidParam, "'b'");
-    refused(
-        doc! { "$project": { "a": 1, "a.b": 1 } },
-        InvalidParam,
-        "a.b",
-    );
+    refused(doc! { "$project": { "a": 1, "a.b": 1 } }, InvalidParam, "a.b");
     refused(doc! { "$unwind": "tags" }, InvalidParam, "begins with '$'");
-    refused(
-        doc! { "$lookup": { "from": "x", "as": "y" } },
-        InvalidParam,
-        "pipeline",
-    );
-    refused(
-        doc! { "$facet": { "a": [{ "$facet": { "b": [] } }] } },
-        InvalidParam,
-        "$facet",
-    );
+    refused(doc! { "$lookup": { "from": "x", "as": "y" } }, InvalidParam, "pipeline");
+    refused(doc! { "$facet": { "a": [{ "$facet": { "b": [] } }] } }, InvalidParam, "$facet");
     refused(doc! { "$count": "$a" }, InvalidParam, "$count");
-    refused(
-        doc! { "$bucket": { "groupBy": "$a", "boundaries": [1] } },
-        InvalidParam,
-        "boundaries",
-    );
+    refused(doc! { "$bucket": { "groupBy": "$a", "boundaries": [1] } }, InvalidParam, "boundaries");
     refused(
         doc! { "$graphLookup": { "from": "people", "startWith": 1, "connectFromField": "a", "connectToField": "b", "as": "c",
         "maxDepth": 100_000 } },
@@ -285,11 +169,7 @@ fn refusals_name_what_is_wrong() {
         "maxDepth",
     );
     refused(doc! { "a": 1, "b": 2 }, InvalidParam, "one member");
-    refused(
-        doc! { "$project": { "x": { "$meta": "textScore" } } },
-        InvalidOperator,
-        "$meta",
-    );
+    refused(doc! { "$project": { "x": { "$meta": "textScore" } } }, InvalidOperator, "$meta");
     let many = vec![doc! { "$skip": 0 }; 201];
     assert!(db.try_run("people", &many).is_err());
     let mut deep = bson!([]);
@@ -298,26 +178,18 @@ fn refusals_name_what_is_wrong() {
     }
     let stage = deep.as_array().unwrap()[0].as_document().unwrap().clone();
     refused(stage, InvalidParam, "nest");
-    assert_eq!(
-        db.try_run("nowhere", &[]).unwrap_err().code,
-        ErrorCode::CollectionNotExist
-    );
+    assert_eq!(db.try_run("nowhere", &[]).unwrap_err().code, ErrorCode::CollectionNotExist);
 }
 
 #[test]
 fn results_and_time_are_bounded() {
     let mut db = Db::new();
-    let documents: Vec<_> = (0..1200)
-        .map(|n| doc! { "_id": n, "t": "x".repeat(100) })
-        .collect();
+    let documents: Vec<_> = (0..1200).map(|n| doc! { "_id": n, "t": "x".repeat(100) }).collect();
     db.collection("c", &documents);
     let error = db.try_run("c", &[]).unwrap_err();
     assert!(error.message.contains("$limit"), "{error}");
     assert_eq!(db.run("c", &[doc! { "$limit": 1000 }]).len(), 1000);
-    let narrow = Budget {
-        documents_examined_max: 1000,
-        ..Budget::new(&|| false)
-    };
+    let narrow = Budget { documents_examined_max: 1000, ..Budget::new(&|| false) };
     let grouped = [doc! { "$group": { "_id": 1 } }];
     assert!(db.try_within(&narrow, "c", &grouped).is_err());
     let late = Budget::new(&|| true);
@@ -332,10 +204,5 @@ fn results_and_time_are_bounded() {
     ];
     assert_eq!(db.run("c", &joined).len(), 2);
     let dates = doc! { "$project": { "d": { "$dateToString": { "date": DateTime::from_millis(0), "timezone": "Asia/Shanghai", "format": "%H:%M %z" } } } };
-    assert_eq!(
-        db.run("c", &[doc! { "$limit": 1 }, dates])[0]
-            .get_str("d")
-            .ok(),
-        Some("08:00 +0800")
-    );
+    assert_eq!(db.run("c", &[doc! { "$limit": 1 }, dates])[0].get_str("d").ok(), Some("08:00 +0800"));
 }

@@ -37,11 +37,7 @@ pub(super) struct Link<'p> {
 
 impl<'p> Link<'p> {
     pub(super) fn new(name: &'static str, operator: impl Operator + 'p) -> Self {
-        Self {
-            name,
-            operator: Box::new(operator),
-            taken: 0,
-        }
+        Self { name, operator: Box::new(operator), taken: 0 }
     }
 }
 
@@ -71,9 +67,7 @@ impl<'c, 'p> Chain<'c, 'p> {
     pub(super) fn finish(&mut self) -> Result<()> {
         let mut links = &mut *self.links;
         while let Some((first, rest)) = links.split_first_mut() {
-            first
-                .operator
-                .finish(&mut Chain::new(&mut *rest, &mut *self.sink))?;
+            first.operator.finish(&mut Chain::new(&mut *rest, &mut *self.sink))?;
             links = rest;
         }
         Ok(())

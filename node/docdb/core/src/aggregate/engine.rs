@@ -17,9 +17,7 @@ use super::resources::Resources;
 use super::shape::Shaping;
 use super::source::{self, Source};
 use super::stage::Stage;
-use super::stream::{
-    Counting, Limiting, Matching, Replacing, Sampling, Skipping, Sorting, next_random,
-};
+use super::stream::{Counting, Limiting, Matching, Replacing, Sampling, Skipping, Sorting, next_random};
 use super::unwind::Unwinding;
 use super::window::Windowing;
 use crate::advice;
@@ -51,18 +49,12 @@ pub(super) struct Engine<'a> {
 type Joins = BTreeMap<(String, Option<usize>), (Document, u64, Effort)>;
 
 impl<'a> Engine<'a> {
-    pub(super) fn new(
-        snapshot: &'a Snapshot<'a>,
-        request: &Request<'a>,
-        explains: bool,
-    ) -> Result<Self> {
+    pub(super) fn new(snapshot: &'a Snapshot<'a>, request: &Request<'a>, explains: bool) -> Result<Self> {
         let parse = |joined: &'a Joined| {
             let filter = parse_filter(&joined.visible, snapshot.now_ms)?;
             Ok::<_, Error>((joined.collection.as_str(), filter))
         };
-        let visible = request
-            .joined
-            .map(|joined| joined.iter().map(parse).collect());
+        let visible = request.joined.map(|joined| joined.iter().map(parse).collect());
         Ok(Self {
             snapshot,
             env: request.env,
@@ -162,13 +154,8 @@ impl<'a> Engine<'a> {
         };
         let after = self.snapshot.budget.examined.get();
         plan.insert("keysExamined", (after.keys - before.keys) as i64);
-        plan.insert(
-            "documentsExamined",
-            (after.documents - before.documents) as i64,
-        );
-        let stages = links
-            .iter()
-            .map(|link| doc! { "stage": link.name, "documentsIn": link.taken as i64 });
+        plan.insert("documentsExamined", (after.documents - before.documents) as i64);
+        let stages = links.iter().map(|link| doc! { "stage": link.name, "documentsIn": link.taken as i64 });
         plan.insert("stages", stages.collect::<Vec<_>>());
         let joins = joins.take().into_values().map(|(mut join, runs, effort)| {
             join.insert("runs", runs as i64);
@@ -188,13 +175,8 @@ impl<'a> Engine<'a> {
         filter: Filter,
         sink: &mut dyn Sink,
     ) -> Result<(Source<'p>, Vec<Link<'p>>)> {
-        let (mut source, mut links, rest) = source::plan(
-            self.snapshot,
-            collection,
-            (stages, needs_score),
-            filter,
-            self.examined.get(),
-        )?;
+        let (mut source, mut links, rest) =
+            source::plan(self.snapshot, collection, (stages, needs_score), filter, self.examined.get())?;
         links.extend(self.links(rest)?);
         let mut chain = Chain::new(&mut links, sink);
         let mut push = |document: &RawDocument| Ok(chain.push(document)? == Flow::More);
@@ -204,20 +186,13 @@ impl<'a> Engine<'a> {
                     scan.examined_before = self.examined.get();
                     scan.run(query, &mut |_, document| push(document))?;
                 }
-                self.examined
-                    .set(self.examined.get() + scan.effort.documents_examined);
+                self.examined.set(self.examined.get() + scan.effort.documents_examined);
             }
             Source::StoredCount(_) => {}
             Source::Sample { size, documents } => {
                 let mut state = self.next_seed();
                 let mut random = || next_random(&mut state);
-                sample::draw(
-                    self.snapshot,
-                    collection,
-                    (*size, *documents),
-                    &mut random,
-                    &mut push,
-                )?;
+                sample::draw(self.snapshot, collection, (*size, *documents), &mut random, &mut push)?;
             }
         }
         chain.finish()?;
@@ -253,14 +228,10 @@ impl<'a> Engine<'a> {
             Stage::BucketAuto(buckets) => Link::new(name, Bucketing::new(buckets, resources)),
             Stage::Window(window) => Link::new(name, Windowing::new(window, resources)),
             Stage::Count(field) => Link::new(name, Counting::new(field)),
-            Stage::Sample(size) => {
-                Link::new(name, Sampling::new(*size, self.next_seed(), resources))
-            }
+            Stage::Sample(size) => Link::new(name, Sampling::new(*size, self.next_seed(), resources)),
             Stage::Facet(facets) => Link::new(name, Faceting::new(facets, self)?),
             Stage::Lookup(lookup) => Link::new(name, LookingUp::new(lookup, self)?),
-            Stage::UnionWith(collection, stages) => {
-                Link::new(name, Uniting::new(collection, stages, self))
-            }
+            Stage::UnionWith(collection, stages) => Link::new(name, Uniting::new(collection, stages, self)),
             Stage::GraphLookup(lookup) => Link::new(name, Exploring::new(lookup, self)?),
             Stage::Redact(expression) => Link::new(name, Redacting::new(expression)),
         })

@@ -31,11 +31,7 @@ pub(super) struct Gathered<'p> {
 
 impl<'p> Gathered<'p> {
     pub(super) fn new(memory: Memory<'p>) -> Self {
-        Self {
-            memory,
-            elements: Writer::default(),
-            count: 0,
-        }
+        Self { memory, elements: Writer::default(), count: 0 }
     }
 
     /// Begins anew.
@@ -57,8 +53,7 @@ impl Sink for Gathered<'_> {
     fn take(&mut self, document: &RawDocument) -> Result<Flow> {
         let mut digits = [0; 20];
         let name = index_name(self.count, &mut digits);
-        self.memory
-            .grow_or_refuse(document.as_bytes().len() + name.len() + 2)?;
+        self.memory.grow_or_refuse(document.as_bytes().len() + name.len() + 2)?;
         self.elements.element(DOCUMENT, name, document.as_bytes());
         self.count += 1;
         Ok(Flow::More)
@@ -75,9 +70,7 @@ impl<'p> Faceting<'p> {
                 flow: Flow::More,
             })
         });
-        Ok(Self {
-            facets: facets.collect::<Result<_>>()?,
-        })
+        Ok(Self { facets: facets.collect::<Result<_>>()? })
     }
 }
 
@@ -116,12 +109,7 @@ pub(super) struct Uniting<'p> {
 
 impl<'p> Uniting<'p> {
     pub(super) fn new(collection: &'p str, stages: &'p [Stage], engine: &'p Engine<'p>) -> Self {
-        Self {
-            collection,
-            stages,
-            engine,
-            flow: Flow::More,
-        }
+        Self { collection, stages, engine, flow: Flow::More }
     }
 }
 
@@ -136,8 +124,7 @@ impl Operator for Uniting<'_> {
             return Ok(());
         }
         let collection = self.engine.collection(self.collection)?;
-        self.engine
-            .run(collection, self.stages, None, &mut Onward(next))
+        self.engine.run(collection, self.stages, None, &mut Onward(next))
     }
 }
 

@@ -22,12 +22,7 @@ pub(super) struct Measuring<'p> {
 
 impl<'p> Measuring<'p> {
     pub(super) fn new(stage: &'p GeoNear, key: Path) -> Self {
-        Self {
-            stage,
-            key,
-            with_distance: Writer::default(),
-            with_place: Writer::default(),
-        }
+        Self { stage, key, with_distance: Writer::default(), with_place: Writer::default() }
     }
 }
 
@@ -40,18 +35,14 @@ impl Operator for Measuring<'_> {
         let distance = RawBsonRef::Double(metres * stage.distance_multiplier);
         let made = &mut self.with_distance;
         made.begin();
-        edit::set(document, &stage.distance_field, made, &mut |out, name| {
-            out.value(name, distance)
-        })?;
+        edit::set(document, &stage.distance_field, made, &mut |out, name| out.value(name, distance))?;
         let measured = made.finish()?;
         let Some(place_field) = &stage.place_field else {
             return next.push(measured);
         };
         let made = &mut self.with_place;
         made.begin();
-        edit::set(measured, place_field, made, &mut |out, name| {
-            out.value(name, place)
-        })?;
+        edit::set(measured, place_field, made, &mut |out, name| out.value(name, place))?;
         next.push(made.finish()?)
     }
 }

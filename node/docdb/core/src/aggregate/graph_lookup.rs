@@ -66,8 +66,7 @@ impl<'p> Exploring<'p> {
                 break;
             }
             if visit.depth > GRAPH_LOOKUP_DEPTH_MAX {
-                let limit =
-                    format!("the limit of {GRAPH_LOOKUP_DEPTH_MAX} levels of '$graphLookup'");
+                let limit = format!("the limit of {GRAPH_LOOKUP_DEPTH_MAX} levels of '$graphLookup'");
                 return Err(exceeded(&limit, "set 'maxDepth'"));
             }
             let frontier = std::mem::take(&mut visit.frontier);
@@ -75,8 +74,7 @@ impl<'p> Exploring<'p> {
                 let values: Vec<_> = values.iter().map(RawBson::as_raw_bson_ref).collect();
                 let filter = equality(&self.spec.connect_to, &values)?;
                 let filter = filter.and(self.spec.restrict.clone());
-                self.engine
-                    .run(self.collection, &[], Some(filter), &mut visit)?;
+                self.engine.run(self.collection, &[], Some(filter), &mut visit)?;
             }
             visit.depth += 1;
         }
@@ -128,12 +126,8 @@ impl Sink for Visit<'_, '_> {
         }
         self.memory.grow_or_refuse(bytes)?;
         if self.reached.len() > GRAPH_LOOKUP_DOCUMENTS_MAX {
-            let limit =
-                format!("the limit of {GRAPH_LOOKUP_DOCUMENTS_MAX} documents of '$graphLookup'");
-            return Err(exceeded(
-                &limit,
-                "set 'maxDepth' or 'restrictSearchWithMatch'",
-            ));
+            let limit = format!("the limit of {GRAPH_LOOKUP_DOCUMENTS_MAX} documents of '$graphLookup'");
+            return Err(exceeded(&limit, "set 'maxDepth' or 'restrictSearchWithMatch'"));
         }
         for value in index_values(document, &self.spec.connect_from)?.values {
             // A document without the field, or with an empty array, leads nowhere.
@@ -146,9 +140,7 @@ impl Sink for Visit<'_, '_> {
             Some(path) => {
                 let depth = RawBsonRef::Int64(self.depth as i64);
                 self.made.begin();
-                edit::set(document, path, &mut self.made, &mut |out, name| {
-                    out.value(name, depth)
-                })?;
+                edit::set(document, path, &mut self.made, &mut |out, name| out.value(name, depth))?;
                 self.gathered.take(self.made.finish()?)
             }
         }
@@ -160,12 +152,7 @@ impl Operator for Exploring<'_> {
         self.explore(document)?;
         self.made.begin();
         let gathered = &self.gathered;
-        edit::set(
-            document,
-            &self.spec.target,
-            &mut self.made,
-            &mut |out, name| gathered.write(name, out),
-        )?;
+        edit::set(document, &self.spec.target, &mut self.made, &mut |out, name| gathered.write(name, out))?;
         next.push(self.made.finish()?)
     }
 }

@@ -49,17 +49,14 @@ impl<'p> Grouping<'p> {
     fn new_group(&mut self, id: RawBsonRef<'_>) -> Result<usize> {
         let at = self.groups.len();
         // Key and id hold the value, each with what a table and a vector add.
-        self.memory
-            .grow(2 * self.key.len() + 96 + States::size(&self.spec.fields));
+        self.memory.grow(2 * self.key.len() + 96 + States::size(&self.spec.fields));
         self.table.insert(self.key.as_slice().into(), at);
-        self.groups
-            .push((id.into(), States::new(&self.spec.fields, id)?));
+        self.groups.push((id.into(), States::new(&self.spec.fields, id)?));
         Ok(at)
     }
 
     fn spill(&mut self) -> Result<()> {
-        let mut order: Vec<(&[u8], usize)> =
-            self.table.iter().map(|(key, at)| (&**key, *at)).collect();
+        let mut order: Vec<(&[u8], usize)> = self.table.iter().map(|(key, at)| (&**key, *at)).collect();
         order.sort_unstable();
         let mut run = RunWriter::new(self.resources)?;
         let mut out = Writer::default();
@@ -132,15 +129,10 @@ fn emit(
 fn key_of<'a>(key: &'a GroupKey, document: &'a RawDocument) -> Result<Value<'a>> {
     match key {
         GroupKey::Value(expression) => expression.value(document),
-        GroupKey::Bucket {
-            by,
-            boundaries,
-            default,
-        } => {
+        GroupKey::Bucket { by, boundaries, default } => {
             let value = by.value(document)?;
             let sought = value.get().unwrap_or(RawBsonRef::Undefined);
-            let above = boundaries
-                .partition_point(|bound| compare(bound.as_raw_bson_ref(), sought).is_le());
+            let above = boundaries.partition_point(|bound| compare(bound.as_raw_bson_ref(), sought).is_le());
             let found = match above {
                 0 => None,
                 above if above == boundaries.len() => None,

@@ -56,11 +56,7 @@ impl<'p> LookingUp<'p> {
     pub(super) fn new(spec: &'p Lookup, engine: &'p Engine<'p>) -> Result<Self> {
         let collection = engine.collection(&spec.from)?;
         let table = match &spec.join {
-            Some((_, foreign))
-                if spec.pipeline.is_none() && !is_indexed(collection, foreign, true) =>
-            {
-                Table::Untried
-            }
+            Some((_, foreign)) if spec.pipeline.is_none() && !is_indexed(collection, foreign, true) => Table::Untried,
             _ => Table::Unused,
         };
         Ok(Self {
@@ -98,18 +94,11 @@ impl<'p> LookingUp<'p> {
         let join = equality(foreign, &values)?;
         match &self.spec.pipeline {
             Some(pipeline) => self.run_pipeline(document, pipeline, Some(join)),
-            None => self
-                .engine
-                .run(self.collection, &[], Some(join), &mut self.gathered),
+            None => self.engine.run(self.collection, &[], Some(join), &mut self.gathered),
         }
     }
 
-    fn run_pipeline(
-        &mut self,
-        document: &RawDocument,
-        pipeline: &LookupPipeline,
-        join: Option<Filter>,
-    ) -> Result<()> {
+    fn run_pipeline(&mut self, document: &RawDocument, pipeline: &LookupPipeline, join: Option<Filter>) -> Result<()> {
         let parsed;
         let stages: &[Stage] = match &pipeline.constant {
             Some(stages) => stages,
@@ -120,19 +109,14 @@ impl<'p> LookingUp<'p> {
                     variables.push((name.clone(), expression.evaluate(document)?));
                 }
                 drop(shared);
-                let bindings = Bindings {
-                    now_ms: self.engine.now_ms(),
-                    variables: &variables,
-                    parts: false,
-                };
+                let bindings = Bindings { now_ms: self.engine.now_ms(), variables: &variables, parts: false };
                 let mut stages = Parser::new(bindings).pipeline(&pipeline.text)?;
                 super::optimize::optimize(&mut stages);
                 parsed = stages;
                 &parsed
             }
         };
-        self.engine
-            .run(self.collection, stages, join, &mut self.gathered)
+        self.engine.run(self.collection, stages, join, &mut self.gathered)
     }
 
     /// Reads the other collection. `values` are the first that will be looked up.
@@ -143,19 +127,11 @@ impl<'p> LookingUp<'p> {
             by_value: HashMap::new(),
             is_too_large: false,
         };
-        let mut building = Building {
-            table: &mut table,
-            foreign,
-        };
+        let mut building = Building { table: &mut table, foreign };
         if let Some(collection) = self.collection {
-            self.engine
-                .read_for_join(collection, equality(foreign, values), &mut building)?;
+            self.engine.read_for_join(collection, equality(foreign, values), &mut building)?;
         }
-        Ok(if table.is_too_large {
-            Table::Unused
-        } else {
-            Table::Built(table)
-        })
+        Ok(if table.is_too_large { Table::Unused } else { Table::Built(table) })
     }
 }
 
@@ -179,10 +155,7 @@ fn is_indexed(collection: Option<&Collection>, path: &Path, seeks_null: bool) ->
 /// The values to look for: those at the path, of an array its elements; null where there is none.
 fn local_values<'a>(document: &'a RawDocument, path: &Path) -> Result<Vec<RawBsonRef<'a>>> {
     let values = index_values(document, path)?.values.into_iter();
-    let mut values: Vec<_> = values
-        .flatten()
-        .filter(|value| !matches!(value, RawBsonRef::Undefined))
-        .collect();
+    let mut values: Vec<_> = values.flatten().filter(|value| !matches!(value, RawBsonRef::Undefined)).collect();
     if values.is_empty() {
         values.push(RawBsonRef::Null);
     }
@@ -195,9 +168,7 @@ pub(super) fn equality(path: &Path, values: &[RawBsonRef<'_>]) -> Result<Filter>
         .map_err(|_| crate::Error::invalid("a field path contains U+0000"))?;
     let mut filter = RawDocumentBuf::new();
     // In a list a regular expression would be a pattern; here it is a value.
-    let patterns = values
-        .iter()
-        .any(|value| matches!(value, RawBsonRef::RegularExpression(_)));
+    let patterns = values.iter().any(|value| matches!(value, RawBsonRef::RegularExpression(_)));
     if let [only] = values {
         filter.append(&field, equals(*only));
     } else if patterns {
@@ -285,12 +256,7 @@ impl Operator for LookingUp<'_> {
         self.gather(document)?;
         self.made.begin();
         let gathered = &self.gathered;
-        edit::set(
-            document,
-            &self.spec.target,
-            &mut self.made,
-            &mut |out, name| gathered.write(name, out),
-        )?;
+        edit::set(document, &self.spec.target, &mut self.made, &mut |out, name| gathered.write(name, out))?;
         next.push(self.made.finish()?)
     }
 }

@@ -14,11 +14,7 @@ pub(super) fn optimize(stages: &mut Vec<Stage>) {
             Stage::Facet(facets) => facets.iter_mut().for_each(|(_, inner)| optimize(inner)),
             Stage::UnionWith(_, inner) => optimize(inner),
             Stage::Lookup(lookup) => {
-                if let Some(inner) = lookup
-                    .pipeline
-                    .as_mut()
-                    .and_then(|pipeline| pipeline.constant.as_mut())
-                {
+                if let Some(inner) = lookup.pipeline.as_mut().and_then(|pipeline| pipeline.constant.as_mut()) {
                     optimize(inner);
                 }
             }
@@ -45,11 +41,8 @@ fn move_filters(stages: &mut Vec<Stage>) {
             }
             let at = place_of(&condition, &moved);
             let beside = [Some(at), at.checked_sub(1)].into_iter().flatten();
-            let known = beside.into_iter().find(|at| {
-                moved
-                    .get(*at)
-                    .is_some_and(|stage| matches!(stage, Stage::Match(_)))
-            });
+            let known =
+                beside.into_iter().find(|at| moved.get(*at).is_some_and(|stage| matches!(stage, Stage::Match(_))));
             match known.map(|known| &mut moved[known]) {
                 Some(Stage::Match(known)) => {
                     let before = std::mem::replace(known, Filter::everything());
@@ -66,10 +59,7 @@ fn move_filters(stages: &mut Vec<Stage>) {
 fn place_of(condition: &Filter, stages: &[Stage]) -> usize {
     let mut at = stages.len();
     if let Some(paths) = condition.paths() {
-        let fields: Vec<&str> = paths
-            .iter()
-            .map(|path| path.split('.').next().unwrap_or(path))
-            .collect();
+        let fields: Vec<&str> = paths.iter().map(|path| path.split('.').next().unwrap_or(path)).collect();
         let may_refuse = condition.has_expression();
         while at > 0 && stages[at - 1].commutes_with(&fields, may_refuse) {
             at -= 1;
@@ -81,10 +71,7 @@ fn place_of(condition: &Filter, stages: &[Stage]) -> usize {
 fn move_limits(stages: &mut [Stage]) {
     for position in 1..stages.len() {
         let mut at = position;
-        while at > 0
-            && matches!(stages[at], Stage::Limit(_) | Stage::Skip(_))
-            && stages[at - 1].is_one_to_one()
-        {
+        while at > 0 && matches!(stages[at], Stage::Limit(_) | Stage::Skip(_)) && stages[at - 1].is_one_to_one() {
             stages.swap(at - 1, at);
             at -= 1;
         }

@@ -18,9 +18,7 @@ use super::unwind::Unwind;
 use crate::error::{Error, ErrorCode, Result};
 use crate::expr::{Bindings, Computed, Expression};
 use crate::filter::Filter;
-use crate::limits::{
-    AGGREGATE_NESTING_MAX, AGGREGATE_STAGES_MAX, FACETS_MAX, NESTING_DEPTH_MAX, PATH_PARTS_MAX,
-};
+use crate::limits::{AGGREGATE_NESTING_MAX, AGGREGATE_STAGES_MAX, FACETS_MAX, NESTING_DEPTH_MAX, PATH_PARTS_MAX};
 use crate::sort::Sort;
 use crate::value::compare::Number;
 use crate::value::{check_document, malformed, type_name};
@@ -57,13 +55,7 @@ pub(super) struct Parser<'a> {
 
 impl<'a> Parser<'a> {
     pub(super) fn new(bindings: Bindings<'a>) -> Self {
-        Self {
-            bindings,
-            stages: 0,
-            depth: 0,
-            in_facet: false,
-            expressions: Cell::new(0),
-        }
+        Self { bindings, stages: 0, depth: 0, in_facet: false, expressions: Cell::new(0) }
     }
 
     /// Parses the stages of a pipeline.
@@ -96,13 +88,7 @@ impl<'a> Parser<'a> {
         Ok(stages)
     }
 
-    fn stage(
-        &mut self,
-        position: usize,
-        name: &str,
-        value: RawBsonRef<'_>,
-        out: &mut Vec<Stage>,
-    ) -> Result<()> {
+    fn stage(&mut self, position: usize, name: &str, value: RawBsonRef<'_>, out: &mut Vec<Stage>) -> Result<()> {
         out.push(match name {
             "$match" => Stage::Match(self.filter("stage '$match'", object(name, value)?)?),
             "$geoNear" => return self.geo_near(position, object(name, value)?, out),
@@ -134,9 +120,7 @@ impl<'a> Parser<'a> {
             "$facet" => Stage::Facet(self.facet(object(name, value)?)?),
             "$lookup" => Stage::Lookup(self.lookup(object(name, value)?)?),
             "$unionWith" => self.union_with(value)?,
-            "$graphLookup" => {
-                Stage::GraphLookup(Box::new(self.graph_lookup(object(name, value)?)?))
-            }
+            "$graphLookup" => Stage::GraphLookup(Box::new(self.graph_lookup(object(name, value)?)?)),
             "$redact" => Stage::Redact(self.redact(value)?),
             _ => return Err(refuse(name)),
         });
@@ -162,11 +146,7 @@ impl<'a> Parser<'a> {
     fn redact(&self, value: RawBsonRef<'_>) -> Result<Expression> {
         let mut variables: Vec<(String, Computed)> = redact::variables();
         variables.extend_from_slice(self.bindings.variables);
-        let bindings = Bindings {
-            variables: &variables,
-            parts: true,
-            ..self.bindings
-        };
+        let bindings = Bindings { variables: &variables, parts: true, ..self.bindings };
         Expression::parse_with(value, &bindings)
     }
 
@@ -183,9 +163,7 @@ impl<'a> Parser<'a> {
             _ => false,
         };
         if !is_expression {
-            return Err(Error::invalid(
-                "'$sortByCount' takes a field path such as '$city' or an expression object",
-            ));
+            return Err(Error::invalid("'$sortByCount' takes a field path such as '$city' or an expression object"));
         }
         out.push(Stage::Group(Group {
             key: GroupKey::Value(self.expression(value)?),
@@ -195,10 +173,7 @@ impl<'a> Parser<'a> {
                 argument: self.expression(RawBsonRef::Int32(1))?,
             }],
         }));
-        out.push(Stage::Sort(
-            Sort::parse(&bson::rawdoc! { "count": -1 })?,
-            None,
-        ));
+        out.push(Stage::Sort(Sort::parse(&bson::rawdoc! { "count": -1 })?, None));
         Ok(())
     }
 
@@ -212,14 +187,10 @@ impl<'a> Parser<'a> {
             let (name, value) = member.map_err(malformed)?;
             let name = name.as_str();
             if name.is_empty() || name.starts_with('$') || name.contains('.') {
-                return Err(Error::invalid(format!(
-                    "'$facet': '{name}' is not a valid field name"
-                )));
+                return Err(Error::invalid(format!("'$facet': '{name}' is not a valid field name")));
             }
             if facets.len() >= FACETS_MAX {
-                return Err(Error::invalid(format!(
-                    "'$facet' has more than {FACETS_MAX} outputs; remove some"
-                )));
+                return Err(Error::invalid(format!("'$facet' has more than {FACETS_MAX} outputs; remove some")));
             }
             let text = pipeline_of("$facet", value)?;
             facets.push((name.to_owned(), self.pipeline(&text)?));
@@ -241,10 +212,7 @@ impl<'a> Parser<'a> {
                     Some(pipeline) => pipeline_of("$unionWith", pipeline)?,
                     None => Vec::new(),
                 };
-                (
-                    text_of("$unionWith", "coll", required("$unionWith", spec, "coll")?)?,
-                    text,
-                )
+                (text_of("$unionWith", "coll", required("$unionWith", spec, "coll")?)?, text)
             }
         };
         let in_facet = std::mem::take(&mut self.in_facet);
@@ -259,9 +227,7 @@ fn refuse(name: &str) -> Error {
         "$out" | "$merge" => Error::operator(format!(
             "stage '{name}' must be the last stage of the outermost pipeline, and cannot be explained or used in a transaction; move or remove it"
         )),
-        _ if UNSUPPORTED.contains(&name) => {
-            Error::operator(format!("stage '{name}' is not supported"))
-        }
+        _ if UNSUPPORTED.contains(&name) => Error::operator(format!("stage '{name}' is not supported")),
         _ => Error::operator(format!(
             "stage '{}' is unknown; check its spelling",
             name.chars().take(60).collect::<String>()
@@ -270,12 +236,9 @@ fn refuse(name: &str) -> Error {
 }
 
 fn object<'v>(stage: &str, value: RawBsonRef<'v>) -> Result<&'v RawDocument> {
-    value.as_document().ok_or_else(|| {
-        Error::invalid(format!(
-            "stage '{stage}' takes an object, not a {}",
-            type_name(value)
-        ))
-    })
+    value
+        .as_document()
+        .ok_or_else(|| Error::invalid(format!("stage '{stage}' takes an object, not a {}", type_name(value))))
 }
 
 fn optional<'v>(spec: &'v RawDocument, member: &str) -> Result<Option<RawBsonRef<'v>>> {
@@ -283,17 +246,14 @@ fn optional<'v>(spec: &'v RawDocument, member: &str) -> Result<Option<RawBsonRef
 }
 
 fn required<'v>(stage: &str, spec: &'v RawDocument, member: &str) -> Result<RawBsonRef<'v>> {
-    optional(spec, member)?
-        .ok_or_else(|| Error::invalid(format!("stage '{stage}' needs '{member}'")))
+    optional(spec, member)?.ok_or_else(|| Error::invalid(format!("stage '{stage}' needs '{member}'")))
 }
 
 fn check_members(stage: &str, spec: &RawDocument, known: &[&str]) -> Result<()> {
     for member in spec.iter_elements() {
         let name = member.map_err(malformed)?.key().as_str();
         if !known.contains(&name) {
-            return Err(Error::invalid(format!(
-                "stage '{stage}' does not support the option '{name}'"
-            )));
+            return Err(Error::invalid(format!("stage '{stage}' does not support the option '{name}'")));
         }
     }
     Ok(())
@@ -301,10 +261,7 @@ fn check_members(stage: &str, spec: &RawDocument, known: &[&str]) -> Result<()> 
 
 fn text_of<'v>(stage: &str, member: &str, value: RawBsonRef<'v>) -> Result<&'v str> {
     value.as_str().ok_or_else(|| {
-        Error::invalid(format!(
-            "'{member}' of stage '{stage}' must be a string, not a {}",
-            type_name(value)
-        ))
+        Error::invalid(format!("'{member}' of stage '{stage}' must be a string, not a {}", type_name(value)))
     })
 }
 
@@ -314,26 +271,17 @@ fn count(stage: &str, value: RawBsonRef<'_>, least: u64) -> Result<u64> {
         .and_then(Number::as_exact_i64)
         .and_then(|number| u64::try_from(number).ok())
         .filter(|number| *number >= least)
-        .ok_or_else(|| {
-            Error::invalid(format!(
-                "stage '{stage}' takes an integer of at least {least}"
-            ))
-        })
+        .ok_or_else(|| Error::invalid(format!("stage '{stage}' takes an integer of at least {least}")))
 }
 
 fn count_field(value: RawBsonRef<'_>) -> Result<String> {
     match value {
         RawBsonRef::String(name)
-            if !name.is_empty()
-                && !name.starts_with('$')
-                && !name.contains('.')
-                && !name.contains('\0') =>
+            if !name.is_empty() && !name.starts_with('$') && !name.contains('.') && !name.contains('\0') =>
         {
             Ok(name.to_owned())
         }
-        _ => Err(Error::invalid(
-            "stage '$count' takes the name of the output field, such as 'total'",
-        )),
+        _ => Err(Error::invalid("stage '$count' takes the name of the output field, such as 'total'")),
     }
 }
 
@@ -349,9 +297,7 @@ fn sort(spec: &RawDocument) -> Result<Sort> {
     }
     let sort = Sort::parse(spec)?;
     if sort.is_empty() {
-        return Err(Error::invalid(
-            "stage '$sort' needs at least one field, such as {age: -1}",
-        ));
+        return Err(Error::invalid("stage '$sort' needs at least one field, such as {age: -1}"));
     }
     Ok(sort)
 }
@@ -359,10 +305,7 @@ fn sort(spec: &RawDocument) -> Result<Sort> {
 /// The stages of a pipeline inside a stage.
 fn pipeline_of(stage: &str, value: RawBsonRef<'_>) -> Result<Vec<RawDocumentBuf>> {
     let RawBsonRef::Array(array) = value else {
-        return Err(Error::invalid(format!(
-            "stage '{stage}' takes an array of stages, not a {}",
-            type_name(value)
-        )));
+        return Err(Error::invalid(format!("stage '{stage}' takes an array of stages, not a {}", type_name(value))));
     };
     let mut stages = Vec::new();
     for element in array {
@@ -393,11 +336,7 @@ fn path(stage: &str, text: &str) -> Result<Vec<Box<str>>> {
 fn unwind(value: RawBsonRef<'_>) -> Result<Unwind> {
     let (text, index, preserve) = match value {
         RawBsonRef::Document(spec) => {
-            check_members(
-                "$unwind",
-                spec,
-                &["path", "includeArrayIndex", "preserveNullAndEmptyArrays"],
-            )?;
+            check_members("$unwind", spec, &["path", "includeArrayIndex", "preserveNullAndEmptyArrays"])?;
             let index = match optional(spec, "includeArrayIndex")? {
                 None | Some(RawBsonRef::Null) => Vec::new(),
                 Some(name) => path("$unwind", text_of("$unwind", "includeArrayIndex", name)?)?,
@@ -416,20 +355,13 @@ fn unwind(value: RawBsonRef<'_>) -> Result<Unwind> {
         }
         value => (text_of("$unwind", "path", value)?, Vec::new(), false),
     };
-    let text = text.strip_prefix('$').ok_or_else(|| {
-        Error::invalid("stage '$unwind' takes a path that begins with '$', such as '$tags'")
-    })?;
-    Ok(Unwind {
-        path: path("$unwind", text)?,
-        index,
-        preserve,
-    })
+    let text = text
+        .strip_prefix('$')
+        .ok_or_else(|| Error::invalid("stage '$unwind' takes a path that begins with '$', such as '$tags'"))?;
+    Ok(Unwind { path: path("$unwind", text)?, index, preserve })
 }
 
 /// Something that goes deeper than documents do.
 fn too_deep() -> Error {
-    Error::new(
-        ErrorCode::InvalidParam,
-        format!("a stage nests deeper than {NESTING_DEPTH_MAX} levels; flatten it"),
-    )
+    Error::new(ErrorCode::InvalidParam, format!("a stage nests deeper than {NESTING_DEPTH_MAX} levels; flatten it"))
 }

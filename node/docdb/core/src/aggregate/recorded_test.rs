@@ -12,12 +12,8 @@ use super::aggregate_test::Db;
 /// Types and field order must match. Doubles may differ by rounding.
 fn is_same(a: &Bson, b: &Bson) -> bool {
     match (a, b) {
-        (Bson::Double(a), Bson::Double(b)) => {
-            a == b || (a.is_nan() && b.is_nan()) || (a / b - 1.0).abs() < 1e-14
-        }
-        (Bson::Array(a), Bson::Array(b)) => {
-            a.len() == b.len() && a.iter().zip(b).all(|(a, b)| is_same(a, b))
-        }
+        (Bson::Double(a), Bson::Double(b)) => a == b || (a.is_nan() && b.is_nan()) || (a / b - 1.0).abs() < 1e-14,
+        (Bson::Array(a), Bson::Array(b)) => a.len() == b.len() && a.iter().zip(b).all(|(a, b)| is_same(a, b)),
         (Bson::Document(a), Bson::Document(b)) => {
             a.keys().eq(b.keys()) && a.values().zip(b.values()).all(|(a, b)| is_same(a, b))
         }
@@ -27,8 +23,7 @@ fn is_same(a: &Bson, b: &Bson) -> bool {
 
 fn documents(list: &Bson) -> Vec<Document> {
     let list = list.as_array().unwrap().iter();
-    list.map(|value| value.as_document().unwrap().clone())
-        .collect()
+    list.map(|value| value.as_document().unwrap().clone()).collect()
 }
 
 fn check(recorded: &str) {
@@ -43,9 +38,7 @@ fn check(recorded: &str) {
             db.collection("c", &documents(list));
             continue;
         }
-        let ours = db
-            .try_run("c", &documents(case.get("pipeline").unwrap()))
-            .map(Bson::from);
+        let ours = db.try_run("c", &documents(case.get("pipeline").unwrap())).map(Bson::from);
         let agrees = match (&ours, case.get("result"), case.get_str("error")) {
             (Ok(ours), Some(theirs), _) => is_same(ours, theirs),
             (Err(error), _, Ok(part)) => error.message.contains(part),

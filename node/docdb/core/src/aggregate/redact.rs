@@ -11,11 +11,7 @@ use crate::value::element::{ARRAY, DOCUMENT, elements};
 use crate::value::writer::{Writer, index_name};
 
 /// What the system variables of a `$redact` stand for.
-pub(super) const VARIABLES: [(&str, &str); 3] = [
-    ("DESCEND", "$$DESCEND"),
-    ("PRUNE", "$$PRUNE"),
-    ("KEEP", "$$KEEP"),
-];
+pub(super) const VARIABLES: [(&str, &str); 3] = [("DESCEND", "$$DESCEND"), ("PRUNE", "$$PRUNE"), ("KEEP", "$$KEEP")];
 
 /// The variables as an expression's bindings.
 pub(super) fn variables() -> Vec<(String, Computed)> {
@@ -41,10 +37,7 @@ pub(super) struct Redacting<'p> {
 
 impl<'p> Redacting<'p> {
     pub(super) fn new(expression: &'p Expression) -> Self {
-        Self {
-            expression,
-            made: Writer::default(),
-        }
+        Self { expression, made: Writer::default() }
     }
 }
 
@@ -54,10 +47,7 @@ fn judge(expression: &Expression, root: &RawDocument, part: &RawDocument) -> Res
         Some("$$DESCEND") => Ok(Verdict::Descend),
         Some("$$PRUNE") => Ok(Verdict::Prune),
         Some("$$KEEP") => Ok(Verdict::Keep),
-        _ => Err(Error::new(
-            ErrorCode::RequestFailed,
-            "'$redact' must evaluate to '$$DESCEND', '$$PRUNE' or '$$KEEP'",
-        )),
+        _ => Err(Error::new(ErrorCode::RequestFailed, "'$redact' must evaluate to '$$DESCEND', '$$PRUNE' or '$$KEEP'")),
     }
 }
 
@@ -75,11 +65,7 @@ fn descend(
     let mut digits = [0; 20];
     for element in elements(part) {
         let element = element?;
-        let name = if is_array {
-            index_name(index, &mut digits)
-        } else {
-            element.name
-        };
+        let name = if is_array { index_name(index, &mut digits) } else { element.name };
         let before = out.len();
         match element.nested()? {
             Some(inner) if element.kind == DOCUMENT => match judge(expression, root, inner)? {
@@ -114,14 +100,7 @@ impl Operator for Redacting<'_> {
             }
             Verdict::Descend => {
                 self.made.begin();
-                descend(
-                    self.expression,
-                    document,
-                    document,
-                    false,
-                    1,
-                    &mut self.made,
-                )?;
+                descend(self.expression, document, document, false, 1, &mut self.made)?;
                 drop(shared);
                 next.push(self.made.finish()?)
             }

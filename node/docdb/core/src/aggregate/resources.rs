@@ -15,11 +15,7 @@ pub(super) struct Resources<'a> {
 
 impl<'a> Resources<'a> {
     pub(super) fn new(budget: &'a Budget<'a>) -> Self {
-        Self {
-            budget,
-            memory_bytes: Cell::new(0),
-            spilled_bytes: Cell::new(0),
-        }
+        Self { budget, memory_bytes: Cell::new(0), spilled_bytes: Cell::new(0) }
     }
 
     /// A new run, when there is a place to spill to.
@@ -27,23 +23,15 @@ impl<'a> Resources<'a> {
         let Some(spill) = self.budget.spill else {
             return Err(self.out_of_memory());
         };
-        spill
-            .run()
-            .map_err(|error| Error::internal(format!("cannot create a temporary file: {error}")))
+        spill.run().map_err(|error| Error::internal(format!("cannot create a temporary file: {error}")))
     }
 
     /// Counts bytes that go to a run.
     pub(super) fn take_spill(&self, bytes: usize) -> Result<()> {
         let spilled = self.spilled_bytes.get() + bytes as u64;
         if spilled > self.budget.spill_bytes_max {
-            let limit = format!(
-                "the limit of {} bytes in temporary files",
-                self.budget.spill_bytes_max
-            );
-            return Err(exceeded(
-                &limit,
-                "filter earlier, project fewer fields or add an index for the sort",
-            ));
+            let limit = format!("the limit of {} bytes in temporary files", self.budget.spill_bytes_max);
+            return Err(exceeded(&limit, "filter earlier, project fewer fields or add an index for the sort"));
         }
         self.spilled_bytes.set(spilled);
         Ok(())
@@ -54,10 +42,8 @@ impl<'a> Resources<'a> {
     }
 
     fn out_of_memory(&self) -> Error {
-        let limit = format!(
-            "the limit of {} bytes of memory for an aggregation",
-            self.budget.aggregate_memory_bytes_max
-        );
+        let limit =
+            format!("the limit of {} bytes of memory for an aggregation", self.budget.aggregate_memory_bytes_max);
         exceeded(&limit, "filter earlier or keep fewer fields and elements")
     }
 }
@@ -70,10 +56,7 @@ pub(super) struct Memory<'a> {
 
 impl<'a> Memory<'a> {
     pub(super) fn new(resources: &'a Resources<'a>) -> Self {
-        Self {
-            resources,
-            bytes: 0,
-        }
+        Self { resources, bytes: 0 }
     }
 
     pub(super) fn bytes(&self) -> usize {
@@ -91,11 +74,7 @@ impl<'a> Memory<'a> {
 
     /// The same for a stage that cannot spill.
     pub(super) fn grow_or_refuse(&mut self, bytes: usize) -> Result<()> {
-        if self.grow(bytes) {
-            Ok(())
-        } else {
-            Err(self.resources.out_of_memory())
-        }
+        if self.grow(bytes) { Ok(()) } else { Err(self.resources.out_of_memory()) }
     }
 
     /// Gives so many bytes back.

@@ -13,19 +13,15 @@ use crate::query::Budget;
 use crate::spill::MemorySpill;
 
 fn numbers(count: i32) -> Db {
-    let documents: Vec<_> = (0..count)
-        .map(|n| doc! { "_id": n, "k": n * 7919 % 1000, "g": n % 30, "l": [n % 7, n % 11] })
-        .collect();
+    let documents: Vec<_> =
+        (0..count).map(|n| doc! { "_id": n, "k": n * 7919 % 1000, "g": n % 30, "l": [n % 7, n % 11] }).collect();
     let mut db = Db::new();
     db.collection("c", &documents);
     db
 }
 
 fn small_budget() -> Budget<'static> {
-    Budget {
-        aggregate_memory_bytes_max: 30_000,
-        ..Budget::new(&|| false)
-    }
+    Budget { aggregate_memory_bytes_max: 30_000, ..Budget::new(&|| false) }
 }
 
 fn check_spilled(db: &Db, pipeline: &[Document]) {
@@ -55,22 +51,14 @@ fn spilled_accumulators_return_the_same_result() {
             "value": accumulator,
             "bottom": { "$bottom": { "output": "$_id", "sortBy": { "k": 1 } } },
         };
-        check_spilled(
-            &db,
-            &[doc! { "$group": group }, doc! { "$sort": { "_id": 1 } }],
-        );
+        check_spilled(&db, &[doc! { "$group": group }, doc! { "$sort": { "_id": 1 } }]);
     }
 }
 
 #[test]
 fn replaced_values_do_not_count_as_memory() {
-    let pipeline =
-        [doc! { "$group": { "_id": null, "l": { "$lastN": { "input": "$$ROOT", "n": 2 } } } }];
-    assert!(
-        numbers(3000)
-            .try_within(&small_budget(), "c", &pipeline)
-            .is_ok()
-    );
+    let pipeline = [doc! { "$group": { "_id": null, "l": { "$lastN": { "input": "$$ROOT", "n": 2 } } } }];
+    assert!(numbers(3000).try_within(&small_budget(), "c", &pipeline).is_ok());
 }
 
 /// A group of about `megabytes` MiB of sort keys, whose result is small.
@@ -86,10 +74,7 @@ fn large_group(megabytes: i32) -> [Document; 4] {
 #[test]
 fn a_spilled_group_may_exceed_the_document_size_but_not_the_group_limit() {
     let db = numbers(1);
-    let budget = Budget {
-        aggregate_memory_bytes_max: 40 << 20,
-        ..Budget::new(&|| false).with_spill(&MemorySpill)
-    };
+    let budget = Budget { aggregate_memory_bytes_max: 40 << 20, ..Budget::new(&|| false).with_spill(&MemorySpill) };
     let result = db.try_within(&budget, "c", &large_group(45)).unwrap();
     assert_eq!(result[0].get_array("i").unwrap().len(), 45);
     let error = db.try_within(&budget, "c", &large_group(101)).unwrap_err();
@@ -111,22 +96,15 @@ fn windows_spill_their_input_and_hold_one_partition() {
     let spilling = small_budget().with_spill(&MemorySpill);
     let error = db.try_within(&spilling, "c", &window("all")).unwrap_err();
     assert_eq!(error.code, ErrorCode::ExceedBudget);
-    assert!(
-        error
-            .message
-            .contains("30000 bytes of memory for one partition"),
-        "{error}"
-    );
+    assert!(error.message.contains("30000 bytes of memory for one partition"), "{error}");
 }
 
 /// The deadline is checked at a fixed interval of document accesses, so the number of checks measures the work.
 fn deadline_checks(db: &Db, field: &Document, allowed: u64) -> Option<u64> {
     let checks = Cell::new(0);
     let expired = || checks.replace(checks.get() + 1) >= allowed;
-    let pipeline = [
-        doc! { "$setWindowFields": { "sortBy": { "_id": 1 }, "output": { "value": field } } },
-        doc! { "$count": "n" },
-    ];
+    let pipeline =
+        [doc! { "$setWindowFields": { "sortBy": { "_id": 1 }, "output": { "value": field } } }, doc! { "$count": "n" }];
     match db.try_within(&Budget::new(&expired), "c", &pipeline) {
         Ok(_) => Some(checks.get()),
         Err(error) => {

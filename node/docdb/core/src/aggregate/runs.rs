@@ -25,11 +25,7 @@ pub(super) struct RunWriter<'a> {
 
 impl<'a> RunWriter<'a> {
     pub(super) fn new(resources: &'a Resources<'a>) -> Result<Self> {
-        Ok(Self {
-            resources,
-            run: resources.spill_run()?,
-            buffer: Vec::with_capacity(SPILL_BUFFER_BYTES),
-        })
+        Ok(Self { resources, run: resources.spill_run()?, buffer: Vec::with_capacity(SPILL_BUFFER_BYTES) })
     }
 
     pub(super) fn record(&mut self, key: &[u8], payload: &[u8]) -> Result<()> {
@@ -38,19 +34,15 @@ impl<'a> RunWriter<'a> {
         if self.buffer.len() + bytes > SPILL_BUFFER_BYTES {
             self.flush()?;
         }
-        self.buffer
-            .extend_from_slice(&(key.len() as u32).to_le_bytes());
-        self.buffer
-            .extend_from_slice(&(payload.len() as u32).to_le_bytes());
+        self.buffer.extend_from_slice(&(key.len() as u32).to_le_bytes());
+        self.buffer.extend_from_slice(&(payload.len() as u32).to_le_bytes());
         self.buffer.extend_from_slice(key);
         self.buffer.extend_from_slice(payload);
         Ok(())
     }
 
     fn flush(&mut self) -> Result<()> {
-        self.run
-            .append(&self.buffer)
-            .map_err(|error| failed(&error))?;
+        self.run.append(&self.buffer).map_err(|error| failed(&error))?;
         self.buffer.clear();
         Ok(())
     }
@@ -80,21 +72,12 @@ impl RunReader {
             Err(error) if error.kind() == io::ErrorKind::UnexpectedEof => return Ok(false),
             other => other.map_err(|error| failed(&error))?,
         }
-        self.source
-            .read_exact(&mut lengths[1..])
-            .map_err(|error| failed(&error))?;
+        self.source.read_exact(&mut lengths[1..]).map_err(|error| failed(&error))?;
         let [a, b, c, d, e, f, g, h] = lengths;
-        self.key
-            .resize(u32::from_le_bytes([a, b, c, d]) as usize, 0);
-        self.payload
-            .resize(u32::from_le_bytes([e, f, g, h]) as usize, 0);
-        self.source
-            .read_exact(&mut self.key)
-            .map_err(|error| failed(&error))?;
-        self.source
-            .read_exact(&mut self.payload)
-            .map_err(|error| failed(&error))
-            .map(|()| true)
+        self.key.resize(u32::from_le_bytes([a, b, c, d]) as usize, 0);
+        self.payload.resize(u32::from_le_bytes([e, f, g, h]) as usize, 0);
+        self.source.read_exact(&mut self.key).map_err(|error| failed(&error))?;
+        self.source.read_exact(&mut self.payload).map_err(|error| failed(&error)).map(|()| true)
     }
 }
 
@@ -106,10 +89,7 @@ pub(super) struct Runs<'a> {
 
 impl<'a> Runs<'a> {
     pub(super) fn new(resources: &'a Resources<'a>) -> Self {
-        Self {
-            resources,
-            runs: Vec::new(),
-        }
+        Self { resources, runs: Vec::new() }
     }
 
     pub(super) fn is_empty(&self) -> bool {
@@ -181,10 +161,7 @@ impl Merge {
                 heads.push(Head { run, number });
             }
         }
-        Ok(Self {
-            heads,
-            current: None,
-        })
+        Ok(Self { heads, current: None })
     }
 
     /// The next record: key and payload.
@@ -195,9 +172,6 @@ impl Merge {
             self.heads.push(head);
         }
         self.current = self.heads.pop();
-        Ok(self
-            .current
-            .as_ref()
-            .map(|head| (head.run.key.as_slice(), head.run.payload.as_slice())))
+        Ok(self.current.as_ref().map(|head| (head.run.key.as_slice(), head.run.payload.as_slice())))
     }
 }

@@ -52,8 +52,7 @@ pub(super) enum Field {
 
 impl Level {
     fn find(&self, name: &[u8]) -> Result<usize, usize> {
-        self.by_name
-            .binary_search_by(|at| self.fields[*at as usize].0.as_bytes().cmp(name))
+        self.by_name.binary_search_by(|at| self.fields[*at as usize].0.as_bytes().cmp(name))
     }
 
     fn position(&self, name: &[u8]) -> Option<usize> {
@@ -119,30 +118,12 @@ impl Shape {
     }
 
     /// Writes the fields of `document`, with the computed fields evaluated on `source`.
-    pub(super) fn apply_from(
-        &self,
-        document: &RawDocument,
-        source: &RawDocument,
-        out: &mut Writer,
-    ) -> Result<()> {
+    pub(super) fn apply_from(&self, document: &RawDocument, source: &RawDocument, out: &mut Writer) -> Result<()> {
         self.level(document, &self.root, source, out)
     }
 
-    fn level(
-        &self,
-        document: &RawDocument,
-        level: &Level,
-        root: &RawDocument,
-        out: &mut Writer,
-    ) -> Result<()> {
-        let mut seen = vec![
-            false;
-            if level.computes {
-                level.fields.len()
-            } else {
-                0
-            }
-        ];
+    fn level(&self, document: &RawDocument, level: &Level, root: &RawDocument, out: &mut Writer) -> Result<()> {
+        let mut seen = vec![false; if level.computes { level.fields.len() } else { 0 }];
         for element in elements(document) {
             let element = element?;
             let Some(at) = level.position(element.name) else {
@@ -221,13 +202,7 @@ impl Shape {
     }
 
     /// A document that has nothing but its computed fields.
-    fn computed_only(
-        &self,
-        name: &[u8],
-        level: &Level,
-        root: &RawDocument,
-        out: &mut Writer,
-    ) -> Result<()> {
+    fn computed_only(&self, name: &[u8], level: &Level, root: &RawDocument, out: &mut Writer) -> Result<()> {
         let start = out.open_document(name);
         for (name, field) in &level.fields {
             match field {
@@ -252,12 +227,7 @@ pub(super) fn check_depth(depth: usize) -> Result<()> {
     Ok(())
 }
 
-fn compute(
-    expression: &Expression,
-    name: &[u8],
-    root: &RawDocument,
-    out: &mut Writer,
-) -> Result<()> {
+fn compute(expression: &Expression, name: &[u8], root: &RawDocument, out: &mut Writer) -> Result<()> {
     // A field is computed once for each element of the arrays on its path.
     crate::work_meter::charge(1, 0)?;
     crate::value::check::check_length(out.len())?;
@@ -274,10 +244,7 @@ pub(super) struct Shaping<'p> {
 
 impl<'p> Shaping<'p> {
     pub(super) fn new(shape: &'p Shape) -> Self {
-        Self {
-            shape,
-            made: Writer::default(),
-        }
+        Self { shape, made: Writer::default() }
     }
 }
 

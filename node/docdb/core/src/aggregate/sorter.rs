@@ -66,11 +66,7 @@ impl<'a> Sorter<'a> {
         self.buffer.extend_from_slice(&sequence.to_be_bytes());
         let key_end = self.buffer.len();
         self.buffer.extend_from_slice(payload);
-        let row = Row {
-            start,
-            key_end,
-            end: self.buffer.len(),
-        };
+        let row = Row { start, key_end, end: self.buffer.len() };
         self.rows.push(row);
         let fits = self.memory.grow(row.bytes());
         if let Some(limit) = self.limit
@@ -89,8 +85,7 @@ impl<'a> Sorter<'a> {
 
     fn sort(&mut self) {
         let buffer = &self.buffer;
-        self.rows
-            .sort_unstable_by(|a, b| buffer[a.start..a.key_end].cmp(&buffer[b.start..b.key_end]));
+        self.rows.sort_unstable_by(|a, b| buffer[a.start..a.key_end].cmp(&buffer[b.start..b.key_end]));
     }
 
     /// Keeps the first rows only.
@@ -102,16 +97,11 @@ impl<'a> Sorter<'a> {
         for row in &mut self.rows {
             let start = kept.len();
             kept.extend_from_slice(&self.buffer[row.start..row.end]);
-            *row = Row {
-                start,
-                key_end: start + row.key_end - row.start,
-                end: kept.len(),
-            };
+            *row = Row { start, key_end: start + row.key_end - row.start, end: kept.len() };
             bytes += row.bytes();
         }
         self.buffer = kept;
-        self.memory
-            .shrink(self.memory.bytes().saturating_sub(bytes));
+        self.memory.shrink(self.memory.bytes().saturating_sub(bytes));
         if let Some(last) = self.rows.last()
             && self.rows.len() == limit
         {
@@ -127,10 +117,7 @@ impl<'a> Sorter<'a> {
         }
         let mut run = RunWriter::new(self.resources)?;
         for row in &self.rows {
-            run.record(
-                &self.buffer[row.start..row.key_end],
-                &self.buffer[row.key_end..row.end],
-            )?;
+            run.record(&self.buffer[row.start..row.key_end], &self.buffer[row.key_end..row.end])?;
         }
         self.runs.add(run)?;
         self.rows.clear();
@@ -145,20 +132,13 @@ impl<'a> Sorter<'a> {
             if !self.rows.is_empty() {
                 self.spill()?;
             }
-            return Ok(Sorted::Merged {
-                left: self.limit.unwrap_or(usize::MAX),
-                merge: self.runs.merge()?,
-            });
+            return Ok(Sorted::Merged { left: self.limit.unwrap_or(usize::MAX), merge: self.runs.merge()? });
         }
         self.sort();
         if let Some(limit) = self.limit {
             self.rows.truncate(limit);
         }
-        Ok(Sorted::InMemory {
-            _memory: self.memory,
-            buffer: self.buffer,
-            rows: self.rows.into_iter(),
-        })
+        Ok(Sorted::InMemory { _memory: self.memory, buffer: self.buffer, rows: self.rows.into_iter() })
     }
 }
 
@@ -180,9 +160,7 @@ impl Sorted<'_> {
     /// The payload of the next row.
     pub(super) fn next(&mut self) -> Result<Option<&[u8]>> {
         match self {
-            Self::InMemory { buffer, rows, .. } => {
-                Ok(rows.next().map(|row| &buffer[row.key_end..row.end]))
-            }
+            Self::InMemory { buffer, rows, .. } => Ok(rows.next().map(|row| &buffer[row.key_end..row.end])),
             Self::Merged { left: 0, .. } => Ok(None),
             Self::Merged { left, merge } => {
                 *left -= 1;

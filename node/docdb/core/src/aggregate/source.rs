@@ -45,7 +45,7 @@ pub(super) fn plan<'p>(
         // A filter on the score must wait until the scan has added it.
         if needs_score && condition.has_expression() {
             let conditions = condition.clone().into_conditions().into_iter();
-            filter = (conditions.filter(|it| !it.has_expression())).fold(filter, Filter::and);
+            filter = conditions.filter(|it| !it.has_expression()).fold(filter, Filter::and);
             break;
         }
         filter = filter.and(condition.clone());
@@ -66,8 +66,7 @@ pub(super) fn plan<'p>(
             return near(snapshot, collection, stage, tail, query);
         }
         [Stage::Count(field), tail @ ..] => {
-            let (source, count) =
-                count(snapshot, collection, query, documents()?, examined_before)?;
+            let (source, count) = count(snapshot, collection, query, documents()?, examined_before)?;
             let link = Link::new("$count", Counting::with(field, count));
             return Ok((source, vec![link], tail));
         }

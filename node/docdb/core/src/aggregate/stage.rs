@@ -146,10 +146,7 @@ impl Stage {
 
     /// Whether each document that goes in comes out as exactly one, in the same order.
     pub(super) fn is_one_to_one(&self) -> bool {
-        matches!(
-            self,
-            Self::Shape(_) | Self::ReplaceRoot(_) | Self::Lookup(_) | Self::GraphLookup(_)
-        )
+        matches!(self, Self::Shape(_) | Self::ReplaceRoot(_) | Self::Lookup(_) | Self::GraphLookup(_))
     }
 
     /// Whether a filter on the top-level fields `fields` decides the same before and behind this stage, and
@@ -161,9 +158,7 @@ impl Stage {
             Self::Sort(_, None) => true,
             Self::Shape(shape) => fields.iter().all(|field| shape.keeps(field)),
             Self::Match(_) => !may_refuse,
-            Self::Unwind(unwind) => {
-                !may_refuse && misses(unwind.path()) && misses(unwind.index_path())
-            }
+            Self::Unwind(unwind) => !may_refuse && misses(unwind.path()) && misses(unwind.index_path()),
             Self::Lookup(lookup) => misses(&lookup.target),
             Self::GraphLookup(lookup) => misses(&lookup.target),
             _ => false,

@@ -17,11 +17,7 @@ pub(super) struct Matching<'p>(pub(super) &'p Filter);
 
 impl Operator for Matching<'_> {
     fn push(&mut self, document: &RawDocument, next: &mut Chain<'_, '_>) -> Result<Flow> {
-        if self.0.matches(document)? {
-            next.push(document)
-        } else {
-            Ok(Flow::More)
-        }
+        if self.0.matches(document)? { next.push(document) } else { Ok(Flow::More) }
     }
 }
 
@@ -112,11 +108,7 @@ pub(super) struct Sorting<'p> {
 
 impl<'p> Sorting<'p> {
     pub(super) fn new(sort: &'p Sort, limit: Option<u64>, resources: &'p Resources<'p>) -> Self {
-        Self {
-            sort,
-            resources,
-            sorter: Some(Sorter::new(resources, limit)),
-        }
+        Self { sort, resources, sorter: Some(Sorter::new(resources, limit)) }
     }
 }
 
@@ -143,11 +135,7 @@ pub(super) struct Sampling<'p> {
 
 impl<'p> Sampling<'p> {
     pub(super) fn new(size: u64, seed: u64, resources: &'p Resources<'p>) -> Self {
-        Self {
-            resources,
-            sorter: Some(Sorter::new(resources, Some(size))),
-            random: seed,
-        }
+        Self { resources, sorter: Some(Sorter::new(resources, Some(size))), random: seed }
     }
 }
 
@@ -173,11 +161,7 @@ pub(super) fn next_random(state: &mut u64) -> u64 {
     mixed ^ (mixed >> 31)
 }
 
-fn emit_sorted(
-    sorter: Option<Sorter<'_>>,
-    resources: &Resources<'_>,
-    next: &mut Chain<'_, '_>,
-) -> Result<()> {
+fn emit_sorted(sorter: Option<Sorter<'_>>, resources: &Resources<'_>, next: &mut Chain<'_, '_>) -> Result<()> {
     let Some(sorter) = sorter else {
         return Ok(());
     };

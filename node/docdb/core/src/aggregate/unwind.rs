@@ -35,11 +35,7 @@ pub(super) struct Unwinding<'p> {
 
 impl<'p> Unwinding<'p> {
     pub(super) fn new(spec: &'p Unwind) -> Self {
-        Self {
-            spec,
-            made: Writer::default(),
-            indexed: Writer::default(),
-        }
+        Self { spec, made: Writer::default(), indexed: Writer::default() }
     }
 
     /// Pushes a document with one element, or nothing, in the place of the array.
@@ -51,17 +47,12 @@ impl<'p> Unwinding<'p> {
         next: &mut Chain<'_, '_>,
     ) -> Result<Flow> {
         self.made.begin();
-        edit::replace(
-            document,
-            &self.spec.path,
-            &mut self.made,
-            &mut |out, name| {
-                if let Some(element) = element {
-                    out.element(element.kind, name, element.bytes());
-                }
-                Ok(())
-            },
-        )?;
+        edit::replace(document, &self.spec.path, &mut self.made, &mut |out, name| {
+            if let Some(element) = element {
+                out.element(element.kind, name, element.bytes());
+            }
+            Ok(())
+        })?;
         let made = self.made.finish()?;
         push_indexed(&self.spec.index, &mut self.indexed, made, index, next)
     }
@@ -80,9 +71,7 @@ fn push_indexed(
     }
     let index = index.map_or(RawBsonRef::Null, RawBsonRef::Int64);
     indexed.begin();
-    edit::set(document, path, indexed, &mut |out, name| {
-        out.value(name, index)
-    })?;
+    edit::set(document, path, indexed, &mut |out, name| out.value(name, index))?;
     next.push(indexed.finish()?)
 }
 
@@ -115,8 +104,7 @@ impl Operator for Unwinding<'_> {
                 let mut index = 0;
                 for element in array.nested()?.into_iter().flat_map(elements) {
                     let element = element?;
-                    if self.push_with(document, Some(&element), Some(index), next)? == Flow::Enough
-                    {
+                    if self.push_with(document, Some(&element), Some(index), next)? == Flow::Enough {
                         return Ok(Flow::Enough);
                     }
                     index += 1;

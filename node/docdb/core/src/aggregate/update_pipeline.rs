@@ -12,14 +12,7 @@ use crate::expr::Bindings;
 use crate::value::{check_document, malformed};
 use crate::work_meter::charge;
 
-const ALLOWED: [&str; 6] = [
-    "$set",
-    "$addFields",
-    "$project",
-    "$unset",
-    "$replaceRoot",
-    "$replaceWith",
-];
+const ALLOWED: [&str; 6] = ["$set", "$addFields", "$project", "$unset", "$replaceRoot", "$replaceWith"];
 
 /// A parsed update pipeline.
 #[derive(Debug, Clone)]

@@ -76,31 +76,18 @@ fn double_or_null(value: Option<f64>) -> RawBson {
 
 /// An error caused by the data.
 fn failed(problem: &str) -> Error {
-    Error::new(
-        ErrorCode::RequestFailed,
-        format!("stage '$setWindowFields': {problem}"),
-    )
+    Error::new(ErrorCode::RequestFailed, format!("stage '$setWindowFields': {problem}"))
 }
 
 impl Function {
     fn column<'a>(&'a self, sort: &'a Sort, rows: &'a Partition<'a>) -> Result<Column<'a>> {
         Ok(match self {
-            Self::Accumulate(operator, input, frame) => {
-                accumulate::accumulate(operator, input, frame, rows)?
-            }
-            Self::Covariance {
-                pair,
-                is_sample,
-                frame,
-            } => accumulate::covariance(pair, *is_sample, frame, rows),
+            Self::Accumulate(operator, input, frame) => accumulate::accumulate(operator, input, frame, rows)?,
+            Self::Covariance { pair, is_sample, frame } => accumulate::covariance(pair, *is_sample, frame, rows),
             Self::Derivative(curve, frame) => calculus::derivative(curve, frame, rows),
             Self::Integral(curve, frame) => calculus::integral(curve, frame, rows),
             Self::Rank(ranking) => sequence::rank(*ranking, sort, rows),
-            Self::Shift {
-                output,
-                by,
-                default,
-            } => sequence::shift(output, *by, default, rows),
+            Self::Shift { output, by, default } => sequence::shift(output, *by, default, rows),
             Self::CarryForward(input) => sequence::carry_forward(input, rows),
             Self::LinearFill(input, axis) => calculus::linear_fill(input, axis, rows),
             Self::MovingAverage(input, alpha) => sequence::moving_average(input, *alpha, rows),
@@ -119,13 +106,7 @@ pub(super) struct Windowing<'p> {
 
 impl<'p> Windowing<'p> {
     pub(super) fn new(spec: &'p Window, resources: &'p Resources<'p>) -> Self {
-        Self {
-            spec,
-            resources,
-            sorter: Some(Sorter::new(resources, None)),
-            key: Vec::new(),
-            payload: Vec::new(),
-        }
+        Self { spec, resources, sorter: Some(Sorter::new(resources, None)), key: Vec::new(), payload: Vec::new() }
     }
 
     fn emit(&self, rows: &Partition<'_>, next: &mut Chain<'_, '_>) -> Result<Flow> {
@@ -173,9 +154,7 @@ impl Operator for Windowing<'_> {
         let partition = spec.partition_by.value(document)?;
         let partition = partition.get().unwrap_or(RawBsonRef::Null);
         if let RawBsonRef::Array(_) = partition {
-            return Err(failed(
-                "'partitionBy' is an array; unwind it or partition by a single value",
-            ));
+            return Err(failed("'partitionBy' is an array; unwind it or partition by a single value"));
         }
         self.key.clear();
         encode_value(partition, false, &mut self.key)?;

@@ -121,10 +121,7 @@ pub(crate) fn add(
         Some(ms) => doc! { "fields": fields(&one.fields), "until": DateTime::from_millis(ms) },
         None => doc! { "fields": fields(&one.fields) },
     });
-    for (name, list) in [
-        ("automaticIndexes", indexes),
-        ("declinedIndexes", declined.collect()),
-    ] {
+    for (name, list) in [("automaticIndexes", indexes), ("declinedIndexes", declined.collect())] {
         if !list.is_empty() {
             described.insert(name, list);
         }
@@ -157,12 +154,10 @@ pub(crate) fn restoring(definition: &RawDocument) -> Result<Option<Step>> {
         let requester = u64::from_str_radix(&one.requester, 16).ok();
         (fields(one.fields), one.cause, requester)
     });
-    let declined = definition.declined_indexes.into_iter().map(|one| Declined {
-        fields: fields(one.fields),
-        until_ms: one.until.map(DateTime::timestamp_millis),
-    });
-    Ok((indexes.len() + declined.len() > 0).then(|| Step::Restore {
-        indexes: indexes.collect(),
-        declined: declined.collect(),
-    }))
+    let declined = definition
+        .declined_indexes
+        .into_iter()
+        .map(|one| Declined { fields: fields(one.fields), until_ms: one.until.map(DateTime::timestamp_millis) });
+    Ok((indexes.len() + declined.len() > 0)
+        .then(|| Step::Restore { indexes: indexes.collect(), declined: declined.collect() }))
 }

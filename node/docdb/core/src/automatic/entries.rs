@@ -34,25 +34,15 @@ pub(crate) fn prefix(index: &Index, marker: u8) -> Vec<u8> {
 
 /// The keys from `marker` to the end of the index.
 pub(crate) fn from_marker(index: &Index, marker: u8) -> KeyRange {
-    KeyRange {
-        start: prefix(index, marker),
-        ..keys::index_entries(index.id)
-    }
+    KeyRange { start: prefix(index, marker), ..keys::index_entries(index.id) }
 }
 
 /// Moves the entries that a declared index would have, or its refusal, to their range.
-pub(crate) fn placed(
-    index: &Index,
-    entries: Result<Entries>,
-    document: &RawDocument,
-    id: &[u8],
-) -> Entries {
+pub(crate) fn placed(index: &Index, entries: Result<Entries>, document: &RawDocument, id: &[u8]) -> Entries {
     let bytes_max = SIZE_BYTES_MIN + SIZE_FACTOR * document.as_bytes().len();
     let keys = match entries {
         Ok(entries) if entries.multikey.is_empty() => return entries,
-        Ok(Entries { mut keys, .. })
-            if (1..=bytes_max).contains(&keys.iter().map(Vec::len).sum()) =>
-        {
+        Ok(Entries { mut keys, .. }) if (1..=bytes_max).contains(&keys.iter().map(Vec::len).sum()) => {
             for key in &mut keys {
                 key.insert(MARKER_AT, ARRAYS);
             }

@@ -32,11 +32,7 @@ impl Generator {
     fn value(&mut self, path: &str) -> Bson {
         let n = self.below(if path == "c" { self.distinct } else { 8 });
         if !self.random.random_bool(self.odd_share) {
-            return if path == "b" {
-                format!("t{n}").into()
-            } else {
-                n.into()
-            };
+            return if path == "b" { format!("t{n}").into() } else { n.into() };
         }
         match self.below(40) {
             0 => "t".repeat(17_000).into(),
@@ -58,9 +54,7 @@ impl Generator {
             let value = self.value(path);
             match (path, self.below(20)) {
                 (_, 0) => None,
-                ("n.x", 1) if self.odd_share > 0.0 => {
-                    document.insert("n", bson!([{ "x": value }, {}, 1]))
-                }
+                ("n.x", 1) if self.odd_share > 0.0 => document.insert("n", bson!([{ "x": value }, {}, 1])),
                 ("n.x", _) => document.insert("n", doc! { "x": value }),
                 _ => document.insert(path, value),
             };
@@ -88,11 +82,7 @@ impl Generator {
 
     fn keys(&mut self, count: i32) -> Document {
         let key = |_| {
-            let path = if self.below(12) == 0 {
-                "_id"
-            } else {
-                self.path()
-            };
+            let path = if self.below(12) == 0 { "_id" } else { self.path() };
             (path.to_owned(), Bson::from(1 - 2 * self.below(2)))
         };
         (0..count).map(key).collect()
@@ -105,18 +95,10 @@ impl Generator {
         let (skip, limit) = (self.below(3) * 2, 1 + self.below(6));
         let page = find(&filter, sort, skip as u64, Some(limit as u64));
         let (collection, first) = (COLLECTION.to_owned(), doc! { "$match": &filter });
-        let join =
-            doc! { "from": COLLECTION, "localField": path, "foreignField": self.path(), "as": "j" };
+        let join = doc! { "from": COLLECTION, "localField": path, "foreignField": self.path(), "as": "j" };
         match self.below(16) {
-            0 => Op::Insert {
-                collection,
-                documents: vec![raw(&self.document())],
-            },
-            1 => Op::Remove {
-                collection,
-                filter: raw(&filter),
-                multi: conditions == 2,
-            },
+            0 => Op::Insert { collection, documents: vec![raw(&self.document())] },
+            1 => Op::Remove { collection, filter: raw(&filter), multi: conditions == 2 },
             2 | 3 => {
                 let multi = conditions == 2;
                 let update = UpdateOp {
@@ -131,21 +113,10 @@ impl Generator {
             4 | 5 => count_op(&filter),
             6 => aggregate_op(&[first, doc! { "$group": { "_id": format!("${path}") } }]),
             7 => aggregate_op(&[first, doc! { "$limit": 2 }, doc! { "$lookup": join }]),
-            8 => aggregate_op(&[
-                first,
-                doc! { "$sort": sort },
-                doc! { "$skip": skip },
-                doc! { "$limit": limit },
-            ]),
+            8 => aggregate_op(&[first, doc! { "$sort": sort }, doc! { "$skip": skip }, doc! { "$limit": limit }]),
             9 => aggregate_op(&[first, doc! { "$sort": sort }]),
-            10 => find_op(FindOp {
-                projection: raw(&doc! { "b": 1, path: 1 }),
-                ..page
-            }),
-            11 | 12 => find_op(FindOp {
-                sort: raw(&doc! {}),
-                ..page
-            }),
+            10 => find_op(FindOp { projection: raw(&doc! { "b": 1, path: 1 }), ..page }),
+            11 | 12 => find_op(FindOp { sort: raw(&doc! {}), ..page }),
             _ => find_op(page),
         }
     }
@@ -167,11 +138,7 @@ fn compare(seed: u64) -> u64 {
             assert_eq!(declare(&plain), declare(&indexed));
         }
     }
-    for keys in [
-        doc! { "a": 1, "c": -1 },
-        generator.keys(1),
-        generator.keys(3),
-    ] {
+    for keys in [doc! { "a": 1, "c": -1 }, generator.keys(1), generator.keys(3)] {
         indexed.request_index(fields(&keys), None);
     }
     for step in 0..150 {
@@ -204,10 +171,7 @@ fn compare(seed: u64) -> u64 {
         }
     }
     let all = aggregate_op(&[]);
-    assert!(
-        plain.read(&all).unwrap() == indexed.read(&all).unwrap(),
-        "seed {seed}"
-    );
+    assert!(plain.read(&all).unwrap() == indexed.read(&all).unwrap(), "seed {seed}");
     let indexes = indexed.database.automatic_indexes().unwrap();
     indexes.iter().map(|index| index.uses).sum()
 }
@@ -217,8 +181,5 @@ fn compare(seed: u64) -> u64 {
 fn automatic_indexes_change_no_answer_and_refuse_no_write() {
     let seeds = std::env::var("YUNBASE_TEST_SEEDS").map_or(12, |count| count.parse().unwrap());
     let uses: u64 = (0..seeds).map(compare).sum();
-    assert!(
-        uses > 40 * seeds,
-        "only {uses} queries used an automatic index"
-    );
+    assert!(uses > 40 * seeds, "only {uses} queries used an automatic index");
 }

@@ -3,9 +3,7 @@
 use bson::{Document, doc};
 
 use super::*;
-use crate::fixture::{
-    COLLECTION, ENV, Fixture, aggregate_op, count_op, fields, find, find_op, raw,
-};
+use crate::fixture::{COLLECTION, ENV, Fixture, aggregate_op, count_op, fields, find, find_op, raw};
 
 fn shop() -> Fixture {
     let order = |n: i32| doc! { "_id": format!("{n:04}"), "user": 99 - n % 100, "at": n };
@@ -49,10 +47,7 @@ fn odd_documents_leave_the_index_sorted_and_exact() {
 
 #[test]
 fn groups_keep_their_order() {
-    let (db, users) = (
-        shop(),
-        aggregate_op(&[doc! { "$group": { "_id": "$user" } }]),
-    );
+    let (db, users) = (shop(), aggregate_op(&[doc! { "$group": { "_id": "$user" } }]));
     let before = db.documents(&users).unwrap();
     request(&db, &doc! { "user": 1 });
     db.finish_builds();
@@ -65,15 +60,9 @@ fn a_declared_twin_takes_over_once_it_is_ready() {
     request(&db, &doc! { "user": 1 });
     db.finish_builds();
     let collection = COLLECTION.to_owned();
-    let listed = db.documents(&Op::ListIndexes {
-        collection: collection.clone(),
-    });
+    let listed = db.documents(&Op::ListIndexes { collection: collection.clone() });
     assert_eq!(listed.unwrap().len(), 1, "only that on _openid");
-    let index = IndexSpec {
-        name: "own".into(),
-        fields: fields(&doc! { "user": 1 }),
-        unique: false,
-    };
+    let index = IndexSpec { name: "own".into(), fields: fields(&doc! { "user": 1 }), unique: false };
     db.write(Op::CreateIndex { collection, index }).unwrap();
     assert_eq!(used(&db), "auto_user_1");
     db.finish_builds();

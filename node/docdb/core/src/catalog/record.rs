@@ -120,19 +120,13 @@ impl Index {
 
 impl From<&Access> for AccessRecord {
     fn from(access: &Access) -> Self {
-        Self {
-            version: access.version,
-            document: RawDocumentBuf::clone(&access.document),
-        }
+        Self { version: access.version, document: RawDocumentBuf::clone(&access.document) }
     }
 }
 
 impl From<AccessRecord> for Access {
     fn from(record: AccessRecord) -> Self {
-        Self {
-            version: record.version,
-            document: Arc::new(record.document),
-        }
+        Self { version: record.version, document: Arc::new(record.document) }
     }
 }
 
@@ -145,9 +139,7 @@ impl Collection {
     ) -> StorageResult<Self> {
         let mut collection = Self::new(id, &record.env, &record.name, record.created_ms);
         collection.access = access.map(Access::from);
-        let options = index_options
-            .into_iter()
-            .chain(std::iter::repeat_with(IndexOptions::default));
+        let options = index_options.into_iter().chain(std::iter::repeat_with(IndexOptions::default));
         for (index, options) in record.indexes.into_iter().zip(options) {
             if !(KEY_ENCODING_VERSION..=SPLIT_KEY_ENCODING).contains(&index.key_encoding) {
                 return Err(StorageError::corrupt(format!(
@@ -162,13 +154,10 @@ impl Collection {
         Ok(collection)
     }
 
-    fn from_record_with_options(
-        id: CollectionId,
-        read: CollectionRecordWithOptions,
-    ) -> StorageResult<Self> {
+    fn from_record_with_options(id: CollectionId, read: CollectionRecordWithOptions) -> StorageResult<Self> {
         let mut collection = Self::from_record(id, read.record, read.index_options, read.access)?;
-        collection.validator = Validator::new(read.schema, read.validation)
-            .map_err(|error| StorageError::corrupt(error.message))?;
+        collection.validator =
+            Validator::new(read.schema, read.validation).map_err(|error| StorageError::corrupt(error.message))?;
         Ok(collection)
     }
 
@@ -177,8 +166,7 @@ impl Collection {
         if codec::record_version(bytes) != Some(WITH_AUTOMATIC) {
             return Self::decode_definition(id, bytes);
         }
-        let read: CollectionRecordWithAutomatic =
-            codec::decode_record_as(Magic::Collection, WITH_AUTOMATIC, bytes)?;
+        let read: CollectionRecordWithAutomatic = codec::decode_record_as(Magic::Collection, WITH_AUTOMATIC, bytes)?;
         let mut collection = Self::decode_definition(id, &read.record)?;
         for (index, origin) in collection.indexes.iter_mut().zip(read.origins) {
             index.automatic = origin;
@@ -190,8 +178,7 @@ impl Collection {
     fn decode_definition(id: CollectionId, bytes: &[u8]) -> StorageResult<Self> {
         match codec::record_version(bytes) {
             Some(WITH_ACCESS) => {
-                let read: CollectionRecordWithAccess =
-                    codec::decode_record_as(Magic::Collection, WITH_ACCESS, bytes)?;
+                let read: CollectionRecordWithAccess = codec::decode_record_as(Magic::Collection, WITH_ACCESS, bytes)?;
                 Self::from_record(id, read.record, Vec::new(), Some(read.access))
             }
             Some(WITH_OPTIONS) => {
@@ -200,15 +187,10 @@ impl Collection {
                 Self::from_record_with_options(id, read)
             }
             Some(WITH_TOTAL) => {
-                let read: CollectionRecordWithTotal =
-                    codec::decode_record_as(Magic::Collection, WITH_TOTAL, bytes)?;
+                let read: CollectionRecordWithTotal = codec::decode_record_as(Magic::Collection, WITH_TOTAL, bytes)?;
                 let mut collection = Self::from_record_with_options(id, read.record)?;
-                let path = Path::parse(&read.total_path)
-                    .map_err(|error| StorageError::corrupt(error.message))?;
-                collection.total = Some(Total {
-                    path,
-                    state: read.total,
-                });
+                let path = Path::parse(&read.total_path).map_err(|error| StorageError::corrupt(error.message))?;
+                collection.total = Some(Total { path, state: read.total });
                 Ok(collection)
             }
             _ => {
@@ -241,22 +223,15 @@ impl Collection {
         };
         let access = self.access.as_ref().map(AccessRecord::from);
         let plain = IndexOptions::default();
-        if self.total.is_some()
-            || self.validator.is_some()
-            || self.indexes.iter().any(|index| index.options != plain)
-        {
+        if self.total.is_some() || self.validator.is_some() || self.indexes.iter().any(|index| index.options != plain) {
             let validator = self.validator.as_ref();
             let index_options = self.indexes.iter().map(|index| index.options.clone());
             let record = CollectionRecordWithOptions {
                 record,
                 access,
                 index_options: index_options.collect(),
-                schema: validator
-                    .map(|validator| validator.document.clone())
-                    .unwrap_or_default(),
-                validation: validator
-                    .map(|validator| validator.level)
-                    .unwrap_or_default(),
+                schema: validator.map(|validator| validator.document.clone()).unwrap_or_default(),
+                validation: validator.map(|validator| validator.level).unwrap_or_default(),
             };
             let Some(total) = &self.total else {
                 return codec::encode_record_as(Magic::Collection, WITH_OPTIONS, &record);
@@ -269,11 +244,9 @@ impl Collection {
             return codec::encode_record_as(Magic::Collection, WITH_TOTAL, &record);
         }
         match access {
-            Some(access) => codec::encode_record_as(
-                Magic::Collection,
-                WITH_ACCESS,
-                &CollectionRecordWithAccess { record, access },
-            ),
+            Some(access) => {
+                codec::encode_record_as(Magic::Collection, WITH_ACCESS, &CollectionRecordWithAccess { record, access })
+            }
             None => codec::encode_record(Magic::Collection, &record),
         }
     }
@@ -289,20 +262,11 @@ mod tests {
 
     fn collection() -> Collection {
         let mut collection = Collection::new(ID, "env", "c", 5);
-        let fields = vec![IndexField {
-            path: "a.b".into(),
-            descending: true,
-        }];
+        let fields = vec![IndexField { path: "a.b".into(), descending: true }];
         let index = Index {
             id: IndexId(8),
-            spec: IndexSpec {
-                name: "i".into(),
-                fields,
-                unique: true,
-            },
-            state: IndexState::Failed {
-                reason: Error::invalid("because"),
-            },
+            spec: IndexSpec { name: "i".into(), fields, unique: true },
+            state: IndexState::Failed { reason: Error::invalid("because") },
             multikey: vec![true],
             key_encoding: 1,
             options: IndexOptions::default(),
@@ -315,10 +279,7 @@ mod tests {
     }
 
     fn access() -> Access {
-        Access {
-            version: 9,
-            document: Arc::new(bson::rawdoc! { "mode": "READONLY" }),
-        }
+        Access { version: 9, document: Arc::new(bson::rawdoc! { "mode": "READONLY" }) }
     }
 
     /// Reads a collection back from its record, which must have this version.
@@ -343,15 +304,9 @@ mod tests {
         collection.access = Some(access());
         assert_eq!(again(&collection, WITH_ACCESS).access_version(), 9);
 
-        collection.indexes[0].options = IndexOptions {
-            partial: bson::rawdoc! { "a": { "$gt": 1 } },
-            ..IndexOptions::default()
-        };
-        assert!(
-            again(&collection, WITH_OPTIONS).indexes[0]
-                .partial
-                .is_some()
-        );
+        collection.indexes[0].options =
+            IndexOptions { partial: bson::rawdoc! { "a": { "$gt": 1 } }, ..IndexOptions::default() };
+        assert!(again(&collection, WITH_OPTIONS).indexes[0].partial.is_some());
         collection.access = None;
         assert_eq!(again(&collection, WITH_OPTIONS).access_version(), 7);
 
@@ -360,10 +315,7 @@ mod tests {
         collection.validator = Validator::new(schema.clone(), ValidationLevel::Warn).unwrap();
         collection.access = Some(access());
         let validator = again(&collection, WITH_OPTIONS).validator.unwrap();
-        assert_eq!(
-            (validator.document, validator.level),
-            (schema, ValidationLevel::Warn)
-        );
+        assert_eq!((validator.document, validator.level), (schema, ValidationLevel::Warn));
 
         let mut total = Total::of_field("size").unwrap();
         total.state = TotalState::Counting { cursor: vec![1] };
@@ -405,10 +357,7 @@ mod tests {
             id: IndexId(2),
             spec: IndexSpec {
                 name: "by_a".into(),
-                fields: vec![IndexField {
-                    path: "a".into(),
-                    descending: false,
-                }],
+                fields: vec![IndexField { path: "a".into(), descending: false }],
                 unique: false,
             },
             state: IndexState::Ready,
@@ -422,17 +371,11 @@ mod tests {
                 created_ms: 0,
                 indexes: vec![index(key_encoding)],
             };
-            Collection::decode(
-                CollectionId(1),
-                &codec::encode_record(Magic::Collection, &record).unwrap(),
-            )
+            Collection::decode(CollectionId(1), &codec::encode_record(Magic::Collection, &record).unwrap())
         };
         assert!(load(KEY_ENCODING_VERSION).is_ok());
         assert!(load(SPLIT_KEY_ENCODING).is_ok());
         let error = load(SPLIT_KEY_ENCODING + 1).unwrap_err().to_string();
-        assert!(
-            error.contains("`by_a`") && error.contains("key encoding 4"),
-            "{error}"
-        );
+        assert!(error.contains("`by_a`") && error.contains("key encoding 4"), "{error}");
     }
 }

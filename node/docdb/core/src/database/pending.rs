@@ -26,43 +26,25 @@ impl Database {
         let mut commands = Vec::new();
         // One at a time, so that an upgrade does not index all collections at once.
         if self.level() >= 1
-            && !catalog
-                .all()
-                .any(|collection| owner_index::is_building(collection))
-            && let Some(next) = catalog
-                .all()
-                .find(|collection| owner_index::is_missing(collection))
+            && !catalog.all().any(|collection| owner_index::is_building(collection))
+            && let Some(next) = catalog.all().find(|collection| owner_index::is_missing(collection))
         {
-            commands
-                .push(Management::IndexOwners(next.name.to_string()).encode(&next.env, now_ms)?);
+            commands.push(Management::IndexOwners(next.name.to_string()).encode(&next.env, now_ms)?);
         }
         for collection in catalog.all() {
             let indexes = collection.indexes.iter();
-            let indexes =
-                indexes.filter(|index| matches!(index.state, IndexState::Building { .. }));
+            let indexes = indexes.filter(|index| matches!(index.state, IndexState::Building { .. }));
             let mut steps: Vec<_> = indexes
                 .filter(|index| has_room || !index.is_automatic())
-                .map(|index| WriteOp::ContinueBuild {
-                    collection: collection.id,
-                    index: index.id,
-                    documents_max,
-                })
+                .map(|index| WriteOp::ContinueBuild { collection: collection.id, index: index.id, documents_max })
                 .collect();
             if let Some(total) = &collection.total
                 && total.state != TotalState::Ready
             {
-                steps.push(WriteOp::ContinueTotal {
-                    collection: collection.id,
-                    documents_max,
-                });
+                steps.push(WriteOp::ContinueTotal { collection: collection.id, documents_max });
             }
             for op in steps {
-                let command = Command {
-                    env: collection.env.to_string(),
-                    session: None,
-                    now_ms,
-                    op,
-                };
+                let command = Command { env: collection.env.to_string(), session: None, now_ms, op };
                 commands.push(command.encode()?);
             }
         }
@@ -84,18 +66,13 @@ impl Database {
         turn: usize,
         is_paused: &dyn Fn(&str) -> bool,
     ) -> Result<Vec<Vec<u8>>> {
-        let has_any = self
-            .published
-            .read_recursive()
-            .all()
-            .any(|collection| expiry::indexes(collection).next().is_some());
+        let has_any =
+            self.published.read_recursive().all().any(|collection| expiry::indexes(collection).next().is_some());
         if !has_any {
             return Ok(Vec::new());
         }
         let budget = Budget::new(&|| false);
-        self.with_snapshot(&budget, now_ms, |snapshot| {
-            expiry::pending(snapshot, turn, EXPIRY_STEPS_MAX, is_paused)
-        })
+        self.with_snapshot(&budget, now_ms, |snapshot| expiry::pending(snapshot, turn, EXPIRY_STEPS_MAX, is_paused))
     }
 
     /// Commands that delete dropped collections whose time is over. Proposing one twice is harmless.
@@ -107,27 +84,15 @@ impl Database {
     /// Commands that keep the histories of collections within their budget, or clear the large ones on a short disk.
     /// Each of the latter comes with the name of its collection.
     #[doc(hidden)]
-    pub fn pending_history_trims(
-        &self,
-        now_ms: i64,
-        is_disk_short: bool,
-    ) -> Result<Vec<history::PendingTrim>> {
-        self.with_snapshot(&Budget::new(&|| false), now_ms, |snapshot| {
-            history::pending_trims(snapshot, is_disk_short)
-        })
+    pub fn pending_history_trims(&self, now_ms: i64, is_disk_short: bool) -> Result<Vec<history::PendingTrim>> {
+        self.with_snapshot(&Budget::new(&|| false), now_ms, |snapshot| history::pending_trims(snapshot, is_disk_short))
     }
 
     /// A command that shortens the change log ahead of its retention, by changes up to `up_to` that were made until
     /// `until_ms`. `None` if it would delete nothing, or if the group is below feature level 3.
-    pub fn pending_trim(
-        &self,
-        up_to: Position,
-        until_ms: i64,
-        now_ms: i64,
-    ) -> Result<Option<Vec<u8>>> {
+    pub fn pending_trim(&self, up_to: Position, until_ms: i64, now_ms: i64) -> Result<Option<Vec<u8>>> {
         let last = self.state.lock().log.last_closed(up_to, until_ms);
         let last = last.filter(|_| self.level() >= 3);
-        last.map(|last| manage::command("", now_ms, WriteOp::TrimChanges(last)))
-            .transpose()
+        last.map(|last| manage::command("", now_ms, WriteOp::TrimChanges(last))).transpose()
     }
 }

@@ -19,8 +19,7 @@ impl Database {
 
     /// The `progress` that a checkpoint in `folder` reflects.
     pub fn checkpoint_progress(&self, folder: &Path) -> StorageResult<Option<Vec<u8>>> {
-        self.store
-            .checkpoint_get(folder, Family::Meta, &keys::progress())
+        self.store.checkpoint_get(folder, Family::Meta, &keys::progress())
     }
 
     /// Replaces everything by the checkpoint in `from`, which may be moved away. Atomic and durable.
@@ -66,14 +65,10 @@ impl Database {
     /// and when the store is in the middle of a large apply, so that its content belongs to no `progress`.
     ///
     /// Reads everything once, in bounded memory, from one view: a restore waits for it, and nothing else does.
-    pub fn digest_while(
-        &self,
-        goes_on: &mut dyn FnMut() -> bool,
-    ) -> StorageResult<Option<ContentAt>> {
+    pub fn digest_while(&self, goes_on: &mut dyn FnMut() -> bool) -> StorageResult<Option<ContentAt>> {
         self.check_poison()?;
         let mut read = Err(StorageError::Poisoned);
-        self.store
-            .with_view(&mut |view| read = digest_of(view, goes_on))?;
+        self.store.with_view(&mut |view| read = digest_of(view, goes_on))?;
         read
     }
 

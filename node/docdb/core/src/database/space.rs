@@ -60,18 +60,13 @@ impl Database {
 
     /// The estimated size of the index that `op` would build in the background; `None` if it starts no such build.
     pub fn index_bytes(&self, env: &str, op: &Op) -> Option<u64> {
-        let (Op::CreateIndex { collection, index }
-        | Op::CreateIndexWith {
-            collection, index, ..
-        }) = op
-        else {
+        let (Op::CreateIndex { collection, index } | Op::CreateIndexWith { collection, index, .. }) = op else {
             return None;
         };
         let state = self.state.lock();
         let collection = state.catalog.get(env, collection)?;
         let tally = state.tally(collection.id);
-        let is_build = tally.documents > STEP_DOCUMENTS_MAX as u64
-            && collection.index_named(&index.name).is_none();
+        let is_build = tally.documents > STEP_DOCUMENTS_MAX as u64 && collection.index_named(&index.name).is_none();
         (is_build && collection.belongs_to_app()).then(|| match text::is_index(index) {
             true => tally.bytes,
             false => tally.documents * entry_bytes(index.fields.len()),
@@ -114,15 +109,8 @@ mod tests {
     use crate::op::{IndexField, IndexSpec, Op, OpReply};
 
     fn create_index() -> Op {
-        let field = IndexField {
-            path: "n".into(),
-            descending: false,
-        };
-        let index = IndexSpec {
-            name: "by_n".into(),
-            fields: vec![field],
-            unique: false,
-        };
+        let field = IndexField { path: "n".into(), descending: false };
+        let index = IndexSpec { name: "by_n".into(), fields: vec![field], unique: false };
         let collection = COLLECTION.into();
         Op::CreateIndex { collection, index }
     }
@@ -145,8 +133,7 @@ mod tests {
         assert_eq!(failures.len(), 1);
         fixture.apply(&failures[0]);
         let collection = COLLECTION.into();
-        let Ok(OpReply::Described { documents }) = fixture.read(&Op::ListIndexes { collection })
-        else {
+        let Ok(OpReply::Described { documents }) = fixture.read(&Op::ListIndexes { collection }) else {
             panic!("no indexes");
         };
         let mut errors = documents.iter().filter_map(|one| one.get_str("error").ok());

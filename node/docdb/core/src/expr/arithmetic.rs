@@ -10,9 +10,7 @@ use bson::{DateTime, RawBson, RawBsonRef};
 
 use super::function::{Function, MANY, list};
 use super::round::round;
-use super::{
-    Budget, Computed, is_null, is_true, legacy_null, null_precedes_types, refused, wrong_type,
-};
+use super::{Budget, Computed, is_null, is_true, legacy_null, null_precedes_types, refused, wrong_type};
 use crate::error::Result;
 use crate::legacy;
 use crate::value::arithmetic::{combine, integer_result};
@@ -45,9 +43,7 @@ pub(super) static FUNCTIONS: [Function; 20] = [
 /// Missing is below null, as an undefined value is.
 pub(super) fn order(a: &Computed, b: &Computed) -> Ordering {
     fn raw(value: &Computed) -> RawBsonRef<'_> {
-        value
-            .as_ref()
-            .map_or(RawBsonRef::Undefined, RawBson::as_raw_bson_ref)
+        value.as_ref().map_or(RawBsonRef::Undefined, RawBson::as_raw_bson_ref)
     }
     compare(raw(a), raw(b))
 }
@@ -74,13 +70,8 @@ pub(super) fn number(name: &str, operand: &Computed) -> Result<Option<Number>> {
     if is_null(operand) {
         return Ok(None);
     }
-    let number = operand
-        .as_ref()
-        .map(RawBson::as_raw_bson_ref)
-        .and_then(Number::of);
-    number
-        .map(Some)
-        .ok_or_else(|| wrong_type(name, "numbers", operand))
+    let number = operand.as_ref().map(RawBson::as_raw_bson_ref).and_then(Number::of);
+    number.map(Some).ok_or_else(|| wrong_type(name, "numbers", operand))
 }
 
 /// Two operands as numbers; `None` if one is null or missing.
@@ -99,12 +90,8 @@ fn widen(
     double: fn(f64, f64) -> f64,
 ) -> Option<RawBson> {
     let (a, b) = (a.as_raw_bson_ref(), b.as_raw_bson_ref());
-    combine(a, b, integer, double).or_else(|| {
-        Some(RawBson::Double(double(
-            Number::of(a)?.as_f64(),
-            Number::of(b)?.as_f64(),
-        )))
-    })
+    combine(a, b, integer, double)
+        .or_else(|| Some(RawBson::Double(double(Number::of(a)?.as_f64(), Number::of(b)?.as_f64()))))
 }
 
 fn add(name: &'static str, operands: &[Computed], _: &mut Budget) -> Result<Computed> {
@@ -121,9 +108,8 @@ fn add(name: &'static str, operands: &[Computed], _: &mut Budget) -> Result<Comp
             }
             RawBson::DateTime(value) => date = Some(value.timestamp_millis()),
             number => {
-                sum = widen(&sum, number, i64::checked_add, |a, b| a + b).ok_or_else(|| {
-                    wrong_type(name, "numbers and one date", &Some(number.clone()))
-                })?;
+                sum = widen(&sum, number, i64::checked_add, |a, b| a + b)
+                    .ok_or_else(|| wrong_type(name, "numbers and one date", &Some(number.clone())))?;
             }
         }
     }
@@ -139,9 +125,7 @@ fn shift(date: i64, millis: &RawBson, sign: i64) -> Result<Computed> {
         Number::Integer(v) => Some(v),
         Number::Double(v) => Number::Double(v.round()).as_exact_i64(),
     });
-    let moved = millis
-        .and_then(|millis| millis.checked_mul(sign))
-        .and_then(|millis| date.checked_add(millis));
+    let moved = millis.and_then(|millis| millis.checked_mul(sign)).and_then(|millis| date.checked_add(millis));
     let moved = moved.ok_or_else(|| refused("date arithmetic overflows 64 bits".to_owned()))?;
     Ok(Some(RawBson::DateTime(DateTime::from_millis(moved))))
 }
@@ -160,13 +144,7 @@ fn subtract(name: &'static str, operands: &[Computed], _: &mut Budget) -> Result
         }
         (Some(a), Some(b)) => widen(a, b, i64::checked_sub, |a, b| a - b)
             .map(Some)
-            .ok_or_else(|| {
-                wrong_type(
-                    name,
-                    "two numbers, two dates, or a date and a number",
-                    &operands[0],
-                )
-            }),
+            .ok_or_else(|| wrong_type(name, "two numbers, two dates, or a date and a number", &operands[0])),
         _ => Ok(Some(RawBson::Null)),
     }
 }
@@ -188,24 +166,16 @@ fn multiply(name: &'static str, operands: &[Computed], _: &mut Budget) -> Result
 
 fn divide(name: &'static str, operands: &[Computed], _: &mut Budget) -> Result<Computed> {
     match numbers(name, operands)? {
-        Some((_, divisor)) if divisor.as_f64() == 0.0 => {
-            Err(refused("'$divide' cannot divide by zero".to_owned()))
-        }
-        Some((dividend, divisor)) => {
-            Ok(Some(RawBson::Double(dividend.as_f64() / divisor.as_f64())))
-        }
+        Some((_, divisor)) if divisor.as_f64() == 0.0 => Err(refused("'$divide' cannot divide by zero".to_owned())),
+        Some((dividend, divisor)) => Ok(Some(RawBson::Double(dividend.as_f64() / divisor.as_f64()))),
         _ => Ok(Some(RawBson::Null)),
     }
 }
 
 fn modulo(name: &'static str, operands: &[Computed], _: &mut Budget) -> Result<Computed> {
     match (numbers(name, operands)?, &operands[0], &operands[1]) {
-        (Some((_, divisor)), ..) if divisor.as_f64() == 0.0 => {
-            Err(refused("'$mod' cannot divide by zero".to_owned()))
-        }
-        (Some(_), Some(a), Some(b)) => {
-            Ok(widen(a, b, |a, b| Some(a.wrapping_rem(b)), |a, b| a % b))
-        }
+        (Some((_, divisor)), ..) if divisor.as_f64() == 0.0 => Err(refused("'$mod' cannot divide by zero".to_owned())),
+        (Some(_), Some(a), Some(b)) => Ok(widen(a, b, |a, b| Some(a.wrapping_rem(b)), |a, b| a % b)),
         _ => Ok(Some(RawBson::Null)),
     }
 }
@@ -215,9 +185,7 @@ fn pow(name: &'static str, operands: &[Computed], _: &mut Budget) -> Result<Comp
         return Ok(Some(RawBson::Null));
     };
     if base.as_f64() == 0.0 && exponent.as_f64() < 0.0 {
-        return Err(refused(
-            "'$pow' cannot raise zero to a negative exponent".to_owned(),
-        ));
+        return Err(refused("'$pow' cannot raise zero to a negative exponent".to_owned()));
     }
     let Some(exponent) = exponent.as_exact_i64() else {
         let result = libm::pow(base.as_f64(), exponent.as_f64());
@@ -227,10 +195,7 @@ fn pow(name: &'static str, operands: &[Computed], _: &mut Budget) -> Result<Comp
         && let Some(result) = integer_power(base, exponent)
         && !matches!(operands[1], Some(RawBson::Double(_)))
     {
-        let narrow = matches!(
-            (&operands[0], &operands[1]),
-            (Some(RawBson::Int32(_)), Some(RawBson::Int32(_)))
-        );
+        let narrow = matches!((&operands[0], &operands[1]), (Some(RawBson::Int32(_)), Some(RawBson::Int32(_))));
         return Ok(Some(integer_result(result, narrow)));
     }
     Ok(Some(RawBson::Double(if legacy::is_active() {
@@ -310,11 +275,7 @@ fn abs(name: &'static str, operands: &[Computed], _: &mut Budget) -> Result<Comp
 fn round_to_whole(name: &'static str, operands: &[Computed], _: &mut Budget) -> Result<Computed> {
     Ok(match number(name, &operands[0])? {
         None => Some(RawBson::Null),
-        Some(Number::Double(v)) => Some(RawBson::Double(if name == "$ceil" {
-            v.ceil()
-        } else {
-            v.floor()
-        })),
+        Some(Number::Double(v)) => Some(RawBson::Double(if name == "$ceil" { v.ceil() } else { v.floor() })),
         Some(Number::Integer(_)) => operands[0].clone(),
     })
 }
@@ -322,9 +283,7 @@ fn round_to_whole(name: &'static str, operands: &[Computed], _: &mut Budget) -> 
 fn sqrt(name: &'static str, operands: &[Computed], _: &mut Budget) -> Result<Computed> {
     match number(name, &operands[0])?.map(Number::as_f64) {
         None => Ok(Some(RawBson::Null)),
-        Some(value) if value < 0.0 => {
-            Err(refused("'$sqrt' takes a non-negative number".to_owned()))
-        }
+        Some(value) if value < 0.0 => Err(refused("'$sqrt' takes a non-negative number".to_owned())),
         Some(value) => Ok(Some(RawBson::Double(value.sqrt()))),
     }
 }

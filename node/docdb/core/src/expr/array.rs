@@ -10,11 +10,7 @@ use crate::value::compare::Number;
 use crate::value::sum::{Deviation, Sum};
 use crate::value::{compare, equal, malformed};
 
-const ZIP: &[(&str, bool)] = &[
-    ("inputs", false),
-    ("useLongestLength", true),
-    ("defaults", true),
-];
+const ZIP: &[(&str, bool)] = &[("inputs", false), ("useLongestLength", true), ("defaults", true)];
 const FIRST: &[(&str, bool)] = &[("n", false), ("input", false)];
 
 pub(super) static FUNCTIONS: [Function; 22] = [
@@ -46,17 +42,11 @@ pub(super) static FUNCTIONS: [Function; 22] = [
 const ELEMENT_BYTES: usize = 10;
 
 /// The elements of an array operand; `None` for null and missing.
-pub(super) fn elements<'a>(
-    name: &str,
-    operand: &'a Computed,
-) -> Result<Option<Vec<RawBsonRef<'a>>>> {
+pub(super) fn elements<'a>(name: &str, operand: &'a Computed) -> Result<Option<Vec<RawBsonRef<'a>>>> {
     match operand {
-        Some(RawBson::Array(array)) => Ok(Some(
-            array
-                .into_iter()
-                .map(|element| element.map_err(malformed))
-                .collect::<Result<_>>()?,
-        )),
+        Some(RawBson::Array(array)) => {
+            Ok(Some(array.into_iter().map(|element| element.map_err(malformed)).collect::<Result<_>>()?))
+        }
         value if is_null(value) => Ok(None),
         value => Err(wrong_type(name, "an array", value)),
     }
@@ -68,9 +58,7 @@ pub(super) fn array<'a>(elements: impl IntoIterator<Item = RawBsonRef<'a>>) -> C
 }
 
 fn whole(name: &str, operand: &Computed) -> Result<i64> {
-    number(name, operand)?
-        .and_then(Number::as_exact_i64)
-        .ok_or_else(|| wrong_type(name, "integers", operand))
+    number(name, operand)?.and_then(Number::as_exact_i64).ok_or_else(|| wrong_type(name, "integers", operand))
 }
 
 fn size(name: &'static str, operands: &[Computed], _: &mut Budget) -> Result<Computed> {
@@ -81,10 +69,7 @@ fn size(name: &'static str, operands: &[Computed], _: &mut Budget) -> Result<Com
 }
 
 fn is_array(_: &'static str, operands: &[Computed], _: &mut Budget) -> Result<Computed> {
-    Ok(Some(RawBson::Boolean(matches!(
-        operands[0],
-        Some(RawBson::Array(_))
-    ))))
+    Ok(Some(RawBson::Boolean(matches!(operands[0], Some(RawBson::Array(_))))))
 }
 
 fn element_at(name: &'static str, operands: &[Computed], _: &mut Budget) -> Result<Computed> {
@@ -98,15 +83,8 @@ fn element_at(name: &'static str, operands: &[Computed], _: &mut Budget) -> Resu
         return Ok(Some(RawBson::Null));
     }
     let at = whole(name, &operands[1])?;
-    let at = if at < 0 {
-        at + elements.len() as i64
-    } else {
-        at
-    };
-    Ok(usize::try_from(at)
-        .ok()
-        .and_then(|at| elements.get(at))
-        .map(|element| (*element).into()))
+    let at = if at < 0 { at + elements.len() as i64 } else { at };
+    Ok(usize::try_from(at).ok().and_then(|at| elements.get(at)).map(|element| (*element).into()))
 }
 
 fn end(name: &'static str, operands: &[Computed], _: &mut Budget) -> Result<Computed> {
@@ -141,11 +119,7 @@ fn slice(name: &'static str, operands: &[Computed], _: &mut Budget) -> Result<Co
     let length = elements.len() as i64;
     let first = whole(name, &operands[1])?;
     let from_end = |at: i64| {
-        if at < 0 {
-            at.saturating_add(length).max(0)
-        } else {
-            at.min(length)
-        }
+        if at < 0 { at.saturating_add(length).max(0) } else { at.min(length) }
     };
     let (start, count) = match operands.get(2) {
         None if first < 0 => (from_end(first), length),
@@ -157,25 +131,15 @@ fn slice(name: &'static str, operands: &[Computed], _: &mut Budget) -> Result<Co
         },
     };
     let end = start.saturating_add(count).min(length);
-    Ok(array(
-        elements[start as usize..end as usize].iter().copied(),
-    ))
+    Ok(array(elements[start as usize..end as usize].iter().copied()))
 }
 
 fn contains(name: &'static str, operands: &[Computed], _: &mut Budget) -> Result<Computed> {
     let Some(elements) = elements(name, &operands[1])? else {
-        return Err(wrong_type(
-            name,
-            "an array as its second operand",
-            &operands[1],
-        ));
+        return Err(wrong_type(name, "an array as its second operand", &operands[1]));
     };
-    let sought = operands[0]
-        .as_ref()
-        .map_or(RawBsonRef::Undefined, RawBson::as_raw_bson_ref);
-    Ok(Some(RawBson::Boolean(
-        elements.iter().any(|element| equal(*element, sought)),
-    )))
+    let sought = operands[0].as_ref().map_or(RawBsonRef::Undefined, RawBson::as_raw_bson_ref);
+    Ok(Some(RawBson::Boolean(elements.iter().any(|element| equal(*element, sought)))))
 }
 
 fn index_of(name: &'static str, operands: &[Computed], _: &mut Budget) -> Result<Computed> {
@@ -188,9 +152,7 @@ fn index_of(name: &'static str, operands: &[Computed], _: &mut Budget) -> Result
             .map_err(|_| refused("'$indexOfArray' takes non-negative positions".to_owned())),
     };
     let (start, end) = (bound(2, 0)?, bound(3, elements.len())?.min(elements.len()));
-    let sought = operands[1]
-        .as_ref()
-        .map_or(RawBsonRef::Undefined, RawBson::as_raw_bson_ref);
+    let sought = operands[1].as_ref().map_or(RawBsonRef::Undefined, RawBson::as_raw_bson_ref);
     let found = (start..end).find(|at| equal(elements[*at], sought));
     Ok(Some(RawBson::Int32(found.map_or(-1, |at| at as i32))))
 }
@@ -227,11 +189,7 @@ fn range(name: &'static str, operands: &[Computed], budget: &mut Budget) -> Resu
 fn accumulated<'a>(name: &str, operands: &'a [Computed]) -> Result<Vec<RawBsonRef<'a>>> {
     match operands {
         [only @ Some(RawBson::Array(_))] => Ok(elements(name, only)?.unwrap_or_default()),
-        operands => Ok(operands
-            .iter()
-            .flatten()
-            .map(RawBson::as_raw_bson_ref)
-            .collect()),
+        operands => Ok(operands.iter().flatten().map(RawBson::as_raw_bson_ref).collect()),
     }
 }
 
@@ -241,11 +199,7 @@ fn sum(name: &'static str, operands: &[Computed], _: &mut Budget) -> Result<Comp
     for value in accumulated(name, operands)? {
         sum.add(value);
     }
-    Ok(Some(if name == "$sum" {
-        sum.total()
-    } else {
-        sum.mean().map_or(RawBson::Null, RawBson::Double)
-    }))
+    Ok(Some(if name == "$sum" { sum.total() } else { sum.mean().map_or(RawBson::Null, RawBson::Double) }))
 }
 
 /// `$stdDevPop` and `$stdDevSamp`: what is not a number does not count.
@@ -269,10 +223,9 @@ fn zip(name: &'static str, operands: &[Computed], budget: &mut Budget) -> Result
     let mut arrays = Vec::with_capacity(inputs.len());
     for input in inputs {
         let values: Vec<RawBsonRef<'_>> = match input {
-            RawBsonRef::Array(array) => array
-                .into_iter()
-                .map(|element| element.map_err(malformed))
-                .collect::<Result<_>>()?,
+            RawBsonRef::Array(array) => {
+                array.into_iter().map(|element| element.map_err(malformed)).collect::<Result<_>>()?
+            }
             RawBsonRef::Null | RawBsonRef::Undefined => return Ok(Some(RawBson::Null)),
             other => return Err(wrong_type(name, "arrays", &Some(other.into()))),
         };
@@ -285,22 +238,14 @@ fn zip(name: &'static str, operands: &[Computed], budget: &mut Budget) -> Result
     };
     let defaults = match &operands[2] {
         None => Vec::new(),
-        given => elements(name, given)?
-            .filter(|defaults| longest && defaults.len() == arrays.len())
-            .ok_or_else(|| {
-                refused(
-                    "'$zip' takes one 'defaults' value for each array, and only with 'useLongestLength'"
-                        .to_owned(),
-                )
-            })?,
+        given => {
+            elements(name, given)?.filter(|defaults| longest && defaults.len() == arrays.len()).ok_or_else(|| {
+                refused("'$zip' takes one 'defaults' value for each array, and only with 'useLongestLength'".to_owned())
+            })?
+        }
     };
     let lengths = arrays.iter().map(Vec::len);
-    let length = if longest {
-        lengths.max()
-    } else {
-        lengths.min()
-    }
-    .unwrap_or_default();
+    let length = if longest { lengths.max() } else { lengths.min() }.unwrap_or_default();
     let mut zipped = RawArrayBuf::new();
     for at in 0..length {
         let tuple = RawArrayBuf::from_iter(arrays.iter().enumerate().map(|(input, values)| {
@@ -319,8 +264,8 @@ fn some(name: &'static str, operands: &[Computed], _: &mut Budget) -> Result<Com
         .ok()
         .filter(|count| *count > 0)
         .ok_or_else(|| wrong_type(name, "a positive integer as 'n'", &operands[0]))?;
-    let mut values = elements(name, &operands[1])?
-        .ok_or_else(|| wrong_type(name, "an array as 'input'", &operands[1]))?;
+    let mut values =
+        elements(name, &operands[1])?.ok_or_else(|| wrong_type(name, "an array as 'input'", &operands[1]))?;
     if matches!(name, "$minN" | "$maxN") {
         values.retain(|value| !matches!(value, RawBsonRef::Null | RawBsonRef::Undefined));
         values.sort_by(|a, b| compare(*a, *b));
@@ -328,11 +273,7 @@ fn some(name: &'static str, operands: &[Computed], _: &mut Budget) -> Result<Com
             values.reverse();
         }
     }
-    let skipped = if name == "$lastN" {
-        values.len().saturating_sub(count)
-    } else {
-        0
-    };
+    let skipped = if name == "$lastN" { values.len().saturating_sub(count) } else { 0 };
     Ok(array(values.into_iter().skip(skipped).take(count)))
 }
 

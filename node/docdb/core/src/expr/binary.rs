@@ -34,10 +34,7 @@ impl Format {
 
     /// Returns `None` if the data has no representation in this format.
     pub(super) fn write(self, bytes: &[u8], subtype: BinarySubtype) -> Option<String> {
-        let uuid = bytes
-            .try_into()
-            .ok()
-            .filter(|_| subtype == BinarySubtype::Uuid);
+        let uuid = bytes.try_into().ok().filter(|_| subtype == BinarySubtype::Uuid);
         Some(match (self, uuid) {
             (Self::Auto | Self::Uuid, Some(uuid)) => Uuid::from_bytes(uuid).to_string(),
             (Self::Uuid, None) => return None,

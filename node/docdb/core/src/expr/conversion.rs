@@ -64,38 +64,24 @@ impl Conversion {
         let (target, subtype) = match to {
             to if is_null(to) => (None, BinarySubtype::Generic),
             Some(RawBson::Document(to)) => {
-                let member = |name| {
-                    to.get(name)
-                        .map(|value| value.map(RawBson::from))
-                        .map_err(malformed)
-                };
-                (
-                    Some(target_of(&member("type")?)?),
-                    subtype_of(&member("subtype")?)?,
-                )
+                let member = |name| to.get(name).map(|value| value.map(RawBson::from)).map_err(malformed);
+                (Some(target_of(&member("type")?)?), subtype_of(&member("subtype")?)?)
             }
             to => (Some(target_of(to)?), BinarySubtype::Generic),
         };
         let format = match format {
             format if is_null(format) => None,
-            format => Some(text(format).and_then(Format::parse).ok_or_else(|| {
-                invalid(
-                    "format",
-                    format,
-                    "auto, base64, base64url, hex, utf8 or uuid",
-                )
-            })?),
+            format => Some(
+                text(format)
+                    .and_then(Format::parse)
+                    .ok_or_else(|| invalid("format", format, "auto, base64, base64url, hex, utf8 or uuid"))?,
+            ),
         };
         let big_endian = text(byte_order) == Some("big");
         if !big_endian && !is_null(byte_order) && text(byte_order) != Some("little") {
             return Err(invalid("byteOrder", byte_order, "little or big"));
         }
-        Ok(Self {
-            target,
-            subtype,
-            format,
-            big_endian,
-        })
+        Ok(Self { target, subtype, format, big_endian })
     }
 
     /// Converts a value that is not null. The inner error is a failure that `onError` replaces.
@@ -106,30 +92,19 @@ impl Conversion {
         let source = type_name(input.as_raw_bson_ref());
         let format = || {
             self.format.ok_or_else(|| {
-                refused(format!(
-                    "'{NAME}' from {source} to {target} needs 'format'; specify one such as base64"
-                ))
+                refused(format!("'{NAME}' from {source} to {target} needs 'format'; specify one such as base64"))
             })
         };
-        let is_vector =
-            matches!(&input, RawBson::Binary(binary) if binary.subtype == BinarySubtype::Vector);
-        if (is_vector && target == "array")
-            || (input.element_type() == ElementType::Array && target == "binData")
-        {
+        let is_vector = matches!(&input, RawBson::Binary(binary) if binary.subtype == BinarySubtype::Vector);
+        if (is_vector && target == "array") || (input.element_type() == ElementType::Array && target == "binData") {
             return Err(Error::operator(
                 "'$convert' between arrays and binary vectors is not supported; convert them in the client",
             ));
         }
         let converted = match (input, target) {
-            (RawBson::Binary(binary), "string") => format()?
-                .write(&binary.bytes, binary.subtype)
-                .map(RawBson::String),
-            (RawBson::String(text), "binData") => {
-                format()?.read(&text, self.subtype).map(RawBson::Binary)
-            }
-            (RawBson::Binary(binary), "binData") => {
-                (binary.subtype == self.subtype).then_some(RawBson::Binary(binary))
-            }
+            (RawBson::Binary(binary), "string") => format()?.write(&binary.bytes, binary.subtype).map(RawBson::String),
+            (RawBson::String(text), "binData") => format()?.read(&text, self.subtype).map(RawBson::Binary),
+            (RawBson::Binary(binary), "binData") => (binary.subtype == self.subtype).then_some(RawBson::Binary(binary)),
             (number, "binData") => number_bytes(&number)
                 .filter(|_| self.subtype != BinarySubtype::Uuid)
                 .map(|bytes| self.ordered(bytes, self.subtype)),
@@ -138,9 +113,7 @@ impl Conversion {
             }
             (input, _) => return convert(input, target, budget),
         };
-        Ok(converted
-            .map(Some)
-            .ok_or_else(|| impossible(source, target)))
+        Ok(converted.map(Some).ok_or_else(|| impossible(source, target)))
     }
 
     /// Translates between little-endian order and the requested order.
@@ -173,9 +146,7 @@ fn convert(input: RawBson, target: &str, budget: &mut Budget) -> Result<Result<C
 }
 
 fn impossible(source: &str, target: &str) -> Error {
-    refused(format!(
-        "'{NAME}' cannot convert this {source} to {target}; check the arguments or specify 'onError'"
-    ))
+    refused(format!("'{NAME}' cannot convert this {source} to {target}; check the arguments or specify 'onError'"))
 }
 
 fn text(value: &Computed) -> Option<&str> {
@@ -192,19 +163,13 @@ fn invalid(argument: &str, value: &Computed, expected: &str) -> Error {
         (None, Some(number)) => number.to_string(),
         (None, None) => return wrong_type(NAME, &format!("{expected} as '{argument}'"), value),
     };
-    refused(format!(
-        "'{NAME}': {shown} is not a valid '{argument}'; specify {expected}"
-    ))
+    refused(format!("'{NAME}': {shown} is not a valid '{argument}'; specify {expected}"))
 }
 
 fn target_of(to: &Computed) -> Result<&'static str> {
-    let found = TYPES
-        .iter()
-        .find(|(name, number)| text(to) == Some(name) || integer(to) == Some(*number));
+    let found = TYPES.iter().find(|(name, number)| text(to) == Some(name) || integer(to) == Some(*number));
     match found {
-        Some(("decimal", _)) => Err(Error::operator(
-            "'$convert' to decimal is not supported; convert to double",
-        )),
+        Some(("decimal", _)) => Err(Error::operator("'$convert' to decimal is not supported; convert to double")),
         Some((name, _)) => Ok(name),
         None => Err(invalid("to", to, "a type name or number")),
     }

@@ -23,43 +23,27 @@ pub(super) static FUNCTIONS: [Function; 12] = [
     list("$toDate", 1, 1, to_date),
     list("$toObjectId", 1, 1, to_object_id),
     list("$toUUID", 1, 1, to_uuid),
-    list("$toObject", 1, 1, |name, operands, budget| {
-        to_container(name, &operands[0], "object", budget)
-    }),
-    list("$toArray", 1, 1, |name, operands, budget| {
-        to_container(name, &operands[0], "array", budget)
-    }),
+    list("$toObject", 1, 1, |name, operands, budget| to_container(name, &operands[0], "object", budget)),
+    list("$toArray", 1, 1, |name, operands, budget| to_container(name, &operands[0], "array", budget)),
     list("$subtype", 1, 1, subtype),
 ];
 
 fn type_of(_: &'static str, operands: &[Computed], _: &mut Budget) -> Result<Computed> {
-    let name = operands[0]
-        .as_ref()
-        .map_or("missing", |value| type_name(value.as_raw_bson_ref()));
+    let name = operands[0].as_ref().map_or("missing", |value| type_name(value.as_raw_bson_ref()));
     Ok(Some(RawBson::String(name.to_owned())))
 }
 
 fn is_number(_: &'static str, operands: &[Computed], _: &mut Budget) -> Result<Computed> {
-    let number = operands[0]
-        .as_ref()
-        .map(RawBson::as_raw_bson_ref)
-        .and_then(Number::of);
+    let number = operands[0].as_ref().map(RawBson::as_raw_bson_ref).and_then(Number::of);
     Ok(Some(RawBson::Boolean(number.is_some())))
 }
 
 pub(super) fn to_bool(_: &'static str, operands: &[Computed], _: &mut Budget) -> Result<Computed> {
-    Ok(Some(if is_null(&operands[0]) {
-        RawBson::Null
-    } else {
-        RawBson::Boolean(is_true(&operands[0]))
-    }))
+    Ok(Some(if is_null(&operands[0]) { RawBson::Null } else { RawBson::Boolean(is_true(&operands[0])) }))
 }
 
 fn cannot_parse(name: &str, text: &str, expected: &str) -> Error {
-    refused(format!(
-        "'{name}' cannot parse \"{}\" as {expected}",
-        text.chars().take(40).collect::<String>()
-    ))
+    refused(format!("'{name}' cannot parse \"{}\" as {expected}", text.chars().take(40).collect::<String>()))
 }
 
 fn wrong_length(name: &str, bytes: &[u8]) -> Error {
@@ -69,19 +53,11 @@ fn wrong_length(name: &str, bytes: &[u8]) -> Error {
     ))
 }
 
-pub(super) fn to_int(
-    name: &'static str,
-    operands: &[Computed],
-    _: &mut Budget,
-) -> Result<Computed> {
+pub(super) fn to_int(name: &'static str, operands: &[Computed], _: &mut Budget) -> Result<Computed> {
     to_integer(name, operands, false)
 }
 
-pub(super) fn to_long(
-    name: &'static str,
-    operands: &[Computed],
-    _: &mut Budget,
-) -> Result<Computed> {
+pub(super) fn to_long(name: &'static str, operands: &[Computed], _: &mut Budget) -> Result<Computed> {
     to_integer(name, operands, true)
 }
 
@@ -89,10 +65,7 @@ fn to_integer(name: &str, operands: &[Computed], is_long: bool) -> Result<Comput
     let value = match &operands[0] {
         value if is_null(value) => return Ok(Some(RawBson::Null)),
         Some(RawBson::Boolean(value)) => Some(i64::from(*value)),
-        Some(RawBson::String(text)) => Some(
-            text.parse()
-                .map_err(|_| cannot_parse(name, text, "a number"))?,
-        ),
+        Some(RawBson::String(text)) => Some(text.parse().map_err(|_| cannot_parse(name, text, "a number"))?),
         Some(RawBson::Binary(data)) if !legacy::is_active() => {
             let value = binary::integer(&data.bytes).filter(|_| is_long || data.bytes.len() <= 4);
             Some(value.ok_or_else(|| wrong_length(name, &data.bytes))?)
@@ -117,31 +90,20 @@ fn to_integer(name: &str, operands: &[Computed], is_long: bool) -> Result<Comput
 fn parse_double(text: &str) -> Option<f64> {
     let value: f64 = text.parse().ok()?;
     let mut mantissa = text.chars().take_while(|next| !matches!(next, 'e' | 'E'));
-    let is_lost =
-        (value == 0.0 || value.is_infinite()) && mantissa.any(|next| matches!(next, '1'..='9'));
+    let is_lost = (value == 0.0 || value.is_infinite()) && mantissa.any(|next| matches!(next, '1'..='9'));
     (!is_lost || legacy::is_active()).then_some(value)
 }
 
-pub(super) fn to_double(
-    name: &'static str,
-    operands: &[Computed],
-    _: &mut Budget,
-) -> Result<Computed> {
+pub(super) fn to_double(name: &'static str, operands: &[Computed], _: &mut Budget) -> Result<Computed> {
     let value = match &operands[0] {
         value if is_null(value) => return Ok(Some(RawBson::Null)),
         Some(RawBson::Boolean(value)) => f64::from(u8::from(*value)),
-        Some(RawBson::String(text)) => {
-            parse_double(text).ok_or_else(|| cannot_parse(name, text, "a number"))?
-        }
+        Some(RawBson::String(text)) => parse_double(text).ok_or_else(|| cannot_parse(name, text, "a number"))?,
         Some(RawBson::Binary(data)) if !legacy::is_active() => {
             binary::double(&data.bytes).ok_or_else(|| wrong_length(name, &data.bytes))?
         }
         Some(RawBson::DateTime(date)) => date.timestamp_millis() as f64,
-        value => match value
-            .as_ref()
-            .map(RawBson::as_raw_bson_ref)
-            .and_then(Number::of)
-        {
+        value => match value.as_ref().map(RawBson::as_raw_bson_ref).and_then(Number::of) {
             Some(number) => number.as_f64(),
             None => return Err(wrong_type(name, "a number, bool, date or string", value)),
         },
@@ -149,28 +111,18 @@ pub(super) fn to_double(
     Ok(Some(RawBson::Double(value)))
 }
 
-pub(super) fn to_date(
-    name: &'static str,
-    operands: &[Computed],
-    _: &mut Budget,
-) -> Result<Computed> {
+pub(super) fn to_date(name: &'static str, operands: &[Computed], _: &mut Budget) -> Result<Computed> {
     let millis = match &operands[0] {
         value if is_null(value) => return Ok(Some(RawBson::Null)),
         Some(RawBson::DateTime(date)) => date.timestamp_millis(),
         Some(RawBson::ObjectId(id)) => id.timestamp().timestamp_millis(),
-        Some(RawBson::Timestamp(timestamp)) if !legacy::is_active() => {
-            i64::from(timestamp.time) * 1000
-        }
+        Some(RawBson::Timestamp(timestamp)) if !legacy::is_active() => i64::from(timestamp.time) * 1000,
         Some(RawBson::String(text)) if !legacy::is_active() => read_any(name, text, None)?,
         Some(RawBson::String(text)) => DateTime::parse_rfc3339_str(text)
             .map_err(|_| refused(format!("'{name}' takes dates such as 2024-05-01T10:00:00Z")))?
             .timestamp_millis(),
         Some(RawBson::Int32(_)) | None => {
-            return Err(wrong_type(
-                name,
-                "a long, double, string or date",
-                &operands[0],
-            ));
+            return Err(wrong_type(name, "a long, double, string or date", &operands[0]));
         }
         Some(value) => Number::of(value.as_raw_bson_ref())
             .and_then(Number::truncate_i64)
@@ -179,17 +131,12 @@ pub(super) fn to_date(
     Ok(Some(RawBson::DateTime(DateTime::from_millis(millis))))
 }
 
-pub(super) fn to_object_id(
-    name: &'static str,
-    operands: &[Computed],
-    _: &mut Budget,
-) -> Result<Computed> {
+pub(super) fn to_object_id(name: &'static str, operands: &[Computed], _: &mut Budget) -> Result<Computed> {
     Ok(Some(match &operands[0] {
         value if is_null(value) => RawBson::Null,
         Some(RawBson::ObjectId(id)) => RawBson::ObjectId(*id),
         Some(RawBson::String(text)) => RawBson::ObjectId(
-            ObjectId::parse_str(text)
-                .map_err(|_| cannot_parse(name, text, "an objectId of 24 hexadecimal digits"))?,
+            ObjectId::parse_str(text).map_err(|_| cannot_parse(name, text, "an objectId of 24 hexadecimal digits"))?,
         ),
         value => return Err(wrong_type(name, "a string or objectId", value)),
     }))
@@ -198,9 +145,7 @@ pub(super) fn to_object_id(
 fn to_uuid(name: &'static str, operands: &[Computed], _: &mut Budget) -> Result<Computed> {
     Ok(Some(match &operands[0] {
         value if is_null(value) => RawBson::Null,
-        Some(RawBson::Binary(uuid)) if uuid.subtype == BinarySubtype::Uuid => {
-            RawBson::Binary(uuid.clone())
-        }
+        Some(RawBson::Binary(uuid)) if uuid.subtype == BinarySubtype::Uuid => RawBson::Binary(uuid.clone()),
         Some(RawBson::String(text)) => RawBson::Binary(
             Format::Uuid
                 .read(text, BinarySubtype::Uuid)
@@ -211,12 +156,7 @@ fn to_uuid(name: &'static str, operands: &[Computed], _: &mut Budget) -> Result<
 }
 
 /// Parses a JSON string whose value has the type `target`, which is "object" or "array".
-pub(super) fn to_container(
-    name: &str,
-    operand: &Computed,
-    target: &str,
-    budget: &mut Budget,
-) -> Result<Computed> {
+pub(super) fn to_container(name: &str, operand: &Computed, target: &str, budget: &mut Budget) -> Result<Computed> {
     let text = match operand {
         value if is_null(value) => return Ok(Some(RawBson::Null)),
         Some(RawBson::String(text)) => text,

@@ -27,11 +27,7 @@ pub(super) static FUNCTIONS: [Function; 15] = [
 ];
 
 const fn date(name: &'static str) -> Function {
-    Function {
-        name,
-        operands: Operands::Date,
-        call: part,
-    }
+    Function { name, operands: Operands::Date, call: part }
 }
 
 /// A date operand in milliseconds since 1970; `None` for null and missing.

@@ -13,26 +13,11 @@ use super::{Budget, Computed, is_null, null_precedes_types, refused, wrong_type}
 use crate::error::{Error, Result};
 use crate::legacy;
 
-const ADD: &[(&str, bool)] = &[
-    ("startDate", false),
-    ("unit", false),
-    ("amount", false),
-    ("timezone", true),
-];
-const DIFF: &[(&str, bool)] = &[
-    ("startDate", false),
-    ("endDate", false),
-    ("unit", false),
-    ("timezone", true),
-    ("startOfWeek", true),
-];
-const TRUNC: &[(&str, bool)] = &[
-    ("date", false),
-    ("unit", false),
-    ("binSize", true),
-    ("timezone", true),
-    ("startOfWeek", true),
-];
+const ADD: &[(&str, bool)] = &[("startDate", false), ("unit", false), ("amount", false), ("timezone", true)];
+const DIFF: &[(&str, bool)] =
+    &[("startDate", false), ("endDate", false), ("unit", false), ("timezone", true), ("startOfWeek", true)];
+const TRUNC: &[(&str, bool)] =
+    &[("date", false), ("unit", false), ("binSize", true), ("timezone", true), ("startOfWeek", true)];
 
 pub(super) static FUNCTIONS: [Function; 4] = [
     named("$dateAdd", ADD, add),
@@ -89,11 +74,7 @@ fn out_of_range() -> Error {
 }
 
 fn in_range(millis: i64) -> Result<i64> {
-    if (-MILLIS_MAX..=MILLIS_MAX).contains(&millis) {
-        Ok(millis)
-    } else {
-        Err(out_of_range())
-    }
+    if (-MILLIS_MAX..=MILLIS_MAX).contains(&millis) { Ok(millis) } else { Err(out_of_range()) }
 }
 
 fn date(millis: i64) -> Computed {
@@ -130,19 +111,11 @@ fn add(name: &'static str, operands: &[Computed], _: &mut Budget) -> Result<Comp
     };
     let amount = amount
         .as_exact_i64()
-        .and_then(|amount| {
-            if name == "$dateAdd" {
-                Some(amount)
-            } else {
-                amount.checked_neg()
-            }
-        })
+        .and_then(|amount| if name == "$dateAdd" { Some(amount) } else { amount.checked_neg() })
         .ok_or_else(|| wrong_type(name, "an integer as 'amount'", &operands[2]))?;
     let start = in_range(start)?;
     let moved = match unit {
-        Unit::Millis(unit) => amount
-            .checked_mul(unit)
-            .and_then(|millis| start.checked_add(millis)),
+        Unit::Millis(unit) => amount.checked_mul(unit).and_then(|millis| start.checked_add(millis)),
         Unit::Days(unit) => amount
             .checked_mul(unit)
             .and_then(|days| days.checked_mul(DAY_MS))
@@ -173,23 +146,11 @@ fn start_of_week(name: &str, operand: &Computed) -> Result<Option<i64>> {
         Some(RawBson::String(text)) => text.to_ascii_lowercase(),
         value => return Err(wrong_type(name, "a weekday name", value)),
     };
-    let names = [
-        "monday",
-        "tuesday",
-        "wednesday",
-        "thursday",
-        "friday",
-        "saturday",
-        "sunday",
-    ];
-    let found = names
-        .iter()
-        .position(|known| *known == text || known[..3] == text);
+    let names = ["monday", "tuesday", "wednesday", "thursday", "friday", "saturday", "sunday"];
+    let found = names.iter().position(|known| *known == text || known[..3] == text);
     match found {
         Some(day) => Ok(Some(day as i64)),
-        None => Err(refused(format!(
-            "'{name}' takes a 'startOfWeek' such as monday"
-        ))),
+        None => Err(refused(format!("'{name}' takes a 'startOfWeek' such as monday"))),
     }
 }
 
@@ -243,17 +204,12 @@ fn truncate(name: &'static str, operands: &[Computed], _: &mut Budget) -> Result
                 number
                     .as_exact_i64()
                     .filter(|bin| (1..=100_000_000_000).contains(bin))
-                    .ok_or_else(|| {
-                        wrong_type(name, "an integer from 1 to 10^11 as 'binSize'", value)
-                    })?,
+                    .ok_or_else(|| wrong_type(name, "an integer from 1 to 10^11 as 'binSize'", value))?,
             ),
         },
     };
     let week = week_operand(&operands[1], &operands[4]);
-    if null_precedes_types(
-        &operands[..2],
-        &[operands[2].clone(), operands[3].clone(), week.clone()],
-    ) {
+    if null_precedes_types(&operands[..2], &[operands[2].clone(), operands[3].clone(), week.clone()]) {
         return null_result(name, &operands[1], &operands[3]);
     }
     let (Some(millis), Some(unit), Some(bin), Some(zone), Some(first)) = (

@@ -14,19 +14,11 @@ use super::zone::Zone;
 /// | `b` | the English name of a month |
 /// | `_` | any number of separators |
 const FORMS: [&str; 21] = [
-    "Y-m-d", "Y/m/d", "Y:M:D", "YMD", "Y-b-d", "Y-m", "Y-WV-U", "Y-WV", "YWVU", "YWV", "m/d/y",
-    "d.m.Y", "d-m-Y", "y-M-D", "d/b/Y:", "d_b_y", "b_d_y", "b_d", "d_b", "b_Y", "Y_b",
+    "Y-m-d", "Y/m/d", "Y:M:D", "YMD", "Y-b-d", "Y-m", "Y-WV-U", "Y-WV", "YWVU", "YWV", "m/d/y", "d.m.Y", "d-m-Y",
+    "y-M-D", "d/b/Y:", "d_b_y", "b_d_y", "b_d", "d_b", "b_Y", "Y_b",
 ];
 
-const WEEKDAYS: [&str; 7] = [
-    "Sunday",
-    "Monday",
-    "Tuesday",
-    "Wednesday",
-    "Thursday",
-    "Friday",
-    "Saturday",
-];
+const WEEKDAYS: [&str; 7] = ["Sunday", "Monday", "Tuesday", "Wednesday", "Thursday", "Friday", "Saturday"];
 
 /// Zone abbreviations with their offsets in hours. As in MongoDB, CST is US Central Standard Time.
 const ABBREVIATIONS: [(&str, i64); 25] = [
@@ -79,14 +71,10 @@ pub(super) fn parse(text: &str) -> Option<(i64, Option<Zone>)> {
             break;
         }
         if date.is_none()
-            && let Some(found) = FORMS
-                .iter()
-                .find_map(|form| attempt(&mut rest, |rest| read_date(rest, form)))
+            && let Some(found) = FORMS.iter().find_map(|form| attempt(&mut rest, |rest| read_date(rest, form)))
         {
             date = Some(found);
-        } else if let Some(Date {
-            year: year @ None, ..
-        }) = &mut date
+        } else if let Some(Date { year: year @ None, .. }) = &mut date
             && let Some(found) = attempt(&mut rest, |rest| number(rest, 4, 4))
         {
             *year = Some(found);
@@ -108,16 +96,10 @@ pub(super) fn parse(text: &str) -> Option<(i64, Option<Zone>)> {
 impl Date {
     /// Days since 1970, if the date is complete and exists.
     fn days(self) -> Option<i64> {
-        let Self {
-            year,
-            month,
-            day,
-            week,
-        } = self;
+        let Self { year, month, day, week } = self;
         let year = year?;
         match week {
-            Some(week) => ((1..=53).contains(&week) && (1..=7).contains(&day))
-                .then(|| iso_days(year, week, day)),
+            Some(week) => ((1..=53).contains(&week) && (1..=7).contains(&day)).then(|| iso_days(year, week, day)),
             None => ((1..=12).contains(&month) && (1..=days_in_month(year, month)).contains(&day))
                 .then(|| days(year, month, day)),
         }
@@ -133,11 +115,7 @@ fn attempt<T>(rest: &mut &str, read: impl FnOnce(&mut &str) -> Option<T>) -> Opt
 }
 
 /// Reads a part that has not been read yet.
-fn fill<T>(
-    part: &mut Option<T>,
-    rest: &mut &str,
-    read: impl FnOnce(&mut &str) -> Option<T>,
-) -> bool {
+fn fill<T>(part: &mut Option<T>, rest: &mut &str, read: impl FnOnce(&mut &str) -> Option<T>) -> bool {
     if part.is_some() {
         return false;
     }
@@ -162,15 +140,13 @@ fn word<'a>(rest: &mut &'a str) -> &'a str {
 
 /// Consumes one of `prefixes` in any letter case.
 fn eat_any(rest: &mut &str, prefixes: &[&str]) -> bool {
-    prefixes
-        .iter()
-        .any(|prefix| match rest.split_at_checked(prefix.len()) {
-            Some((start, after)) if start.eq_ignore_ascii_case(prefix) => {
-                *rest = after;
-                true
-            }
-            _ => false,
-        })
+    prefixes.iter().any(|prefix| match rest.split_at_checked(prefix.len()) {
+        Some((start, after)) if start.eq_ignore_ascii_case(prefix) => {
+            *rest = after;
+            true
+        }
+        _ => false,
+    })
 }
 
 /// The position, counted from 1, of a name that is written in full or abbreviated.
@@ -185,12 +161,7 @@ fn read_name(rest: &mut &str, names: &[&str]) -> Option<i64> {
 }
 
 fn read_date(rest: &mut &str, form: &str) -> Option<Date> {
-    let mut date = Date {
-        year: None,
-        month: 1,
-        day: 1,
-        week: None,
-    };
+    let mut date = Date { year: None, month: 1, day: 1, week: None };
     for symbol in form.chars() {
         match symbol {
             'Y' => date.year = Some(digits(rest, 4, 4)?),
@@ -276,13 +247,8 @@ fn read_zone(rest: &mut &str) -> Option<Zone> {
     if name.contains('/') {
         return Zone::parse(name);
     }
-    let name = name
-        .strip_prefix('(')
-        .and_then(|name| name.strip_suffix(')'))
-        .unwrap_or(name);
-    let (_, hours) = ABBREVIATIONS
-        .iter()
-        .find(|(known, _)| known.eq_ignore_ascii_case(name))?;
+    let name = name.strip_prefix('(').and_then(|name| name.strip_suffix(')')).unwrap_or(name);
+    let (_, hours) = ABBREVIATIONS.iter().find(|(known, _)| known.eq_ignore_ascii_case(name))?;
     Some(Zone::Fixed(hours * HOUR_MS))
 }
 

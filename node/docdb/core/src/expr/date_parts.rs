@@ -34,10 +34,8 @@ const PARTS: std::ops::RangeInclusive<i64> = -32_768..=32_767;
 /// Milliseconds and seconds that are carried.
 const SMALL_PARTS: std::ops::RangeInclusive<i64> = -1_000_000_000_000_000..=1_000_000_000_000_000;
 
-pub(super) static FUNCTIONS: [Function; 2] = [
-    named("$dateFromParts", FROM, from_parts),
-    named("$dateToParts", TO, to_parts),
-];
+pub(super) static FUNCTIONS: [Function; 2] =
+    [named("$dateFromParts", FROM, from_parts), named("$dateToParts", TO, to_parts)];
 
 fn from_parts(name: &'static str, operands: &[Computed], _: &mut Budget) -> Result<Computed> {
     let iso = operands[3].is_some();
@@ -45,14 +43,11 @@ fn from_parts(name: &'static str, operands: &[Computed], _: &mut Budget) -> Resu
     let other = if iso { 0..3 } else { 4..6 };
     if operands[other].iter().any(Option::is_some) {
         return Err(refused(
-            "'$dateFromParts' takes year, month and day or isoWeekYear, isoWeek and isoDayOfWeek, not both"
-                .to_owned(),
+            "'$dateFromParts' takes year, month and day or isoWeekYear, isoWeek and isoDayOfWeek, not both".to_owned(),
         ));
     }
     if operands[used.start].is_none() {
-        return Err(refused(
-            "'$dateFromParts' requires a value for year or isoWeekYear".to_owned(),
-        ));
+        return Err(refused("'$dateFromParts' requires a value for year or isoWeekYear".to_owned()));
     }
     let Some(zone) = Zone::optional(name, &operands[10])? else {
         return Ok(Some(RawBson::Null));
@@ -70,8 +65,7 @@ fn from_parts(name: &'static str, operands: &[Computed], _: &mut Budget) -> Resu
             value if is_null(value) => return Ok(Some(RawBson::Null)),
             value => {
                 let number = number(name, value)?.and_then(Number::as_exact_i64);
-                let number =
-                    number.ok_or_else(|| wrong_type(name, "integers as date parts", value))?;
+                let number = number.ok_or_else(|| wrong_type(name, "integers as date parts", value))?;
                 if !range.contains(&number) {
                     return Err(refused(format!(
                         "'$dateFromParts': '{}' must be from {} to {}",
@@ -84,26 +78,16 @@ fn from_parts(name: &'static str, operands: &[Computed], _: &mut Budget) -> Resu
             }
         };
     }
-    let days = if iso {
-        iso_days(parts[3], parts[4], parts[5])
-    } else {
-        days(parts[0], parts[1], parts[2])
-    };
-    let local =
-        days * DAY_MS + parts[6] * 3_600_000 + parts[7] * 60_000 + parts[8] * 1_000 + parts[9];
-    Ok(Some(RawBson::DateTime(DateTime::from_millis(
-        zone.instant(local),
-    ))))
+    let days = if iso { iso_days(parts[3], parts[4], parts[5]) } else { days(parts[0], parts[1], parts[2]) };
+    let local = days * DAY_MS + parts[6] * 3_600_000 + parts[7] * 60_000 + parts[8] * 1_000 + parts[9];
+    Ok(Some(RawBson::DateTime(DateTime::from_millis(zone.instant(local)))))
 }
 
 fn to_parts(name: &'static str, operands: &[Computed], _: &mut Budget) -> Result<Computed> {
     if null_precedes_types(&[], &operands[1..]) {
         return Ok(Some(RawBson::Null));
     }
-    let (Some(zone), Some(millis)) = (
-        Zone::optional(name, &operands[1])?,
-        millis(name, &operands[0])?,
-    ) else {
+    let (Some(zone), Some(millis)) = (Zone::optional(name, &operands[1])?, millis(name, &operands[0])?) else {
         return Ok(Some(RawBson::Null));
     };
     let iso = match &operands[2] {

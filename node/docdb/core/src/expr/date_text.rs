@@ -12,24 +12,12 @@ use super::{Budget, Computed, date_parse, is_null, refused, written_value, wrong
 use crate::error::{Error, Result};
 use crate::legacy;
 
-const TO: &[(&str, bool)] = &[
-    ("date", false),
-    ("format", true),
-    ("timezone", true),
-    ("onNull", true),
-];
-const FROM: &[(&str, bool)] = &[
-    ("dateString", false),
-    ("format", true),
-    ("timezone", true),
-    ("onError", true),
-    ("onNull", true),
-];
+const TO: &[(&str, bool)] = &[("date", false), ("format", true), ("timezone", true), ("onNull", true)];
+const FROM: &[(&str, bool)] =
+    &[("dateString", false), ("format", true), ("timezone", true), ("onError", true), ("onNull", true)];
 
-pub(super) static FUNCTIONS: [Function; 2] = [
-    named("$dateToString", TO, to_string),
-    named("$dateFromString", FROM, from_string),
-];
+pub(super) static FUNCTIONS: [Function; 2] =
+    [named("$dateToString", TO, to_string), named("$dateFromString", FROM, from_string)];
 
 pub(super) const MONTHS: [&str; 12] = [
     "January",
@@ -58,23 +46,12 @@ fn format_of<'a>(name: &str, operand: &'a Computed) -> Result<Result<Option<&'a 
 
 /// The result for a null operand: `onNull` applies only if the input is null.
 fn null_result(input: &Computed, on_null: &Computed) -> Computed {
-    if is_null(input) && on_null.is_some() {
-        written_value(on_null)
-    } else {
-        Some(RawBson::Null)
-    }
+    if is_null(input) && on_null.is_some() { written_value(on_null) } else { Some(RawBson::Null) }
 }
 
 fn to_string(name: &'static str, operands: &[Computed], budget: &mut Budget) -> Result<Computed> {
-    let (Ok(format), Some(zone)) = (
-        format_of(name, &operands[1])?,
-        Zone::optional(name, &operands[2])?,
-    ) else {
-        let on_null = if legacy::is_active() {
-            &None
-        } else {
-            &operands[3]
-        };
+    let (Ok(format), Some(zone)) = (format_of(name, &operands[1])?, Zone::optional(name, &operands[2])?) else {
+        let on_null = if legacy::is_active() { &None } else { &operands[3] };
         return Ok(null_result(&operands[0], on_null));
     };
     let Some(millis) = millis(name, &operands[0])? else {
@@ -130,9 +107,7 @@ fn write(format: &str, millis: i64, zone: &Zone) -> Result<String> {
             }
             Some(other) => return Err(unknown_specifier("$dateToString", other)),
             None => {
-                return Err(refused(
-                    "'$dateToString': the format ends in a lone '%'; write '%%'".to_owned(),
-                ));
+                return Err(refused("'$dateToString': the format ends in a lone '%'; write '%%'".to_owned()));
             }
         };
     }
@@ -140,21 +115,12 @@ fn write(format: &str, millis: i64, zone: &Zone) -> Result<String> {
 }
 
 fn unknown_specifier(operator: &str, specifier: char) -> Error {
-    refused(format!(
-        "'{operator}': the format has the unknown specifier '%{specifier}'"
-    ))
+    refused(format!("'{operator}': the format has the unknown specifier '%{specifier}'"))
 }
 
 fn from_string(name: &'static str, operands: &[Computed], _: &mut Budget) -> Result<Computed> {
-    let (Ok(format), Some(zone)) = (
-        format_of(name, &operands[1])?,
-        Zone::optional(name, &operands[2])?,
-    ) else {
-        let on_null = if legacy::is_active() {
-            &None
-        } else {
-            &operands[4]
-        };
+    let (Ok(format), Some(zone)) = (format_of(name, &operands[1])?, Zone::optional(name, &operands[2])?) else {
+        let on_null = if legacy::is_active() { &None } else { &operands[4] };
         return Ok(null_result(&operands[0], on_null));
     };
     if is_null(&operands[0]) {
@@ -179,19 +145,12 @@ fn from_string(name: &'static str, operands: &[Computed], _: &mut Budget) -> Res
 }
 
 fn unreadable(text: &str, expected: &str) -> Error {
-    refused(format!(
-        "'$dateFromString' cannot parse \"{}\" as {expected}",
-        text.chars().take(40).collect::<String>()
-    ))
+    refused(format!("'$dateFromString' cannot parse \"{}\" as {expected}", text.chars().take(40).collect::<String>()))
 }
 
 /// Digits at the beginning of a text, at least `least` and at most `most`.
 pub(super) fn digits(text: &mut &str, least: usize, most: usize) -> Option<i64> {
-    let count = text
-        .bytes()
-        .take(most)
-        .take_while(u8::is_ascii_digit)
-        .count();
+    let count = text.bytes().take(most).take_while(u8::is_ascii_digit).count();
     if count < least {
         return None;
     }
@@ -223,12 +182,7 @@ pub(super) fn read_any(name: &str, text: &str, zone: Option<&Zone>) -> Result<i6
 
 /// The forms that release 0.1.0 accepted: `2017-02-08`, `2017-02-08T12:10:40.787Z`, `2017-02-08 12:10+08:00`.
 fn read_iso(text: &str, zone: Option<&Zone>) -> Result<i64> {
-    let failed = || {
-        unreadable(
-            text,
-            "a date such as 2017-02-08T12:10:40.787Z; specify a 'format'",
-        )
-    };
+    let failed = || unreadable(text, "a date such as 2017-02-08T12:10:40.787Z; specify a 'format'");
     let mut rest = text.trim();
     let year = digits(&mut rest, 4, 4).ok_or_else(failed)?;
     let dashed = eat(&mut rest, "-");
@@ -267,15 +221,10 @@ fn read_time(rest: &mut &str) -> Option<i64> {
             let before = rest.len();
             let number = digits(rest, 1, 9)?;
             let places = (before - rest.len()) as u32;
-            fraction = if places <= 3 {
-                number * 10_i64.pow(3 - places)
-            } else {
-                number / 10_i64.pow(places - 3)
-            };
+            fraction = if places <= 3 { number * 10_i64.pow(3 - places) } else { number / 10_i64.pow(places - 3) };
         }
     }
-    (hour < 24 && minute < 60 && second < 60)
-        .then_some(hour * 3_600_000 + minute * 60_000 + second * 1_000 + fraction)
+    (hour < 24 && minute < 60 && second < 60).then_some(hour * 3_600_000 + minute * 60_000 + second * 1_000 + fraction)
 }
 
 /// The zone at the end of a text; the inner `None`: there is none.
@@ -291,12 +240,9 @@ fn read_zone(rest: &str) -> Option<Option<Zone>> {
 fn instant(local: i64, own: Option<Zone>, given: Option<&Zone>) -> Result<i64> {
     match (own, given) {
         // MongoDB does not distinguish UTC from an absent `timezone`.
-        (Some(zone), Some(Zone::Utc | Zone::Fixed(0))) if !legacy::is_active() => {
-            Ok(zone.instant(local))
-        }
+        (Some(zone), Some(Zone::Utc | Zone::Fixed(0))) if !legacy::is_active() => Ok(zone.instant(local)),
         (Some(_), Some(_)) => Err(refused(
-            "'$dateFromString' has a time zone both in the string and in 'timezone'; remove one"
-                .to_owned(),
+            "'$dateFromString' has a time zone both in the string and in 'timezone'; remove one".to_owned(),
         )),
         (Some(zone), None) => Ok(zone.instant(local)),
         (None, Some(zone)) => Ok(zone.instant(local)),
@@ -363,9 +309,7 @@ fn read_field(specifier: char, rest: &mut &str, fields: &mut Fields) -> Result<O
         'u' => keep(&mut fields.iso_day, digits(rest, 1, 1)),
         'b' | 'B' => keep(&mut fields.month, month_name(rest, specifier == 'B')),
         'z' => {
-            let length = rest
-                .find(|c: char| !matches!(c, '+' | '-' | ':' | '0'..='9'))
-                .unwrap_or(rest.len());
+            let length = rest.find(|c: char| !matches!(c, '+' | '-' | ':' | '0'..='9')).unwrap_or(rest.len());
             let (text, after) = rest.split_at(length);
             let after_letter = after.strip_prefix('Z').filter(|_| text.is_empty());
             fields.zone = match after_letter {
@@ -399,9 +343,7 @@ fn keep(field: &mut Option<i64>, read: Option<i64>) -> Option<bool> {
 fn month_name(rest: &mut &str, whole: bool) -> Option<i64> {
     for (name, number) in MONTHS.iter().zip(1..) {
         let name = if whole { name } else { &name[..3] };
-        let begins = rest
-            .get(..name.len())
-            .is_some_and(|start| start.eq_ignore_ascii_case(name));
+        let begins = rest.get(..name.len()).is_some_and(|start| start.eq_ignore_ascii_case(name));
         if begins {
             *rest = &rest[name.len()..];
             return Some(number);

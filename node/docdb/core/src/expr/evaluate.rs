@@ -5,10 +5,7 @@ use bson::{DateTime, RawArrayBuf, RawBson, RawBsonRef, RawDocument, RawDocumentB
 use super::conversion::{Conversion, Convert};
 use super::function::Operands;
 use super::random::Random;
-use super::{
-    Budget, Computed, Expression, Node, Value, Variable, is_null, is_true, refused, size_of,
-    wrong_type,
-};
+use super::{Budget, Computed, Expression, Node, Value, Variable, is_null, is_true, refused, size_of, wrong_type};
 use crate::error::Result;
 use crate::legacy;
 use crate::value::compare::Number;
@@ -28,19 +25,8 @@ pub(super) struct Scope<'a> {
 }
 
 impl<'a> Scope<'a> {
-    pub(super) fn new(
-        root: &'a RawDocument,
-        document: &'a RawDocument,
-        expression: &'a Expression,
-    ) -> Self {
-        Self {
-            root,
-            document,
-            expression,
-            variables: Vec::new(),
-            budget: Budget::new(),
-            random: None,
-        }
+    pub(super) fn new(root: &'a RawDocument, document: &'a RawDocument, expression: &'a Expression) -> Self {
+        Self { root, document, expression, variables: Vec::new(), budget: Budget::new(), random: None }
     }
 
     pub(super) fn node(&mut self, node: &Node) -> Result<Computed> {
@@ -56,13 +42,9 @@ impl<'a> Scope<'a> {
             Node::Convert(convert) => self.convert(convert)?,
             Node::SortArray(input, order) => order.sort(&self.node(input)?, &mut self.budget)?,
             Node::Random(position) => {
-                let Expression {
-                    now_ms, ordinal, ..
-                } = *self.expression;
+                let Expression { now_ms, ordinal, .. } = *self.expression;
                 let seed = || Random::new(now_ms, ordinal, self.root, self.document);
-                Some(RawBson::Double(
-                    self.random.get_or_insert_with(seed).draw(*position),
-                ))
+                Some(RawBson::Double(self.random.get_or_insert_with(seed).draw(*position)))
             }
             Node::Field(path) => follow_document(self.document, path)?,
             Node::Variable(variable, path) => self.variable(*variable, path)?,
@@ -135,9 +117,7 @@ impl<'a> Scope<'a> {
                 }
                 Some(RawBson::Array(array))
             }
-            Node::Filter(input, condition, limit) => {
-                self.filter(input, condition, limit.as_deref())?
-            }
+            Node::Filter(input, condition, limit) => self.filter(input, condition, limit.as_deref())?,
             Node::Reduce(input, initial, body) => {
                 let Some(elements) = self.elements("$reduce", input)? else {
                     return Ok(Some(RawBson::Null));
@@ -159,14 +139,11 @@ impl<'a> Scope<'a> {
         let value = match variable {
             Variable::Root => Some(RawBsonRef::Document(self.root)),
             Variable::Current => Some(RawBsonRef::Document(self.document)),
-            Variable::Now => Some(RawBsonRef::DateTime(DateTime::from_millis(
-                self.expression.now_ms,
-            ))),
+            Variable::Now => Some(RawBsonRef::DateTime(DateTime::from_millis(self.expression.now_ms))),
             Variable::Remove => None,
-            Variable::Defined(index) => self
-                .variables
-                .get(index)
-                .and_then(|value| value.as_ref().map(RawBson::as_raw_bson_ref)),
+            Variable::Defined(index) => {
+                self.variables.get(index).and_then(|value| value.as_ref().map(RawBson::as_raw_bson_ref))
+            }
         };
         match value {
             Some(value) => follow(value, path),
@@ -177,17 +154,10 @@ impl<'a> Scope<'a> {
     fn convert(&mut self, convert: &Convert) -> Result<Computed> {
         let to = self.node(&convert.to)?;
         let input = self.node(&convert.input)?;
-        let mut optional =
-            |node: &Option<Node>| node.as_ref().map_or(Ok(None), |node| self.node(node));
-        let conversion = Conversion::new(
-            &to,
-            &optional(&convert.format)?,
-            &optional(&convert.byte_order)?,
-        )?;
+        let mut optional = |node: &Option<Node>| node.as_ref().map_or(Ok(None), |node| self.node(node));
+        let conversion = Conversion::new(&to, &optional(&convert.format)?, &optional(&convert.byte_order)?)?;
         let (result, fallback) = match input {
-            None | Some(RawBson::Null | RawBson::Undefined) => {
-                (Ok(Some(RawBson::Null)), &convert.on_null)
-            }
+            None | Some(RawBson::Null | RawBson::Undefined) => (Ok(Some(RawBson::Null)), &convert.on_null),
             Some(input) => match conversion.apply(input, &mut self.budget)? {
                 Ok(converted) => return Ok(converted),
                 failed => (failed, &convert.on_error),
@@ -204,9 +174,7 @@ impl<'a> Scope<'a> {
         }
         match default {
             Some(default) => self.node(default),
-            None => Err(refused(
-                "no branch of '$switch' matches; specify a default".to_owned(),
-            )),
+            None => Err(refused("no branch of '$switch' matches; specify a default".to_owned())),
         }
     }
 
@@ -221,13 +189,8 @@ impl<'a> Scope<'a> {
                 if is_null(&value) {
                     usize::MAX
                 } else {
-                    let number = value
-                        .as_ref()
-                        .map(RawBson::as_raw_bson_ref)
-                        .and_then(Number::of);
-                    let limit = number
-                        .and_then(Number::as_exact_i64)
-                        .and_then(|limit| usize::try_from(limit).ok());
+                    let number = value.as_ref().map(RawBson::as_raw_bson_ref).and_then(Number::of);
+                    let limit = number.and_then(Number::as_exact_i64).and_then(|limit| usize::try_from(limit).ok());
                     limit
                         .filter(|limit| *limit > 0)
                         .ok_or_else(|| wrong_type("$filter", "a positive 'limit'", &value))?
@@ -261,10 +224,8 @@ impl<'a> Scope<'a> {
         let value = self.node(input)?;
         match &value {
             Some(RawBson::Array(array)) => {
-                let elements: Result<Vec<RawBson>> = array
-                    .into_iter()
-                    .map(|element| Ok(element.map_err(malformed)?.into()))
-                    .collect();
+                let elements: Result<Vec<RawBson>> =
+                    array.into_iter().map(|element| Ok(element.map_err(malformed)?.into())).collect();
                 Ok(Some(elements?))
             }
             value if is_null(value) => Ok(None),
@@ -276,8 +237,7 @@ impl<'a> Scope<'a> {
 /// Makes optional operands undefined if they were written and are missing. Release 0.1.0 treated them as not written.
 fn mark_missing(members: &[(&str, bool)], operands: &[Node], values: &mut [Computed]) {
     for (((_, optional), operand), value) in members.iter().zip(operands).zip(values) {
-        if *optional && value.is_none() && !matches!(operand, Node::Omitted) && !legacy::is_active()
-        {
+        if *optional && value.is_none() && !matches!(operand, Node::Omitted) && !legacy::is_active() {
             *value = Some(RawBson::Undefined);
         }
     }

@@ -24,11 +24,7 @@ fn compute(expression: Bson) -> Option<Bson> {
 }
 
 fn check(expression: Bson, expected: impl Into<Bson>) {
-    assert_eq!(
-        compute(expression.clone()),
-        Some(expected.into()),
-        "{expression}"
-    );
+    assert_eq!(compute(expression.clone()), Some(expected.into()), "{expression}");
 }
 
 fn refused(expression: Bson, code: ErrorCode, names: &str) {
@@ -45,14 +41,8 @@ fn fields_variables_and_literals() {
     check(bson!("$$ROOT.n"), 7);
     check(bson!("$$NOW"), DateTime::from_millis(86_400_000));
     check(bson!({ "$literal": "$n" }), "$n");
-    check(
-        bson!({ "x": "$n", "y": "$missing", "z": ["$missing"] }),
-        bson!({ "x": 7, "z": [null] }),
-    );
-    check(
-        bson!({ "$let": { "vars": { "x": "$n", "y": 1 }, "in": { "$add": ["$$x", "$$y"] } } }),
-        8,
-    );
+    check(bson!({ "x": "$n", "y": "$missing", "z": ["$missing"] }), bson!({ "x": 7, "z": [null] }));
+    check(bson!({ "$let": { "vars": { "x": "$n", "y": 1 }, "in": { "$add": ["$$x", "$$y"] } } }), 8);
     assert_eq!(compute(bson!("$missing")), None);
     assert_eq!(compute(bson!("$l.0")), Some(bson!([])));
     assert_eq!(compute(bson!("$$REMOVE")), None);
@@ -71,40 +61,24 @@ fn missing_is_below_null() {
 
 #[test]
 fn conditions() {
-    check(
-        bson!({ "$cond": [{ "$gt": ["$n", 5] }, "big", "small"] }),
-        "big",
-    );
+    check(bson!({ "$cond": [{ "$gt": ["$n", 5] }, "big", "small"] }), "big");
     check(bson!({ "$cond": { "if": 0, "then": 1, "else": 2 } }), 2);
-    check(
-        bson!({ "$switch": { "branches": [{ "case": false, "then": 1 }], "default": 9 } }),
-        9,
-    );
+    check(bson!({ "$switch": { "branches": [{ "case": false, "then": 1 }], "default": 9 } }), 9);
     check(bson!({ "$and": [] }), true);
     check(bson!({ "$or": [0, "$z", "$missing"] }), false);
     // Stops early: the division is not reached.
     check(bson!({ "$and": [false, { "$divide": [1, 0] }] }), false);
     check(bson!({ "$not": ["$t"] }), false);
-    refused(
-        bson!({ "$switch": { "branches": [{ "case": false, "then": 1 }] } }),
-        ErrorCode::RequestFailed,
-        "default",
-    );
+    refused(bson!({ "$switch": { "branches": [{ "case": false, "then": 1 }] } }), ErrorCode::RequestFailed, "default");
 }
 
 #[test]
 fn arithmetic() {
     check(bson!({ "$add": [1, 2] }), 3);
     check(bson!({ "$add": [i32::MAX, 1] }), 1_i64 << 31);
-    check(
-        bson!({ "$add": [i64::MAX, 1] }),
-        9_223_372_036_854_775_808.0,
-    );
+    check(bson!({ "$add": [i64::MAX, 1] }), 9_223_372_036_854_775_808.0);
     check(bson!({ "$add": [1, "$z"] }), Bson::Null);
-    check(
-        bson!({ "$add": ["$d", 1000] }),
-        DateTime::from_millis(951_782_401_123),
-    );
+    check(bson!({ "$add": ["$d", 1000] }), DateTime::from_millis(951_782_401_123));
     check(bson!({ "$subtract": ["$d", "$d"] }), 0_i64);
     check(bson!({ "$multiply": ["$n", "$f"] }), 17.5);
     check(bson!({ "$divide": [7, 2] }), 3.5);
@@ -119,21 +93,9 @@ fn arithmetic() {
     check(bson!({ "$sum": "$l" }), 6);
     check(bson!({ "$avg": ["$l", 1] }), 1.0);
     check(bson!({ "$max": [1, "x", null] }), "x");
-    refused(
-        bson!({ "$divide": [1, 0] }),
-        ErrorCode::RequestFailed,
-        "zero",
-    );
-    refused(
-        bson!({ "$add": [1, "$t"] }),
-        ErrorCode::RequestFailed,
-        "$add",
-    );
-    refused(
-        bson!({ "$subtract": [1] }),
-        ErrorCode::InvalidParam,
-        "$subtract",
-    );
+    refused(bson!({ "$divide": [1, 0] }), ErrorCode::RequestFailed, "zero");
+    refused(bson!({ "$add": [1, "$t"] }), ErrorCode::RequestFailed, "$add");
+    refused(bson!({ "$subtract": [1] }), ErrorCode::InvalidParam, "$subtract");
 }
 
 #[test]
@@ -152,30 +114,13 @@ fn strings() {
     check(bson!({ "$toUpper": "$t" }), "HéLLO");
     check(bson!({ "$toUpper": "$z" }), "");
     check(bson!({ "$strcasecmp": ["ABC", "abd"] }), -1);
-    check(
-        bson!({ "$regexMatch": { "input": "$t", "regex": "^hé", "options": "i" } }),
-        true,
-    );
-    check(
-        bson!({ "$replaceAll": { "input": "aaa", "find": "a", "replacement": "b" } }),
-        "bbb",
-    );
-    check(
-        bson!({ "$replaceAll": { "input": "茶a", "find": "", "replacement": "-" } }),
-        "-茶-a-",
-    );
+    check(bson!({ "$regexMatch": { "input": "$t", "regex": "^hé", "options": "i" } }), true);
+    check(bson!({ "$replaceAll": { "input": "aaa", "find": "a", "replacement": "b" } }), "bbb");
+    check(bson!({ "$replaceAll": { "input": "茶a", "find": "", "replacement": "-" } }), "-茶-a-");
     check(bson!({ "$toString": 1.5 }), "1.5");
     check(bson!({ "$toString": "$d" }), "2000-02-29T00:00:00.123Z");
-    refused(
-        bson!({ "$substrBytes": ["é", 1, 1] }),
-        ErrorCode::RequestFailed,
-        "$substrCP",
-    );
-    refused(
-        bson!({ "$trim": { "input": "x", "foo": 1 } }),
-        ErrorCode::InvalidOperator,
-        "foo",
-    );
+    refused(bson!({ "$substrBytes": ["é", 1, 1] }), ErrorCode::RequestFailed, "$substrCP");
+    refused(bson!({ "$trim": { "input": "x", "foo": 1 } }), ErrorCode::InvalidOperator, "foo");
 }
 
 #[test]
@@ -187,14 +132,8 @@ fn arrays_and_sets() {
     check(bson!({ "$slice": ["$l", 1, 2] }), bson!([1, 2]));
     check(bson!({ "$in": [1, "$l"] }), true);
     check(bson!({ "$concatArrays": ["$l", [9]] }), bson!([3, 1, 2, 9]));
-    check(
-        bson!({ "$filter": { "input": "$l", "cond": { "$gte": ["$$this", 2] }, "limit": 1 } }),
-        bson!([3]),
-    );
-    check(
-        bson!({ "$map": { "input": "$l", "as": "x", "in": { "$multiply": ["$$x", 2] } } }),
-        bson!([6, 2, 4]),
-    );
+    check(bson!({ "$filter": { "input": "$l", "cond": { "$gte": ["$$this", 2] }, "limit": 1 } }), bson!([3]));
+    check(bson!({ "$map": { "input": "$l", "as": "x", "in": { "$multiply": ["$$x", 2] } } }), bson!([6, 2, 4]));
     check(
         bson!({ "$reduce": { "input": "$l", "initialValue": "", "in": { "$concat": ["$$value", { "$toString": "$$this" }] } } }),
         "312",
@@ -203,18 +142,9 @@ fn arrays_and_sets() {
     check(bson!({ "$setDifference": [[3, 1, 3], [1]] }), bson!([3]));
     check(bson!({ "$setIsSubset": [[1], "$l"] }), true);
     check(bson!({ "$range": [5, 0, -2] }), bson!([5, 3, 1]));
-    check(
-        bson!({ "$mergeObjects": ["$o", { "b": 2 }, null] }),
-        bson!({ "a": 1, "b": 2 }),
-    );
-    check(
-        bson!({ "$objectToArray": "$o" }),
-        bson!([{ "k": "a", "v": 1 }]),
-    );
-    check(
-        bson!({ "$arrayToObject": [[["x", 1], ["y", 2]]] }),
-        bson!({ "x": 1, "y": 2 }),
-    );
+    check(bson!({ "$mergeObjects": ["$o", { "b": 2 }, null] }), bson!({ "a": 1, "b": 2 }));
+    check(bson!({ "$objectToArray": "$o" }), bson!([{ "k": "a", "v": 1 }]));
+    check(bson!({ "$arrayToObject": [[["x", 1], ["y", 2]]] }), bson!({ "x": 1, "y": 2 }));
     refused(bson!({ "$size": "$t" }), ErrorCode::RequestFailed, "$size");
     refused(bson!({ "$in": [1, 2] }), ErrorCode::RequestFailed, "$in");
 }
@@ -225,23 +155,10 @@ fn types_and_dates() {
     check(bson!({ "$toLong": "$d" }), 951_782_400_123_i64);
     check(bson!({ "$toDouble": true }), 1.0);
     check(bson!({ "$toBool": "" }), true);
-    check(
-        bson!({ "$toDate": "2000-02-29T00:00:00.123Z" }),
-        DateTime::from_millis(951_782_400_123),
-    );
+    check(bson!({ "$toDate": "2000-02-29T00:00:00.123Z" }), DateTime::from_millis(951_782_400_123));
     check(bson!({ "$isNumber": "$n" }), true);
-    let parts = [
-        ("$year", 2000),
-        ("$month", 2),
-        ("$dayOfMonth", 29),
-        ("$dayOfYear", 60),
-        ("$dayOfWeek", 3),
-    ];
-    for (name, expected) in
-        parts
-            .into_iter()
-            .chain([("$hour", 0), ("$second", 0), ("$millisecond", 123)])
-    {
+    let parts = [("$year", 2000), ("$month", 2), ("$dayOfMonth", 29), ("$dayOfYear", 60), ("$dayOfWeek", 3)];
+    for (name, expected) in parts.into_iter().chain([("$hour", 0), ("$second", 0), ("$millisecond", 123)]) {
         check(Bson::Document(doc! { name: "$d" }), expected);
         check(Bson::Document(doc! { name: { "date": "$d" } }), expected);
     }
@@ -249,11 +166,7 @@ fn types_and_dates() {
     check(Bson::Document(doc! { "$year": old }), 0);
     check(Bson::Document(doc! { "$dayOfYear": old }), 366);
     refused(bson!({ "$toInt": "x1" }), ErrorCode::RequestFailed, "x1");
-    refused(
-        bson!({ "$toInt": 3e9 }),
-        ErrorCode::RequestFailed,
-        "out of range",
-    );
+    refused(bson!({ "$toInt": 3e9 }), ErrorCode::RequestFailed, "out of range");
 }
 
 /// `{name: {date: $d, timezone: zone}}`
@@ -273,10 +186,7 @@ fn dates_in_time_zones() {
     check(in_zone("$isoWeekYear", "UTC"), 2000_i64);
     check(in_zone("$week", "GMT"), 9);
     check(in_zone("$isoDayOfWeek", "UTC"), 2);
-    check(
-        bson!({ "$year": { "date": "$d", "timezone": null } }),
-        Bson::Null,
-    );
+    check(bson!({ "$year": { "date": "$d", "timezone": null } }), Bson::Null);
     // Summer time begins at 2024-03-31T01:00Z.
     for (millis, hour) in [(1_711_846_799_999_i64, 1), (1_711_846_800_000, 3)] {
         let date = DateTime::from_millis(millis);
@@ -284,9 +194,7 @@ fn dates_in_time_zones() {
         check(Bson::Document(doc! { "$hour": zone }), hour);
     }
     refused(
-        Bson::Document(
-            doc! { "$year": { "date": DateTime::from_millis(0), "timezone": "Nowhere/Else" } },
-        ),
+        Bson::Document(doc! { "$year": { "date": DateTime::from_millis(0), "timezone": "Nowhere/Else" } }),
         ErrorCode::RequestFailed,
         "Nowhere/Else",
     );
@@ -298,26 +206,15 @@ fn dates_as_text_and_parts() {
         compute(bson!({ "$dateToString": { "date": "$d", "format": format, "timezone": zone } }))
     };
     assert_eq!(
-        text(
-            "%Y-%m-%d %H:%M:%S.%L %j %w %u %U %V %G %z %Z %%",
-            "Asia/Kolkata"
-        ),
+        text("%Y-%m-%d %H:%M:%S.%L %j %w %u %U %V %G %z %Z %%", "Asia/Kolkata"),
         Some("2000-02-29 05:30:00.123 060 3 2 09 09 2000 +0530 330 %".into())
     );
-    check(
-        bson!({ "$dateToString": { "date": "$d" } }),
-        "2000-02-29T00:00:00.123Z",
-    );
-    check(
-        bson!({ "$dateToString": { "date": "$z", "onNull": "none" } }),
-        "none",
-    );
+    check(bson!({ "$dateToString": { "date": "$d" } }), "2000-02-29T00:00:00.123Z");
+    check(bson!({ "$dateToString": { "date": "$z", "onNull": "none" } }), "none");
     let at = DateTime::from_millis(951_782_400_123);
-    for text in [
-        "2000-02-29T00:00:00.123Z",
-        "2000-02-29 08:00:00.123+08:00",
-        "2000-02-28T19:00:00.123 America/New_York",
-    ] {
+    for text in
+        ["2000-02-29T00:00:00.123Z", "2000-02-29 08:00:00.123+08:00", "2000-02-28T19:00:00.123 America/New_York"]
+    {
         check(bson!({ "$dateFromString": { "dateString": text } }), at);
     }
     check(
@@ -328,14 +225,8 @@ fn dates_as_text_and_parts() {
         bson!({ "$dateFromString": { "dateString": "2000-W09-2", "format": "%G-W%V-%u" } }),
         DateTime::from_millis(951_782_400_000),
     );
-    check(
-        bson!({ "$dateFromString": { "dateString": "gibberish", "onError": "bad" } }),
-        "bad",
-    );
-    check(
-        bson!({ "$dateFromParts": { "year": 1999, "month": 14, "day": 29, "millisecond": 123 } }),
-        at,
-    );
+    check(bson!({ "$dateFromString": { "dateString": "gibberish", "onError": "bad" } }), "bad");
+    check(bson!({ "$dateFromParts": { "year": 1999, "month": 14, "day": 29, "millisecond": 123 } }), at);
     check(
         bson!({ "$dateFromParts": { "isoWeekYear": 2000, "isoWeek": 9, "isoDayOfWeek": 2, "hour": 8, "timezone": "+08" } }),
         DateTime::from_millis(951_782_400_000),
@@ -345,11 +236,7 @@ fn dates_as_text_and_parts() {
         bson!({ "year": 2000, "month": 2, "day": 29, "hour": 1, "minute": 0, "second": 0, "millisecond": 123 }),
     );
     for wrong in ["2000-02-30", "2000-13-01", "20", "2000-02-29T25:00Z", ""] {
-        refused(
-            bson!({ "$dateFromString": { "dateString": wrong } }),
-            ErrorCode::RequestFailed,
-            "cannot parse",
-        );
+        refused(bson!({ "$dateFromString": { "dateString": wrong } }), ErrorCode::RequestFailed, "cannot parse");
     }
     refused(
         bson!({ "$dateToString": { "date": DateTime::from_millis(0), "format": "%Q" } }),
@@ -360,9 +247,8 @@ fn dates_as_text_and_parts() {
 
 #[test]
 fn calculating_with_dates() {
-    let moved = |unit: &str, amount: i32| {
-        compute(bson!({ "$dateAdd": { "startDate": "$d", "unit": unit, "amount": amount } }))
-    };
+    let moved =
+        |unit: &str, amount: i32| compute(bson!({ "$dateAdd": { "startDate": "$d", "unit": unit, "amount": amount } }));
     let at = |millis: i64| Some(Bson::DateTime(DateTime::from_millis(millis)));
     assert_eq!(moved("year", 1), at(951_782_400_123 + 365 * 86_400_000));
     assert_eq!(moved("month", -1), at(951_782_400_123 - 31 * 86_400_000));
@@ -376,22 +262,15 @@ fn calculating_with_dates() {
         0_i64,
     );
     let truncated = |unit: &str, zone: &str| {
-        compute(
-            bson!({ "$dateTrunc": { "date": "$d", "unit": unit, "timezone": zone, "startOfWeek": "monday" } }),
-        )
+        compute(bson!({ "$dateTrunc": { "date": "$d", "unit": unit, "timezone": zone, "startOfWeek": "monday" } }))
     };
     assert_eq!(truncated("day", "UTC"), at(951_782_400_000));
     assert_eq!(truncated("day", "+08:00"), at(951_782_400_000 - 28_800_000));
     assert_eq!(truncated("week", "UTC"), at(951_696_000_000));
     assert_eq!(truncated("month", "UTC"), at(949_363_200_000));
     assert_eq!(truncated("quarter", "UTC"), at(946_684_800_000));
-    let extremes =
-        doc! { "startDate": DateTime::from_millis(i64::MAX), "unit": "year", "amount": i64::MAX };
-    refused(
-        Bson::Document(doc! { "$dateAdd": extremes }),
-        ErrorCode::RequestFailed,
-        "range",
-    );
+    let extremes = doc! { "startDate": DateTime::from_millis(i64::MAX), "unit": "year", "amount": i64::MAX };
+    refused(Bson::Document(doc! { "$dateAdd": extremes }), ErrorCode::RequestFailed, "range");
 }
 
 #[test]
@@ -408,31 +287,16 @@ fn logarithms_sets_of_numbers_and_fields() {
     check(bson!({ "$stdDevPop": [1, 3, "x"] }), 1.0);
     check(bson!({ "$stdDevSamp": [[1]] }), Bson::Null);
     // What naive addition rounds away is kept.
-    check(
-        bson!({ "$sum": [0.1, 0.2, 0.3, -0.6] }),
-        2.775_557_561_562_891_4e-17,
-    );
-    check(
-        bson!({ "$zip": { "inputs": ["$l", ["a"]] } }),
-        bson!([[3, "a"]]),
-    );
+    check(bson!({ "$sum": [0.1, 0.2, 0.3, -0.6] }), 2.775_557_561_562_891_4e-17);
+    check(bson!({ "$zip": { "inputs": ["$l", ["a"]] } }), bson!([[3, "a"]]));
     check(
         bson!({ "$zip": { "inputs": ["$l", ["a"]], "useLongestLength": true, "defaults": [0, "-"] } }),
         bson!([[3, "a"], [1, "-"], [2, "-"]]),
     );
     check(bson!({ "$maxN": { "n": 2, "input": "$l" } }), bson!([3, 2]));
-    check(
-        bson!({ "$lastN": { "n": 2, "input": "$l" } }),
-        bson!([1, 2]),
-    );
-    check(
-        bson!({ "$setField": { "field": "b", "input": "$o", "value": "$n" } }),
-        bson!({ "a": 1, "b": 7 }),
-    );
-    check(
-        bson!({ "$unsetField": { "field": "a", "input": "$o" } }),
-        bson!({}),
-    );
+    check(bson!({ "$lastN": { "n": 2, "input": "$l" } }), bson!([1, 2]));
+    check(bson!({ "$setField": { "field": "b", "input": "$o", "value": "$n" } }), bson!({ "a": 1, "b": 7 }));
+    check(bson!({ "$unsetField": { "field": "a", "input": "$o" } }), bson!({}));
     check(bson!({ "$binarySize": "$t" }), 6);
 }
 
@@ -440,22 +304,14 @@ fn logarithms_sets_of_numbers_and_fields() {
 fn mistakes_are_named() {
     use ErrorCode::{InvalidOperator, InvalidParam};
     refused(bson!({ "$foo": 1 }), InvalidOperator, "$foo");
-    refused(
-        bson!({ "$add": [1], "$sum": 1 }),
-        InvalidOperator,
-        "the only field",
-    );
+    refused(bson!({ "$add": [1], "$sum": 1 }), InvalidOperator, "the only field");
     refused(bson!("$$x"), InvalidParam, "$$x");
     refused(bson!("$"), InvalidParam, "literal");
     refused(bson!("$a..b"), InvalidParam, "a..b");
     refused(bson!({ "a.b": 1 }), InvalidParam, "a.b");
     refused(bson!({ "$cond": [1, 2] }), InvalidParam, "$cond");
     refused(bson!({ "$let": { "in": 1 } }), InvalidParam, "vars");
-    refused(
-        bson!({ "$let": { "vars": { "X": 1 }, "in": 1 } }),
-        InvalidParam,
-        "X",
-    );
+    refused(bson!({ "$let": { "vars": { "X": 1 }, "in": 1 } }), InvalidParam, "X");
     refused(bson!({ "$map": { "input": [] } }), InvalidParam, "in");
 }
 

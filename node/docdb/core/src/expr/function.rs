@@ -1,8 +1,8 @@
 //! The operators that are plain functions of their operands, found by name.
 
 use super::{
-    Budget, Computed, arithmetic, array, bits, convert, date, date_arithmetic, date_parts,
-    date_text, object, regex, set, text, transcendental,
+    Budget, Computed, arithmetic, array, bits, convert, date, date_arithmetic, date_parts, date_text, object, regex,
+    set, text, transcendental,
 };
 use crate::error::Result;
 
@@ -33,23 +33,11 @@ pub(super) enum Operands {
 pub(super) const MANY: usize = usize::MAX;
 
 pub(super) const fn list(name: &'static str, least: usize, most: usize, call: Call) -> Function {
-    Function {
-        name,
-        operands: Operands::List(least, most),
-        call,
-    }
+    Function { name, operands: Operands::List(least, most), call }
 }
 
-pub(super) const fn named(
-    name: &'static str,
-    members: &'static [(&'static str, bool)],
-    call: Call,
-) -> Function {
-    Function {
-        name,
-        operands: Operands::Named(members),
-        call,
-    }
+pub(super) const fn named(name: &'static str, members: &'static [(&'static str, bool)], call: Call) -> Function {
+    Function { name, operands: Operands::Named(members), call }
 }
 
 pub(super) fn find(name: &str) -> Option<&'static Function> {
@@ -69,8 +57,5 @@ pub(super) fn find(name: &str) -> Option<&'static Function> {
         &transcendental::FUNCTIONS,
         &super::percentile::FUNCTIONS,
     ];
-    tables
-        .into_iter()
-        .flatten()
-        .find(|function| function.name == name)
+    tables.into_iter().flatten().find(|function| function.name == name)
 }

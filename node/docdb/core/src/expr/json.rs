@@ -12,19 +12,10 @@ use crate::value::arithmetic::integer_result;
 
 /// Parses one JSON value. Each value takes one step of the budget.
 pub(super) fn parse(name: &str, text: &str, budget: &mut Budget) -> Result<RawBson> {
-    let mut reader = Reader {
-        name,
-        length: text.len(),
-        rest: text,
-        budget,
-    };
+    let mut reader = Reader { name, length: text.len(), rest: text, budget };
     let value = reader.value(1)?;
     reader.skip_space();
-    if reader.rest.is_empty() {
-        Ok(value)
-    } else {
-        Err(reader.invalid())
-    }
+    if reader.rest.is_empty() { Ok(value) } else { Err(reader.invalid()) }
 }
 
 struct Reader<'a> {
@@ -55,11 +46,7 @@ impl Reader<'_> {
     }
 
     fn expect(&mut self, token: &str) -> Result<()> {
-        if self.eat(token) {
-            Ok(())
-        } else {
-            Err(self.invalid())
-        }
+        if self.eat(token) { Ok(()) } else { Err(self.invalid()) }
     }
 
     fn value(&mut self, depth: usize) -> Result<RawBson> {
@@ -158,22 +145,16 @@ impl Reader<'_> {
     }
 
     fn code_unit(&mut self) -> Option<u16> {
-        (0..4).try_fold(0, |unit, _| {
-            Some(unit << 4 | self.next()?.to_digit(16)? as u16)
-        })
+        (0..4).try_fold(0, |unit, _| Some(unit << 4 | self.next()?.to_digit(16)? as u16))
     }
 
     /// An integer takes the narrowest type that holds it.
     fn number(&mut self) -> Option<RawBson> {
         let is_digit = |next: char| next.is_ascii_digit();
-        let rest = self
-            .rest
-            .trim_start_matches(|next| is_digit(next) || "+-.eE".contains(next));
+        let rest = self.rest.trim_start_matches(|next| is_digit(next) || "+-.eE".contains(next));
         let text = &self.rest[..self.rest.len() - rest.len()];
         let digits = text.strip_prefix('-').unwrap_or(text);
-        let has_leading_zero = digits
-            .strip_prefix('0')
-            .is_some_and(|rest| rest.starts_with(is_digit));
+        let has_leading_zero = digits.strip_prefix('0').is_some_and(|rest| rest.starts_with(is_digit));
         if has_leading_zero || !digits.split('.').all(|part| part.starts_with(is_digit)) {
             return None;
         }

@@ -38,8 +38,7 @@ fn check(cases: &str) {
             _ => false,
         };
         if !agrees {
-            let found =
-                found.map(|found| found.map(|found| Bson::try_from(found).unwrap().to_string()));
+            let found = found.map(|found| found.map(|found| Bson::try_from(found).unwrap().to_string()));
             failures.push(format!("{case}\n    found {found:?}"));
         }
     }
@@ -88,24 +87,12 @@ fn stated_differences() {
 fn unsupported_operators_are_refused_by_name() {
     for (expression, words) in [
         (rawbson!({ "$function": {} }), "'$function' runs JavaScript"),
-        (
-            rawbson!({ "$accumulator": {} }),
-            "'$accumulator' runs JavaScript",
-        ),
+        (rawbson!({ "$accumulator": {} }), "'$accumulator' runs JavaScript"),
         (rawbson!({ "$where": "true" }), "'$where' runs JavaScript"),
         (rawbson!({ "$toDecimal": 1 }), "decimal128"),
-        (
-            rawbson!({ "$convert": { "input": 1, "to": "decimal", "onError": 0 } }),
-            "decimal",
-        ),
-        (
-            rawbson!({ "$convert": { "input": [1], "to": "binData", "onError": 0 } }),
-            "vectors",
-        ),
-        (
-            rawbson!({ "$convert": { "input": 1, "to": "string", "base": 2 } }),
-            "base",
-        ),
+        (rawbson!({ "$convert": { "input": 1, "to": "decimal", "onError": 0 } }), "decimal"),
+        (rawbson!({ "$convert": { "input": [1], "to": "binData", "onError": 0 } }), "vectors"),
+        (rawbson!({ "$convert": { "input": 1, "to": "string", "base": 2 } }), "base"),
     ] {
         let error = evaluate(&expression).unwrap_err();
         assert_eq!(error.code, ErrorCode::InvalidOperator, "{error}");
@@ -123,22 +110,11 @@ fn work_is_bounded() {
         rawbson!({ "$convert": { "input": [escaped], "to": "string", "onError": 0 } }),
         rawbson!({ "$toArray": format!("[{}1]", "1,".repeat(1 << 20)) }),
     ] {
-        assert_eq!(
-            evaluate(&expression).unwrap_err().code,
-            ErrorCode::ExceedBudget
-        );
+        assert_eq!(evaluate(&expression).unwrap_err().code, ErrorCode::ExceedBudget);
     }
     let nested = rawbson!({ "$reduce": { "input": { "$range": [0, 200] }, "initialValue": 1, "in": ["$$value"] } });
-    for expression in [
-        rawbson!({ "$toString": nested }),
-        rawbson!({ "$toArray": "[".repeat(100_000) }),
-    ] {
-        assert!(
-            evaluate(&expression)
-                .unwrap_err()
-                .message
-                .contains("100 levels")
-        );
+    for expression in [rawbson!({ "$toString": nested }), rawbson!({ "$toArray": "[".repeat(100_000) })] {
+        assert!(evaluate(&expression).unwrap_err().message.contains("100 levels"));
     }
     let _small = crate::filter::WorkScope::of_command(0);
     let slow = rawbson!({ "$regexFind": { "input": "a".repeat(60), "regex": "(a+)+b" } });
@@ -149,15 +125,9 @@ fn draws(now_ms: i64, ordinal: u64, document: &RawDocumentBuf) -> Vec<f64> {
     let many = rawbson!({ "$map": { "input": { "$range": [0, 500] }, "in": { "$rand": {} } } });
     let both = rawbson!({ "$concatArrays": [many.clone(), many] });
     let expression = Expression::parse(both.as_raw_bson_ref(), now_ms).unwrap();
-    let values = expression
-        .with_ordinal(ordinal)
-        .evaluate(document)
-        .unwrap()
-        .unwrap();
+    let values = expression.with_ordinal(ordinal).evaluate(document).unwrap().unwrap();
     let values = values.as_array().unwrap().into_iter();
-    values
-        .map(|value| value.unwrap().as_f64().unwrap())
-        .collect()
+    values.map(|value| value.unwrap().as_f64().unwrap()).collect()
 }
 
 #[test]
@@ -166,13 +136,7 @@ fn rand_is_uniform_and_determined_by_request_and_document() {
     assert_eq!(draws(5, 0, &one), draws(5, 0, &one));
     // Logged writes depend on this value.
     assert_eq!(draws(5, 0, &one)[0], 0.647_957_515_762_599);
-    let all = [
-        draws(5, 0, &one),
-        draws(6, 0, &one),
-        draws(5, 1, &one),
-        draws(5, 0, &two),
-    ]
-    .concat();
+    let all = [draws(5, 0, &one), draws(6, 0, &one), draws(5, 1, &one), draws(5, 0, &two)].concat();
     let distinct: BTreeSet<u64> = all.iter().map(|value| value.to_bits()).collect();
     assert_eq!(distinct.len(), 4000);
     let mut tenths = [0; 10];
@@ -180,26 +144,19 @@ fn rand_is_uniform_and_determined_by_request_and_document() {
         assert!((0.0..1.0).contains(&value));
         tenths[(value * 10.0) as usize] += 1;
     }
-    assert!(
-        tenths.iter().all(|count| (320..480).contains(count)),
-        "{tenths:?}"
-    );
+    assert!(tenths.iter().all(|count| (320..480).contains(count)), "{tenths:?}");
 }
 
 #[test]
 fn dependencies_on_the_document_are_reported() {
     let parse = |expression: RawBson| Expression::parse(expression.as_raw_bson_ref(), 0).unwrap();
-    for expression in [
-        rawbson!({ "$add": [1, { "$rand": {} }] }),
-        rawbson!({ "$getField": "a" }),
-    ] {
+    for expression in [rawbson!({ "$add": [1, { "$rand": {} }] }), rawbson!({ "$getField": "a" })] {
         let expression = parse(expression);
         assert!(!expression.collect_paths(&mut Vec::new()));
         assert_eq!(expression.fold().unwrap(), None);
     }
     let sorted = rawbson!({ "$sortArray": { "input": "$a", "sortBy": 1 } });
-    let convert =
-        rawbson!({ "$convert": { "input": sorted, "to": "$b", "onError": "$c", "onNull": "$d" } });
+    let convert = rawbson!({ "$convert": { "input": sorted, "to": "$b", "onError": "$c", "onNull": "$d" } });
     let mut paths = Vec::new();
     assert!(parse(convert).collect_paths(&mut paths));
     assert_eq!(paths, ["a", "b", "c", "d"]);

@@ -15,17 +15,9 @@ pub(super) static FUNCTIONS: [Function; 8] = [
     list("$mergeObjects", 0, MANY, merge),
     list("$objectToArray", 1, 1, object_to_array),
     list("$arrayToObject", 1, 1, array_to_object),
-    named(
-        "$getField",
-        &[("field", false), ("input", false)],
-        get_field,
-    ),
+    named("$getField", &[("field", false), ("input", false)], get_field),
     named("$setField", SET, set_field),
-    named(
-        "$unsetField",
-        &[("field", false), ("input", false)],
-        set_field,
-    ),
+    named("$unsetField", &[("field", false), ("input", false)], set_field),
     list("$bsonSize", 1, 1, size),
     list("$binarySize", 1, 1, size),
 ];
@@ -95,30 +87,17 @@ fn object_to_array(name: &'static str, operands: &[Computed], _: &mut Budget) ->
 }
 
 /// From `[{k: .., v: ..}, ..]` or `[[k, v], ..]`.
-fn array_to_object(
-    name: &'static str,
-    operands: &[Computed],
-    budget: &mut Budget,
-) -> Result<Computed> {
+fn array_to_object(name: &'static str, operands: &[Computed], budget: &mut Budget) -> Result<Computed> {
     let Some(pairs) = elements(name, &operands[0])? else {
         return Ok(Some(RawBson::Null));
     };
-    let malformed_pair = || {
-        refused(
-            "'$arrayToObject' takes [{k: name, v: value}, ..] or [[name, value], ..]".to_owned(),
-        )
-    };
+    let malformed_pair =
+        || refused("'$arrayToObject' takes [{k: name, v: value}, ..] or [[name, value], ..]".to_owned());
     let mut fields = Fields::default();
     for pair in pairs {
         let (key, value) = match pair {
-            RawBsonRef::Document(pair) => (
-                pair.get("k").map_err(malformed)?,
-                pair.get("v").map_err(malformed)?,
-            ),
-            RawBsonRef::Array(pair) => (
-                pair.get(0).map_err(malformed)?,
-                pair.get(1).map_err(malformed)?,
-            ),
+            RawBsonRef::Document(pair) => (pair.get("k").map_err(malformed)?, pair.get("v").map_err(malformed)?),
+            RawBsonRef::Array(pair) => (pair.get(0).map_err(malformed)?, pair.get(1).map_err(malformed)?),
             _ => return Err(malformed_pair()),
         };
         let (Some(RawBsonRef::String(key)), Some(value)) = (key, value) else {
@@ -147,8 +126,8 @@ fn set_field(name: &'static str, operands: &[Computed], _: &mut Budget) -> Resul
     let Some(RawBson::String(field)) = &operands[0] else {
         return Err(wrong_type(name, "a name as 'field'", &operands[0]));
     };
-    let field = CString::try_from(field.as_str())
-        .map_err(|_| refused(format!("'{name}' takes a name without U+0000")))?;
+    let field =
+        CString::try_from(field.as_str()).map_err(|_| refused(format!("'{name}' takes a name without U+0000")))?;
     let document = match &operands[1] {
         Some(RawBson::Document(document)) => document,
         value if is_null(value) => return Ok(Some(RawBson::Null)),

@@ -25,13 +25,7 @@ pub(super) struct Parser<'a> {
 
 impl<'a> Parser<'a> {
     pub(super) fn new(bindings: &Bindings<'a>) -> Self {
-        Self {
-            nodes: 0,
-            depth: 0,
-            variables: Vec::new(),
-            bound: bindings.variables,
-            parts: bindings.parts,
-        }
+        Self { nodes: 0, depth: 0, variables: Vec::new(), bound: bindings.variables, parts: bindings.parts }
     }
 
     pub(super) fn node(&mut self, value: RawBsonRef<'_>) -> Result<Node> {
@@ -63,9 +57,7 @@ impl<'a> Parser<'a> {
     }
 
     fn variable(&self, text: &str) -> Result<Node> {
-        let (name, path) = text
-            .split_once('.')
-            .map_or((text, None), |(name, path)| (name, Some(path)));
+        let (name, path) = text.split_once('.').map_or((text, None), |(name, path)| (name, Some(path)));
         let path = path.map(field_path).transpose()?.unwrap_or_default();
         let variable = match name {
             "ROOT" if self.parts => Variable::Root,
@@ -115,9 +107,7 @@ impl<'a> Parser<'a> {
                 )));
             }
             if fields.iter().any(|(known, _)| known.as_str() == name) {
-                return Err(Error::invalid(format!(
-                    "the expression object has the field '{name}' twice; keep one"
-                )));
+                return Err(Error::invalid(format!("the expression object has the field '{name}' twice; keep one")));
             }
             fields.push((key.to_owned(), self.node(value)?));
         }
@@ -136,20 +126,9 @@ impl<'a> Parser<'a> {
             "$toDecimal" => Err(Error::operator(
                 "expression operator '$toDecimal' needs decimal128, which is not supported; use '$toDouble'",
             )),
-            "$and" => Ok(Node::Junction(
-                true,
-                self.operands(name, value, 0, function::MANY)?,
-            )),
-            "$or" => Ok(Node::Junction(
-                false,
-                self.operands(name, value, 0, function::MANY)?,
-            )),
-            "$ifNull" => Ok(Node::IfNull(self.operands(
-                name,
-                value,
-                2,
-                function::MANY,
-            )?)),
+            "$and" => Ok(Node::Junction(true, self.operands(name, value, 0, function::MANY)?)),
+            "$or" => Ok(Node::Junction(false, self.operands(name, value, 0, function::MANY)?)),
+            "$ifNull" => Ok(Node::IfNull(self.operands(name, value, 2, function::MANY)?)),
             "$cond" => self.cond(value),
             "$switch" => self.switch(value),
             "$let" => self.define(value),
@@ -173,10 +152,7 @@ impl<'a> Parser<'a> {
             Operands::List(least, most) => self.operands(name, value, least, most)?,
             // The short form names a field of the current document.
             Operands::Named(_) if name == "$getField" && !has_named_operands(value) => {
-                vec![
-                    self.node(value)?,
-                    Node::Variable(Variable::Current, Vec::new()),
-                ]
+                vec![self.node(value)?, Node::Variable(Variable::Current, Vec::new())]
             }
             Operands::Named(members) => {
                 let document = object_operand(name, value)?;
@@ -208,13 +184,7 @@ impl<'a> Parser<'a> {
         Ok(Node::Call(function, operands))
     }
 
-    fn operands(
-        &mut self,
-        name: &str,
-        value: RawBsonRef<'_>,
-        least: usize,
-        most: usize,
-    ) -> Result<Vec<Node>> {
+    fn operands(&mut self, name: &str, value: RawBsonRef<'_>, least: usize, most: usize) -> Result<Vec<Node>> {
         let mut nodes = Vec::new();
         match value {
             RawBsonRef::Array(array) => {
@@ -245,18 +215,10 @@ impl<'a> Parser<'a> {
 
     fn convert(&mut self, value: RawBsonRef<'_>) -> Result<Node> {
         let document = object_operand("$convert", value)?;
-        check_members(
-            "$convert",
-            document,
-            &["input", "to", "format", "byteOrder", "onError", "onNull"],
-        )?;
+        check_members("$convert", document, &["input", "to", "format", "byteOrder", "onError", "onNull"])?;
         let input = self.member("$convert", document, "input")?;
         let to = self.member("$convert", document, "to")?;
-        let mut optional = |member| {
-            member_of(document, member)?
-                .map(|value| self.node(value))
-                .transpose()
-        };
+        let mut optional = |member| member_of(document, member)?.map(|value| self.node(value)).transpose();
         Ok(Node::Convert(Box::new(Convert {
             input,
             to,
@@ -271,8 +233,7 @@ impl<'a> Parser<'a> {
         let document = object_operand("$sortArray", value)?;
         check_members("$sortArray", document, &["input", "sortBy"])?;
         let input = self.member("$sortArray", document, "input")?;
-        let sort_by =
-            member_of(document, "sortBy")?.ok_or_else(|| lacks("$sortArray", "sortBy"))?;
+        let sort_by = member_of(document, "sortBy")?.ok_or_else(|| lacks("$sortArray", "sortBy"))?;
         Ok(Node::SortArray(Box::new(input), Order::parse(sort_by)?))
     }
 
@@ -280,9 +241,7 @@ impl<'a> Parser<'a> {
         match value {
             RawBsonRef::Document(document) if document.is_empty() => Ok(Node::Random(self.nodes)),
             RawBsonRef::Array(array) if array.is_empty() => Ok(Node::Random(self.nodes)),
-            _ => Err(Error::invalid(
-                "expression operator '$rand' takes no operands; write {$rand: {}}",
-            )),
+            _ => Err(Error::invalid("expression operator '$rand' takes no operands; write {$rand: {}}")),
         }
     }
 
@@ -304,10 +263,7 @@ impl<'a> Parser<'a> {
                 }
             }
         };
-        Ok(Node::Switch(
-            vec![(condition, then)],
-            Some(Box::new(otherwise)),
-        ))
+        Ok(Node::Switch(vec![(condition, then)], Some(Box::new(otherwise))))
     }
 
     fn switch(&mut self, value: RawBsonRef<'_>) -> Result<Node> {
@@ -320,10 +276,7 @@ impl<'a> Parser<'a> {
         for branch in branches {
             let branch = object_operand("$switch", branch.map_err(malformed)?)?;
             check_members("$switch", branch, &["case", "then"])?;
-            cases.push((
-                self.member("$switch", branch, "case")?,
-                self.member("$switch", branch, "then")?,
-            ));
+            cases.push((self.member("$switch", branch, "case")?, self.member("$switch", branch, "then")?));
         }
         if cases.is_empty() {
             return Err(lacks("$switch", "branches"));
@@ -366,9 +319,7 @@ impl<'a> Parser<'a> {
         check_members("$filter", document, &["input", "as", "cond", "limit"])?;
         let input = self.member("$filter", document, "input")?;
         let name = as_name("$filter", document)?;
-        let condition = self.with(vec![name], |parser| {
-            parser.member("$filter", document, "cond")
-        })?;
+        let condition = self.with(vec![name], |parser| parser.member("$filter", document, "cond"))?;
         let limit = match member_of(document, "limit")? {
             Some(value) => Some(Box::new(self.node(value)?)),
             None => None,
@@ -383,19 +334,11 @@ impl<'a> Parser<'a> {
         let initial = self.member("$reduce", document, "initialValue")?;
         let names = vec!["value".to_owned(), "this".to_owned()];
         let body = self.with(names, |parser| parser.member("$reduce", document, "in"))?;
-        Ok(Node::Reduce(
-            Box::new(input),
-            Box::new(initial),
-            Box::new(body),
-        ))
+        Ok(Node::Reduce(Box::new(input), Box::new(initial), Box::new(body)))
     }
 
     /// Parses something in which more variables are defined.
-    fn with(
-        &mut self,
-        names: Vec<String>,
-        parse: impl FnOnce(&mut Self) -> Result<Node>,
-    ) -> Result<Node> {
+    fn with(&mut self, names: Vec<String>, parse: impl FnOnce(&mut Self) -> Result<Node>) -> Result<Node> {
         let outer = self.variables.len();
         self.variables.extend(names);
         let node = parse(self);
@@ -406,11 +349,7 @@ impl<'a> Parser<'a> {
 
 fn field_path(text: &str) -> Result<Vec<Box<str>>> {
     let parts: Vec<Box<str>> = text.split('.').map(Into::into).collect();
-    if parts.len() > PATH_PARTS_MAX
-        || parts
-            .iter()
-            .any(|part| part.is_empty() || part.starts_with('$'))
-    {
+    if parts.len() > PATH_PARTS_MAX || parts.iter().any(|part| part.is_empty() || part.starts_with('$')) {
         return Err(Error::invalid(format!(
             "'${text}' is not a field path; use '$' and a dotted path, or '$literal' for a string that begins with '$'"
         )));
@@ -420,33 +359,28 @@ fn field_path(text: &str) -> Result<Vec<Box<str>>> {
 
 fn variable_name(operator: &str, name: &str) -> Result<String> {
     let mut chars = name.chars();
-    let first = chars
-        .next()
-        .is_some_and(|first| first.is_ascii_lowercase() || !first.is_ascii());
+    let first = chars.next().is_some_and(|first| first.is_ascii_lowercase() || !first.is_ascii());
     if first && chars.all(|c| c.is_ascii_alphanumeric() || c == '_' || !c.is_ascii()) {
         return Ok(name.to_owned());
     }
-    Err(Error::invalid(format!(
-        "'{operator}': '{name}' is not a valid variable name; begin with a lower-case letter"
-    )))
+    Err(Error::invalid(format!("'{operator}': '{name}' is not a valid variable name; begin with a lower-case letter")))
 }
 
 fn as_name(operator: &str, document: &RawDocument) -> Result<String> {
     match member_of(document, "as")? {
         None => Ok("this".to_owned()),
         Some(RawBsonRef::String(name)) => variable_name(operator, name),
-        Some(other) => Err(Error::invalid(format!(
-            "'{operator}': 'as' must be a variable name, not a {}",
-            type_name(other)
-        ))),
+        Some(other) => {
+            Err(Error::invalid(format!("'{operator}': 'as' must be a variable name, not a {}", type_name(other))))
+        }
     }
 }
 
 /// Whether `value` is an object that is not an operator expression.
 fn has_named_operands(value: RawBsonRef<'_>) -> bool {
-    value.as_document().is_some_and(|document| {
-        !matches!(document.iter().next(), Some(Ok((key, _))) if key.as_str().starts_with('$'))
-    })
+    value
+        .as_document()
+        .is_some_and(|document| !matches!(document.iter().next(), Some(Ok((key, _))) if key.as_str().starts_with('$')))
 }
 
 fn object_operand<'a>(operator: &str, value: RawBsonRef<'a>) -> Result<&'a RawDocument> {

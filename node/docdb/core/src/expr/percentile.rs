@@ -12,11 +12,7 @@ use crate::value::malformed;
 
 pub(super) static FUNCTIONS: [Function; 2] = [
     named("$median", &[("input", false), ("method", false)], call),
-    named(
-        "$percentile",
-        &[("input", false), ("method", false), ("p", false)],
-        call,
-    ),
+    named("$percentile", &[("input", false), ("method", false), ("p", false)], call),
 ];
 
 /// The percentiles to compute.
@@ -29,15 +25,9 @@ pub(crate) enum Percentiles {
 
 impl Percentiles {
     /// Checks the arguments `method` and `p` of the operator `name`.
-    pub(crate) fn parse(
-        name: &str,
-        method: Option<RawBsonRef<'_>>,
-        p: Option<RawBsonRef<'_>>,
-    ) -> Result<Self> {
+    pub(crate) fn parse(name: &str, method: Option<RawBsonRef<'_>>, p: Option<RawBsonRef<'_>>) -> Result<Self> {
         if method != Some(RawBsonRef::String("approximate")) {
-            return Err(Error::invalid(format!(
-                "'method' of '{name}' must be \"approximate\""
-            )));
+            return Err(Error::invalid(format!("'method' of '{name}' must be \"approximate\"")));
         }
         if name == "$median" {
             return Ok(Self::Median);
@@ -74,18 +64,14 @@ impl Percentiles {
         };
         match self {
             Self::Median => value(0.5),
-            Self::List(fractions) => {
-                RawBson::Array(RawArrayBuf::from_iter(fractions.iter().copied().map(value)))
-            }
+            Self::List(fractions) => RawBson::Array(RawArrayBuf::from_iter(fractions.iter().copied().map(value))),
         }
     }
 }
 
 /// The value as a sample. NaN and values that are not numbers are ignored.
 pub(crate) fn sample(value: RawBsonRef<'_>) -> Option<f64> {
-    Number::of(value)
-        .map(Number::as_f64)
-        .filter(|number| !number.is_nan())
+    Number::of(value).map(Number::as_f64).filter(|number| !number.is_nan())
 }
 
 fn call(name: &'static str, operands: &[Computed], budget: &mut Budget) -> Result<Computed> {

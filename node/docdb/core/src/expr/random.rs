@@ -18,10 +18,7 @@ impl Random {
         if part.as_bytes().len() != root.as_bytes().len() {
             hasher.update(part.as_bytes());
         }
-        Self {
-            seed: hasher.finalize(),
-            drawn: 0,
-        }
+        Self { seed: hasher.finalize(), drawn: 0 }
     }
 
     /// A number in `[0, 1)` for the operator at `position` in the expression.

@@ -28,9 +28,7 @@ fn pattern_of<'a>(name: &str, operands: &'a [Computed]) -> Result<Option<(&'a st
         Some(RawBson::RegularExpression(regex)) => {
             let own = regex.options.as_str();
             if flags.is_some() && !own.is_empty() && !legacy::is_active() {
-                return Err(refused(format!(
-                    "'{name}' has flags both in 'regex' and in 'options'; remove one"
-                )));
+                return Err(refused(format!("'{name}' has flags both in 'regex' and in 'options'; remove one")));
             }
             let flags = flags.filter(|flags| !flags.is_empty()).unwrap_or(own);
             Some((regex.pattern.as_str(), flags))
@@ -52,9 +50,7 @@ fn pattern_of<'a>(name: &str, operands: &'a [Computed]) -> Result<Option<(&'a st
 
 fn is_match(name: &'static str, operands: &[Computed], _: &mut Budget) -> Result<Computed> {
     Ok(Some(RawBson::Boolean(match pattern_of(name, operands)? {
-        Some((pattern, flags)) => {
-            Pattern::compile(pattern, flags)?.matches_text(text(name, &operands[0])?)?
-        }
+        Some((pattern, flags)) => Pattern::compile(pattern, flags)?.matches_text(text(name, &operands[0])?)?,
         None => false,
     })))
 }
@@ -74,9 +70,10 @@ fn find(name: &'static str, operands: &[Computed], budget: &mut Budget) -> Resul
             // Groups can overlap, so their total size is checked before they are copied.
             let captured = found.groups.iter().flatten().map(ExactSizeIterator::len);
             budget.take(1 + found.groups.len() as u64, captured.sum())?;
-            let captures = found.groups.into_iter().map(|group| {
-                group.map_or(RawBsonRef::Null, |range| RawBsonRef::String(&input[range]))
-            });
+            let captures = found
+                .groups
+                .into_iter()
+                .map(|group| group.map_or(RawBsonRef::Null, |range| RawBsonRef::String(&input[range])));
             let entry = rawdoc! {
                 "match": &input[found.range],
                 "idx": index as i32,
@@ -95,9 +92,5 @@ fn find(name: &'static str, operands: &[Computed], budget: &mut Budget) -> Resul
             }
         }
     }
-    Ok(Some(if first_only {
-        RawBson::Null
-    } else {
-        RawBson::Array(matches)
-    }))
+    Ok(Some(if first_only { RawBson::Null } else { RawBson::Array(matches) }))
 }

@@ -23,9 +23,7 @@ pub(super) fn round(name: &'static str, operands: &[Computed], _: &mut Budget) -
             None => return Ok(Some(RawBson::Null)),
             Some(Some(place @ -20..=100)) => place as i32,
             Some(_) => {
-                return Err(refused(format!(
-                    "'{name}' takes a decimal place from -20 to 100"
-                )));
+                return Err(refused(format!("'{name}' takes a decimal place from -20 to 100")));
             }
         },
     };
@@ -36,9 +34,7 @@ pub(super) fn round(name: &'static str, operands: &[Computed], _: &mut Budget) -
         Some(Number::Double(v)) if place == 0 || legacy::is_active() => {
             Some(RawBson::Double(round_scaled(v, place, to_nearest)))
         }
-        Some(Number::Double(v)) => Some(RawBson::Double(
-            round_decimal(v, place, to_nearest).unwrap_or(v),
-        )),
+        Some(Number::Double(v)) => Some(RawBson::Double(round_decimal(v, place, to_nearest).unwrap_or(v))),
         Some(Number::Integer(_)) if place >= 0 => operands[0].clone(),
         Some(Number::Integer(v)) => {
             let unit = 10_i128.pow(place.unsigned_abs());
@@ -78,16 +74,8 @@ fn round_decimal(value: f64, place: i32, to_nearest: bool) -> Option<f64> {
 
 /// Rounds the product with a power of ten. The product is itself rounded, so it can appear to be a tie.
 fn round_scaled(value: f64, place: i32, to_nearest: bool) -> f64 {
-    let whole = if to_nearest {
-        f64::round_ties_even
-    } else {
-        f64::trunc
-    };
+    let whole = if to_nearest { f64::round_ties_even } else { f64::trunc };
     let scale = legacy_power(10.0, i64::from(place.abs()));
-    let result = if place < 0 {
-        whole(value / scale) * scale
-    } else {
-        whole(value * scale) / scale
-    };
+    let result = if place < 0 { whole(value / scale) * scale } else { whole(value * scale) / scale };
     if result.is_finite() { result } else { value }
 }

@@ -28,8 +28,7 @@ fn set_of(mut elements: Vec<RawBsonRef<'_>>) -> Set<'_> {
 }
 
 fn holds(set: &Set<'_>, value: RawBsonRef<'_>) -> bool {
-    set.binary_search_by(|candidate| compare(*candidate, value))
-        .is_ok()
+    set.binary_search_by(|candidate| compare(*candidate, value)).is_ok()
 }
 
 /// `None` for null and missing.
@@ -75,8 +74,7 @@ fn difference(name: &'static str, operands: &[Computed], _: &mut Budget) -> Resu
     if null_precedes_types(operands, &[]) {
         return Ok(Some(RawBson::Null));
     }
-    let (Some(elements), Some(without)) = (elements(name, &operands[0])?, set(name, &operands[1])?)
-    else {
+    let (Some(elements), Some(without)) = (elements(name, &operands[0])?, set(name, &operands[1])?) else {
         return Ok(Some(RawBson::Null));
     };
     let values = set_of(elements.clone());
@@ -94,13 +92,8 @@ fn difference(name: &'static str, operands: &[Computed], _: &mut Budget) -> Resu
 }
 
 fn is_subset(name: &'static str, operands: &[Computed], _: &mut Budget) -> Result<Computed> {
-    let (part, whole) = (
-        present_set(name, &operands[0])?,
-        present_set(name, &operands[1])?,
-    );
-    Ok(Some(RawBson::Boolean(
-        part.iter().all(|value| holds(&whole, *value)),
-    )))
+    let (part, whole) = (present_set(name, &operands[0])?, present_set(name, &operands[1])?);
+    Ok(Some(RawBson::Boolean(part.iter().all(|value| holds(&whole, *value)))))
 }
 
 fn equals(name: &'static str, operands: &[Computed], _: &mut Budget) -> Result<Computed> {
@@ -114,20 +107,9 @@ fn equals(name: &'static str, operands: &[Computed], _: &mut Budget) -> Result<C
     Ok(Some(RawBson::Boolean(true)))
 }
 
-fn truth_of_elements(
-    name: &'static str,
-    operands: &[Computed],
-    _: &mut Budget,
-) -> Result<Computed> {
-    let elements =
-        elements(name, &operands[0])?.ok_or_else(|| wrong_type(name, "an array", &operands[0]))?;
-    let mut truths = elements
-        .into_iter()
-        .map(|element| is_true(&Some(element.into())));
-    let holds = if name == "$anyElementTrue" {
-        truths.any(|truth| truth)
-    } else {
-        truths.all(|truth| truth)
-    };
+fn truth_of_elements(name: &'static str, operands: &[Computed], _: &mut Budget) -> Result<Computed> {
+    let elements = elements(name, &operands[0])?.ok_or_else(|| wrong_type(name, "an array", &operands[0]))?;
+    let mut truths = elements.into_iter().map(|element| is_true(&Some(element.into())));
+    let holds = if name == "$anyElementTrue" { truths.any(|truth| truth) } else { truths.all(|truth| truth) };
     Ok(Some(RawBson::Boolean(holds)))
 }

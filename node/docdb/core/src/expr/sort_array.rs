@@ -62,15 +62,9 @@ impl Order {
         rows.sort_by(|(a, _), (b, _)| {
             let mut orders = self.0.iter().zip(a.iter().zip(b)).map(|(key, (a, b))| {
                 let order = compare(*a, *b);
-                if key.descending {
-                    order.reverse()
-                } else {
-                    order
-                }
+                if key.descending { order.reverse() } else { order }
             });
-            orders
-                .find(|order| order.is_ne())
-                .unwrap_or(Ordering::Equal)
+            orders.find(|order| order.is_ne()).unwrap_or(Ordering::Equal)
         });
         Ok(array(rows.into_iter().map(|(_, element)| element)))
     }
@@ -79,10 +73,7 @@ impl Order {
 impl Key {
     fn new(path: Vec<Box<str>>, direction: RawBsonRef<'_>) -> Result<Self> {
         match Number::of(direction).and_then(Number::as_exact_i64) {
-            Some(sign @ (1 | -1)) => Ok(Self {
-                path,
-                descending: sign < 0,
-            }),
+            Some(sign @ (1 | -1)) => Ok(Self { path, descending: sign < 0 }),
             _ => Err(Error::invalid(
                 "'sortBy' of '$sortArray' has an invalid direction; specify 1, -1 or an object such as {price: -1}",
             )),

@@ -15,11 +15,7 @@ use crate::value::malformed;
 const PLAIN_EXPONENTS: std::ops::Range<i32> = -4..16;
 
 /// `$toString`
-pub(super) fn to_string(
-    name: &'static str,
-    operands: &[Computed],
-    budget: &mut Budget,
-) -> Result<Computed> {
+pub(super) fn to_string(name: &'static str, operands: &[Computed], budget: &mut Budget) -> Result<Computed> {
     let text = match &operands[0] {
         value if is_null(value) => return Ok(Some(RawBson::Null)),
         Some(value @ (RawBson::Document(_) | RawBson::Array(_))) if !legacy::is_active() => {
@@ -27,17 +23,11 @@ pub(super) fn to_string(
             write_json(value.as_raw_bson_ref(), 1, budget, &mut json)?;
             Some(json)
         }
-        value => value
-            .as_ref()
-            .and_then(|value| text_of(value.as_raw_bson_ref())),
+        value => value.as_ref().and_then(|value| text_of(value.as_raw_bson_ref())),
     };
     match text {
         Some(text) => Ok(Some(RawBson::String(text))),
-        None => Err(wrong_type(
-            name,
-            "a number, bool, date or objectId",
-            &operands[0],
-        )),
+        None => Err(wrong_type(name, "a number, bool, date or objectId", &operands[0])),
     }
 }
 
@@ -78,12 +68,7 @@ fn double(value: f64) -> String {
     value.to_string()
 }
 
-fn write_json(
-    value: RawBsonRef<'_>,
-    depth: usize,
-    budget: &Budget,
-    out: &mut String,
-) -> Result<()> {
+fn write_json(value: RawBsonRef<'_>, depth: usize, budget: &Budget, out: &mut String) -> Result<()> {
     match value {
         RawBsonRef::Document(_) | RawBsonRef::Array(_) if depth > NESTING_DEPTH_MAX => {
             return Err(refused(format!(

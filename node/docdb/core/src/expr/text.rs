@@ -52,9 +52,7 @@ fn text_or_empty(name: &'static str, operand: &Computed) -> Result<String> {
         value => value
             .as_ref()
             .map(RawBson::as_raw_bson_ref)
-            .filter(|value| {
-                Number::of(*value).is_some() || value.as_datetime().is_some() || legacy::is_active()
-            })
+            .filter(|value| Number::of(*value).is_some() || value.as_datetime().is_some() || legacy::is_active())
             .and_then(text_of)
             .ok_or_else(|| wrong_type(name, "strings", operand)),
     }
@@ -80,20 +78,12 @@ fn concat(name: &'static str, operands: &[Computed], _: &mut Budget) -> Result<C
 
 fn change_case(name: &'static str, operands: &[Computed], _: &mut Budget) -> Result<Computed> {
     let text = text_or_empty(name, &operands[0])?;
-    string(if name == "$toLower" {
-        text.to_ascii_lowercase()
-    } else {
-        text.to_ascii_uppercase()
-    })
+    string(if name == "$toLower" { text.to_ascii_lowercase() } else { text.to_ascii_uppercase() })
 }
 
 fn length(name: &'static str, operands: &[Computed], _: &mut Budget) -> Result<Computed> {
     let text = text(name, &operands[0])?;
-    let length = if name == "$strLenCP" {
-        text.chars().count()
-    } else {
-        text.len()
-    };
+    let length = if name == "$strLenCP" { text.chars().count() } else { text.len() };
     Ok(Some(RawBson::Int32(length as i32)))
 }
 
@@ -104,8 +94,7 @@ fn whole(name: &str, operand: &Computed) -> Result<i64> {
 }
 
 fn position(name: &str, operand: &Computed) -> Result<usize> {
-    usize::try_from(whole(name, operand)?)
-        .map_err(|_| refused(format!("'{name}' takes non-negative positions")))
+    usize::try_from(whole(name, operand)?).map_err(|_| refused(format!("'{name}' takes non-negative positions")))
 }
 
 fn substring_bytes(name: &'static str, operands: &[Computed], _: &mut Budget) -> Result<Computed> {
@@ -116,25 +105,17 @@ fn substring_bytes(name: &'static str, operands: &[Computed], _: &mut Budget) ->
         return string("");
     };
     // A negative length means the rest.
-    let end = usize::try_from(length).map_or(text.len(), |length| {
-        start.saturating_add(length).min(text.len())
-    });
+    let end = usize::try_from(length).map_or(text.len(), |length| start.saturating_add(length).min(text.len()));
     if start >= text.len() {
         return string("");
     }
     match text.get(start..end) {
         Some(part) => string(part),
-        None => Err(refused(format!(
-            "'{name}' would split a multi-byte character; use '$substrCP'"
-        ))),
+        None => Err(refused(format!("'{name}' would split a multi-byte character; use '$substrCP'"))),
     }
 }
 
-fn substring_code_points(
-    name: &'static str,
-    operands: &[Computed],
-    _: &mut Budget,
-) -> Result<Computed> {
+fn substring_code_points(name: &'static str, operands: &[Computed], _: &mut Budget) -> Result<Computed> {
     let text = text_or_empty(name, &operands[0])?;
     let start = position(name, &operands[1])?;
     let length = position(name, &operands[2])?;
@@ -147,27 +128,14 @@ fn index_of(name: &'static str, operands: &[Computed], _: &mut Budget) -> Result
     }
     let (text, sought) = (text(name, &operands[0])?, text(name, &operands[1])?);
     let code_points = name == "$indexOfCP";
-    let length = if code_points {
-        text.chars().count()
-    } else {
-        text.len()
-    };
-    let start = operands
-        .get(2)
-        .map_or(Ok(0), |start| position(name, start))?;
-    let end = operands
-        .get(3)
-        .map_or(Ok(length), |end| position(name, end))?
-        .min(length);
+    let length = if code_points { text.chars().count() } else { text.len() };
+    let start = operands.get(2).map_or(Ok(0), |start| position(name, start))?;
+    let end = operands.get(3).map_or(Ok(length), |end| position(name, end))?.min(length);
     if start > end {
         return Ok(Some(RawBson::Int32(-1)));
     }
     let to_bytes = |at: usize| {
-        if code_points {
-            text.char_indices().nth(at).map_or(text.len(), |(at, _)| at)
-        } else {
-            at
-        }
+        if code_points { text.char_indices().nth(at).map_or(text.len(), |(at, _)| at) } else { at }
     };
     let (start, end) = (to_bytes(start), to_bytes(end));
     let found = text.as_bytes()[start..end]
@@ -189,16 +157,10 @@ fn split(name: &'static str, operands: &[Computed], _: &mut Budget) -> Result<Co
     if separator.is_empty() {
         return Err(refused("'$split' takes a non-empty separator".to_owned()));
     }
-    Ok(Some(RawBson::Array(RawArrayBuf::from_iter(
-        text.split(separator),
-    ))))
+    Ok(Some(RawBson::Array(RawArrayBuf::from_iter(text.split(separator)))))
 }
 
-fn compare_ignoring_case(
-    name: &'static str,
-    operands: &[Computed],
-    _: &mut Budget,
-) -> Result<Computed> {
+fn compare_ignoring_case(name: &'static str, operands: &[Computed], _: &mut Budget) -> Result<Computed> {
     let a = text_or_empty(name, &operands[0])?.to_ascii_uppercase();
     let b = text_or_empty(name, &operands[1])?.to_ascii_uppercase();
     Ok(Some(RawBson::Int32(match a.cmp(&b) {
@@ -209,8 +171,7 @@ fn compare_ignoring_case(
 }
 
 fn trim(name: &'static str, operands: &[Computed], _: &mut Budget) -> Result<Computed> {
-    if is_null(&operands[0]) || (legacy::is_active() && matches!(operands[1], Some(RawBson::Null)))
-    {
+    if is_null(&operands[0]) || (legacy::is_active() && matches!(operands[1], Some(RawBson::Null))) {
         return Ok(Some(RawBson::Null));
     }
     let text_to_trim = text(name, &operands[0])?;
@@ -239,16 +200,9 @@ fn replace(name: &'static str, operands: &[Computed], budget: &mut Budget) -> Re
         }
         return Ok(Some(RawBson::Null));
     }
-    let (input, sought, replacement) = (
-        text(name, &operands[0])?,
-        text(name, &operands[1])?,
-        text(name, &operands[2])?,
-    );
-    let times = if name == "$replaceOne" {
-        1
-    } else {
-        input.matches(sought).count()
-    };
+    let (input, sought, replacement) =
+        (text(name, &operands[0])?, text(name, &operands[1])?, text(name, &operands[2])?);
+    let times = if name == "$replaceOne" { 1 } else { input.matches(sought).count() };
     // Known before it is built: many short matches and a long replacement multiply.
     budget.take(times as u64, times.saturating_mul(replacement.len()))?;
     string(input.replacen(sought, replacement, times))

@@ -41,9 +41,7 @@ fn of_one(name: &'static str, operands: &[Computed], _: &mut Budget) -> Result<C
         _ => (f64::NEG_INFINITY, f64::INFINITY),
     };
     if !value.is_nan() && !(least..=most).contains(&value) {
-        return Err(refused(format!(
-            "'{name}' takes a number from {least} to {most}"
-        )));
+        return Err(refused(format!("'{name}' takes a number from {least} to {most}")));
     }
     Ok(Some(RawBson::Double(match name {
         "$exp" => libm::exp(value),
@@ -71,26 +69,16 @@ fn logarithm(name: &'static str, operands: &[Computed], _: &mut Budget) -> Resul
     if value <= 0.0 {
         return Err(refused(format!("'{name}' takes a positive number")));
     }
-    Ok(Some(RawBson::Double(if name == "$ln" {
-        libm::log(value)
-    } else {
-        libm::log10(value)
-    })))
+    Ok(Some(RawBson::Double(if name == "$ln" { libm::log(value) } else { libm::log10(value) })))
 }
 
-fn logarithm_to_base(
-    name: &'static str,
-    operands: &[Computed],
-    _: &mut Budget,
-) -> Result<Computed> {
+fn logarithm_to_base(name: &'static str, operands: &[Computed], _: &mut Budget) -> Result<Computed> {
     let Some((value, base)) = numbers(name, operands)? else {
         return Ok(Some(RawBson::Null));
     };
     let (value, base) = (value.as_f64(), base.as_f64());
     if value <= 0.0 || base <= 0.0 || base == 1.0 {
-        return Err(refused(
-            "'$log' takes a positive number and a positive base other than 1".to_owned(),
-        ));
+        return Err(refused("'$log' takes a positive number and a positive base other than 1".to_owned()));
     }
     Ok(Some(RawBson::Double(libm::log(value) / libm::log(base))))
 }

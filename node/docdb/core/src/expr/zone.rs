@@ -91,11 +91,7 @@ impl Zone {
 
 /// Beyond the years -9999 to 9999 an offset is that of the nearest of them.
 fn instant(millis: i64) -> Timestamp {
-    let end = if millis < 0 {
-        Timestamp::MIN
-    } else {
-        Timestamp::MAX
-    };
+    let end = if millis < 0 { Timestamp::MIN } else { Timestamp::MAX };
     Timestamp::from_millisecond(millis).unwrap_or(end)
 }
 

@@ -36,20 +36,16 @@ impl BitTest {
             set.take(POSITIONS_MAX + 1).collect()
         };
         let positions = match operand {
-            RawBsonRef::Array(positions) => (positions.into_iter())
-                .map(|position| natural(position.map_err(malformed)?))
-                .collect::<Result<_>>()?,
+            RawBsonRef::Array(positions) => {
+                positions.into_iter().map(|position| natural(position.map_err(malformed)?)).collect::<Result<_>>()?
+            }
             RawBsonRef::Binary(mask) => set_in(mask.bytes),
             mask => set_in(&natural(mask)?.to_le_bytes()),
         };
         if positions.len() > POSITIONS_MAX {
             return Err(invalid(operand));
         }
-        Ok(Self {
-            positions,
-            requires_all: operator.starts_with("$bitsAll"),
-            requires_set: operator.ends_with("Set"),
-        })
+        Ok(Self { positions, requires_all: operator.starts_with("$bitsAll"), requires_set: operator.ends_with("Set") })
     }
 
     /// Only integers and binary data match. A negative integer has all higher bits set.
@@ -71,5 +67,5 @@ impl BitTest {
 }
 
 fn bit(bytes: &[u8], position: usize, beyond: bool) -> bool {
-    (bytes.get(position / 8)).map_or(beyond, |byte| byte >> (position % 8) & 1 == 1)
+    bytes.get(position / 8).map_or(beyond, |byte| byte >> (position % 8) & 1 == 1)
 }

@@ -34,11 +34,7 @@ pub struct Interval {
 impl Interval {
     /// All keys.
     pub fn all() -> Self {
-        Self {
-            start: Vec::new(),
-            end: None,
-            point: false,
-        }
+        Self { start: Vec::new(), end: None, point: false }
     }
 
     /// Whether no key is outside.
@@ -57,31 +53,15 @@ impl Interval {
         if self.point {
             return Self::of_key(flip(&self.start), true);
         }
-        let start = self
-            .end
-            .as_deref()
-            .and_then(|end| prefix_successor(flip(end)))
-            .unwrap_or_default();
-        let end = if self.start.is_empty() {
-            None
-        } else {
-            prefix_successor(flip(&self.start))
-        };
-        Self {
-            start,
-            end,
-            point: false,
-        }
+        let start = self.end.as_deref().and_then(|end| prefix_successor(flip(end))).unwrap_or_default();
+        let end = if self.start.is_empty() { None } else { prefix_successor(flip(&self.start)) };
+        Self { start, end, point: false }
     }
 
     /// All keys that begin with `prefix`.
     fn of_key(prefix: Vec<u8>, point: bool) -> Self {
         let end = prefix_successor(prefix.clone());
-        Self {
-            start: prefix,
-            end,
-            point,
-        }
+        Self { start: prefix, end, point }
     }
 
     /// The keys of the whole numbers from `low` to `high`, both included.
@@ -102,11 +82,7 @@ impl Interval {
     }
 
     fn intersection(&self, other: &Self) -> Option<Self> {
-        let (low, high) = if self.start >= other.start {
-            (self, other)
-        } else {
-            (other, self)
-        };
+        let (low, high) = if self.start >= other.start { (self, other) } else { (other, self) };
         let end = match (&self.end, &other.end) {
             (Some(a), Some(b)) => Some(a.min(b).clone()),
             (a, b) => a.as_ref().or(b.as_ref()).cloned(),
@@ -115,11 +91,7 @@ impl Interval {
             return None;
         }
         let point = low.point || (high.point && high.start == low.start);
-        Some(Self {
-            start: low.start.clone(),
-            end,
-            point,
-        })
+        Some(Self { start: low.start.clone(), end, point })
     }
 }
 
@@ -171,20 +143,14 @@ impl Ranges {
     /// Few points are better than many, points better than ranges, ranges closed at both ends better
     /// than open ones.
     fn cost(&self) -> (usize, usize) {
-        let open = self
-            .0
-            .iter()
-            .filter(|interval| interval.start.len() < 2 || interval.end.is_none())
-            .count();
+        let open = self.0.iter().filter(|interval| interval.start.len() < 2 || interval.end.is_none()).count();
         let ranges = self.0.iter().filter(|interval| !interval.point).count();
         (open * 2 + ranges, self.0.len())
     }
 
     fn holds_null(&self) -> bool {
         let null = vec![rank::NULL];
-        self.0.iter().any(|interval| {
-            interval.start <= null && interval.end.as_ref().is_none_or(|end| *end > null)
-        })
+        self.0.iter().any(|interval| interval.start <= null && interval.end.as_ref().is_none_or(|end| *end > null))
     }
 }
 
@@ -209,18 +175,14 @@ fn combine(found: Vec<Ranges>, multikey: bool) -> Ranges {
     if multikey {
         found.min_by_key(Ranges::cost).unwrap_or_else(Ranges::all)
     } else {
-        found
-            .reduce(|a, b| a.intersection(&b))
-            .unwrap_or_else(Ranges::all)
+        found.reduce(|a, b| a.intersection(&b)).unwrap_or_else(Ranges::all)
     }
 }
 
 /// Adds one set of ranges for each condition that every match satisfies.
 fn collect(node: &Node, path: &str, multikey: bool, found: &mut Vec<Ranges>) {
     match node {
-        Node::All(nodes) => nodes
-            .iter()
-            .for_each(|node| collect(node, path, multikey, found)),
+        Node::All(nodes) => nodes.iter().for_each(|node| collect(node, path, multikey, found)),
         Node::Any(nodes) => {
             let mut intervals = Vec::new();
             for node in nodes {
@@ -234,20 +196,11 @@ fn collect(node: &Node, path: &str, multikey: bool, found: &mut Vec<Ranges>) {
             }
             found.push(Ranges::union(intervals));
         }
-        Node::Field {
-            path: at,
-            condition,
-        } if at.as_str() == path => {
+        Node::Field { path: at, condition } if at.as_str() == path => {
             collect_condition(condition, at, found);
         }
-        Node::Field {
-            path: at,
-            condition,
-        } => {
-            if let Some(rest) = path
-                .strip_prefix(at.as_str())
-                .and_then(|rest| rest.strip_prefix('.'))
-            {
+        Node::Field { path: at, condition } => {
+            if let Some(rest) = path.strip_prefix(at.as_str()).and_then(|rest| rest.strip_prefix('.')) {
                 collect_inside(condition, rest, found);
             }
         }
@@ -255,9 +208,9 @@ fn collect(node: &Node, path: &str, multikey: bool, found: &mut Vec<Ranges>) {
             // Equality of whole values: a scalar is indexed as it is, and missing is not null here, so what
             // is found is only too much. An array is indexed by its elements.
             let equalities = expression.equalities().into_iter();
-            for (_, value) in equalities.filter(|(at, value)| {
-                at == path && !matches!(value, RawBsonRef::Array(_) | RawBsonRef::Undefined)
-            }) {
+            for (_, value) in equalities
+                .filter(|(at, value)| at == path && !matches!(value, RawBsonRef::Array(_) | RawBsonRef::Undefined))
+            {
                 if let Some(interval) = Interval::of_value(value) {
                     found.push(Ranges(vec![interval]));
                 }
@@ -270,15 +223,11 @@ fn collect(node: &Node, path: &str, multikey: bool, found: &mut Vec<Ranges>) {
 fn collect_condition(condition: &Condition, path: &Path, found: &mut Vec<Ranges>) {
     match condition {
         Condition::All(conditions) => {
-            conditions
-                .iter()
-                .for_each(|condition| collect_condition(condition, path, found));
+            conditions.iter().for_each(|condition| collect_condition(condition, path, found));
         }
         Condition::Not(_) => {}
         // An element selected by the path's last component is indexed as a whole, not by its elements.
-        Condition::Test(Test::AnyElement(inner))
-            if path.parts().last().is_some_and(|part| part.index.is_none()) =>
-        {
+        Condition::Test(Test::AnyElement(inner)) if path.parts().last().is_some_and(|part| part.index.is_none()) => {
             let mut element = Vec::new();
             collect_element(inner, &mut element);
             found.push(combine(element, false));
@@ -290,9 +239,7 @@ fn collect_condition(condition: &Condition, path: &Path, found: &mut Vec<Ranges>
 /// What one element of an array satisfies by itself. Its own elements are not indexed.
 fn collect_element(condition: &Condition, found: &mut Vec<Ranges>) {
     match condition {
-        Condition::All(conditions) => conditions
-            .iter()
-            .for_each(|condition| collect_element(condition, found)),
+        Condition::All(conditions) => conditions.iter().for_each(|condition| collect_element(condition, found)),
         Condition::Not(_) => {}
         Condition::Test(test) => found.push(ranges_of(test)),
     }
@@ -303,19 +250,13 @@ fn collect_element(condition: &Condition, found: &mut Vec<Ranges>) {
 fn collect_inside(condition: &Condition, rest: &str, found: &mut Vec<Ranges>) {
     match condition {
         Condition::All(conditions) => {
-            conditions
-                .iter()
-                .for_each(|condition| collect_inside(condition, rest, found));
+            conditions.iter().for_each(|condition| collect_inside(condition, rest, found));
         }
         Condition::Test(Test::AnyDocument(node)) => {
             let numbered = rest.starts_with(|first: char| first.is_ascii_digit());
             let mut inner = Vec::new();
             collect(node, rest, true, &mut inner);
-            found.extend(
-                inner
-                    .into_iter()
-                    .filter(|ranges| !numbered && !ranges.holds_null()),
-            );
+            found.extend(inner.into_iter().filter(|ranges| !numbered && !ranges.holds_null()));
         }
         _ => {}
     }
@@ -323,9 +264,7 @@ fn collect_inside(condition: &Condition, rest: &str, found: &mut Vec<Ranges>) {
 
 fn ranges_of(test: &Test) -> Ranges {
     match test {
-        Test::Equal(value) => {
-            equal_ranges(value.as_raw_bson_ref()).map_or_else(Ranges::all, Ranges::union)
-        }
+        Test::Equal(value) => equal_ranges(value.as_raw_bson_ref()).map_or_else(Ranges::all, Ranges::union),
         Test::Order(order, operand) => order_ranges(*order, operand),
         Test::In(list) => {
             let mut intervals = Vec::new();
@@ -335,9 +274,7 @@ fn ranges_of(test: &Test) -> Ranges {
                     None => return Ranges::all(),
                 }
             }
-            list.patterns()
-                .iter()
-                .for_each(|pattern| intervals.extend(pattern_ranges(pattern)));
+            list.patterns().iter().for_each(|pattern| intervals.extend(pattern_ranges(pattern)));
             Ranges::union(intervals)
         }
         Test::Matches(pattern) => Ranges::union(pattern_ranges(pattern).into()),
@@ -386,22 +323,10 @@ fn order_ranges(order: OrderTest, operand: &RawBson) -> Ranges {
                 class.start = smallest.start;
             }
             let range = match order {
-                OrderTest::Less => Interval {
-                    end: Some(point.start),
-                    ..class
-                },
-                OrderTest::LessOrEqual => Interval {
-                    end: point.end,
-                    ..class
-                },
-                OrderTest::Greater => Interval {
-                    start: point.end.unwrap_or_default(),
-                    ..class
-                },
-                OrderTest::GreaterOrEqual => Interval {
-                    start: point.start,
-                    ..class
-                },
+                OrderTest::Less => Interval { end: Some(point.start), ..class },
+                OrderTest::LessOrEqual => Interval { end: point.end, ..class },
+                OrderTest::Greater => Interval { start: point.end.unwrap_or_default(), ..class },
+                OrderTest::GreaterOrEqual => Interval { start: point.start, ..class },
             };
             let empty = range.end.as_ref().is_some_and(|end| *end <= range.start);
             Ranges(if empty { Vec::new() } else { vec![range] })
@@ -410,8 +335,5 @@ fn order_ranges(order: OrderTest, operand: &RawBson) -> Ranges {
 }
 
 fn pattern_ranges(pattern: &Pattern) -> [Interval; 2] {
-    [
-        Interval::of_key(string_prefix(&pattern.literal_prefix()), false),
-        Interval::of_rank(rank::REGEX),
-    ]
+    [Interval::of_key(string_prefix(&pattern.literal_prefix()), false), Interval::of_rank(rank::REGEX)]
 }

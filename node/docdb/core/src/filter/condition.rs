@@ -88,9 +88,7 @@ impl Condition {
     /// Whether the condition holds for the values that `path` leads to.
     pub(crate) fn matches_at(&self, document: &RawDocument, path: &Path) -> Result<bool> {
         match self {
-            Self::All(conditions) => {
-                all(conditions, |condition| condition.matches_at(document, path))
-            }
+            Self::All(conditions) => all(conditions, |condition| condition.matches_at(document, path)),
             Self::Not(condition) => Ok(!condition.matches_at(document, path)?),
             Self::Test(test) => {
                 // The most common test of a scan needs no decoded value.
@@ -173,9 +171,7 @@ impl Test {
         match (self, element) {
             (Self::AnyElement(condition), element) => condition.matches_value(Some(element)),
             (Self::AnyDocument(node), RawBsonRef::Document(document)) => node.matches(document),
-            (Self::AnyDocument(node), RawBsonRef::Array(array)) => {
-                node.matches(array_document(array)?)
-            }
+            (Self::AnyDocument(node), RawBsonRef::Array(array)) => node.matches(array_document(array)?),
             _ => Ok(false),
         }
     }
@@ -220,11 +216,7 @@ impl InList {
         values.sort_by(|a, b| compare(a.as_raw_bson_ref(), b.as_raw_bson_ref()));
         values.dedup_by(|a, b| equal(a.as_raw_bson_ref(), b.as_raw_bson_ref()));
         let has_null = values.contains(&RawBson::Null);
-        Self {
-            values,
-            patterns,
-            has_null,
-        }
+        Self { values, patterns, has_null }
     }
 
     pub(super) fn values(&self) -> impl Iterator<Item = RawBsonRef<'_>> {
@@ -239,9 +231,7 @@ impl InList {
         let Some(present) = value else {
             return Ok(self.has_null);
         };
-        let found = self
-            .values
-            .binary_search_by(|candidate| compare(candidate.as_raw_bson_ref(), present));
+        let found = self.values.binary_search_by(|candidate| compare(candidate.as_raw_bson_ref(), present));
         Ok(found.is_ok() || any(&self.patterns, |pattern| pattern.matches(value))?)
     }
 }

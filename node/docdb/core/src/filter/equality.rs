@@ -23,10 +23,7 @@ impl Filter {
         let equalities = self.equalities();
         let mut document = Document::new();
         for (i, (path, value)) in equalities.iter().enumerate() {
-            if let Some((other, _)) = equalities[..i]
-                .iter()
-                .find(|(other, _)| overlaps(path, other))
-            {
+            if let Some((other, _)) = equalities[..i].iter().find(|(other, _)| overlaps(path, other)) {
                 return Err(Error::new(
                     ErrorCode::RequestFailed,
                     format!(
@@ -36,11 +33,7 @@ impl Filter {
             }
             // A dotted path nests its value deeper than it was in the filter.
             check_at(path, *value, path.split('.').count())?;
-            insert(
-                &mut document,
-                path,
-                Bson::try_from(*value).map_err(malformed)?,
-            );
+            insert(&mut document, path, Bson::try_from(*value).map_err(malformed)?);
         }
         Ok(document)
     }
@@ -55,16 +48,10 @@ fn collect<'a>(node: &'a Node, equalities: &mut Vec<(&'a str, RawBsonRef<'a>)>) 
     }
 }
 
-fn collect_condition<'a>(
-    path: &'a str,
-    condition: &'a Condition,
-    equalities: &mut Vec<(&'a str, RawBsonRef<'a>)>,
-) {
+fn collect_condition<'a>(path: &'a str, condition: &'a Condition, equalities: &mut Vec<(&'a str, RawBsonRef<'a>)>) {
     match condition {
         Condition::All(conditions) => {
-            conditions
-                .iter()
-                .for_each(|condition| collect_condition(path, condition, equalities));
+            conditions.iter().for_each(|condition| collect_condition(path, condition, equalities));
         }
         Condition::Test(Test::Equal(value)) => {
             equalities.push((path, RawBson::as_raw_bson_ref(value)));
@@ -86,9 +73,7 @@ fn insert(document: &mut Document, path: &str, value: Bson) {
             document.insert(path, value);
         }
         Some((first, rest)) => {
-            let inner = document
-                .entry(first.to_owned())
-                .or_insert_with(|| Bson::Document(Document::new()));
+            let inner = document.entry(first.to_owned()).or_insert_with(|| Bson::Document(Document::new()));
             if let Bson::Document(inner) = inner {
                 insert(inner, rest, value);
             }

@@ -8,10 +8,7 @@ use super::{Filter, FilterContext};
 use crate::error::{Error, ErrorCode};
 
 fn parse(filter: &Document) -> Result<Filter, Error> {
-    Filter::parse(
-        &RawDocumentBuf::try_from(filter).unwrap(),
-        &FilterContext { now_ms: 1_000 },
-    )
+    Filter::parse(&RawDocumentBuf::try_from(filter).unwrap(), &FilterContext { now_ms: 1_000 })
 }
 
 /// Checks which documents of `yes` and `no` a filter matches.
@@ -20,11 +17,7 @@ fn check(filter: &Document, yes: &[Document], no: &[Document]) {
     for (documents, expected) in [(yes, true), (no, false)] {
         for document in documents {
             let raw = RawDocumentBuf::try_from(document).unwrap();
-            assert_eq!(
-                parsed.matches(&raw).unwrap(),
-                expected,
-                "{filter} on {document}"
-            );
+            assert_eq!(parsed.matches(&raw).unwrap(), expected, "{filter} on {document}");
         }
     }
 }
@@ -47,100 +40,45 @@ fn a_plain_value_is_equality() {
     check(&doc! {}, &[doc! {}, doc! { "a": 1 }], &[]);
     check(
         &doc! { "a": 1 },
-        &[
-            doc! { "a": 1 },
-            doc! { "a": 1.0 },
-            doc! { "a": 1_i64 },
-            doc! { "a": [0, 1] },
-        ],
-        &[
-            doc! {},
-            doc! { "a": "1" },
-            doc! { "a": true },
-            doc! { "a": [[1]] },
-            doc! { "b": 1 },
-        ],
+        &[doc! { "a": 1 }, doc! { "a": 1.0 }, doc! { "a": 1_i64 }, doc! { "a": [0, 1] }],
+        &[doc! {}, doc! { "a": "1" }, doc! { "a": true }, doc! { "a": [[1]] }, doc! { "b": 1 }],
     );
     check(
         &doc! { "a": { "b": 1 } },
         &[doc! { "a": { "b": 1.0 } }, doc! { "a": [{ "b": 1 }] }],
-        &[
-            doc! { "a": { "b": 1, "c": 2 } },
-            doc! { "a": { "c": 2, "b": 1 } },
-        ],
+        &[doc! { "a": { "b": 1, "c": 2 } }, doc! { "a": { "c": 2, "b": 1 } }],
     );
     check(
         &doc! { "a": [1, 2] },
         &[doc! { "a": [1, 2] }, doc! { "a": [[1, 2], 3] }],
-        &[
-            doc! { "a": [2, 1] },
-            doc! { "a": [1, 2, 3] },
-            doc! { "a": 1 },
-        ],
+        &[doc! { "a": [2, 1] }, doc! { "a": [1, 2, 3] }, doc! { "a": 1 }],
     );
-    check(
-        &doc! { "a": {} },
-        &[doc! { "a": {} }],
-        &[doc! {}, doc! { "a": { "b": 1 } }],
-    );
+    check(&doc! { "a": {} }, &[doc! { "a": {} }], &[doc! {}, doc! { "a": { "b": 1 } }]);
 }
 
 #[test]
 fn null_matches_missing_fields_but_no_missing_elements() {
     check(
         &doc! { "a.b": Bson::Null },
-        &[
-            doc! {},
-            doc! { "a": 4 },
-            doc! { "a": {} },
-            doc! { "a": { "b": null } },
-            doc! { "a": [{ "b": 3 }, {}] },
-        ],
-        &[
-            doc! { "a": [] },
-            doc! { "a": [1] },
-            doc! { "a": [[]] },
-            doc! { "a": [{ "b": 3 }] },
-        ],
+        &[doc! {}, doc! { "a": 4 }, doc! { "a": {} }, doc! { "a": { "b": null } }, doc! { "a": [{ "b": 3 }, {}] }],
+        &[doc! { "a": [] }, doc! { "a": [1] }, doc! { "a": [[]] }, doc! { "a": [{ "b": 3 }] }],
     );
     check(
         &doc! { "a": { "$ne": Bson::Null } },
         &[doc! { "a": [] }, doc! { "a": 0 }],
         &[doc! {}, doc! { "a": [1, null] }],
     );
-    check(
-        &doc! { "a": { "$gte": Bson::Null } },
-        &[doc! {}, doc! { "a": null }],
-        &[doc! { "a": 0 }],
-    );
-    check(
-        &doc! { "a": { "$gt": Bson::Null } },
-        &[],
-        &[doc! {}, doc! { "a": null }, doc! { "a": 0 }],
-    );
-    check(
-        &doc! { "a": { "$in": [Bson::Null, Bson::Int32(2)] } },
-        &[doc! {}, doc! { "a": 2 }],
-        &[doc! { "a": 1 }],
-    );
+    check(&doc! { "a": { "$gte": Bson::Null } }, &[doc! {}, doc! { "a": null }], &[doc! { "a": 0 }]);
+    check(&doc! { "a": { "$gt": Bson::Null } }, &[], &[doc! {}, doc! { "a": null }, doc! { "a": 0 }]);
+    check(&doc! { "a": { "$in": [Bson::Null, Bson::Int32(2)] } }, &[doc! {}, doc! { "a": 2 }], &[doc! { "a": 1 }]);
 }
 
 #[test]
 fn order_operators_stay_within_a_type() {
     check(
         &doc! { "a": { "$lt": 5 } },
-        &[
-            doc! { "a": 4.9 },
-            doc! { "a": [9, 1] },
-            doc! { "a": f64::NEG_INFINITY },
-        ],
-        &[
-            doc! { "a": 5 },
-            doc! { "a": "3" },
-            doc! { "a": null },
-            doc! { "a": f64::NAN },
-            doc! {},
-        ],
+        &[doc! { "a": 4.9 }, doc! { "a": [9, 1] }, doc! { "a": f64::NEG_INFINITY }],
+        &[doc! { "a": 5 }, doc! { "a": "3" }, doc! { "a": null }, doc! { "a": f64::NAN }, doc! {}],
     );
     check(
         &doc! { "a": { "$gte": "b" } },
@@ -148,26 +86,14 @@ fn order_operators_stay_within_a_type() {
         &[doc! { "a": "B" }, doc! { "a": 7 }],
     );
     let date = DateTime::from_millis;
-    check(
-        &doc! { "a": { "$gt": date(5) } },
-        &[doc! { "a": date(6) }],
-        &[doc! { "a": date(5) }, doc! { "a": 6 }],
-    );
-    check(
-        &doc! { "a": { "$lte": f64::NAN } },
-        &[doc! { "a": f64::NAN }],
-        &[doc! { "a": 0 }],
-    );
+    check(&doc! { "a": { "$gt": date(5) } }, &[doc! { "a": date(6) }], &[doc! { "a": date(5) }, doc! { "a": 6 }]);
+    check(&doc! { "a": { "$lte": f64::NAN } }, &[doc! { "a": f64::NAN }], &[doc! { "a": 0 }]);
     check(
         &doc! { "a": { "$gt": Bson::MinKey } },
         &[doc! { "a": 1 }, doc! {}, doc! { "a": "x" }],
         &[doc! { "a": Bson::MinKey }],
     );
-    check(
-        &doc! { "a": { "$gt": 1, "$lt": 5 } },
-        &[doc! { "a": 3 }, doc! { "a": [0, 9] }],
-        &[doc! { "a": [0] }],
-    );
+    check(&doc! { "a": { "$gt": 1, "$lt": 5 } }, &[doc! { "a": 3 }, doc! { "a": [0, 9] }], &[doc! { "a": [0] }]);
     // 2^53 + 1 is not a double.
     check(
         &doc! { "a": { "$gt": 9_007_199_254_740_992.0 } },
@@ -188,36 +114,12 @@ fn lists_and_their_negation() {
         &[doc! { "a": "Xy" }, doc! { "a": 1 }],
         &[doc! { "a": "yx" }],
     );
-    check(
-        &doc! { "a": { "$nin": [1, 2] } },
-        &[doc! {}, doc! { "a": 3 }],
-        &[doc! { "a": [3, 1] }],
-    );
-    check(
-        &doc! { "a": { "$in": [[]] } },
-        &[doc! { "a": [] }, doc! { "a": [[]] }],
-        &[doc! { "a": [1] }],
-    );
-    check(
-        &doc! { "a": { "$ne": 1 } },
-        &[doc! {}, doc! { "a": 2 }],
-        &[doc! { "a": [1, 2] }],
-    );
-    check(
-        &doc! { "a": { "$all": [1, 2] } },
-        &[doc! { "a": [2, 3, 1] }],
-        &[doc! { "a": [1] }, doc! { "a": 1 }],
-    );
-    check(
-        &doc! { "a": { "$all": [[1, 2]] } },
-        &[doc! { "a": [1, 2] }, doc! { "a": [[1, 2]] }],
-        &[doc! { "a": [1] }],
-    );
-    check(
-        &doc! { "a": { "$all": [] } },
-        &[],
-        &[doc! { "a": [] }, doc! {}],
-    );
+    check(&doc! { "a": { "$nin": [1, 2] } }, &[doc! {}, doc! { "a": 3 }], &[doc! { "a": [3, 1] }]);
+    check(&doc! { "a": { "$in": [[]] } }, &[doc! { "a": [] }, doc! { "a": [[]] }], &[doc! { "a": [1] }]);
+    check(&doc! { "a": { "$ne": 1 } }, &[doc! {}, doc! { "a": 2 }], &[doc! { "a": [1, 2] }]);
+    check(&doc! { "a": { "$all": [1, 2] } }, &[doc! { "a": [2, 3, 1] }], &[doc! { "a": [1] }, doc! { "a": 1 }]);
+    check(&doc! { "a": { "$all": [[1, 2]] } }, &[doc! { "a": [1, 2] }, doc! { "a": [[1, 2]] }], &[doc! { "a": [1] }]);
+    check(&doc! { "a": { "$all": [] } }, &[], &[doc! { "a": [] }, doc! {}]);
     check(
         &doc! { "a": { "$all": [{ "$elemMatch": { "b": 1 } }, { "$elemMatch": { "b": 2 } }] } },
         &[doc! { "a": [{ "b": 1 }, { "b": 2 }] }],
@@ -227,16 +129,8 @@ fn lists_and_their_negation() {
 
 #[test]
 fn arrays_sizes_and_elements() {
-    check(
-        &doc! { "a": { "$size": 2 } },
-        &[doc! { "a": [1, [2]] }],
-        &[doc! { "a": [1] }, doc! { "a": 2 }, doc! {}],
-    );
-    check(
-        &doc! { "a": { "$size": 0 } },
-        &[doc! { "a": [] }],
-        &[doc! {}, doc! { "a": [[]] }],
-    );
+    check(&doc! { "a": { "$size": 2 } }, &[doc! { "a": [1, [2]] }], &[doc! { "a": [1] }, doc! { "a": 2 }, doc! {}]);
+    check(&doc! { "a": { "$size": 0 } }, &[doc! { "a": [] }], &[doc! {}, doc! { "a": [[]] }]);
     check(
         &doc! { "a": { "$elemMatch": { "$gt": 1, "$lt": 5 } } },
         &[doc! { "a": [0, 3] }],
@@ -245,16 +139,9 @@ fn arrays_sizes_and_elements() {
     check(
         &doc! { "a": { "$elemMatch": { "b": 1, "c": { "$gt": 1 } } } },
         &[doc! { "a": [{ "b": 2, "c": 2 }, { "b": 1, "c": 3 }] }],
-        &[
-            doc! { "a": [{ "b": 1, "c": 0 }, { "b": 2, "c": 3 }] },
-            doc! { "a": { "b": 1, "c": 3 } },
-        ],
+        &[doc! { "a": [{ "b": 1, "c": 0 }, { "b": 2, "c": 3 }] }, doc! { "a": { "b": 1, "c": 3 } }],
     );
-    check(
-        &doc! { "a": { "$elemMatch": {} } },
-        &[doc! { "a": [{}] }, doc! { "a": [[]] }],
-        &[doc! { "a": [1] }],
-    );
+    check(&doc! { "a": { "$elemMatch": {} } }, &[doc! { "a": [{}] }, doc! { "a": [[]] }], &[doc! { "a": [1] }]);
     check(
         &doc! { "a": { "$elemMatch": { "$or": [{ "b": 1 }, { "b": 2 }] } } },
         &[doc! { "a": [{ "b": 2 }] }],
@@ -266,19 +153,12 @@ fn arrays_sizes_and_elements() {
 fn dotted_paths_enter_arrays_and_select_indexes() {
     check(
         &doc! { "a.b": 1 },
-        &[
-            doc! { "a": { "b": 1 } },
-            doc! { "a": [{ "b": 2 }, { "b": [1] }] },
-        ],
+        &[doc! { "a": { "b": 1 } }, doc! { "a": [{ "b": 2 }, { "b": [1] }] }],
         &[doc! { "a": [[{ "b": 1 }]] }, doc! { "a.b": 1 }],
     );
     check(
         &doc! { "a.1": 2 },
-        &[
-            doc! { "a": [1, 2] },
-            doc! { "a": { "1": 2 } },
-            doc! { "a": [{ "1": 2 }] },
-        ],
+        &[doc! { "a": [1, 2] }, doc! { "a": { "1": 2 } }, doc! { "a": [{ "1": 2 }] }],
         &[doc! { "a": [2, 1] }, doc! { "a": [5, [2, 4]] }],
     );
     check(
@@ -286,89 +166,45 @@ fn dotted_paths_enter_arrays_and_select_indexes() {
         &[doc! { "a": [{ "b": 1 }] }, doc! { "a": [[{ "b": 1 }]] }],
         &[doc! { "a": [0, { "b": 1 }] }],
     );
-    check(
-        &doc! { "a.01": 2 },
-        &[doc! { "a": { "01": 2 } }],
-        &[doc! { "a": [1, 2] }],
-    );
+    check(&doc! { "a.01": 2 }, &[doc! { "a": { "01": 2 } }], &[doc! { "a": [1, 2] }]);
 }
 
 #[test]
 fn existence_types_and_remainders() {
-    check(
-        &doc! { "a": { "$exists": true } },
-        &[doc! { "a": null }, doc! { "a": [] }],
-        &[doc! {}],
-    );
+    check(&doc! { "a": { "$exists": true } }, &[doc! { "a": null }, doc! { "a": [] }], &[doc! {}]);
     check(
         &doc! { "a.b": { "$exists": false } },
         &[doc! {}, doc! { "a": [1] }, doc! { "a": 1 }],
         &[doc! { "a": [{}, { "b": 1 }] }],
     );
-    check(
-        &doc! { "a": { "$exists": 0 } },
-        &[doc! {}],
-        &[doc! { "a": 1 }],
-    );
+    check(&doc! { "a": { "$exists": 0 } }, &[doc! {}], &[doc! { "a": 1 }]);
     check(
         &doc! { "a": { "$type": "string" } },
         &[doc! { "a": "" }, doc! { "a": [1, "x"] }],
         &[doc! { "a": 1 }, doc! {}],
     );
-    check(
-        &doc! { "a": { "$type": ["number", 10] } },
-        &[doc! { "a": 1_i64 }, doc! { "a": null }],
-        &[doc! { "a": "x" }],
-    );
-    check(
-        &doc! { "a": { "$type": "array" } },
-        &[doc! { "a": [] }, doc! { "a": [[1]] }],
-        &[doc! { "a": 1 }],
-    );
+    check(&doc! { "a": { "$type": ["number", 10] } }, &[doc! { "a": 1_i64 }, doc! { "a": null }], &[doc! { "a": "x" }]);
+    check(&doc! { "a": { "$type": "array" } }, &[doc! { "a": [] }, doc! { "a": [[1]] }], &[doc! { "a": 1 }]);
     check(
         &doc! { "a": { "$mod": [4, 1] } },
         &[doc! { "a": 5 }, doc! { "a": 5.9 }, doc! { "a": [2, 9] }],
         &[doc! { "a": 4 }, doc! { "a": "5" }, doc! { "a": f64::NAN }],
     );
-    check(
-        &doc! { "a": { "$mod": [-1, 0] } },
-        &[doc! { "a": i64::MIN }],
-        &[],
-    );
+    check(&doc! { "a": { "$mod": [-1, 0] } }, &[doc! { "a": i64::MIN }], &[]);
 }
 
 #[test]
 fn boolean_combinations() {
-    check(
-        &doc! { "$or": [{ "a": 1 }, { "b": 2 }] },
-        &[doc! { "a": 1 }, doc! { "b": 2 }],
-        &[doc! {}],
-    );
-    check(
-        &doc! { "$and": [{ "a": 1 }, { "a": 2 }] },
-        &[doc! { "a": [1, 2] }],
-        &[doc! { "a": 1 }],
-    );
-    check(
-        &doc! { "$nor": [{ "a": 1 }, { "b": 2 }] },
-        &[doc! {}],
-        &[doc! { "a": 1 }, doc! { "b": 2 }],
-    );
+    check(&doc! { "$or": [{ "a": 1 }, { "b": 2 }] }, &[doc! { "a": 1 }, doc! { "b": 2 }], &[doc! {}]);
+    check(&doc! { "$and": [{ "a": 1 }, { "a": 2 }] }, &[doc! { "a": [1, 2] }], &[doc! { "a": 1 }]);
+    check(&doc! { "$nor": [{ "a": 1 }, { "b": 2 }] }, &[doc! {}], &[doc! { "a": 1 }, doc! { "b": 2 }]);
     check(
         &doc! { "a": { "$not": { "$gt": 3 } } },
         &[doc! {}, doc! { "a": 3 }, doc! { "a": "x" }],
         &[doc! { "a": [1, 4] }],
     );
-    check(
-        &doc! { "a": { "$not": regex("^x", "") } },
-        &[doc! {}, doc! { "a": "y" }],
-        &[doc! { "a": "xy" }],
-    );
-    check(
-        &doc! { "$comment": "why", "a": { "$eq": 1, "$comment": "x" } },
-        &[doc! { "a": 1 }],
-        &[doc! { "a": 2 }],
-    );
+    check(&doc! { "a": { "$not": regex("^x", "") } }, &[doc! {}, doc! { "a": "y" }], &[doc! { "a": "xy" }]);
+    check(&doc! { "$comment": "why", "a": { "$eq": 1, "$comment": "x" } }, &[doc! { "a": 1 }], &[doc! { "a": 2 }]);
 }
 
 #[test]
@@ -378,22 +214,10 @@ fn regular_expressions() {
         &[doc! { "a": "ABcD" }, doc! { "a": [1, "abcd"] }],
         &[doc! { "a": "abd" }],
     );
-    check(
-        &doc! { "a": { "$regex": "b", "$options": "i" } },
-        &[doc! { "a": "aB" }],
-        &[doc! { "a": 1 }],
-    );
-    check(
-        &doc! { "a": { "$options": "i", "$regex": regex("b", "m") } },
-        &[doc! { "a": "aB" }],
-        &[doc! { "a": "c" }],
-    );
+    check(&doc! { "a": { "$regex": "b", "$options": "i" } }, &[doc! { "a": "aB" }], &[doc! { "a": 1 }]);
+    check(&doc! { "a": { "$options": "i", "$regex": regex("b", "m") } }, &[doc! { "a": "aB" }], &[doc! { "a": "c" }]);
     // As a value: equal to the same expression only.
-    check(
-        &doc! { "a": { "$eq": regex("b", "") } },
-        &[doc! { "a": regex("b", "") }],
-        &[doc! { "a": "b" }],
-    );
+    check(&doc! { "a": { "$eq": regex("b", "") } }, &[doc! { "a": regex("b", "") }], &[doc! { "a": "b" }]);
     check(
         &doc! { "a": regex("b", "gi") },
         &[doc! { "a": regex("b", "i") }, doc! { "a": "B" }],
@@ -403,21 +227,11 @@ fn regular_expressions() {
 
 #[test]
 fn an_expression_under_a_field_means_the_expression_alone() {
-    for filter in [
-        doc! { "$expr": { "$gt": ["$a", "$b"] } },
-        doc! { "anything": { "$expr": { "$gt": ["$a", "$b"] } } },
-    ] {
-        check(
-            &filter,
-            &[doc! { "a": 2, "b": 1 }],
-            &[doc! { "a": 1, "b": 2 }],
-        );
+    for filter in [doc! { "$expr": { "$gt": ["$a", "$b"] } }, doc! { "anything": { "$expr": { "$gt": ["$a", "$b"] } } }]
+    {
+        check(&filter, &[doc! { "a": 2, "b": 1 }], &[doc! { "a": 1, "b": 2 }]);
     }
-    check(
-        &doc! { "$expr": { "$eq": ["$$NOW", "$t"] } },
-        &[doc! { "t": DateTime::from_millis(1_000) }],
-        &[doc! {}],
-    );
+    check(&doc! { "$expr": { "$eq": ["$$NOW", "$t"] } }, &[doc! { "t": DateTime::from_millis(1_000) }], &[doc! {}]);
 }
 
 #[test]
@@ -427,54 +241,26 @@ fn what_is_unknown_or_unsupported_is_refused_by_name() {
         refused(&doc! { name: 1 }, InvalidOperator, name);
         refused(&doc! { "f": { name: 1 } }, InvalidOperator, name);
     }
-    refused(
-        &doc! { "f": { "$within": 1 } },
-        InvalidOperator,
-        "not supported",
-    );
-    refused(
-        &doc! { "f": { "$gtt": 1 } },
-        InvalidOperator,
-        "'$gtt' in field 'f'",
-    );
+    refused(&doc! { "f": { "$within": 1 } }, InvalidOperator, "not supported");
+    refused(&doc! { "f": { "$gtt": 1 } }, InvalidOperator, "'$gtt' in field 'f'");
     refused(&doc! { "$gt": 1 }, InvalidOperator, "$gt");
     refused(&doc! { "f": { "$gt": 1, "b": 2 } }, InvalidOperator, "'b'");
-    refused(
-        &doc! { "f": { "$options": "i" } },
-        InvalidOperator,
-        "$regex",
-    );
+    refused(&doc! { "f": { "$options": "i" } }, InvalidOperator, "$regex");
     refused(&doc! { "$or": [] }, InvalidParam, "$or");
     refused(&doc! { "$and": [1] }, InvalidParam, "$and");
     refused(&doc! { "f": { "$in": 1 } }, InvalidParam, "'f'");
-    refused(
-        &doc! { "f": { "$in": [{ "$gt": 1 }] } },
-        InvalidOperator,
-        "'f'",
-    );
+    refused(&doc! { "f": { "$in": [{ "$gt": 1 }] } }, InvalidOperator, "'f'");
     refused(&doc! { "f": { "$size": -1 } }, InvalidParam, "'f'");
     refused(&doc! { "f": { "$size": 1.5 } }, InvalidParam, "'f'");
     refused(&doc! { "f": { "$mod": [0, 1] } }, InvalidParam, "'f'");
     refused(&doc! { "f": { "$mod": [2] } }, InvalidParam, "'f'");
     refused(&doc! { "f": { "$type": "strnig" } }, InvalidParam, "strnig");
-    refused(
-        &doc! { "f": { "$ne": regex("x", "") } },
-        InvalidParam,
-        "'f'",
-    );
-    refused(
-        &doc! { "f": { "$gt": regex("x", "") } },
-        InvalidParam,
-        "'f'",
-    );
+    refused(&doc! { "f": { "$ne": regex("x", "") } }, InvalidParam, "'f'");
+    refused(&doc! { "f": { "$gt": regex("x", "") } }, InvalidParam, "'f'");
     refused(&doc! { "f": { "$not": 1 } }, InvalidParam, "'f'");
     refused(&doc! { "f": { "$elemMatch": 1 } }, InvalidParam, "'f'");
     refused(&doc! { "f": { "$regex": "(" } }, InvalidParam, "'f'");
-    refused(
-        &doc! { "f": { "$regex": "x", "$options": "q" } },
-        InvalidParam,
-        "'q'",
-    );
+    refused(&doc! { "f": { "$regex": "x", "$options": "q" } }, InvalidParam, "'q'");
     refused(&doc! { "$expr": { "$nope": 1 } }, InvalidOperator, "$nope");
 }
 
@@ -483,47 +269,21 @@ fn limits_are_refused() {
     let many: Vec<Document> = (0..5_000).map(|i| doc! { "a": i }).collect();
     refused(&doc! { "$or": many }, ErrorCode::InvalidParam, "conditions");
     let values: Vec<i32> = (0..70_000).collect();
-    refused(
-        &doc! { "a": { "$in": values } },
-        ErrorCode::InvalidParam,
-        "'a'",
-    );
-    refused(
-        &doc! { "a": { "$regex": "x".repeat(40_000) } },
-        ErrorCode::InvalidParam,
-        "'a'",
-    );
+    refused(&doc! { "a": { "$in": values } }, ErrorCode::InvalidParam, "'a'");
+    refused(&doc! { "a": { "$regex": "x".repeat(40_000) } }, ErrorCode::InvalidParam, "'a'");
     let patterns: Vec<Bson> = (0..100).map(|i| regex(&i.to_string(), "")).collect();
-    refused(
-        &doc! { "a": { "$in": patterns } },
-        ErrorCode::InvalidParam,
-        "regular expressions",
-    );
+    refused(&doc! { "a": { "$in": patterns } }, ErrorCode::InvalidParam, "regular expressions");
     let slow = parse(&doc! { "a": { "$regex": r"^(a|aa)+(?=b)\1$" } }).unwrap();
     let document = RawDocumentBuf::try_from(&doc! { "a": "a".repeat(200) }).unwrap();
-    assert_eq!(
-        slow.matches(&document).unwrap_err().code,
-        ErrorCode::ExceedBudget
-    );
+    assert_eq!(slow.matches(&document).unwrap_err().code, ErrorCode::ExceedBudget);
 }
 
 #[test]
 fn the_only_id_is_found() {
-    let id = |filter: Document| {
-        parse(&filter)
-            .unwrap()
-            .id_equality()
-            .map(|id| Bson::try_from(id).unwrap())
-    };
+    let id = |filter: Document| parse(&filter).unwrap().id_equality().map(|id| Bson::try_from(id).unwrap());
     assert_eq!(id(doc! { "_id": "x" }), Some(Bson::from("x")));
-    assert_eq!(
-        id(doc! { "a": 1, "_id": { "$eq": 7 } }),
-        Some(Bson::from(7))
-    );
-    assert_eq!(
-        id(doc! { "$and": [{ "a": 1 }, { "_id": "x" }] }),
-        Some(Bson::from("x"))
-    );
+    assert_eq!(id(doc! { "a": 1, "_id": { "$eq": 7 } }), Some(Bson::from(7)));
+    assert_eq!(id(doc! { "$and": [{ "a": 1 }, { "_id": "x" }] }), Some(Bson::from("x")));
     assert_eq!(id(doc! { "_id": { "$in": ["x"] } }), None);
     assert_eq!(id(doc! { "$or": [{ "_id": "x" }, { "a": 1 }] }), None);
     assert_eq!(id(doc! { "_id": { "$ne": "x" } }), None);
@@ -540,8 +300,7 @@ fn an_upsert_starts_from_the_equalities() {
         doc! { "a": 1, "b": { "c": "x" } }
     );
     assert_eq!(
-        seed(doc! { "$and": [{ "a.b": 1 }, { "a.c": 2 }], "$or": [{ "z": 1 }, { "y": 1 }] })
-            .unwrap(),
+        seed(doc! { "$and": [{ "a.b": 1 }, { "a.c": 2 }], "$or": [{ "z": 1 }, { "y": 1 }] }).unwrap(),
         doc! { "a": { "b": 1, "c": 2 } }
     );
     assert_eq!(
@@ -566,9 +325,7 @@ fn equalities_are_what_every_match_has() {
         paths.map(|(path, _)| path.to_owned()).collect::<Vec<_>>()
     };
     assert_eq!(
-        of(
-            doc! { "a": 1, "b": { "$gt": 1 }, "$and": [{ "c.d": { "$eq": "x" } }, { "e": { "$in": [5] } }] }
-        ),
+        of(doc! { "a": 1, "b": { "$gt": 1 }, "$and": [{ "c.d": { "$eq": "x" } }, { "e": { "$in": [5] } }] }),
         ["a", "c.d", "e"]
     );
     assert!(of(doc! { "$or": [{ "a": 1 }, { "a": 2 }], "b": { "$ne": 1 } }).is_empty());

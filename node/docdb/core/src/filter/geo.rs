@@ -29,12 +29,7 @@ pub(crate) enum GeoTest {
 impl GeoTest {
     /// Parses the operand of an operator on `field`.
     pub(super) fn parse(field: &str, operator: &str, value: RawBsonRef<'_>) -> Result<Self> {
-        let named = |error: Error| {
-            Error::new(
-                error.code,
-                format!("field '{field}': '{operator}': {}", error.message),
-            )
-        };
+        let named = |error: Error| Error::new(error.code, format!("field '{field}': '{operator}': {}", error.message));
         let RawBsonRef::Document(operand) = value else {
             return Err(named(Error::invalid(format!(
                 "takes an object such as {{$geometry: {{...}}}}, not a {}",
@@ -43,9 +38,7 @@ impl GeoTest {
         };
         match operator {
             "$geoWithin" => region(operand).map(Self::Within),
-            "$geoIntersects" => only(operand, &["$geometry"])
-                .and_then(|()| geometry(operand))
-                .map(Self::Intersects),
+            "$geoIntersects" => only(operand, &["$geometry"]).and_then(|()| geometry(operand)).map(Self::Intersects),
             _ => near(operand).map(Self::Near),
         }
         .map_err(named)
@@ -80,9 +73,7 @@ fn region(operand: &RawDocument) -> Result<Region> {
     }
     let geometry = geometry(operand)?;
     if geometry.polygons.is_empty() || !geometry.points.is_empty() || !geometry.lines.is_empty() {
-        return Err(Error::invalid(
-            "takes a Polygon or MultiPolygon; other geometries do not enclose an area",
-        ));
+        return Err(Error::invalid("takes a Polygon or MultiPolygon; other geometries do not enclose an area"));
     }
     Ok(Region::Polygons(geometry.polygons))
 }
@@ -90,17 +81,12 @@ fn region(operand: &RawDocument) -> Result<Region> {
 /// `[[longitude, latitude], radius in radians]`
 fn center_sphere(value: RawBsonRef<'_>) -> Result<Region> {
     let refused = || {
-        Error::invalid(
-            "'$centerSphere' takes [[longitude, latitude], radius], with a non-negative radius in radians",
-        )
+        Error::invalid("'$centerSphere' takes [[longitude, latitude], radius], with a non-negative radius in radians")
     };
     let RawBsonRef::Array(parts) = value else {
         return Err(refused());
     };
-    let parts = parts
-        .into_iter()
-        .collect::<Result<Vec<_>, _>>()
-        .map_err(malformed)?;
+    let parts = parts.into_iter().collect::<Result<Vec<_>, _>>().map_err(malformed)?;
     let [center, radius] = parts[..] else {
         return Err(refused());
     };
@@ -109,14 +95,8 @@ fn center_sphere(value: RawBsonRef<'_>) -> Result<Region> {
         RawBsonRef::Document(document) => only_point(&Geometry::parse(document)?)?,
         _ => return Err(refused()),
     };
-    let radius = Number::of(radius)
-        .map(Number::as_f64)
-        .filter(|radius| *radius >= 0.0)
-        .ok_or_else(refused)?;
-    Ok(Region::Cap(Cap {
-        center: center.at,
-        radius: radius.min(std::f64::consts::PI),
-    }))
+    let radius = Number::of(radius).map(Number::as_f64).filter(|radius| *radius >= 0.0).ok_or_else(refused)?;
+    Ok(Region::Cap(Cap { center: center.at, radius: radius.min(std::f64::consts::PI) }))
 }
 
 fn near(operand: &RawDocument) -> Result<Near> {
@@ -135,10 +115,7 @@ pub(crate) fn distance(operand: &RawDocument, name: &str) -> Result<Option<f64>>
         None | Some(RawBsonRef::Null) => Ok(None),
         Some(value) => match Number::of(value).map(Number::as_f64) {
             Some(metres) if metres >= 0.0 => Ok(Some(metres)),
-            _ => Err(Error::invalid(format!(
-                "'{name}' must be a non-negative number of metres, not {}",
-                show(value)
-            ))),
+            _ => Err(Error::invalid(format!("'{name}' must be a non-negative number of metres, not {}", show(value)))),
         },
     }
 }
@@ -146,10 +123,7 @@ pub(crate) fn distance(operand: &RawDocument, name: &str) -> Result<Option<f64>>
 fn geometry(operand: &RawDocument) -> Result<Geometry> {
     match operand.get("$geometry").map_err(malformed)? {
         Some(RawBsonRef::Document(document)) => Geometry::parse(document),
-        Some(other) => Err(Error::invalid(format!(
-            "'$geometry' must be a GeoJSON object, not a {}",
-            type_name(other)
-        ))),
+        Some(other) => Err(Error::invalid(format!("'$geometry' must be a GeoJSON object, not a {}", type_name(other)))),
         None => Err(Error::invalid("needs a '$geometry' with GeoJSON")),
     }
 }
@@ -166,11 +140,7 @@ fn only(operand: &RawDocument, known: &[&str]) -> Result<()> {
     for element in operand.iter() {
         let (name, _) = element.map_err(malformed)?;
         if !known.contains(&name.as_str()) {
-            return Err(Error::operator(format!(
-                "does not accept '{}'; use {}",
-                name.as_str(),
-                known.join(" or ")
-            )));
+            return Err(Error::operator(format!("does not accept '{}'; use {}", name.as_str(), known.join(" or "))));
         }
     }
     Ok(())
@@ -191,9 +161,7 @@ impl Filter {
     pub(crate) fn and_near(self, path: Path, near: Near) -> Result<Self> {
         let condition = Condition::Test(Test::Geo(Box::new(GeoTest::Near(near))));
         let node = Node::Field { path, condition };
-        let filter = Self {
-            root: Node::All(vec![node, self.root]),
-        };
+        let filter = Self { root: Node::All(vec![node, self.root]) };
         filter.check_near()?;
         Ok(filter)
     }
@@ -230,10 +198,7 @@ impl Filter {
 
 /// Ranges of cells as ranges of keys.
 pub(crate) fn intervals(ranges: &[(i64, i64)]) -> Result<Vec<Interval>> {
-    ranges
-        .iter()
-        .map(|(low, high)| Interval::of_numbers(*low, *high))
-        .collect()
+    ranges.iter().map(|(low, high)| Interval::of_numbers(*low, *high)).collect()
 }
 
 fn near_of(node: &Node) -> Option<(&str, &Near)> {
@@ -277,19 +242,14 @@ fn count_in(condition: &Condition) -> usize {
 fn collect<'a>(node: &'a Node, path: &str, tests: &mut Vec<&'a GeoTest>) {
     match node {
         Node::All(nodes) => nodes.iter().for_each(|node| collect(node, path, tests)),
-        Node::Field {
-            path: at,
-            condition,
-        } if at.as_str() == path => collect_in(condition, tests),
+        Node::Field { path: at, condition } if at.as_str() == path => collect_in(condition, tests),
         _ => {}
     }
 }
 
 fn collect_in<'a>(condition: &'a Condition, tests: &mut Vec<&'a GeoTest>) {
     match condition {
-        Condition::All(conditions) => conditions
-            .iter()
-            .for_each(|condition| collect_in(condition, tests)),
+        Condition::All(conditions) => conditions.iter().for_each(|condition| collect_in(condition, tests)),
         Condition::Test(Test::Geo(test)) => tests.push(test),
         _ => {}
     }

@@ -37,16 +37,9 @@ fn implies(from: &Node, to: &Node) -> bool {
         (Node::Any(branches), _) => branches.iter().all(|branch| implies(branch, to)),
         (_, Node::Any(branches)) if branches.iter().any(|branch| implies(from, branch)) => true,
         (Node::All(parts), _) => parts.iter().any(|part| implies(part, to)),
-        (
-            Node::Field {
-                path: a,
-                condition: from,
-            },
-            Node::Field {
-                path: b,
-                condition: to,
-            },
-        ) => a == b && condition_implies(from, to),
+        (Node::Field { path: a, condition: from }, Node::Field { path: b, condition: to }) => {
+            a == b && condition_implies(from, to)
+        }
         _ => false,
     }
 }
@@ -55,10 +48,9 @@ fn requires(node: &Node, path: &str) -> bool {
     match node {
         Node::All(parts) => parts.iter().any(|part| requires(part, path)),
         Node::Any(branches) => branches.iter().all(|branch| requires(branch, path)),
-        Node::Field {
-            path: at,
-            condition,
-        } => at.as_str() == path && condition_implies(condition, &Condition::Test(Test::Exists)),
+        Node::Field { path: at, condition } => {
+            at.as_str() == path && condition_implies(condition, &Condition::Test(Test::Exists))
+        }
         _ => false,
     }
 }
@@ -75,9 +67,7 @@ fn condition_implies(from: &Condition, to: &Condition) -> bool {
 fn test_implies(from: &Test, to: &Test) -> bool {
     match from {
         Test::Equal(value) => equal_implies(value.as_raw_bson_ref(), to),
-        Test::In(list) => {
-            list.patterns().is_empty() && list.values().all(|value| equal_implies(value, to))
-        }
+        Test::In(list) => list.patterns().is_empty() && list.values().all(|value| equal_implies(value, to)),
         Test::Order(order, operand) => order_implies(*order, operand.as_raw_bson_ref(), to),
         Test::Type(types) => match to {
             Test::Exists => true,
@@ -101,17 +91,12 @@ fn equal_implies(value: RawBsonRef<'_>, to: &Test) -> bool {
         value.element_type(),
         ElementType::Int32 | ElementType::Int64 | ElementType::Double | ElementType::Decimal128
     );
-    value != RawBsonRef::Null
-        && !(is_number && matches!(to, Test::Type(_)))
-        && to.matches(Some(value)).unwrap_or(false)
+    value != RawBsonRef::Null && !(is_number && matches!(to, Test::Type(_))) && to.matches(Some(value)).unwrap_or(false)
 }
 
 fn order_implies(from: OrderTest, bound: RawBsonRef<'_>, to: &Test) -> bool {
     // These bounds are passed by what is not there, or by other types.
-    if matches!(
-        bound,
-        RawBsonRef::Null | RawBsonRef::MinKey | RawBsonRef::MaxKey | RawBsonRef::Array(_)
-    ) {
+    if matches!(bound, RawBsonRef::Null | RawBsonRef::MinKey | RawBsonRef::MaxKey | RawBsonRef::Array(_)) {
         return false;
     }
     match to {
@@ -124,12 +109,11 @@ fn order_implies(from: OrderTest, bound: RawBsonRef<'_>, to: &Test) -> bool {
             let ordering = compare(bound, other);
             use OrderTest as O;
             match (from, to) {
-                (O::Greater, O::Greater | O::GreaterOrEqual)
-                | (O::GreaterOrEqual, O::GreaterOrEqual) => ordering.is_ge(),
-                (O::GreaterOrEqual, O::Greater) => ordering.is_gt(),
-                (O::Less, O::Less | O::LessOrEqual) | (O::LessOrEqual, O::LessOrEqual) => {
-                    ordering.is_le()
+                (O::Greater, O::Greater | O::GreaterOrEqual) | (O::GreaterOrEqual, O::GreaterOrEqual) => {
+                    ordering.is_ge()
                 }
+                (O::GreaterOrEqual, O::Greater) => ordering.is_gt(),
+                (O::Less, O::Less | O::LessOrEqual) | (O::LessOrEqual, O::LessOrEqual) => ordering.is_le(),
                 (O::LessOrEqual, O::Less) => ordering.is_lt(),
                 _ => false,
             }
@@ -152,15 +136,11 @@ fn check_partial(node: &Node) -> Result<()> {
 
 fn check_partial_condition(path: &str, condition: &Condition) -> Result<()> {
     match condition {
-        Condition::All(conditions) => conditions
-            .iter()
-            .try_for_each(|condition| check_partial_condition(path, condition)),
-        Condition::Test(Test::In(list)) if !list.patterns().is_empty() => {
-            Err(unusable("a regular expression"))
+        Condition::All(conditions) => {
+            conditions.iter().try_for_each(|condition| check_partial_condition(path, condition))
         }
-        Condition::Test(
-            Test::Equal(_) | Test::Order(..) | Test::In(_) | Test::Exists | Test::Type(_),
-        ) => Ok(()),
+        Condition::Test(Test::In(list)) if !list.patterns().is_empty() => Err(unusable("a regular expression")),
+        Condition::Test(Test::Equal(_) | Test::Order(..) | Test::In(_) | Test::Exists | Test::Type(_)) => Ok(()),
         Condition::Not(_) => Err(unusable("a negation")),
         Condition::Test(_) => Err(Error::operator(format!(
             "field '{path}' uses an operator that is not allowed in a partial index filter; use comparisons, '$in', '$exists: true' or '$type'"

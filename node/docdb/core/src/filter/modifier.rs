@@ -95,10 +95,7 @@ impl fmt::Display for Hint {
 /// Parses `$collation`. Returns `None` for the default order.
 pub(super) fn collation(value: RawBsonRef<'_>) -> Result<Option<Modifier>> {
     let RawBsonRef::Document(options) = value else {
-        return Err(Error::invalid(format!(
-            "'$collation' is {}; specify {{locale: \"zh\"}}",
-            show(value)
-        )));
+        return Err(Error::invalid(format!("'$collation' is {}; specify {{locale: \"zh\"}}", show(value))));
     };
     let mut modifier = None;
     for element in options {
@@ -149,10 +146,7 @@ pub(super) fn variables(
     bindings: &Bindings<'_>,
 ) -> Result<Vec<(String, Computed)>> {
     let RawBsonRef::Document(definitions) = value else {
-        return Err(Error::invalid(format!(
-            "'$let' is {}; specify an object of variables",
-            show(value)
-        )));
+        return Err(Error::invalid(format!("'$let' is {}; specify an object of variables", show(value))));
     };
     if definitions.iter().count() > VARIABLES_MAX {
         return Err(Error::invalid(format!(
@@ -172,12 +166,8 @@ pub(super) fn variables(
                 "'{name}' in '$let' is not a valid variable name; use letters, digits and '_', and begin with a lowercase letter"
             )));
         }
-        let earlier = Bindings {
-            variables: &variables,
-            ..*bindings
-        };
-        let expression =
-            Expression::parse_with(value, &earlier)?.with_ordinal(variables.len() as u64);
+        let earlier = Bindings { variables: &variables, ..*bindings };
+        let expression = Expression::parse_with(value, &earlier)?.with_ordinal(variables.len() as u64);
         let mut paths = Vec::new();
         expression.collect_paths(&mut paths);
         if let Some(path) = paths.first() {
@@ -185,8 +175,7 @@ pub(super) fn variables(
                 "variable '{name}' in '$let' reads the field '{path}'; it must not depend on a document"
             )));
         }
-        let value = expression
-            .evaluate(RawDocument::from_bytes(crate::query::EMPTY_DOCUMENT).map_err(malformed)?)?;
+        let value = expression.evaluate(RawDocument::from_bytes(crate::query::EMPTY_DOCUMENT).map_err(malformed)?)?;
         variables.push((name.to_owned(), value));
         check_references(&variables, [filter])?;
     }
@@ -213,9 +202,7 @@ impl Filter {
     /// Whether the filter has a `$collation` that changes the order of strings in a sort.
     pub fn is_collated(&self) -> bool {
         let is_collation = |node: &Node| matches!(node, Node::Modifier(Modifier::Collation));
-        let found = self
-            .root
-            .find_conjunct(&|node| is_collation(node).then_some(()));
+        let found = self.root.find_conjunct(&|node| is_collation(node).then_some(()));
         found.is_some()
     }
 

@@ -42,15 +42,8 @@ pub(crate) struct Parser<'a> {
 impl Parser<'static> {
     /// A parser for conditions that are no query: what an update or a projection says about elements of arrays.
     pub(crate) fn new(now_ms: i64) -> Self {
-        let bindings = Bindings {
-            now_ms,
-            ..Bindings::default()
-        };
-        Self {
-            may_order: false,
-            is_conjunct: false,
-            ..Self::with(bindings)
-        }
+        let bindings = Bindings { now_ms, ..Bindings::default() };
+        Self { may_order: false, is_conjunct: false, ..Self::with(bindings) }
     }
 }
 
@@ -76,15 +69,10 @@ impl<'a> Parser<'a> {
             return self.members(filter);
         };
         if std::mem::replace(&mut self.has_variables, true) {
-            return Err(Error::operator(
-                "a query can have only one '$let'; combine them",
-            ));
+            return Err(Error::operator("a query can have only one '$let'; combine them"));
         }
         let variables = modifier::variables(definitions, filter, &self.bindings)?;
-        let bindings = Bindings {
-            variables: &variables,
-            ..self.bindings
-        };
+        let bindings = Bindings { variables: &variables, ..self.bindings };
         let mut inner = Parser { bindings, ..*self };
         let node = inner.members(filter)?;
         (self.nodes, self.patterns, self.has_text) = (inner.nodes, inner.patterns, inner.has_text);
@@ -95,9 +83,7 @@ impl<'a> Parser<'a> {
     fn members(&mut self, filter: &RawDocument) -> Result<Node> {
         self.depth += 1;
         if self.depth > NESTING_DEPTH_MAX {
-            return Err(Error::invalid(format!(
-                "the filter nests deeper than {NESTING_DEPTH_MAX} levels; flatten it"
-            )));
+            return Err(Error::invalid(format!("the filter nests deeper than {NESTING_DEPTH_MAX} levels; flatten it")));
         }
         let mut nodes = Vec::new();
         for element in filter.iter() {
@@ -117,9 +103,7 @@ impl<'a> Parser<'a> {
         self.count_node()?;
         match key {
             "$text" if self.has_text => {
-                return Err(Error::operator(
-                    "a query can have only one '$text'; combine them",
-                ));
+                return Err(Error::operator("a query can have only one '$text'; combine them"));
             }
             "$text" if self.is_conjunct => {
                 self.has_text = true;
@@ -169,18 +153,14 @@ impl<'a> Parser<'a> {
             }
         }
         if nodes.is_empty() {
-            return Err(Error::invalid(format!(
-                "'{operator}' is empty; specify at least one filter"
-            )));
+            return Err(Error::invalid(format!("'{operator}' is empty; specify at least one filter")));
         }
         Ok(nodes)
     }
 
     fn expression(&mut self, value: RawBsonRef<'_>) -> Result<Node> {
         let expression = Expression::parse_with(value, &self.bindings)?;
-        Ok(Node::Expression(Box::new(
-            expression.with_ordinal(self.nodes as u64),
-        )))
+        Ok(Node::Expression(Box::new(expression.with_ordinal(self.nodes as u64))))
     }
 
     fn field(&mut self, field: &str, value: RawBsonRef<'_>, nodes: &mut Vec<Node>) -> Result<()> {
@@ -197,21 +177,16 @@ impl<'a> Parser<'a> {
             }
             value => self.plain(field, value)?,
         };
-        nodes.push(Node::Field {
-            path: Path::parse(field)?,
-            condition,
-        });
+        nodes.push(Node::Field { path: Path::parse(field)?, condition });
         Ok(())
     }
 
     /// A value that is not an operator object: a regular expression to match or a value to equal.
     pub(crate) fn plain(&mut self, field: &str, value: RawBsonRef<'_>) -> Result<Condition> {
         Ok(Condition::Test(match value {
-            RawBsonRef::RegularExpression(regex) => Test::Matches(self.pattern(
-                field,
-                regex.pattern.as_str(),
-                regex.options.as_str(),
-            )?),
+            RawBsonRef::RegularExpression(regex) => {
+                Test::Matches(self.pattern(field, regex.pattern.as_str(), regex.options.as_str())?)
+            }
             value => Test::Equal(value.into()),
         }))
     }
@@ -258,9 +233,7 @@ impl<'a> Parser<'a> {
             "$gte" => order_test(field, operator, OrderTest::GreaterOrEqual, value)?,
             "$in" => Test::In(self.in_list(field, operator, value)?),
             "$nin" => {
-                return Ok(Some(not(Condition::Test(Test::In(
-                    self.in_list(field, operator, value)?,
-                )))));
+                return Ok(Some(not(Condition::Test(Test::In(self.in_list(field, operator, value)?)))));
             }
             "$all" => return self.all(field, value).map(Some),
             "$elemMatch" => self.elem_match(field, value)?,
@@ -286,9 +259,7 @@ impl<'a> Parser<'a> {
             "$regex" => Test::Matches(self.regex_operator(field, value, siblings)?),
             "$options" if siblings.get("$regex").map_err(malformed)?.is_some() => return Ok(None),
             "$options" => {
-                return Err(Error::operator(format!(
-                    "field '{field}': '$options' requires '$regex'"
-                )));
+                return Err(Error::operator(format!("field '{field}': '$options' requires '$regex'")));
             }
             "$comment" | "$expr" => return Ok(None),
             "$jsonSchema" => {
@@ -312,11 +283,7 @@ impl<'a> Parser<'a> {
             }
             match element.map_err(malformed)? {
                 RawBsonRef::RegularExpression(regex) => {
-                    patterns.push(self.pattern(
-                        field,
-                        regex.pattern.as_str(),
-                        regex.options.as_str(),
-                    )?);
+                    patterns.push(self.pattern(field, regex.pattern.as_str(), regex.options.as_str())?);
                 }
                 RawBsonRef::Document(document) if is_operator_document(document)? => {
                     return Err(Error::operator(format!(
@@ -333,9 +300,7 @@ impl<'a> Parser<'a> {
         let mut conditions = Vec::new();
         for element in array_operand("$all", Some(field), value)? {
             if conditions.len() >= IN_VALUES_MAX {
-                return Err(Error::invalid(format!(
-                    "field '{field}': '$all' lists more than {IN_VALUES_MAX} values"
-                )));
+                return Err(Error::invalid(format!("field '{field}': '$all' lists more than {IN_VALUES_MAX} values")));
             }
             conditions.push(match element.map_err(malformed)? {
                 RawBsonRef::Document(document) if is_operator_document(document)? => {
@@ -355,11 +320,7 @@ impl<'a> Parser<'a> {
             });
         }
         // An empty list is satisfied by nothing, unlike an empty conjunction.
-        Ok(if conditions.is_empty() {
-            not(Condition::All(conditions))
-        } else {
-            Condition::All(conditions)
-        })
+        Ok(if conditions.is_empty() { not(Condition::All(conditions)) } else { Condition::All(conditions) })
     }
 
     /// The operand of `$elemMatch`: operators on the element itself, or a filter on it as a document.
@@ -371,10 +332,7 @@ impl<'a> Parser<'a> {
             )));
         };
         let logical = match document.iter_elements().next() {
-            Some(first) => matches!(
-                first.map_err(malformed)?.key().as_str(),
-                "$and" | "$or" | "$nor" | "$expr"
-            ),
+            Some(first) => matches!(first.map_err(malformed)?.key().as_str(), "$and" | "$or" | "$nor" | "$expr"),
             None => true,
         };
         if !logical && is_operator_document(document)? {
@@ -396,12 +354,7 @@ impl<'a> Parser<'a> {
         }
     }
 
-    fn regex_operator(
-        &mut self,
-        field: &str,
-        value: RawBsonRef<'_>,
-        siblings: &RawDocument,
-    ) -> Result<Pattern> {
+    fn regex_operator(&mut self, field: &str, value: RawBsonRef<'_>, siblings: &RawDocument) -> Result<Pattern> {
         let options = match siblings.get("$options").map_err(malformed)? {
             None => None,
             Some(RawBsonRef::String(options)) => Some(options),
@@ -413,14 +366,10 @@ impl<'a> Parser<'a> {
             }
         };
         match value {
-            RawBsonRef::String(pattern) => {
-                self.pattern(field, pattern, options.unwrap_or_default())
+            RawBsonRef::String(pattern) => self.pattern(field, pattern, options.unwrap_or_default()),
+            RawBsonRef::RegularExpression(regex) => {
+                self.pattern(field, regex.pattern.as_str(), options.unwrap_or(regex.options.as_str()))
             }
-            RawBsonRef::RegularExpression(regex) => self.pattern(
-                field,
-                regex.pattern.as_str(),
-                options.unwrap_or(regex.options.as_str()),
-            ),
             other => Err(Error::invalid(format!(
                 "field '{field}': '$regex' must be a string or a regular expression, not a {}",
                 type_name(other)
@@ -455,8 +404,7 @@ pub(crate) fn is_operator_document(document: &RawDocument) -> Result<bool> {
     Ok(match document.iter_elements().next() {
         Some(first) => {
             let first = first.map_err(malformed)?;
-            first.key().as_str().starts_with('$')
-                && !matches!(first.key().as_str(), "$ref" | "$id" | "$db")
+            first.key().as_str().starts_with('$') && !matches!(first.key().as_str(), "$ref" | "$id" | "$db")
         }
         None => false,
     })
@@ -467,42 +415,26 @@ fn not(condition: Condition) -> Condition {
 }
 
 fn unknown(operator: &str, field: Option<&str>) -> Error {
-    let place = field.map_or_else(
-        || "at the top level".to_owned(),
-        |field| format!("in field '{field}'"),
-    );
+    let place = field.map_or_else(|| "at the top level".to_owned(), |field| format!("in field '{field}'"));
     if OF_QUERY.contains(&operator) {
         Error::operator(format!(
             "'{operator}' applies to the whole query; put it at the top level of the filter, outside '$or' and '$nor'"
         ))
     } else if operator == "$search" {
-        Error::operator(format!(
-            "'$search' {place} belongs inside '$text'; write {{$text: {{$search: \"words\"}}}}"
-        ))
+        Error::operator(format!("'$search' {place} belongs inside '$text'; write {{$text: {{$search: \"words\"}}}}"))
     } else if UNSUPPORTED.contains(&operator) {
-        Error::operator(format!(
-            "query operator '{operator}' {place} is not supported; remove it"
-        ))
+        Error::operator(format!("query operator '{operator}' {place} is not supported; remove it"))
     } else {
-        Error::operator(format!(
-            "unknown query operator '{operator}' {place}; check its spelling and position"
-        ))
+        Error::operator(format!("unknown query operator '{operator}' {place}; check its spelling and position"))
     }
 }
 
-fn array_operand<'a>(
-    operator: &str,
-    field: Option<&str>,
-    value: RawBsonRef<'a>,
-) -> Result<&'a RawArray> {
+fn array_operand<'a>(operator: &str, field: Option<&str>, value: RawBsonRef<'a>) -> Result<&'a RawArray> {
     match value {
         RawBsonRef::Array(array) => Ok(array),
         other => {
             let place = field.map_or_else(String::new, |field| format!("field '{field}': "));
-            Err(Error::invalid(format!(
-                "{place}'{operator}' takes an array, not a {}",
-                type_name(other)
-            )))
+            Err(Error::invalid(format!("{place}'{operator}' takes an array, not a {}", type_name(other))))
         }
     }
 }
@@ -516,12 +448,7 @@ fn refuse_regex(field: &str, operator: &str, value: RawBsonRef<'_>) -> Result<()
     }
 }
 
-fn order_test(
-    field: &str,
-    operator: &str,
-    order: OrderTest,
-    value: RawBsonRef<'_>,
-) -> Result<Test> {
+fn order_test(field: &str, operator: &str, order: OrderTest, value: RawBsonRef<'_>) -> Result<Test> {
     refuse_regex(field, operator, value)?;
     Ok(Test::Order(order, value.into()))
 }
@@ -535,15 +462,9 @@ fn truthy(value: RawBsonRef<'_>) -> bool {
 }
 
 fn size_operand(field: &str, value: RawBsonRef<'_>) -> Result<u64> {
-    Number::of(value)
-        .and_then(Number::as_exact_i64)
-        .and_then(|size| u64::try_from(size).ok())
-        .ok_or_else(|| {
-            Error::invalid(format!(
-                "field '{field}': '$size' takes a non-negative integer, not {}",
-                show(value)
-            ))
-        })
+    Number::of(value).and_then(Number::as_exact_i64).and_then(|size| u64::try_from(size).ok()).ok_or_else(|| {
+        Error::invalid(format!("field '{field}': '$size' takes a non-negative integer, not {}", show(value)))
+    })
 }
 
 fn modulo(field: &str, value: RawBsonRef<'_>) -> Result<Test> {
@@ -571,9 +492,7 @@ pub(super) fn types(field: &str, value: RawBsonRef<'_>) -> Result<Vec<ElementTyp
                 add_type(field, element.map_err(malformed)?, &mut types)?;
             }
             if types.is_empty() {
-                return Err(Error::invalid(format!(
-                    "field '{field}': '$type' is empty; specify at least one type"
-                )));
+                return Err(Error::invalid(format!("field '{field}': '$type' is empty; specify at least one type")));
             }
         }
         value => add_type(field, value, &mut types)?,
@@ -584,25 +503,15 @@ pub(super) fn types(field: &str, value: RawBsonRef<'_>) -> Result<Vec<ElementTyp
 fn add_type(field: &str, value: RawBsonRef<'_>, types: &mut Vec<ElementType>) -> Result<()> {
     let found = match value {
         RawBsonRef::String("number") => {
-            types.extend([
-                ElementType::Int32,
-                ElementType::Int64,
-                ElementType::Double,
-                ElementType::Decimal128,
-            ]);
+            types.extend([ElementType::Int32, ElementType::Int64, ElementType::Double, ElementType::Decimal128]);
             return Ok(());
         }
         RawBsonRef::String(alias) => type_of_alias(alias),
-        value => Number::of(value)
-            .and_then(Number::as_exact_i64)
-            .and_then(|code| match code {
-                -1 => Some(ElementType::MinKey),
-                127 => Some(ElementType::MaxKey),
-                code => u8::try_from(code)
-                    .ok()
-                    .filter(|code| *code != 0 && *code < 127)
-                    .and_then(ElementType::from),
-            }),
+        value => Number::of(value).and_then(Number::as_exact_i64).and_then(|code| match code {
+            -1 => Some(ElementType::MinKey),
+            127 => Some(ElementType::MaxKey),
+            code => u8::try_from(code).ok().filter(|code| *code != 0 && *code < 127).and_then(ElementType::from),
+        }),
     };
     types.push(found.ok_or_else(|| {
         Error::invalid(format!(
@@ -644,10 +553,7 @@ fn type_of_alias(alias: &str) -> Option<ElementType> {
 pub(crate) fn show(value: RawBsonRef<'_>) -> String {
     const SHOWN_CHARS_MAX: usize = 40;
     match value {
-        RawBsonRef::String(text) => format!(
-            "\"{}\"",
-            text.chars().take(SHOWN_CHARS_MAX).collect::<String>()
-        ),
+        RawBsonRef::String(text) => format!("\"{}\"", text.chars().take(SHOWN_CHARS_MAX).collect::<String>()),
         RawBsonRef::Int32(v) => v.to_string(),
         RawBsonRef::Int64(v) => v.to_string(),
         RawBsonRef::Double(v) => v.to_string(),

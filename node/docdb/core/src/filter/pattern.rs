@@ -92,11 +92,7 @@ impl Flags {
 
     /// The pattern with the flags that its parser knows.
     fn prefix(self, pattern: &str) -> String {
-        let flags = [
-            (self.ignore_case, "(?i)"),
-            (self.multi_line, "(?m)"),
-            (self.dot_all, "(?s)"),
-        ];
+        let flags = [(self.ignore_case, "(?i)"), (self.multi_line, "(?m)"), (self.dot_all, "(?s)")];
         let set = flags.iter().filter(|(is_set, _)| *is_set);
         let mut out: String = set.map(|(_, flag)| *flag).collect();
         out.push_str(pattern);
@@ -126,11 +122,7 @@ fn charge_compilation(pattern: &str, size: u64) -> Result<()> {
         .saturating_mul(COMPILE_STEPS_PER_BYTE)
         .saturating_add(size.saturating_mul(COMPILE_STEPS_PER_STATE))
         .saturating_add(COMPILE_STEPS);
-    if work::spend(steps) {
-        Ok(())
-    } else {
-        Err(exceeded(pattern))
-    }
+    if work::spend(steps) { Ok(()) } else { Err(exceeded(pattern)) }
 }
 
 fn exceeded(pattern: &str) -> Error {
@@ -146,40 +138,28 @@ fn exceeded(pattern: &str) -> Error {
 }
 
 fn active_dialect() -> Dialect {
-    if legacy::is_active() {
-        Dialect::Legacy
-    } else {
-        Dialect::Pcre
-    }
+    if legacy::is_active() { Dialect::Legacy } else { Dialect::Pcre }
 }
 
 impl Pattern {
     /// Compiles `pattern` with the flags `i`, `m`, `s`, `x`.
     pub(crate) fn compile(pattern: &str, flags: &str) -> Result<Self> {
         let flags = Flags::parse(flags)?;
-        let compile =
-            |dialect| Matcher::compile(pattern, flags, dialect).map(|matcher| (dialect, matcher));
+        let compile = |dialect| Matcher::compile(pattern, flags, dialect).map(|matcher| (dialect, matcher));
         let (dialect, matcher) = match compile(active_dialect()) {
             // A stored schema must still load if only release 0.1.0 accepts its pattern.
             Err(error) if !legacy::is_active() => compile(Dialect::Legacy).map_err(|_| error)?,
             compiled => compiled?,
         };
         charge_compilation(pattern, matcher.size())?;
-        Ok(Self {
-            pattern: pattern.into(),
-            flags,
-            dialect,
-            matcher,
-            other: OnceLock::new(),
-        })
+        Ok(Self { pattern: pattern.into(), flags, dialect, matcher, other: OnceLock::new() })
     }
 
     /// A string that contains a match, or the same regular expression as a value.
     pub(crate) fn matches(&self, value: Option<RawBsonRef<'_>>) -> Result<bool> {
         match value {
             Some(RawBsonRef::String(text)) => self.matches_text(text),
-            Some(RawBsonRef::RegularExpression(other)) => Ok(*self.pattern
-                == *other.pattern.as_str()
+            Some(RawBsonRef::RegularExpression(other)) => Ok(*self.pattern == *other.pattern.as_str()
                 && Flags::parse(other.options.as_str()).is_ok_and(|flags| flags == self.flags)),
             _ => Ok(false),
         }
@@ -191,15 +171,8 @@ impl Pattern {
         let matcher = if dialect == self.dialect {
             &self.matcher
         } else {
-            let compile = || {
-                Matcher::compile(&self.pattern, self.flags, dialect)
-                    .ok()
-                    .map(Box::new)
-            };
-            self.other
-                .get_or_init(compile)
-                .as_deref()
-                .unwrap_or(&self.matcher)
+            let compile = || Matcher::compile(&self.pattern, self.flags, dialect).ok().map(Box::new);
+            self.other.get_or_init(compile).as_deref().unwrap_or(&self.matcher)
         };
         matcher.is_match(text).map_err(|_| exceeded(&self.pattern))
     }

@@ -6,10 +6,7 @@ use super::pattern::Pattern;
 use crate::legacy;
 
 fn matches(pattern: &str, flags: &str, text: &str) -> bool {
-    Pattern::compile(pattern, flags)
-        .unwrap()
-        .matches_text(text)
-        .unwrap()
+    Pattern::compile(pattern, flags).unwrap().matches_text(text).unwrap()
 }
 
 #[test]
@@ -84,8 +81,7 @@ fn assertions_and_references() {
 
 #[test]
 fn literal_prefixes_are_sound() {
-    let prefix =
-        |pattern: &str, flags: &str| Pattern::compile(pattern, flags).unwrap().literal_prefix();
+    let prefix = |pattern: &str, flags: &str| Pattern::compile(pattern, flags).unwrap().literal_prefix();
     assert_eq!(prefix("^abc", ""), "abc");
     assert_eq!(prefix("^abc$", ""), "abc");
     assert_eq!(prefix("^ab.c", ""), "ab");
@@ -102,14 +98,7 @@ fn literal_prefixes_are_sound() {
     assert_eq!(prefix("^ab(?#comment)*", ""), "a");
     assert_eq!(prefix(r"^\<a\>", ""), "<a>");
     assert_eq!(prefix("^中文", ""), "中文");
-    for (pattern, flags) in [
-        ("^ab|c", ""),
-        ("^ab", "i"),
-        ("^ab", "m"),
-        ("^ab", "x"),
-        ("ab", ""),
-        ("(^ab)", ""),
-    ] {
+    for (pattern, flags) in [("^ab|c", ""), ("^ab", "i"), ("^ab", "m"), ("^ab", "x"), ("ab", ""), ("(^ab)", "")] {
         assert_eq!(prefix(pattern, flags), "", "{pattern}");
     }
 }
@@ -149,18 +138,12 @@ fn a_pattern_that_only_release_0_1_0_accepts_still_compiles() {
 
 #[test]
 fn hostile_patterns_are_refused_or_bounded() {
-    for pattern in [
-        "(".repeat(16_000) + &")".repeat(16_000),
-        "(?:".repeat(10_000) + "a" + &")".repeat(10_000),
-        "[".repeat(30_000),
-    ] {
+    for pattern in
+        ["(".repeat(16_000) + &")".repeat(16_000), "(?:".repeat(10_000) + "a" + &")".repeat(10_000), "[".repeat(30_000)]
+    {
         assert!(Pattern::compile(&pattern, "").is_err());
     }
-    for pattern in [
-        "a{1000}{1000}{1000}b",
-        "(?:(?:x{1000}){1000}){1000}",
-        "(?:a?){1000}a{1000}b",
-    ] {
+    for pattern in ["a{1000}{1000}{1000}b", "(?:(?:x{1000}){1000}){1000}", "(?:a?){1000}a{1000}b"] {
         if let Ok(pattern) = Pattern::compile(pattern, "") {
             let _matched_or_refused = pattern.matches_text(&"a".repeat(2_000));
         }
@@ -169,16 +152,7 @@ fn hostile_patterns_are_refused_or_bounded() {
     assert!(!matches("^(a+)+$b", "", &text));
     let slow = Pattern::compile(r"^(?:(a|aa)+)\1(?=b)b$", "").unwrap();
     assert!(slow.matches_text(&format!("{text}bc")).is_err());
-    for pattern in [
-        r"\",
-        "(?",
-        "[a",
-        "*",
-        "(?<",
-        r"\u12",
-        r"\p{",
-        "a{9999999999}",
-    ] {
+    for pattern in [r"\", "(?", "[a", "*", "(?<", r"\u12", r"\p{", "a{9999999999}"] {
         let _refused_or_compiled = Pattern::compile(pattern, "imsx");
     }
 }

@@ -51,11 +51,7 @@ fn collect<'f>(node: &'f Node, candidates: &mut Vec<Candidate<'f>>) {
     }
 }
 
-fn collect_condition<'f>(
-    path: &'f Path,
-    condition: &'f Condition,
-    candidates: &mut Vec<Candidate<'f>>,
-) {
+fn collect_condition<'f>(path: &'f Path, condition: &'f Condition, candidates: &mut Vec<Candidate<'f>>) {
     match condition {
         Condition::All(conditions) => {
             for condition in conditions {
@@ -63,11 +59,7 @@ fn collect_condition<'f>(
             }
         }
         Condition::Not(_) => {}
-        Condition::Test(test) => candidates.push(Candidate {
-            precedence: precedence(test),
-            path,
-            tests: vec![test],
-        }),
+        Condition::Test(test) => candidates.push(Candidate { precedence: precedence(test), path, tests: vec![test] }),
     }
 }
 
@@ -84,11 +76,7 @@ fn as_in_list(branches: &[Node]) -> Option<Candidate<'_>> {
             _ => return None,
         }
     }
-    Some(Candidate {
-        precedence: IN_PRECEDENCE,
-        path: common?,
-        tests,
-    })
+    Some(Candidate { precedence: IN_PRECEDENCE, path: common?, tests })
 }
 
 fn precedence(test: &Test) -> u8 {
@@ -104,9 +92,7 @@ fn precedence(test: &Test) -> u8 {
         Test::Matches(_) => 8,
         Test::Modulo { .. } => 9,
         Test::Exists => 10,
-        Test::In(list) if list.patterns().is_empty() && list.values().count() == 1 => {
-            EQUAL_PRECEDENCE
-        }
+        Test::In(list) if list.patterns().is_empty() && list.values().count() == 1 => EQUAL_PRECEDENCE,
         Test::In(_) => IN_PRECEDENCE,
         _ => 12,
     }

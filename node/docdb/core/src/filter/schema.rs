@@ -10,9 +10,7 @@ use bson::{RawArray, RawBson, RawBsonRef, RawDocument};
 use super::parse::types;
 use super::pattern::Pattern;
 use crate::error::{Error, Result};
-use crate::limits::{
-    REGEXES_PER_FILTER_MAX, SCHEMA_DEPTH_MAX, SCHEMA_KEYWORDS_MAX, SCHEMA_UNIQUE_ITEMS_MAX,
-};
+use crate::limits::{REGEXES_PER_FILTER_MAX, SCHEMA_DEPTH_MAX, SCHEMA_KEYWORDS_MAX, SCHEMA_UNIQUE_ITEMS_MAX};
 use crate::value::compare::Number;
 use crate::value::key::encoded;
 use crate::value::{equal, malformed, type_name};
@@ -80,10 +78,7 @@ type Violation = Option<String>;
 impl Schema {
     /// Parses a schema; refuses keywords that are unknown or not supported, by name.
     pub(crate) fn parse(schema: &RawDocument) -> Result<Self> {
-        let mut parser = Parser {
-            keywords: 0,
-            patterns: 0,
-        };
+        let mut parser = Parser { keywords: 0, patterns: 0 };
         parser.schema(schema, 1)
     }
 
@@ -111,8 +106,7 @@ impl Schema {
         }
         let inner = match value {
             RawBsonRef::String(text) => {
-                if let Some(what) = count_violation(self.length, text.chars().count(), "characters")
-                {
+                if let Some(what) = count_violation(self.length, text.chars().count(), "characters") {
                     return wrong(&what);
                 }
                 if let Some(pattern) = &self.pattern
@@ -158,31 +152,17 @@ fn passed(schemas: &[Schema], path: &str, value: RawBsonRef<'_>) -> Result<usize
 }
 
 fn named(path: &str) -> String {
-    if path.is_empty() {
-        "the document".to_owned()
-    } else {
-        format!("field '{path}'")
-    }
+    if path.is_empty() { "the document".to_owned() } else { format!("field '{path}'") }
 }
 
 fn inside(path: &str, name: &str) -> String {
-    if path.is_empty() {
-        name.to_owned()
-    } else {
-        format!("{path}.{name}")
-    }
+    if path.is_empty() { name.to_owned() } else { format!("{path}.{name}") }
 }
 
-fn count_violation(
-    (least, most): (Option<u64>, Option<u64>),
-    count: usize,
-    what: &str,
-) -> Option<String> {
+fn count_violation((least, most): (Option<u64>, Option<u64>), count: usize, what: &str) -> Option<String> {
     let count = count as u64;
     match (least, most) {
-        (Some(least), _) if count < least => {
-            Some(format!("has {count} {what}, fewer than {least}"))
-        }
+        (Some(least), _) if count < least => Some(format!("has {count} {what}, fewer than {least}")),
         (_, Some(most)) if count > most => Some(format!("has {count} {what}, more than {most}")),
         _ => None,
     }
@@ -241,9 +221,7 @@ impl ObjectRules {
                     for field in fields {
                         if document.get(field).map_err(malformed)?.is_none() {
                             let (path, name) = (inside(path, field), inside(path, name));
-                            return Ok(Some(format!(
-                                "field '{path}' is missing but is required by '{name}'"
-                            )));
+                            return Ok(Some(format!("field '{path}' is missing but is required by '{name}'")));
                         }
                     }
                 }
@@ -271,9 +249,7 @@ impl ArrayRules {
                 (None, Some(place), _) => Some(place),
                 (None, None, Some(Additional::Like(schema))) => Some(&**schema),
                 (None, None, Some(Additional::None)) => {
-                    return Ok(Some(format!(
-                        "field '{at}' is an additional array element, which is not allowed"
-                    )));
+                    return Ok(Some(format!("field '{at}' is an additional array element, which is not allowed")));
                 }
                 (None, None, None) => None,
             };
@@ -333,9 +309,7 @@ struct Parser {
 impl Parser {
     fn schema(&mut self, schema: &RawDocument, depth: usize) -> Result<Schema> {
         if depth > SCHEMA_DEPTH_MAX {
-            return Err(Error::invalid(format!(
-                "the schema nests deeper than {SCHEMA_DEPTH_MAX} levels; flatten it"
-            )));
+            return Err(Error::invalid(format!("the schema nests deeper than {SCHEMA_DEPTH_MAX} levels; flatten it")));
         }
         let mut parsed = Schema::default();
         for element in schema.iter() {
@@ -351,13 +325,7 @@ impl Parser {
         Ok(parsed)
     }
 
-    fn keyword(
-        &mut self,
-        schema: &mut Schema,
-        keyword: &str,
-        value: RawBsonRef<'_>,
-        depth: usize,
-    ) -> Result<()> {
+    fn keyword(&mut self, schema: &mut Schema, keyword: &str, value: RawBsonRef<'_>, depth: usize) -> Result<()> {
         match keyword {
             "title" | "description" => {
                 text(keyword, value)?;
@@ -417,9 +385,7 @@ impl Parser {
             "oneOf" => schema.one = self.list(keyword, value, depth)?,
             "not" => schema.not = Some(Box::new(self.inner(keyword, value, depth)?)),
             "$ref" | "$schema" | "definitions" | "default" | "format" | "id" | "encrypt" => {
-                return Err(Error::operator(format!(
-                    "the schema keyword '{keyword}' is not supported; remove it"
-                )));
+                return Err(Error::operator(format!("the schema keyword '{keyword}' is not supported; remove it")));
             }
             _ => {
                 return Err(Error::operator(format!(
@@ -448,12 +414,7 @@ impl Parser {
         Ok(schemas)
     }
 
-    fn named(
-        &mut self,
-        keyword: &str,
-        value: RawBsonRef<'_>,
-        depth: usize,
-    ) -> Result<Vec<(String, Schema)>> {
+    fn named(&mut self, keyword: &str, value: RawBsonRef<'_>, depth: usize) -> Result<Vec<(String, Schema)>> {
         let mut schemas = Vec::new();
         for element in object(keyword, value)? {
             let (name, value) = element.map_err(malformed)?;
@@ -463,18 +424,11 @@ impl Parser {
         Ok(schemas)
     }
 
-    fn additional(
-        &mut self,
-        keyword: &str,
-        value: RawBsonRef<'_>,
-        depth: usize,
-    ) -> Result<Option<Additional>> {
+    fn additional(&mut self, keyword: &str, value: RawBsonRef<'_>, depth: usize) -> Result<Option<Additional>> {
         Ok(match value {
             RawBsonRef::Boolean(true) => None,
             RawBsonRef::Boolean(false) => Some(Additional::None),
-            _ => Some(Additional::Like(Box::new(
-                self.inner(keyword, value, depth)?,
-            ))),
+            _ => Some(Additional::Like(Box::new(self.inner(keyword, value, depth)?))),
         })
     }
 
@@ -495,17 +449,12 @@ fn json_types(value: RawBsonRef<'_>) -> Result<Vec<ElementType>> {
         found.extend_from_slice(match value {
             RawBsonRef::String("object") => &[ElementType::EmbeddedDocument][..],
             RawBsonRef::String("array") => &[ElementType::Array],
-            RawBsonRef::String("number") => {
-                &[ElementType::Double, ElementType::Int32, ElementType::Int64]
-            }
+            RawBsonRef::String("number") => &[ElementType::Double, ElementType::Int32, ElementType::Int64],
             RawBsonRef::String("boolean") => &[ElementType::Boolean],
             RawBsonRef::String("string") => &[ElementType::String],
             RawBsonRef::String("null") => &[ElementType::Null],
             _ => {
-                return Err(wrong(
-                    "type",
-                    "object, array, number, boolean, string or null; for others use 'bsonType'",
-                ));
+                return Err(wrong("type", "object, array, number, boolean, string or null; for others use 'bsonType'"));
             }
         });
         Ok(())
@@ -536,10 +485,7 @@ fn names(keyword: &str, value: RawBsonRef<'_>) -> Result<Vec<String>> {
 }
 
 fn owned(array: &RawArray) -> Result<Vec<RawBson>> {
-    array
-        .into_iter()
-        .map(|element| Ok(element.map_err(malformed)?.into()))
-        .collect()
+    array.into_iter().map(|element| Ok(element.map_err(malformed)?.into())).collect()
 }
 
 fn array<'a>(keyword: &str, value: RawBsonRef<'a>) -> Result<&'a RawArray> {

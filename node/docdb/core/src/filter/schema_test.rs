@@ -16,12 +16,7 @@ fn schema(schema: &Document) -> Schema {
 #[test]
 fn each_keyword_passes_and_names_what_breaks_it() {
     for (rules, good, bad, part) in [
-        (
-            doc! { "required": ["a"] },
-            doc! { "a": Bson::Null },
-            doc! { "b": 1 },
-            "field 'a' is missing",
-        ),
+        (doc! { "required": ["a"] }, doc! { "a": Bson::Null }, doc! { "b": 1 }, "field 'a' is missing"),
         (
             doc! { "properties": { "a": { "bsonType": "int" } } },
             doc! { "a": 1 },
@@ -58,24 +53,14 @@ fn each_keyword_passes_and_names_what_breaks_it() {
             doc! { "a": 1 },
             "minimum of 1",
         ),
-        (
-            doc! { "properties": { "a": { "multipleOf": 3 } } },
-            doc! { "a": 9 },
-            doc! { "a": 10 },
-            "not a multiple of 3",
-        ),
+        (doc! { "properties": { "a": { "multipleOf": 3 } } }, doc! { "a": 9 }, doc! { "a": 10 }, "not a multiple of 3"),
         (
             doc! { "properties": { "a": { "minLength": 2, "maxLength": 3 } } },
             doc! { "a": "数据库" },
             doc! { "a": "数" },
             "fewer than 2",
         ),
-        (
-            doc! { "properties": { "a": { "pattern": "^x" } } },
-            doc! { "a": "xy" },
-            doc! { "a": "y" },
-            "'pattern'",
-        ),
+        (doc! { "properties": { "a": { "pattern": "^x" } } }, doc! { "a": "xy" }, doc! { "a": "y" }, "'pattern'"),
         (
             doc! { "properties": { "a": { "items": { "type": "string" } } } },
             doc! { "a": ["x"] },
@@ -112,12 +97,7 @@ fn each_keyword_passes_and_names_what_breaks_it() {
             doc! { "b": 1 },
             "field 'b' is a int",
         ),
-        (
-            doc! { "minProperties": 1, "maxProperties": 2 },
-            doc! { "a": 1 },
-            doc! {},
-            "fewer than 1",
-        ),
+        (doc! { "minProperties": 1, "maxProperties": 2 }, doc! { "a": 1 }, doc! {}, "fewer than 1"),
         (
             doc! { "dependencies": { "card": ["street"] } },
             doc! { "street": 1, "card": 1 },
@@ -136,37 +116,18 @@ fn each_keyword_passes_and_names_what_breaks_it() {
             doc! { "a": 1 },
             "field 'b' is missing",
         ),
-        (
-            doc! { "anyOf": [{ "required": ["a"] }, { "required": ["b"] }] },
-            doc! { "b": 1 },
-            doc! { "c": 1 },
-            "'anyOf'",
-        ),
+        (doc! { "anyOf": [{ "required": ["a"] }, { "required": ["b"] }] }, doc! { "b": 1 }, doc! { "c": 1 }, "'anyOf'"),
         (
             doc! { "oneOf": [{ "required": ["a"] }, { "required": ["b"] }] },
             doc! { "b": 1 },
             doc! { "a": 1, "b": 1 },
             "'oneOf'",
         ),
-        (
-            doc! { "not": { "required": ["a"] } },
-            doc! { "b": 1 },
-            doc! { "a": 1 },
-            "'not'",
-        ),
-        (
-            doc! { "bsonType": "object", "title": "t", "description": "d" },
-            doc! {},
-            doc! {},
-            "",
-        ),
+        (doc! { "not": { "required": ["a"] } }, doc! { "b": 1 }, doc! { "a": 1 }, "'not'"),
+        (doc! { "bsonType": "object", "title": "t", "description": "d" }, doc! {}, doc! {}, ""),
     ] {
         let parsed = schema(&rules);
-        assert_eq!(
-            parsed.violation(&raw(&good)).unwrap(),
-            None,
-            "{rules} {good}"
-        );
+        assert_eq!(parsed.violation(&raw(&good)).unwrap(), None, "{rules} {good}");
         if !part.is_empty() {
             let violation = parsed.violation(&raw(&bad)).unwrap().expect("a violation");
             assert!(violation.contains(part), "{rules} {bad}: {violation}");
@@ -176,9 +137,8 @@ fn each_keyword_passes_and_names_what_breaks_it() {
 
 #[test]
 fn a_keyword_says_nothing_about_other_types() {
-    let rules = schema(
-        &doc! { "properties": { "a": { "minimum": 5, "minLength": 5, "required": ["x"], "minItems": 5 } } },
-    );
+    let rules =
+        schema(&doc! { "properties": { "a": { "minimum": 5, "minLength": 5, "required": ["x"], "minItems": 5 } } });
     for value in [Bson::Null, Bson::Boolean(true)] {
         assert_eq!(rules.violation(&raw(&doc! { "a": value })).unwrap(), None);
     }
@@ -187,43 +147,15 @@ fn a_keyword_says_nothing_about_other_types() {
 #[test]
 fn what_is_no_schema_is_refused_by_name() {
     for (rules, code, part) in [
-        (
-            doc! { "requird": ["a"] },
-            ErrorCode::InvalidOperator,
-            "'requird'",
-        ),
+        (doc! { "requird": ["a"] }, ErrorCode::InvalidOperator, "'requird'"),
         (doc! { "$ref": "#" }, ErrorCode::InvalidOperator, "'$ref'"),
-        (
-            doc! { "required": [] },
-            ErrorCode::InvalidParam,
-            "'required'",
-        ),
-        (
-            doc! { "type": "integer" },
-            ErrorCode::InvalidParam,
-            "bsonType",
-        ),
-        (
-            doc! { "bsonType": "integer" },
-            ErrorCode::InvalidParam,
-            "integer",
-        ),
-        (
-            doc! { "minLength": -1 },
-            ErrorCode::InvalidParam,
-            "'minLength'",
-        ),
-        (
-            doc! { "multipleOf": 0 },
-            ErrorCode::InvalidParam,
-            "'multipleOf'",
-        ),
+        (doc! { "required": [] }, ErrorCode::InvalidParam, "'required'"),
+        (doc! { "type": "integer" }, ErrorCode::InvalidParam, "bsonType"),
+        (doc! { "bsonType": "integer" }, ErrorCode::InvalidParam, "integer"),
+        (doc! { "minLength": -1 }, ErrorCode::InvalidParam, "'minLength'"),
+        (doc! { "multipleOf": 0 }, ErrorCode::InvalidParam, "'multipleOf'"),
         (doc! { "anyOf": [] }, ErrorCode::InvalidParam, "'anyOf'"),
-        (
-            doc! { "properties": { "a": 1 } },
-            ErrorCode::InvalidParam,
-            "'properties'",
-        ),
+        (doc! { "properties": { "a": 1 } }, ErrorCode::InvalidParam, "'properties'"),
     ] {
         let error = Schema::parse(&raw(&rules)).unwrap_err();
         assert_eq!(error.code, code, "{rules}: {error}");
@@ -233,19 +165,8 @@ fn what_is_no_schema_is_refused_by_name() {
     for _ in 0..crate::limits::SCHEMA_DEPTH_MAX {
         deep = doc! { "not": deep };
     }
-    assert!(
-        Schema::parse(&raw(&deep))
-            .unwrap_err()
-            .message
-            .contains("nests")
-    );
-    let wide: Document = (0..=crate::limits::SCHEMA_KEYWORDS_MAX)
-        .map(|i| (format!("f{i}"), doc! { "title": "x" }.into()))
-        .collect();
-    assert!(
-        Schema::parse(&raw(&doc! { "properties": wide }))
-            .unwrap_err()
-            .message
-            .contains("keywords")
-    );
+    assert!(Schema::parse(&raw(&deep)).unwrap_err().message.contains("nests"));
+    let wide: Document =
+        (0..=crate::limits::SCHEMA_KEYWORDS_MAX).map(|i| (format!("f{i}"), doc! { "title": "x" }.into())).collect();
+    assert!(Schema::parse(&raw(&doc! { "properties": wide })).unwrap_err().message.contains("keywords"));
 }

@@ -46,9 +46,8 @@ impl Filter {
                 // Always true, and never exact.
                 shared.push(Node::Nor(Vec::new()));
             }
-            let with_branch = |branch: &Node| Self {
-                root: Node::All(shared.iter().chain([branch]).cloned().collect()),
-            };
+            let with_branch =
+                |branch: &Node| Self { root: Node::All(shared.iter().chain([branch]).cloned().collect()) };
             Some(branches.iter().map(with_branch).collect())
         });
         disjunctions.take(DISJUNCTIONS_MAX)
@@ -85,17 +84,13 @@ impl Filter {
 
     /// Prepares the filter for the documents of a collection. The planner does this for a query.
     pub(crate) fn bind(&self, collection: &Collection) -> Result<()> {
-        self.text()
-            .map_or(Ok(()), |search| search.bind(collection).map(drop))
+        self.text().map_or(Ok(()), |search| search.bind(collection).map(drop))
     }
 }
 
 impl Node {
     /// The first result of `select` for the conditions that must all hold.
-    pub(super) fn find_conjunct<'n, T>(
-        &'n self,
-        select: &dyn Fn(&'n Self) -> Option<T>,
-    ) -> Option<T> {
+    pub(super) fn find_conjunct<'n, T>(&'n self, select: &dyn Fn(&'n Self) -> Option<T>) -> Option<T> {
         match self {
             Self::All(nodes) => nodes.iter().find_map(|node| node.find_conjunct(select)),
             node => select(node),
@@ -105,9 +100,7 @@ impl Node {
 
 fn collect_conjuncts<'n>(node: &'n Node, conjuncts: &mut Vec<&'n Node>) {
     match node {
-        Node::All(nodes) => nodes
-            .iter()
-            .for_each(|node| collect_conjuncts(node, conjuncts)),
+        Node::All(nodes) => nodes.iter().for_each(|node| collect_conjuncts(node, conjuncts)),
         node => conjuncts.push(node),
     }
 }
@@ -116,11 +109,8 @@ fn visit_compared(node: &Node, visit: &mut dyn FnMut(&str)) {
     match node {
         Node::All(nodes) => nodes.iter().for_each(|node| visit_compared(node, visit)),
         // A path must be in every branch, so one is enough.
-        Node::Any(nodes) => (nodes.iter().take(1)).for_each(|node| visit_compared(node, visit)),
-        Node::Field {
-            path,
-            condition: Condition::Test(Test::AnyDocument(inner)),
-        } => {
+        Node::Any(nodes) => nodes.iter().take(1).for_each(|node| visit_compared(node, visit)),
+        Node::Field { path, condition: Condition::Test(Test::AnyDocument(inner)) } => {
             visit_compared(inner, &mut |rest| visit(&format!("{path}.{rest}")));
         }
         Node::Field { path, .. } => visit(path.as_str()),
@@ -135,26 +125,17 @@ fn visit_compared(node: &Node, visit: &mut dyn FnMut(&str)) {
 
 /// Whether a condition compares a field with a few short values.
 fn is_small(node: &Node) -> bool {
-    let is_short = |value: RawBsonRef<'_>| {
-        is_scalar(value) && value.as_str().is_none_or(|text| text.len() <= 256)
-    };
+    let is_short = |value: RawBsonRef<'_>| is_scalar(value) && value.as_str().is_none_or(|text| text.len() <= 256);
     let is_small_test = |condition: &Condition| match condition {
-        Condition::Test(Test::Equal(value) | Test::Order(_, value)) => {
-            is_short(value.as_raw_bson_ref())
-        }
+        Condition::Test(Test::Equal(value) | Test::Order(_, value)) => is_short(value.as_raw_bson_ref()),
         Condition::Test(Test::In(list)) => {
-            list.patterns().is_empty()
-                && list.values().nth(16).is_none()
-                && list.values().all(is_short)
+            list.patterns().is_empty() && list.values().nth(16).is_none() && list.values().all(is_short)
         }
         _ => false,
     };
     match node {
         Node::Field { path, .. } if path.as_str().len() > 256 => false,
-        Node::Field {
-            condition: Condition::All(parts),
-            ..
-        } => parts.len() <= 2 && parts.iter().all(is_small_test),
+        Node::Field { condition: Condition::All(parts), .. } => parts.len() <= 2 && parts.iter().all(is_small_test),
         Node::Field { condition, .. } => is_small_test(condition),
         _ => false,
     }
@@ -166,9 +147,7 @@ fn is_exact_on_one_path<'n>(node: &'n Node, common: &mut Option<&'n str>) -> boo
         Node::All(nodes) | Node::Any(nodes) => {
             !nodes.is_empty() && nodes.iter().all(|node| is_exact_on_one_path(node, common))
         }
-        Node::Field { path, condition } => {
-            *common.get_or_insert(path.as_str()) == path.as_str() && is_exact(condition)
-        }
+        Node::Field { path, condition } => *common.get_or_insert(path.as_str()) == path.as_str() && is_exact(condition),
         _ => false,
     }
 }
@@ -176,12 +155,8 @@ fn is_exact_on_one_path<'n>(node: &'n Node, common: &mut Option<&'n str>) -> boo
 fn is_exact(condition: &Condition) -> bool {
     match condition {
         Condition::All(conditions) => !conditions.is_empty() && conditions.iter().all(is_exact),
-        Condition::Test(Test::Equal(operand) | Test::Order(_, operand)) => {
-            is_scalar(operand.as_raw_bson_ref())
-        }
-        Condition::Test(Test::In(list)) => {
-            list.patterns().is_empty() && list.values().all(is_scalar)
-        }
+        Condition::Test(Test::Equal(operand) | Test::Order(_, operand)) => is_scalar(operand.as_raw_bson_ref()),
+        Condition::Test(Test::In(list)) => list.patterns().is_empty() && list.values().all(is_scalar),
         _ => false,
     }
 }
@@ -190,12 +165,6 @@ fn is_scalar(value: RawBsonRef<'_>) -> bool {
     use RawBsonRef as V;
     matches!(
         value,
-        V::Int32(_)
-            | V::Int64(_)
-            | V::Double(_)
-            | V::String(_)
-            | V::Boolean(_)
-            | V::DateTime(_)
-            | V::ObjectId(_)
+        V::Int32(_) | V::Int64(_) | V::Double(_) | V::String(_) | V::Boolean(_) | V::DateTime(_) | V::ObjectId(_)
     )
 }

@@ -27,11 +27,7 @@ struct Grid {
 pub(crate) fn of_geometry(geometry: &Geometry) -> Vec<i64> {
     let is_points = geometry.lines.is_empty() && geometry.polygons.is_empty();
     let mut cells: Vec<_> = if is_points && geometry.points.len() <= GEO_DOCUMENT_CELLS_MAX {
-        geometry
-            .points
-            .iter()
-            .map(|point| number(LEVELS, column(point.longitude), row(point.latitude)))
-            .collect()
+        geometry.points.iter().map(|point| number(LEVELS, column(point.longitude), row(point.latitude))).collect()
     } else {
         let grids = grids(&geometry.caps(), GEO_DOCUMENT_CELLS_MAX);
         covering(&grids, GEO_DOCUMENT_CELLS_MAX)
@@ -122,20 +118,14 @@ fn grids_of(cap: &Cap) -> Vec<Grid> {
     let radius = cap.radius.to_degrees() + MARGIN_DEGREES;
     let (south, north) = (latitude - radius, latitude + radius);
     let y = (row(south), row(north));
-    let everywhere = Grid {
-        x: (0, (1 << LEVELS) - 1),
-        y,
-    };
+    let everywhere = Grid { x: (0, (1 << LEVELS) - 1), y };
     if south <= -90.0 || north >= 90.0 || cap.radius >= std::f64::consts::FRAC_PI_2 {
         return vec![everywhere];
     }
     let share = libm::sin(radius.to_radians()) / libm::cos(latitude.to_radians());
     let reach = libm::asin(share.min(1.0)).to_degrees() + MARGIN_DEGREES;
     let (west, east) = (longitude - reach, longitude + reach);
-    let grid = |west: f64, east: f64| Grid {
-        x: (column(west), column(east)),
-        y,
-    };
+    let grid = |west: f64, east: f64| Grid { x: (column(west), column(east)), y };
     if reach >= 180.0 {
         vec![everywhere]
     } else if west < -180.0 {
@@ -158,10 +148,7 @@ fn covering(grids: &[Grid], cells_max: usize) -> Vec<i64> {
             let high = u64::from((grid.y.1 >> up) - (grid.y.0 >> up)) + 1;
             wide.saturating_mul(high)
         };
-        let level = (0..=LEVELS)
-            .rev()
-            .find(|level| count(*level) <= each_max)
-            .unwrap_or(0);
+        let level = (0..=LEVELS).rev().find(|level| count(*level) <= each_max).unwrap_or(0);
         let up = LEVELS - level;
         for x in grid.x.0 >> up..=grid.x.1 >> up {
             for y in grid.y.0 >> up..=grid.y.1 >> up {

@@ -22,10 +22,7 @@ fn positions(positions: &[(f64, f64)]) -> Bson {
 }
 
 fn polygon(rings: &[&[(f64, f64)]]) -> Geometry {
-    geometry(
-        "Polygon",
-        Bson::Array(rings.iter().map(|ring| positions(ring)).collect()),
-    )
+    geometry("Polygon", Bson::Array(rings.iter().map(|ring| positions(ring)).collect()))
 }
 
 fn at(x: f64, y: f64) -> Geometry {
@@ -41,15 +38,11 @@ const HOLE: &[(f64, f64)] = &[(4., 4.), (6., 4.), (6., 6.), (4., 6.), (4., 4.)];
 
 #[test]
 fn distances_are_those_of_the_sphere() {
-    let metres = |a: (f64, f64), b: (f64, f64)| {
-        angle(point(a.0, a.1), point(b.0, b.1)) * EARTH_RADIUS_METRES
-    };
+    let metres = |a: (f64, f64), b: (f64, f64)| angle(point(a.0, a.1), point(b.0, b.1)) * EARTH_RADIUS_METRES;
     // Beijing to Shanghai, London to New York on this sphere.
     assert!((metres((116.4074, 39.9042), (121.4737, 31.2304)) - 1_068_500.0).abs() < 1_000.0);
     assert!((metres((-0.1276, 51.5072), (-74.006, 40.7128)) - 5_576_000.0).abs() < 3_000.0);
-    assert!(
-        (metres((0., 0.), (180., 0.)) - EARTH_RADIUS_METRES * std::f64::consts::PI).abs() < 1e-3
-    );
+    assert!((metres((0., 0.), (180., 0.)) - EARTH_RADIUS_METRES * std::f64::consts::PI).abs() < 1e-3);
     // A metre is a metre.
     let step = 1.0 / EARTH_RADIUS_METRES;
     assert!((metres((10., 20.), (10., 20. + step.to_degrees())) - 1.0).abs() < 1e-6);
@@ -69,24 +62,10 @@ fn areas_have_an_inside_holes_and_borders() {
     // The northern edge is a great circle: it bulges beyond its parallel.
     assert!(within(&at(5., 10.01), &square) && !within(&at(5., 10.2), &square));
     // Across the 180th meridian and around the pole.
-    let fiji = polygon(&[&[
-        (177., -20.),
-        (-178., -20.),
-        (-178., -15.),
-        (177., -15.),
-        (177., -20.),
-    ]]);
-    assert!(
-        within(&at(180., -17.), &fiji)
-            && within(&at(-179., -17.), &fiji)
-            && !within(&at(0., -17.), &fiji)
-    );
+    let fiji = polygon(&[&[(177., -20.), (-178., -20.), (-178., -15.), (177., -15.), (177., -20.)]]);
+    assert!(within(&at(180., -17.), &fiji) && within(&at(-179., -17.), &fiji) && !within(&at(0., -17.), &fiji));
     let arctic = polygon(&[&[(0., 70.), (90., 70.), (180., 70.), (-90., 70.), (0., 70.)]]);
-    assert!(
-        within(&at(45., 89.), &arctic)
-            && within(&at(0., 90.), &arctic)
-            && !within(&at(45., 50.), &arctic)
-    );
+    assert!(within(&at(45., 89.), &arctic) && within(&at(0., 90.), &arctic) && !within(&at(45., 50.), &arctic));
 }
 
 #[test]
@@ -110,33 +89,16 @@ fn parts_lie_in_each_other() {
         (&small, &around, false),
         (&at(1., 1.), &at(1., 1.), true),
         (&line((0., 0.), (2., 2.)), &line((0., 2.), (2., 0.)), true),
-        (
-            &line((0., 0.), (2., 2.)),
-            &line((10., 2.), (12., 0.)),
-            false,
-        ),
+        (&line((0., 0.), (2., 2.)), &line((10., 2.), (12., 0.)), false),
         (&line((0., 0.), (2., 0.)), &at(1., 0.), true),
     ] {
-        assert_eq!(
-            (one.intersects(two), two.intersects(one)),
-            (meets, meets),
-            "{one:?} {two:?}"
-        );
+        assert_eq!((one.intersects(two), two.intersects(one)), (meets, meets), "{one:?} {two:?}");
     }
-    let cap = Region::Cap(Cap {
-        center: point(0., 0.),
-        radius: 0.2,
-    });
+    let cap = Region::Cap(Cap { center: point(0., 0.), radius: 0.2 });
     assert!(cap.contains(&small) && cap.contains(&at(11., 0.)) && !cap.contains(&at(12., 0.)));
-    let most = Region::Cap(Cap {
-        center: point(0., 0.),
-        radius: 3.0,
-    });
+    let most = Region::Cap(Cap { center: point(0., 0.), radius: 3.0 });
     assert!(most.contains(&square) && !most.contains(&at(179., 0.)));
-    assert!(!most.contains(&geometry(
-        "LineString",
-        positions(&[(160., 0.), (-160., 0.)])
-    )));
+    assert!(!most.contains(&geometry("LineString", positions(&[(160., 0.), (-160., 0.)]))));
 }
 
 #[test]
@@ -147,47 +109,20 @@ fn what_is_no_geometry_is_refused_by_name() {
         (doc! { "type": "Point" }, "'coordinates'"),
         (doc! { "type": "Point", "coordinates": [1] }, "two numbers"),
         (doc! { "type": "Point", "coordinates": ["1", 2] }, "string"),
-        (
-            doc! { "type": "Point", "coordinates": [39.9, 116.4] },
-            "longitude",
-        ),
-        (
-            doc! { "type": "Point", "coordinates": [181, 0] },
-            "longitude",
-        ),
-        (
-            doc! { "type": "Point", "coordinates": [f64::NAN, 0] },
-            "longitude",
-        ),
-        (
-            doc! { "type": "LineString", "coordinates": [[1, 2]] },
-            "two positions",
-        ),
-        (
-            doc! { "type": "LineString", "coordinates": [[0, 0], [180, 0]] },
-            "antipodal",
-        ),
-        (
-            doc! { "type": "Polygon", "coordinates": [[[0, 0], [1, 0], [1, 1], [0, 1]]] },
-            "last must equal the first",
-        ),
-        (
-            doc! { "type": "Polygon", "coordinates": [[[0, 0], [1, 0], [0, 0]]] },
-            "four positions",
-        ),
+        (doc! { "type": "Point", "coordinates": [39.9, 116.4] }, "longitude"),
+        (doc! { "type": "Point", "coordinates": [181, 0] }, "longitude"),
+        (doc! { "type": "Point", "coordinates": [f64::NAN, 0] }, "longitude"),
+        (doc! { "type": "LineString", "coordinates": [[1, 2]] }, "two positions"),
+        (doc! { "type": "LineString", "coordinates": [[0, 0], [180, 0]] }, "antipodal"),
+        (doc! { "type": "Polygon", "coordinates": [[[0, 0], [1, 0], [1, 1], [0, 1]]] }, "last must equal the first"),
+        (doc! { "type": "Polygon", "coordinates": [[[0, 0], [1, 0], [0, 0]]] }, "four positions"),
         (doc! { "type": "Polygon", "coordinates": [] }, "empty"),
         (
             doc! { "type": "Polygon", "coordinates": [[[-170, -80], [0, -80], [170, 80], [-10, 80], [-170, -80]]] },
             "hemisphere",
         ),
-        (
-            doc! { "type": "GeometryCollection", "geometries": [] },
-            "empty",
-        ),
-        (
-            doc! { "type": "Point", "coordinates": [1, 2], "crs": {} },
-            "crs",
-        ),
+        (doc! { "type": "GeometryCollection", "geometries": [] }, "empty"),
+        (doc! { "type": "Point", "coordinates": [1, 2], "crs": {} }, "crs"),
     ] {
         let error = parsed(document.clone()).unwrap_err();
         assert!(error.message.contains(part), "{document}: {error}");
@@ -208,18 +143,12 @@ fn cells_lose_nothing() {
         let (x, y): (f64, f64) = match random.random_range(0..4) {
             0 => (180.0, random.random_range(-80.0..80.0)),
             1 => (random.random_range(-180.0..180.0), 88.0),
-            _ => (
-                random.random_range(-180.0..180.0),
-                random.random_range(-85.0..85.0),
-            ),
+            _ => (random.random_range(-180.0..180.0), random.random_range(-85.0..85.0)),
         };
         let mut near = || {
             let longitude: f64 = x + random.random_range(-size..size);
             let latitude: f64 = y + random.random_range(-size..size);
-            (
-                (longitude + 540.0).rem_euclid(360.0) - 180.0,
-                latitude.clamp(-90.0, 90.0),
-            )
+            ((longitude + 540.0).rem_euclid(360.0) - 180.0, latitude.clamp(-90.0, 90.0))
         };
         let shape = match near().0.to_bits() % 3 {
             0 => at(near().0, near().1),
@@ -234,10 +163,8 @@ fn cells_lose_nothing() {
             }
         };
         let (center, edge) = (near(), near());
-        let cap = Cap {
-            center: point(center.0, center.1),
-            radius: angle(point(center.0, center.1), point(edge.0, edge.1)),
-        };
+        let cap =
+            Cap { center: point(center.0, center.1), radius: angle(point(center.0, center.1), point(edge.0, edge.1)) };
         if shape.angle_from(cap.center) > cap.radius {
             continue;
         }
@@ -246,9 +173,7 @@ fn cells_lose_nothing() {
         assert!(cells.len() <= crate::limits::GEO_DOCUMENT_CELLS_MAX * 2);
         let ranges = cell::ranges(&[cap]);
         assert!(
-            cells.iter().any(|cell| ranges
-                .iter()
-                .any(|(low, high)| (low..=high).contains(&cell))),
+            cells.iter().any(|cell| ranges.iter().any(|(low, high)| (low..=high).contains(&cell))),
             "{shape:?} {cap:?}"
         );
         assert!(ranges.windows(2).all(|pair| pair[0].1 < pair[1].0));

@@ -70,14 +70,8 @@ impl Cap {
         }
         let middle = [0, 1, 2].map(|axis| low[axis] + high[axis]);
         let center = unit(middle).unwrap_or([1.0, 0.0, 0.0]);
-        let radius = points
-            .iter()
-            .map(|point| angle(center, *point))
-            .fold(0.0, f64::max);
-        Self {
-            center,
-            radius: radius + MARGIN_RADIANS,
-        }
+        let radius = points.iter().map(|point| angle(center, *point)).fold(0.0, f64::max);
+        Self { center, radius: radius + MARGIN_RADIANS }
     }
 
     /// Whether the caps have a point in common.
@@ -88,11 +82,7 @@ impl Cap {
 
 impl Point {
     fn new(longitude: f64, latitude: f64) -> Self {
-        Self {
-            longitude,
-            latitude,
-            at: point(longitude, latitude),
-        }
+        Self { longitude, latitude, at: point(longitude, latitude) }
     }
 }
 
@@ -114,37 +104,19 @@ impl Line {
 impl Polygon {
     fn new(rings: Vec<Vec<Vector>>) -> Result<Self> {
         let cap = Cap::around(&rings[0]);
-        let too_large = rings
-            .iter()
-            .flatten()
-            .any(|vertex| dot(*vertex, cap.center) <= 1e-6);
+        let too_large = rings.iter().flatten().any(|vertex| dot(*vertex, cap.center) <= 1e-6);
         if too_large {
             return Err(Error::invalid(
                 "a polygon must fit within a hemisphere; split it, or check that its positions are [longitude, latitude]",
             ));
         }
         rings.iter().try_for_each(|ring| check_edges(ring))?;
-        let aside = if libm::fabs(cap.center[2]) < 0.9 {
-            [0.0, 0.0, 1.0]
-        } else {
-            [1.0, 0.0, 0.0]
-        };
+        let aside = if libm::fabs(cap.center[2]) < 0.9 { [0.0, 0.0, 1.0] } else { [1.0, 0.0, 0.0] };
         let first = unit(cross(cap.center, aside)).unwrap_or(aside);
         let axes = [first, cross(cap.center, first)];
-        let flat = rings
-            .iter()
-            .map(|ring| {
-                ring.iter()
-                    .map(|vertex| flattened(cap.center, axes, *vertex))
-                    .collect()
-            })
-            .collect();
-        Ok(Self {
-            rings,
-            flat,
-            axes,
-            cap,
-        })
+        let flat =
+            rings.iter().map(|ring| ring.iter().map(|vertex| flattened(cap.center, axes, *vertex)).collect()).collect();
+        Ok(Self { rings, flat, axes, cap })
     }
 
     /// The edges of all rings.
@@ -178,8 +150,7 @@ impl Polygon {
         for ring in &self.flat {
             let mut before = ring[ring.len() - 1];
             for &at in ring {
-                if (at[1] > y) != (before[1] > y)
-                    && x < (before[0] - at[0]) * (y - at[1]) / (before[1] - at[1]) + at[0]
+                if (at[1] > y) != (before[1] > y) && x < (before[0] - at[0]) * (y - at[1]) / (before[1] - at[1]) + at[0]
                 {
                     inside = !inside;
                 }
@@ -201,13 +172,8 @@ fn flattened(center: Vector, axes: [Vector; 2], p: Vector) -> [f64; 2] {
 }
 
 fn check_edges(vertices: &[Vector]) -> Result<()> {
-    match vertices
-        .windows(2)
-        .any(|edge| dot(edge[0], edge[1]) < -1.0 + 1e-12)
-    {
-        true => Err(Error::invalid(
-            "two consecutive positions are antipodal; add a position between them",
-        )),
+    match vertices.windows(2).any(|edge| dot(edge[0], edge[1]) < -1.0 + 1e-12) {
+        true => Err(Error::invalid("two consecutive positions are antipodal; add a position between them")),
         false => Ok(()),
     }
 }
@@ -215,10 +181,7 @@ fn check_edges(vertices: &[Vector]) -> Result<()> {
 impl Geometry {
     /// Reads a GeoJSON geometry; refuses what is none, with what is wrong.
     pub(crate) fn parse(document: &RawDocument) -> Result<Self> {
-        let mut reader = Reader {
-            geometry: Self::default(),
-            positions: 0,
-        };
+        let mut reader = Reader { geometry: Self::default(), positions: 0 };
         reader.geometry(document, 0)?;
         Ok(reader.geometry)
     }
@@ -233,10 +196,7 @@ impl Geometry {
 
     /// Caps that hold the parts.
     pub(crate) fn caps(&self) -> Vec<Cap> {
-        let of_point = |point: &Point| Cap {
-            center: point.at,
-            radius: MARGIN_RADIANS,
-        };
+        let of_point = |point: &Point| Cap { center: point.at, radius: MARGIN_RADIANS };
         let points = self.points.iter().map(of_point);
         let lines = self.lines.iter().map(|line| line.cap);
         let polygons = self.polygons.iter().map(|polygon| polygon.cap);
@@ -260,9 +220,7 @@ impl Reader {
             }
         };
         if document.get("crs").map_err(malformed)?.is_some() {
-            return Err(Error::invalid(
-                "'crs' is not supported: coordinates are longitude and latitude; remove it",
-            ));
+            return Err(Error::invalid("'crs' is not supported: coordinates are longitude and latitude; remove it"));
         }
         if kind == "GeometryCollection" {
             return self.collection(document, depth);
@@ -302,24 +260,18 @@ impl Reader {
             )));
         }
         let Some(RawBsonRef::Array(parts)) = document.get("geometries").map_err(malformed)? else {
-            return Err(Error::invalid(
-                "a GeometryCollection needs an array of 'geometries'",
-            ));
+            return Err(Error::invalid("a GeometryCollection needs an array of 'geometries'"));
         };
         let mut is_empty = true;
         for part in parts {
             let RawBsonRef::Document(part) = part.map_err(malformed)? else {
-                return Err(Error::invalid(
-                    "'geometries' contains a value that is not a geometry",
-                ));
+                return Err(Error::invalid("'geometries' contains a value that is not a geometry"));
             };
             self.geometry(part, depth + 1)?;
             is_empty = false;
         }
         if is_empty {
-            return Err(Error::invalid(
-                "'geometries' is empty; specify at least one geometry",
-            ));
+            return Err(Error::invalid("'geometries' is empty; specify at least one geometry"));
         }
         Ok(())
     }
@@ -397,9 +349,7 @@ pub(crate) fn position(coordinates: &RawArray) -> Result<Point> {
     }
     let [longitude, latitude] = numbers;
     if !(2..=3).contains(&count) {
-        return Err(Error::invalid(format!(
-            "a position must have two numbers, [longitude, latitude], not {count}"
-        )));
+        return Err(Error::invalid(format!("a position must have two numbers, [longitude, latitude], not {count}")));
     }
     if !(-180.0..=180.0).contains(&longitude) || !(-90.0..=90.0).contains(&latitude) {
         return Err(Error::invalid(format!(
@@ -410,17 +360,10 @@ pub(crate) fn position(coordinates: &RawArray) -> Result<Point> {
 }
 
 fn no_position(found: RawBsonRef<'_>) -> Error {
-    Error::invalid(format!(
-        "a position must be [longitude, latitude], not a {}",
-        type_name(found)
-    ))
+    Error::invalid(format!("a position must be [longitude, latitude], not a {}", type_name(found)))
 }
 
-fn each<'a>(
-    kind: &str,
-    parts: &'a RawArray,
-    mut read: impl FnMut(&'a RawArray) -> Result<()>,
-) -> Result<()> {
+fn each<'a>(kind: &str, parts: &'a RawArray, mut read: impl FnMut(&'a RawArray) -> Result<()>) -> Result<()> {
     let mut is_empty = true;
     for part in parts {
         match part.map_err(malformed)? {
@@ -435,9 +378,7 @@ fn each<'a>(
         is_empty = false;
     }
     if is_empty {
-        return Err(Error::invalid(format!(
-            "the 'coordinates' of a {kind} are empty"
-        )));
+        return Err(Error::invalid(format!("the 'coordinates' of a {kind} are empty")));
     }
     Ok(())
 }

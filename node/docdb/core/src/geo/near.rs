@@ -30,18 +30,11 @@ impl Near {
 
     /// The cap that holds everything within `metres`.
     pub(crate) fn cap(&self, metres: f64) -> Cap {
-        Cap {
-            center: self.center.at,
-            radius: (metres / EARTH_RADIUS_METRES).min(std::f64::consts::PI),
-        }
+        Cap { center: self.center.at, radius: (metres / EARTH_RADIUS_METRES).min(std::f64::consts::PI) }
     }
 
     /// The closest geometry that a document has at `path`, and its distance in metres.
-    pub(crate) fn closest<'a>(
-        &self,
-        document: &'a RawDocument,
-        path: &Path,
-    ) -> Result<Option<(f64, RawBsonRef<'a>)>> {
+    pub(crate) fn closest<'a>(&self, document: &'a RawDocument, path: &Path) -> Result<Option<(f64, RawBsonRef<'a>)>> {
         let found = values_at(document, path)?
             .into_iter()
             .filter_map(|value| {
@@ -63,12 +56,8 @@ pub(crate) fn only_path(collection: &Collection) -> Result<&str> {
         .iter()
         .filter(|index| index.is_ready())
         .filter_map(|index| Some(index.spec.fields.get(index.geo_field()?)?.path.as_str()));
-    let refused = |what: &str| {
-        Err(Error::new(
-            ErrorCode::RequestFailed,
-            format!("collection '{}' has {what}", collection.name),
-        ))
-    };
+    let refused =
+        |what: &str| Err(Error::new(ErrorCode::RequestFailed, format!("collection '{}' has {what}", collection.name)));
     let Some(first) = paths.next() else {
         return refused("no 2dsphere index that is ready; create one on the GeoJSON field");
     };

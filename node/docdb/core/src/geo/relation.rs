@@ -22,14 +22,11 @@ impl Region {
             Self::Cap(cap) => holds_edges(cap, line.edges()),
         };
         let holds_polygon = |inner: &Polygon| match self {
-            Self::Polygons(polygons) => {
-                polygons.iter().any(|polygon| holds_polygon(polygon, inner))
-            }
+            Self::Polygons(polygons) => polygons.iter().any(|polygon| holds_polygon(polygon, inner)),
             Self::Cap(cap) => {
                 // A polygon around the opposite point leaves the cap, though its border may not.
                 let opposite = cap.center.map(|axis| -axis);
-                holds_edges(cap, inner.edges())
-                    && (cap.radius >= std::f64::consts::PI || !inner.contains(opposite))
+                holds_edges(cap, inner.edges()) && (cap.radius >= std::f64::consts::PI || !inner.contains(opposite))
             }
         };
         geometry.points.iter().all(holds_point)
@@ -66,20 +63,18 @@ fn holds_edges(cap: &Cap, mut edges: impl Iterator<Item = (Vector, Vector)>) -> 
 
 fn holds_line(polygon: &Polygon, line: &Line) -> bool {
     line.vertices.iter().all(|vertex| polygon.contains(*vertex))
-        && line
-            .edges()
-            .all(|edge| polygon.edges().all(|border| !edges_cross(edge, border)))
+        && line.edges().all(|edge| polygon.edges().all(|border| !edges_cross(edge, border)))
 }
 
 fn holds_polygon(polygon: &Polygon, inner: &Polygon) -> bool {
     polygon.cap.meets(&inner.cap)
         && inner.outer().iter().all(|vertex| polygon.contains(*vertex))
-        && inner
-            .edges()
-            .all(|edge| polygon.edges().all(|border| !edges_cross(edge, border)))
-        && !polygon.holes().iter().flatten().any(|vertex| {
-            inner.is_inside(*vertex) && !inner.edges().any(|(a, b)| is_on_edge(*vertex, a, b))
-        })
+        && inner.edges().all(|edge| polygon.edges().all(|border| !edges_cross(edge, border)))
+        && !polygon
+            .holes()
+            .iter()
+            .flatten()
+            .any(|vertex| inner.is_inside(*vertex) && !inner.edges().any(|(a, b)| is_on_edge(*vertex, a, b)))
 }
 
 impl Geometry {
@@ -89,10 +84,7 @@ impl Geometry {
             || other.points.iter().any(|point| self.touches(point.at))
             || self.lines.iter().any(|line| other.meets_line(line))
             || other.lines.iter().any(|line| self.meets_areas(line))
-            || self
-                .polygons
-                .iter()
-                .any(|one| other.polygons.iter().any(|two| polygons_meet(one, two)))
+            || self.polygons.iter().any(|one| other.polygons.iter().any(|two| polygons_meet(one, two)))
     }
 
     fn touches(&self, p: Vector) -> bool {
@@ -117,23 +109,13 @@ impl Geometry {
     /// The angle in radians from a point to the closest point of the geometry.
     pub(crate) fn angle_from(&self, p: Vector) -> f64 {
         let to_edges = |edges: &mut dyn Iterator<Item = (Vector, Vector)>| {
-            edges
-                .map(|(a, b)| angle_to_edge(p, a, b))
-                .fold(f64::INFINITY, f64::min)
+            edges.map(|(a, b)| angle_to_edge(p, a, b)).fold(f64::INFINITY, f64::min)
         };
         let points = self.points.iter().map(|point| angle(p, point.at));
         let lines = self.lines.iter().map(|line| to_edges(&mut line.edges()));
-        let polygons = self.polygons.iter().map(|polygon| {
-            if polygon.contains(p) {
-                0.0
-            } else {
-                to_edges(&mut polygon.edges())
-            }
-        });
-        points
-            .chain(lines)
-            .chain(polygons)
-            .fold(f64::INFINITY, f64::min)
+        let polygons =
+            self.polygons.iter().map(|polygon| if polygon.contains(p) { 0.0 } else { to_edges(&mut polygon.edges()) });
+        points.chain(lines).chain(polygons).fold(f64::INFINITY, f64::min)
     }
 }
 
@@ -155,11 +137,8 @@ fn borders_meet(
     two: impl Iterator<Item = (Vector, Vector)>,
     two_cap: Cap,
 ) -> bool {
-    let near = |edge: &(Vector, Vector), cap: &Cap| {
-        angle_to_edge(cap.center, edge.0, edge.1) <= cap.radius
-    };
+    let near = |edge: &(Vector, Vector), cap: &Cap| angle_to_edge(cap.center, edge.0, edge.1) <= cap.radius;
     let one: Vec<_> = one.filter(|edge| near(edge, &two_cap)).collect();
     let two: Vec<_> = two.filter(|edge| near(edge, &one_cap)).collect();
-    one.iter()
-        .any(|edge| two.iter().any(|other| edges_meet(*edge, *other)))
+    one.iter().any(|edge| two.iter().any(|other| edges_meet(*edge, *other)))
 }

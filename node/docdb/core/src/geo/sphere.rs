@@ -16,20 +16,13 @@ const TOUCH: f64 = 1e-12;
 pub(crate) fn point(longitude: f64, latitude: f64) -> Vector {
     let (longitude, latitude) = (longitude.to_radians(), latitude.to_radians());
     let ring = libm::cos(latitude);
-    [
-        ring * libm::cos(longitude),
-        ring * libm::sin(longitude),
-        libm::sin(latitude),
-    ]
+    [ring * libm::cos(longitude), ring * libm::sin(longitude), libm::sin(latitude)]
 }
 
 /// Longitude and latitude in degrees.
 pub(crate) fn degrees(point: Vector) -> (f64, f64) {
     let ring = libm::sqrt(point[0] * point[0] + point[1] * point[1]);
-    (
-        libm::atan2(point[1], point[0]).to_degrees(),
-        libm::atan2(point[2], ring).to_degrees(),
-    )
+    (libm::atan2(point[1], point[0]).to_degrees(), libm::atan2(point[2], ring).to_degrees())
 }
 
 pub(crate) fn dot(a: Vector, b: Vector) -> f64 {
@@ -37,11 +30,7 @@ pub(crate) fn dot(a: Vector, b: Vector) -> f64 {
 }
 
 pub(crate) fn cross(a: Vector, b: Vector) -> Vector {
-    [
-        a[1] * b[2] - a[2] * b[1],
-        a[2] * b[0] - a[0] * b[2],
-        a[0] * b[1] - a[1] * b[0],
-    ]
+    [a[1] * b[2] - a[2] * b[1], a[2] * b[0] - a[0] * b[2], a[0] * b[1] - a[1] * b[0]]
 }
 
 fn minus(a: Vector, b: Vector) -> Vector {

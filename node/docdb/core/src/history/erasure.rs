@@ -48,18 +48,13 @@ impl Person {
         let (before, _) = revision.parts()?;
         Ok(before.iter().flatten().any(|(name, value)| {
             let is_owner = || self.owner_fields.iter().any(|it| it == name.as_str());
-            (value.as_str()).is_some_and(|text| self.ids.iter().any(|id| id == text))
+            value.as_str().is_some_and(|text| self.ids.iter().any(|id| id == text))
                 && (revision.kind == Kind::Remove || is_owner())
         }))
     }
 }
 
-pub(super) fn find(
-    snapshot: &Snapshot<'_>,
-    collection: &Collection,
-    person: &Person,
-    from: &[u8],
-) -> Result<Traces> {
+pub(super) fn find(snapshot: &Snapshot<'_>, collection: &Collection, person: &Person, from: &[u8]) -> Result<Traces> {
     let range = layout::revisions_from(collection.id, from);
     let mut cursor = snapshot.view.scan(FAMILY, &range, Direction::Forward);
     let (mut traces, mut found, mut examined) = (Traces::default(), 0, 0);
@@ -97,11 +92,7 @@ pub(super) fn find(
     Ok(traces)
 }
 
-pub(super) fn apply(
-    draft: &mut Draft<'_>,
-    collection: CollectionId,
-    documents: &[Erased],
-) -> StorageResult<()> {
+pub(super) fn apply(draft: &mut Draft<'_>, collection: CollectionId, documents: &[Erased]) -> StorageResult<()> {
     let empty = Bytes::new(EMPTY_DOCUMENT);
     for Erased { id, numbers } in documents {
         for number in numbers {

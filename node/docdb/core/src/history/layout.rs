@@ -92,14 +92,11 @@ pub(super) struct Revision<'a> {
 
 impl Header {
     pub(super) fn starting(now_ms: i64) -> Self {
-        Self {
-            since_ms: now_ms,
-            ..Self::default()
-        }
+        Self { since_ms: now_ms, ..Self::default() }
     }
 
     fn decode(record: Option<Vec<u8>>) -> StorageResult<Option<Self>> {
-        (record.map(|record| codec::decode_record(Magic::HistoryHeader, &record))).transpose()
+        record.map(|record| codec::decode_record(Magic::HistoryHeader, &record)).transpose()
     }
 
     pub(super) fn in_view(view: &dyn View, id: CollectionId) -> StorageResult<Option<Self>> {
@@ -186,15 +183,8 @@ pub(super) fn revision(id: CollectionId, document: &[u8], number: u64) -> Vec<u8
 }
 
 /// The changes of one document with these numbers.
-pub(super) fn revisions_of(
-    id: CollectionId,
-    document: &[u8],
-    numbers: std::ops::Range<u64>,
-) -> KeyRange {
-    KeyRange {
-        start: revision(id, document, numbers.start),
-        end: revision(id, document, numbers.end),
-    }
+pub(super) fn revisions_of(id: CollectionId, document: &[u8], numbers: std::ops::Range<u64>) -> KeyRange {
+    KeyRange { start: revision(id, document, numbers.start), end: revision(id, document, numbers.end) }
 }
 
 /// The changes of all documents from this one on, or of all if it is empty.
@@ -219,10 +209,7 @@ pub(super) fn batch(id: CollectionId, operation: u64, number: u64) -> Vec<u8> {
 
 /// The batches of one operation, from the change `first` on.
 pub(super) fn batches_of(id: CollectionId, operation: u64, first: u64) -> KeyRange {
-    KeyRange {
-        start: batch(id, operation, first),
-        end: batch(id, operation, u64::MAX),
-    }
+    KeyRange { start: batch(id, operation, first), end: batch(id, operation, u64::MAX) }
 }
 
 /// The batches of all operations from this one on.
@@ -247,6 +234,5 @@ pub(super) fn timeline(id: CollectionId, first: u64) -> KeyRange {
 /// The number that a key, or a value of the timeline, ends with.
 pub(super) fn number_in(bytes: &[u8]) -> StorageResult<u64> {
     let last = bytes.last_chunk().copied();
-    (last.map(u64::from_be_bytes))
-        .ok_or_else(|| StorageError::corrupt("a history key is too short"))
+    last.map(u64::from_be_bytes).ok_or_else(|| StorageError::corrupt("a history key is too short"))
 }

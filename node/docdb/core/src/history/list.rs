@@ -114,14 +114,14 @@ pub struct DocumentChanges {
 
 /// Whether `origin` is `wanted`, or of that kind.
 pub(super) fn is_from(origin: &str, wanted: &str) -> bool {
-    (origin.strip_prefix(wanted)).is_some_and(|rest| rest.is_empty() || rest.starts_with(':'))
+    origin.strip_prefix(wanted).is_some_and(|rest| rest.is_empty() || rest.starts_with(':'))
 }
 
 impl Search {
     fn wants(&self, operation: &Operation) -> bool {
         let has_field = || {
             operation.fields.len() >= HISTORY_FIELDS_MAX
-                || (operation.fields.iter()).any(|field| overlaps(field, &self.field))
+                || operation.fields.iter().any(|field| overlaps(field, &self.field))
         };
         (self.origin.is_empty() || is_from(&operation.origin, &self.origin))
             && (self.field.is_empty() || has_field())
@@ -189,25 +189,14 @@ pub(super) fn operation(
     Ok(found)
 }
 
-pub(super) fn operations(
-    snapshot: &Snapshot<'_>,
-    collection: &Collection,
-    search: &Search,
-) -> Result<Operations> {
+pub(super) fn operations(snapshot: &Snapshot<'_>, collection: &Collection, search: &Search) -> Result<Operations> {
     let header = header(snapshot, collection.id)?;
-    let unfiltered = Search {
-        limit: search.limit,
-        ..Search::default()
-    };
+    let unfiltered = Search { limit: search.limit, ..Search::default() };
     let (operations, next) = match *search == unfiltered {
         true => (newest(snapshot, collection.id, &header, search)?, None),
         false => searched(snapshot, collection.id, &header, search)?,
     };
-    Ok(Operations {
-        since_ms: header.since_ms,
-        operations,
-        next,
-    })
+    Ok(Operations { since_ms: header.since_ms, operations, next })
 }
 
 /// Reads the timeline backwards, which costs no more than the operations that it returns.
@@ -244,10 +233,7 @@ fn searched(
     while cursor.advance()? {
         examined += 1;
         snapshot.budget.check_time(examined)?;
-        let (id, number) = (
-            layout::operation_in(cursor.key())?,
-            layout::number_in(cursor.key())?,
-        );
+        let (id, number) = (layout::operation_in(cursor.key())?, layout::number_in(cursor.key())?);
         if let Some(complete) = open.take_if(|open| open.id != id) {
             found.extend(search.wants(&complete).then_some(complete));
             if found.len() > 2 * search.limit as usize {
@@ -260,7 +246,7 @@ fn searched(
         }
         if number >= header.first {
             let batch = Batch::decode(cursor.value())?;
-            (open.get_or_insert_with(|| Operation::starting(id, &batch))).add(number, &batch);
+            open.get_or_insert_with(|| Operation::starting(id, &batch)).add(number, &batch);
         }
     }
     found.extend(open.filter(|last| search.wants(last)));
@@ -278,10 +264,7 @@ pub(super) fn document(
     let header = header(snapshot, collection.id)?;
     let range = layout::revisions_of(collection.id, id, header.first..before.max(header.first));
     let mut cursor = snapshot.view.scan(FAMILY, &range, Direction::Backward);
-    let mut page = DocumentChanges {
-        since_ms: header.since_ms,
-        ..DocumentChanges::default()
-    };
+    let mut page = DocumentChanges { since_ms: header.since_ms, ..DocumentChanges::default() };
     let mut bytes = 0;
     while cursor.advance()? {
         bytes += cursor.value().len();

@@ -38,7 +38,7 @@ fn shop() -> Shop {
     };
     let shop = Shop::with(&(0..DOCUMENTS).map(good).collect::<Vec<_>>());
     let options = IndexOptions::default();
-    (shop.fixture.index("no", &doc! { "no": 1 }, true, options)).unwrap();
+    shop.fixture.index("no", &doc! { "no": 1 }, true, options).unwrap();
     shop
 }
 
@@ -58,14 +58,8 @@ impl Run {
         let filter = doc! { "_id": id };
         let (op, field) = match self.random.random_range(0..4) {
             0 => (remove(&filter), ""),
-            1 => (
-                update(&filter, &doc! { "$unset": { "size.w": "" } }),
-                "size.w",
-            ),
-            _ => (
-                update(&filter, &doc! { "$set": { "price": 1, "stock": 999 } }),
-                "price",
-            ),
+            1 => (update(&filter, &doc! { "$unset": { "size.w": "" } }), "size.w"),
+            _ => (update(&filter, &doc! { "$set": { "price": 1, "stock": 999 } }), "price"),
         };
         self.written.insert((id, field));
         self.removed.extend(field.is_empty().then_some(id));
@@ -77,10 +71,7 @@ impl Run {
     /// Every value that it writes is new, so no write is without effect.
     fn customer(&mut self, is_undoing: bool) {
         self.operation += 1;
-        let (id, value) = (
-            self.random.random_range(0..DOCUMENTS),
-            self.operation as i32,
-        );
+        let (id, value) = (self.random.random_range(0..DOCUMENTS), self.operation as i32);
         let filter = doc! { "_id": id };
         let set = |field: &str| update(&filter, &doc! { "$set": { field: value } });
         let (op, field): (Op, _) = match self.random.random_range(0..12) {
@@ -102,10 +93,8 @@ impl Run {
             5..=7 => (set("size.h"), "size.h"),
             _ => (update(&filter, &doc! { "$inc": { "stock": -1 } }), "stock"),
         };
-        let meets =
-            |(written, its): &(i32, &str)| *written == id && (field.is_empty() || *its == field);
-        self.contested
-            .extend(self.written.iter().any(meets).then_some(id));
+        let meets = |(written, its): &(i32, &str)| *written == id && (field.is_empty() || *its == field);
+        self.contested.extend(self.written.iter().any(meets).then_some(id));
         for shop in [&self.real, &self.ideal, &self.untouched] {
             shop.write(self.operation, op.clone()).unwrap();
         }
@@ -114,7 +103,7 @@ impl Run {
     fn erase(&mut self, id: i32) {
         self.erased.insert(id);
         for shop in [&self.real, &self.ideal, &self.untouched] {
-            (shop.write(self.operation, remove(&doc! { "_id": id }))).unwrap();
+            shop.write(self.operation, remove(&doc! { "_id": id })).unwrap();
         }
         self.real.forget(&format!("u{id}"));
     }
@@ -163,31 +152,17 @@ fn an_undo_leaves_the_documents_as_if_the_mistake_had_not_happened() {
         }
         let certain: BTreeSet<i32> = run.contested.difference(&run.erased).copied().collect();
         let conflicts = run.undo();
-        assert!(
-            conflicts.is_superset(&certain),
-            "seed {seed}: {conflicts:?} lacks some of {certain:?}"
-        );
-        assert!(
-            conflicts.is_subset(&run.contested),
-            "seed {seed}: {conflicts:?} has more than {:?}",
-            run.contested
-        );
+        assert!(conflicts.is_superset(&certain), "seed {seed}: {conflicts:?} lacks some of {certain:?}");
+        assert!(conflicts.is_subset(&run.contested), "seed {seed}: {conflicts:?} has more than {:?}", run.contested);
         let (real, ideal, untouched) = (by_id(&run.real), by_id(&run.ideal), by_id(&run.untouched));
         for id in (0..DOCUMENTS).chain(1000..1000 + DOCUMENTS) {
             let expected = match conflicts.contains(&id) || id >= 1000 {
                 true => &untouched,
                 false => &ideal,
             };
-            assert_eq!(
-                real.get(&id),
-                expected.get(&id),
-                "seed {seed}, document {id}"
-            );
+            assert_eq!(real.get(&id), expected.get(&id), "seed {seed}, document {id}");
         }
         all_conflicts += conflicts.len();
     }
-    assert!(
-        all_conflicts > 50,
-        "only {all_conflicts} conflicts were tried"
-    );
+    assert!(all_conflicts > 50, "only {all_conflicts} conflicts were tried");
 }

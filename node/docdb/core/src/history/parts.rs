@@ -19,17 +19,9 @@ pub(super) struct Parts {
 }
 
 /// The fields that differ and that `is_wanted` accepts.
-pub(super) fn changed(
-    before: &RawDocument,
-    after: &RawDocument,
-    is_wanted: &dyn Fn(&str) -> bool,
-) -> Result<Parts> {
-    let mut comparison = Comparison {
-        is_wanted,
-        before: Writer::default(),
-        after: Writer::default(),
-        fields: Vec::new(),
-    };
+pub(super) fn changed(before: &RawDocument, after: &RawDocument, is_wanted: &dyn Fn(&str) -> bool) -> Result<Parts> {
+    let mut comparison =
+        Comparison { is_wanted, before: Writer::default(), after: Writer::default(), fields: Vec::new() };
     comparison.before.begin();
     comparison.after.begin();
     comparison.objects("", before, after)?;
@@ -72,13 +64,7 @@ impl Comparison<'_> {
         Ok(())
     }
 
-    fn field(
-        &mut self,
-        prefix: &str,
-        name: &[u8],
-        old: Option<Element<'_>>,
-        new: Option<Element<'_>>,
-    ) -> Result<()> {
+    fn field(&mut self, prefix: &str, name: &[u8], old: Option<Element<'_>>, new: Option<Element<'_>>) -> Result<()> {
         if old.map(|old| old.whole) == new.map(|new| new.whole) {
             return Ok(());
         }
@@ -88,10 +74,7 @@ impl Comparison<'_> {
             && let (Some(old), Some(new)) = (old.nested()?, new.nested()?)
         {
             let (lengths, found) = ((self.before.len(), self.after.len()), self.fields.len());
-            let starts = (
-                self.before.open_document(name),
-                self.after.open_document(name),
-            );
+            let starts = (self.before.open_document(name), self.after.open_document(name));
             self.objects(&format!("{path}."), old, new)?;
             self.before.close(starts.0)?;
             self.after.close(starts.1)?;

@@ -21,8 +21,8 @@ use crate::filter::{Filter, FilterContext};
 use crate::keys;
 use crate::kv::{Direction, Family};
 use crate::limits::{
-    HISTORY_FIELDS_MAX, HISTORY_PAGE_RECORDS_MAX, STEP_BYTES_MAX, STEP_DOCUMENTS_MAX,
-    UNDO_CHANGE_BYTES_MAX, UNDO_CHANGES_MAX,
+    HISTORY_FIELDS_MAX, HISTORY_PAGE_RECORDS_MAX, STEP_BYTES_MAX, STEP_DOCUMENTS_MAX, UNDO_CHANGE_BYTES_MAX,
+    UNDO_CHANGES_MAX,
 };
 use crate::raw_bson;
 use crate::read::Snapshot;
@@ -130,13 +130,8 @@ impl Undo {
         revision.operation != self.operation
             && match &self.selection {
                 Selection::Operations(ids) => ids.contains(&revision.operation),
-                Selection::Period {
-                    origin,
-                    since_ms,
-                    until_ms,
-                } => {
-                    is_from(revision.origin, origin)
-                        && (*since_ms..=*until_ms).contains(&revision.at_ms)
+                Selection::Period { origin, since_ms, until_ms } => {
+                    is_from(revision.origin, origin) && (*since_ms..=*until_ms).contains(&revision.at_ms)
                 }
             }
     }
@@ -188,7 +183,7 @@ impl Trail {
             return Ok(());
         }
         match revision.origin == UNDO {
-            true => (self.others).extend(revision.undone.iter().map(|it| (*it).to_owned())),
+            true => self.others.extend(revision.undone.iter().map(|it| (*it).to_owned())),
             false => self.others.extend(remaining(revision, &[])?.fields),
         }
         if self.others.len() > 4 * HISTORY_FIELDS_MAX {
@@ -210,12 +205,7 @@ struct Planner<'a> {
     changes: usize,
 }
 
-pub(super) fn page(
-    snapshot: &Snapshot<'_>,
-    collection: &Collection,
-    undo: &Undo,
-    from: &[u8],
-) -> Result<Plan> {
+pub(super) fn page(snapshot: &Snapshot<'_>, collection: &Collection, undo: &Undo, from: &[u8]) -> Result<Plan> {
     let header = list::header(snapshot, collection.id)?;
     check_reach(snapshot, collection, &header, &undo.selection)?;
     let now_ms = snapshot.now_ms;
@@ -227,11 +217,7 @@ pub(super) fn page(
         undo,
         filter: parse(&undo.filter)?,
         triggers: triggers.collect::<Result<_>>()?,
-        plan: Plan {
-            since_ms: header.since_ms,
-            trigger_runs: vec![0; undo.triggers.len()],
-            ..Plan::default()
-        },
+        plan: Plan { since_ms: header.since_ms, trigger_runs: vec![0; undo.triggers.len()], ..Plan::default() },
         bytes: 0,
         changes: 0,
     };
@@ -310,10 +296,7 @@ impl Planner<'_> {
         let outcome = match trail.obstacle {
             // The erasure has removed the document too, so nothing is left to repair.
             Some((Reason::Erased, _)) if current.is_none() => return Ok(()),
-            Some((reason, field)) => Err(Conflict {
-                field,
-                ..Conflict::new(&id, reason)
-            }),
+            Some((reason, field)) => Err(Conflict { field, ..Conflict::new(&id, reason) }),
             None => case.outcome()?,
         };
         match outcome {
@@ -349,12 +332,7 @@ impl Planner<'_> {
 }
 
 /// Refuses a selection of which any part is not in the history.
-fn check_reach(
-    snapshot: &Snapshot<'_>,
-    collection: &Collection,
-    header: &Header,
-    selection: &Selection,
-) -> Result<()> {
+fn check_reach(snapshot: &Snapshot<'_>, collection: &Collection, header: &Header, selection: &Selection) -> Result<()> {
     let beyond = |what: String| {
         let since = bson::DateTime::from_millis(header.since_ms).try_to_rfc3339_string();
         Err(Error::invalid(format!(
@@ -393,7 +371,7 @@ fn others_changed(snapshot: &Snapshot<'_>, own: &Collection, ids: &[u64]) -> Res
         snapshot.budget.check_time_now()?;
         for id in ids {
             let range = layout::batches_of(other.id, *id, 0);
-            if (snapshot.view.scan(FAMILY, &range, Direction::Forward)).advance()? {
+            if snapshot.view.scan(FAMILY, &range, Direction::Forward).advance()? {
                 names.push(other.name.to_string());
                 break;
             }

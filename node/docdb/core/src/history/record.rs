@@ -35,12 +35,7 @@ fn is_kept(state: &State, collection: &Collection) -> bool {
 }
 
 /// Notes that the collection's history is complete from now on, unless it has one.
-pub(crate) fn begin(
-    state: &State,
-    draft: &mut Draft<'_>,
-    collection: &Collection,
-    now_ms: i64,
-) -> StorageResult<()> {
+pub(crate) fn begin(state: &State, draft: &mut Draft<'_>, collection: &Collection, now_ms: i64) -> StorageResult<()> {
     if is_kept(state, collection) && Header::in_draft(draft, collection.id)?.is_none() {
         Header::starting(now_ms).save(draft, collection.id)?;
     }
@@ -49,7 +44,7 @@ pub(crate) fn begin(
 
 /// The same for all collections of the group.
 pub(crate) fn begin_all(state: &State, draft: &mut Draft<'_>, now_ms: i64) -> StorageResult<()> {
-    (state.catalog.all()).try_for_each(|collection| begin(state, draft, collection, now_ms))
+    state.catalog.all().try_for_each(|collection| begin(state, draft, collection, now_ms))
 }
 
 impl Recorder {
@@ -60,12 +55,7 @@ impl Recorder {
     }
 
     /// Notes a change of the document with this encoded `_id`.
-    pub(crate) fn add(
-        &mut self,
-        id: &[u8],
-        before: Option<&RawDocument>,
-        after: Option<&RawDocument>,
-    ) -> Result<()> {
+    pub(crate) fn add(&mut self, id: &[u8], before: Option<&RawDocument>, after: Option<&RawDocument>) -> Result<()> {
         let none = RawDocumentBuf::new;
         let (kind, before, after, fields) = match (before, after) {
             (None, _) => (Kind::Insert, none(), none(), Vec::new()),
@@ -75,13 +65,7 @@ impl Recorder {
                 (Kind::Update, parts.before, parts.after, parts.fields)
             }
         };
-        self.changes.push(Change {
-            id: id.to_vec(),
-            kind,
-            before,
-            after,
-            fields,
-        });
+        self.changes.push(Change { id: id.to_vec(), kind, before, after, fields });
         Ok(())
     }
 

@@ -67,12 +67,7 @@ pub struct Conflict {
 impl Conflict {
     /// A conflict of the whole document.
     pub fn new(id: &[u8], reason: Reason) -> Self {
-        Self {
-            id: ByteBuf::from(id),
-            reason,
-            field: String::new(),
-            values: RawDocumentBuf::new(),
-        }
+        Self { id: ByteBuf::from(id), reason, field: String::new(), values: RawDocumentBuf::new() }
     }
 
     fn of_field(id: &[u8], found: merge::Conflict) -> Self {
@@ -82,15 +77,11 @@ impl Conflict {
             (bson::cstr!("current"), found.current),
         ];
         let named = named.into_iter();
-        let values: RawDocumentBuf = (named.filter_map(|(name, it)| Some((name, it?)))).collect();
+        let values: RawDocumentBuf = named.filter_map(|(name, it)| Some((name, it?))).collect();
         let is_short = values.as_bytes().len() <= SHOWN_VALUES_BYTES_MAX;
         Self {
             field: found.field,
-            values: if is_short {
-                values
-            } else {
-                RawDocumentBuf::new()
-            },
+            values: if is_short { values } else { RawDocumentBuf::new() },
             ..Self::new(id, Reason::Changed)
         }
     }
@@ -126,7 +117,7 @@ pub(super) fn remaining(revision: &Revision<'_>, fields: &[String]) -> Result<Pa
 /// The value at a path of objects.
 fn at<'a>(document: &'a RawDocument, path: &str) -> Option<RawBsonRef<'a>> {
     let start = RawBsonRef::Document(document);
-    (path.split('.')).try_fold(start, |value, name| value.as_document()?.get(name).ok()?)
+    path.split('.').try_fold(start, |value, name| value.as_document()?.get(name).ok()?)
 }
 
 /// An object around one of `fields` that a change wrote as a whole, and that no undo has put back.
@@ -140,7 +131,7 @@ pub(super) fn enclosing(revision: &Revision<'_>, fields: &[String]) -> Result<Op
         !revision.undone.contains(&path) && fields.iter().any(is_inside)
     };
     let is_update = revision.kind == Kind::Update;
-    Ok((parts::changed(before, after, &encloses)?.fields.pop()).filter(|_| is_update))
+    Ok(parts::changed(before, after, &encloses)?.fields.pop().filter(|_| is_update))
 }
 
 /// One document and what has happened to it.
@@ -173,8 +164,7 @@ impl Case<'_> {
                     Some(merged.document)
                 }
                 (Kind::Remove, Some(now))
-                    if now.as_bytes() != parts.before.as_bytes()
-                        && !self.resolutions.overwrites =>
+                    if now.as_bytes() != parts.before.as_bytes() && !self.resolutions.overwrites =>
                 {
                     return conflict(Reason::Recreated);
                 }
@@ -202,11 +192,10 @@ impl Case<'_> {
 
     /// A counter that was not negative before the changes, is not now, and would be after the undo.
     fn negative_counter(&self, result: &RawDocument) -> Option<Conflict> {
-        let is_negative = |value: Option<RawBsonRef<'_>>| {
-            (value.and_then(Number::of)).is_some_and(|number| number.as_f64() < 0.0)
-        };
+        let is_negative =
+            |value: Option<RawBsonRef<'_>>| value.and_then(Number::of).is_some_and(|number| number.as_f64() < 0.0);
         let counters = self.resolutions.counters.iter();
-        (counters.filter(|_| !self.resolutions.overwrites)).find_map(|field| {
+        counters.filter(|_| !self.resolutions.overwrites).find_map(|field| {
             let mut changes = self.changes.iter().map(|(_, parts)| parts);
             let first = changes.find(|parts| parts.fields.contains(field))?;
             let (before, current) = (at(&first.before, field), at(self.current?, field));
@@ -219,10 +208,7 @@ impl Case<'_> {
                 wanted: before.map(RawBson::from),
                 current: current.map(RawBson::from),
             };
-            Some(Conflict {
-                reason: Reason::Negative,
-                ..Conflict::of_field(self.id, found)
-            })
+            Some(Conflict { reason: Reason::Negative, ..Conflict::of_field(self.id, found) })
         })
     }
 
@@ -242,16 +228,12 @@ impl Case<'_> {
             (Some(_), _) => return whole(Reason::Changed),
         };
         let is_contested = |field: &String| {
-            self.resolutions.of(field) == Resolution::Report
-                && self.others.iter().any(|other| overlaps(other, field))
+            self.resolutions.of(field) == Resolution::Report && self.others.iter().any(|other| overlaps(other, field))
         };
         let written = parts::changed(current, result, &|_| true)?.fields;
         Ok(written
             .into_iter()
             .find(is_contested)
-            .map(|field| Conflict {
-                field,
-                ..Conflict::new(self.id, Reason::Changed)
-            }))
+            .map(|field| Conflict { field, ..Conflict::new(self.id, Reason::Changed) }))
     }
 }

@@ -29,37 +29,21 @@ pub(crate) struct Report {
 }
 
 pub(crate) fn author(operation: u64) -> Author {
-    Author {
-        operation,
-        origin: format!("function:f{}", operation % 2),
-        on_behalf: String::new(),
-    }
+    Author { operation, origin: format!("function:f{}", operation % 2), on_behalf: String::new() }
 }
 
 pub(crate) fn update(filter: &Document, update: &Document) -> Op {
-    let update = UpdateOp {
-        filter: raw(filter),
-        update: raw(update),
-        multi: true,
-        ..UpdateOp::default()
-    };
+    let update = UpdateOp { filter: raw(filter), update: raw(update), multi: true, ..UpdateOp::default() };
     let collection = COLLECTION.into();
     Op::Update { collection, update }
 }
 
 pub(crate) fn remove(filter: &Document) -> Op {
-    Op::Remove {
-        collection: COLLECTION.into(),
-        filter: raw(filter),
-        multi: true,
-    }
+    Op::Remove { collection: COLLECTION.into(), filter: raw(filter), multi: true }
 }
 
 pub(crate) fn insert(document: &Document) -> Op {
-    Op::Insert {
-        collection: COLLECTION.into(),
-        documents: vec![raw(document)],
-    }
+    Op::Insert { collection: COLLECTION.into(), documents: vec![raw(document)] }
 }
 
 pub(crate) fn undo_of(operation: u64) -> Undo {
@@ -75,34 +59,19 @@ pub(crate) fn undo_of(operation: u64) -> Undo {
 }
 
 pub(crate) fn counting(field: &str, undo: Undo) -> Undo {
-    let resolutions = Resolutions {
-        counters: vec![field.to_owned()],
-        overwrites: false,
-    };
-    Undo {
-        resolutions,
-        ..undo
-    }
+    let resolutions = Resolutions { counters: vec![field.to_owned()], overwrites: false };
+    Undo { resolutions, ..undo }
 }
 
 /// The fixture skips triggers if the undo names one.
 pub(crate) fn skipping(undo: Undo) -> Undo {
-    let trigger = Trigger {
-        kinds: vec![Kind::Update],
-        filter: raw(&doc! { "price": 10, "_id": { "$gt": 0 } }),
-    };
-    Undo {
-        triggers: vec![trigger],
-        ..undo
-    }
+    let trigger = Trigger { kinds: vec![Kind::Update], filter: raw(&doc! { "price": 10, "_id": { "$gt": 0 } }) };
+    Undo { triggers: vec![trigger], ..undo }
 }
 
 impl Shop {
     pub(crate) fn with(documents: &[Document]) -> Self {
-        Self {
-            fixture: Fixture::with(documents),
-            now_ms: 1000.into(),
-        }
+        Self { fixture: Fixture::with(documents), now_ms: 1000.into() }
     }
 
     pub(crate) fn write(&self, operation: u64, op: Op) -> Result<OpReply> {
@@ -116,13 +85,12 @@ impl Shop {
     }
 
     fn set(&self, operation: u64, id: i32, change: &Document) {
-        self.write(operation, update(&doc! { "_id": id }, change))
-            .unwrap();
+        self.write(operation, update(&doc! { "_id": id }, change)).unwrap();
     }
 
     fn read<T: DeserializeOwned>(&self, name: &str, request: Request) -> Result<T> {
         let (op, budget) = (request.into_op(name)?, Budget::new(&|| false));
-        answer(&(self.fixture.database).read(ENV, &op, &budget, self.now_ms.get())?)
+        answer(&self.fixture.database.read(ENV, &op, &budget, self.now_ms.get())?)
     }
 
     pub(crate) fn documents(&self) -> Vec<Document> {
@@ -137,11 +105,7 @@ impl Shop {
 
     pub(crate) fn carry_out(&self, undo: &Undo, plan: &Plan, report: &mut Report) {
         let step = Step::Undo {
-            author: Author {
-                operation: undo.operation,
-                origin: UNDO.to_owned(),
-                on_behalf: String::new(),
-            },
+            author: Author { operation: undo.operation, origin: UNDO.to_owned(), on_behalf: String::new() },
             candidates: plan.candidates.clone(),
             fields: undo.fields.clone(),
             resolutions: undo.resolutions.clone(),
@@ -149,8 +113,7 @@ impl Shop {
         };
         let reply = self.write(0, step.into_op(COLLECTION).unwrap()).unwrap();
         let Reverted { counts, conflicts } = answer(&reply).unwrap();
-        let late = (conflicts.into_iter())
-            .map(|(at, reason)| Conflict::new(&plan.candidates[at as usize].id, reason));
+        let late = conflicts.into_iter().map(|(at, reason)| Conflict::new(&plan.candidates[at as usize].id, reason));
         for one in plan.conflicts.iter().cloned().chain(late) {
             let (id, _) = decode_value(&one.id, false).unwrap();
             report.conflicts.push((id, one.reason, one.field));
@@ -177,14 +140,11 @@ impl Shop {
 
     /// The second half of an erasure.
     pub(crate) fn forget(&self, id: &str) {
-        let person = Person {
-            ids: vec![id.to_owned()],
-            owner_fields: vec!["_openid".to_owned()],
-        };
+        let person = Person { ids: vec![id.to_owned()], owner_fields: vec!["_openid".to_owned()] };
         let mut from = ByteBuf::new();
         loop {
             let person = person.clone();
-            let traces: Traces = (self.read(COLLECTION, Request::Traces { person, from })).unwrap();
+            let traces: Traces = self.read(COLLECTION, Request::Traces { person, from }).unwrap();
             let erase = Step::Erase(traces.documents).into_op(COLLECTION);
             self.write(0, erase.unwrap()).unwrap();
             if traces.next.is_empty() {
@@ -197,7 +157,7 @@ impl Shop {
     fn operations(&self, name: &str, mut search: Search) -> Vec<Operation> {
         let mut found = Vec::new();
         loop {
-            let page: Operations = (self.read(name, Request::Operations(search.clone()))).unwrap();
+            let page: Operations = self.read(name, Request::Operations(search.clone())).unwrap();
             found.extend(page.operations);
             search.keep_first(&mut found);
             match page.next {
@@ -209,11 +169,7 @@ impl Shop {
 
     fn changes_of(&self, id: i32) -> Vec<DocumentChange> {
         let id = crate::write::encode_id(bson::RawBsonRef::Int32(id));
-        let request = Request::Document {
-            id: id.unwrap().into(),
-            before: u64::MAX,
-            limit: 5000,
-        };
+        let request = Request::Document { id: id.unwrap().into(), before: u64::MAX, limit: 5000 };
         let page: DocumentChanges = self.read(COLLECTION, request).unwrap();
         page.changes
     }
@@ -241,10 +197,7 @@ fn goods(count: i32) -> Vec<Document> {
 }
 
 fn first(limit: u32) -> Search {
-    Search {
-        limit,
-        ..Search::default()
-    }
+    Search { limit, ..Search::default() }
 }
 
 #[test]
@@ -258,18 +211,14 @@ fn a_history_has_only_the_changed_fields_and_their_author() {
     assert_eq!((&changes[0].author, changes[0].at_ms), (&author(7), 1000));
     assert_eq!(
         (&changes[0].before, &changes[0].after),
-        (
-            &raw(&doc! { "price": 10, "size": { "w": 1 } }),
-            &raw(&doc! { "size": { "w": 3 }, "new": true })
-        )
+        (&raw(&doc! { "price": 10, "size": { "w": 1 } }), &raw(&doc! { "size": { "w": 3 }, "new": true }))
     );
 }
 
 #[test]
 fn operations_are_listed_by_time_size_field_and_origin() {
     let shop = Shop::with(&goods(600));
-    shop.write(1, update(&doc! {}, &doc! { "$set": { "price": 1 } }))
-        .unwrap();
+    shop.write(1, update(&doc! {}, &doc! { "$set": { "price": 1 } })).unwrap();
     for sale in 0..100 {
         shop.set(100 + 2 * sale, 0, &doc! { "$inc": { "stock": -1 } });
     }
@@ -278,10 +227,7 @@ fn operations_are_listed_by_time_size_field_and_origin() {
         found.iter().map(|one| one.id).collect()
     };
     assert_eq!(ids(first(2)), [298, 296]);
-    let largest = Search {
-        order: Order::Largest,
-        ..first(1)
-    };
+    let largest = Search { order: Order::Largest, ..first(1) };
     let mistake = &shop.operations(COLLECTION, largest)[0];
     assert_eq!((mistake.id, mistake.counts), (1, [0, 600, 0]));
     assert_eq!(mistake.fields, ["price"]);
@@ -299,10 +245,7 @@ fn a_conflict_stays_until_it_is_counted_and_is_counted_once() {
     shop.set(3, 1, &doc! { "$set": { "size.h": 9 } });
     let report = shop.undo(&undo_of(1)).unwrap();
     assert_eq!(report.counts.reverted, 2);
-    assert_eq!(
-        report.conflicts,
-        [(0.into(), Reason::Changed, "stock".to_owned())]
-    );
+    assert_eq!(report.conflicts, [(0.into(), Reason::Changed, "stock".to_owned())]);
     let mut expected = goods(3);
     expected[0].extend(doc! { "price": 1, "stock": 997 });
     expected[1].insert("size", doc! { "w": 1, "h": 9 });
@@ -320,39 +263,25 @@ fn a_conflict_stays_until_it_is_counted_and_is_counted_once() {
 
 #[test]
 fn a_counter_may_be_missing_but_becomes_negative_only_when_overwriting() {
-    let shop = Shop::with(&[
-        doc! { "_id": 0, "n": 50 },
-        doc! { "_id": 1 },
-        doc! { "_id": 2, "n": 50 },
-    ]);
-    shop.write(1, update(&doc! {}, &doc! { "$set": { "n": 999 } }))
-        .unwrap();
+    let shop = Shop::with(&[doc! { "_id": 0, "n": 50 }, doc! { "_id": 1 }, doc! { "_id": 2, "n": 50 }]);
+    shop.write(1, update(&doc! {}, &doc! { "$set": { "n": 999 } })).unwrap();
     shop.set(2, 0, &doc! { "$set": { "n": 48 } });
     shop.set(3, 1, &doc! { "$inc": { "n": 3 } });
     shop.set(4, 2, &doc! { "$set": { "n": "sold out" } });
     let mut undo = counting("n", undo_of(1));
     let conflict = |id: i32, reason| (Bson::from(id), reason, "n".to_owned());
-    assert_eq!(
-        shop.undo(&undo).unwrap().conflicts,
-        [conflict(2, Reason::Changed), conflict(0, Reason::Negative)]
-    );
+    assert_eq!(shop.undo(&undo).unwrap().conflicts, [conflict(2, Reason::Changed), conflict(0, Reason::Negative)]);
     undo.resolutions.overwrites = true;
     shop.undo(&undo).unwrap();
     let counted = |id: i32, n: i32| doc! { "_id": id, "n": n };
-    assert_eq!(
-        shop.documents(),
-        [counted(0, -901), counted(1, 3), counted(2, 50)]
-    );
+    assert_eq!(shop.documents(), [counted(0, -901), counted(1, 3), counted(2, 50)]);
 }
 
 #[test]
 fn a_field_inside_an_added_object_is_reported() {
     let shop = Shop::with(&[doc! { "_id": 0 }]);
     shop.set(1, 0, &doc! { "$set": { "size.h": 1 } });
-    let inner = Undo {
-        fields: vec!["size.h".to_owned()],
-        ..undo_of(1)
-    };
+    let inner = Undo { fields: vec!["size.h".to_owned()], ..undo_of(1) };
     let conflicts = shop.undo(&inner).unwrap().conflicts;
     assert_eq!(conflicts, [(0.into(), Reason::Enclosed, "size".to_owned())]);
 }
@@ -363,11 +292,7 @@ fn fields_and_a_filter_narrow_an_undo_and_an_undo_can_be_undone() {
     let mistake = doc! { "$set": { "price": 1, "size.w": 7 } };
     shop.write(1, update(&doc! {}, &mistake)).unwrap();
     let wrong = shop.documents();
-    let narrow = Undo {
-        fields: vec!["size".to_owned()],
-        filter: raw(&doc! { "_id": 1 }),
-        ..undo_of(1)
-    };
+    let narrow = Undo { fields: vec!["size".to_owned()], filter: raw(&doc! { "_id": 1 }), ..undo_of(1) };
     shop.undo(&narrow).unwrap();
     let mut expected = wrong.clone();
     expected[1].insert("size", doc! { "w": 1, "h": 2 });
@@ -381,17 +306,13 @@ fn fields_and_a_filter_narrow_an_undo_and_an_undo_can_be_undone() {
 #[test]
 fn a_field_that_was_changed_and_changed_back_is_a_conflict_unless_that_was_an_undo() {
     let shop = Shop::with(&goods(2));
-    shop.write(1, update(&doc! {}, &doc! { "$set": { "price": 1 } }))
-        .unwrap();
+    shop.write(1, update(&doc! {}, &doc! { "$set": { "price": 1 } })).unwrap();
     shop.set(2, 0, &doc! { "$set": { "price": 2 } });
     shop.set(3, 0, &doc! { "$set": { "price": 1 } });
     shop.set(4, 1, &doc! { "$set": { "price": 2 } });
     shop.undo(&undo_of(4)).unwrap();
     let report = shop.undo(&undo_of(1)).unwrap();
-    assert_eq!(
-        report.conflicts,
-        [(0.into(), Reason::Changed, "price".to_owned())]
-    );
+    assert_eq!(report.conflicts, [(0.into(), Reason::Changed, "price".to_owned())]);
     let mut forced = undo_of(1);
     forced.resolutions.overwrites = true;
     shop.undo(&forced).unwrap();
@@ -409,10 +330,7 @@ fn inserted_documents_are_removed_only_when_asked_and_untouched() {
     // The insert of document 0 has replaced a removed one.
     let report = shop.undo(&undo_of(1)).unwrap();
     assert_eq!((report.counts.reverted, report.kept), (1, 3));
-    let removing = Undo {
-        removes_inserted: true,
-        ..undo_of(1)
-    };
+    let removing = Undo { removes_inserted: true, ..undo_of(1) };
     let plan = shop.plan(&removing, &ByteBuf::new()).unwrap();
     shop.set(3, 2, &doc! { "$set": { "paid": true } });
     let mut report = Report::default();
@@ -428,19 +346,14 @@ fn a_unique_index_refuses_single_documents_and_a_shift_is_undone_in_reverse() {
     let documents: Vec<Document> = (0..50).map(numbered).collect();
     let shop = Shop::with(&documents);
     let options = IndexOptions::default();
-    (shop.fixture.index("no", &doc! { "no": 1 }, true, options)).unwrap();
-    shop.write(1, update(&doc! {}, &doc! { "$inc": { "no": -1 } }))
-        .unwrap();
+    shop.fixture.index("no", &doc! { "no": 1 }, true, options).unwrap();
+    shop.write(1, update(&doc! {}, &doc! { "$inc": { "no": -1 } })).unwrap();
     assert_eq!(shop.undo(&undo_of(1)).unwrap().counts.reverted, 50);
-    shop.write(2, remove(&doc! { "_id": { "$lt": 3 } }))
-        .unwrap();
+    shop.write(2, remove(&doc! { "_id": { "$lt": 3 } })).unwrap();
     shop.write(3, insert(&doc! { "_id": 99, "no": 1 })).unwrap();
     let report = shop.undo(&undo_of(2)).unwrap();
     assert_eq!(report.counts.restored, 2);
-    assert_eq!(
-        report.conflicts,
-        [(1.into(), Reason::Duplicate, String::new())]
-    );
+    assert_eq!(report.conflicts, [(1.into(), Reason::Duplicate, String::new())]);
     let count = shop.fixture.read(&crate::fixture::count_op(&doc! {}));
     assert_eq!(count, Ok(OpReply::Counted { count: 50 }));
 }
@@ -462,15 +375,8 @@ fn a_removal_of_everything_is_undone_after_three_days_but_not_after_eight() {
     assert_eq!(shop.changes_of(0), []);
     let listed = shop.operations(COLLECTION, first(9));
     assert_eq!((listed.len(), listed[0].is_partial), (1, true));
-    let period = Selection::Period {
-        origin: "function".to_owned(),
-        since_ms: 3 * DAY_MS,
-        until_ms: i64::MAX,
-    };
-    let by_period = Undo {
-        selection: period,
-        ..undo_of(9)
-    };
+    let period = Selection::Period { origin: "function".to_owned(), since_ms: 3 * DAY_MS, until_ms: i64::MAX };
+    let by_period = Undo { selection: period, ..undo_of(9) };
     for undo in [undo_of(1), undo_of(2), by_period] {
         let refusal = shop.undo(&undo).unwrap_err().message;
         assert!(refusal.contains("backup restore --as"), "{refusal}");
@@ -490,10 +396,7 @@ fn the_budget_spares_small_histories_and_the_source_of_an_undo() {
 
     shop.fixture.create("small");
     let (collection, documents) = ("small".into(), vec![raw(&doc! { "_id": 1 })]);
-    let small = Op::Insert {
-        collection,
-        documents,
-    };
+    let small = Op::Insert { collection, documents };
     shop.write(9, small).unwrap();
     shop.set(4, 0, &text("d"));
     assert!(shop.trim(false).is_empty());
@@ -510,22 +413,17 @@ fn the_budget_spares_small_histories_and_the_source_of_an_undo() {
 fn an_erasure_leaves_nothing_to_show_or_revive() {
     let owned = |id, owner: &str| doc! { "_id": id, "_openid": owner, "street": "old" };
     let shop = Shop::with(&[owned(0, "ann"), owned(1, "ann"), owned(2, "bob")]);
-    shop.write(1, update(&doc! {}, &doc! { "$set": { "street": "new" } }))
-        .unwrap();
+    shop.write(1, update(&doc! {}, &doc! { "$set": { "street": "new" } })).unwrap();
     for _ in 0..2100 {
         shop.set(5, 1, &doc! { "$inc": { "visits": 1 } });
     }
-    shop.write(2, remove(&doc! { "_id": { "$ne": 1 } }))
-        .unwrap();
+    shop.write(2, remove(&doc! { "_id": { "$ne": 1 } })).unwrap();
     let early = shop.plan(&undo_of(2), &ByteBuf::new()).unwrap();
     shop.set(3, 1, &doc! { "$set": { "_openid": "erased" } });
     shop.forget("ann");
     assert_eq!((shop.changes_of(0), shop.changes_of(1)), (vec![], vec![]));
     shop.undo(&undo_of(2)).unwrap();
-    let stale = Plan {
-        candidates: vec![early.candidates[0].clone()],
-        ..early
-    };
+    let stale = Plan { candidates: vec![early.candidates[0].clone()], ..early };
     shop.carry_out(&undo_of(2), &stale, &mut Report::default());
     let conflicts = shop.undo(&undo_of(1)).unwrap().conflicts;
     assert_eq!(conflicts, [(1.into(), Reason::Erased, String::new())]);
@@ -540,12 +438,12 @@ fn a_history_follows_its_collection_and_not_its_name() {
     let shop = Shop::with(&goods(1));
     shop.set(1, 0, &doc! { "$set": { "price": 1 } });
     let (collection, to) = (COLLECTION.into(), "other".into());
-    (shop.write(2, Op::RenameCollection { collection, to })).unwrap();
+    shop.write(2, Op::RenameCollection { collection, to }).unwrap();
     assert_eq!(shop.operations("other", first(1))[0].id, 1);
     shop.fixture.create(COLLECTION);
     assert!(shop.undo(&undo_of(1)).is_err());
     let (from, to) = ("other".to_owned(), COLLECTION.to_owned());
-    (shop.write(3, Management::Replace { from, to }.into_op().unwrap())).unwrap();
+    shop.write(3, Management::Replace { from, to }.into_op().unwrap()).unwrap();
     shop.undo(&undo_of(1)).unwrap();
     assert_eq!(shop.documents(), goods(1));
 }
@@ -553,8 +451,7 @@ fn a_history_follows_its_collection_and_not_its_name() {
 #[test]
 fn triggers_are_counted_and_can_be_skipped() {
     let shop = Shop::with(&goods(3));
-    shop.write(1, update(&doc! {}, &doc! { "$set": { "price": 1 } }))
-        .unwrap();
+    shop.write(1, update(&doc! {}, &doc! { "$set": { "price": 1 } })).unwrap();
     let database = &shop.fixture.database;
     let before = database.last_change().unwrap();
     assert_eq!(shop.undo(&skipping(undo_of(1))).unwrap().trigger_runs, 2);
@@ -571,10 +468,7 @@ fn triggers_are_counted_and_can_be_skipped() {
 
 #[test]
 fn nothing_is_recorded_below_the_feature_level() {
-    let shop = Shop {
-        fixture: Fixture::at_level_zero(),
-        now_ms: 0.into(),
-    };
+    let shop = Shop { fixture: Fixture::at_level_zero(), now_ms: 0.into() };
     shop.fixture.raise_level_to(LEVEL - 1);
     shop.fixture.create(COLLECTION);
     let plain = Fixture::at_level_zero();
@@ -583,9 +477,6 @@ fn nothing_is_recorded_below_the_feature_level() {
     shop.write(1, insert(&doc! { "_id": 0 })).unwrap();
     plain.insert(&[doc! { "_id": 0 }]);
     assert_eq!(shop.changes_of(0), []);
-    assert_eq!(
-        shop.fixture.database.digest().unwrap(),
-        plain.database.digest().unwrap()
-    );
+    assert_eq!(shop.fixture.database.digest().unwrap(), plain.database.digest().unwrap());
     assert_ne!(plain.database.last_change().unwrap(), Position::default());
 }

@@ -111,10 +111,7 @@ pub(super) fn oldest(draft: &mut Draft<'_>, id: CollectionId, before_ms: i64) ->
     for operation in operations {
         let range = layout::batches_of(id, operation, header.first);
         if let Some((key, record)) = draft.first_entries(FAMILY, &range, 1, usize::MAX)?.pop() {
-            let batch = Batch {
-                is_cut: true,
-                ..Batch::decode(&record)?
-            };
+            let batch = Batch { is_cut: true, ..Batch::decode(&record)? };
             draft.put(FAMILY, key, batch.encode()?);
         }
     }
@@ -127,11 +124,7 @@ pub(super) fn all(draft: &mut Draft<'_>, id: CollectionId, now_ms: i64) -> Stora
         return Ok(());
     };
     draft.delete_range(FAMILY, layout::everything(id));
-    let header = Header {
-        first: next,
-        next,
-        cut_until_ms: now_ms + OPERATION_PAUSE_MS_MAX,
-        ..Header::starting(now_ms + 1)
-    };
+    let header =
+        Header { first: next, next, cut_until_ms: now_ms + OPERATION_PAUSE_MS_MAX, ..Header::starting(now_ms + 1) };
     header.save(draft, id)
 }

@@ -45,10 +45,7 @@ pub struct Reverted {
 
 impl Counts {
     /// The write that turns `current` into `result`, if they differ.
-    pub(super) fn kind_of(
-        current: Option<&RawDocument>,
-        result: Option<&RawDocument>,
-    ) -> Option<Kind> {
+    pub(super) fn kind_of(current: Option<&RawDocument>, result: Option<&RawDocument>) -> Option<Kind> {
         match (current, result) {
             (None, None) => None,
             (None, Some(_)) => Some(Kind::Insert),
@@ -91,9 +88,7 @@ pub(super) fn apply(
                 continue;
             }
             Ok(Err(reason)) => reason,
-            Err(Failure::Refused(error)) if error.code == ErrorCode::DuplicateWrite => {
-                Reason::Duplicate
-            }
+            Err(Failure::Refused(error)) if error.code == ErrorCode::DuplicateWrite => Reason::Duplicate,
             Err(Failure::Refused(_)) => Reason::Refused,
             Err(failure) => return Err(failure),
         };
@@ -123,7 +118,7 @@ fn revert(
         }
         let parts = remaining(&revision, how.fields)?;
         if !parts.fields.is_empty() {
-            (revision.undone).extend(parts.fields.iter().map(String::as_str));
+            revision.undone.extend(parts.fields.iter().map(String::as_str));
             marks.push((key, revision.encode()?));
             changes.push((revision.kind, parts));
         }

@@ -38,10 +38,7 @@ pub(super) fn of_document(
         };
         let values_of = |at: usize| match &inner_paths[at] {
             None => index_values(document, &paths[at]),
-            Some(inner) => Ok(IndexValues {
-                multikey: true,
-                ..index_values(element, inner)?
-            }),
+            Some(inner) => Ok(IndexValues { multikey: true, ..index_values(element, inner)? }),
         };
         let (entries, has_no_field) = combine(index, paths, &values_of, id)?;
         bytes += entries.keys.iter().map(Vec::len).sum::<usize>();
@@ -57,10 +54,7 @@ pub(super) fn of_document(
 }
 
 /// The first array on a path, and the number of components that lead to it.
-fn first_array<'a>(
-    mut document: &'a RawDocument,
-    path: &Path,
-) -> Result<Option<(&'a RawArray, usize)>> {
+fn first_array<'a>(mut document: &'a RawDocument, path: &Path) -> Result<Option<(&'a RawArray, usize)>> {
     for (at, part) in path.parts().iter().enumerate() {
         match field::get(document, &part.name)? {
             Some(RawBsonRef::Array(array)) => return Ok(Some((array, at + 1))),
@@ -87,29 +81,15 @@ mod tests {
                 db.raise_level();
             }
             db.create(COLLECTION);
-            db.index(
-                "i",
-                &doc! { "a.x": 1, "a.y": 1 },
-                true,
-                IndexOptions::default(),
-            )
-            .unwrap();
+            db.index("i", &doc! { "a.x": 1, "a.y": 1 }, true, IndexOptions::default()).unwrap();
             db.raise_level();
             let insert = |document| {
                 let (collection, documents) = (COLLECTION.into(), vec![raw(&document)]);
-                db.write(Op::Insert {
-                    collection,
-                    documents,
-                })
-                .map(drop)
-                .map_err(|error| error.code)
+                db.write(Op::Insert { collection, documents }).map(drop).map_err(|error| error.code)
             };
             insert(doc! { "_id": 1, "a": [{ "x": 1, "y": 1 }, { "x": 2, "y": 2 }] }).unwrap();
             let duplicate = Err(ErrorCode::DuplicateWrite);
-            assert_eq!(
-                insert(doc! { "_id": 2, "a": { "x": 2, "y": 2 } }),
-                duplicate
-            );
+            assert_eq!(insert(doc! { "_id": 2, "a": { "x": 2, "y": 2 } }), duplicate);
             // An index of an earlier release keeps its keys, and with them its meaning.
             let crossed = insert(doc! { "_id": 3, "a": [{ "x": 1, "y": 2 }] });
             assert_eq!(crossed, if is_current { Ok(()) } else { duplicate });

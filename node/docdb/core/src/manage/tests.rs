@@ -19,22 +19,14 @@ struct Group {
 impl Group {
     fn at_level(level: u32) -> Self {
         let database = Database::open(Box::new(MemoryStore::default()), Options::default());
-        let mut group = Self {
-            database: database.unwrap(),
-            index: 0,
-            now_ms: 1000,
-        };
+        let mut group = Self { database: database.unwrap(), index: 0, now_ms: 1000 };
         group.manage(Management::RaiseLevel(level)).unwrap();
         group
     }
 
     fn apply(&mut self, payload: &[u8]) -> StorageResult<Vec<u8>> {
         self.index += 1;
-        let entry = Entry {
-            log_index: self.index,
-            position: 0,
-            payload,
-        };
+        let entry = Entry { log_index: self.index, position: 0, payload };
         Ok(self.database.apply(&[entry], b"p")?.remove(0))
     }
 
@@ -53,14 +45,10 @@ impl Group {
     /// Creates a collection with `count` documents.
     fn fill(&mut self, env: &str, name: &str, count: i32) {
         let collection = || name.to_owned();
-        let create = Op::CreateCollection {
-            collection: collection(),
-        };
+        let create = Op::CreateCollection { collection: collection() };
         self.write(env, create).unwrap();
-        let insert = Op::Insert {
-            collection: collection(),
-            documents: (0..count).map(|id| rawdoc! { "_id": id }).collect(),
-        };
+        let insert =
+            Op::Insert { collection: collection(), documents: (0..count).map(|id| rawdoc! { "_id": id }).collect() };
         self.write(env, insert).unwrap();
     }
 
@@ -149,10 +137,9 @@ fn dropped_collections_are_limited_in_number_and_age() {
 
 #[test]
 fn a_restore_is_adopted_once_and_what_it_replaces_is_dropped() {
-    for (is_whole, expected, dropped) in [
-        (true, &["_sys.audit:1", "a:2"][..], 2),
-        (false, &["_sys.audit:1", "a:2", "b:1"][..], 1),
-    ] {
+    for (is_whole, expected, dropped) in
+        [(true, &["_sys.audit:1", "a:2"][..], 2), (false, &["_sys.audit:1", "a:2", "b:1"][..], 1)]
+    {
         let mut group = Group::at_level(1);
         for name in ["a", "b", "_sys.audit"] {
             group.fill(ENV, name, 1);
@@ -160,11 +147,7 @@ fn a_restore_is_adopted_once_and_what_it_replaces_is_dropped() {
         for name in ["a", "_sys.audit", "marker"] {
             group.fill(&restore_area(ENV), name, 2);
         }
-        let adopt = Management::Adopt {
-            marker: "marker".to_owned(),
-            is_whole,
-            keep: vec!["_sys.audit".to_owned()],
-        };
+        let adopt = Management::Adopt { marker: "marker".to_owned(), is_whole, keep: vec!["_sys.audit".to_owned()] };
         group.manage(adopt.clone()).unwrap();
         let again = group.manage(adopt).unwrap_err();
         assert_eq!(again.code, ErrorCode::CollectionNotExist);
@@ -176,9 +159,7 @@ fn a_restore_is_adopted_once_and_what_it_replaces_is_dropped() {
         let created_until_ms = group.now_ms;
         group.now_ms += 1;
         group.fill(ENV, "newer", 10);
-        group
-            .manage(Management::Erase { created_until_ms })
-            .unwrap();
+        group.manage(Management::Erase { created_until_ms }).unwrap();
         assert_eq!(group.database.stats().unwrap().documents, 17);
     }
 }
@@ -190,10 +171,7 @@ fn a_replica_stops_at_a_level_that_it_does_not_support() {
     assert_eq!(group.database.level(), LEVEL);
     let raise = Management::RaiseLevel(LEVEL + 1).encode("", 0).unwrap();
     let error = group.apply(&raise).unwrap_err().to_string();
-    assert!(
-        error.contains(&format!("feature level {}", LEVEL + 1)),
-        "{error}"
-    );
+    assert!(error.contains(&format!("feature level {}", LEVEL + 1)), "{error}");
 
     let mut group = Group::at_level(LEVEL);
     group.database.support_level(LEVEL + 1).unwrap();
@@ -207,10 +185,7 @@ fn defining(name: &str) -> Vec<Op> {
         collection: collection(),
         index: IndexSpec {
             name: name.to_owned(),
-            fields: vec![IndexField {
-                path: name.to_owned(),
-                descending,
-            }],
+            fields: vec![IndexField { path: name.to_owned(), descending }],
             unique,
         },
         options,
@@ -223,31 +198,15 @@ fn defining(name: &str) -> Vec<Op> {
     vec![
         index("u", true, true, changed(|o| o.sparse = true)),
         index("g", false, false, changed(|o| o.geo = Some(0))),
-        index(
-            "t",
-            false,
-            false,
-            changed(|o| o.expire_after_seconds = Some(9)),
-        ),
-        index(
-            "p",
-            false,
-            false,
-            changed(|o| o.partial = rawdoc! { "a": 1_i64 }),
-        ),
-        Op::KeepTotal {
-            collection: collection(),
-            path: "size".to_owned(),
-        },
+        index("t", false, false, changed(|o| o.expire_after_seconds = Some(9))),
+        index("p", false, false, changed(|o| o.partial = rawdoc! { "a": 1_i64 })),
+        Op::KeepTotal { collection: collection(), path: "size".to_owned() },
         Op::SetValidator {
             collection: collection(),
             schema: rawdoc! { "required": ["a"] },
             level: ValidationLevel::Warn,
         },
-        Op::SetAccess {
-            collection: collection(),
-            access: rawdoc! { "mode": "READONLY" },
-        },
+        Op::SetAccess { collection: collection(), access: rawdoc! { "mode": "READONLY" } },
     ]
 }
 
@@ -263,9 +222,7 @@ fn a_definition_gives_back_the_operations_that_made_it() {
     let sources: [&RawDocument; 2] = [logged.last().unwrap(), &group.described(ENV)[0]];
     for definition in sources {
         let mut ops = operations("b", definition).unwrap();
-        ops.retain(
-            |op| !matches!(op, Op::CreateIndexWith { index, .. } if index.name == "_openid_1"),
-        );
+        ops.retain(|op| !matches!(op, Op::CreateIndexWith { index, .. } if index.name == "_openid_1"));
         assert_eq!(ops, defining("b"));
     }
 }

@@ -4,10 +4,7 @@ use bson::rawdoc;
 
 use super::*;
 
-fn merged(
-    [base, wanted, current]: [RawDocumentBuf; 3],
-    resolution: Resolution,
-) -> (RawDocumentBuf, Vec<String>) {
+fn merged([base, wanted, current]: [RawDocumentBuf; 3], resolution: Resolution) -> (RawDocumentBuf, Vec<String>) {
     let merged = merge(&base, &wanted, &current, &|_| resolution).unwrap();
     let fields = merged.conflicts.into_iter().map(|one| one.field);
     (merged.document, fields.collect())
@@ -20,10 +17,7 @@ fn only_the_edited_fields_are_written() {
         rawdoc! { "name": "green tea", "stock": 50, "size": { "w": 3, "h": 2 }, "new": 1 },
         rawdoc! { "_id": "a", "name": "tea", "stock": 48, "size": { "w": 1, "h": 9 }, "old": true },
     ];
-    assert_eq!(
-        changed_fields(&sides[0], &sides[1]).unwrap(),
-        ["name", "size.w", "new", "old"]
-    );
+    assert_eq!(changed_fields(&sides[0], &sides[1]).unwrap(), ["name", "size.w", "new", "old"]);
     let expected = rawdoc! {
         "_id": "a", "name": "green tea", "stock": 48, "size": { "w": 3, "h": 9 }, "new": 1,
     };
@@ -45,20 +39,13 @@ fn a_field_that_both_sides_changed_follows_its_resolution() {
     assert_eq!(conflicts, ["stock", "tags"]);
     assert_eq!(merged(sides(), Resolution::Overwrite), (wanted, vec![]));
     let (document, conflicts) = merged(sides(), Resolution::Count);
-    assert_eq!(
-        document,
-        rawdoc! { "stock": 48, "tags": ["c", "a"], "same": "x" }
-    );
+    assert_eq!(document, rawdoc! { "stock": 48, "tags": ["c", "a"], "same": "x" });
     assert_eq!(conflicts, ["tags"]);
 }
 
 #[test]
 fn a_removed_field_or_object_is_a_conflict() {
-    let sides = [
-        rawdoc! { "price": 1, "size": { "w": 1 } },
-        rawdoc! { "price": 2, "size": { "w": 2 } },
-        rawdoc! {},
-    ];
+    let sides = [rawdoc! { "price": 1, "size": { "w": 1 } }, rawdoc! { "price": 2, "size": { "w": 2 } }, rawdoc! {}];
     let (document, conflicts) = merged(sides, Resolution::Report);
     assert_eq!(document, rawdoc! {});
     assert_eq!(conflicts, ["price", "size"]);

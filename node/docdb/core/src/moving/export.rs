@@ -59,21 +59,14 @@ impl Export {
     pub fn begin(database: Arc<Database>, env: &str) -> Result<(Self, MoveStep)> {
         let tracker = database.track(env);
         let catalog = database.catalog();
-        let inherited = catalog
-            .residences
-            .check(env)?
-            .history
-            .map_or(0, |(_, history)| history.bytes);
-        let ranges =
-            tracker::ids(&catalog, env).map(|(family, id)| (family, keys::id_block(id, 1)));
+        let inherited = catalog.residences.check(env)?.history.map_or(0, |(_, history)| history.bytes);
+        let ranges = tracker::ids(&catalog, env).map(|(family, id)| (family, keys::id_block(id, 1)));
         let last_id = database.state().last_id();
         let export = Self {
             database,
             env: env.to_owned(),
             tracker,
-            ranges: ranges
-                .chain([(Family::Meta, keys::all_outcomes())])
-                .collect(),
+            ranges: ranges.chain([(Family::Meta, keys::all_outcomes())]).collect(),
             numbers: BTreeMap::new(),
             history: History::default(),
             history_read: Position::default(),
@@ -90,9 +83,8 @@ impl Export {
         let (database, budget) = (Arc::clone(&self.database), Budget::new(&|| false));
         // Under the lock of the apply, so that the tracker has seen every batch before a fence.
         let status = database.state().catalog.residences.of(&self.env).status;
-        let mut is_last = database.with_snapshot(&budget, 0, |snapshot| {
-            Ok(self.read_ranges(snapshot)? && self.read_history(snapshot)?)
-        })?;
+        let mut is_last = database
+            .with_snapshot(&budget, 0, |snapshot| Ok(self.read_ranges(snapshot)? && self.read_history(snapshot)?))?;
         // After the snapshot, whose values may be older.
         is_last &= self.read_rewritten()?;
         self.catch_up_pages += usize::from(self.ranges.is_empty());
@@ -119,8 +111,7 @@ impl Export {
             while cursor.advance()? {
                 if bytes >= PART_BYTES {
                     let start = cursor.key().to_vec();
-                    self.ranges
-                        .push_front((family, KeyRange { start, ..range }));
+                    self.ranges.push_front((family, KeyRange { start, ..range }));
                     return Ok(false);
                 }
                 bytes += self.add(family, cursor.key(), Some(cursor.value()), &|key| {
@@ -139,22 +130,14 @@ impl Export {
                 return Ok(true);
             };
             let value = database.store().get(family, &key)?;
-            bytes += self.add(family, &key, value.as_deref(), &|key| {
-                Ok(database.store().get(Family::Meta, key)?)
-            })?;
+            bytes += self.add(family, &key, value.as_deref(), &|key| Ok(database.store().get(Family::Meta, key)?))?;
         }
         Ok(false)
     }
 
     /// Copies retained changes, and returns whether none is left.
     fn read_history(&mut self, snapshot: &Snapshot<'_>) -> Result<bool> {
-        let page = match history::read(
-            snapshot,
-            &self.env,
-            self.history_read,
-            usize::MAX,
-            PART_BYTES,
-        ) {
+        let page = match history::read(snapshot, &self.env, self.history_read, usize::MAX, PART_BYTES) {
             Ok(page) => page,
             Err(ChangesError::TooOld { oldest }) => {
                 (self.history_read, self.history.trimmed_to) = (oldest, oldest);
@@ -172,11 +155,7 @@ impl Export {
                 continue;
             }
             self.history.bytes += value.len() as u64;
-            let key = Key {
-                is_index: false,
-                number: HISTORY,
-                rest: keys::change(position).into(),
-            };
+            let key = Key { is_index: false, number: HISTORY, rest: keys::change(position).into() };
             self.set(&key, Some(&value));
         }
         self.history_read = page.next;
@@ -194,15 +173,9 @@ impl Export {
         let invalid = || Error::internal("a stored key is too short");
         if family != Family::Meta {
             let (id, rest) = keys::split(key).ok_or_else(invalid)?;
-            let key = Key {
-                is_index: family == Family::Index,
-                number: self.number(id)?,
-                rest: ByteBuf::from(rest),
-            };
+            let key = Key { is_index: family == Family::Index, number: self.number(id)?, rest: ByteBuf::from(rest) };
             self.set(&key, value);
-        } else if let Some(outcome) =
-            value.filter(|record| session::is_outcome_of(record, &self.env))
-        {
+        } else if let Some(outcome) = value.filter(|record| session::is_outcome_of(record, &self.env)) {
             let id = keys::outcome_session(key).ok_or_else(invalid)?;
             if let Some(session) = meta(&keys::session(id))? {
                 let record = Record::Session {
@@ -221,9 +194,7 @@ impl Export {
         let first = parts.next().unwrap_or_default();
         let record = Record::Set(key.clone(), value.map(|_| ByteBuf::from(first)));
         self.records.push((record, key.rest.len() + first.len()));
-        self.records.extend(
-            parts.map(|part| (Record::Append(key.clone(), ByteBuf::from(part)), part.len())),
-        );
+        self.records.extend(parts.map(|part| (Record::Append(key.clone(), ByteBuf::from(part)), part.len())));
     }
 
     fn number(&mut self, id: u64) -> Result<u32> {
@@ -256,20 +227,11 @@ impl Export {
         let database = Arc::clone(&self.database);
         // A session may have no outcome for this environment yet, and a write on its way.
         for (last_used_ms, id) in database.state().sessions.most_recent() {
-            self.records.push((
-                Record::Session {
-                    id,
-                    last_used_ms,
-                    outcome: None,
-                },
-                RECORD_OVERHEAD_BYTES,
-            ));
+            self.records.push((Record::Session { id, last_used_ms, outcome: None }, RECORD_OVERHEAD_BYTES));
         }
         let last_id = database.state().last_id();
         database.with_snapshot(&Budget::new(&|| false), 0, |snapshot| {
-            let live: HashSet<u64> = tracker::ids(snapshot.catalog, &self.env)
-                .map(|(_, id)| id)
-                .collect();
+            let live: HashSet<u64> = tracker::ids(snapshot.catalog, &self.env).map(|(_, id)| id).collect();
             let deleted = self.numbers.iter().filter(|(id, _)| !live.contains(id));
             let deleted = deleted.map(|(_, number)| *number).collect();
             let mut collections = Vec::new();
@@ -279,11 +241,7 @@ impl Export {
                     index.id.0 = self.number(index.id.0)?.into();
                 }
                 let tally = load_tally(snapshot.view, collection.id)?.encode()?;
-                collections.push((
-                    self.number(collection.id.0)?,
-                    collection.encode()?.into(),
-                    tally.into(),
-                ));
+                collections.push((self.number(collection.id.0)?, collection.encode()?.into(), tally.into()));
             }
             Ok(MoveStep::Activate(Box::new(Manifest {
                 collections,

@@ -56,10 +56,7 @@ impl Database {
         read: impl FnOnce(&Snapshot<'_>) -> Result<Changes, ChangesError>,
     ) -> Result<Changes, ChangesError> {
         let read = self.with_snapshot(&Budget::new(&|| false), 0, |snapshot| Ok(read(snapshot)));
-        read.map_err(|error| StorageError::Engine {
-            action: "read the change log",
-            message: error.message,
-        })?
+        read.map_err(|error| StorageError::Engine { action: "read the change log", message: error.message })?
     }
 
     /// Whether what [`Self::changes`] has returned so far includes every change of `env` after `after`.
@@ -70,18 +67,11 @@ impl Database {
 }
 
 /// Whether triggers see a change that was read from this snapshot. The public [`Change`] cannot gain a member to say so.
-pub(crate) fn runs_triggers(
-    snapshot: &Snapshot<'_>,
-    position: Position,
-    change: &Change,
-) -> StorageResult<bool> {
+pub(crate) fn runs_triggers(snapshot: &Snapshot<'_>, position: Position, change: &Change) -> StorageResult<bool> {
     if change.collection.starts_with("_sys.") {
         return Ok(true);
     }
-    let (residence, key) = (
-        snapshot.catalog.residences.of(&change.env),
-        keys::change(position),
-    );
+    let (residence, key) = (snapshot.catalog.residences.of(&change.env), keys::change(position));
     let record = match residence.history.filter(|_| position < residence.since) {
         Some((id, _)) => snapshot.view.get(Family::Docs, &keys::document(id, &key))?,
         None => snapshot.view.get(Family::Changes, &key)?,
@@ -102,15 +92,10 @@ pub(crate) fn read(
         Status::Fenced(fence) if after < fence => fence,
         _ => return Ok(Changes::none_after(after)),
     };
-    let trimmed_to = Counters::load(view)?
-        .trimmed_to
-        .max(residence.since)
-        .min(end);
+    let trimmed_to = Counters::load(view)?.trimmed_to.max(residence.since).min(end);
     if let Some((id, history)) = residence.history.filter(|_| after < residence.since) {
         if after < history.trimmed_to {
-            return Err(ChangesError::TooOld {
-                oldest: history.trimmed_to,
-            });
+            return Err(ChangesError::TooOld { oldest: history.trimmed_to });
         }
         let range = keys::documents_after(id, &keys::change(after));
         let mut cursor = view.scan(Family::Docs, &range, Direction::Forward);

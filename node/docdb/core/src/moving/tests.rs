@@ -18,9 +18,7 @@ fn empty() -> Fixture {
 }
 
 fn documents(count: i32) -> Vec<Document> {
-    (0..count)
-        .map(|n| doc! { "_id": n, "n": 0, "key": n, "tags": [n, -n] })
-        .collect()
+    (0..count).map(|n| doc! { "_id": n, "n": 0, "key": n, "tags": [n, -n] }).collect()
 }
 
 fn filled(count: i32) -> Fixture {
@@ -61,16 +59,9 @@ fn relocate(from: &Fixture, to: &Fixture, epoch: u64) {
 }
 
 fn increment(filter: &Document) -> Op {
-    let update = UpdateOp {
-        filter: raw(filter),
-        update: rawdoc! { "$inc": { "n": 1 } },
-        multi: true,
-        ..UpdateOp::default()
-    };
-    Op::Update {
-        collection: COLLECTION.into(),
-        update,
-    }
+    let update =
+        UpdateOp { filter: raw(filter), update: rawdoc! { "$inc": { "n": 1 } }, multi: true, ..UpdateOp::default() };
+    Op::Update { collection: COLLECTION.into(), update }
 }
 
 fn count(group: &Fixture, filter: &Document) -> Result<OpReply> {
@@ -97,10 +88,7 @@ fn entries(group: &Fixture, family: Family) -> Vec<(Vec<u8>, Vec<u8>)> {
 fn history(group: &Fixture) -> Vec<(Position, Change)> {
     let (mut all, mut after) = (Vec::new(), Position::default());
     loop {
-        let page = group
-            .database
-            .changes_of(ENV, after, 7, usize::MAX)
-            .unwrap();
+        let page = group.database.changes_of(ENV, after, 7, usize::MAX).unwrap();
         all.extend(page.changes);
         if !page.has_more {
             return all;
@@ -111,10 +99,7 @@ fn history(group: &Fixture) -> Vec<(Position, Change)> {
 
 fn session(group: &Fixture, command: Result<Vec<u8>>) -> Option<SessionSequence> {
     match command::decode_reply(&group.apply(&command.unwrap())).unwrap() {
-        CommandReply::SessionOpened { session, .. } => Some(SessionSequence {
-            session,
-            sequence: 1,
-        }),
+        CommandReply::SessionOpened { session, .. } => Some(SessionSequence { session, sequence: 1 }),
         _ => None,
     }
 }
@@ -123,9 +108,7 @@ fn session(group: &Fixture, command: Result<Vec<u8>>) -> Option<SessionSequence>
 fn the_copy_follows_writes_and_index_changes() {
     let (from, to, unmoved) = (filled(300), empty(), filled(300));
     let index = |group: &Fixture, path: &str, unique| {
-        group
-            .index(path, &doc! { path: 1 }, unique, IndexOptions::default())
-            .unwrap();
+        group.index(path, &doc! { path: 1 }, unique, IndexOptions::default()).unwrap();
     };
     for group in [&from, &unmoved] {
         index(group, "key", true);
@@ -134,32 +117,16 @@ fn the_copy_follows_writes_and_index_changes() {
     let activate = prepare(&from, &to, 1, |page| {
         for group in [&from, &unmoved] {
             let collection = || COLLECTION.to_owned();
-            group
-                .write(increment(&doc! { "_id": page * 37 % 300 }))
-                .unwrap();
+            group.write(increment(&doc! { "_id": page * 37 % 300 })).unwrap();
             let filter = rawdoc! { "_id": page };
-            group
-                .write(Op::Remove {
-                    collection: collection(),
-                    filter,
-                    multi: false,
-                })
-                .unwrap();
+            group.write(Op::Remove { collection: collection(), filter, multi: false }).unwrap();
             group.insert(&[doc! { "_id": 1000 + page, "key": page }]);
             match page {
                 3 => index(group, "n", false),
                 5 => {
-                    group
-                        .insert(&[doc! { "_id": "large", "key": -1, "text": "x".repeat(100_000) }]);
+                    group.insert(&[doc! { "_id": "large", "key": -1, "text": "x".repeat(100_000) }]);
                 }
-                9 => drop(
-                    group
-                        .write(Op::DropIndex {
-                            collection: collection(),
-                            name: "tags".into(),
-                        })
-                        .unwrap(),
-                ),
+                9 => drop(group.write(Op::DropIndex { collection: collection(), name: "tags".into() }).unwrap()),
                 _ => {}
             }
         }
@@ -169,30 +136,18 @@ fn the_copy_follows_writes_and_index_changes() {
 
     let all = find_op(FindOp::default());
     assert_eq!(to.read(&all), unmoved.read(&all));
-    assert_eq!(
-        entries(&to, Family::Index),
-        entries(&unmoved, Family::Index)
-    );
+    assert_eq!(entries(&to, Family::Index), entries(&unmoved, Family::Index));
     assert_eq!(to.database.sizes(), unmoved.database.sizes());
     assert_eq!(history(&to), history(&unmoved));
-    assert_eq!(
-        count(&to, &doc! { "key": 299 }),
-        Ok(OpReply::Counted { count: 1 })
-    );
-    assert_eq!(
-        (entries(&from, Family::Docs), entries(&from, Family::Index)),
-        (vec![], vec![])
-    );
+    assert_eq!(count(&to, &doc! { "key": 299 }), Ok(OpReply::Counted { count: 1 }));
+    assert_eq!((entries(&from, Family::Docs), entries(&from, Family::Index)), (vec![], vec![]));
     assert_eq!(from.read(&all).unwrap_err().code, ErrorCode::InvalidEnv);
 }
 
 #[test]
 fn a_retry_takes_effect_once_in_any_later_group() {
     let (a, b) = (filled(1), empty());
-    let names = [
-        session(&a, command::open_portable_session(7, 0)),
-        Some(SessionSequence::of_key(9)),
-    ];
+    let names = [session(&a, command::open_portable_session(7, 0)), Some(SessionSequence::of_key(9))];
     let unused = session(&a, command::open_portable_session(7, 0));
     let write = |group: &Fixture, name| group.write_once(increment(&doc! { "_id": 0 }), name);
     let first = names.map(|name| write(&a, name));
@@ -202,10 +157,7 @@ fn a_retry_takes_effect_once_in_any_later_group() {
     assert_eq!(names.map(|name| write(&b, name)), first);
     relocate(&b, &a, 2);
     write(&a, unused).unwrap();
-    assert_eq!(
-        count(&a, &doc! { "n": 3 }),
-        Ok(OpReply::Counted { count: 1 })
-    );
+    assert_eq!(count(&a, &doc! { "n": 3 }), Ok(OpReply::Counted { count: 1 }));
 }
 
 #[test]
@@ -220,22 +172,13 @@ fn a_session_of_release_0_1_expires_with_the_move() {
 #[test]
 fn a_write_in_several_steps_continues_in_the_target() {
     let total = crate::limits::STEP_DOCUMENTS_MAX as u64 + 5;
-    let (from, to, name) = (
-        filled(total as i32),
-        empty(),
-        Some(SessionSequence::of_key(1)),
-    );
+    let (from, to, name) = (filled(total as i32), empty(), Some(SessionSequence::of_key(1)));
     let mut plan = WritePlan::new(ENV, increment(&doc! {}), name).unwrap();
-    let Ok(Step::Propose(first)) = plan.next(&from.database, 0, &|| false) else {
-        panic!("no step")
-    };
+    let Ok(Step::Propose(first)) = plan.next(&from.database, 0, &|| false) else { panic!("no step") };
     from.apply(&first);
     relocate(&from, &to, 1);
     to.write_once(increment(&doc! {}), name).unwrap();
-    assert_eq!(
-        count(&to, &doc! { "n": 1 }),
-        Ok(OpReply::Counted { count: total })
-    );
+    assert_eq!(count(&to, &doc! { "n": 1 }), Ok(OpReply::Counted { count: total }));
 }
 
 #[test]
@@ -253,14 +196,8 @@ fn positions_and_rule_versions_keep_growing() {
         let (after, last) = (history(to), before.last().unwrap().0);
         assert_eq!(after[..after.len() - 1], before);
         assert!(after.last().unwrap().0 > last && version(to) > old_version);
-        assert!(
-            !to.database.has_log_of(ENV, last)
-                && to.database.has_log_of(ENV, after.last().unwrap().0)
-        );
-        assert_eq!(
-            from.database.changes_of(ENV, last, 9, 999).unwrap().next,
-            last
-        );
+        assert!(!to.database.has_log_of(ENV, last) && to.database.has_log_of(ENV, after.last().unwrap().0));
+        assert_eq!(from.database.changes_of(ENV, last, 9, 999).unwrap().next, last);
     }
 }
 
@@ -275,10 +212,7 @@ fn an_undo_works_after_a_move_and_its_skipped_triggers_stay_skipped() {
     }
     let before = first.fixture.database.last_change().unwrap();
     first.undo(&skipping(undo_of(2))).unwrap();
-    let second = Shop {
-        fixture: empty(),
-        now_ms: first.now_ms.clone(),
-    };
+    let second = Shop { fixture: empty(), now_ms: first.now_ms.clone() };
     relocate(&first.fixture, &second.fixture, 1);
     let database = &second.fixture.database;
     let all = database.changes_of(ENV, before, 9, usize::MAX).unwrap();
@@ -291,11 +225,7 @@ fn an_undo_works_after_a_move_and_its_skipped_triggers_stay_skipped() {
 
 #[test]
 fn the_history_is_trimmed_with_the_log() {
-    let retention = Retention {
-        bytes_max: 2000,
-        age_ms_max: 1000,
-        segment_bytes: 500,
-    };
+    let retention = Retention { bytes_max: 2000, age_ms_max: 1000, segment_bytes: 500 };
     let (from, to) = (filled(1), Fixture::with_options(Options { retention }));
     relocate(&from, &to, 1);
     for _ in 0..50 {
@@ -312,10 +242,7 @@ fn a_cancelled_attempt_can_never_commit() {
     let (from, to) = (filled(50), empty());
     let activate = prepare(&from, &to, 1, |_| {});
     for group in [&from, &to] {
-        assert_eq!(
-            group.read(&Op::ListCollections).unwrap_err().code,
-            ErrorCode::InvalidEnv
-        );
+        assert_eq!(group.read(&Op::ListCollections).unwrap_err().code, ErrorCode::InvalidEnv);
     }
     assert_eq!(send(&to, 1, MoveStep::Cancel), Ok(OpReply::Done));
     send(&from, 1, MoveStep::Resume).unwrap();
@@ -352,28 +279,17 @@ fn the_encoding_of_a_move_is_stable() {
     from.create(COLLECTION);
     from.insert(&documents(2));
     from.insert(&[doc! { "_id": 2, "_openid": "ann", "text": "x".repeat(40_000) }]);
-    from.write_once(
-        increment(&doc! { "_id": 0 }),
-        Some(SessionSequence::of_key(1)),
-    )
-    .unwrap();
+    from.write_once(increment(&doc! { "_id": 0 }), Some(SessionSequence::of_key(1))).unwrap();
     let mut run = |group: &Fixture, step| {
         let command = Management::Move { epoch: 1, step }.encode(ENV, 0).unwrap();
         group.apply(&command);
-        hasher
-            .update(&command)
-            .update(&group.database.digest().unwrap());
+        hasher.update(&command).update(&group.database.digest().unwrap());
     };
     let (mut export, begin) = Export::begin(from.database.clone(), ENV).unwrap();
     run(&to, begin);
     run(&from, MoveStep::Fence);
     while to.read(&Op::ListCollections).is_err() {
-        export
-            .next_page()
-            .unwrap()
-            .steps
-            .into_iter()
-            .for_each(|step| run(&to, step));
+        export.next_page().unwrap().steps.into_iter().for_each(|step| run(&to, step));
     }
     run(&from, MoveStep::Release);
     assert_eq!(&hasher.finalize().to_hex()[..16], "e422ee30cc6a4a15");

@@ -44,9 +44,7 @@ impl Tracker {
                 let is_own = match family {
                     Family::Meta => {
                         keys::is_outcome(key)
-                            && value
-                                .as_ref()
-                                .is_some_and(|record| session::is_outcome_of(record, &self.env))
+                            && value.as_ref().is_some_and(|record| session::is_outcome_of(record, &self.env))
                     }
                     _ => keys::split(key).is_some_and(|(id, _)| self.ids.contains(&id)),
                 };
@@ -78,15 +76,9 @@ impl Tracker {
 }
 
 /// The collections and indexes of `env` that have entries, with the family of those.
-pub(super) fn ids<'a>(
-    catalog: &'a Catalog,
-    env: &str,
-) -> impl Iterator<Item = (Family, u64)> + use<'a> {
+pub(super) fn ids<'a>(catalog: &'a Catalog, env: &str) -> impl Iterator<Item = (Family, u64)> + use<'a> {
     catalog.owned_by(env).flat_map(|collection| {
-        let indexes = collection
-            .indexes
-            .iter()
-            .filter(|index| index.is_maintained());
+        let indexes = collection.indexes.iter().filter(|index| index.is_maintained());
         indexes
             .map(|index| (Family::Index, index.id.0))
             // A collection has its history in the index family.
@@ -95,7 +87,6 @@ pub(super) fn ids<'a>(
 }
 
 pub(super) fn too_busy() -> Error {
-    let message =
-        "the environment is written faster than it can be copied; move it when its load is lower";
+    let message = "the environment is written faster than it can be copied; move it when its load is lower";
     Error::new(ErrorCode::ExceedBudget, message)
 }

@@ -33,8 +33,7 @@ pub(super) fn choose<'a>(
     query: &Query,
     declared: Vec<Plan>,
 ) -> Result<Scan<'a>> {
-    let is_settled =
-        |plan: &Plan| plan.is_ideal() || matches!(plan.access, Access::Nothing | Access::Ids(_));
+    let is_settled = |plan: &Plan| plan.is_ideal() || matches!(plan.access, Access::Nothing | Access::Ids(_));
     if usable(collection).next().is_none()
         || query.filter.selects_index()
         || matches!(&declared[..], [only] if is_settled(only))
@@ -61,11 +60,7 @@ fn is_automatic(collection: &Collection, plan: &Plan) -> bool {
     used.any(|at| collection.indexes[at].is_automatic())
 }
 
-fn candidates(
-    snapshot: &Snapshot<'_>,
-    collection: &Collection,
-    query: &Query,
-) -> Result<Vec<Plan>> {
+fn candidates(snapshot: &Snapshot<'_>, collection: &Collection, query: &Query) -> Result<Vec<Plan>> {
     let mut plans = Vec::new();
     for (at, index) in usable(collection) {
         let bounds = Bounds::of(index, &query.filter);
@@ -97,12 +92,7 @@ fn candidates(
 }
 
 /// The distinct `_id`s of some entries, unless there are many.
-fn few_ids(
-    snapshot: &Snapshot<'_>,
-    index: &Index,
-    ranges: &[KeyRange],
-    query: &Query,
-) -> Result<Option<Vec<Vec<u8>>>> {
+fn few_ids(snapshot: &Snapshot<'_>, index: &Index, ranges: &[KeyRange], query: &Query) -> Result<Option<Vec<Vec<u8>>>> {
     let mut entries = cursor::ranges(snapshot.view, Family::Index, ranges, Direction::Forward);
     let mut ids = Vec::new();
     while entries.advance()? {

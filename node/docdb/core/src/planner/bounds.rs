@@ -34,17 +34,9 @@ impl Bounds {
     }
 
     /// The ranges of an index's irregular entries that may hold matches. Empty if it has no such entries.
-    pub(super) fn irregular(
-        view: &dyn View,
-        index: &Index,
-        filter: &Filter,
-    ) -> Result<Vec<KeyRange>> {
+    pub(super) fn irregular(view: &dyn View, index: &Index, filter: &Filter) -> Result<Vec<KeyRange>> {
         let all = entries::from_marker(index, ARRAYS);
-        if !index.is_automatic()
-            || !view
-                .scan(Family::Index, &all, Direction::Forward)
-                .advance()?
-        {
+        if !index.is_automatic() || !view.scan(Family::Index, &all, Direction::Forward).advance()? {
             return Ok(Vec::new());
         }
         let mut ranges = Self::after(all.start, index, filter, true).ranges;
@@ -58,26 +50,16 @@ impl Bounds {
         let (mut points, mut fixed) = (0, 0);
         for position in 0..index.spec.fields.len() {
             // Conditions on two fields of an array may hold for different elements, which share no paired entry.
-            if index.is_paired()
-                && index.multikey[position]
-                && index.multikey[..position].contains(&true)
-            {
+            if index.is_paired() && index.multikey[position] && index.multikey[..position].contains(&true) {
                 break;
             }
             let intervals = intervals(index, position, filter, has_arrays);
             // The size of the filter limits one list of intervals, but not a product of lists.
-            if (position > 0 && is_too_large(&prefixes, &intervals))
-                || intervals.iter().any(Interval::is_all)
-            {
+            if (position > 0 && is_too_large(&prefixes, &intervals)) || intervals.iter().any(Interval::is_all) {
                 break;
             }
             if !intervals.iter().all(|interval| interval.point) {
-                return Self {
-                    ranges: ranges(&prefixes, &intervals),
-                    points,
-                    fixed,
-                    has_range: true,
-                };
+                return Self { ranges: ranges(&prefixes, &intervals), points, fixed, has_range: true };
             }
             prefixes = extended(&prefixes, &intervals);
             points += 1;
@@ -86,12 +68,7 @@ impl Bounds {
             }
         }
         let ranges = prefixes.iter().map(|prefix| KeyRange::prefix(prefix));
-        Self {
-            ranges: ranges.collect(),
-            points,
-            fixed,
-            has_range: false,
-        }
+        Self { ranges: ranges.collect(), points, fixed, has_range: false }
     }
 
     /// The number of leading fields that the ranges limit.
@@ -115,9 +92,7 @@ impl Bounds {
             (!reorders || !index.is_automatic()).then_some((direction, reorders))
         };
         let in_turn = order(self.fixed);
-        let merged = (self.ranges.len() <= PLANNER_MERGE_RANGES_MAX)
-            .then(|| order(self.points))
-            .flatten();
+        let merged = (self.ranges.len() <= PLANNER_MERGE_RANGES_MAX).then(|| order(self.points)).flatten();
         if self.points == index.spec.fields.len() && !index.spec.unique && !query.after.is_empty() {
             // The entries of one key are in `_id` order, so a page can begin directly after the previous one.
             for range in &mut self.ranges {
@@ -188,13 +163,7 @@ impl Bounds {
 
 /// Whether entries that are ordered by `fields` can give equal sort keys in another order than that of their `_id`s.
 fn reorders_ties(fields: &[IndexField], direction: Direction, query: &Query) -> bool {
-    let is_sorted = |path: &str| {
-        query
-            .sort
-            .fields()
-            .iter()
-            .any(|it| it.path.as_str() == path)
-    };
+    let is_sorted = |path: &str| query.sort.fields().iter().any(|it| it.path.as_str() == path);
     let has_ties = !query.sort.is_empty() && !is_sorted("_id");
     has_ties && (direction == Direction::Backward || !fields.iter().all(|it| is_sorted(&it.path)))
 }
@@ -205,42 +174,30 @@ pub(super) fn covers(index: &Index, query: &Query) -> bool {
         let mut fields = index.spec.fields.iter();
         path == "_id" || (!path.contains('.') && fields.any(|field| field.path == *path))
     };
-    (query.reads.as_ref()).is_some_and(|paths| paths.iter().all(is_held))
+    query.reads.as_ref().is_some_and(|paths| paths.iter().all(is_held))
 }
 
 /// The keys that one field of an index has in all matches.
-pub(super) fn intervals(
-    index: &Index,
-    position: usize,
-    filter: &Filter,
-    has_arrays: bool,
-) -> Vec<Interval> {
+pub(super) fn intervals(index: &Index, position: usize, filter: &Filter, has_arrays: bool) -> Vec<Interval> {
     let field = &index.spec.fields[position];
     if index.geo_field() == Some(position) {
         return filter.geo_constraints(&field.path);
     }
     let intervals = filter.constraints(&field.path, has_arrays || index.multikey[position]);
-    if field.descending {
-        intervals.iter().rev().map(Interval::descending).collect()
-    } else {
-        intervals
-    }
+    if field.descending { intervals.iter().rev().map(Interval::descending).collect() } else { intervals }
 }
 
 /// Whether combining each prefix with each interval would take too many ranges or bytes.
 pub(super) fn is_too_large(prefixes: &[Vec<u8>], intervals: &[Interval]) -> bool {
     let longest_prefix = prefixes.iter().map(Vec::len).max().unwrap_or_default();
-    let longest = intervals
-        .iter()
-        .map(|it| it.start.len().max(it.end.as_ref().map_or(0, Vec::len)));
+    let longest = intervals.iter().map(|it| it.start.len().max(it.end.as_ref().map_or(0, Vec::len)));
     prefixes.len().saturating_mul(intervals.len()) > PLANNER_RANGES_MAX
         || longest_prefix + longest.max().unwrap_or_default() > INDEX_KEY_BYTES_MAX
 }
 
 /// Each prefix followed by each point.
 pub(super) fn extended(prefixes: &[Vec<u8>], points: &[Interval]) -> Vec<Vec<u8>> {
-    let pairs =
-        (prefixes.iter()).flat_map(|prefix| points.iter().map(move |point| (prefix, point)));
+    let pairs = prefixes.iter().flat_map(|prefix| points.iter().map(move |point| (prefix, point)));
     let extended = pairs.map(|(prefix, point)| [prefix.as_slice(), &point.start].concat());
     extended.collect()
 }
@@ -254,11 +211,7 @@ pub(crate) fn ranges(prefixes: &[Vec<u8>], intervals: &[Interval]) -> Vec<KeyRan
             None => after_prefix(prefix),
         },
     };
-    let of_prefix = |prefix| {
-        intervals
-            .iter()
-            .map(move |interval| range(prefix, interval))
-    };
+    let of_prefix = |prefix| intervals.iter().map(move |interval| range(prefix, interval));
     let prefixes = prefixes.iter().map(Vec::as_slice);
     prefixes.flat_map(of_prefix).collect()
 }

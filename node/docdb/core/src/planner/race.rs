@@ -43,9 +43,8 @@ pub(super) fn run<'a>(
     query: &Query,
 ) -> Result<Scan<'a>> {
     let documents = load_tally(snapshot.view, collection.id)?.documents;
-    let mut candidates: Vec<_> = (plans.into_iter())
-        .map(|plan| Candidate::new(snapshot, collection, plan, query, documents))
-        .collect();
+    let mut candidates: Vec<_> =
+        plans.into_iter().map(|plan| Candidate::new(snapshot, collection, plan, query, documents)).collect();
     let mut planning = Effort::default();
     let mut failed = Vec::new();
     let winner = loop {
@@ -76,13 +75,7 @@ pub(super) fn run<'a>(
 }
 
 impl<'a> Candidate<'a> {
-    fn new(
-        snapshot: &Snapshot<'a>,
-        collection: &'a Collection,
-        mut plan: Plan,
-        query: &Query,
-        documents: u64,
-    ) -> Self {
+    fn new(snapshot: &Snapshot<'a>, collection: &'a Collection, mut plan: Plan, query: &Query, documents: u64) -> Self {
         let stops_early = plan.streams() && query.wanted().is_some();
         let is_whole = plan.access == whole(collection);
         let (mut uncounted, mut is_final) = (None, false);
@@ -99,26 +92,14 @@ impl<'a> Candidate<'a> {
             for branch in plan.access.branches() {
                 let (family, ranges) = match branch {
                     Access::Collection { ranges } => (Family::Docs, ranges),
-                    Access::Index { ranges, .. } | Access::Merge { ranges, .. } => {
-                        (Family::Index, ranges)
-                    }
+                    Access::Index { ranges, .. } | Access::Merge { ranges, .. } => (Family::Index, ranges),
                     _ => continue,
                 };
-                cursors.push(cursor::ranges(
-                    snapshot.view,
-                    family,
-                    ranges,
-                    Direction::Forward,
-                ));
+                cursors.push(cursor::ranges(snapshot.view, family, ranges, Direction::Forward));
             }
             uncounted = Some(cursors);
         }
-        Self {
-            scan: Scan::new(snapshot, collection, plan, query),
-            uncounted,
-            counted: (0, 0),
-            is_final,
-        }
+        Self { scan: Scan::new(snapshot, collection, plan, query), uncounted, counted: (0, 0), is_final }
     }
 
     fn measure(&mut self, query: &Query, documents: u64) -> Result<()> {
@@ -155,8 +136,7 @@ impl<'a> Candidate<'a> {
             false => needed,
         };
         let collection = self.scan.collection;
-        let is_multikey =
-            (plan.access.index()).is_some_and(|at| collection.indexes[at].is_multikey());
+        let is_multikey = plan.access.index().is_some_and(|at| collection.indexes[at].is_multikey());
         let holds_ids = (plan.gathers || is_multikey) && needed == *keys;
         let is_too_large = holds_ids && *bytes > budget.memory_bytes_max;
         let sorted = if plan.ordered { 0 } else { *keys };

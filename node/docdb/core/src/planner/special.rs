@@ -25,9 +25,7 @@ pub(super) fn union(
     'alternatives: for branches in query.filter.alternatives(PLANNER_UNION_BRANCHES_MAX) {
         let (mut parts, mut exact) = (Vec::with_capacity(branches.len()), true);
         for branch in &branches {
-            let Some((access, is_exact)) =
-                best_for_branch(snapshot.view, collection, branch, uses_automatic)?
-            else {
+            let Some((access, is_exact)) = best_for_branch(snapshot.view, collection, branch, uses_automatic)? else {
                 continue 'alternatives;
             };
             exact &= is_exact;
@@ -64,10 +62,7 @@ fn best_for_branch(
         };
         ranked.push((keys, Reverse(bounds.points), Reverse(bounds.fields())));
     }
-    let best = bounded
-        .into_iter()
-        .zip(ranked)
-        .min_by_key(|(_, rank)| *rank);
+    let best = bounded.into_iter().zip(ranked).min_by_key(|(_, rank)| *rank);
     let Some(((at, bounds), _)) = best else {
         return Ok((by_id != whole(collection)).then_some((by_id, false)));
     };
@@ -91,9 +86,7 @@ fn probe(view: &dyn View, ranges: &[KeyRange]) -> Result<u64> {
 /// The plan of a text search, which always uses the text index.
 pub(super) fn text(collection: &Collection, search: &Search, query: &Query) -> Result<Plan> {
     if query.filter.near().is_some() || query.filter.hint().is_some() {
-        return Err(Error::invalid(
-            "'$text' cannot be combined with '$near' or a hint; remove one of them",
-        ));
+        return Err(Error::invalid("'$text' cannot be combined with '$near' or a hint; remove one of them"));
     }
     let at = search.bind(collection)?;
     let ranges = search.ranges(&keys::index_prefix(collection.indexes[at].id))?;
@@ -106,18 +99,13 @@ pub(super) fn near(collection: &Collection, path: &str, query: &Query) -> Result
         let Some(field) = index.geo_field() else {
             continue;
         };
-        if !index.is_ready()
-            || index.spec.fields[field].path != path
-            || !holds_all_matches(index, &query.filter)
-        {
+        if !index.is_ready() || index.spec.fields[field].path != path || !holds_all_matches(index, &query.filter) {
             continue;
         }
         let mut prefixes = vec![keys::index_prefix(index.id)];
         for position in 0..field {
             let intervals = intervals(index, position, &query.filter, false);
-            if !intervals.iter().all(|interval| interval.point)
-                || is_too_large(&prefixes, &intervals)
-            {
+            if !intervals.iter().all(|interval| interval.point) || is_too_large(&prefixes, &intervals) {
                 continue 'indexes;
             }
             prefixes = extended(&prefixes, &intervals);
@@ -148,10 +136,6 @@ pub(crate) fn distinct(collection: &Collection, path: &str, query: &Query) -> Op
         }
         let (ranges, fields) = (bounds.ranges, position + 1);
         let access = Access::Distinct { at, ranges, fields };
-        Some(Plan {
-            exact: true,
-            covered: covers(index, query),
-            ..Plan::new(access, Some(Direction::Forward))
-        })
+        Some(Plan { exact: true, covered: covers(index, query), ..Plan::new(access, Some(Direction::Forward)) })
     })
 }

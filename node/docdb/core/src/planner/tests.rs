@@ -35,9 +35,7 @@ fn orders() -> Fixture {
         ("user", doc! { "userId": 1 }),
         ("number", doc! { "orderNo": 1 }),
     ] {
-        fixture
-            .index(name, &keys, false, IndexOptions::default())
-            .unwrap();
+        fixture.index(name, &keys, false, IndexOptions::default()).unwrap();
     }
     fixture
 }
@@ -52,19 +50,10 @@ fn everyday_shapes_examine_what_mongodb_examines() {
     let done_in_shop = doc! { "shopId": 7, "status": "done" };
     let covered = FindOp {
         projection: raw(&doc! { "orderNo": 1 }),
-        ..find(
-            &doc! { "orderNo": { "$gte": "N001" } },
-            &doc! { "orderNo": 1 },
-            0,
-            Some(20),
-        )
+        ..find(&doc! { "orderNo": { "$gte": "N001" } }, &doc! { "orderNo": 1 }, 0, Some(20))
     };
     let old = doc! { "orderNo": { "$gte": "N001000", "$lt": "N002000" } };
-    let skipping = [
-        doc! { "$sort": &newest },
-        doc! { "$skip": 10_000 },
-        doc! { "$limit": 20 },
-    ];
+    let skipping = [doc! { "$sort": &newest }, doc! { "$skip": 10_000 }, doc! { "$limit": 20 }];
     // The operation, its stage, and the most keys and documents that it may examine.
     for (op, stage, keys_max, documents_max) in [
         (find_op(find(&own, &none, 0, Some(20))), "index scan", 5, 5),
@@ -74,75 +63,28 @@ fn everyday_shapes_examine_what_mongodb_examines() {
         (page(either), "index union", 101, 101),
         (page(old), "index scan", 1000, 1000),
         // Without a sort the result is in `_id` order, which takes every key of the range.
-        (
-            find_op(find(
-                &doc! { "createdAt": { "$gte": at(16_400) } },
-                &none,
-                0,
-                Some(20),
-            )),
-            "index scan",
-            3600,
-            21,
-        ),
+        (find_op(find(&doc! { "createdAt": { "$gte": at(16_400) } }, &none, 0, Some(20))), "index scan", 3600, 21),
         (count_op(&done_in_shop), "index scan", 101, 101),
         (page(done_in_shop), "index scan", 35, 35),
-        (
-            count_op(&doc! { "createdAt": { "$gte": at(100), "$lt": at(1700) } }),
-            "index scan",
-            1600,
-            0,
-        ),
-        (
-            count_op(&doc! { "status": { "$in": ["new", "paid"] } }),
-            "index scan",
-            4004,
-            0,
-        ),
-        (
-            page(doc! { "shopId": { "$in": [1, 2, 3] } }),
-            "index merge",
-            20,
-            20,
-        ),
-        (
-            find_op(find(&none, &newest, 10_000, Some(20))),
-            "index scan",
-            10_020,
-            20,
-        ),
+        (count_op(&doc! { "createdAt": { "$gte": at(100), "$lt": at(1700) } }), "index scan", 1600, 0),
+        (count_op(&doc! { "status": { "$in": ["new", "paid"] } }), "index scan", 4004, 0),
+        (page(doc! { "shopId": { "$in": [1, 2, 3] } }), "index merge", 20, 20),
+        (find_op(find(&none, &newest, 10_000, Some(20))), "index scan", 10_020, 20),
         (aggregate_op(&skipping), "index scan", 10_020, 20),
-        (
-            aggregate_op(&[doc! { "$group": { "_id": "$status" } }]),
-            "distinct scan",
-            4,
-            0,
-        ),
-        (
-            aggregate_op(&[doc! { "$match": { "userId": 7 } }, doc! { "$count": "n" }]),
-            "index scan",
-            100,
-            0,
-        ),
+        (aggregate_op(&[doc! { "$group": { "_id": "$status" } }]), "distinct scan", 4, 0),
+        (aggregate_op(&[doc! { "$match": { "userId": 7 } }, doc! { "$count": "n" }]), "index scan", 100, 0),
         (find_op(covered), "index scan", 20, 0),
         (count_op(&none), "stored count", 0, 0),
     ] {
         let plan = db.explain(op);
         assert_eq!(plan.get_str("stage").unwrap(), stage, "{plan}");
-        let examined = |plan: &Document| {
-            (
-                plan.get_i64("keysExamined").unwrap(),
-                plan.get_i64("documentsExamined").unwrap(),
-            )
-        };
+        let examined =
+            |plan: &Document| (plan.get_i64("keysExamined").unwrap(), plan.get_i64("documentsExamined").unwrap());
         let (keys, documents) = examined(&plan);
         assert!(keys <= keys_max && documents <= documents_max, "{plan}");
         // The plans that lost were given up early.
         let (tried_keys, tried_documents) = plan.get_document("planning").map_or((0, 0), examined);
-        assert!(
-            tried_keys + 3 * tried_documents <= 8 * (keys + 3 * documents) + 200,
-            "{plan}"
-        );
+        assert!(tried_keys + 3 * tried_documents <= 8 * (keys + 3 * documents) + 200, "{plan}");
     }
 }
 
@@ -155,39 +97,18 @@ fn an_end_user_reads_their_own_orders_within_a_small_budget() {
         ..Guard::default()
     };
     let op = find_op(find(&doc! {}, &doc! { "createdAt": -1 }, 0, Some(20))).into();
-    let budget = Budget {
-        documents_examined_max: 5,
-        ..Budget::new(&|| false)
-    };
-    let reply = db.database.read(
-        ENV,
-        &Op::Guarded {
-            op,
-            guard: guard.into(),
-        },
-        &budget,
-        0,
-    );
+    let budget = Budget { documents_examined_max: 5, ..Budget::new(&|| false) };
+    let reply = db.database.read(ENV, &Op::Guarded { op, guard: guard.into() }, &budget, 0);
     assert!(matches!(reply, Ok(OpReply::Found { documents, .. }) if documents.len() == 5));
 }
 
 #[test]
 fn a_write_with_few_matches_is_planned_in_bounded_steps() {
     let last = crate::limits::STEP_EXAMINED_MAX as i32 + 100;
-    let db = Fixture::with(
-        &(0..=last)
-            .map(|n| doc! { "_id": n, "n": n % last })
-            .collect::<Vec<_>>(),
-    );
+    let db = Fixture::with(&(0..=last).map(|n| doc! { "_id": n, "n": n % last }).collect::<Vec<_>>());
     let (collection, filter) = (COLLECTION.into(), raw(&doc! { "n": 0 }));
-    let remove = Op::Remove {
-        collection,
-        filter,
-        multi: true,
-    };
-    let mut plan = crate::WritePlan::new(ENV, remove.clone(), None)
-        .unwrap()
-        .with_documents_examined_max(u64::MAX);
+    let remove = Op::Remove { collection, filter, multi: true };
+    let mut plan = crate::WritePlan::new(ENV, remove.clone(), None).unwrap().with_documents_examined_max(u64::MAX);
     plan.next(&db.database, 0, &|| false).unwrap();
     assert_eq!(plan.examined().documents, crate::limits::STEP_EXAMINED_MAX);
     assert_eq!(db.write(remove), Ok(OpReply::Removed { removed: 2 }));
@@ -197,41 +118,17 @@ fn a_write_with_few_matches_is_planned_in_bounded_steps() {
 fn a_sample_is_uniform_and_follows_changes() {
     // A gap in the keys, which a random seek would hit most of the time.
     let id = |n: i32| {
-        if n < 1000 {
-            Bson::Int32(n)
-        } else {
-            format!("z{n}").into()
-        }
+        if n < 1000 { Bson::Int32(n) } else { format!("z{n}").into() }
     };
-    let db = Fixture::with(
-        &(0..1200)
-            .map(|n| doc! { "_id": id(n), "n": n })
-            .collect::<Vec<_>>(),
-    );
+    let db = Fixture::with(&(0..1200).map(|n| doc! { "_id": id(n), "n": n }).collect::<Vec<_>>());
     let sample = |seed| {
-        let (collection, pipeline) = (
-            COLLECTION.into(),
-            vec![raw(&doc! { "$sample": { "size": 10 } })],
-        );
-        Op::Aggregate {
-            collection,
-            pipeline,
-            seed,
-        }
+        let (collection, pipeline) = (COLLECTION.into(), vec![raw(&doc! { "$sample": { "size": 10 } })]);
+        Op::Aggregate { collection, pipeline, seed }
     };
     db.read(&sample(0)).unwrap();
     let (collection, filter) = (COLLECTION.into(), raw(&doc! { "n": { "$lt": 200 } }));
-    db.write(Op::Remove {
-        collection,
-        filter,
-        multi: true,
-    })
-    .unwrap();
-    db.insert(
-        &(1200..1400)
-            .map(|n| doc! { "_id": id(n), "n": n })
-            .collect::<Vec<_>>(),
-    );
+    db.write(Op::Remove { collection, filter, multi: true }).unwrap();
+    db.insert(&(1200..1400).map(|n| doc! { "_id": id(n), "n": n }).collect::<Vec<_>>());
     let plan = db.explain(sample(1));
     assert_eq!(plan.get_str("stage").unwrap(), "random cursor");
     assert_eq!(plan.get_i64("documentsExamined").unwrap(), 10);
@@ -239,10 +136,7 @@ fn a_sample_is_uniform_and_follows_changes() {
     let mut drawn = [0; 7];
     for seed in 0..600 {
         let documents = db.documents(&sample(seed)).unwrap();
-        let mut numbers: Vec<_> = documents
-            .iter()
-            .map(|it| it.get_i32("n").unwrap())
-            .collect();
+        let mut numbers: Vec<_> = documents.iter().map(|it| it.get_i32("n").unwrap()).collect();
         numbers.sort_unstable();
         numbers.dedup();
         assert_eq!(numbers.len(), 10);
@@ -250,18 +144,14 @@ fn a_sample_is_uniform_and_follows_changes() {
             drawn[number as usize / 200] += 1;
         }
     }
-    assert!(
-        drawn[0] == 0 && drawn[1..].iter().all(|count| (880..1120).contains(count)),
-        "{drawn:?}"
-    );
+    assert!(drawn[0] == 0 && drawn[1..].iter().all(|count| (880..1120).contains(count)), "{drawn:?}");
 }
 
 #[test]
 fn explain_includes_joins_and_a_missing_collection_joins_nothing() {
     let db = orders();
     let join = |from: &str| {
-        let lookup =
-            doc! { "from": from, "localField": "_openid", "foreignField": "_openid", "as": "own" };
+        let lookup = doc! { "from": from, "localField": "_openid", "foreignField": "_openid", "as": "own" };
         aggregate_op(&[doc! { "$limit": 3 }, doc! { "$lookup": lookup }])
     };
     let plan = db.explain(join(COLLECTION));
@@ -283,16 +173,10 @@ fn a_hint_selects_the_index() {
         (doc! { "userId": 1 }.into(), Some("user")),
         (doc! { "$natural": 1 }.into(), None),
     ] {
-        assert_eq!(
-            db.explain(hinted(hint.clone())).get_str("index").ok(),
-            index
-        );
+        assert_eq!(db.explain(hinted(hint.clone())).get_str("index").ok(), index);
         assert_eq!(db.read(&hinted(hint)), expected);
     }
-    for (hint, problem) in [
-        ("nothing", "matches no index"),
-        ("_openid_1", "omits documents"),
-    ] {
+    for (hint, problem) in [("nothing", "matches no index"), ("_openid_1", "omits documents")] {
         let error = db.read(&hinted(hint.into())).unwrap_err();
         assert!(error.message.contains(problem), "{error}");
     }
@@ -304,12 +188,7 @@ fn a_hint_selects_the_index() {
             multi: false,
         })
     };
-    assert!(
-        remove("nothing")
-            .unwrap_err()
-            .message
-            .contains("matches no index")
-    );
+    assert!(remove("nothing").unwrap_err().message.contains("matches no index"));
     assert_eq!(remove("user"), Ok(OpReply::Removed { removed: 1 }));
     let nested = db.read(&count_op(&doc! { "$or": [{ "$hint": "user" }] }));
     assert!(nested.unwrap_err().message.contains("top level"));
@@ -320,19 +199,10 @@ fn existing_collections_gain_the_owner_index_with_the_feature_level() {
     let db = Fixture::at_level_zero();
     db.create(COLLECTION);
     db.create("_sys.users");
-    db.insert(
-        &(0..3000)
-            .map(|n| doc! { "_id": n, "_openid": format!("w{n}") })
-            .collect::<Vec<_>>(),
-    );
+    db.insert(&(0..3000).map(|n| doc! { "_id": n, "_openid": format!("w{n}") }).collect::<Vec<_>>());
     let indexes = |collection: &str| {
-        let listed = db
-            .documents(&Op::ListIndexes {
-                collection: collection.into(),
-            })
-            .unwrap();
-        let describe =
-            |index: &Document| format!("{} {} {}", index["name"], index["state"], index["unique"]);
+        let listed = db.documents(&Op::ListIndexes { collection: collection.into() }).unwrap();
+        let describe = |index: &Document| format!("{} {} {}", index["name"], index["state"], index["unique"]);
         listed.iter().map(describe).collect::<Vec<_>>()
     };
     db.finish_builds();
@@ -341,20 +211,9 @@ fn existing_collections_gain_the_owner_index_with_the_feature_level() {
     db.finish_builds();
     assert_eq!(indexes(COLLECTION), [r#""_openid_1" "ready" false"#]);
     assert!(indexes("_sys.users").is_empty());
-    assert_eq!(
-        db.explain(count_op(&doc! { "_openid": "w5" }))
-            .get_i64("keysExamined")
-            .unwrap(),
-        1
-    );
+    assert_eq!(db.explain(count_op(&doc! { "_openid": "w5" })).get_i64("keysExamined").unwrap(), 1);
     // An app that creates an index of this name gets the one that it asks for.
-    db.index(
-        "_openid_1",
-        &doc! { "_openid": 1 },
-        true,
-        IndexOptions::default(),
-    )
-    .unwrap();
+    db.index("_openid_1", &doc! { "_openid": 1 }, true, IndexOptions::default()).unwrap();
     assert_eq!(indexes(COLLECTION), [r#""_openid_1" "ready" true"#]);
     let (collection, name) = (COLLECTION.into(), "_openid_1".into());
     db.write(Op::DropIndex { collection, name }).unwrap();
@@ -365,57 +224,27 @@ fn existing_collections_gain_the_owner_index_with_the_feature_level() {
 #[test]
 fn filter_options_and_bit_tests() {
     let names = ["张三", "Anna", "李四", "阿里"];
-    let documents = (0..)
-        .zip(names)
-        .map(|(n, name)| doc! { "_id": n, "name": name, "bits": ([5, 6, -1, 8][n as usize]) });
+    let documents =
+        (0..).zip(names).map(|(n, name)| doc! { "_id": n, "name": name, "bits": ([5, 6, -1, 8][n as usize]) });
     let db = Fixture::with(&documents.collect::<Vec<_>>());
-    db.index("name", &doc! { "name": 1 }, false, IndexOptions::default())
-        .unwrap();
-    let ids = |op: Op| -> Vec<i32> {
-        db.documents(&op)
-            .unwrap()
-            .iter()
-            .map(|it| it.get_i32("_id").unwrap())
-            .collect()
-    };
-    let (zh, by_name) = (
-        doc! { "$collation": { "locale": "zh" } },
-        doc! { "name": 1 },
-    );
+    db.index("name", &doc! { "name": 1 }, false, IndexOptions::default()).unwrap();
+    let ids = |op: Op| -> Vec<i32> { db.documents(&op).unwrap().iter().map(|it| it.get_i32("_id").unwrap()).collect() };
+    let (zh, by_name) = (doc! { "$collation": { "locale": "zh" } }, doc! { "name": 1 });
     assert_eq!(ids(find_op(find(&zh, &by_name, 0, None))), [3, 2, 0, 1]);
-    assert_eq!(
-        ids(aggregate_op(&[
-            doc! { "$match": &zh },
-            doc! { "$sort": &by_name }
-        ])),
-        [3, 2, 0, 1]
-    );
-    assert_eq!(
-        ids(find_op(find(&doc! {}, &by_name, 0, None))),
-        [1, 0, 2, 3]
-    );
+    assert_eq!(ids(aggregate_op(&[doc! { "$match": &zh }, doc! { "$sort": &by_name }])), [3, 2, 0, 1]);
+    assert_eq!(ids(find_op(find(&doc! {}, &by_name, 0, None))), [1, 0, 2, 3]);
     for (filter, expected) in [
         (doc! { "bits": { "$bitsAllSet": [0, 2] } }, vec![0, 2]),
         (doc! { "bits": { "$bitsAllSet": [200] } }, vec![2]),
         (doc! { "bits": { "$bitsAnySet": 9 } }, vec![0, 2, 3]),
         (doc! { "bits": { "$bitsAllClear": 3 } }, vec![3]),
         (doc! { "bits": { "$bitsAnyClear": 6 } }, vec![0, 3]),
-        (
-            doc! { "$expr": { "$eq": ["$bits", "$$b"] }, "$let": { "a": 5, "b": { "$add": ["$$a", 1] } } },
-            vec![1],
-        ),
+        (doc! { "$expr": { "$eq": ["$bits", "$$b"] }, "$let": { "a": 5, "b": { "$add": ["$$a", 1] } } }, vec![1]),
     ] {
-        assert_eq!(
-            ids(find_op(find(&filter, &doc! {}, 0, None))),
-            expected,
-            "{filter}"
-        );
+        assert_eq!(ids(find_op(find(&filter, &doc! {}, 0, None))), expected, "{filter}");
     }
-    let pipeline = [
-        doc! { "$match": { "$let": { "n": 2 } } },
-        doc! { "$limit": 1 },
-        doc! { "$project": { "_id": "$$n" } },
-    ];
+    let pipeline =
+        [doc! { "$match": { "$let": { "n": 2 } } }, doc! { "$limit": 1 }, doc! { "$project": { "_id": "$$n" } }];
     assert_eq!(ids(aggregate_op(&pipeline)), [2]);
     for refused in [
         doc! { "$collation": { "locale": "zh", "strength": 1 } },
@@ -434,21 +263,11 @@ fn value(random: &mut StdRng, arrays: bool) -> Bson {
     match random.random_range(0..16) {
         0 => Bson::Null,
         1 => f64::NAN.into(),
-        2 => [f64::NEG_INFINITY, -0.0, 1.0, 2.5]
-            .choose(random)
-            .copied()
-            .unwrap()
-            .into(),
+        2 => [f64::NEG_INFINITY, -0.0, 1.0, 2.5].choose(random).copied().unwrap().into(),
         3 => Bson::Int64((1 << 53) + random.random_range(0..3)),
-        4..=6 => ["", "x", "x\0", "y"]
-            .choose(random)
-            .copied()
-            .unwrap()
-            .into(),
+        4..=6 => ["", "x", "x\0", "y"].choose(random).copied().unwrap().into(),
         7 => DateTime::from_millis(random.random_range(254..257)).into(),
-        8 if arrays => (0..random.random_range(0..3))
-            .map(|_| value(random, false))
-            .collect(),
+        8 if arrays => (0..random.random_range(0..3)).map(|_| value(random, false)).collect(),
         _ => random.random_range(0..4).into(),
     }
 }
@@ -457,15 +276,10 @@ fn filter(random: &mut StdRng, depth: u32) -> Document {
     let mut conditions = Document::new();
     for _ in 0..random.random_range(u32::from(depth > 0)..3) {
         let field = *["a", "a", "b", "b", "c", "_id"].choose(random).unwrap();
-        let operator = *["$eq", "$eq", "$lt", "$lte", "$gt", "$gte", "$ne"]
-            .choose(random)
-            .unwrap();
+        let operator = *["$eq", "$eq", "$lt", "$lte", "$gt", "$gte", "$ne"].choose(random).unwrap();
         let values: Vec<_> = (0..3).map(|_| value(random, false)).collect();
         match random.random_range(0..8) {
-            0 | 1 if depth < 2 => conditions.insert(
-                "$or",
-                vec![filter(random, depth + 1), filter(random, depth + 1)],
-            ),
+            0 | 1 if depth < 2 => conditions.insert("$or", vec![filter(random, depth + 1), filter(random, depth + 1)]),
             2 | 3 => conditions.insert(field, doc! { "$in": values }),
             4 => conditions.insert(field, doc! { "$gte": &values[0], "$lt": &values[1] }),
             _ => conditions.insert(field, doc! { operator: &values[0] }),
@@ -476,12 +290,7 @@ fn filter(random: &mut StdRng, depth: u32) -> Document {
 
 fn keys(random: &mut StdRng, count: usize) -> Document {
     let fields: Vec<_> = FIELDS.choose_multiple(random, count).collect();
-    let key = |field: &&str| {
-        (
-            (*field).to_owned(),
-            Bson::Int32(*[1, -1].choose(random).unwrap()),
-        )
-    };
+    let key = |field: &&str| ((*field).to_owned(), Bson::Int32(*[1, -1].choose(random).unwrap()));
     fields.into_iter().map(key).collect()
 }
 
@@ -506,12 +315,8 @@ fn every_candidate_plan_gives_the_result_of_a_scan() {
             if unique {
                 keys.insert("_id", 1);
             }
-            let options = IndexOptions {
-                sparse,
-                ..IndexOptions::default()
-            };
-            db.index(&format!("i{number}"), &keys, unique, options)
-                .unwrap();
+            let options = IndexOptions { sparse, ..IndexOptions::default() };
+            db.index(&format!("i{number}"), &keys, unique, options).unwrap();
         }
         for _ in 0..120 {
             let (filter, count) = (filter(random, 0), random.random_range(0..3));
@@ -527,21 +332,11 @@ fn every_candidate_plan_gives_the_result_of_a_scan() {
                 find.after = crate::write::encode_id(40.into()).unwrap();
             }
             let context = format!("seed {seed}: {filter} sorted by {sort}, {find:?}");
-            let compare =
-                |snapshot: &Snapshot<'_>| compare_plans(snapshot, &find, &context, &mut stages);
-            db.database
-                .with_snapshot(&Budget::new(&|| false), 0, compare)
-                .unwrap();
+            let compare = |snapshot: &Snapshot<'_>| compare_plans(snapshot, &find, &context, &mut stages);
+            db.database.with_snapshot(&Budget::new(&|| false), 0, compare).unwrap();
         }
     }
-    for stage in [
-        "index scan",
-        "index merge",
-        "index union",
-        "id lookup",
-        "id range scan",
-        "covered",
-    ] {
+    for stage in ["index scan", "index merge", "index union", "id lookup", "id range scan", "covered"] {
         assert!(stages.contains(stage), "no case had the stage {stage}");
     }
 }
@@ -553,36 +348,23 @@ fn compare_plans(
     stages: &mut std::collections::BTreeSet<String>,
 ) -> Result<()> {
     let collection = snapshot.catalog.require(ENV, COLLECTION)?;
-    for query in [
-        Query::parse(find, 0, 1000)?,
-        Query::counting(parse_filter(&find.filter, 0)?)?,
-    ] {
+    for query in [Query::parse(find, 0, 1000)?, Query::counting(parse_filter(&find.filter, 0)?)?] {
         let result = |mut scan: Scan<'_>| match query.is_count {
             true => (scan.count(&query).unwrap(), executor::Found::default()),
             false => (0, executor::find(&mut scan, &query).unwrap()),
         };
         let scan = |plan| Scan::new(snapshot, collection, plan, &query);
         let expected = result(scan(Plan::new(whole(collection), query.id_order())));
-        assert_eq!(
-            result(snapshot.plan(collection, &query)?),
-            expected,
-            "{context}"
-        );
+        assert_eq!(result(snapshot.plan(collection, &query)?), expected, "{context}");
         let indexes = usable(collection, &query.filter);
-        let indexes =
-            indexes.map(|(at, index)| Bounds::of(index, &query.filter).plan(at, index, &query));
-        for plan in indexes
-            .chain(special::union(snapshot, collection, &query, false)?)
-            .chain([by_id(collection, &query)])
+        let indexes = indexes.map(|(at, index)| Bounds::of(index, &query.filter).plan(at, index, &query));
+        for plan in
+            indexes.chain(special::union(snapshot, collection, &query, false)?).chain([by_id(collection, &query)])
         {
             let described = crate::explain::describe_access(collection, &plan.access);
             stages.insert(described.get_str("stage").unwrap().to_owned());
             stages.extend(plan.covered.then(|| "covered".to_owned()));
-            assert_eq!(
-                result(scan(plan.clone())),
-                expected,
-                "{context} by {plan:?}"
-            );
+            assert_eq!(result(scan(plan.clone())), expected, "{context} by {plan:?}");
         }
     }
     Ok(())

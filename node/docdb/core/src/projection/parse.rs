@@ -43,11 +43,7 @@ impl Projection {
         crate::filter::check_references(filter.variables(), [projection])?;
         let mut root = Branch::default();
         let mut seen = Seen {
-            bindings: Bindings {
-                now_ms,
-                variables: filter.variables(),
-                ..Bindings::default()
-            },
+            bindings: Bindings { now_ms, variables: filter.variables(), ..Bindings::default() },
             ..Seen::default()
         };
         for element in projection.iter() {
@@ -60,14 +56,10 @@ impl Projection {
             )));
         }
         if let (Some(path), true) = (&seen.positional, seen.first_match) {
-            return Err(Error::invalid(format!(
-                "the projection has both '{path}.$' and '$elemMatch'; keep one"
-            )));
+            return Err(Error::invalid(format!("the projection has both '{path}.$' and '$elemMatch'; keep one")));
         }
         let inclusive = seen.excluded.is_none()
-            && (seen.included.is_some()
-                || (seen.first_match && !seen.slice)
-                || seen.id == Some(true));
+            && (seen.included.is_some() || (seen.first_match && !seen.slice) || seen.id == Some(true));
         match seen.id {
             Some(false) => root.insert("_id", "_id", Action::Exclude)?,
             _ if inclusive && root.position("_id").is_err() => {
@@ -80,10 +72,7 @@ impl Projection {
             root,
             inclusive,
             empty,
-            positional: seen.positional.map(|path| Positional {
-                path,
-                filter: filter.clone(),
-            }),
+            positional: seen.positional.map(|path| Positional { path, filter: filter.clone() }),
         })
     }
 }
@@ -97,16 +86,10 @@ fn member(path: &str, value: RawBsonRef<'_>, root: &mut Branch, seen: &mut Seen<
     }
     Path::parse(path)?;
     if path.split('.').any(str::is_empty) {
-        return Err(Error::invalid(format!(
-            "projection field '{path}' has an empty component; use a dotted path"
-        )));
+        return Err(Error::invalid(format!("projection field '{path}' has an empty component; use a dotted path")));
     }
     let array = path.strip_suffix(".$");
-    if array
-        .unwrap_or(path)
-        .split('.')
-        .any(|part| part.starts_with('$'))
-    {
+    if array.unwrap_or(path).split('.').any(|part| part.starts_with('$')) {
         return Err(Error::operator(format!(
             "projection field '{path}' has a component that starts with '$'; only a final '.$' is allowed"
         )));
@@ -140,8 +123,8 @@ fn member(path: &str, value: RawBsonRef<'_>, root: &mut Branch, seen: &mut Seen<
 }
 
 fn positional(array: &str, value: RawBsonRef<'_>, seen: &mut Seen<'_>) -> Result<()> {
-    let is_included = value == RawBsonRef::Boolean(true)
-        || Number::of(value).is_some_and(|number| number.as_f64() != 0.0);
+    let is_included =
+        value == RawBsonRef::Boolean(true) || Number::of(value).is_some_and(|number| number.as_f64() != 0.0);
     if !is_included {
         return Err(Error::invalid(format!(
             "projection field '{array}.$' is positional and can only be included; use 1"
@@ -157,17 +140,11 @@ fn positional(array: &str, value: RawBsonRef<'_>, seen: &mut Seen<'_>) -> Result
 }
 
 fn computed(path: &str, value: RawBsonRef<'_>, seen: &mut Seen<'_>) -> Result<Action> {
-    let expression = Expression::parse_with(value, &seen.bindings).map_err(|error| {
-        Error::new(
-            error.code,
-            format!("projection field '{path}': {}", error.message),
-        )
-    })?;
+    let expression = Expression::parse_with(value, &seen.bindings)
+        .map_err(|error| Error::new(error.code, format!("projection field '{path}': {}", error.message)))?;
     seen.included.get_or_insert_with(|| path.to_owned());
     seen.expressions += 1;
-    Ok(Action::Computed(Box::new(
-        expression.with_ordinal(seen.expressions),
-    )))
+    Ok(Action::Computed(Box::new(expression.with_ordinal(seen.expressions))))
 }
 
 /// Whether the operand is that of the expression `$slice`, which begins with the array instead of a number.
@@ -182,35 +159,23 @@ fn simple(path: &str, include: bool, seen: &mut Seen<'_>) -> Option<Action> {
         seen.id = Some(include);
         return None;
     }
-    let side = if include {
-        &mut seen.included
-    } else {
-        &mut seen.excluded
-    };
+    let side = if include { &mut seen.included } else { &mut seen.excluded };
     side.get_or_insert_with(|| path.to_owned());
-    Some(if include {
-        Action::Include
-    } else {
-        Action::Exclude
-    })
+    Some(if include { Action::Include } else { Action::Exclude })
 }
 
 /// `None`: a plain object of further fields.
 fn operator(path: &str, document: &RawDocument, seen: &mut Seen<'_>) -> Result<Option<Action>> {
     let mut members = document.iter();
     let Some(first) = members.next() else {
-        return Err(Error::invalid(format!(
-            "projection field '{path}' is an empty object; use 1 or 0"
-        )));
+        return Err(Error::invalid(format!("projection field '{path}' is an empty object; use 1 or 0")));
     };
     let (key, value) = first.map_err(malformed)?;
     if !key.as_str().starts_with('$') {
         return Ok(None);
     }
     if members.next().is_some() {
-        return Err(Error::operator(format!(
-            "projection field '{path}' has several operators; use one"
-        )));
+        return Err(Error::operator(format!("projection field '{path}' has several operators; use one")));
     }
     Ok(Some(match key.as_str() {
         "$slice" if !is_slice_expression(value) => {
@@ -239,11 +204,7 @@ fn slice(path: &str, value: RawBsonRef<'_>) -> Result<Slice> {
     let whole = |value| Number::of(value).and_then(Number::truncate_i64);
     let RawBsonRef::Array(pair) = value else {
         let count = whole(value).ok_or_else(refused)?;
-        return Ok(if count < 0 {
-            Slice::Last(count.unsigned_abs())
-        } else {
-            Slice::First(count.unsigned_abs())
-        });
+        return Ok(if count < 0 { Slice::Last(count.unsigned_abs()) } else { Slice::First(count.unsigned_abs()) });
     };
     let mut numbers = Vec::with_capacity(2);
     for element in pair {
@@ -258,19 +219,13 @@ fn slice(path: &str, value: RawBsonRef<'_>) -> Result<Slice> {
 impl Branch {
     /// Puts `action` at `path` below this level; `whole` is the path for messages.
     fn insert(&mut self, path: &str, whole: &str, action: Action) -> Result<()> {
-        let collision = || {
-            Error::invalid(format!(
-                "projection field '{whole}' collides with another on the same path; keep one"
-            ))
-        };
-        let (first, rest) = path
-            .split_once('.')
-            .map_or((path, None), |(first, rest)| (first, Some(rest)));
+        let collision =
+            || Error::invalid(format!("projection field '{whole}' collides with another on the same path; keep one"));
+        let (first, rest) = path.split_once('.').map_or((path, None), |(first, rest)| (first, Some(rest)));
         self.appends |= matches!(action, Action::Computed(_) | Action::FirstMatch(_));
         let position = self.position(first);
         if position.is_err() {
-            self.order
-                .push(CString::try_from(first).map_err(malformed)?);
+            self.order.push(CString::try_from(first).map_err(malformed)?);
         }
         match (position, rest) {
             (Ok(_), None) => Err(collision()),
@@ -285,8 +240,7 @@ impl Branch {
             (Err(at), Some(rest)) => {
                 let mut branch = Branch::default();
                 branch.insert(rest, whole, action)?;
-                self.fields
-                    .insert(at, (first.into(), Action::Inside(branch)));
+                self.fields.insert(at, (first.into(), Action::Inside(branch)));
                 Ok(())
             }
         }

@@ -16,21 +16,12 @@ pub(super) struct Positional {
 
 impl Positional {
     /// Reduces the array in `projected`, which is the projection of `stored`.
-    pub(super) fn apply(
-        &self,
-        stored: &RawDocument,
-        projected: &RawDocument,
-    ) -> Result<RawDocumentBuf> {
+    pub(super) fn apply(&self, stored: &RawDocument, projected: &RawDocument) -> Result<RawDocumentBuf> {
         let _shared = WorkScope::open();
         self.reduce(projected, self.path.parts(), self.filter.position(stored)?)
     }
 
-    fn reduce(
-        &self,
-        document: &RawDocument,
-        parts: &[Part],
-        position: Option<usize>,
-    ) -> Result<RawDocumentBuf> {
+    fn reduce(&self, document: &RawDocument, parts: &[Part], position: Option<usize>) -> Result<RawDocumentBuf> {
         let Some((first, rest)) = parts.split_first() else {
             return Ok(document.to_owned());
         };
@@ -42,9 +33,7 @@ impl Positional {
                 RawBsonRef::Document(inner) => out.append(key, self.reduce(inner, rest, position)?),
                 RawBsonRef::Array(array) => {
                     let element = position.and_then(|index| array.into_iter().nth(index));
-                    let element = element
-                        .ok_or_else(|| self.unmatched())?
-                        .map_err(malformed)?;
+                    let element = element.ok_or_else(|| self.unmatched())?.map_err(malformed)?;
                     out.append(key, RawArrayBuf::from_iter([element]));
                 }
                 _ => out.append(key, value),

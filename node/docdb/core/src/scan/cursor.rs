@@ -6,9 +6,7 @@ use std::collections::BinaryHeap;
 use crate::catalog::Index;
 use crate::error::Result;
 use crate::index_entries;
-use crate::kv::{
-    Cursor, Direction, Family, KeyRange, StorageError, StorageResult, View, after_prefix,
-};
+use crate::kv::{Cursor, Direction, Family, KeyRange, StorageError, StorageResult, View, after_prefix};
 
 /// Up to this many ranges get a cursor each, which never reads the deleted keys between them. With more, creating the
 /// cursors costs more than the scan.
@@ -88,13 +86,7 @@ struct Chained<'a> {
 
 impl<'a> Chained<'a> {
     fn new(view: &'a dyn View, family: Family, ranges: &[KeyRange], direction: Direction) -> Self {
-        Self {
-            view,
-            family,
-            direction,
-            remaining: next_last(ranges, direction),
-            current: None,
-        }
+        Self { view, family, direction, remaining: next_last(ranges, direction), current: None }
     }
 }
 
@@ -115,11 +107,11 @@ impl Cursor for Chained<'_> {
     }
 
     fn key(&self) -> &[u8] {
-        (self.current.as_ref()).map_or(&[], |(_, cursor)| cursor.key())
+        self.current.as_ref().map_or(&[], |(_, cursor)| cursor.key())
     }
 
     fn value(&self) -> &[u8] {
-        (self.current.as_ref()).map_or(&[], |(_, cursor)| cursor.value())
+        self.current.as_ref().map_or(&[], |(_, cursor)| cursor.value())
     }
 }
 
@@ -160,9 +152,7 @@ impl Cursor for Distinct<'_> {
             if let Some((range, _)) = self.entries.current.take() {
                 let start = after_prefix(&self.prefix);
                 let rest = KeyRange { start, ..range };
-                self.entries
-                    .remaining
-                    .extend((!rest.is_empty()).then_some(rest));
+                self.entries.remaining.extend((!rest.is_empty()).then_some(rest));
             }
         }
         Ok(false)
@@ -255,10 +245,10 @@ impl Cursor for Merged<'_> {
     }
 
     fn key(&self) -> &[u8] {
-        (self.current.as_ref()).map_or(&[], |input| input.cursor.key())
+        self.current.as_ref().map_or(&[], |input| input.cursor.key())
     }
 
     fn value(&self) -> &[u8] {
-        (self.current.as_ref()).map_or(&[], |input| input.cursor.value())
+        self.current.as_ref().map_or(&[], |input| input.cursor.value())
     }
 }

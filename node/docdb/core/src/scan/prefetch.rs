@@ -24,12 +24,7 @@ pub(super) struct Prefetching<'a> {
 
 impl<'a> Prefetching<'a> {
     pub(super) fn new(source: Source<'a>) -> Self {
-        Self {
-            source,
-            batch: VecDeque::new(),
-            is_exhausted: false,
-            is_cold: false,
-        }
+        Self { source, batch: VecDeque::new(), is_exhausted: false, is_cold: false }
     }
 
     pub(super) fn advance(&mut self) -> Result<bool> {
@@ -56,12 +51,7 @@ impl<'a> Prefetching<'a> {
     }
 
     /// Starts a batch of at most `wanted` entries at the current one, unless that is already part of a batch.
-    pub(super) fn prefetch(
-        &mut self,
-        view: &dyn View,
-        collection: CollectionId,
-        wanted: u64,
-    ) -> Result<()> {
+    pub(super) fn prefetch(&mut self, view: &dyn View, collection: CollectionId, wanted: u64) -> Result<()> {
         if wanted < 2 || self.is_cold || !self.batch.is_empty() {
             return Ok(());
         }

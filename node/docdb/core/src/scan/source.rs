@@ -42,9 +42,7 @@ impl Source<'_> {
     pub(super) fn id(&self) -> Result<&[u8]> {
         match self {
             Self::Documents(cursor) => Ok(keys::document_id(cursor.key())),
-            Self::Entries(index, cursor) => {
-                index_entries::entry_id(index, cursor.key(), cursor.value())
-            }
+            Self::Entries(index, cursor) => index_entries::entry_id(index, cursor.key(), cursor.value()),
             Self::Ids(_, current) => Ok(current),
         }
     }
@@ -94,12 +92,7 @@ impl<'a> Scan<'a> {
         self.source_of(&self.plan.access, self.plan.direction, query)
     }
 
-    fn source_of(
-        &self,
-        access: &Access,
-        direction: Direction,
-        query: &Query,
-    ) -> Result<Source<'a>> {
+    fn source_of(&self, access: &Access, direction: Direction, query: &Query) -> Result<Source<'a>> {
         let (view, indexes) = (self.view, &self.collection.indexes);
         let (index, cursor) = match access {
             Access::Nothing => return Ok(Source::of_ids(Vec::new(), direction)),
@@ -109,16 +102,12 @@ impl<'a> Scan<'a> {
                 let cursor = cursor::ranges(view, Family::Docs, &ranges, direction);
                 return Ok(Source::Documents(cursor));
             }
-            Access::Index { at, ranges } => {
-                (at, cursor::ranges(view, Family::Index, ranges, direction))
-            }
+            Access::Index { at, ranges } => (at, cursor::ranges(view, Family::Index, ranges, direction)),
             Access::Merge { at, ranges, fields } => {
                 let cursor = cursor::merged(view, &indexes[*at], (ranges, *fields), direction)?;
                 (at, cursor)
             }
-            Access::Distinct { at, ranges, fields } => {
-                (at, cursor::distinct(view, &indexes[*at], ranges, *fields))
-            }
+            Access::Distinct { at, ranges, fields } => (at, cursor::distinct(view, &indexes[*at], ranges, *fields)),
             Access::Union(_) | Access::Near { .. } => {
                 return Err(Error::internal("this query plan has no cursor"));
             }

@@ -47,9 +47,7 @@ pub(super) fn whole_value<'a>(mut place: Place<'a>) -> Result<RawBsonRef<'a>> {
         place = match place {
             Place::Value(value) => return Ok(value),
             Place::Array(array, []) => return Ok(RawBsonRef::Array(array)),
-            Place::Array(array, parts) => {
-                by_index(array, parts)?.unwrap_or(Place::Value(RawBsonRef::Null))
-            }
+            Place::Array(array, parts) => by_index(array, parts)?.unwrap_or(Place::Value(RawBsonRef::Null)),
         };
     }
 }
@@ -57,8 +55,7 @@ pub(super) fn whole_value<'a>(mut place: Place<'a>) -> Result<RawBsonRef<'a>> {
 /// Follows a path whose first component is the index of an existing element. An array that the last component selects
 /// is one value.
 fn by_index<'a>(array: &'a RawArray, parts: &'a [Part]) -> Result<Option<Place<'a>>> {
-    let Some((Some(index), rest)) = parts.split_first().map(|(first, rest)| (first.index, rest))
-    else {
+    let Some((Some(index), rest)) = parts.split_first().map(|(first, rest)| (first.index, rest)) else {
         return Ok(None);
     };
     match array.get(index).map_err(malformed)? {
@@ -89,11 +86,7 @@ impl Sort {
 
     /// The first candidate key of some of the fields. They may enter only one array, which must be `entered` if that
     /// is given. Each level of recursion consumes a path component.
-    fn first_key<'a>(
-        &self,
-        places: &[(usize, Place<'a>)],
-        mut entered: Entered<'a>,
-    ) -> Result<Key> {
+    fn first_key<'a>(&self, places: &[(usize, Place<'a>)], mut entered: Entered<'a>) -> Result<Key> {
         let mut key = Key::with_capacity(places.len());
         let (mut indexed, mut iterated) = (Vec::new(), Vec::new());
         // The array below `entered` that an index leads to.

@@ -16,17 +16,9 @@ fn raw(document: &Document) -> RawDocumentBuf {
 /// Checks that documents given in order sort in that order.
 fn check(sort: &Document, documents: &[Document]) {
     let sort = Sort::parse(&raw(sort)).unwrap();
-    let keys: Vec<Vec<u8>> = documents
-        .iter()
-        .map(|document| sort.key(&raw(document)).unwrap())
-        .collect();
+    let keys: Vec<Vec<u8>> = documents.iter().map(|document| sort.key(&raw(document)).unwrap()).collect();
     for (i, pair) in keys.windows(2).enumerate() {
-        assert!(
-            pair[0] < pair[1],
-            "{} before {}",
-            documents[i],
-            documents[i + 1]
-        );
+        assert!(pair[0] < pair[1], "{} before {}", documents[i], documents[i + 1]);
     }
 }
 
@@ -55,33 +47,16 @@ fn types_have_an_order() {
 
 #[test]
 fn arrays_sort_by_their_smallest_or_largest() {
-    check(
-        &doc! { "a": 1 },
-        &[doc! { "a": [9, 1] }, doc! { "a": 2 }, doc! { "a": [3, 4] }],
-    );
-    check(
-        &doc! { "a": -1 },
-        &[doc! { "a": [9, 1] }, doc! { "a": [3, 4] }, doc! { "a": 2 }],
-    );
-    check(
-        &doc! { "a.b": 1 },
-        &[
-            doc! {},
-            doc! { "a": [{ "b": 3 }, { "b": 1 }] },
-            doc! { "a": { "b": 2 } },
-        ],
-    );
+    check(&doc! { "a": 1 }, &[doc! { "a": [9, 1] }, doc! { "a": 2 }, doc! { "a": [3, 4] }]);
+    check(&doc! { "a": -1 }, &[doc! { "a": [9, 1] }, doc! { "a": [3, 4] }, doc! { "a": 2 }]);
+    check(&doc! { "a.b": 1 }, &[doc! {}, doc! { "a": [{ "b": 3 }, { "b": 1 }] }, doc! { "a": { "b": 2 } }]);
 }
 
 #[test]
 fn later_fields_break_ties() {
     check(
         &doc! { "a": 1, "b": -1 },
-        &[
-            doc! { "a": "x", "b": 2 },
-            doc! { "a": "x", "b": 1 },
-            doc! { "a": "xa", "b": 3 },
-        ],
+        &[doc! { "a": "x", "b": 2 }, doc! { "a": "x", "b": 1 }, doc! { "a": "xa", "b": 3 }],
     );
     let sort = Sort::parse(&raw(&doc! { "a.b": 1, "c": -1 })).unwrap();
     assert!(sort.touches("a") && sort.touches("a.b.c") && sort.touches("c") && !sort.touches("ab"));
@@ -90,18 +65,10 @@ fn later_fields_break_ties() {
 
 #[test]
 fn impossible_sorts_are_refused() {
-    for sort in [
-        doc! { "a": 2 },
-        doc! { "a": "asc" },
-        doc! { "": 1 },
-        doc! { "a..b": 1 },
-        doc! { "a": { "$meta": "x" } },
-    ] {
-        assert_eq!(
-            Sort::parse(&raw(&sort)).unwrap_err().code,
-            ErrorCode::InvalidParam,
-            "{sort}"
-        );
+    for sort in
+        [doc! { "a": 2 }, doc! { "a": "asc" }, doc! { "": 1 }, doc! { "a..b": 1 }, doc! { "a": { "$meta": "x" } }]
+    {
+        assert_eq!(Sort::parse(&raw(&sort)).unwrap_err().code, ErrorCode::InvalidParam, "{sort}");
     }
     let many: Document = (0..40).map(|i| (format!("f{i}"), Bson::Int32(1))).collect();
     assert!(Sort::parse(&raw(&many)).is_err());
@@ -147,16 +114,7 @@ fn push_compares_arrays_as_whole_values() {
         let update = Update::parse(&push, &UpdateContext::default()).unwrap();
         let after = update.apply(&document, false).unwrap().unwrap();
         let elements = after.get_array("l").unwrap().into_iter();
-        elements
-            .map(|element| {
-                element
-                    .unwrap()
-                    .as_document()
-                    .unwrap()
-                    .get_i32("i")
-                    .unwrap()
-            })
-            .collect()
+        elements.map(|element| element.unwrap().as_document().unwrap().get_i32("i").unwrap()).collect()
     };
     assert_eq!(order(doc! { "a": 1, "b": 1 }), [1, 5, 3, 2, 0, 4]);
     assert_eq!(order(doc! { "a.b": -1 }), [5, 0, 1, 2, 3, 4]);

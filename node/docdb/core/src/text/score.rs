@@ -55,11 +55,7 @@ fn without(document: &RawDocument, names: &[&str]) -> Result<RawDocumentBuf> {
 }
 
 /// Projects a match that has a hidden score, and writes the score to `fields`.
-pub(crate) fn project(
-    scored: &RawDocument,
-    projection: &Projection,
-    fields: &[String],
-) -> Result<RawDocumentBuf> {
+pub(crate) fn project(scored: &RawDocument, projection: &Projection, fields: &[String]) -> Result<RawDocumentBuf> {
     let score = scored.get(SCORE.as_str()).map_err(malformed)?;
     let fields: Vec<_> = fields.iter().map(String::as_str).collect();
     let projected = projection.apply(&without(scored, &[SCORE.as_str()])?)?;
@@ -72,9 +68,7 @@ pub(crate) fn project(
 }
 
 /// Splits a find's projection into the fields that receive the score and the rest.
-pub(crate) fn split_projection(
-    projection: &RawDocument,
-) -> Result<(Cow<'_, RawDocument>, Vec<String>)> {
+pub(crate) fn split_projection(projection: &RawDocument) -> Result<(Cow<'_, RawDocument>, Vec<String>)> {
     let Some(fields) = decode_if_scored(projection)? else {
         return Ok((Cow::Borrowed(projection), Vec::new()));
     };
@@ -107,11 +101,7 @@ fn rewrite_expression(value: &mut Bson) -> bool {
         return true;
     }
     let rewritten = match value {
-        Bson::Array(values) => values
-            .iter_mut()
-            .map(rewrite_expression)
-            .filter(|is| *is)
-            .count(),
+        Bson::Array(values) => values.iter_mut().map(rewrite_expression).filter(|is| *is).count(),
         Bson::Document(fields) => (fields.iter_mut())
             // A nested pipeline has other documents.
             .filter(|(name, _)| !matches!(name.as_str(), "$literal" | "pipeline"))
@@ -157,19 +147,15 @@ pub(crate) fn with_score_field(pipeline: &[RawDocumentBuf]) -> Result<Option<Vec
 fn keeping_score(stage: &RawDocument) -> Result<RawDocumentBuf> {
     check_document(stage)?;
     let mut stage: Document = stage.try_into().map_err(malformed)?;
-    match stage
-        .iter_mut()
-        .next()
-        .map(|(name, operand)| (name.as_str(), operand))
-    {
+    match stage.iter_mut().next().map(|(name, operand)| (name.as_str(), operand)) {
         Some(("$project", Bson::Document(fields))) => {
             if fields.values().any(includes) {
                 fields.insert(SCORE.as_str(), 1);
             }
         }
         Some((
-            "$match" | "$sort" | "$limit" | "$skip" | "$sample" | "$addFields" | "$set" | "$unset"
-            | "$unwind" | "$lookup" | "$graphLookup" | "$redact" | "$setWindowFields",
+            "$match" | "$sort" | "$limit" | "$skip" | "$sample" | "$addFields" | "$set" | "$unset" | "$unwind"
+            | "$lookup" | "$graphLookup" | "$redact" | "$setWindowFields",
             _,
         )) => {}
         _ => return Err(no_score()),
@@ -182,9 +168,7 @@ fn includes(value: &Bson) -> bool {
     match value {
         Bson::Boolean(false) | Bson::Int32(0) | Bson::Int64(0) => false,
         Bson::Double(number) => *number != 0.0,
-        Bson::Document(fields) => {
-            (fields.iter()).any(|(name, value)| name.starts_with('$') || includes(value))
-        }
+        Bson::Document(fields) => fields.iter().any(|(name, value)| name.starts_with('$') || includes(value)),
         _ => true,
     }
 }

@@ -97,10 +97,7 @@ fn rarest_part(word: &str) -> String {
         true => part.len() * 2,
         false => part.len(),
     };
-    word.split(' ')
-        .max_by_key(rarity)
-        .unwrap_or(word)
-        .to_owned()
+    word.split(' ').max_by_key(rarity).unwrap_or(word).to_owned()
 }
 
 impl Search {
@@ -108,9 +105,7 @@ impl Search {
         let usage = "specify {$search: \"words\"}";
         let RawBsonRef::Document(options) = operand else {
             let found = type_name(operand);
-            return Err(Error::operator(format!(
-                "'$text' takes an object, not a value of type {found}; {usage}"
-            )));
+            return Err(Error::operator(format!("'$text' takes an object, not a value of type {found}; {usage}")));
         };
         let mut search = None;
         for element in options {
@@ -119,10 +114,7 @@ impl Search {
                 ("$search", RawBsonRef::String(text)) => search = Some(text),
                 // There is no stemming, so the language makes no difference. The SDKs send null for an omitted option.
                 ("$language", RawBsonRef::String(_) | RawBsonRef::Null)
-                | (
-                    "$caseSensitive" | "$diacriticSensitive",
-                    RawBsonRef::Boolean(false) | RawBsonRef::Null,
-                ) => {}
+                | ("$caseSensitive" | "$diacriticSensitive", RawBsonRef::Boolean(false) | RawBsonRef::Null) => {}
                 (name, _) => {
                     return Err(Error::operator(format!(
                         "this value of '{name}' in '$text' is not supported; {usage}"
@@ -136,10 +128,7 @@ impl Search {
                 "'$search' is {} bytes, which exceeds the limit of {TEXT_SEARCH_BYTES_MAX}; shorten it",
                 text.len()
             ))),
-            Some(text) => Ok(Self {
-                text: text.to_owned(),
-                bound: OnceLock::new(),
-            }),
+            Some(text) => Ok(Self { text: text.to_owned(), bound: OnceLock::new() }),
         }
     }
 
@@ -168,16 +157,9 @@ impl Search {
     pub(crate) fn ranges(&self, index_prefix: &[u8]) -> Result<Vec<KeyRange>> {
         let mut ranges: Vec<KeyRange> = Vec::new();
         for token in &self.bound()?.terms.looked_up {
-            let end: &[u8] = if tokens::is_prefix(token) {
-                &[]
-            } else {
-                &[0, 0]
-            };
+            let end: &[u8] = if tokens::is_prefix(token) { &[] } else { &[0, 0] };
             let range = KeyRange::prefix(&[index_prefix, &string_prefix(token), end].concat());
-            if !ranges
-                .last()
-                .is_some_and(|last| last.contains(&range.start))
-            {
+            if !ranges.last().is_some_and(|last| last.contains(&range.start)) {
                 ranges.push(range);
             }
         }
@@ -193,16 +175,11 @@ impl Search {
     }
 
     fn strings(&self, document: &RawDocument) -> Result<Vec<Normalized>> {
-        let Bound {
-            paths,
-            tokenizer,
-            terms,
-        } = self.bound()?;
+        let Bound { paths, tokenizer, terms } = self.bound()?;
         let strings = strings(document, paths, *tokenizer)?;
         // A write matches documents on every replica, so this shares the budget of regular expressions.
         let bytes: usize = strings.iter().map(|string| string.bytes() + 16).sum();
-        let passes =
-            NORMALIZING_PASSES + terms.tokens.len() + terms.phrases.len() + terms.excluded.len();
+        let passes = NORMALIZING_PASSES + terms.tokens.len() + terms.phrases.len() + terms.excluded.len();
         WorkScope::spend((bytes * passes / BYTES_PER_STEP) as u64).map_err(|max| {
             Error::new(
                 ErrorCode::ExceedBudget,

@@ -7,12 +7,7 @@ use crate::fixture::{COLLECTION, Fixture, aggregate_op, count_op, find, find_op,
 use crate::op::{FindOp, IndexOptions, Op, OpReply, UpdateOp};
 
 fn text_index(db: &Fixture, name: &str) -> crate::Result<()> {
-    db.index(
-        name,
-        &doc! { "$text.title": 1, "$text.tags": 1 },
-        false,
-        IndexOptions::default(),
-    )
+    db.index(name, &doc! { "$text.title": 1, "$text.tags": 1 }, false, IndexOptions::default())
 }
 
 fn posts() -> Fixture {
@@ -33,30 +28,14 @@ fn search(text: &str) -> Document {
 }
 
 fn ids(documents: &[Document]) -> Vec<i32> {
-    documents
-        .iter()
-        .map(|it| it.get_i32("_id").unwrap())
-        .collect()
+    documents.iter().map(|it| it.get_i32("_id").unwrap()).collect()
 }
 
 #[test]
 fn tokens_of_version_1_never_change() {
     let text = Normalized::new("全新ｉPhone15手机, Café ŁÓDŹ Straße Привет nǚ 鸭! すし");
-    let expected = [
-        "全新",
-        "新",
-        "iphone15",
-        "手机",
-        "机",
-        "cafe",
-        "lodz",
-        "straße",
-        "привет",
-        "nu",
-        "鸭",
-        "すし",
-        "し",
-    ];
+    let expected =
+        ["全新", "新", "iphone15", "手机", "机", "cafe", "lodz", "straße", "привет", "nu", "鸭", "すし", "し"];
     assert_eq!(text.indexed().collect::<Vec<_>>(), expected);
     let mut hasher = blake3::Hasher::new();
     for c in '\0'..=char::MAX {
@@ -156,10 +135,7 @@ fn searches_find_words_and_chinese_text() {
         let found = db.documents(&find_op(find(&search(text), &doc! {}, 0, None)));
         assert_eq!(ids(&found.unwrap()), expected, "{text}");
         let count = expected.len() as u64;
-        assert_eq!(
-            db.read(&count_op(&search(text))),
-            Ok(OpReply::Counted { count })
-        );
+        assert_eq!(db.read(&count_op(&search(text))), Ok(OpReply::Counted { count }));
     }
     let plan = db.explain(count_op(&search("烤鸭")));
     assert_eq!(plan.get_str("stage").unwrap(), "text search");
@@ -170,16 +146,10 @@ fn searches_find_words_and_chinese_text() {
 fn results_are_ranked_by_score() {
     let db = posts();
     let score = doc! { "score": { "$meta": "textScore" } };
-    let ranked = FindOp {
-        projection: raw(&score),
-        ..find(&search("北京烤鸭"), &score, 0, None)
-    };
+    let ranked = FindOp { projection: raw(&score), ..find(&search("北京烤鸭"), &score, 0, None) };
     let found = db.documents(&find_op(ranked)).unwrap();
     assert_eq!(ids(&found), [2, 1, 3]);
-    assert_eq!(
-        found[0].keys().collect::<Vec<_>>(),
-        ["_id", "title", "score"]
-    );
+    assert_eq!(found[0].keys().collect::<Vec<_>>(), ["_id", "title", "score"]);
     assert!((found[0].get_f64("score").unwrap() - 2.0).abs() < 1e-9);
     let pipeline = [
         doc! { "$match": search("北京烤鸭") },
@@ -188,28 +158,10 @@ fn results_are_ranked_by_score() {
         doc! { "$sort": &score },
     ];
     let found = db.documents(&aggregate_op(&pipeline)).unwrap();
-    assert_eq!(
-        found,
-        [
-            doc! { "_id": 2, "title": "北京烤鸭" },
-            doc! { "_id": 1, "title": "北京全聚德烤鸭店" }
-        ]
-    );
-    let grouped = [
-        doc! { "$match": search("鸭") },
-        doc! { "$group": { "_id": 1 } },
-        doc! { "$sort": &score },
-    ];
-    for refused in [
-        aggregate_op(&grouped),
-        find_op(find(&doc! {}, &score, 0, None)),
-    ] {
-        assert!(
-            db.read(&refused)
-                .unwrap_err()
-                .message
-                .contains("text score")
-        );
+    assert_eq!(found, [doc! { "_id": 2, "title": "北京烤鸭" }, doc! { "_id": 1, "title": "北京全聚德烤鸭店" }]);
+    let grouped = [doc! { "$match": search("鸭") }, doc! { "$group": { "_id": 1 } }, doc! { "$sort": &score }];
+    for refused in [aggregate_op(&grouped), find_op(find(&doc! {}, &score, 0, None))] {
+        assert!(db.read(&refused).unwrap_err().message.contains("text score"));
     }
 }
 
@@ -225,16 +177,8 @@ fn writes_use_and_maintain_the_index() {
     let collection = COLLECTION.into();
     let reply = db.write(Op::Update { collection, update });
     assert!(matches!(reply, Ok(OpReply::Updated { modified: 2, .. })));
-    assert_eq!(
-        db.explain(count_op(&search("烤鸭")))
-            .get_i64("keysExamined")
-            .unwrap(),
-        0
-    );
-    assert_eq!(
-        db.read(&count_op(&search("生煎"))),
-        Ok(OpReply::Counted { count: 2 })
-    );
+    assert_eq!(db.explain(count_op(&search("烤鸭"))).get_i64("keysExamined").unwrap(), 0);
+    assert_eq!(db.read(&count_op(&search("生煎"))), Ok(OpReply::Counted { count: 2 }));
 }
 
 #[test]
@@ -244,44 +188,17 @@ fn unsupported_uses_are_refused_by_name() {
     old.create(COLLECTION);
     let long = raw(&doc! { "_id": 9, "title": "a ".repeat(1 << 20) });
     let (collection, documents) = (COLLECTION.into(), vec![long]);
-    let error = db
-        .write(Op::Insert {
-            collection,
-            documents,
-        })
-        .unwrap_err();
+    let error = db.write(Op::Insert { collection, documents }).unwrap_err();
     assert_eq!(error.code, crate::ErrorCode::ExceedSize);
     let mixed = doc! { "$text.a": 1, "b": 1 };
     for (outcome, problem) in [
         (text_index(&db, "second"), "second one"),
         (text_index(&old, "text"), "feature level"),
-        (
-            db.index("mixed", &mixed, false, IndexOptions::default()),
-            "only ascending text fields",
-        ),
-        (
-            old.read(&count_op(&search("a"))).map(drop),
-            "needs a text index",
-        ),
-        (
-            db.read(&count_op(&doc! { "$or": [search("a")] })).map(drop),
-            "top level",
-        ),
-        (
-            db.read(&count_op(
-                &doc! { "$text": { "$search": "a", "$caseSensitive": true } },
-            ))
-            .map(drop),
-            "$caseSensitive",
-        ),
-        (
-            db.read(&aggregate_op(&[
-                doc! { "$limit": 3 },
-                doc! { "$match": search("a") },
-            ]))
-            .map(drop),
-            "first '$match'",
-        ),
+        (db.index("mixed", &mixed, false, IndexOptions::default()), "only ascending text fields"),
+        (old.read(&count_op(&search("a"))).map(drop), "needs a text index"),
+        (db.read(&count_op(&doc! { "$or": [search("a")] })).map(drop), "top level"),
+        (db.read(&count_op(&doc! { "$text": { "$search": "a", "$caseSensitive": true } })).map(drop), "$caseSensitive"),
+        (db.read(&aggregate_op(&[doc! { "$limit": 3 }, doc! { "$match": search("a") }])).map(drop), "first '$match'"),
     ] {
         let error = outcome.unwrap_err();
         assert!(error.message.contains(problem), "{error}");

@@ -112,9 +112,7 @@ impl Normalized {
                     continue;
                 }
             };
-            let length = open
-                .filter(|open| open.0 == is_run)
-                .map_or(0, |open| open.1);
+            let length = open.filter(|open| open.0 == is_run).map_or(0, |open| open.1);
             if length == 0 {
                 normalized.push(' ');
             }
@@ -144,16 +142,10 @@ impl Normalized {
     fn tokens(&self, with_last: bool) -> impl Iterator<Item = &str> {
         self.0.split(' ').flat_map(move |unit| {
             let is_run = unit.starts_with(is_cjk);
-            let starts = unit
-                .char_indices()
-                .take(if is_run { usize::MAX } else { 1 });
+            let starts = unit.char_indices().take(if is_run { usize::MAX } else { 1 });
             starts.filter_map(move |(start, _)| {
                 let rest = &unit[start..];
-                let length = if is_run {
-                    rest.chars().take(2).map(char::len_utf8).sum()
-                } else {
-                    rest.len()
-                };
+                let length = if is_run { rest.chars().take(2).map(char::len_utf8).sum() } else { rest.len() };
                 let is_last = is_run && start > 0 && rest.chars().nth(1).is_none();
                 (with_last || !is_last).then(|| &rest[..length])
             })
@@ -165,16 +157,12 @@ impl Normalized {
         // The space after a word is not consumed, because it also precedes the next word.
         let (text, stem) = (&self.0, needle.0.trim_end_matches(' '));
         let occurrences = text.match_indices(stem);
-        occurrences
-            .filter(|(at, _)| text[*at..].starts_with(&needle.0))
-            .count()
+        occurrences.filter(|(at, _)| text[*at..].starts_with(&needle.0)).count()
     }
 
     /// The text as a phrase; `None` if it has no tokens.
     pub(super) fn phrase(&self) -> Option<Needle> {
-        Some(self.0.trim_matches(' '))
-            .filter(|text| !text.is_empty())
-            .map(Needle::new)
+        Some(self.0.trim_matches(' ')).filter(|text| !text.is_empty()).map(Needle::new)
     }
 }
 

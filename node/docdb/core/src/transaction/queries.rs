@@ -12,8 +12,7 @@ use crate::filter::{Filter, FilterContext};
 use crate::keys::{self, Position};
 use crate::kv::Family;
 use crate::limits::{
-    TRANSACTION_CHANGE_BYTES_MAX, TRANSACTION_CHANGES_MAX, TRANSACTION_CHANGES_WALKED_MAX,
-    TRANSACTION_MATCHES_MAX,
+    TRANSACTION_CHANGE_BYTES_MAX, TRANSACTION_CHANGES_MAX, TRANSACTION_CHANGES_WALKED_MAX, TRANSACTION_MATCHES_MAX,
 };
 use crate::moving::history;
 use crate::query::Budget;
@@ -41,16 +40,9 @@ impl<'q> Watch<'q> {
     fn of(env: &'q str, queries: &'q [ReadQuery]) -> Result<Self> {
         let parse = |query: &'q ReadQuery| {
             let now_ms = query.now_ms;
-            Ok(Watched {
-                filter: Filter::parse(&query.filter, &FilterContext { now_ms })?,
-                query,
-            })
+            Ok(Watched { filter: Filter::parse(&query.filter, &FilterContext { now_ms })?, query })
         };
-        Ok(Self {
-            env,
-            queries: queries.iter().map(parse).collect::<Result<_>>()?,
-            matches: 0,
-        })
+        Ok(Self { env, queries: queries.iter().map(parse).collect::<Result<_>>()?, matches: 0 })
     }
 
     /// Refuses a change that one of the queries would notice.
@@ -68,10 +60,7 @@ impl<'q> Watch<'q> {
             // One that it cannot be evaluated on would have failed the query.
             let is_noticed = |image: &bson::RawDocumentBuf| filter.matches(image).unwrap_or(true);
             if !of_document || images.into_iter().flatten().any(is_noticed) {
-                return Err(conflict(&format!(
-                    "the result of a query on collection '{}'",
-                    query.collection
-                )));
+                return Err(conflict(&format!("the result of a query on collection '{}'", query.collection)));
             }
         }
         Ok(())
@@ -83,18 +72,11 @@ fn first(queries: &[ReadQuery]) -> Option<Position> {
 }
 
 fn too_old() -> Error {
-    conflict(
-        "data that can no longer be checked for conflicts, because the transaction's queries are too old",
-    )
+    conflict("data that can no longer be checked for conflicts, because the transaction's queries are too old")
 }
 
 /// Looks at the changes up to a view, and has the queries begin behind them.
-pub(crate) fn walk(
-    snapshot: &Snapshot<'_>,
-    env: &str,
-    queries: &mut [ReadQuery],
-    budget: &Budget<'_>,
-) -> Result<()> {
+pub(crate) fn walk(snapshot: &Snapshot<'_>, env: &str, queries: &mut [ReadQuery], budget: &Budget<'_>) -> Result<()> {
     let Some(mut at) = first(queries) else {
         return Ok(());
     };
@@ -128,12 +110,7 @@ pub(crate) fn walk(
 }
 
 /// Refuses a commit whose queries would find something else by now, and one with too many changes to look at.
-pub(crate) fn check(
-    state: &State,
-    draft: &Draft<'_>,
-    env: &str,
-    queries: &[ReadQuery],
-) -> Result<(), Failure> {
+pub(crate) fn check(state: &State, draft: &Draft<'_>, env: &str, queries: &[ReadQuery]) -> Result<(), Failure> {
     let Some(from) = first(queries) else {
         return Ok(());
     };
@@ -156,8 +133,7 @@ pub(crate) fn check(
     let mut watch = Watch::of(env, queries)?;
     let mut at = from;
     for (key, change) in &entries {
-        at = keys::change_position(key)
-            .ok_or_else(|| Error::internal("a change log key has an invalid length"))?;
+        at = keys::change_position(key).ok_or_else(|| Error::internal("a change log key has an invalid length"))?;
         let change: Change = crate::change_log::decode(change)?;
         watch.check(at, &change)?;
         if watch.matches > TRANSACTION_MATCHES_MAX {
@@ -171,8 +147,5 @@ pub(crate) fn check(
 }
 
 fn replan() -> Error {
-    Error::new(
-        ErrorCode::Replan,
-        "too many changes since the transaction's queries to check in one apply step",
-    )
+    Error::new(ErrorCode::Replan, "too many changes since the transaction's queries to check in one apply step")
 }

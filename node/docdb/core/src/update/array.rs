@@ -30,12 +30,7 @@ enum PushSort {
 
 impl Push {
     pub(super) fn all(values: Vec<RawBson>) -> Self {
-        Self {
-            values,
-            position: None,
-            sort: None,
-            slice: None,
-        }
+        Self { values, position: None, sort: None, slice: None }
     }
 
     pub(super) fn parse(path: &str, operand: RawBsonRef<'_>) -> Result<Self> {
@@ -44,9 +39,7 @@ impl Push {
         };
         if document.get("$each").map_err(malformed)?.is_none() {
             if is_operator_document(document)? {
-                return Err(Error::operator(format!(
-                    "field '{path}': '$push' with modifiers needs '$each'"
-                )));
+                return Err(Error::operator(format!("field '{path}': '$push' with modifiers needs '$each'")));
             }
             return Ok(Self::all(vec![operand.into()]));
         }
@@ -54,14 +47,12 @@ impl Push {
         for element in document.iter() {
             let (name, value) = element.map_err(malformed)?;
             let whole = |what: &str| {
-                Number::of(value)
-                    .and_then(Number::as_exact_i64)
-                    .ok_or_else(|| {
-                        Error::invalid(format!(
-                            "field '{path}': '{what}' of '$push' takes an integer, not a {}",
-                            type_name(value)
-                        ))
-                    })
+                Number::of(value).and_then(Number::as_exact_i64).ok_or_else(|| {
+                    Error::invalid(format!(
+                        "field '{path}': '{what}' of '$push' takes an integer, not a {}",
+                        type_name(value)
+                    ))
+                })
             };
             match name.as_str() {
                 "$each" => push.values = values("$push", path, value)?,
@@ -81,8 +72,7 @@ impl Push {
     /// Whether it counts as a modification of `current`, even if the resulting array is the same.
     pub(super) fn modifies(&self, current: Option<RawBsonRef<'_>>) -> bool {
         let array = current.and_then(RawBsonRef::as_array);
-        !self.values.is_empty()
-            || self.sort.is_some() && array.is_some_and(|array| !array.is_empty())
+        !self.values.is_empty() || self.sort.is_some() && array.is_some_and(|array| !array.is_empty())
     }
 
     pub(super) fn apply(&self, path: &str, current: Option<RawBsonRef<'_>>) -> Result<Outcome> {
@@ -107,9 +97,7 @@ impl Push {
             }
             Some(keep) => elements.truncate(index(keep.unsigned_abs())),
         }
-        Ok(Outcome::Set(RawBson::Array(RawArrayBuf::from_iter(
-            elements,
-        ))))
+        Ok(Outcome::Set(RawBson::Array(RawArrayBuf::from_iter(elements))))
     }
 }
 
@@ -122,9 +110,7 @@ impl PushSort {
             value => match Number::of(value).and_then(Number::as_exact_i64) {
                 Some(1) => Ok(Self::Elements { descending: false }),
                 Some(-1) => Ok(Self::Elements { descending: true }),
-                _ => Err(Error::invalid(format!(
-                    "field '{path}': '$sort' of '$push' takes 1, -1 or {{field: 1}}"
-                ))),
+                _ => Err(Error::invalid(format!("field '{path}': '$sort' of '$push' takes 1, -1 or {{field: 1}}"))),
             },
         }
     }
@@ -151,11 +137,7 @@ impl PushSort {
 }
 
 /// `$addToSet`: the values that are not in the array yet, each once.
-pub(super) fn add_to_set(
-    path: &str,
-    values: &[RawBson],
-    current: Option<RawBsonRef<'_>>,
-) -> Result<Outcome> {
+pub(super) fn add_to_set(path: &str, values: &[RawBson], current: Option<RawBsonRef<'_>>) -> Result<Outcome> {
     let mut elements = match current {
         None => Vec::new(),
         Some(current) => elements_of("$addToSet", path, current)?,
@@ -166,9 +148,7 @@ pub(super) fn add_to_set(
     if current.is_some() && elements.len() == before {
         return Ok(Outcome::Keep);
     }
-    Ok(Outcome::Set(RawBson::Array(RawArrayBuf::from_iter(
-        elements,
-    ))))
+    Ok(Outcome::Set(RawBson::Array(RawArrayBuf::from_iter(elements))))
 }
 
 /// The values that are not among `elements`, each once, in their order. Sorted lookups keep two long
@@ -181,14 +161,9 @@ fn missing_values<'a>(elements: &[RawBsonRef<'_>], values: &'a [RawBson]) -> Vec
     }
     let mut known = elements.to_vec();
     known.sort_by(|a, b| compare(*a, *b));
-    let is_known = |value| {
-        known
-            .binary_search_by(|candidate| compare(*candidate, value))
-            .is_ok()
-    };
+    let is_known = |value| known.binary_search_by(|candidate| compare(*candidate, value)).is_ok();
     let values = values.iter().map(RawBson::as_raw_bson_ref).enumerate();
-    let mut fresh: Vec<(usize, RawBsonRef<'_>)> =
-        values.filter(|(_, value)| !is_known(*value)).collect();
+    let mut fresh: Vec<(usize, RawBsonRef<'_>)> = values.filter(|(_, value)| !is_known(*value)).collect();
     fresh.sort_by(|a, b| compare(a.1, b.1).then(a.0.cmp(&b.0)));
     fresh.dedup_by(|later, earlier| equal(later.1, earlier.1));
     fresh.sort_by_key(|(at, _)| *at);
@@ -210,11 +185,7 @@ pub(super) fn pop(path: &str, first: bool, current: Option<RawBsonRef<'_>>) -> R
 }
 
 /// `$pullAll`; the values are sorted.
-pub(super) fn pull_all(
-    path: &str,
-    values: &[RawBson],
-    current: Option<RawBsonRef<'_>>,
-) -> Result<Outcome> {
+pub(super) fn pull_all(path: &str, values: &[RawBson], current: Option<RawBsonRef<'_>>) -> Result<Outcome> {
     remove("$pullAll", path, current, |element| {
         let found = values.binary_search_by(|value| compare(value.as_raw_bson_ref(), element));
         Ok(found.is_ok())
@@ -298,10 +269,7 @@ fn values(name: &str, path: &str, operand: RawBsonRef<'_>) -> Result<Vec<RawBson
             type_name(operand)
         )));
     };
-    array
-        .into_iter()
-        .map(|element| Ok(element.map_err(malformed)?.into()))
-        .collect()
+    array.into_iter().map(|element| Ok(element.map_err(malformed)?.into())).collect()
 }
 
 /// One value, or those of `{$each: [..]}`.
@@ -323,16 +291,10 @@ fn elements_of<'a>(name: &str, path: &str, value: RawBsonRef<'a>) -> Result<Vec<
     let array: &RawArray = value.as_array().ok_or_else(|| {
         Error::new(
             ErrorCode::RequestFailed,
-            format!(
-                "field '{path}' is a {}; '{name}' works on arrays",
-                type_name(value)
-            ),
+            format!("field '{path}' is a {}; '{name}' works on arrays", type_name(value)),
         )
     })?;
-    array
-        .into_iter()
-        .map(|element| element.map_err(malformed))
-        .collect()
+    array.into_iter().map(|element| element.map_err(malformed)).collect()
 }
 
 fn index(value: u64) -> usize {

@@ -34,12 +34,8 @@ pub(super) fn parse(filters: &[&RawDocument], bindings: &Bindings<'_>) -> Result
     let _shared = WorkScope::open();
     let mut parsed = ArrayFilters::new();
     for (index, filter) in filters.iter().enumerate() {
-        let filter = ArrayFilter::parse(filter, bindings).map_err(|error| {
-            Error::new(
-                error.code,
-                format!("array filter {index}: {}", error.message),
-            )
-        })?;
+        let filter = ArrayFilter::parse(filter, bindings)
+            .map_err(|error| Error::new(error.code, format!("array filter {index}: {}", error.message)))?;
         if let Some(twice) = parsed.insert(filter.identifier.as_str().to_owned(), filter) {
             return Err(Error::invalid(format!(
                 "two array filters have the identifier '{}'; combine them with '$and'",
@@ -77,11 +73,7 @@ impl ArrayFilter {
                 "'{identifier}' is not a valid identifier; use letters and digits, starting with a lowercase letter"
             )));
         }
-        Ok(Self {
-            identifier: CString::try_from(identifier).map_err(malformed)?,
-            conditions: paths.len(),
-            filter,
-        })
+        Ok(Self { identifier: CString::try_from(identifier).map_err(malformed)?, conditions: paths.len(), filter })
     }
 
     pub(super) fn matches(&self, element: RawBsonRef<'_>) -> Result<bool> {

@@ -80,18 +80,11 @@ pub(super) fn check_name(name: &str) -> Result<()> {
     if NAMES.contains(&name) {
         return Ok(());
     }
-    Err(Error::operator(format!(
-        "unknown update operator '{name}'; check its spelling"
-    )))
+    Err(Error::operator(format!("unknown update operator '{name}'; check its spelling")))
 }
 
 impl Operator {
-    pub(super) fn parse(
-        name: &str,
-        path: &str,
-        operand: RawBsonRef<'_>,
-        now_ms: i64,
-    ) -> Result<Self> {
+    pub(super) fn parse(name: &str, path: &str, operand: RawBsonRef<'_>, now_ms: i64) -> Result<Self> {
         Ok(match name {
             "$set" => Self::Set(operand.into()),
             "$setOnInsert" => Self::SetOnInsert(operand.into()),
@@ -116,9 +109,7 @@ impl Operator {
             "$pull" => Self::Pull(Box::new(Pull::parse(path, operand)?)),
             "$pullAll" => Self::PullAll(sorted_values(path, operand)?),
             other => {
-                return Err(Error::operator(format!(
-                    "unknown update operator '{other}'; check its spelling"
-                )));
+                return Err(Error::operator(format!("unknown update operator '{other}'; check its spelling")));
             }
         })
     }
@@ -142,28 +133,14 @@ impl Operator {
             Self::RenameFrom(_) => Outcome::Keep,
             Self::Increment(operand) => match current {
                 None => Outcome::Set(operand.clone()),
-                Some(current) => arithmetic(
-                    "$inc",
-                    path,
-                    current,
-                    add(current, operand.as_raw_bson_ref()),
-                )?,
+                Some(current) => arithmetic("$inc", path, current, add(current, operand.as_raw_bson_ref()))?,
             },
             Self::Multiply(operand) => match current {
                 None => Outcome::Set(zero_like(operand)),
-                Some(current) => arithmetic(
-                    "$mul",
-                    path,
-                    current,
-                    multiply(current, operand.as_raw_bson_ref()),
-                )?,
+                Some(current) => arithmetic("$mul", path, current, multiply(current, operand.as_raw_bson_ref()))?,
             },
-            Self::Min(operand) => replace_if(operand, current, |operand, current| {
-                compare(operand, current).is_lt()
-            }),
-            Self::Max(operand) => replace_if(operand, current, |operand, current| {
-                compare(operand, current).is_gt()
-            }),
+            Self::Min(operand) => replace_if(operand, current, |operand, current| compare(operand, current).is_lt()),
+            Self::Max(operand) => replace_if(operand, current, |operand, current| compare(operand, current).is_gt()),
             Self::Bit(operations) => bit(path, operations, current)?,
             Self::Push(push) => push.apply(path, current)?,
             Self::AddToSet(values) => add_to_set(path, values, current)?,
@@ -177,10 +154,7 @@ impl Operator {
 fn number(name: &str, path: &str, operand: RawBsonRef<'_>) -> Result<RawBson> {
     match Number::of(operand) {
         Some(_) => Ok(operand.into()),
-        None => Err(Error::invalid(format!(
-            "field '{path}': '{name}' takes a number, not a {}",
-            type_name(operand)
-        ))),
+        None => Err(Error::invalid(format!("field '{path}': '{name}' takes a number, not a {}", type_name(operand)))),
     }
 }
 
@@ -200,20 +174,12 @@ fn zero_like(operand: &RawBson) -> RawBson {
     }
 }
 
-fn arithmetic(
-    name: &str,
-    path: &str,
-    current: RawBsonRef<'_>,
-    result: Option<RawBson>,
-) -> Result<Outcome> {
+fn arithmetic(name: &str, path: &str, current: RawBsonRef<'_>, result: Option<RawBson>) -> Result<Outcome> {
     match result {
         Some(value) => Ok(Outcome::Set(value)),
         None if Number::of(current).is_none() => Err(Error::new(
             ErrorCode::RequestFailed,
-            format!(
-                "field '{path}' is a {}; '{name}' works on numbers",
-                type_name(current)
-            ),
+            format!("field '{path}' is a {}; '{name}' works on numbers", type_name(current)),
         )),
         None => Err(Error::new(
             ErrorCode::RequestFailed,
@@ -254,11 +220,7 @@ fn current_date(path: &str, operand: RawBsonRef<'_>, now_ms: i64) -> Result<RawB
 
 /// The operations with their operands, and whether an operand is an int64.
 fn bits(path: &str, operand: RawBsonRef<'_>) -> Result<Vec<(Bit, i64, bool)>> {
-    let refused = || {
-        Error::invalid(format!(
-            "field '{path}': '$bit' takes {{and|or|xor: integer}}"
-        ))
-    };
+    let refused = || Error::invalid(format!("field '{path}': '$bit' takes {{and|or|xor: integer}}"));
     let RawBsonRef::Document(document) = operand else {
         return Err(refused());
     };
@@ -283,11 +245,7 @@ fn bits(path: &str, operand: RawBsonRef<'_>) -> Result<Vec<(Bit, i64, bool)>> {
     Ok(operations)
 }
 
-fn bit(
-    path: &str,
-    operations: &[(Bit, i64, bool)],
-    current: Option<RawBsonRef<'_>>,
-) -> Result<Outcome> {
+fn bit(path: &str, operations: &[(Bit, i64, bool)], current: Option<RawBsonRef<'_>>) -> Result<Outcome> {
     let (mut value, mut wide) = match current {
         None => (0, false),
         Some(RawBsonRef::Int32(value)) => (i64::from(value), false),
@@ -295,10 +253,7 @@ fn bit(
         Some(other) => {
             return Err(Error::new(
                 ErrorCode::RequestFailed,
-                format!(
-                    "field '{path}' is a {}; '$bit' works on integers",
-                    type_name(other)
-                ),
+                format!("field '{path}' is a {}; '$bit' works on integers", type_name(other)),
             ));
         }
     };

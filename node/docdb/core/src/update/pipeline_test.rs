@@ -16,10 +16,7 @@ fn run(before: Document, update: Document) -> Result<Effect> {
 }
 
 fn run_stages(stages: Bson) -> Result<Effect> {
-    run(
-        doc! { "_id": 1, "a": 1, "b": 2 },
-        doc! { "$pipeline": stages },
-    )
+    run(doc! { "_id": 1, "a": 1, "b": 2 }, doc! { "$pipeline": stages })
 }
 
 #[test]
@@ -29,14 +26,8 @@ fn stages_compute_the_document_and_keep_its_id() {
             bson!([{ "$set": { "c": { "$add": ["$a", "$b"] } } }, { "$addFields": { "a": "$c" } }, { "$unset": "b" }]),
             doc! { "_id": 1, "a": 3, "c": 3 },
         ),
-        (
-            bson!([{ "$project": { "_id": 0, "a": 1 } }]),
-            doc! { "_id": 1, "a": 1 },
-        ),
-        (
-            bson!([{ "$replaceWith": { "x": 1, "_id": 1 } }]),
-            doc! { "_id": 1, "x": 1 },
-        ),
+        (bson!([{ "$project": { "_id": 0, "a": 1 } }]), doc! { "_id": 1, "a": 1 }),
+        (bson!([{ "$replaceWith": { "x": 1, "_id": 1 } }]), doc! { "_id": 1, "x": 1 }),
         (
             bson!([{ "$replaceRoot": { "newRoot": { "at": "$$NOW" } } }]),
             doc! { "_id": 1, "at": DateTime::from_millis(5) },
@@ -44,11 +35,9 @@ fn stages_compute_the_document_and_keep_its_id() {
     ] {
         assert_eq!(run_stages(stages).unwrap(), Some(raw(&expected)).into());
     }
-    for (stages, modified) in [
-        (bson!([]), false),
-        (bson!([{ "$set": { "a": 1 } }]), false),
-        (bson!([{ "$unset": "_id" }]), true),
-    ] {
+    for (stages, modified) in
+        [(bson!([]), false), (bson!([{ "$set": { "a": 1 } }]), false), (bson!([{ "$unset": "_id" }]), true)]
+    {
         let after = None;
         assert_eq!(run_stages(stages).unwrap(), Effect { after, modified });
     }
@@ -64,22 +53,13 @@ fn invalid_pipelines_are_refused() {
         (bson!([{}]), "one member"),
         (bson!({ "$set": { "a": 1 } }), "array of objects"),
         // MongoDB stores such a field.
-        (
-            bson!([{ "$replaceWith": { "$literal": { "$x": 1 } } }]),
-            "'$x'",
-        ),
+        (bson!([{ "$replaceWith": { "$literal": { "$x": 1 } } }]), "'$x'"),
     ] {
         let error = run_stages(stages).unwrap_err();
         assert!(error.message.contains(text), "{error}");
     }
-    for update in [
-        doc! { "$pipeline": [], "$set": {} },
-        doc! { "$pipeline": [], "$arrayFilters": [{ "i": 1 }] },
-    ] {
-        assert_eq!(
-            run(doc! {}, update).unwrap_err().code,
-            ErrorCode::InvalidParam
-        );
+    for update in [doc! { "$pipeline": [], "$set": {} }, doc! { "$pipeline": [], "$arrayFilters": [{ "i": 1 }] }] {
+        assert_eq!(run(doc! {}, update).unwrap_err().code, ErrorCode::InvalidParam);
     }
     let mut twice = raw(&doc! { "$pipeline": [] });
     twice.append(bson::cstr!("$pipeline"), bson::RawArrayBuf::new());
@@ -88,18 +68,14 @@ fn invalid_pipelines_are_refused() {
 
 #[test]
 fn work_and_memory_are_bounded() {
-    let costly =
-        doc! { "$size": { "$map": { "input": { "$range": [0, 10_000] }, "in": "$$this" } } };
+    let costly = doc! { "$size": { "$map": { "input": { "$range": [0, 10_000] }, "in": "$$this" } } };
     let stages = |count| vec![doc! { "$set": { "n": &costly } }; count];
     assert!(run_stages(stages(2).into()).is_ok());
     let refused = run_stages(stages(100).into()).unwrap_err();
     assert_eq!(refused.code, ErrorCode::ExceedBudget);
 
     let before = doc! { "a": vec![0; 100_000], "text": "x".repeat(1 << 20) };
-    let refused = run(
-        before,
-        doc! { "$pipeline": [{ "$set": { "a.b": "$text" } }] },
-    );
+    let refused = run(before, doc! { "$pipeline": [{ "$set": { "a.b": "$text" } }] });
     assert_eq!(refused.unwrap_err().code, ErrorCode::ExceedSize);
 
     let nesting = vec![doc! { "$replaceWith": { "a": "$$ROOT" } }; 150];

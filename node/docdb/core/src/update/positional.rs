@@ -39,9 +39,7 @@ impl<'a> Selector<'a> {
         match component {
             "$" => Some(Self::Matched),
             "$[]" => Some(Self::All),
-            _ => Some(Self::Filtered(
-                component.strip_prefix("$[")?.strip_suffix(']')?,
-            )),
+            _ => Some(Self::Filtered(component.strip_prefix("$[")?.strip_suffix(']')?)),
         }
     }
 
@@ -67,11 +65,7 @@ pub(super) struct Expanded<'a> {
 
 impl Positional {
     /// Sorts `changes`, and checks them against each other and against the array filters.
-    pub(super) fn new(
-        changes: &mut [Change],
-        filter: Filter,
-        array_filters: ArrayFilters,
-    ) -> Result<Self> {
+    pub(super) fn new(changes: &mut [Change], filter: Filter, array_filters: ArrayFilters) -> Result<Self> {
         changes.sort_by(|a, b| compare_paths(&a.path, &b.path));
         for pair in changes.windows(2) {
             check_disjoint(&pair[0].path, &pair[1].path)?;
@@ -99,10 +93,7 @@ impl Positional {
                 "the array filter for the identifier '{name}' is not used; add '$[{name}]' to a path or remove the filter"
             )));
         }
-        Ok(Self {
-            filter: needs_filter.then_some(filter),
-            array_filters,
-        })
+        Ok(Self { filter: needs_filter.then_some(filter), array_filters })
     }
 
     /// The changes to make in `document`, sorted by path.
@@ -152,11 +143,7 @@ impl<'a> Expansion<'_, 'a> {
         let Some((part, rest)) = parts.split_first() else {
             let bytes = (prefix.len() + change.operand_bytes) * OPERAND_WEIGHT;
             charge(steps, bytes)?;
-            self.expanded.push(Expanded {
-                path: Path::parse(prefix)?,
-                operator: &change.operator,
-                current,
-            });
+            self.expanded.push(Expanded { path: Path::parse(prefix)?, operator: &change.operator, current });
             return Ok(());
         };
         let length = prefix.len();
@@ -185,10 +172,9 @@ impl<'a> Expansion<'_, 'a> {
                 format!(
                     "the path '{}' needs an array at '{prefix}', which is {}; exclude such documents in the filter",
                     change.path,
-                    current.value().map_or_else(
-                        || "missing".to_owned(),
-                        |value| format!("of type {}", type_name(value))
-                    )
+                    current
+                        .value()
+                        .map_or_else(|| "missing".to_owned(), |value| format!("of type {}", type_name(value)))
                 ),
             ));
         };
@@ -215,10 +201,7 @@ impl<'a> Expansion<'_, 'a> {
                 ),
             )
         })?;
-        Ok(Part {
-            name: index.to_string().into(),
-            index: Some(index),
-        })
+        Ok(Part { name: index.to_string().into(), index: Some(index) })
     }
 }
 
@@ -246,14 +229,10 @@ fn push_component(path: &mut String, component: &str) {
 fn check_same_kind(a: &Path, b: &Path) -> Result<()> {
     let mut pairs = a.parts().iter().zip(b.parts());
     match pairs.find(|(a, b)| a != b) {
-        Some((left, right)) if left.name.starts_with("$[") != right.name.starts_with("$[") => {
-            Err(Error::new(
-                ErrorCode::RequestFailed,
-                format!(
-                    "the update changes '{a}' and '{b}', which address one array in different ways; split the update"
-                ),
-            ))
-        }
+        Some((left, right)) if left.name.starts_with("$[") != right.name.starts_with("$[") => Err(Error::new(
+            ErrorCode::RequestFailed,
+            format!("the update changes '{a}' and '{b}', which address one array in different ways; split the update"),
+        )),
         _ => Ok(()),
     }
 }

@@ -44,10 +44,7 @@ fn the_filter_determines_the_position() {
         (doc! { "a": 2 }, Some(1)),
         (doc! { "a": { "$gt": 1, "$lt": 3 } }, Some(1)),
         (doc! { "b": 7, "a": 2 }, Some(2)),
-        (
-            doc! { "b": 7, "a": { "$elemMatch": { "$gt": 1 } } },
-            Some(2),
-        ),
+        (doc! { "b": 7, "a": { "$elemMatch": { "$gt": 1 } } }, Some(2)),
         (doc! { "a": { "$elemMatch": { "$gt": 1 } } }, Some(1)),
         (doc! { "a": { "$all": [3, 2] } }, Some(1)),
         (doc! { "a": { "$in": [3, 2] } }, Some(1)),
@@ -83,37 +80,13 @@ fn the_filter_determines_the_position() {
 fn selectors_expand_to_elements() {
     let nested = bson!([{ "b": [1, 2] }, { "b": [3, 4] }]);
     let cases: [(Bson, Document, Bson); 9] = [
-        (
-            bson!([1, 2]),
-            doc! { "$inc": { "a.$[]": 1 } },
-            bson!([2, 3]),
-        ),
+        (bson!([1, 2]), doc! { "$inc": { "a.$[]": 1 } }, bson!([2, 3])),
         (bson!([]), doc! { "$set": { "a.$[].b": 1 } }, bson!([])),
-        (
-            bson!([[1], [2]]),
-            doc! { "$inc": { "a.$[].$[]": 1 } },
-            bson!([[2], [3]]),
-        ),
-        (
-            bson!([1, { "b": 1 }]),
-            doc! { "$unset": { "a.$[].b": 1 } },
-            bson!([1, {}]),
-        ),
-        (
-            nested.clone(),
-            doc! { "$set": { "a.$.b.$[]": 9 } },
-            bson!([{ "b": [1, 2] }, { "b": [9, 9] }]),
-        ),
-        (
-            nested,
-            doc! { "$unset": { "a.$": 1 } },
-            bson!([{ "b": [1, 2] }, null]),
-        ),
-        (
-            bson!([[1, 2], [3], 2]),
-            doc! { "$set": { "a.$[i]": 9 }, "$arrayFilters": [{ "i": 2 }] },
-            bson!([9, [3], 9]),
-        ),
+        (bson!([[1], [2]]), doc! { "$inc": { "a.$[].$[]": 1 } }, bson!([[2], [3]])),
+        (bson!([1, { "b": 1 }]), doc! { "$unset": { "a.$[].b": 1 } }, bson!([1, {}])),
+        (nested.clone(), doc! { "$set": { "a.$.b.$[]": 9 } }, bson!([{ "b": [1, 2] }, { "b": [9, 9] }])),
+        (nested, doc! { "$unset": { "a.$": 1 } }, bson!([{ "b": [1, 2] }, null])),
+        (bson!([[1, 2], [3], 2]), doc! { "$set": { "a.$[i]": 9 }, "$arrayFilters": [{ "i": 2 }] }, bson!([9, [3], 9])),
         (
             bson!([1, 2, 3]),
             doc! { "$set": { "a.$[i]": 9, "a.$[j]": 8 }, "$arrayFilters": [{ "$or": [{ "i": 1 }, { "i": 3 }] }, { "j": 2 }] },
@@ -143,31 +116,19 @@ fn invalid_positional_updates_are_refused() {
         (doc! { "$rename": { "n": "a.$[]" } }, "rename whole"),
         (doc! { "$set": { "a.$": 1, "a.1": 1 } }, "overlap"),
         (doc! { "$set": { "a.$[]": 1, "a": 1 } }, "overlap"),
-        (
-            doc! { "$set": { "a.$[].x": 1, "a.0.y": 1 } },
-            "different ways",
-        ),
+        (doc! { "$set": { "a.$[].x": 1, "a.0.y": 1 } }, "different ways"),
         (doc! { "$set": { "a.$[]": 1, "a.$": 1 } }, "different ways"),
         (doc! { "$unset": { "x.$[]": 1 } }, "'x', which is missing"),
         (doc! { "$setOnInsert": { "n.$[]": 1 } }, "of type null"),
         (doc! { "$set": { "a.$[].b": 1 } }, "cannot create"),
         (doc! { "$pop": { "a.$[].b": 1 } }, "cannot follow"),
         (doc! { "$set": { "a.$[i]": 1 } }, "no array filter"),
-        (
-            doc! { "$set": { "a.$[i]": 1, "a.$[]": 1 }, "$arrayFilters": [{ "i": 1 }] },
-            "overlap",
-        ),
+        (doc! { "$set": { "a.$[i]": 1, "a.$[]": 1 }, "$arrayFilters": [{ "i": 1 }] }, "overlap"),
         (filtered(bson!({})), "array of objects"),
         (filtered(bson!([1])), "array of objects"),
         (filtered(bson!([{}])), "names the element"),
-        (
-            filtered(bson!([{ "$jsonSchema": {} }])),
-            "names the element",
-        ),
-        (
-            filtered(bson!([{ "i": 1 }, { "i": 2 }])),
-            "two array filters",
-        ),
+        (filtered(bson!([{ "$jsonSchema": {} }])), "names the element"),
+        (filtered(bson!([{ "i": 1 }, { "i": 2 }])), "two array filters"),
         (filtered(bson!([{ "i": 1 }, { "j": 2 }])), "not used"),
         (filtered(bson!([{ "i": 1, "j": 2 }])), "'i' and 'j'"),
         (filtered(bson!([{ "I": 1 }])), "valid identifier"),
@@ -183,10 +144,7 @@ fn array_filters_accept_expressions() {
     let filter = doc! { "$expr": { "$gt": ["$i.x", "$i.y"] } };
     let update = doc! { "$set": { "a.$[i]": 0 }, "$arrayFilters": [filter] };
     let before = doc! { "a": [{ "x": 2, "y": 1 }, { "x": 1, "y": 2 }] };
-    assert_eq!(
-        run(&before, doc! {}, update).unwrap(),
-        doc! { "a": [0, { "x": 1, "y": 2 }] }
-    );
+    assert_eq!(run(&before, doc! {}, update).unwrap(), doc! { "a": [0, { "x": 1, "y": 2 }] });
 }
 
 #[test]
@@ -197,10 +155,7 @@ fn work_is_bounded() {
     };
     assert!(all(100_000, 1.into()).is_ok());
     assert!(all(100_000, 0.into()).is_ok());
-    for refused in [
-        all(400_000, 1.into()),
-        all(1000, "x".repeat(1 << 20).into()),
-    ] {
+    for refused in [all(400_000, 1.into()), all(1000, "x".repeat(1 << 20).into())] {
         assert_eq!(refused.unwrap_err().code, ErrorCode::ExceedBudget);
     }
     let mut wide: Document = (0..20_000).map(|n| (format!("f{n}"), Bson::Null)).collect();
@@ -213,12 +168,7 @@ fn work_is_bounded() {
 fn a_selector_touches_every_element() {
     let update = raw(&doc! { "$set": { "a.$[].b": 1 } });
     let update = Update::parse(&update, &UpdateContext::default()).unwrap();
-    for (path, touched) in [
-        ("a", true),
-        ("a.3.b.c", true),
-        ("a.3.c", false),
-        ("b", false),
-    ] {
+    for (path, touched) in [("a", true), ("a.3.b.c", true), ("a.3.c", false), ("b", false)] {
         assert_eq!(update.touches(path), touched, "{path}");
     }
 }

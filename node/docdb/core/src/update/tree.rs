@@ -40,12 +40,7 @@ impl<'a> Tree<'a> {
         let mut slot = &self.root;
         for (i, part) in parts.iter().enumerate() {
             slot = match slot {
-                Slot::Document(fields) => {
-                    &fields
-                        .iter()
-                        .find(|(name, _)| name.as_str() == &*part.name)?
-                        .1
-                }
+                Slot::Document(fields) => &fields.iter().find(|(name, _)| name.as_str() == &*part.name)?.1,
                 Slot::Array(elements) => elements.get(part.index?)?,
                 Slot::Raw(value) => {
                     raw = Some((*value, i));
@@ -82,16 +77,10 @@ impl<'a> Tree<'a> {
             slot.take_apart()?;
             slot = match slot {
                 Slot::Document(fields) => {
-                    let at = match fields
-                        .iter()
-                        .position(|(name, _)| name.as_str() == &*part.name)
-                    {
+                    let at = match fields.iter().position(|(name, _)| name.as_str() == &*part.name) {
                         Some(at) => at,
                         None => {
-                            fields.push((
-                                Cow::Owned(field_name(&part.name)?),
-                                Slot::Document(Vec::new()),
-                            ));
+                            fields.push((Cow::Owned(field_name(&part.name)?), Slot::Document(Vec::new())));
                             fields.len() - 1
                         }
                     };
@@ -105,12 +94,7 @@ impl<'a> Tree<'a> {
                     &mut elements[index]
                 }
                 Slot::Raw(other) => {
-                    return Err(blocked(
-                        path,
-                        part,
-                        holder,
-                        &format!("a {}", type_name(*other)),
-                    ));
+                    return Err(blocked(path, part, holder, &format!("a {}", type_name(*other))));
                 }
                 Slot::New(_) => return Err(blocked(path, part, holder, "a value")),
             };
@@ -131,10 +115,7 @@ impl<'a> Tree<'a> {
             slot.take_apart()?;
             slot = match (slot, part.index) {
                 (Slot::Document(fields), _) => {
-                    let Some(at) = fields
-                        .iter()
-                        .position(|(name, _)| name.as_str() == &*part.name)
-                    else {
+                    let Some(at) = fields.iter().position(|(name, _)| name.as_str() == &*part.name) else {
                         return Ok(());
                     };
                     if last {
@@ -219,12 +200,7 @@ fn document_of(fields: Vec<(Cow<'_, CStr>, Slot<'_>)>) -> RawDocumentBuf {
 }
 
 fn field_name(name: &str) -> Result<CString> {
-    CString::try_from(name).map_err(|_| {
-        Error::invalid(format!(
-            "field '{}' contains a zero byte",
-            name.escape_debug()
-        ))
-    })
+    CString::try_from(name).map_err(|_| Error::invalid(format!("field '{}' contains a zero byte", name.escape_debug())))
 }
 
 /// Makes an array long enough for `index`; `padding` counts what that adds over the whole update.

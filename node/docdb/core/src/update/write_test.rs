@@ -22,19 +22,11 @@ struct Fixture {
 impl Fixture {
     fn new(level: u32, documents: &[Document]) -> Self {
         let database = Database::open(Box::new(MemoryStore::default()), Options::default());
-        let mut fixture = Self {
-            database: database.unwrap(),
-            commands: 0,
-        };
+        let mut fixture = Self { database: database.unwrap(), commands: 0 };
         for op in [
             Management::RaiseLevel(level).into_op().unwrap(),
-            Op::CreateCollection {
-                collection: "c".into(),
-            },
-            Op::Insert {
-                collection: "c".into(),
-                documents: documents.iter().map(raw).collect(),
-            },
+            Op::CreateCollection { collection: "c".into() },
+            Op::Insert { collection: "c".into(), documents: documents.iter().map(raw).collect() },
         ] {
             fixture.write(op).unwrap();
         }
@@ -49,11 +41,7 @@ impl Fixture {
                 Step::Done(reply) => return Ok(reply),
             };
             self.commands += 1;
-            let entry = Entry {
-                log_index: self.commands,
-                position: 0,
-                payload: &payload,
-            };
+            let entry = Entry { log_index: self.commands, position: 0, payload: &payload };
             plan.feed(&self.database.apply(&[entry], b"p").unwrap()[0])?;
         }
     }
@@ -66,10 +54,7 @@ impl Fixture {
     }
 
     fn read(&self, op: Op) -> Result<Vec<RawDocumentBuf>> {
-        match self
-            .database
-            .read("env", &op, &Budget::new(&|| false), 1000)?
-        {
+        match self.database.read("env", &op, &Budget::new(&|| false), 1000)? {
             OpReply::Found { documents, .. } => Ok(documents),
             other => panic!("{other:?}"),
         }
@@ -83,11 +68,7 @@ impl Fixture {
 fn find(filter: Document, projection: Document) -> Op {
     Op::Find {
         collection: "c".into(),
-        find: FindOp {
-            filter: raw(&filter),
-            projection: raw(&projection),
-            ..FindOp::default()
-        },
+        find: FindOp { filter: raw(&filter), projection: raw(&projection), ..FindOp::default() },
     }
 }
 
@@ -113,11 +94,7 @@ fn update(filter: Document, update: Document) -> Op {
 fn guarded(access_version: u64, op: Op) -> Op {
     Op::Guarded {
         op: Box::new(op),
-        guard: Box::new(Guard {
-            access_version,
-            visible: rawdoc! { "members": "me" },
-            ..Guard::default()
-        }),
+        guard: Box::new(Guard { access_version, visible: rawdoc! { "members": "me" }, ..Guard::default() }),
     }
 }
 
@@ -125,71 +102,19 @@ fn guarded(access_version: u64, op: Op) -> Op {
 fn corrected_results_depend_on_the_feature_level() {
     // The value of `a`, the update, and `modified` at levels 0 and 1; `None` is an error.
     let cases: [(Bson, Document, [Option<u64>; 2]); 13] = [
-        (
-            bson!([null]),
-            doc! { "$unset": { "a.0": 1 } },
-            [Some(0), Some(1)],
-        ),
-        (
-            bson!([3, 5, 2]),
-            doc! { "$push": { "a": { "$each": [3], "$slice": 3 } } },
-            [Some(0), Some(1)],
-        ),
-        (
-            bson!([1, 2]),
-            doc! { "$push": { "a": { "$each": [], "$sort": 1 } } },
-            [Some(0), Some(1)],
-        ),
-        (
-            bson!([1, 2]),
-            doc! { "$push": { "a": { "$each": [], "$slice": 3 } } },
-            [Some(0), Some(0)],
-        ),
-        (
-            bson!(null),
-            doc! { "$pop": { "a.0.b": -1 } },
-            [Some(0), None],
-        ),
-        (
-            bson!([5]),
-            doc! { "$pull": { "a.0.b": 1 } },
-            [Some(0), None],
-        ),
-        (
-            bson!([]),
-            doc! { "$pullAll": { "a.b": [1] } },
-            [Some(0), None],
-        ),
-        (
-            bson!([]),
-            doc! { "$pop": { "a.0.b": 1 } },
-            [Some(0), Some(0)],
-        ),
-        (
-            bson!(5),
-            doc! { "$unset": { "a.b": 1 } },
-            [Some(0), Some(0)],
-        ),
-        (
-            bson!(5),
-            doc! { "$rename": { "a.b": "x" } },
-            [Some(0), None],
-        ),
-        (
-            bson!([]),
-            doc! { "$rename": { "a.0.n": "b" } },
-            [None, Some(0)],
-        ),
-        (
-            bson!([{}]),
-            doc! { "$rename": { "a.0.n": "b" } },
-            [None, Some(0)],
-        ),
-        (
-            bson!([{ "n": 1 }]),
-            doc! { "$rename": { "a.0.n": "b" } },
-            [None, None],
-        ),
+        (bson!([null]), doc! { "$unset": { "a.0": 1 } }, [Some(0), Some(1)]),
+        (bson!([3, 5, 2]), doc! { "$push": { "a": { "$each": [3], "$slice": 3 } } }, [Some(0), Some(1)]),
+        (bson!([1, 2]), doc! { "$push": { "a": { "$each": [], "$sort": 1 } } }, [Some(0), Some(1)]),
+        (bson!([1, 2]), doc! { "$push": { "a": { "$each": [], "$slice": 3 } } }, [Some(0), Some(0)]),
+        (bson!(null), doc! { "$pop": { "a.0.b": -1 } }, [Some(0), None]),
+        (bson!([5]), doc! { "$pull": { "a.0.b": 1 } }, [Some(0), None]),
+        (bson!([]), doc! { "$pullAll": { "a.b": [1] } }, [Some(0), None]),
+        (bson!([]), doc! { "$pop": { "a.0.b": 1 } }, [Some(0), Some(0)]),
+        (bson!(5), doc! { "$unset": { "a.b": 1 } }, [Some(0), Some(0)]),
+        (bson!(5), doc! { "$rename": { "a.b": "x" } }, [Some(0), None]),
+        (bson!([]), doc! { "$rename": { "a.0.n": "b" } }, [None, Some(0)]),
+        (bson!([{}]), doc! { "$rename": { "a.0.n": "b" } }, [None, Some(0)]),
+        (bson!([{ "n": 1 }]), doc! { "$rename": { "a.0.n": "b" } }, [None, None]),
     ];
     for (value, change, expected) in cases {
         for (level, expected) in (0..).zip(expected) {
@@ -204,10 +129,7 @@ fn corrected_results_depend_on_the_feature_level() {
         let mut fixture = Fixture::new(level, &[doc! { "_id": 1 }]);
         let change = doc! { "$mul": { "a": -2.0, "b": f64::INFINITY } };
         fixture.write(update(doc! {}, change)).unwrap();
-        assert_eq!(
-            fixture.all(),
-            [rawdoc! { "_id": 1, "a": negative, "b": infinite }]
-        );
+        assert_eq!(fixture.all(), [rawdoc! { "_id": 1, "a": negative, "b": infinite }]);
     }
 }
 
@@ -215,34 +137,18 @@ fn corrected_results_depend_on_the_feature_level() {
 fn upserts() {
     let mut fixture = Fixture::new(1, &[doc! { "_id": 1 }]);
     let mut upsert = |filter, change| fixture.write(update_or_insert(filter, change, true));
-    upsert(
-        doc! { "_id": 2, "a": [1, 2] },
-        doc! { "$inc": { "a.$[]": 1 } },
-    )
-    .unwrap();
-    upsert(
-        doc! { "z": 1 },
-        doc! { "$pipeline": [{ "$set": { "y": "$z" } }] },
-    )
-    .unwrap();
+    upsert(doc! { "_id": 2, "a": [1, 2] }, doc! { "$inc": { "a.$[]": 1 } }).unwrap();
+    upsert(doc! { "z": 1 }, doc! { "$pipeline": [{ "$set": { "y": "$z" } }] }).unwrap();
     for (filter, path, text) in [
         (doc! { "b": [1, 2] }, "b.$", "matched no array"),
         (doc! { "_id": 3 }, "b.$[]", "missing"),
         (doc! { "_id": 1, "$expr": true }, "b", "'$expr'"),
-        (
-            doc! { "$or": [{ "$expr": false }, { "x": 1 }] },
-            "b",
-            "'$expr'",
-        ),
+        (doc! { "$or": [{ "$expr": false }, { "x": 1 }] }, "b", "'$expr'"),
     ] {
         let error = upsert(filter, doc! { "$set": { path: 1 } }).unwrap_err();
         assert!(error.message.contains(text), "{error}");
     }
-    let expected = [
-        rawdoc! { "_id": 1 },
-        rawdoc! { "_id": 2, "a": [2, 3] },
-        rawdoc! { "_id": "new", "z": 1, "y": 1 },
-    ];
+    let expected = [rawdoc! { "_id": 1 }, rawdoc! { "_id": 2, "a": [2, 3] }, rawdoc! { "_id": "new", "z": 1, "y": 1 }];
     assert_eq!(fixture.all(), expected);
 }
 
@@ -261,10 +167,7 @@ fn the_conditions_of_a_guard_yield_no_position() {
         assert!(error.message.contains("the filter matched no"), "{error}");
     }
     assert_eq!(fixture.modified(set(doc! { "a": 2 })), Ok(1));
-    assert_eq!(
-        fixture.read(get(doc! { "a": 9 })),
-        Ok(vec![rawdoc! { "a": [9] }])
-    );
+    assert_eq!(fixture.read(get(doc! { "a": 9 })), Ok(vec![rawdoc! { "a": [9] }]));
 }
 
 #[test]

@@ -24,9 +24,7 @@ pub(crate) fn check_length(size: usize) -> Result<()> {
     if size > DOCUMENT_BYTES_MAX {
         return Err(Error::new(
             ErrorCode::ExceedSize,
-            format!(
-                "the document is {size} bytes, which exceeds the limit of {DOCUMENT_BYTES_MAX}; split it"
-            ),
+            format!("the document is {size} bytes, which exceeds the limit of {DOCUMENT_BYTES_MAX}; split it"),
         ));
     }
     Ok(())
@@ -39,9 +37,7 @@ pub fn check_value(value: RawBsonRef<'_>) -> Result<()> {
 
 fn check_elements(document: &RawDocument, depth: usize) -> Result<()> {
     if depth > NESTING_DEPTH_MAX {
-        return Err(Error::invalid(format!(
-            "nesting is deeper than {NESTING_DEPTH_MAX} levels; flatten the document"
-        )));
+        return Err(Error::invalid(format!("nesting is deeper than {NESTING_DEPTH_MAX} levels; flatten the document")));
     }
     for element in document.iter() {
         let (key, value) = element.map_err(malformed)?;

@@ -40,10 +40,7 @@ pub(crate) fn rank_of(value: RawBsonRef<'_>) -> u8 {
         RawBsonRef::MinKey => rank::MIN_KEY,
         RawBsonRef::Undefined => rank::UNDEFINED,
         RawBsonRef::Null => rank::NULL,
-        RawBsonRef::Int32(_)
-        | RawBsonRef::Int64(_)
-        | RawBsonRef::Double(_)
-        | RawBsonRef::Decimal128(_) => rank::NUMBER,
+        RawBsonRef::Int32(_) | RawBsonRef::Int64(_) | RawBsonRef::Double(_) | RawBsonRef::Decimal128(_) => rank::NUMBER,
         RawBsonRef::String(_) | RawBsonRef::Symbol(_) => rank::STRING,
         RawBsonRef::Document(_) => rank::OBJECT,
         RawBsonRef::Array(_) => rank::ARRAY,
@@ -71,17 +68,13 @@ pub fn equal(a: RawBsonRef<'_>, b: RawBsonRef<'_>) -> bool {
 }
 
 fn compare_at(a: RawBsonRef<'_>, b: RawBsonRef<'_>, depth: usize) -> Ordering {
-    rank_of(a)
-        .cmp(&rank_of(b))
-        .then_with(|| compare_same_rank(a, b, depth))
+    rank_of(a).cmp(&rank_of(b)).then_with(|| compare_same_rank(a, b, depth))
 }
 
 fn compare_same_rank(a: RawBsonRef<'_>, b: RawBsonRef<'_>, depth: usize) -> Ordering {
     use RawBsonRef as V;
     match (a, b) {
-        (V::String(a) | V::Symbol(a), V::String(b) | V::Symbol(b)) => {
-            a.as_bytes().cmp(b.as_bytes())
-        }
+        (V::String(a) | V::Symbol(a), V::String(b) | V::Symbol(b)) => a.as_bytes().cmp(b.as_bytes()),
         (V::Document(a), V::Document(b)) => compare_documents(a, b, depth + 1),
         (V::Array(a), V::Array(b)) => compare_arrays(a, b, depth + 1),
         (V::Binary(a), V::Binary(b)) => a
@@ -177,8 +170,7 @@ fn in_i64_range(v: f64) -> bool {
 
 fn compare_doubles(a: f64, b: f64) -> Ordering {
     // The only pairs without an order are those with a NaN.
-    a.partial_cmp(&b)
-        .unwrap_or_else(|| b.is_nan().cmp(&a.is_nan()))
+    a.partial_cmp(&b).unwrap_or_else(|| b.is_nan().cmp(&a.is_nan()))
 }
 
 fn compare_integer_double(a: i64, b: f64) -> Ordering {
@@ -187,15 +179,10 @@ fn compare_integer_double(a: i64, b: f64) -> Ordering {
     }
     let whole = b.trunc();
     if !in_i64_range(whole) {
-        return if b > 0.0 {
-            Ordering::Less
-        } else {
-            Ordering::Greater
-        };
+        return if b > 0.0 { Ordering::Less } else { Ordering::Greater };
     }
     // Equal whole parts: the fraction decides, and it has the sign of b.
-    a.cmp(&(whole as i64))
-        .then_with(|| compare_doubles(0.0, b - whole))
+    a.cmp(&(whole as i64)).then_with(|| compare_doubles(0.0, b - whole))
 }
 
 /// Field by field: type, then name, then value; a document that ends first is smaller.

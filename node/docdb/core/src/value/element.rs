@@ -32,9 +32,7 @@ impl<'a> Element<'a> {
     /// The embedded document, or the array as the document that its bytes are; `None` of other types.
     pub(crate) fn nested(&self) -> Result<Option<&'a RawDocument>> {
         if matches!(self.kind, DOCUMENT | ARRAY) {
-            RawDocument::from_bytes(self.bytes)
-                .map(Some)
-                .map_err(malformed)
+            RawDocument::from_bytes(self.bytes).map(Some).map_err(malformed)
         } else {
             Ok(None)
         }
@@ -48,10 +46,7 @@ impl<'a> Element<'a> {
 
 /// The value of an element of `document`.
 #[cfg(test)]
-pub(crate) fn value<'a>(
-    document: &'a RawDocument,
-    element: &Element<'a>,
-) -> Result<RawBsonRef<'a>> {
+pub(crate) fn value<'a>(document: &'a RawDocument, element: &Element<'a>) -> Result<RawBsonRef<'a>> {
     if let Some(value) = field::parse(element.kind, element.bytes) {
         return Ok(value);
     }
@@ -63,11 +58,7 @@ pub(crate) fn value<'a>(
 pub(crate) fn elements(document: &RawDocument) -> Elements<'_> {
     // The length before and the end mark behind the elements have been checked.
     let bytes = document.as_bytes();
-    Elements {
-        rest: bytes
-            .get(4..bytes.len().saturating_sub(1))
-            .unwrap_or_default(),
-    }
+    Elements { rest: bytes.get(4..bytes.len().saturating_sub(1)).unwrap_or_default() }
 }
 
 /// See [`elements`].
@@ -98,12 +89,7 @@ fn split(bytes: &[u8]) -> Option<(Element<'_>, &[u8])> {
     let size = field::size_of(*kind, value).or_else(|| rare_size(*kind, value))?;
     let (value, rest) = value.split_at_checked(size)?;
     let (whole, _) = bytes.split_at(bytes.len() - rest.len());
-    let element = Element {
-        kind: *kind,
-        name,
-        whole,
-        bytes: value,
-    };
+    let element = Element { kind: *kind, name, whole, bytes: value };
     Some((element, rest))
 }
 

@@ -43,11 +43,7 @@ fn find<'a>(bytes: &'a [u8], name: &[u8]) -> Found<'a> {
     let mut rest = bytes.get(LENGTH_BYTES..).unwrap_or_default();
     while let Some((kind, after)) = rest.split_first() {
         if *kind == 0 {
-            return if after.is_empty() {
-                Found::Nothing
-            } else {
-                Found::Unusual
-            };
+            return if after.is_empty() { Found::Nothing } else { Found::Unusual };
         }
         let Some(name_length) = first_zero(after) else {
             return Found::Unusual;
@@ -116,9 +112,7 @@ pub(super) fn parse(kind: u8, value: &[u8]) -> Option<RawBsonRef<'_>> {
             [1] => true,
             _ => return None,
         }),
-        0x09 => RawBsonRef::DateTime(DateTime::from_millis(i64::from_le_bytes(
-            value.try_into().ok()?,
-        ))),
+        0x09 => RawBsonRef::DateTime(DateTime::from_millis(i64::from_le_bytes(value.try_into().ok()?))),
         0x0a => RawBsonRef::Null,
         0x10 => RawBsonRef::Int32(i32::from_le_bytes(value.try_into().ok()?)),
         0x12 => RawBsonRef::Int64(i64::from_le_bytes(value.try_into().ok()?)),

@@ -142,15 +142,8 @@ fn encode_payload(value: RawBsonRef<'_>, depth: usize, out: &mut Vec<u8>) -> Res
             encode_text(v.pattern.as_str(), out);
             encode_text(v.options.as_str(), out);
         }
-        V::Decimal128(_)
-        | V::Symbol(_)
-        | V::DbPointer(_)
-        | V::JavaScriptCode(_)
-        | V::JavaScriptCodeWithScope(_) => {
-            return Err(Error::invalid(format!(
-                "a value of type {} cannot be indexed or sorted",
-                type_name(value)
-            )));
+        V::Decimal128(_) | V::Symbol(_) | V::DbPointer(_) | V::JavaScriptCode(_) | V::JavaScriptCodeWithScope(_) => {
+            return Err(Error::invalid(format!("a value of type {} cannot be indexed or sorted", type_name(value))));
         }
     }
     Ok(())
@@ -161,11 +154,7 @@ fn encode_number(number: Number, out: &mut Vec<u8>) {
         Number::Double(v) => (v, 0),
         Number::Integer(v) => {
             let nearest = v as f64;
-            let below = if nearest as i128 > i128::from(v) {
-                nearest.next_down()
-            } else {
-                nearest
-            };
+            let below = if nearest as i128 > i128::from(v) { nearest.next_down() } else { nearest };
             // At most 1023: the gap between doubles below 2^63 is 1024.
             (below, (i128::from(v) - below as i128) as u16)
         }
@@ -182,11 +171,7 @@ fn sortable_bits(v: f64) -> u64 {
         return 0;
     }
     let bits = if v == 0.0 { 0 } else { v.to_bits() };
-    if bits & SIGN_BIT == 0 {
-        bits | SIGN_BIT
-    } else {
-        !bits
-    }
+    if bits & SIGN_BIT == 0 { bits | SIGN_BIT } else { !bits }
 }
 
 fn double_from_sortable(bits: u64) -> f64 {
@@ -212,9 +197,7 @@ fn escape(bytes: &[u8], out: &mut Vec<u8>) {
 }
 
 fn too_deep() -> Error {
-    Error::invalid(format!(
-        "nesting is deeper than {NESTING_DEPTH_MAX} levels; flatten the value"
-    ))
+    Error::invalid(format!("nesting is deeper than {NESTING_DEPTH_MAX} levels; flatten the value"))
 }
 
 /// Reads encodings of either direction.
@@ -226,18 +209,11 @@ struct Reader<'a> {
 
 impl<'a> Reader<'a> {
     fn new(bytes: &'a [u8], descending: bool) -> Self {
-        Self {
-            bytes,
-            position: 0,
-            mask: if descending { 0xff } else { 0 },
-        }
+        Self { bytes, position: 0, mask: if descending { 0xff } else { 0 } }
     }
 
     fn slice(&mut self, length: usize) -> Result<&'a [u8]> {
-        let end = self
-            .position
-            .checked_add(length)
-            .filter(|end| *end <= self.bytes.len());
+        let end = self.position.checked_add(length).filter(|end| *end <= self.bytes.len());
         let end = end.ok_or_else(|| corrupt("it is truncated"))?;
         let slice = &self.bytes[self.position..end];
         self.position = end;
@@ -275,24 +251,16 @@ impl<'a> Reader<'a> {
     }
 
     fn cstring(&mut self) -> Result<bson::raw::CString> {
-        self.text()?
-            .try_into()
-            .map_err(|_| corrupt("a regular expression contains a zero byte"))
+        self.text()?.try_into().map_err(|_| corrupt("a regular expression contains a zero byte"))
     }
 
     fn number(&mut self) -> Result<Bson> {
         let double = double_from_sortable(u64::from_be_bytes(self.array()?));
-        let distance = if double.abs() >= SPARSE_FROM {
-            u16::from_be_bytes(self.array()?)
-        } else {
-            0
-        };
+        let distance = if double.abs() >= SPARSE_FROM { u16::from_be_bytes(self.array()?) } else { 0 };
         let Some(below) = Number::Double(double).as_exact_i64() else {
             return Ok(Bson::Double(double));
         };
-        let whole = below
-            .checked_add(i64::from(distance))
-            .ok_or_else(|| corrupt("a number is out of range"))?;
+        let whole = below.checked_add(i64::from(distance)).ok_or_else(|| corrupt("a number is out of range"))?;
         Ok(i32::try_from(whole).map_or(Bson::Int64(whole), Bson::Int32))
     }
 
@@ -396,18 +364,12 @@ impl<'a> Reader<'a> {
                 let increment = u32::from_be_bytes(self.array()?);
                 Bson::Timestamp(Timestamp { time, increment })
             }
-            rank::REGEX => Bson::RegularExpression(Regex {
-                pattern: self.cstring()?,
-                options: self.cstring()?,
-            }),
+            rank::REGEX => Bson::RegularExpression(Regex { pattern: self.cstring()?, options: self.cstring()? }),
             _ => return Err(corrupt("its type byte is unknown")),
         })
     }
 }
 
 fn corrupt(what: &str) -> Error {
-    Error::new(
-        ErrorCode::Internal,
-        format!("an encoded key is corrupt: {what}; rebuild the index"),
-    )
+    Error::new(ErrorCode::Internal, format!("an encoded key is corrupt: {what}; rebuild the index"))
 }

@@ -38,10 +38,7 @@ impl Path {
                 parts.len()
             )));
         }
-        Ok(Self {
-            text: text.into(),
-            parts,
-        })
+        Ok(Self { text: text.into(), parts })
     }
 
     /// The path as written.
@@ -62,21 +59,16 @@ impl fmt::Display for Path {
 
 impl Part {
     fn new(name: &str) -> Self {
-        let canonical = name == "0"
-            || (!name.starts_with('0') && name.bytes().all(|byte| byte.is_ascii_digit()));
+        let canonical = name == "0" || (!name.starts_with('0') && name.bytes().all(|byte| byte.is_ascii_digit()));
         let index = if canonical { name.parse().ok() } else { None };
-        Self {
-            name: name.into(),
-            index,
-        }
+        Self { name: name.into(), index }
     }
 }
 
 /// Whether `a` and `b` are the same path or one lies inside the other.
 pub(crate) fn overlaps(a: &str, b: &str) -> bool {
     let (short, long) = if a.len() <= b.len() { (a, b) } else { (b, a) };
-    long.strip_prefix(short)
-        .is_some_and(|rest| rest.is_empty() || rest.starts_with('.'))
+    long.strip_prefix(short).is_some_and(|rest| rest.is_empty() || rest.starts_with('.'))
 }
 
 /// What is done with an array at the end of a path.
@@ -108,11 +100,7 @@ pub(crate) struct Walk<F> {
 impl<'a, F: FnMut(Visit<'a>) -> Result<bool>> Walk<F> {
     /// `visit` is called at each place and returns true to stop.
     pub(crate) fn new(leaf: Leaf, visit: F) -> Self {
-        Self {
-            leaf,
-            arrays: false,
-            visit,
-        }
+        Self { leaf, arrays: false, visit }
     }
 
     /// Returns whether `visit` stopped the walk.
@@ -128,10 +116,7 @@ impl<'a, F: FnMut(Visit<'a>) -> Result<bool>> Walk<F> {
                         return Ok(true);
                     }
                 }
-                (self.visit)(Visit {
-                    value: Some(RawBsonRef::Array(array)),
-                    expanded: true,
-                })
+                (self.visit)(Visit { value: Some(RawBsonRef::Array(array)), expanded: true })
             }
             value if rest.is_empty() => self.at(value),
             Some(RawBsonRef::Document(inner)) => self.document(inner, rest),
@@ -152,11 +137,7 @@ impl<'a, F: FnMut(Visit<'a>) -> Result<bool>> Walk<F> {
                 RawBsonRef::Document(inner) => {
                     self.document(inner, parts)?
                         || (selected
-                            && if rest.is_empty() {
-                                self.at(Some(element))?
-                            } else {
-                                self.document(inner, rest)?
-                            })
+                            && if rest.is_empty() { self.at(Some(element))? } else { self.document(inner, rest)? })
                 }
                 _ if selected && rest.is_empty() => self.at(Some(element))?,
                 RawBsonRef::Array(inner) if selected => self.array(inner, rest)?,
@@ -170,10 +151,7 @@ impl<'a, F: FnMut(Visit<'a>) -> Result<bool>> Walk<F> {
     }
 
     fn at(&mut self, value: Option<RawBsonRef<'a>>) -> Result<bool> {
-        (self.visit)(Visit {
-            value,
-            expanded: false,
-        })
+        (self.visit)(Visit { value, expanded: false })
     }
 }
 
@@ -205,10 +183,7 @@ pub fn index_values<'a>(document: &'a RawDocument, path: &Path) -> Result<IndexV
     let mut empty_array = false;
     let mut walk = Walk::new(Leaf::Expand, |visit: Visit<'a>| {
         match visit {
-            Visit {
-                value: Some(RawBsonRef::Array(array)),
-                expanded: true,
-            } => {
+            Visit { value: Some(RawBsonRef::Array(array)), expanded: true } => {
                 empty_array |= array.is_empty();
             }
             Visit { value, .. } => values.push(value),

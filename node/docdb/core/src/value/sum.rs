@@ -75,11 +75,7 @@ impl Sum {
         // In two parts, so that the integers lose nothing before the sum does.
         let high = self.integers as f64;
         let low = self.integers.saturating_sub(high as i128) as f64;
-        let mut whole = Self {
-            double: self.double,
-            lost: self.lost,
-            ..Self::default()
-        };
+        let mut whole = Self { double: self.double, lost: self.lost, ..Self::default() };
         whole.add_double(high);
         whole.add_double(low);
         whole.special.unwrap_or(whole.double + whole.lost)
@@ -148,8 +144,7 @@ impl Deviation {
     /// Of the numbers as a whole, or as a sample of more; `None` of too few.
     pub(crate) fn value(&self, is_sample: bool) -> Option<f64> {
         let least = 1 + u64::from(is_sample);
-        (self.count >= least)
-            .then(|| (self.squares / (self.count - u64::from(is_sample)) as f64).sqrt())
+        (self.count >= least).then(|| (self.squares / (self.count - u64::from(is_sample)) as f64).sqrt())
     }
 
     /// Everything about it, to go on with elsewhere.
@@ -198,10 +193,7 @@ mod tests {
     fn sums_keep_types_and_lose_nothing() {
         use RawBsonRef as V;
         assert_eq!(sum(&[V::Int32(1), V::Int32(2)]).total(), RawBson::Int32(3));
-        assert_eq!(
-            sum(&[V::Int32(i32::MAX), V::Int32(1)]).total(),
-            RawBson::Int64(1 << 31)
-        );
+        assert_eq!(sum(&[V::Int32(i32::MAX), V::Int32(1)]).total(), RawBson::Int64(1 << 31));
         assert_eq!(sum(&[V::Int64(1), V::Int32(2)]).total(), RawBson::Int64(3));
         let large = [V::Int64(i64::MAX), V::Int64(i64::MAX)];
         assert_eq!(sum(&large).total(), RawBson::Double(2.0_f64.powi(64)));
@@ -220,8 +212,7 @@ mod tests {
     fn parts_merge_to_the_whole() {
         let values: Vec<f64> = (0..100).map(|n| f64::from(n) * 0.37 - 11.0).collect();
         let (mut whole, mut left, mut right) = Default::default();
-        let (mut spread, mut spread_left, mut spread_right): (Deviation, Deviation, Deviation) =
-            Default::default();
+        let (mut spread, mut spread_left, mut spread_right): (Deviation, Deviation, Deviation) = Default::default();
         for (at, value) in values.iter().enumerate() {
             let value = RawBsonRef::Double(*value);
             Sum::add(&mut whole, value);
@@ -239,10 +230,7 @@ mod tests {
         assert_eq!(left.count, 100);
         spread_left.merge(&spread_right.to_bytes()).unwrap();
         for is_sample in [false, true] {
-            let (a, b) = (
-                spread.value(is_sample).unwrap(),
-                spread_left.value(is_sample).unwrap(),
-            );
+            let (a, b) = (spread.value(is_sample).unwrap(), spread_left.value(is_sample).unwrap());
             assert!((a - b).abs() < 1e-12);
         }
         assert_eq!(Deviation::default().value(false), None);

@@ -4,24 +4,15 @@
 
 use std::cmp::Ordering;
 
-use bson::{
-    Bson, DateTime, Document, RawBson, RawBsonRef, RawDocumentBuf, Timestamp, bson, doc,
-    oid::ObjectId,
-};
+use bson::{Bson, DateTime, Document, RawBson, RawBsonRef, RawDocumentBuf, Timestamp, bson, doc, oid::ObjectId};
 
 use super::key::{KEY_ENCODING_VERSION, encoded, prefix_successor};
-use super::{
-    Path, check_document, compare, decode_value, encode_value, field, index_values, values_at,
-};
+use super::{Path, check_document, compare, decode_value, encode_value, field, index_values, values_at};
 use crate::error::ErrorCode;
 
 fn key(value: impl Into<Bson>) -> String {
     let value = RawBson::try_from(value.into()).unwrap();
-    encoded(value.as_raw_bson_ref())
-        .unwrap()
-        .iter()
-        .map(|byte| format!("{byte:02x}"))
-        .collect()
+    encoded(value.as_raw_bson_ref()).unwrap().iter().map(|byte| format!("{byte:02x}")).collect()
 }
 
 /// These bytes are on disk. A failure here means that existing indexes can no longer be read.
@@ -46,35 +37,18 @@ fn golden_bytes_of_version_1() {
     assert_eq!(key(i64::MIN), "103c1fffffffffffff0000");
     assert_eq!(key(""), "180000");
     assert_eq!(key("a\0é"), "186100ffc3a90000");
-    assert_eq!(
-        key(doc! { "a": 1, "b": "x" }),
-        "20106100 00bff0000000000000 186200007800 0000".replace(' ', "")
-    );
+    assert_eq!(key(doc! { "a": 1, "b": "x" }), "20106100 00bff0000000000000 186200007800 0000".replace(' ', ""));
     assert_eq!(key(bson!([true, []])), "284001280000");
-    assert_eq!(
-        key(ObjectId::from_bytes([7; 12])),
-        "38070707070707070707070707"
-    );
+    assert_eq!(key(ObjectId::from_bytes([7; 12])), "38070707070707070707070707");
     assert_eq!(key(false), "4000");
     assert_eq!(key(DateTime::from_millis(0)), "488000000000000000");
     assert_eq!(key(DateTime::from_millis(-1)), "487fffffffffffffff");
-    assert_eq!(
-        key(Timestamp {
-            time: 1,
-            increment: 2
-        }),
-        "500000000100000002"
-    );
+    assert_eq!(key(Timestamp { time: 1, increment: 2 }), "500000000100000002");
     assert_eq!(key(Bson::MaxKey), "f0");
-    let regex = bson::Regex {
-        pattern: "a".to_owned().try_into().unwrap(),
-        options: "i".to_owned().try_into().unwrap(),
-    };
+    let regex =
+        bson::Regex { pattern: "a".to_owned().try_into().unwrap(), options: "i".to_owned().try_into().unwrap() };
     assert_eq!(key(regex), "58610000690000");
-    let binary = bson::Binary {
-        subtype: bson::spec::BinarySubtype::Generic,
-        bytes: vec![0, 255],
-    };
+    let binary = bson::Binary { subtype: bson::spec::BinarySubtype::Generic, bytes: vec![0, 255] };
     assert_eq!(key(binary), "30000000020000ff");
     let mut descending = Vec::new();
     encode_value(RawBsonRef::String("a"), true, &mut descending).unwrap();
@@ -91,12 +65,7 @@ fn decoded_numbers_are_as_narrow_as_possible() {
         (Bson::Double(1e300), Bson::Double(1e300)),
     ] {
         let raw = RawBson::try_from(sent).unwrap();
-        assert_eq!(
-            decode_value(&encoded(raw.as_raw_bson_ref()).unwrap(), false)
-                .unwrap()
-                .0,
-            back
-        );
+        assert_eq!(decode_value(&encoded(raw.as_raw_bson_ref()).unwrap(), false).unwrap().0, back);
     }
 }
 
@@ -117,49 +86,16 @@ fn numbers_compare_exactly_across_types() {
         let (a, b) = (RawBson::try_from(a).unwrap(), RawBson::try_from(b).unwrap());
         compare(a.as_raw_bson_ref(), b.as_raw_bson_ref())
     };
-    assert_eq!(
-        order(
-            Bson::Int64((1 << 53) + 1),
-            Bson::Double(9_007_199_254_740_992.0)
-        ),
-        Ordering::Greater
-    );
-    assert_eq!(
-        order(
-            Bson::Int64(i64::MAX),
-            Bson::Double(9_223_372_036_854_775_808.0)
-        ),
-        Ordering::Less
-    );
-    assert_eq!(
-        order(
-            Bson::Int64(i64::MIN),
-            Bson::Double(-9_223_372_036_854_775_808.0)
-        ),
-        Ordering::Equal
-    );
+    assert_eq!(order(Bson::Int64((1 << 53) + 1), Bson::Double(9_007_199_254_740_992.0)), Ordering::Greater);
+    assert_eq!(order(Bson::Int64(i64::MAX), Bson::Double(9_223_372_036_854_775_808.0)), Ordering::Less);
+    assert_eq!(order(Bson::Int64(i64::MIN), Bson::Double(-9_223_372_036_854_775_808.0)), Ordering::Equal);
     assert_eq!(order(Bson::Double(-0.0), Bson::Int32(0)), Ordering::Equal);
-    assert_eq!(
-        order(Bson::Int32(-1), Bson::Double(-1.5)),
-        Ordering::Greater
-    );
-    assert_eq!(
-        order(Bson::Double(f64::NAN), Bson::Double(f64::NEG_INFINITY)),
-        Ordering::Less
-    );
-    assert_eq!(
-        order(Bson::Double(f64::NAN), Bson::Double(-f64::NAN)),
-        Ordering::Equal
-    );
+    assert_eq!(order(Bson::Int32(-1), Bson::Double(-1.5)), Ordering::Greater);
+    assert_eq!(order(Bson::Double(f64::NAN), Bson::Double(f64::NEG_INFINITY)), Ordering::Less);
+    assert_eq!(order(Bson::Double(f64::NAN), Bson::Double(-f64::NAN)), Ordering::Equal);
     // Type, then name, then value; a prefix is smaller.
-    assert_eq!(
-        order(bson!({ "b": 1 }), bson!({ "a": "x" })),
-        Ordering::Less
-    );
-    assert_eq!(
-        order(bson!({ "a": 1 }), bson!({ "a": 1, "b": null })),
-        Ordering::Less
-    );
+    assert_eq!(order(bson!({ "b": 1 }), bson!({ "a": "x" })), Ordering::Less);
+    assert_eq!(order(bson!({ "a": 1 }), bson!({ "a": 1, "b": null })), Ordering::Less);
     assert_eq!(order(bson!([1, 2]), bson!([1])), Ordering::Greater);
 }
 
@@ -172,34 +108,16 @@ fn paths_visit_what_mongodb_visits() {
     let visited = |document: Document, path: &str| {
         let raw = raw(&document);
         let values = values_at(&raw, &Path::parse(path).unwrap()).unwrap();
-        values
-            .into_iter()
-            .map(|value| Bson::try_from(value).unwrap())
-            .collect::<Vec<Bson>>()
+        values.into_iter().map(|value| Bson::try_from(value).unwrap()).collect::<Vec<Bson>>()
     };
+    assert_eq!(visited(doc! { "a": [5, 6] }, "a"), [bson!(5), bson!(6), bson!([5, 6])]);
     assert_eq!(
-        visited(doc! { "a": [5, 6] }, "a"),
-        [bson!(5), bson!(6), bson!([5, 6])]
-    );
-    assert_eq!(
-        visited(
-            doc! { "a": [{ "b": 5 }, 3, {}, { "b": [9, 11] }, { "b": 7 }] },
-            "a.b"
-        ),
+        visited(doc! { "a": [{ "b": 5 }, 3, {}, { "b": [9, 11] }, { "b": 7 }] }, "a.b"),
         [bson!(5), bson!(9), bson!(11), bson!([9, 11]), bson!(7)]
     );
-    assert_eq!(
-        visited(doc! { "a": [5, [2, 4], 3] }, "a.1"),
-        [bson!([2, 4])]
-    );
-    assert_eq!(
-        visited(doc! { "a": [5, { "1": 4 }, 3] }, "a.1"),
-        [bson!(4), bson!({ "1": 4 })]
-    );
-    assert_eq!(
-        visited(doc! { "a": [5, [{ "b": 4 }], 3] }, "a.1.b"),
-        [bson!(4)]
-    );
+    assert_eq!(visited(doc! { "a": [5, [2, 4], 3] }, "a.1"), [bson!([2, 4])]);
+    assert_eq!(visited(doc! { "a": [5, { "1": 4 }, 3] }, "a.1"), [bson!(4), bson!({ "1": 4 })]);
+    assert_eq!(visited(doc! { "a": [5, [{ "b": 4 }], 3] }, "a.1.b"), [bson!(4)]);
     assert!(visited(doc! { "a": [4] }, "a.b").is_empty());
 }
 
@@ -208,28 +126,16 @@ fn index_entries_stand_for_elements() {
     let entries = |document: Document, path: &str| {
         let raw = raw(&document);
         let found = index_values(&raw, &Path::parse(path).unwrap()).unwrap();
-        let values = found
-            .values
-            .into_iter()
-            .map(|value| value.map(|value| Bson::try_from(value).unwrap()));
+        let values = found.values.into_iter().map(|value| value.map(|value| Bson::try_from(value).unwrap()));
         (values.collect::<Vec<Option<Bson>>>(), found.multikey)
     };
     assert_eq!(entries(doc! { "a": 1 }, "a"), (vec![Some(bson!(1))], false));
     assert_eq!(entries(doc! {}, "a"), (vec![None], false));
     assert_eq!(entries(doc! { "a": 1 }, "a.b"), (vec![None], false));
-    assert_eq!(
-        entries(doc! { "a": [1, [2]] }, "a"),
-        (vec![Some(bson!(1)), Some(bson!([2]))], true)
-    );
-    assert_eq!(
-        entries(doc! { "a": [] }, "a"),
-        (vec![Some(Bson::Undefined)], true)
-    );
+    assert_eq!(entries(doc! { "a": [1, [2]] }, "a"), (vec![Some(bson!(1)), Some(bson!([2]))], true));
+    assert_eq!(entries(doc! { "a": [] }, "a"), (vec![Some(Bson::Undefined)], true));
     assert_eq!(entries(doc! { "a": [] }, "a.b"), (vec![None], true));
-    assert_eq!(
-        entries(doc! { "a": [{ "b": 1 }, {}] }, "a.b"),
-        (vec![Some(bson!(1)), None], true)
-    );
+    assert_eq!(entries(doc! { "a": [{ "b": 1 }, {}] }, "a.b"), (vec![Some(bson!(1)), None], true));
 }
 
 #[test]
@@ -240,21 +146,11 @@ fn documents_are_checked_at_the_gate() {
         nested = doc! { "a": nested };
     }
     assert!(check_document(&raw(&doc! { "a": nested.clone() })).is_ok());
-    assert_eq!(
-        refused(&doc! { "a": { "a": nested } }).code,
-        ErrorCode::InvalidParam
-    );
+    assert_eq!(refused(&doc! { "a": { "a": nested } }).code, ErrorCode::InvalidParam);
     let decimal = refused(&doc! { "price": [bson::Decimal128::from_bytes([0; 16])] });
     assert!(decimal.message.contains("decimal128"));
-    assert!(
-        refused(&doc! { "u": Bson::Undefined })
-            .message
-            .contains("'u'")
-    );
-    assert_eq!(
-        refused(&doc! { "a": "x".repeat(17 * 1024 * 1024) }).code,
-        ErrorCode::ExceedSize
-    );
+    assert!(refused(&doc! { "u": Bson::Undefined }).message.contains("'u'"));
+    assert_eq!(refused(&doc! { "a": "x".repeat(17 * 1024 * 1024) }).code, ErrorCode::ExceedSize);
 }
 
 #[test]
@@ -264,19 +160,10 @@ fn fields_are_found_as_the_bson_crate_finds_them() {
         "date": DateTime::from_millis(-1), "null": null, "int": -7, "long": 1_i64 << 40, "timestamp": Timestamp { time: 1, increment: 2 },
         "id": ObjectId::from_bytes([1; 12]), "min": Bson::MinKey, "max": Bson::MaxKey, "": 0,
     };
-    document.insert(
-        "binary",
-        bson::Binary {
-            subtype: bson::spec::BinarySubtype::Generic,
-            bytes: vec![1, 2],
-        },
-    );
+    document.insert("binary", bson::Binary { subtype: bson::spec::BinarySubtype::Generic, bytes: vec![1, 2] });
     document.insert(
         "regex",
-        bson::Regex {
-            pattern: "a".to_owned().try_into().unwrap(),
-            options: "i".to_owned().try_into().unwrap(),
-        },
+        bson::Regex { pattern: "a".to_owned().try_into().unwrap(), options: "i".to_owned().try_into().unwrap() },
     );
     document.insert("last", "end");
     // Every type stands before every other once.
@@ -284,16 +171,8 @@ fn fields_are_found_as_the_bson_crate_finds_them() {
         let mut rotated = doc! { first: document.get(first).unwrap() };
         rotated.extend(document.clone());
         let raw = raw(&rotated);
-        for name in rotated
-            .keys()
-            .map(String::as_str)
-            .chain(["missing", "strin", "strings"])
-        {
-            assert_eq!(
-                field::get(&raw, name).unwrap(),
-                raw.get(name).unwrap(),
-                "{name}"
-            );
+        for name in rotated.keys().map(String::as_str).chain(["missing", "strin", "strings"]) {
+            assert_eq!(field::get(&raw, name).unwrap(), raw.get(name).unwrap(), "{name}");
         }
     }
     let bytes = raw(&document).into_bytes();

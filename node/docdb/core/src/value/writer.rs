@@ -171,9 +171,7 @@ mod tests {
         for element in elements(&document) {
             let element = element.unwrap();
             copied.raw(element.whole);
-            rebuilt
-                .value(element.name, value(&document, &element).unwrap())
-                .unwrap();
+            rebuilt.value(element.name, value(&document, &element).unwrap()).unwrap();
         }
         assert_eq!(copied.finish().unwrap().as_bytes(), document.as_bytes());
         assert_eq!(rebuilt.finish().unwrap().as_bytes(), document.as_bytes());
@@ -187,9 +185,7 @@ mod tests {
         let inner = writer.open_document(index_name(0, &mut [0; 20]));
         writer.value(b"x", RawBsonRef::Int32(1)).unwrap();
         writer.close(inner).unwrap();
-        writer
-            .value(index_name(1, &mut [0; 20]), RawBsonRef::Null)
-            .unwrap();
+        writer.value(index_name(1, &mut [0; 20]), RawBsonRef::Null).unwrap();
         writer.close(array).unwrap();
         let expected = doc! { "a": [{ "x": 1 }, null] };
         let made = writer.into_document().unwrap();

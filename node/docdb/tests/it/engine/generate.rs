@@ -15,9 +15,7 @@ const FIELDS: [&str; 4] = ["a", "b", "c.d", "e"];
 
 impl Generator {
     pub fn new(seed: u64) -> Self {
-        Self {
-            random: StdRng::seed_from_u64(seed),
-        }
+        Self { random: StdRng::seed_from_u64(seed) }
     }
 
     pub fn below(&mut self, end: usize) -> usize {
@@ -34,11 +32,7 @@ impl Generator {
 
     pub fn id(&mut self) -> Bson {
         let number = self.below(60);
-        if number < 20 {
-            Bson::Int32(number as i32)
-        } else {
-            Bson::String(format!("id-{number}"))
-        }
+        if number < 20 { Bson::Int32(number as i32) } else { Bson::String(format!("id-{number}")) }
     }
 
     fn scalar(&mut self) -> Bson {
@@ -73,11 +67,7 @@ impl Generator {
         }
         if self.chance(60) {
             let inner = match self.below(4) {
-                0 => Bson::Array(
-                    (0..self.below(3))
-                        .map(|_| Bson::Document(doc! { "d": self.scalar() }))
-                        .collect(),
-                ),
+                0 => Bson::Array((0..self.below(3)).map(|_| Bson::Document(doc! { "d": self.scalar() })).collect()),
                 1 => self.scalar(),
                 _ => Bson::Document(doc! { "d": self.value() }),
             };
@@ -155,25 +145,15 @@ impl Generator {
     pub fn write(&mut self) -> Op {
         let collection = *self.pick(&["x", "y"]);
         match self.below(41) {
-            0 => Op::DropCollection {
-                collection: collection.into(),
-            },
-            1 | 2 => Op::CreateCollection {
-                collection: collection.into(),
-            },
+            0 => Op::DropCollection { collection: collection.into() },
+            1 | 2 => Op::CreateCollection { collection: collection.into() },
             3 | 4 => {
                 let (fields, unique) = self.index();
-                Op::CreateIndex {
-                    collection: collection.into(),
-                    index: index_spec(&fields, unique),
-                }
+                Op::CreateIndex { collection: collection.into(), index: index_spec(&fields, unique) }
             }
             5 => {
                 let (fields, unique) = self.index();
-                Op::DropIndex {
-                    collection: collection.into(),
-                    name: index_spec(&fields, unique).name,
-                }
+                Op::DropIndex { collection: collection.into(), name: index_spec(&fields, unique).name }
             }
             6..=20 => {
                 let documents: Vec<_> = (0..=self.below(3)).map(|_| self.document()).collect();
@@ -192,26 +172,13 @@ impl Generator {
                 let filter = self.filter();
                 Op::Update {
                     collection: collection.into(),
-                    update: UpdateOp {
-                        replace,
-                        multi,
-                        upsert,
-                        upsert_id,
-                        ..update(filter, body)
-                    },
+                    update: UpdateOp { replace, multi, upsert, upsert_id, ..update(filter, body) },
                 }
             }
-            34 => Op::KeepTotal {
-                collection: collection.into(),
-                path: (*self.pick(&["a", "c.d", "n"])).into(),
-            },
+            34 => Op::KeepTotal { collection: collection.into(), path: (*self.pick(&["a", "c.d", "n"])).into() },
             _ => {
                 let (filter, multi) = (self.filter(), self.chance(20));
-                Op::Remove {
-                    collection: collection.into(),
-                    filter: raw(&filter),
-                    multi,
-                }
+                Op::Remove { collection: collection.into(), filter: raw(&filter), multi }
             }
         }
     }

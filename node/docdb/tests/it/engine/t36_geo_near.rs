@@ -14,10 +14,7 @@ fn geo_index(db: &Db, path: &str) {
     db.write(Op::CreateIndexWith {
         collection: "c".into(),
         index: index_spec(&[(path, false)], false),
-        options: IndexOptions {
-            geo: Some(0),
-            ..IndexOptions::default()
-        },
+        options: IndexOptions { geo: Some(0), ..IndexOptions::default() },
     })
     .unwrap();
 }
@@ -26,49 +23,34 @@ fn geo_index(db: &Db, path: &str) {
 fn row() -> Db {
     let db = memory();
     db.create("c");
-    let documents: Vec<_> = (0..5)
-        .map(|n| doc! { "_id": n, "loc": point(f64::from(n), 0.0), "odd": n % 2 })
-        .collect();
+    let documents: Vec<_> = (0..5).map(|n| doc! { "_id": n, "loc": point(f64::from(n), 0.0), "odd": n % 2 }).collect();
     db.insert("c", &documents).unwrap();
-    db.insert(
-        "c",
-        &[doc! { "_id": 9, "loc": [point(30., 0.), point(9., 0.)], "odd": 1 }],
-    )
-    .unwrap();
+    db.insert("c", &[doc! { "_id": 9, "loc": [point(30., 0.), point(9., 0.)], "odd": 1 }]).unwrap();
     geo_index(&db, "loc");
     db
 }
 
 fn pipeline(stages: &[Document]) -> Op {
-    Op::Aggregate {
-        collection: "c".into(),
-        pipeline: stages.iter().map(raw).collect(),
-        seed: 1,
-    }
+    Op::Aggregate { collection: "c".into(), pipeline: stages.iter().map(raw).collect(), seed: 1 }
 }
 
 fn run(db: &Db, op: &Op) -> Result<Vec<Document>> {
     match db.read(op)? {
-        OpReply::Found { documents, .. } => Ok(documents
-            .iter()
-            .map(|one| Document::try_from(&**one).unwrap())
-            .collect()),
+        OpReply::Found { documents, .. } => {
+            Ok(documents.iter().map(|one| Document::try_from(&**one).unwrap()).collect())
+        }
         other => panic!("{other:?}"),
     }
 }
 
 fn near(more: Document) -> Document {
-    let mut spec =
-        doc! { "near": point(0.2, 0.0), "spherical": true, "distanceField": "far.metres" };
+    let mut spec = doc! { "near": point(0.2, 0.0), "spherical": true, "distanceField": "far.metres" };
     spec.extend(more);
     doc! { "$geoNear": spec }
 }
 
 fn ids(documents: &[Document]) -> Vec<i32> {
-    documents
-        .iter()
-        .map(|one| one.get_i32("_id").unwrap())
-        .collect()
+    documents.iter().map(|one| one.get_i32("_id").unwrap()).collect()
 }
 
 const DEGREE_METRES: f64 = 6_378_100.0 * std::f64::consts::PI / 180.0;
@@ -79,15 +61,8 @@ fn the_nearest_come_with_their_distance() {
     let all = run(&db, &pipeline(&[near(doc! { "includeLocs": "place" })])).unwrap();
     assert_eq!(ids(&all), [0, 1, 2, 3, 4, 9]);
     for (document, degrees) in all.iter().zip([0.2, 0.8, 1.8, 2.8, 3.8, 8.8]) {
-        let metres = document
-            .get_document("far")
-            .unwrap()
-            .get_f64("metres")
-            .unwrap();
-        assert!(
-            (metres - degrees * DEGREE_METRES).abs() < 0.001,
-            "{document}"
-        );
+        let metres = document.get_document("far").unwrap().get_f64("metres").unwrap();
+        assert!((metres - degrees * DEGREE_METRES).abs() < 0.001, "{document}");
     }
     assert_eq!(all[5].get_document("place").unwrap(), &point(9., 0.));
     let some = near(doc! {
@@ -121,16 +96,9 @@ fn the_other_collection_of_a_lookup_can_be_asked_for_the_nearest() {
     db.create("d");
     db.insert("d", &[doc! { "_id": 1 }]).unwrap();
     let lookup = doc! { "$lookup": { "from": "c", "pipeline": [near(doc! { "limit": 1 })], "as": "nearest" } };
-    let op = Op::Aggregate {
-        collection: "d".into(),
-        pipeline: vec![raw(&lookup)],
-        seed: 1,
-    };
+    let op = Op::Aggregate { collection: "d".into(), pipeline: vec![raw(&lookup)], seed: 1 };
     let nearest = run(&db, &op).unwrap().remove(0);
-    let nearest = nearest.get_array("nearest").unwrap()[0]
-        .as_document()
-        .unwrap()
-        .clone();
+    let nearest = nearest.get_array("nearest").unwrap()[0].as_document().unwrap().clone();
     assert_eq!(ids(&[nearest]), [0]);
 }
 
@@ -150,27 +118,11 @@ fn it_needs_one_index_and_the_first_place() {
     refused(&[near(doc! { "num": 3 })], InvalidParam, "'num'");
     refused(&[near(doc! { "near": [1, 2] })], InvalidParam, "GeoJSON");
     refused(&[near(doc! { "limit": 0 })], InvalidParam, "$geoNear");
-    refused(
-        &[near(doc! { "distanceMultiplier": -1 })],
-        InvalidParam,
-        "distanceMultiplier",
-    );
-    refused(
-        &[near(doc! { "key": "elsewhere" })],
-        RequestFailed,
-        "2dsphere index on 'elsewhere'",
-    );
+    refused(&[near(doc! { "distanceMultiplier": -1 })], InvalidParam, "distanceMultiplier");
+    refused(&[near(doc! { "key": "elsewhere" })], RequestFailed, "2dsphere index on 'elsewhere'");
     let by_distance = doc! { "loc": { "$nearSphere": { "$geometry": point(0., 0.) } } };
-    refused(
-        &[doc! { "$match": by_distance.clone() }],
-        InvalidOperator,
-        "begin the pipeline with '$geoNear'",
-    );
-    refused(
-        &[near(doc! { "query": by_distance.clone() })],
-        InvalidOperator,
-        "'query' of stage '$geoNear'",
-    );
+    refused(&[doc! { "$match": by_distance.clone() }], InvalidOperator, "begin the pipeline with '$geoNear'");
+    refused(&[near(doc! { "query": by_distance.clone() })], InvalidOperator, "'query' of stage '$geoNear'");
     let explore = doc! { "$graphLookup": {
         "from": "c", "startWith": "$_id", "connectFromField": "_id", "connectToField": "odd", "as": "x",
         "restrictSearchWithMatch": by_distance.clone(),
@@ -178,12 +130,7 @@ fn it_needs_one_index_and_the_first_place() {
     refused(&[explore], InvalidOperator, "restrictSearchWithMatch");
     geo_index(&db, "other");
     refused(&[near(doc! {})], RequestFailed, "'key'");
-    assert_eq!(
-        run(&db, &pipeline(&[near(doc! { "key": "loc", "limit": 1 })]))
-            .unwrap()
-            .len(),
-        1
-    );
+    assert_eq!(run(&db, &pipeline(&[near(doc! { "key": "loc", "limit": 1 })])).unwrap().len(), 1);
     let pull = update(doc! { "_id": 1 }, doc! { "$pull": by_distance });
     assert_eq!(db.update("c", pull).unwrap_err().code, InvalidOperator);
 }
@@ -191,12 +138,7 @@ fn it_needs_one_index_and_the_first_place() {
 #[test]
 fn what_is_not_visible_is_not_near() {
     let db = row();
-    let OpReply::Described { documents } = db
-        .read(&Op::GetAccess {
-            collection: "c".into(),
-        })
-        .unwrap()
-    else {
+    let OpReply::Described { documents } = db.read(&Op::GetAccess { collection: "c".into() }).unwrap() else {
         panic!("no access")
     };
     let guard = Guard {
@@ -204,10 +146,7 @@ fn what_is_not_visible_is_not_near() {
         visible: raw(&doc! { "odd": 1 }),
         ..Guard::default()
     };
-    let guarded = |stages: &[Document]| Op::Guarded {
-        op: Box::new(pipeline(stages)),
-        guard: Box::new(guard.clone()),
-    };
+    let guarded = |stages: &[Document]| Op::Guarded { op: Box::new(pipeline(stages)), guard: Box::new(guard.clone()) };
     let seen = |stages: &[Document]| ids(&run(&db, &guarded(stages)).unwrap());
     assert_eq!(seen(&[near(doc! { "limit": 2 })]), [1, 3]);
     assert_eq!(seen(&[near(doc! { "query": { "odd": 0 } })]), [0; 0]);

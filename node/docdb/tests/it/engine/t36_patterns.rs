@@ -12,12 +12,7 @@ use super::harness::{Db, ENV, memory, raw};
 fn update(filter: Document, update: Document, multi: bool) -> Op {
     Op::Update {
         collection: "c".into(),
-        update: UpdateOp {
-            filter: raw(&filter),
-            update: raw(&update),
-            multi,
-            ..UpdateOp::default()
-        },
+        update: UpdateOp { filter: raw(&filter), update: raw(&update), multi, ..UpdateOp::default() },
     }
 }
 
@@ -55,17 +50,7 @@ fn a_write_to_many_takes_as_many_commands_as_its_patterns_need() {
         let before = db.log_index.load(std::sync::atomic::Ordering::Relaxed);
         let change = update(filter, doc! { "$set": { "done": true } }, true);
         let reply = db.write(change).unwrap();
-        assert!(
-            matches!(
-                reply,
-                OpReply::Updated {
-                    matched: 7,
-                    modified: 7,
-                    ..
-                }
-            ),
-            "{reply:?}"
-        );
+        assert!(matches!(reply, OpReply::Updated { matched: 7, modified: 7, .. }), "{reply:?}");
         assert_eq!(db.count("c", doc! { "done": true }), 7);
         let commands = db.log_index.load(std::sync::atomic::Ordering::Relaxed) - before;
         assert!((3..=4).contains(&commands), "{commands}");
@@ -76,22 +61,10 @@ fn a_write_to_many_takes_as_many_commands_as_its_patterns_need() {
 fn a_command_over_the_budget_fails_alike_on_each_replica() {
     let costly = costly(150);
     let writes = [
-        (
-            doc! { "s": { "$not": { "$regex": &costly } } },
-            doc! { "$set": { "n": 1 } },
-        ),
-        (
-            doc! { "$nor": [{ "s": { "$regex": &costly } }] },
-            doc! { "$set": { "n": 1 } },
-        ),
-        (
-            doc! { "list": { "$not": { "$regex": &costly } } },
-            doc! { "$set": { "n": 1 } },
-        ),
-        (
-            doc! { "_id": 0 },
-            doc! { "$pull": { "list": { "$regex": &costly } } },
-        ),
+        (doc! { "s": { "$not": { "$regex": &costly } } }, doc! { "$set": { "n": 1 } }),
+        (doc! { "$nor": [{ "s": { "$regex": &costly } }] }, doc! { "$set": { "n": 1 } }),
+        (doc! { "list": { "$not": { "$regex": &costly } } }, doc! { "$set": { "n": 1 } }),
+        (doc! { "_id": 0 }, doc! { "$pull": { "list": { "$regex": &costly } } }),
         (
             doc! { "$expr": { "$not": [{ "$regexMatch": { "input": "$s", "regex": &costly } }] } },
             doc! { "$set": { "n": 1 } },
@@ -102,9 +75,7 @@ fn a_command_over_the_budget_fails_alike_on_each_replica() {
             // Planned where the document is harmless, so that only the replicas meet its cost.
             let harmless = memory();
             harmless.create("c");
-            harmless
-                .insert("c", &[doc! { "_id": 0, "s": "", "list": [""] }])
-                .unwrap();
+            harmless.insert("c", &[doc! { "_id": 0, "s": "", "list": [""] }]).unwrap();
             let op = update(filter.clone(), change.clone(), multi);
             let mut plan = WritePlan::new(ENV, op, None).unwrap();
             let Step::Propose(command) = harmless.propose(&mut plan).unwrap() else {
@@ -116,13 +87,7 @@ fn a_command_over_the_budget_fails_alike_on_each_replica() {
                     let reply = replica.apply(std::slice::from_ref(&command)).remove(0);
                     assert_eq!(replica.count("c", doc! { "n": 1 }), 0);
                     // The group goes on.
-                    replica
-                        .write(update(
-                            doc! { "_id": 0 },
-                            doc! { "$set": { "n": 2 } },
-                            false,
-                        ))
-                        .unwrap();
+                    replica.write(update(doc! { "_id": 0 }, doc! { "$set": { "n": 2 } }, false)).unwrap();
                     assert_eq!(replica.count("c", doc! { "n": 2 }), 1);
                     reply
                 })

@@ -12,18 +12,13 @@ use super::harness::{Db, index_spec, memory, raw, rocks, update};
 const DOCUMENTS: i32 = 6000;
 
 fn keep(db: &Db, path: &str) {
-    let kept = db.write(Op::KeepTotal {
-        collection: "c".into(),
-        path: path.into(),
-    });
+    let kept = db.write(Op::KeepTotal { collection: "c".into(), path: path.into() });
     assert_eq!(kept, Ok(OpReply::Done));
 }
 
 /// What the statistics of `c` say of its total.
 pub fn total(db: &Db, collection: &str) -> Option<Document> {
-    let op = Op::DescribeCollections {
-        collections: vec!["none".into(), collection.into()],
-    };
+    let op = Op::DescribeCollections { collections: vec!["none".into(), collection.into()] };
     let OpReply::Described { documents } = db.read(&op).unwrap() else {
         panic!("no description");
     };
@@ -40,18 +35,14 @@ fn ready(path: &str, sum: i64) -> Option<Document> {
 pub fn recount(db: &Db, collection: &str, path: &str) -> i64 {
     let (mut sum, mut after) = (0, Vec::new());
     loop {
-        let find = FindOp {
-            after,
-            ..FindOp::default()
-        };
+        let find = FindOp { after, ..FindOp::default() };
         let (documents, next) = db.find_op(collection, find).unwrap();
         for document in documents {
             let value = match path.split_once('.') {
                 None => document.get(path).cloned(),
-                Some((outer, inner)) => document
-                    .get_document(outer)
-                    .ok()
-                    .and_then(|document| document.get(inner).cloned()),
+                Some((outer, inner)) => {
+                    document.get_document(outer).ok().and_then(|document| document.get(inner).cloned())
+                }
             };
             sum += match value {
                 Some(Bson::Int32(number)) => i64::from(number),
@@ -104,11 +95,7 @@ impl Writes {
             }
             1 => {
                 let replacement = doc! { "n": self.value() };
-                let replace = UpdateOp {
-                    replace: true,
-                    upsert: true,
-                    ..update(doc! { "_id": id }, replacement)
-                };
+                let replace = UpdateOp { replace: true, upsert: true, ..update(doc! { "_id": id }, replacement) };
                 db.update("c", replace).unwrap();
             }
             2 => {
@@ -134,11 +121,7 @@ impl Writes {
                     document: self.0.chance(60).then(|| raw(&self.document(id))),
                     is_replacement: true,
                 });
-                db.write(Op::Commit(Box::new(Transaction {
-                    reads: Vec::new(),
-                    writes: written.into(),
-                })))
-                .unwrap();
+                db.write(Op::Commit(Box::new(Transaction { reads: Vec::new(), writes: written.into() }))).unwrap();
             }
             _ => {
                 let change = doc! { "$set": { "n": self.value() } };
@@ -169,10 +152,7 @@ fn a_total_asked_for_late_is_right_whatever_is_written_meanwhile() {
             }
             let pending = db.database.pending_builds(db.now()).unwrap();
             let Some(step) = pending.first() else { break };
-            assert_eq!(
-                total(&db, "c"),
-                Some(doc! { "path": "n", "state": "building" })
-            );
+            assert_eq!(total(&db, "c"), Some(doc! { "path": "n", "state": "building" }));
             if steps == 0 {
                 db.apply(std::slice::from_ref(step));
                 drop(db);
@@ -205,21 +185,11 @@ fn what_expires_leaves_the_total() {
     db.write(Op::CreateIndexWith {
         collection: "c".into(),
         index: index_spec(&[("at", false)], false),
-        options: IndexOptions {
-            expire_after_seconds: Some(60),
-            ..IndexOptions::default()
-        },
+        options: IndexOptions { expire_after_seconds: Some(60), ..IndexOptions::default() },
     })
     .unwrap();
     let at = |ms| DateTime::from_millis(db.now() + ms);
-    db.insert(
-        "c",
-        &[
-            doc! { "_id": 1, "n": 5, "at": at(0) },
-            doc! { "_id": 2, "n": 7, "at": at(100_000) },
-        ],
-    )
-    .unwrap();
+    db.insert("c", &[doc! { "_id": 1, "n": 5, "at": at(0) }, doc! { "_id": 2, "n": 7, "at": at(100_000) }]).unwrap();
     assert_eq!(total(&db, "c"), ready("n", 12));
     db.advance_ms(61_000);
     db.apply(&db.database.pending_expirations(db.now(), 0).unwrap());
@@ -230,32 +200,21 @@ fn what_expires_leaves_the_total() {
 fn a_collection_has_one_total_which_may_be_of_another_field() {
     let db = memory();
     db.create("c");
-    db.insert(
-        "c",
-        &[doc! { "_id": 1, "n": 5, "file": { "size": i64::MAX } }],
-    )
-    .unwrap();
+    db.insert("c", &[doc! { "_id": 1, "n": 5, "file": { "size": i64::MAX } }]).unwrap();
     keep(&db, "n");
     assert_eq!(total(&db, "c"), ready("n", 5));
     keep(&db, "file.size");
     assert_eq!(total(&db, "c"), ready("file.size", i64::MAX));
     // No number of a document, but it comes back from there.
-    db.insert("c", &[doc! { "_id": 2, "file": { "size": i64::MAX } }])
-        .unwrap();
+    db.insert("c", &[doc! { "_id": 2, "file": { "size": i64::MAX } }]).unwrap();
     assert_eq!(total(&db, "c"), ready("file.size", i64::MAX));
     db.remove("c", doc! { "_id": 1 }, false);
     assert_eq!(total(&db, "c"), ready("file.size", i64::MAX));
     db.remove("c", doc! {}, true);
     assert_eq!(total(&db, "c"), ready("file.size", 0));
-    let refused = db.write(Op::KeepTotal {
-        collection: "c".into(),
-        path: "$n".into(),
-    });
+    let refused = db.write(Op::KeepTotal { collection: "c".into(), path: "$n".into() });
     assert_eq!(refused.unwrap_err().code, ErrorCode::InvalidParam);
-    db.write(Op::DropCollection {
-        collection: "c".into(),
-    })
-    .unwrap();
+    db.write(Op::DropCollection { collection: "c".into() }).unwrap();
     db.create("c");
     assert_eq!(total(&db, "c"), None);
 }

@@ -39,12 +39,7 @@ impl Store for Failing {
     fn checkpoint(&self, into: &Path) -> StorageResult<()> {
         self.0.checkpoint(into)
     }
-    fn checkpoint_get(
-        &self,
-        folder: &Path,
-        family: Family,
-        key: &[u8],
-    ) -> StorageResult<Option<Vec<u8>>> {
+    fn checkpoint_get(&self, folder: &Path, family: Family, key: &[u8]) -> StorageResult<Option<Vec<u8>>> {
         self.0.checkpoint_get(folder, family, key)
     }
     fn restore(&self, from: &Path) -> StorageResult<()> {
@@ -62,15 +57,9 @@ fn large_counter(db: &Db) -> Vec<u8> {
     db.insert("c", &[counter]).unwrap();
     let op = Op::Update {
         collection: "c".into(),
-        update: UpdateOp {
-            return_document: true,
-            ..update(doc! { "_id": 1 }, doc! { "$inc": { "n": 1 } })
-        },
+        update: UpdateOp { return_document: true, ..update(doc! { "_id": 1 }, doc! { "$inc": { "n": 1 } }) },
     };
-    match db
-        .propose(&mut WritePlan::new(ENV, op, None).unwrap())
-        .unwrap()
-    {
+    match db.propose(&mut WritePlan::new(ENV, op, None).unwrap()).unwrap() {
         Step::Propose(command) => command,
         Step::Done(reply) => panic!("{reply:?}"),
     }
@@ -82,28 +71,16 @@ fn a_crash_between_the_parts_of_an_apply_repeats_nothing() {
     let count_up = large_counter(&whole);
     let pair = [count_up.clone(), count_up];
     let entries: Vec<_> = (0..12)
-        .map(|number: u32| Entry {
-            log_index: u64::from(3 + number / 2),
-            position: number % 2,
-            payload: &pair[0],
-        })
+        .map(|number: u32| Entry { log_index: u64::from(3 + number / 2), position: number % 2, payload: &pair[0] })
         .collect();
     let progress = 8_u64.to_le_bytes();
     whole.database.apply(&entries, &progress).unwrap();
 
     for parts in 1..=3 {
         let store = Arc::new(MemoryStore::new());
-        let start = |writes: usize| {
-            open(
-                Box::new(Failing(store.clone(), writes.into())),
-                Options::default(),
-            )
-        };
+        let start = |writes: usize| open(Box::new(Failing(store.clone(), writes.into())), Options::default());
         large_counter(&start(usize::MAX));
-        start(parts)
-            .database
-            .apply(&entries, &progress)
-            .unwrap_err();
+        start(parts).database.apply(&entries, &progress).unwrap_err();
         let crashed = start(0);
         assert_eq!(crashed.count("c", doc! { "n": { "$gt": 0, "$lt": 12 } }), 1);
         assert_eq!(crashed.database.digest_while(&mut || true).unwrap(), None);
@@ -122,10 +99,7 @@ fn a_crash_between_the_parts_of_an_apply_repeats_nothing() {
         }
         let db = start(0);
         assert_eq!(db.count("c", doc! { "n": 12 }), 1);
-        assert_eq!(
-            db.database.digest().unwrap(),
-            whole.database.digest().unwrap()
-        );
+        assert_eq!(db.database.digest().unwrap(), whole.database.digest().unwrap());
     }
 }
 
@@ -138,8 +112,5 @@ fn large_replies_of_one_apply_have_an_end() {
     assert!(replies[0].len() > TEXT_BYTES);
     let last = command::decode_reply(&replies[commands - 1]).unwrap_err();
     assert_eq!(last.code, ErrorCode::ExceedSize);
-    assert_eq!(
-        db.count("c", doc! { "n": i32::try_from(commands).unwrap() }),
-        1
-    );
+    assert_eq!(db.count("c", doc! { "n": i32::try_from(commands).unwrap() }), 1);
 }

@@ -26,19 +26,14 @@ fn random_log(seed: u64, length: usize) -> Vec<(u64, u32, Vec<u8>)> {
         }
         replies.into_iter().next().unwrap()
     };
-    propose(
-        &mut generator,
-        yunbase_docdb::command::open_session(leader.now()).unwrap(),
-    );
+    propose(&mut generator, yunbase_docdb::command::open_session(leader.now()).unwrap());
     while leader.log_index.load(std::sync::atomic::Ordering::Relaxed) < length as u64 {
         for command in leader.database.pending_builds(leader.now()).unwrap() {
             propose(&mut generator, command);
         }
         sequence += 1;
         leader.advance_ms(generator.below(5) as i64 * 1000);
-        let name = generator
-            .chance(50)
-            .then_some(SessionSequence { session, sequence });
+        let name = generator.chance(50).then_some(SessionSequence { session, sequence });
         let Ok(mut plan) = WritePlan::new(ENV, generator.write(), name) else {
             continue;
         };
@@ -53,23 +48,14 @@ fn random_log(seed: u64, length: usize) -> Vec<(u64, u32, Vec<u8>)> {
 }
 
 /// Applies a log in calls of random size.
-fn apply(
-    db: &Db,
-    log: &[(u64, u32, Vec<u8>)],
-    generator: &mut Generator,
-    batch_max: usize,
-) -> Vec<Vec<u8>> {
+fn apply(db: &Db, log: &[(u64, u32, Vec<u8>)], generator: &mut Generator, batch_max: usize) -> Vec<Vec<u8>> {
     let mut replies = Vec::new();
     let mut rest = log;
     while !rest.is_empty() {
         let (batch, later) = rest.split_at(rest.len().min(1 + generator.below(batch_max)));
         let entries: Vec<_> = batch
             .iter()
-            .map(|(log_index, position, payload)| Entry {
-                log_index: *log_index,
-                position: *position,
-                payload,
-            })
+            .map(|(log_index, position, payload)| Entry { log_index: *log_index, position: *position, payload })
             .collect();
         let progress = batch.last().unwrap().0.to_le_bytes();
         replies.extend(db.database.apply(&entries, &progress).unwrap());
@@ -87,26 +73,14 @@ fn stores_and_batches_do_not_matter() {
         let (single, batched, on_disk) = (memory(), memory(), rocks(folder.path()));
         let mut generator = Generator::new(seed);
         let replies = apply(&single, &log, &mut generator, 1);
-        assert_eq!(
-            apply(&batched, &log, &mut generator, 64),
-            replies,
-            "seed {seed}"
-        );
-        assert_eq!(
-            apply(&on_disk, &log, &mut generator, 20),
-            replies,
-            "seed {seed}"
-        );
+        assert_eq!(apply(&batched, &log, &mut generator, 64), replies, "seed {seed}");
+        assert_eq!(apply(&on_disk, &log, &mut generator, 20), replies, "seed {seed}");
         let digest = single.database.digest().unwrap();
         assert_eq!(batched.database.digest().unwrap(), digest, "seed {seed}");
         assert_eq!(on_disk.database.digest().unwrap(), digest, "seed {seed}");
         let one = &single.database.stats().unwrap();
         let other = &on_disk.database.stats().unwrap();
-        assert_eq!(
-            (one.documents, one.document_bytes),
-            (other.documents, other.document_bytes),
-            "seed {seed}"
-        );
+        assert_eq!((one.documents, one.document_bytes), (other.documents, other.document_bytes), "seed {seed}");
         documents += one.documents;
     }
     assert!(documents > 0, "the logs left nothing to compare");
@@ -129,11 +103,7 @@ fn a_crashed_replica_catches_up_from_its_progress() {
                 None => 0,
             };
             let rest = &log[log.partition_point(|(log_index, ..)| *log_index <= done)..];
-            let part = if life == 4 {
-                rest.len()
-            } else {
-                rest.len() / 2
-            };
+            let part = if life == 4 { rest.len() } else { rest.len() / 2 };
             let (before, after) = rest[..part].split_at(generator.below(part + 1));
             apply(&db, before, &mut generator, 10);
             db.database.flush().unwrap();
@@ -162,11 +132,7 @@ fn counters_and_indexes_agree_with_the_documents() {
             let Ok((all, _)) = db.find_op(collection, yunbase_docdb::op::FindOp::default()) else {
                 continue;
             };
-            assert_eq!(
-                db.count(collection, bson::doc! {}),
-                all.len() as u64,
-                "seed {seed}"
-            );
+            assert_eq!(db.count(collection, bson::doc! {}), all.len() as u64, "seed {seed}");
             if let Some(total) = total(&db, collection) {
                 let sum = recount(&db, collection, total.get_str("path").unwrap());
                 assert_eq!(total.get_i64("sum").unwrap(), sum, "seed {seed}");
@@ -175,26 +141,16 @@ fn counters_and_indexes_agree_with_the_documents() {
             for _ in 0..40 {
                 let filter = generator.filter();
                 let expected: Vec<_> = {
-                    let parsed = yunbase_docdb::filter::Filter::parse(
-                        &super::harness::raw(&filter),
-                        &Default::default(),
-                    )
-                    .unwrap();
+                    let parsed =
+                        yunbase_docdb::filter::Filter::parse(&super::harness::raw(&filter), &Default::default())
+                            .unwrap();
                     all.iter()
                         .filter(|document| parsed.matches(&super::harness::raw(document)).unwrap())
                         .cloned()
                         .collect()
                 };
-                assert_eq!(
-                    db.find(collection, filter.clone()),
-                    expected,
-                    "seed {seed}, filter {filter}"
-                );
-                assert_eq!(
-                    db.count(collection, filter.clone()),
-                    expected.len() as u64,
-                    "seed {seed}, filter {filter}"
-                );
+                assert_eq!(db.find(collection, filter.clone()), expected, "seed {seed}, filter {filter}");
+                assert_eq!(db.count(collection, filter.clone()), expected.len() as u64, "seed {seed}, filter {filter}");
             }
         }
     }
@@ -218,29 +174,15 @@ fn damaged_commands_stop_a_replica_or_give_the_same_result_on_all() {
         }
         let damaged = log.len();
         log.retain(|(_, _, payload)| {
-            let entry = Entry {
-                log_index: 1,
-                position: 0,
-                payload,
-            };
+            let entry = Entry { log_index: 1, position: 0, payload };
             let applied = memory().database.apply(&[entry], b"");
-            applied
-                .inspect_err(|error| assert!(error.to_string().contains("undecodable"), "{error}"))
-                .is_ok()
+            applied.inspect_err(|error| assert!(error.to_string().contains("undecodable"), "{error}")).is_ok()
         });
         assert!((1..damaged).contains(&log.len()), "seed {seed}");
         let (one, other) = (memory(), memory());
         let replies = apply(&one, &log, &mut generator, 10);
         assert_eq!(replies.len(), log.len(), "seed {seed}");
-        assert_eq!(
-            apply(&other, &log, &mut generator, 3),
-            replies,
-            "seed {seed}"
-        );
-        assert_eq!(
-            one.database.digest().unwrap(),
-            other.database.digest().unwrap(),
-            "seed {seed}"
-        );
+        assert_eq!(apply(&other, &log, &mut generator, 3), replies, "seed {seed}");
+        assert_eq!(one.database.digest().unwrap(), other.database.digest().unwrap(), "seed {seed}");
     }
 }

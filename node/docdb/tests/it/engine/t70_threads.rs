@@ -21,17 +21,9 @@ fn read_beside_writes(db: &Db) {
                     let before = inserted.load(Ordering::Acquire);
                     let found = db.find("c", doc! { "even": true, "n": { "$gte": 0 } });
                     let counted = db.count("c", doc! { "even": true });
-                    assert!(
-                        found.len() as i32 >= before.min(1000),
-                        "{} < {before}",
-                        found.len()
-                    );
+                    assert!(found.len() as i32 >= before.min(1000), "{} < {before}", found.len());
                     assert!(counted as i32 >= before);
-                    assert!(
-                        found
-                            .iter()
-                            .all(|document| document.get_bool("even").unwrap())
-                    );
+                    assert!(found.iter().all(|document| document.get_bool("even").unwrap()));
                 }
             });
         }
@@ -39,9 +31,7 @@ fn read_beside_writes(db: &Db) {
             while !is_over.load(Ordering::Acquire) {
                 db.database.flush().unwrap();
                 db.database.stats().unwrap();
-                db.database
-                    .changes(db.database.last_change().unwrap(), 10, 1000)
-                    .unwrap();
+                db.database.changes(db.database.last_change().unwrap(), 10, 1000).unwrap();
             }
         });
         for number in 0..150 {
@@ -55,11 +45,7 @@ fn read_beside_writes(db: &Db) {
             db.insert("c", &documents).unwrap();
             inserted.fetch_add(1, Ordering::Release);
             if number % 3 == 2 {
-                db.write(Op::DropIndex {
-                    collection: "c".into(),
-                    name: "even_1".into(),
-                })
-                .unwrap();
+                db.write(Op::DropIndex { collection: "c".into(), name: "even_1".into() }).unwrap();
             }
         }
         is_over.store(true, Ordering::Release);
@@ -81,10 +67,7 @@ fn readers_see_what_was_written_before_in_memory() {
 #[test]
 fn readers_see_one_state_while_others_are_restored() {
     let folder = tempdir().unwrap();
-    let (source, target) = (
-        rocks(&folder.path().join("a")),
-        rocks(&folder.path().join("b")),
-    );
+    let (source, target) = (rocks(&folder.path().join("a")), rocks(&folder.path().join("b")));
     source.create("c");
     target.create("c");
     let is_over = AtomicBool::new(false);
@@ -92,26 +75,17 @@ fn readers_see_one_state_while_others_are_restored() {
         for _ in 0..2 {
             scope.spawn(|| {
                 while !is_over.load(Ordering::Acquire) {
-                    let find = FindOp {
-                        filter: raw(&doc! { "g": { "$gte": 0 } }),
-                        ..FindOp::default()
-                    };
+                    let find = FindOp { filter: raw(&doc! { "g": { "$gte": 0 } }), ..FindOp::default() };
                     let (found, _) = target.find_op("c", find).unwrap();
                     let generation = found.first().map(|document| document.get_i32("g").unwrap());
-                    assert!(
-                        found
-                            .iter()
-                            .all(|document| document.get_i32("g").ok() == generation)
-                    );
+                    assert!(found.iter().all(|document| document.get_i32("g").ok() == generation));
                     assert!(found.is_empty() || found.len() == 20, "{}", found.len());
                 }
             });
         }
         for generation in 0..8 {
             source.remove("c", doc! {}, true);
-            let documents: Vec<_> = (0..20)
-                .map(|i| doc! { "_id": i, "g": generation })
-                .collect();
+            let documents: Vec<_> = (0..20).map(|i| doc! { "_id": i, "g": generation }).collect();
             source.insert("c", &documents).unwrap();
             let copy = folder.path().join(format!("copy-{generation}"));
             fs::create_dir(&copy).unwrap();
@@ -120,8 +94,5 @@ fn readers_see_one_state_while_others_are_restored() {
         }
         is_over.store(true, Ordering::Release);
     });
-    assert_eq!(
-        target.database.digest().unwrap(),
-        source.database.digest().unwrap()
-    );
+    assert_eq!(target.database.digest().unwrap(), source.database.digest().unwrap());
 }

@@ -5,8 +5,8 @@ use yunbase_docdb::change_log::Retention;
 use yunbase_docdb::memory::MemoryStore;
 use yunbase_docdb::op::{FindOp, Op, OpReply, UpdateOp};
 use yunbase_docdb::transaction::{
-    AccessVersion, CheckedTransaction, ReadDocument, ReadQuery, RequiredDocument, Transaction,
-    WrittenDocument, fingerprint,
+    AccessVersion, CheckedTransaction, ReadDocument, ReadQuery, RequiredDocument, Transaction, WrittenDocument,
+    fingerprint,
 };
 use yunbase_docdb::{ErrorCode, Options, Result, SessionSequence, Step, WritePlan};
 
@@ -42,8 +42,7 @@ fn a_commit_changes_several_collections_with_their_indexes_and_counts() {
     }
     db.finish_builds();
     let before = doc! { "_id": 1, "n": 1 };
-    db.insert("a", &[before.clone(), doc! { "_id": 2, "n": 2 }])
-        .unwrap();
+    db.insert("a", &[before.clone(), doc! { "_id": 2, "n": 2 }]).unwrap();
     let after = doc! { "_id": 1, "n": 7 };
     let reply = db.write(commit(
         vec![read("a", 1, Some(before)), read("b", 9, None)],
@@ -67,11 +66,8 @@ fn what_was_read_and_is_no_longer_so_is_a_conflict_and_leaves_no_trace() {
     let old = doc! { "_id": 1, "n": 1 };
     db.insert("a", &[doc! { "_id": 1, "n": 2 }]).unwrap();
     let writes = || vec![written("b", 1, Some(doc! { "_id": 1 }))];
-    for reads in [
-        vec![read("a", 1, Some(old))],
-        vec![read("a", 1, None)],
-        vec![read("a", 2, Some(doc! { "_id": 2 }))],
-    ] {
+    for reads in [vec![read("a", 1, Some(old))], vec![read("a", 1, None)], vec![read("a", 2, Some(doc! { "_id": 2 }))]]
+    {
         let refused = db.write(commit(reads, writes())).unwrap_err();
         assert_eq!(refused.code, ErrorCode::TransactionConflict);
     }
@@ -89,10 +85,7 @@ fn a_refusal_in_the_last_collection_takes_back_the_first() {
     let digest = db.count("a", doc! {});
     let refused = db.write(commit(
         vec![],
-        vec![
-            written("a", 1, Some(doc! { "_id": 1 })),
-            written("b", 2, Some(doc! { "_id": 2, "u": "taken" })),
-        ],
+        vec![written("a", 1, Some(doc! { "_id": 1 })), written("b", 2, Some(doc! { "_id": 2, "u": "taken" }))],
     ));
     assert_eq!(refused.unwrap_err().code, ErrorCode::DuplicateWrite);
     assert_eq!(db.count("a", doc! {}), digest);
@@ -107,34 +100,19 @@ fn unknown_collections_and_oversized_commits_are_refused() {
     let db = memory();
     db.create("a");
     let code = |op: Op| db.write(op).unwrap_err().code;
-    assert_eq!(
-        code(commit(vec![read("no", 1, None)], vec![])),
-        ErrorCode::CollectionNotExist
-    );
-    assert_eq!(
-        code(commit(vec![], vec![written("no", 1, None)])),
-        ErrorCode::CollectionNotExist
-    );
+    assert_eq!(code(commit(vec![read("no", 1, None)], vec![])), ErrorCode::CollectionNotExist);
+    assert_eq!(code(commit(vec![], vec![written("no", 1, None)])), ErrorCode::CollectionNotExist);
     let many = (0..3000).map(|id| read("a", id, None)).collect();
     assert_eq!(code(commit(many, vec![])), ErrorCode::ExceedSize);
 }
 
 /// A query as of now, in collection `a`.
 fn query(db: &Db, filter: Document) -> ReadQuery {
-    let find = Op::Find {
-        collection: "a".into(),
-        find: FindOp {
-            filter: raw(&filter),
-            ..FindOp::default()
-        },
-    };
+    let find = Op::Find { collection: "a".into(), find: FindOp { filter: raw(&filter), ..FindOp::default() } };
     match db.read(&Op::Positioned(Box::new(find))).unwrap() {
-        OpReply::Positioned { as_of, now_ms, .. } => ReadQuery {
-            collection: "a".into(),
-            filter: raw(&filter),
-            now_ms,
-            as_of,
-        },
+        OpReply::Positioned { as_of, now_ms, .. } => {
+            ReadQuery { collection: "a".into(), filter: raw(&filter), now_ms, as_of }
+        }
         other => panic!("{other:?}"),
     }
 }
@@ -142,10 +120,7 @@ fn query(db: &Db, filter: Document) -> ReadQuery {
 /// The commit of a document into collection `b` that depends on queries.
 fn depending(queries: Vec<ReadQuery>) -> CheckedTransaction {
     CheckedTransaction {
-        transaction: Transaction {
-            reads: vec![],
-            writes: vec![written("b", 1, Some(doc! { "_id": 1 }))],
-        },
+        transaction: Transaction { reads: vec![], writes: vec![written("b", 1, Some(doc! { "_id": 1 }))] },
         queries,
         ..CheckedTransaction::default()
     }
@@ -165,23 +140,11 @@ fn two_collections() -> Db {
 
 fn change(db: &Db, id: i32, n: i32) {
     let update = harness::update(doc! { "_id": id }, doc! { "$set": { "n": n } });
-    db.update(
-        "a",
-        UpdateOp {
-            upsert: true,
-            upsert_id: "x".into(),
-            ..update
-        },
-    )
-    .unwrap();
+    db.update("a", UpdateOp { upsert: true, upsert_id: "x".into(), ..update }).unwrap();
 }
 
 /// A commit on its way: planned, with `meanwhile` between the leader's look and the apply.
-fn commit_around(
-    db: &Db,
-    transaction: CheckedTransaction,
-    meanwhile: impl Fn(&Db),
-) -> Result<OpReply> {
+fn commit_around(db: &Db, transaction: CheckedTransaction, meanwhile: impl Fn(&Db)) -> Result<OpReply> {
     let mut plan = WritePlan::new(harness::ENV, checked(transaction), None)?;
     let mut rounds = 0;
     loop {
@@ -214,10 +177,7 @@ fn nothing_may_appear_in_disappear_from_or_change_in_what_a_query_found() {
             db.remove("a", doc! { "_id": 1 }, false);
         }),
         ("all go", |db| {
-            db.write(Op::DropCollection {
-                collection: "a".into(),
-            })
-            .unwrap();
+            db.write(Op::DropCollection { collection: "a".into() }).unwrap();
             db.create("a");
         }),
     ];
@@ -234,11 +194,7 @@ fn nothing_may_appear_in_disappear_from_or_change_in_what_a_query_found() {
                 }
             };
             let refused = commit_around(&db, transaction, late).unwrap_err();
-            assert_eq!(
-                refused.code,
-                ErrorCode::TransactionConflict,
-                "{name} {early}"
-            );
+            assert_eq!(refused.code, ErrorCode::TransactionConflict, "{name} {early}");
             assert_eq!(db.count("b", doc! {}), 0);
         }
     }
@@ -296,10 +252,7 @@ fn commands_of_one_entry_see_each_other() {
             Step::Done(_) => panic!("done"),
         }
     };
-    let commands = [
-        command(insert("a", &[doc! { "_id": 2, "n": 5 }])),
-        command(checked(transaction)),
-    ];
+    let commands = [command(insert("a", &[doc! { "_id": 2, "n": 5 }])), command(checked(transaction))];
     let replies = db.apply(&commands);
     let refused = yunbase_docdb::command::decode_reply(&replies[1]).unwrap_err();
     assert_eq!(refused.code, ErrorCode::TransactionConflict);
@@ -307,18 +260,13 @@ fn commands_of_one_entry_see_each_other() {
 
 #[test]
 fn what_is_no_longer_in_the_log_is_a_conflict() {
-    let retention = Retention {
-        bytes_max: 2000,
-        age_ms_max: i64::MAX,
-        segment_bytes: 500,
-    };
+    let retention = Retention { bytes_max: 2000, age_ms_max: i64::MAX, segment_bytes: 500 };
     let db = harness::open(Box::new(MemoryStore::new()), Options { retention });
     db.create("a");
     db.create("b");
     let transaction = depending(vec![query(&db, doc! { "n": 5 })]);
     for id in 0..40 {
-        db.insert("b", &[doc! { "_id": id + 10, "s": "x".repeat(100) }])
-            .unwrap();
+        db.insert("b", &[doc! { "_id": id + 10, "s": "x".repeat(100) }]).unwrap();
     }
     let refused = db.write(checked(transaction)).unwrap_err();
     assert_eq!(refused.code, ErrorCode::TransactionConflict);
@@ -330,10 +278,7 @@ fn a_commit_that_is_tried_again_has_its_first_outcome() {
     let db = two_collections();
     let mut transaction = depending(vec![query(&db, doc! { "n": { "$gt": 0 } })]);
     transaction.transaction.writes = vec![written("a", 2, Some(doc! { "_id": 2, "n": 2 }))];
-    let name = SessionSequence {
-        session: db.open_session(),
-        sequence: 1,
-    };
+    let name = SessionSequence { session: db.open_session(), sequence: 1 };
     for _ in 0..3 {
         let op = checked(transaction.clone());
         assert_eq!(db.write_in(harness::ENV, op, Some(name)), Ok(OpReply::Done));
@@ -347,10 +292,7 @@ fn a_commit_that_is_tried_again_has_its_first_outcome() {
 fn rules_that_are_in_force_and_documents_that_are_there_are_conditions() {
     let db = two_collections();
     let with = |version: Option<u64>, required: Option<(i32, Document)>| {
-        let access = version.map(|version| AccessVersion {
-            collection: "a".into(),
-            version,
-        });
+        let access = version.map(|version| AccessVersion { collection: "a".into(), version });
         let required = required.map(|(id, filter)| RequiredDocument {
             collection: "a".into(),
             id: raw(&doc! { "": id }),
@@ -369,15 +311,8 @@ fn rules_that_are_in_force_and_documents_that_are_there_are_conditions() {
     assert_eq!(with(None, Some((1, doc! { "n": 2 }))), lost);
     assert_eq!(with(None, Some((2, doc! {}))), lost);
     assert_eq!(db.count("b", doc! {}), 0);
-    assert_eq!(
-        with(Some(version), Some((1, doc! { "n": 1 }))),
-        Ok(OpReply::Done)
-    );
-    db.write(Op::SetAccess {
-        collection: "a".into(),
-        access: raw(&doc! { "mode": "READONLY" }),
-    })
-    .unwrap();
+    assert_eq!(with(Some(version), Some((1, doc! { "n": 1 }))), Ok(OpReply::Done));
+    db.write(Op::SetAccess { collection: "a".into(), access: raw(&doc! { "mode": "READONLY" }) }).unwrap();
     assert_eq!(with(Some(version), None), lost);
 }
 
@@ -387,10 +322,7 @@ fn too_many_queries_are_refused() {
     let many = (0..300).map(|n| query(&db, doc! { "n": n })).collect();
     let refused = db.write(checked(depending(many))).unwrap_err();
     assert_eq!(refused.code, ErrorCode::ExceedSize);
-    let nonsense = ReadQuery {
-        filter: raw(&doc! { "$nonsense": 1 }),
-        ..query(&db, doc! {})
-    };
+    let nonsense = ReadQuery { filter: raw(&doc! { "$nonsense": 1 }), ..query(&db, doc! {}) };
     assert!(db.write(checked(depending(vec![nonsense]))).is_err());
 }
 

@@ -32,18 +32,9 @@ pub(crate) fn full_document(rng: &mut StdRng) -> Document {
     for fields in [&mut document, &mut inner] {
         fields.insert("n", number(rng));
         fields.insert("t", *["", "x", " xY"].choose(rng).unwrap());
-        fields.insert(
-            "i",
-            (0..rng.random_range(0..4))
-                .map(|_| number(rng))
-                .collect::<Vec<Bson>>(),
-        );
-        fields.insert(
-            "o",
-            (0..rng.random_range(0..3))
-                .map(|_| Bson::Document(small_object(rng)))
-                .collect::<Vec<Bson>>(),
-        );
+        fields.insert("i", (0..rng.random_range(0..4)).map(|_| number(rng)).collect::<Vec<Bson>>());
+        fields
+            .insert("o", (0..rng.random_range(0..3)).map(|_| Bson::Document(small_object(rng))).collect::<Vec<Bson>>());
     }
     document.insert("d", inner);
     document
@@ -60,53 +51,19 @@ fn number_expression(rng: &mut StdRng, depth: usize) -> Bson {
     }
     let depth = depth - 1;
     match rng.random_range(0..16) {
-        0 | 1 => call(
-            "$add",
-            vec![number_expression(rng, depth), number_expression(rng, depth)],
-        ),
-        2 => call(
-            "$subtract",
-            vec![number_expression(rng, depth), number_expression(rng, depth)],
-        ),
-        3 => call(
-            "$multiply",
-            vec![number_expression(rng, depth), number_expression(rng, depth)],
-        ),
-        4 => call(
-            "$divide",
-            vec![
-                number_expression(rng, depth),
-                Bson::Int32(rng.random_range(1..4)),
-            ],
-        ),
-        5 => call(
-            "$mod",
-            vec![present_number(rng), Bson::Int32(rng.random_range(1..4))],
-        ),
-        6 => call(
-            ["$abs", "$ceil", "$floor"].choose(rng).unwrap(),
-            vec![number_expression(rng, depth)],
-        ),
-        7 => call(
-            "$trunc",
-            vec![
-                number_expression(rng, depth),
-                Bson::Int32(rng.random_range(0..2)),
-            ],
-        ),
+        0 | 1 => call("$add", vec![number_expression(rng, depth), number_expression(rng, depth)]),
+        2 => call("$subtract", vec![number_expression(rng, depth), number_expression(rng, depth)]),
+        3 => call("$multiply", vec![number_expression(rng, depth), number_expression(rng, depth)]),
+        4 => call("$divide", vec![number_expression(rng, depth), Bson::Int32(rng.random_range(1..4))]),
+        5 => call("$mod", vec![present_number(rng), Bson::Int32(rng.random_range(1..4))]),
+        6 => call(["$abs", "$ceil", "$floor"].choose(rng).unwrap(), vec![number_expression(rng, depth)]),
+        7 => call("$trunc", vec![number_expression(rng, depth), Bson::Int32(rng.random_range(0..2))]),
         8 => call("$size", vec![array_expression(rng, depth)]),
-        9 => call(
-            ["$sum", "$avg", "$min", "$max"].choose(rng).unwrap(),
-            vec![Bson::from("$i")],
-        ),
+        9 => call(["$sum", "$avg", "$min", "$max"].choose(rng).unwrap(), vec![Bson::from("$i")]),
         10 => call("$strLenCP", vec![text_expression(rng, depth)]),
         11 => call(
             "$cond",
-            vec![
-                truth_expression(rng, depth),
-                number_expression(rng, depth),
-                number_expression(rng, depth),
-            ],
+            vec![truth_expression(rng, depth), number_expression(rng, depth), number_expression(rng, depth)],
         ),
         12 => call("$ifNull", vec![number_expression(rng, depth), number(rng)]),
         13 => call("$cmp", comparable_expressions(rng)),
@@ -114,25 +71,16 @@ fn number_expression(rng: &mut StdRng, depth: usize) -> Bson {
             "input": array_expression(rng, depth), "initialValue": number_expression(rng, depth),
             "in": { "$add": ["$$value", 1] },
         } }),
-        _ => call(
-            "$indexOfArray",
-            vec![array_expression(rng, depth), number_expression(rng, depth)],
-        ),
+        _ => call("$indexOfArray", vec![array_expression(rng, depth), number_expression(rng, depth)]),
     }
 }
 
 /// Two expressions of the same type: mingo does not order different types.
 fn comparable_expressions(rng: &mut StdRng) -> Vec<Bson> {
     let choices = [["$n", "$d.n"], ["$t", "$d.t"]].choose(rng).unwrap();
-    let mut pair: Vec<Bson> = (0..2)
-        .map(|_| Bson::from(*choices.choose(rng).unwrap()))
-        .collect();
+    let mut pair: Vec<Bson> = (0..2).map(|_| Bson::from(*choices.choose(rng).unwrap())).collect();
     if rng.random() {
-        pair[1] = if choices[0] == "$n" {
-            number(rng)
-        } else {
-            Bson::from("x")
-        };
+        pair[1] = if choices[0] == "$n" { number(rng) } else { Bson::from("x") };
     }
     pair
 }
@@ -146,36 +94,20 @@ fn present_number(rng: &mut StdRng) -> Bson {
 
 fn text_expression(rng: &mut StdRng, depth: usize) -> Bson {
     if depth == 0 {
-        return Bson::from(
-            *["$t", "$d.t", "abc", " x y ", "Xy", ""]
-                .choose(rng)
-                .unwrap(),
-        );
+        return Bson::from(*["$t", "$d.t", "abc", " x y ", "Xy", ""].choose(rng).unwrap());
     }
     let depth = depth - 1;
     match rng.random_range(0..7) {
-        0 => call(
-            "$concat",
-            vec![text_expression(rng, depth), text_expression(rng, depth)],
-        ),
-        1 => call(
-            ["$toLower", "$toUpper"].choose(rng).unwrap(),
-            vec![text_expression(rng, depth)],
-        ),
+        0 => call("$concat", vec![text_expression(rng, depth), text_expression(rng, depth)]),
+        1 => call(["$toLower", "$toUpper"].choose(rng).unwrap(), vec![text_expression(rng, depth)]),
         2 => {
-            let (from, count) = (
-                Bson::Int32(rng.random_range(0..3)),
-                Bson::Int32(rng.random_range(0..3)),
-            );
+            let (from, count) = (Bson::Int32(rng.random_range(0..3)), Bson::Int32(rng.random_range(0..3)));
             call("$substrCP", vec![text_expression(rng, depth), from, count])
         }
         3 => Bson::Document(
             doc! { *["$trim", "$ltrim", "$rtrim"].choose(rng).unwrap(): { "input": text_expression(rng, depth) } },
         ),
-        4 => call(
-            "$ifNull",
-            vec![text_expression(rng, depth), Bson::from("none")],
-        ),
+        4 => call("$ifNull", vec![text_expression(rng, depth), Bson::from("none")]),
         5 => Bson::Document(doc! { *["$replaceOne", "$replaceAll"].choose(rng).unwrap():
         { "input": text_expression(rng, depth), "find": "x", "replacement": "zz" } }),
         _ => Bson::Document(doc! { "$switch": {
@@ -187,37 +119,23 @@ fn text_expression(rng: &mut StdRng, depth: usize) -> Bson {
 
 fn truth_expression(rng: &mut StdRng, depth: usize) -> Bson {
     if depth == 0 {
-        return [
-            Bson::Boolean(true),
-            Bson::from("$v"),
-            Bson::from("$n"),
-            Bson::Boolean(false),
-        ]
-        .choose(rng)
-        .unwrap()
-        .clone();
+        return [Bson::Boolean(true), Bson::from("$v"), Bson::from("$n"), Bson::Boolean(false)]
+            .choose(rng)
+            .unwrap()
+            .clone();
     }
     let depth = depth - 1;
     match rng.random_range(0..8) {
         0..=2 => {
-            let operator = ["$eq", "$ne", "$lt", "$lte", "$gt", "$gte"]
-                .choose(rng)
-                .unwrap();
+            let operator = ["$eq", "$ne", "$lt", "$lte", "$gt", "$gte"].choose(rng).unwrap();
             call(operator, comparable_expressions(rng))
         }
-        3 => call(
-            ["$and", "$or"].choose(rng).unwrap(),
-            vec![truth_expression(rng, depth), truth_expression(rng, depth)],
-        ),
+        3 => {
+            call(["$and", "$or"].choose(rng).unwrap(), vec![truth_expression(rng, depth), truth_expression(rng, depth)])
+        }
         4 => call("$not", vec![truth_expression(rng, depth)]),
-        5 => call(
-            "$in",
-            vec![number_expression(rng, depth), array_expression(rng, depth)],
-        ),
-        6 => call(
-            "$isArray",
-            vec![Bson::from(*["$i", "$n", "$missing"].choose(rng).unwrap())],
-        ),
+        5 => call("$in", vec![number_expression(rng, depth), array_expression(rng, depth)]),
+        6 => call("$isArray", vec![Bson::from(*["$i", "$n", "$missing"].choose(rng).unwrap())]),
         _ => call("$gt", vec![present_number(rng), present_number(rng)]),
     }
 }
@@ -243,23 +161,11 @@ fn array_expression(rng: &mut StdRng, depth: usize) -> Bson {
         1 => Bson::Document(doc! { "$filter": {
             "input": array_expression(rng, depth), "as": "e", "cond": { "$gt": ["$$e", present_number(rng)] },
         } }),
-        2 => call(
-            "$concatArrays",
-            vec![array_expression(rng, depth), array_expression(rng, depth)],
-        ),
-        3 => call(
-            "$slice",
-            vec![
-                array_expression(rng, depth),
-                Bson::Int32(*[-2, -1, 1, 2].choose(rng).unwrap()),
-            ],
-        ),
+        2 => call("$concatArrays", vec![array_expression(rng, depth), array_expression(rng, depth)]),
+        3 => call("$slice", vec![array_expression(rng, depth), Bson::Int32(*[-2, -1, 1, 2].choose(rng).unwrap())]),
         4 => Bson::Document(doc! { "$reverseArray": array_expression(rng, depth) }),
         5 => {
-            let (from, to) = (
-                Bson::Int32(rng.random_range(-1..3)),
-                Bson::Int32(rng.random_range(0..5)),
-            );
+            let (from, to) = (Bson::Int32(rng.random_range(-1..3)), Bson::Int32(rng.random_range(0..5)));
             call("$range", vec![from, to])
         }
         6 => Bson::Document(doc! { "$let": {
@@ -267,13 +173,8 @@ fn array_expression(rng: &mut StdRng, depth: usize) -> Bson {
         } }),
         // The order of a set is not defined, its size is.
         _ => {
-            let operator = ["$setUnion", "$setIntersection", "$setDifference"]
-                .choose(rng)
-                .unwrap();
-            let set = call(
-                operator,
-                vec![array_expression(rng, depth), array_expression(rng, depth)],
-            );
+            let operator = ["$setUnion", "$setIntersection", "$setDifference"].choose(rng).unwrap();
+            let set = call(operator, vec![array_expression(rng, depth), array_expression(rng, depth)]);
             call("$range", vec![Bson::Int32(0), call("$size", vec![set])])
         }
     }

@@ -27,12 +27,7 @@ pub(crate) fn other_documents(rng: &mut StdRng) -> Vec<Document> {
             if rng.random_bool(0.8) {
                 document.insert("k", number(rng));
             }
-            document.insert(
-                "m",
-                (0..rng.random_range(0..3))
-                    .map(|_| number(rng))
-                    .collect::<Vec<_>>(),
-            );
+            document.insert("m", (0..rng.random_range(0..3)).map(|_| number(rng)).collect::<Vec<_>>());
             document
         })
         .collect()
@@ -72,9 +67,7 @@ fn expression(rng: &mut StdRng) -> Bson {
         Bson::Document(doc! { "$sum": "$i" }),
         Bson::Document(doc! { "a": "$n", "b": "$gone", "c": ["$t"] }),
         Bson::Document(doc! { "$literal": { "x": 1 } }),
-        Bson::Document(
-            doc! { "$filter": { "input": "$i", "as": "e", "cond": { "$gt": ["$$e", "$n"] } } },
-        ),
+        Bson::Document(doc! { "$filter": { "input": "$i", "as": "e", "cond": { "$gt": ["$$e", "$n"] } } }),
         Bson::from("$d.n"),
         Bson::from("$i"),
         Bson::from("$gone"),
@@ -116,30 +109,12 @@ fn group(rng: &mut StdRng) -> Document {
     for number in 0..rng.random_range(0..4) {
         let argument = *["$n", "$d.n", "$gone"].choose(rng).unwrap();
         let (name, argument): (&str, Bson) = match rng.random_range(0..11) {
-            0 | 1 => (
-                "$sum",
-                [Bson::Int32(1), Bson::from(argument), Bson::from("$t")]
-                    .choose(rng)
-                    .unwrap()
-                    .clone(),
-            ),
+            0 | 1 => ("$sum", [Bson::Int32(1), Bson::from(argument), Bson::from("$t")].choose(rng).unwrap().clone()),
             2 => ("$avg", argument.into()),
             3 => ("$min", argument.into()),
             4 => ("$max", argument.into()),
-            5 => (
-                "$first",
-                ["$n", "$t", "$i"]
-                    .choose(rng)
-                    .map(|path| Bson::from(*path))
-                    .unwrap(),
-            ),
-            6 => (
-                "$last",
-                ["$n", "$t", "$o"]
-                    .choose(rng)
-                    .map(|path| Bson::from(*path))
-                    .unwrap(),
-            ),
+            5 => ("$first", ["$n", "$t", "$i"].choose(rng).map(|path| Bson::from(*path)).unwrap()),
+            6 => ("$last", ["$n", "$t", "$o"].choose(rng).map(|path| Bson::from(*path)).unwrap()),
             7 => ("$push", expression(rng)),
             8 => ("$stdDevPop", "$n".into()),
             9 => ("$stdDevSamp", "$d.n".into()),
@@ -180,8 +155,7 @@ fn full_stage(rng: &mut StdRng, stages: &mut Vec<Document>, shape: &mut Shape) {
         }
         12 => {
             *shape = Shape::Loose;
-            let mut project =
-                doc! { *["n", "t", "d.n", "i"].choose(rng).unwrap(): 1, "x": expression(rng) };
+            let mut project = doc! { *["n", "t", "d.n", "i"].choose(rng).unwrap(): 1, "x": expression(rng) };
             if rng.random_bool(0.3) {
                 project.insert("_id", 0);
             }
@@ -197,9 +171,7 @@ fn full_stage(rng: &mut StdRng, stages: &mut Vec<Document>, shape: &mut Shape) {
         }
         15 => {
             *shape = Shape::Loose;
-            let path = *["$i", "$l", "$o", "$d.i", "$gone", "$n"]
-                .choose(rng)
-                .unwrap();
+            let path = *["$i", "$l", "$o", "$d.i", "$gone", "$n"].choose(rng).unwrap();
             let mut unwind = doc! { "path": path };
             if rng.random() {
                 unwind.insert("preserveNullAndEmptyArrays", true);
@@ -231,10 +203,8 @@ fn full_stage(rng: &mut StdRng, stages: &mut Vec<Document>, shape: &mut Shape) {
         20 => {
             *shape = Shape::Loose;
             // mingo shows empty buckets, MongoDB does not.
-            stages.push(
-                doc! { "$bucket": { "groupBy": "$n", "boundaries": [-2, 0, 3], "default": "other",
-                "output": { "count": { "$sum": 1 }, "ids": { "$push": "$_id" } } } },
-            );
+            stages.push(doc! { "$bucket": { "groupBy": "$n", "boundaries": [-2, 0, 3], "default": "other",
+            "output": { "count": { "$sum": 1 }, "ids": { "$push": "$_id" } } } });
             doc! { "$match": { "count": { "$gt": 0 } } }
         }
         _ => {

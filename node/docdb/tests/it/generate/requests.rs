@@ -13,12 +13,7 @@ pub(crate) fn scalar(rng: &mut StdRng) -> Bson {
         0 => Bson::Null,
         1..=4 => Bson::Int32(rng.random_range(-1..5)),
         5 => Bson::Double(f64::from(rng.random_range(0..8)) / 2.0),
-        6 | 7 => Bson::String(
-            ["", "x", "xy", "Xy", "y.z"]
-                .choose(rng)
-                .unwrap()
-                .to_string(),
-        ),
+        6 | 7 => Bson::String(["", "x", "xy", "Xy", "y.z"].choose(rng).unwrap().to_string()),
         8 => Bson::Boolean(rng.random()),
         _ => Bson::DateTime(DateTime::from_millis(rng.random_range(0..3))),
     }
@@ -27,11 +22,7 @@ pub(crate) fn scalar(rng: &mut StdRng) -> Bson {
 /// A value as documents hold it.
 pub(crate) fn value(rng: &mut StdRng, depth: usize) -> Bson {
     match rng.random_range(0..10) {
-        0..=2 if depth > 0 => Bson::Array(
-            (0..rng.random_range(0..4))
-                .map(|_| value(rng, depth - 1))
-                .collect(),
-        ),
+        0..=2 if depth > 0 => Bson::Array((0..rng.random_range(0..4)).map(|_| value(rng, depth - 1)).collect()),
         3..=5 if depth > 0 => Bson::Document(fields(rng, depth - 1)),
         _ => scalar(rng),
     }
@@ -69,9 +60,8 @@ pub(crate) fn filter(rng: &mut StdRng, depth: usize) -> Document {
         match rng.random_range(0..12) {
             0 | 1 if depth > 0 => {
                 let operator = ["$and", "$or", "$nor"].choose(rng).unwrap();
-                let branches: Vec<Bson> = (0..rng.random_range(1..3))
-                    .map(|_| Bson::Document(self::filter(rng, depth - 1)))
-                    .collect();
+                let branches: Vec<Bson> =
+                    (0..rng.random_range(1..3)).map(|_| Bson::Document(self::filter(rng, depth - 1))).collect();
                 filter.insert(*operator, branches);
             }
             2..=4 => {
@@ -90,18 +80,8 @@ pub(crate) fn filter(rng: &mut StdRng, depth: usize) -> Document {
 
 fn regex(rng: &mut StdRng) -> Bson {
     Bson::RegularExpression(Regex {
-        pattern: ["^x", "y", "^xy?$", "^$", "\\.", "[xy]+"]
-            .choose(rng)
-            .unwrap()
-            .to_string()
-            .try_into()
-            .unwrap(),
-        options: ["", "i"]
-            .choose(rng)
-            .unwrap()
-            .to_string()
-            .try_into()
-            .unwrap(),
+        pattern: ["^x", "y", "^xy?$", "^$", "\\.", "[xy]+"].choose(rng).unwrap().to_string().try_into().unwrap(),
+        options: ["", "i"].choose(rng).unwrap().to_string().try_into().unwrap(),
     })
 }
 
@@ -121,32 +101,14 @@ pub(crate) fn operators(rng: &mut StdRng, depth: usize) -> Document {
             8 => ("$all", list(rng, false)),
             9 => ("$exists", Bson::Boolean(rng.random())),
             10 => ("$size", Bson::Int32(rng.random_range(0..3))),
-            11 => (
-                "$mod",
-                Bson::Array(vec![
-                    Bson::Int32(rng.random_range(1..3)),
-                    Bson::Int32(rng.random_range(0..2)),
-                ]),
-            ),
+            11 => ("$mod", Bson::Array(vec![Bson::Int32(rng.random_range(1..3)), Bson::Int32(rng.random_range(0..2))])),
             12 => (
                 "$type",
-                Bson::from(
-                    *[
-                        "string", "number", "array", "object", "null", "bool", "date",
-                    ]
-                    .choose(rng)
-                    .unwrap(),
-                ),
+                Bson::from(*["string", "number", "array", "object", "null", "bool", "date"].choose(rng).unwrap()),
             ),
-            13 => (
-                "$regex",
-                Bson::from(*["^x", "y", "^$"].choose(rng).unwrap()),
-            ),
+            13 => ("$regex", Bson::from(*["^x", "y", "^$"].choose(rng).unwrap())),
             14 if depth > 0 => ("$not", Bson::Document(self::operators(rng, depth - 1))),
-            15 if depth > 0 => (
-                "$elemMatch",
-                Bson::Document(self::operators(rng, depth - 1)),
-            ),
+            15 if depth > 0 => ("$elemMatch", Bson::Document(self::operators(rng, depth - 1))),
             16 if depth > 0 => ("$elemMatch", Bson::Document(filter(rng, depth - 1))),
             _ => ("$gte", scalar(rng)),
         };
@@ -170,54 +132,30 @@ pub(crate) fn update(rng: &mut StdRng) -> Document {
     for _ in 0..*[1, 1, 2, 3].choose(rng).unwrap() {
         let path = path(rng);
         let inside = |a: &str, b: &str| a == b || a.starts_with(&format!("{b}."));
-        if paths
-            .iter()
-            .any(|other| inside(other, &path) || inside(&path, other))
-        {
+        if paths.iter().any(|other| inside(other, &path) || inside(&path, other)) {
             continue;
         }
         let (name, operand): (&str, Bson) = match rng.random_range(0..18) {
             0..=3 => ("$set", value(rng, 2)),
             4 => ("$unset", Bson::from("")),
             5 | 6 => ("$inc", Bson::Int32(rng.random_range(-3..4))),
-            7 => (
-                "$mul",
-                Bson::Double(f64::from(rng.random_range(-2..5)) / 2.0),
-            ),
+            7 => ("$mul", Bson::Double(f64::from(rng.random_range(-2..5)) / 2.0)),
             8 => ("$min", value(rng, 1)),
             9 => ("$max", value(rng, 1)),
             10 => ("$pop", Bson::Int32(*[1, -1].choose(rng).unwrap())),
             11 => ("$push", value(rng, 1)),
             12 => ("$push", Bson::Document(push(rng))),
             13 => ("$addToSet", value(rng, 1)),
-            14 => (
-                "$addToSet",
-                Bson::Document(doc! { "$each": list(rng, false) }),
-            ),
-            15 => (
-                "$pull",
-                if rng.random() {
-                    value(rng, 1)
-                } else {
-                    Bson::Document(operators(rng, 0))
-                },
-            ),
+            14 => ("$addToSet", Bson::Document(doc! { "$each": list(rng, false) })),
+            15 => ("$pull", if rng.random() { value(rng, 1) } else { Bson::Document(operators(rng, 0)) }),
             16 => ("$pullAll", list(rng, false)),
             _ => {
                 let operator = ["and", "or", "xor"].choose(rng).unwrap();
-                (
-                    "$bit",
-                    Bson::Document(doc! { *operator: rng.random_range(0..8) }),
-                )
+                ("$bit", Bson::Document(doc! { *operator: rng.random_range(0..8) }))
             }
         };
-        let entry = update
-            .entry(name.to_owned())
-            .or_insert_with(|| Bson::Document(Document::new()));
-        entry
-            .as_document_mut()
-            .unwrap()
-            .insert(path.clone(), operand);
+        let entry = update.entry(name.to_owned()).or_insert_with(|| Bson::Document(Document::new()));
+        entry.as_document_mut().unwrap().insert(path.clone(), operand);
         paths.push(path);
     }
     update
@@ -254,18 +192,12 @@ pub(crate) fn projection(rng: &mut StdRng) -> Document {
     for _ in 0..rng.random_range(1..4) {
         let path = path(rng);
         let inside = |a: &str, b: &str| a == b || a.starts_with(&format!("{b}."));
-        if path.contains(['0', '1'])
-            || paths
-                .iter()
-                .any(|other| inside(other, &path) || inside(&path, other))
-        {
+        if path.contains(['0', '1']) || paths.iter().any(|other| inside(other, &path) || inside(&path, other)) {
             continue;
         }
         let value: Bson = match rng.random_range(0..8) {
             0 => Bson::Document(doc! { "$slice": rng.random_range(-2..3) }),
-            1 => {
-                Bson::Document(doc! { "$slice": [rng.random_range(-2..3), rng.random_range(1..3)] })
-            }
+            1 => Bson::Document(doc! { "$slice": [rng.random_range(-2..3), rng.random_range(1..3)] }),
             2 if !path.contains('.') => Bson::Document(doc! { "$elemMatch": operators(rng, 0) }),
             _ => Bson::Int32(i32::from(include)),
         };

@@ -23,10 +23,7 @@ const DEVIATIONS: [Deviation; 12] = [
         applies: |case, _| {
             has_condition(case, |condition| {
                 matches!(condition.operator, "$lt" | "$lte" | "$gt" | "$gte")
-                    && matches!(
-                        condition.operand,
-                        Bson::Null | Bson::Array(_) | Bson::Document(_)
-                    )
+                    && matches!(condition.operand, Bson::Null | Bson::Array(_) | Bson::Document(_))
             })
         },
     },
@@ -48,9 +45,10 @@ const DEVIATIONS: [Deviation; 12] = [
             has_condition(case, |condition| {
                 let array = value_at(document(case), &condition.path).and_then(Bson::as_array);
                 condition.operator == "$all"
-                    && condition.operand.as_array().is_some_and(|list| {
-                        array.is_none() || list.iter().any(|value| value.as_array().is_some())
-                    })
+                    && condition
+                        .operand
+                        .as_array()
+                        .is_some_and(|list| array.is_none() || list.iter().any(|value| value.as_array().is_some()))
             })
         },
     },
@@ -61,8 +59,7 @@ const DEVIATIONS: [Deviation; 12] = [
             let fields = [Some(document(case)), document(case).get_document("d").ok()];
             let empty = |fields: &Document| fields.get_str("v").is_ok_and(str::is_empty);
             let expression = case.question.get("expression").map(ToString::to_string);
-            expression.is_some_and(|text| text.contains("\"$not\""))
-                && fields.into_iter().flatten().any(empty)
+            expression.is_some_and(|text| text.contains("\"$not\"")) && fields.into_iter().flatten().any(empty)
         },
     },
     Deviation {
@@ -73,9 +70,7 @@ const DEVIATIONS: [Deviation; 12] = [
             let expression = case.question.get("expression").map(ToString::to_string);
             expression.is_some_and(|text| {
                 text.split_once("\"$trunc\"").is_some_and(|(_, rest)| {
-                    ["\"$trunc\"", "\"$divide\"", "\"$avg\""]
-                        .iter()
-                        .any(|name| rest.contains(name))
+                    ["\"$trunc\"", "\"$divide\"", "\"$avg\""].iter().any(|name| rest.contains(name))
                 })
             })
         },
@@ -85,19 +80,13 @@ const DEVIATIONS: [Deviation; 12] = [
         reason: "mingo resolves a path through an array to one flattened array: elements without the field are lost, \
                  an empty result counts as a value, nested arrays are entered; MongoDB tries each element that is an \
                  object by itself and enters no nested array",
-        applies: |case, _| {
-            has_condition(case, |condition| {
-                crosses_array(document(case), &condition.path)
-            })
-        },
+        applies: |case, _| has_condition(case, |condition| crosses_array(document(case), &condition.path)),
     },
     Deviation {
         name: "nested arrays",
         reason: "mingo flattens an array in an array when it looks for a value or a pattern; MongoDB enters only one level",
         applies: |case, _| {
-            has_condition(case, |condition| {
-                value_at(document(case), &condition.path).is_some_and(holds_array_in_array)
-            })
+            has_condition(case, |condition| value_at(document(case), &condition.path).is_some_and(holds_array_in_array))
         },
     },
     Deviation {
@@ -118,9 +107,10 @@ const DEVIATIONS: [Deviation; 12] = [
         reason: "mingo ignores $sort and $slice when the field does not exist",
         applies: |case, _| {
             changes(case, "$push").any(|(path, operand)| {
-                operand.as_document().is_some_and(|operand| {
-                    operand.contains_key("$sort") || operand.contains_key("$slice")
-                }) && value_at(document(case), path).is_none()
+                operand
+                    .as_document()
+                    .is_some_and(|operand| operand.contains_key("$sort") || operand.contains_key("$slice"))
+                    && value_at(document(case), path).is_none()
             })
         },
     },
@@ -130,9 +120,7 @@ const DEVIATIONS: [Deviation; 12] = [
                  duplicates of $each in a new one",
         applies: |case, _| {
             changes(case, "$addToSet").any(|(path, operand)| {
-                let listed = operand
-                    .as_document()
-                    .is_some_and(|operand| operand.contains_key("$each"));
+                let listed = operand.as_document().is_some_and(|operand| operand.contains_key("$each"));
                 listed || value_at(document(case), path).is_some_and(holds_duplicates)
             })
         },
@@ -141,15 +129,11 @@ const DEVIATIONS: [Deviation; 12] = [
         name: "exclusion inside nested arrays",
         reason: "mingo does not enter arrays in arrays when it excludes a field, and fails on null elements",
         applies: |case, _| {
-            case.question
-                .get_document("projection")
-                .is_ok_and(|projection| {
-                    projection.iter().any(|(path, value)| {
-                        *value == Bson::Int32(0)
-                            && path.contains('.')
-                            && crosses_array(document(case), path)
-                    })
+            case.question.get_document("projection").is_ok_and(|projection| {
+                projection.iter().any(|(path, value)| {
+                    *value == Bson::Int32(0) && path.contains('.') && crosses_array(document(case), path)
                 })
+            })
         },
     },
 ];
@@ -203,14 +187,8 @@ fn mentions(case: &Case, part: &str) -> bool {
 
 /// The name and reason of the listed deviation that explains a difference.
 pub(crate) fn explain(case: &Case, theirs: &Answer) -> Option<(&'static str, &'static str)> {
-    let table: &[Deviation] = if case.question.contains_key("pipeline") {
-        &PIPELINE_DEVIATIONS
-    } else {
-        &DEVIATIONS
-    };
-    let found = table
-        .iter()
-        .find(|deviation| (deviation.applies)(case, theirs));
+    let table: &[Deviation] = if case.question.contains_key("pipeline") { &PIPELINE_DEVIATIONS } else { &DEVIATIONS };
+    let found = table.iter().find(|deviation| (deviation.applies)(case, theirs));
     found.map(|deviation| (deviation.name, deviation.reason))
 }
 
@@ -237,37 +215,23 @@ fn collect<'a>(filter: &'a Document, prefix: &str, conditions: &mut Vec<Conditio
             }
             continue;
         }
-        let path = if prefix.is_empty() {
-            key.clone()
-        } else {
-            format!("{prefix}.{key}")
-        };
+        let path = if prefix.is_empty() { key.clone() } else { format!("{prefix}.{key}") };
         match value {
             Bson::Document(operators) if operators.keys().any(|name| name.starts_with('$')) => {
                 collect_operators(operators, &path, conditions);
             }
-            operand => conditions.push(Condition {
-                path,
-                operator: "$eq",
-                operand,
-            }),
+            operand => conditions.push(Condition { path, operator: "$eq", operand }),
         }
     }
 }
 
 fn collect_operators<'a>(operators: &'a Document, path: &str, conditions: &mut Vec<Condition<'a>>) {
     for (operator, operand) in operators {
-        conditions.push(Condition {
-            path: path.to_owned(),
-            operator,
-            operand,
-        });
+        conditions.push(Condition { path: path.to_owned(), operator, operand });
         if let Bson::Document(inner) = operand {
             match &**operator {
                 "$elemMatch"
-                    if inner.keys().any(|key| {
-                        !key.starts_with('$') || matches!(&**key, "$and" | "$or" | "$nor")
-                    }) =>
+                    if inner.keys().any(|key| !key.starts_with('$') || matches!(&**key, "$and" | "$or" | "$nor")) =>
                 {
                     collect(inner, path, conditions);
                 }
@@ -279,10 +243,7 @@ fn collect_operators<'a>(operators: &'a Document, path: &str, conditions: &mut V
 }
 
 fn changes<'a>(case: &'a Case, operator: &str) -> impl Iterator<Item = (&'a String, &'a Bson)> {
-    let change = case
-        .question
-        .get_document("change")
-        .and_then(|change| change.get_document(operator));
+    let change = case.question.get_document("change").and_then(|change| change.get_document(operator));
     change.into_iter().flatten()
 }
 
@@ -305,28 +266,17 @@ fn value_at<'a>(document: &'a Document, path: &str) -> Option<&'a Bson> {
 
 /// Whether an array lies on the path before its end.
 fn crosses_array(document: &Document, path: &str) -> bool {
-    path.match_indices('.')
-        .any(|(at, _)| matches!(value_at(document, &path[..at]), Some(Bson::Array(_))))
+    path.match_indices('.').any(|(at, _)| matches!(value_at(document, &path[..at]), Some(Bson::Array(_))))
 }
 
 fn holds_array_in_array(value: &Bson) -> bool {
-    value.as_array().is_some_and(|array| {
-        array
-            .iter()
-            .any(|element| matches!(element, Bson::Array(_)))
-    })
+    value.as_array().is_some_and(|array| array.iter().any(|element| matches!(element, Bson::Array(_))))
 }
 
 fn holds_duplicates(value: &Bson) -> bool {
-    let elements: Vec<_> = value
-        .as_array()
-        .into_iter()
-        .flatten()
-        .map(raw_value)
-        .collect();
-    elements.iter().enumerate().any(|(i, a)| {
-        elements[..i]
-            .iter()
-            .any(|b| equal(a.as_raw_bson_ref(), b.as_raw_bson_ref()))
-    })
+    let elements: Vec<_> = value.as_array().into_iter().flatten().map(raw_value).collect();
+    elements
+        .iter()
+        .enumerate()
+        .any(|(i, a)| elements[..i].iter().any(|b| equal(a.as_raw_bson_ref(), b.as_raw_bson_ref())))
 }

@@ -62,12 +62,8 @@ pub(crate) fn ask(cases: &[Case]) -> Vec<Answer> {
     let output = child.wait_with_output().unwrap();
     writer.join().unwrap().unwrap();
     assert!(output.status.success(), "the runner failed");
-    let answers: Vec<Answer> = output
-        .stdout
-        .split(|byte| *byte == b'\n')
-        .filter(|line| !line.is_empty())
-        .map(answer)
-        .collect();
+    let answers: Vec<Answer> =
+        output.stdout.split(|byte| *byte == b'\n').filter(|line| !line.is_empty()).map(answer).collect();
     assert_eq!(answers.len(), cases.len(), "the runner lost answers");
     answers
 }
@@ -83,12 +79,9 @@ fn answer(line: &[u8]) -> Answer {
 /// Canonical extended JSON of the types that are generated.
 fn to_json(value: &Bson) -> Value {
     match value {
-        Bson::Document(document) => Value::Object(
-            document
-                .iter()
-                .map(|(key, value)| (key.clone(), to_json(value)))
-                .collect(),
-        ),
+        Bson::Document(document) => {
+            Value::Object(document.iter().map(|(key, value)| (key.clone(), to_json(value))).collect())
+        }
         Bson::Array(array) => Value::Array(array.iter().map(to_json).collect()),
         Bson::Int32(v) => json!({ "$numberInt": v.to_string() }),
         Bson::Int64(v) => json!({ "$numberLong": v.to_string() }),
@@ -109,12 +102,9 @@ fn to_json(value: &Bson) -> Value {
 /// JSON to read in a failure message: numbers plain.
 pub(crate) fn plain_json(value: &Bson) -> Value {
     match value {
-        Bson::Document(document) => Value::Object(
-            document
-                .iter()
-                .map(|(key, value)| (key.clone(), plain_json(value)))
-                .collect(),
-        ),
+        Bson::Document(document) => {
+            Value::Object(document.iter().map(|(key, value)| (key.clone(), plain_json(value))).collect())
+        }
         Bson::Array(array) => Value::Array(array.iter().map(plain_json).collect()),
         Bson::Int32(v) => json!(v),
         Bson::Double(v) => json!(v),
@@ -142,12 +132,7 @@ fn from_json(value: &Value) -> Bson {
                 let millis = date["$numberLong"].as_str().unwrap().parse().unwrap();
                 return Bson::DateTime(bson::DateTime::from_millis(millis));
             }
-            Bson::Document(
-                object
-                    .iter()
-                    .map(|(key, value)| (key.clone(), from_json(value)))
-                    .collect(),
-            )
+            Bson::Document(object.iter().map(|(key, value)| (key.clone(), from_json(value))).collect())
         }
     }
 }
@@ -170,9 +155,7 @@ fn sorted(value: &Bson) -> Bson {
         Bson::Document(document) => {
             let mut fields: Vec<(&String, &Bson)> = document.iter().collect();
             fields.sort_by_key(|(name, _)| *name);
-            let fields = fields
-                .into_iter()
-                .map(|(name, value)| (name.clone(), sorted(value)));
+            let fields = fields.into_iter().map(|(name, value)| (name.clone(), sorted(value)));
             Bson::Document(fields.collect::<Document>())
         }
         Bson::Array(array) => Bson::Array(array.iter().map(sorted).collect()),

@@ -42,10 +42,7 @@ impl Case {
 
     /// The encoding of some fields. Unlike `==` on documents, it distinguishes the order of fields.
     pub(super) fn bytes_of(&self, names: &[&str]) -> Vec<u8> {
-        let fields = self
-            .0
-            .iter()
-            .filter(|(name, _)| names.contains(&name.as_str()));
+        let fields = self.0.iter().filter(|(name, _)| names.contains(&name.as_str()));
         let fields = fields.map(|(name, value)| (name.clone(), value.clone()));
         fields.collect::<Document>().to_vec().unwrap()
     }
@@ -81,9 +78,7 @@ impl Case {
 
     /// Whether any field of the case, at any depth, satisfies `test`. Array elements have an empty name.
     pub(super) fn has(&self, mut test: impl FnMut(&str, &Bson) -> bool) -> bool {
-        self.0
-            .iter()
-            .any(|(name, value)| has(name, value, &mut test))
+        self.0.iter().any(|(name, value)| has(name, value, &mut test))
     }
 
     /// Whether the case uses one of these operators.

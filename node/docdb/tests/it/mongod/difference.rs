@@ -38,9 +38,7 @@ pub(super) enum Aspect {
 impl Aspect {
     pub(super) fn of(ours: &Answer, theirs: &Answer) -> Option<Self> {
         match (ours, theirs) {
-            (Err(ours), _) if ours.code == ErrorCode::Internal.as_str() => {
-                Some(Self::InternalError)
-            }
+            (Err(ours), _) if ours.code == ErrorCode::Internal.as_str() => Some(Self::InternalError),
             (Err(_), Err(_)) => None,
             (Err(ours), Ok(_)) => Some(Self::OnlyYunbaseRefuses(first_words(&ours.message))),
             (Ok(_), Err(theirs)) => Some(Self::OnlyMongoDbRefuses(theirs.code.clone())),
@@ -75,11 +73,7 @@ pub(super) fn compare(ours: &Bson, theirs: &Bson) -> Option<Aspect> {
         }
         (Bson::Double(a), Bson::Double(b)) => {
             // MongoDB computes some results as decimals, which leaves a remainder of 1e-34 in place of zero.
-            let scale = if *a == 0.0 || b.abs() < 1e-30 {
-                1.0
-            } else {
-                a.abs()
-            };
+            let scale = if *a == 0.0 || b.abs() < 1e-30 { 1.0 } else { a.abs() };
             if a.to_bits() == b.to_bits() || (a.is_nan() && b.is_nan()) {
                 None
             } else if a == b {

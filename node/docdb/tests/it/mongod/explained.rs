@@ -9,16 +9,12 @@ use super::notation::show;
 use super::server::INVALID_UTF8;
 
 /// The reason for a case on which MongoDB agrees with yunbase once its optimizations are off.
-pub(super) const OPTIMIZER: &str =
-    "MongoDB's result depends on its optimizer, and equals yunbase's without it";
+pub(super) const OPTIMIZER: &str = "MongoDB's result depends on its optimizer, and equals yunbase's without it";
 
 type Predicate = fn(&Difference) -> bool;
 
 const EXPLAINED: [(&str, Predicate); 22] = [
-    (
-        "MongoDB reports an error in a constant expression even if no document reaches it",
-        unreached_constant_error,
-    ),
+    ("MongoDB reports an error in a constant expression even if no document reaches it", unreached_constant_error),
     (
         "an upsert whose filter can match nothing keeps its equalities; MongoDB drops them, including _id",
         upsert_of_impossible_filter,
@@ -27,18 +23,9 @@ const EXPLAINED: [(&str, Predicate); 22] = [
         "$group by an object keeps null and missing apart; MongoDB merges them only if the object has one field",
         group_by_object_of_one_field,
     ),
-    (
-        "a double used as a string keeps all its digits; MongoDB keeps six",
-        double_as_string,
-    ),
-    (
-        "\\u escapes in patterns, time zone names in lower case and U+3000 in $trim are understood",
-        more_lenient_text,
-    ),
-    (
-        "the minimum or maximum of equal numbers of different types is any of them",
-        extreme_of_equal_numbers,
-    ),
+    ("a double used as a string keeps all its digits; MongoDB keeps six", double_as_string),
+    ("\\u escapes in patterns, time zone names in lower case and U+3000 in $trim are understood", more_lenient_text),
+    ("the minimum or maximum of equal numbers of different types is any of them", extreme_of_equal_numbers),
     (
         "a field that is removed and set again comes last; MongoDB may reuse its former position",
         position_of_recreated_field,
@@ -47,10 +34,7 @@ const EXPLAINED: [(&str, Predicate); 22] = [
         "null or an object as _id, Decimal128, and top-level names that begin with $ cannot be stored",
         unstorable_document,
     ),
-    (
-        "sums, logarithms and statistics of doubles can differ in the last digit or in the type of zero",
-        last_digit,
-    ),
+    ("sums, logarithms and statistics of doubles can differ in the last digit or in the type of zero", last_digit),
     (
         "a null operand beside an invalid one gives null or an error, depending on the order of evaluation",
         null_beside_invalid,
@@ -63,10 +47,7 @@ const EXPLAINED: [(&str, Predicate); 22] = [
         "an array element that is not an object adds no null key to an index on a nested field",
         scalar_under_unique_index,
     ),
-    (
-        "an upsert adds the fields of a nested $and in the order of the filter",
-        order_of_upserted_fields,
-    ),
+    ("an upsert adds the fields of a nested $and in the order of the filter", order_of_upserted_fields),
     (
         "MongoDB's largest percentile of numbers that are not positive is 2.2e-308, which is not among them",
         percentile_of_no_positive_number,
@@ -75,34 +56,19 @@ const EXPLAINED: [(&str, Predicate); 22] = [
         "$replaceAll of an empty string inserts between characters; MongoDB inserts between bytes, which gives invalid UTF-8",
         replacement_between_bytes,
     ),
-    (
-        "an invalid constant n of an accumulator is refused even if no document reaches it",
-        unreached_invalid_n,
-    ),
-    (
-        "$inc and $mul of NaN change nothing; MongoDB counts the document as modified",
-        arithmetic_on_nan,
-    ),
+    ("an invalid constant n of an accumulator is refused even if no document reaches it", unreached_invalid_n),
+    ("$inc and $mul of NaN change nothing; MongoDB counts the document as modified", arithmetic_on_nan),
     (
         "an error in a field that a later stage of an update removes is reported; MongoDB does not compute the field",
         error_in_removed_field,
     ),
-    (
-        "a compound index accepts two arrays below the same top-level field",
-        sibling_arrays_in_index,
-    ),
-    (
-        "$round of a 32-bit integer past its range gives a 64-bit integer; MongoDB overflows",
-        overflow_in_round,
-    ),
+    ("a compound index accepts two arrays below the same top-level field", sibling_arrays_in_index),
+    ("$round of a 32-bit integer past its range gives a 64-bit integer; MongoDB overflows", overflow_in_round),
     (
         "the standard deviation of equal numbers in a window is 0; MongoDB keeps a rounding error from earlier windows",
         residue_in_window,
     ),
-    (
-        "$sum keeps the digits of a double beside large integers that cancel; MongoDB can lose them",
-        cancellation_in_sum,
-    ),
+    ("$sum keeps the digits of a double beside large integers that cancel; MongoDB can lose them", cancellation_in_sum),
 ];
 
 pub(super) fn reason(difference: &Difference) -> Option<&'static str> {
@@ -132,22 +98,13 @@ fn upsert_of_impossible_filter(difference: &Difference) -> bool {
 fn group_by_object_of_one_field(difference: &Difference) -> bool {
     difference.aspect == Aspect::Value
         && difference.case.has(|name, value| {
-            let key = value
-                .as_document()
-                .and_then(|it| it.get_document("_id").ok());
-            name == "$group"
-                && key.is_some_and(|it| it.len() == 1 && it.keys().all(|it| !it.starts_with('$')))
+            let key = value.as_document().and_then(|it| it.get_document("_id").ok());
+            name == "$group" && key.is_some_and(|it| it.len() == 1 && it.keys().all(|it| !it.starts_with('$')))
         })
 }
 
 fn double_as_string(difference: &Difference) -> bool {
-    let operators = [
-        "$substr",
-        "$substrBytes",
-        "$substrCP",
-        "$toLower",
-        "$toUpper",
-    ];
+    let operators = ["$substr", "$substrBytes", "$substrCP", "$toLower", "$toUpper"];
     let needs_more_digits = |it: f64| it.abs() >= 1e6 || format!("{it:.5e}").parse() != Ok(it);
     difference.aspect == Aspect::Value
         && difference.case.has(|name, value| {
@@ -161,13 +118,10 @@ fn more_lenient_text(difference: &Difference) -> bool {
     let has_text = |part| case.has(|_, value| value.as_str().is_some_and(|it| it.contains(part)));
     match &difference.theirs {
         Err(refusal) => {
-            (has_text("\\u") && refusal.message.contains("\\u"))
-                || refusal.message.contains("asia/shanghai")
+            (has_text("\\u") && refusal.message.contains("\\u")) || refusal.message.contains("asia/shanghai")
         }
         Ok(_) => {
-            difference.aspect == Aspect::Value
-                && has_text("\u{3000}")
-                && case.uses(&["$trim", "$ltrim", "$rtrim"])
+            difference.aspect == Aspect::Value && has_text("\u{3000}") && case.uses(&["$trim", "$ltrim", "$rtrim"])
         }
     }
 }
@@ -201,22 +155,13 @@ fn last_digit(difference: &Difference) -> bool {
     let case = &difference.case;
     match difference.aspect {
         Aspect::Rounding => {
-            case.op() == "aggregate"
-                || case.uses(&["$pipeline", "$ln", "$exp", "$pow", "$sum", "$avg"])
+            case.op() == "aggregate" || case.uses(&["$pipeline", "$ln", "$exp", "$pow", "$sum", "$avg"])
         }
-        Aspect::NumberType => case.uses(&[
-            "$stdDevPop",
-            "$stdDevSamp",
-            "$covariancePop",
-            "$covarianceSamp",
-        ]),
+        Aspect::NumberType => case.uses(&["$stdDevPop", "$stdDevSamp", "$covariancePop", "$covarianceSamp"]),
         // MongoDB does not store the product if it differs from the old value only by the sign of zero.
         Aspect::Value => {
             case.uses(&["$mul"])
-                && contains(&difference.ours, &|it| {
-                    it.as_f64()
-                        .is_some_and(|it| it.to_bits() == (-0.0_f64).to_bits())
-                })
+                && contains(&difference.ours, &|it| it.as_f64().is_some_and(|it| it.to_bits() == (-0.0_f64).to_bits()))
         }
         _ => false,
     }
@@ -240,11 +185,7 @@ fn null_beside_invalid(difference: &Difference) -> bool {
 }
 
 fn more_lenient_input(difference: &Difference) -> bool {
-    let accepted = [
-        "as a 32-bit integer",
-        "$expr is not allowed in this context",
-        "Ambiguous field name",
-    ];
+    let accepted = ["as a 32-bit integer", "$expr is not allowed in this context", "Ambiguous field name"];
     difference.ours.is_ok()
         && matches!(&difference.theirs, Err(refusal) if accepted.iter().any(|it| refusal.message.contains(it)))
 }
@@ -252,18 +193,11 @@ fn more_lenient_input(difference: &Difference) -> bool {
 fn scalar_under_unique_index(difference: &Difference) -> bool {
     let case = &difference.case;
     let is_nested_unique = |index: &bson::Document| {
-        let keys = index
-            .get_document("key")
-            .into_iter()
-            .flat_map(|key| key.keys());
-        index.get_bool("unique").unwrap_or_default()
-            && keys.into_iter().any(|path| path.contains('.'))
+        let keys = index.get_document("key").into_iter().flat_map(|key| key.keys());
+        index.get_bool("unique").unwrap_or_default() && keys.into_iter().any(|path| path.contains('.'))
     };
     let is_mixed = |elements: &Vec<Bson>| {
-        let objects = elements
-            .iter()
-            .filter(|it| it.as_document().is_some())
-            .count();
+        let objects = elements.iter().filter(|it| it.as_document().is_some()).count();
         objects > 0 && objects < elements.len()
     };
     case.documents("indexes").iter().any(is_nested_unique)
@@ -271,9 +205,7 @@ fn scalar_under_unique_index(difference: &Difference) -> bool {
 }
 
 fn order_of_upserted_fields(difference: &Difference) -> bool {
-    difference.aspect == Aspect::FieldOrder
-        && difference.case.flag("upsert")
-        && difference.case.uses(&["$and"])
+    difference.aspect == Aspect::FieldOrder && difference.case.flag("upsert") && difference.case.uses(&["$and"])
 }
 
 fn percentile_of_no_positive_number(difference: &Difference) -> bool {
@@ -294,8 +226,7 @@ fn contains(answer: &super::difference::Answer, test: &dyn Fn(&Bson) -> bool) ->
 }
 
 fn replacement_between_bytes(difference: &Difference) -> bool {
-    difference.aspect == Aspect::OnlyMongoDbRefuses(INVALID_UTF8.to_string())
-        && difference.case.uses(&["$replaceAll"])
+    difference.aspect == Aspect::OnlyMongoDbRefuses(INVALID_UTF8.to_string()) && difference.case.uses(&["$replaceAll"])
 }
 
 fn unreached_invalid_n(difference: &Difference) -> bool {
@@ -304,9 +235,7 @@ fn unreached_invalid_n(difference: &Difference) -> bool {
 }
 
 fn arithmetic_on_nan(difference: &Difference) -> bool {
-    let (Ok(Bson::Document(ours)), Ok(Bson::Document(theirs))) =
-        (&difference.ours, &difference.theirs)
-    else {
+    let (Ok(Bson::Document(ours)), Ok(Bson::Document(theirs))) = (&difference.ours, &difference.theirs) else {
         return false;
     };
     let [ours, theirs] = [ours, theirs].map(|outcome| {
@@ -324,12 +253,7 @@ fn error_in_removed_field(difference: &Difference) -> bool {
     let (Err(refusal), Ok(_)) = (&difference.ours, &difference.theirs) else {
         return false;
     };
-    let Some(operator) = refusal
-        .message
-        .split('\'')
-        .nth(1)
-        .filter(|it| it.starts_with('$'))
-    else {
+    let Some(operator) = refusal.message.split('\'').nth(1).filter(|it| it.starts_with('$')) else {
         return false;
     };
     stages.iter().enumerate().any(|(at, stage)| {
@@ -337,29 +261,21 @@ fn error_in_removed_field(difference: &Difference) -> bool {
         fields.any(|(name, expression)| {
             let is_name = |it: &Bson| it.as_str() == Some(name);
             let mut removed = stages[at + 1..].iter().filter_map(|it| it.get("$unset"));
-            show(expression).contains(operator)
-                && removed.any(|it| contains(&Ok(it.clone()), &is_name))
+            show(expression).contains(operator) && removed.any(|it| contains(&Ok(it.clone()), &is_name))
         })
     })
 }
 
 fn sibling_arrays_in_index(difference: &Difference) -> bool {
-    let (Ok(Bson::Array(ours)), Ok(Bson::Array(theirs))) = (&difference.ours, &difference.theirs)
-    else {
+    let (Ok(Bson::Array(ours)), Ok(Bson::Array(theirs))) = (&difference.ours, &difference.theirs) else {
         return false;
     };
     let indexes = difference.case.documents("indexes");
     let is_refused = |document: &Bson| {
-        indexes
-            .iter()
-            .flat_map(|index| index.get_document("key"))
-            .any(|key| {
-                let arrays: BTreeSet<_> = key
-                    .keys()
-                    .filter_map(|path| first_array(document, path))
-                    .collect();
-                arrays.len() > 1
-            })
+        indexes.iter().flat_map(|index| index.get_document("key")).any(|key| {
+            let arrays: BTreeSet<_> = key.keys().filter_map(|path| first_array(document, path)).collect();
+            arrays.len() > 1
+        })
     };
     let accepted = ours.iter().filter(|document| !is_refused(document));
     ours.len() > theirs.len() && accepted.map(show).eq(theirs.iter().map(show))
@@ -382,9 +298,7 @@ fn overflow_in_round(difference: &Difference) -> bool {
     difference.case.uses(&["$round"])
         && contains(&difference.ours, &|ours| match ours {
             Bson::Int64(wide) if i32::try_from(*wide).is_err() && wide.unsigned_abs() < 1 << 32 => {
-                contains(&difference.theirs, &|theirs| {
-                    *theirs == Bson::Int32(*wide as i32)
-                })
+                contains(&difference.theirs, &|theirs| *theirs == Bson::Int32(*wide as i32))
             }
             _ => false,
         })
@@ -408,15 +322,10 @@ fn cancellation_in_sum(difference: &Difference) -> bool {
         return false;
     };
     let case = &difference.case;
-    let has_integer = |number| {
-        case.has(|_, value| contains(&Ok(value.clone()), &|it| *it == Bson::Int32(number)))
-    };
+    let has_integer = |number| case.has(|_, value| contains(&Ok(value.clone()), &|it| *it == Bson::Int32(number)));
     // A double beside 2^31 keeps six decimal places.
     let rounded = |value| show(&map_doubles(value, |it| (it * 1e6).round()));
-    case.uses(&["$sum"])
-        && has_integer(i32::MIN)
-        && has_integer(i32::MAX)
-        && rounded(ours) == rounded(theirs)
+    case.uses(&["$sum"]) && has_integer(i32::MIN) && has_integer(i32::MAX) && rounded(ours) == rounded(theirs)
 }
 
 fn residue_in_window(difference: &Difference) -> bool {

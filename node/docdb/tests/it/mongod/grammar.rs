@@ -35,18 +35,13 @@ impl Grammar {
             }
             for alternative in line.split(" | ").map(str::trim).filter(|it| !it.is_empty()) {
                 let weighted = alternative.split_once("* ");
-                let (weight, alternative) = weighted
-                    .and_then(|(weight, rest)| Some((weight.parse().ok()?, rest)))
-                    .unwrap_or((1, alternative));
+                let (weight, alternative) =
+                    weighted.and_then(|(weight, rest)| Some((weight.parse().ok()?, rest))).unwrap_or((1, alternative));
                 let alternatives = rules.entry(rule.to_owned()).or_default();
                 alternatives.extend(std::iter::repeat_n(alternative.to_owned(), weight));
             }
         }
-        Self {
-            rules,
-            rng: rng(seed),
-            indexes: Vec::new(),
-        }
+        Self { rules, rng: rng(seed), indexes: Vec::new() }
     }
 
     /// Returns a case that reads a new fixture, and the other cases on that fixture: `count` in all.
@@ -139,9 +134,8 @@ impl Grammar {
             }
             // With a hint for a sparse or partial index, MongoDB omits the documents that the index lacks.
             "complete_index" => {
-                let is_complete = |index: &&Document| {
-                    !index.contains_key("sparse") && !index.contains_key("partialFilterExpression")
-                };
+                let is_complete =
+                    |index: &&Document| !index.contains_key("sparse") && !index.contains_key("partialFilterExpression");
                 let complete: Vec<_> = self.indexes.iter().filter(is_complete).collect();
                 let form = if rng.random() { "name" } else { "key" };
                 let hint = complete.choose(rng).and_then(|index| index.get(form));

@@ -19,28 +19,17 @@ pub(super) struct Judge {
 
 impl Judge {
     pub(super) fn start() -> Self {
-        Self {
-            yunbase: Yunbase::default(),
-            mongod: Mongod::start(),
-        }
+        Self { yunbase: Yunbase::default(), mongod: Mongod::start() }
     }
 
     pub(super) fn verdict(&mut self, case: &Case) -> Verdict {
         let (ours, is_indexed) = self.yunbase.answer(case);
         let theirs = self.mongod.answer(case);
-        let same = Verdict::Same {
-            is_refused: ours.is_err(),
-            is_indexed,
-        };
+        let same = Verdict::Same { is_refused: ours.is_err(), is_indexed };
         let Some(aspect) = Aspect::of(&ours, &theirs) else {
             return same;
         };
-        let difference = Difference {
-            case: case.clone(),
-            aspect,
-            ours,
-            theirs,
-        };
+        let difference = Difference { case: case.clone(), aspect, ours, theirs };
         if ties::is_only_in_ties(&mut self.mongod, &difference) {
             return same;
         }

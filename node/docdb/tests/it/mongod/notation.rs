@@ -4,8 +4,7 @@ use bson::{Bson, Document};
 
 pub(super) fn parse(text: &str) -> Document {
     let fail = |error: &dyn std::fmt::Display| -> ! { panic!("cannot parse {text}: {error}") };
-    let json: serde_json::Map<_, _> =
-        serde_json::from_str(&to_json(text)).unwrap_or_else(|error| fail(&error));
+    let json: serde_json::Map<_, _> = serde_json::from_str(&to_json(text)).unwrap_or_else(|error| fail(&error));
     Document::try_from(json).unwrap_or_else(|error| fail(&error))
 }
 

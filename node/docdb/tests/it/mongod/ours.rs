@@ -47,11 +47,7 @@ impl Yunbase {
 
 fn run(db: &Db, op: Op) -> Result<(Bson, bool)> {
     let is_indexed = uses_index(db, &op);
-    let reply = if op.is_read() {
-        db.read(&op)?
-    } else {
-        db.write(op)?
-    };
+    let reply = if op.is_read() { db.read(&op)? } else { db.write(op)? };
     let mut outcome = match reply {
         OpReply::Found { documents, .. } => {
             let documents = documents.into_iter();
@@ -60,12 +56,7 @@ fn run(db: &Db, op: Op) -> Result<(Bson, bool)> {
         }
         OpReply::Counted { count } => return Ok(((count as i32).into(), is_indexed)),
         OpReply::Removed { removed } => doc! { "removed": removed as i32 },
-        OpReply::Updated {
-            matched,
-            modified,
-            upserted_id,
-            ..
-        } => {
+        OpReply::Updated { matched, modified, upserted_id, .. } => {
             doc! { "matched": matched as i32, "modified": modified as i32, "upserted": upserted_id.is_some() }
         }
         _ => doc! {},
@@ -100,10 +91,8 @@ fn load(case: &Case) -> Result<Db> {
 }
 
 fn create_index(collection: &str, index: &Document) -> Op {
-    let field = |(path, order): (&String, &Bson)| IndexField {
-        path: path.clone(),
-        descending: order.as_i32() == Some(-1),
-    };
+    let field =
+        |(path, order): (&String, &Bson)| IndexField { path: path.clone(), descending: order.as_i32() == Some(-1) };
     let key = index.get_document("key").unwrap();
     let partial = index.get_document("partialFilterExpression");
     Op::CreateIndexWith {
@@ -134,34 +123,20 @@ fn request(case: &Case) -> Op {
                 projection: raw(&case.document("projection")),
                 skip: case.number("skip").unwrap_or(0).into(),
                 // Every protocol treats zero as no limit before it builds the operation.
-                limit: case
-                    .number("limit")
-                    .filter(|limit| *limit > 0)
-                    .map(u64::from),
+                limit: case.number("limit").filter(|limit| *limit > 0).map(u64::from),
                 ..FindOp::default()
             },
         },
         "count" => Op::Count { collection, filter },
-        "aggregate" => Op::Aggregate {
-            collection,
-            pipeline: case.pipeline().iter().map(raw).collect(),
-            seed: 1,
-        },
+        "aggregate" => Op::Aggregate { collection, pipeline: case.pipeline().iter().map(raw).collect(), seed: 1 },
         "insert" => {
             // A node moves the `_id` to the front before it builds the operation.
             let mut fields: Vec<_> = case.document("document").into_iter().collect();
             fields.sort_by_key(|(name, _)| name != "_id");
             let documents = vec![raw(&fields.into_iter().collect())];
-            Op::Insert {
-                collection,
-                documents,
-            }
+            Op::Insert { collection, documents }
         }
-        "remove" => Op::Remove {
-            collection,
-            filter,
-            multi,
-        },
+        "remove" => Op::Remove { collection, filter, multi },
         op @ ("update" | "replace") => Op::Update {
             collection,
             update: UpdateOp {

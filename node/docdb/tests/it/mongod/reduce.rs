@@ -60,8 +60,7 @@ fn edits(case: &Case) -> Vec<Edit> {
             let path = [&parent[..], &[position]].concat();
             let section = if parent.is_empty() { name } else { section };
             // MongoDB takes an empty update for a replacement.
-            let empties_update =
-                section == "update" && path.len() <= 2 && (path.len() == 1 || siblings.len() == 1);
+            let empties_update = section == "update" && path.len() <= 2 && (path.len() == 1 || siblings.len() == 1);
             if !empties_update {
                 let (path, replacement) = (path.clone(), None);
                 edits.push(Edit { path, replacement });
@@ -69,10 +68,9 @@ fn edits(case: &Case) -> Vec<Edit> {
             // The outer levels are the structure of the case, not values.
             let is_value = path.len() > 2 && !["indexes", "otherIndexes"].contains(&section);
             if is_value {
-                edits.extend((0..children(child).len()).map(|position| Edit {
-                    path: path.clone(),
-                    replacement: Some(position),
-                }));
+                edits.extend(
+                    (0..children(child).len()).map(|position| Edit { path: path.clone(), replacement: Some(position) }),
+                );
             }
             queue.push_back((path, section, child));
         }
@@ -90,17 +88,10 @@ fn apply(value: &Bson, path: &[usize], replacement: Option<usize>) -> Option<Bso
     let Some((target, rest)) = path.split_first() else {
         return replacement.map(|position| children[position].1.clone());
     };
-    let kept = children
-        .into_iter()
-        .enumerate()
-        .filter_map(|(position, (name, child))| {
-            let child = if position == *target {
-                apply(child, rest, replacement)?
-            } else {
-                child.clone()
-            };
-            Some((name.to_owned(), child))
-        });
+    let kept = children.into_iter().enumerate().filter_map(|(position, (name, child))| {
+        let child = if position == *target { apply(child, rest, replacement)? } else { child.clone() };
+        Some((name.to_owned(), child))
+    });
     Some(match value {
         Bson::Array(_) => Bson::Array(kept.map(|(_, child)| child).collect()),
         _ => Bson::Document(kept.collect()),

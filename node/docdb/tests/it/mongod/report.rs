@@ -79,11 +79,7 @@ impl Report {
         *self.explained.entry(reason).or_default() += 1;
     }
 
-    pub(super) fn add_difference(
-        &mut self,
-        difference: Difference,
-        reduce: impl FnOnce(Difference) -> Difference,
-    ) {
+    pub(super) fn add_difference(&mut self, difference: Difference, reduce: impl FnOnce(Difference) -> Difference) {
         self.different += 1;
         let found = Kind::of(&difference);
         let known = self.groups.iter_mut().find(|(kind, group)| {

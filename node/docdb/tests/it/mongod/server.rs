@@ -48,9 +48,7 @@ impl Server {
         let program = std::env::var_os("YUNBASE_MONGOD")
             .expect("YUNBASE_MONGOD must be the path of mongod; `deploy/test` installs it");
         let folder = tempfile::tempdir().unwrap();
-        let address = TcpListener::bind("127.0.0.1:0")
-            .and_then(|listener| listener.local_addr())
-            .unwrap();
+        let address = TcpListener::bind("127.0.0.1:0").and_then(|listener| listener.local_addr()).unwrap();
         let child = Command::new(&program)
             .args(["--bind_ip", "127.0.0.1", "--nounixsocket", "--quiet"])
             .args(["--port", &address.port().to_string()])

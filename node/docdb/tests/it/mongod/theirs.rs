@@ -23,12 +23,7 @@ pub(super) struct Mongod {
 
 impl Mongod {
     pub(super) fn start() -> Self {
-        let mut mongod = Self {
-            server: Server::start(),
-            indexes: None,
-            main: None,
-            other: None,
-        };
+        let mut mongod = Self { server: Server::start(), indexes: None, main: None, other: None };
         mongod.run(doc! { "create": "main" }).unwrap();
         mongod.run(doc! { "create": "other" }).unwrap();
         mongod
@@ -67,10 +62,8 @@ impl Mongod {
                 self.with_documents(doc! {})
             }
             "remove" => {
-                let statement =
-                    doc! { "q": filter, "limit": i32::from(!case.flag("multi")), "hint": hint };
-                let reply =
-                    self.write(doc! { "delete": "main", "deletes": [statement], "let": variables })?;
+                let statement = doc! { "q": filter, "limit": i32::from(!case.flag("multi")), "hint": hint };
+                let reply = self.write(doc! { "delete": "main", "deletes": [statement], "let": variables })?;
                 self.with_documents(doc! { "removed": reply.get("n") })
             }
             _ => {
@@ -94,11 +87,7 @@ impl Mongod {
     }
 
     fn set_optimizations(&mut self, enabled: bool) {
-        let (mode, engine) = if enabled {
-            ("off", "trySbeRestricted")
-        } else {
-            ("alwaysOn", "forceClassicEngine")
-        };
+        let (mode, engine) = if enabled { ("off", "trySbeRestricted") } else { ("alwaysOn", "forceClassicEngine") };
         for command in [
             doc! { "configureFailPoint": "disablePipelineOptimization", "mode": mode },
             doc! {
@@ -120,8 +109,7 @@ impl Mongod {
             Some(pipeline) => statement.insert("u", pipeline),
             None => statement.insert("u", update),
         };
-        let reply =
-            self.write(doc! { "update": "main", "updates": [statement], "let": variables })?;
+        let reply = self.write(doc! { "update": "main", "updates": [statement], "let": variables })?;
         let upserted = reply.contains_key("upserted");
         self.with_documents(doc! {
             "matched": reply.get_i32("n").unwrap() - i32::from(upserted),
@@ -132,11 +120,9 @@ impl Mongod {
 
     /// Adds the contents of `main` to the outcome of a write.
     fn with_documents(&mut self, mut outcome: Document) -> Answer {
-        let mut documents =
-            self.read(doc! { "find": "main", "sort": { "_id": 1 }, "batchSize": BATCH_SIZE })?;
+        let mut documents = self.read(doc! { "find": "main", "sort": { "_id": 1 }, "batchSize": BATCH_SIZE })?;
         for document in documents.as_array_mut().unwrap() {
-            if let Some(id @ Bson::ObjectId(_)) = document.as_document_mut().unwrap().get_mut("_id")
-            {
+            if let Some(id @ Bson::ObjectId(_)) = document.as_document_mut().unwrap().get_mut("_id") {
                 *id = UPSERT_ID.into();
             }
         }
@@ -149,8 +135,7 @@ impl Mongod {
         if self.indexes.as_ref() != Some(&indexes) {
             (self.indexes, self.main) = (None, None);
             self.fill("main", Vec::new());
-            self.run(doc! { "dropIndexes": "main", "index": "*" })
-                .unwrap();
+            self.run(doc! { "dropIndexes": "main", "index": "*" }).unwrap();
             if !indexes.is_empty() {
                 self.run(doc! { "createIndexes": "main", "indexes": indexes.clone() })?;
             }
@@ -171,12 +156,10 @@ impl Mongod {
     }
 
     fn fill(&mut self, collection: &str, documents: Vec<Document>) {
-        self.run(doc! { "delete": collection, "deletes": [{ "q": {}, "limit": 0 }] })
-            .unwrap();
+        self.run(doc! { "delete": collection, "deletes": [{ "q": {}, "limit": 0 }] }).unwrap();
         if !documents.is_empty() {
             // An index may reject some of the documents.
-            let _ =
-                self.run(doc! { "insert": collection, "documents": documents, "ordered": false });
+            let _ = self.run(doc! { "insert": collection, "documents": documents, "ordered": false });
         }
     }
 

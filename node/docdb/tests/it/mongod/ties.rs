@@ -10,8 +10,7 @@ use super::theirs::Mongod;
 pub(super) fn is_only_in_ties(mongod: &mut Mongod, difference: &Difference) -> bool {
     let case = &difference.case;
     let sort = case.document("sort");
-    let (Ok(Bson::Array(ours)), Ok(Bson::Array(theirs))) = (&difference.ours, &difference.theirs)
-    else {
+    let (Ok(Bson::Array(ours)), Ok(Bson::Array(theirs))) = (&difference.ours, &difference.theirs) else {
         return false;
     };
     if sort.is_empty() || sort.contains_key("_id") || ours.len() != theirs.len() {
@@ -20,9 +19,8 @@ pub(super) fn is_only_in_ties(mongod: &mut Mongod, difference: &Difference) -> b
     let Some(mut groups) = groups_of_ties(mongod, case) else {
         return false;
     };
-    let group_at: Vec<usize> = (0..groups.len())
-        .flat_map(|group| std::iter::repeat_n(group, groups[group].len()))
-        .collect();
+    let group_at: Vec<usize> =
+        (0..groups.len()).flat_map(|group| std::iter::repeat_n(group, groups[group].len())).collect();
     let skip = case.number("skip").unwrap_or(0) as usize;
     ours.iter().enumerate().all(|(position, document)| {
         let group = &mut groups[group_at[skip + position]];

@@ -24,18 +24,12 @@ pub(super) fn mode(file: &Path) -> u32 {
 }
 
 /// The `target` of the link at `path` in `folder`, relative to the link.
-pub(super) fn relative_target(
-    folder: &Path,
-    path: &str,
-    target: PathBuf,
-) -> Result<PathBuf, PackageError> {
+pub(super) fn relative_target(folder: &Path, path: &str, target: PathBuf) -> Result<PathBuf, PackageError> {
     if target.is_relative() {
         return Ok(target);
     }
     let real = target.canonicalize().ok().zip(folder.canonicalize().ok());
-    let within = real
-        .as_ref()
-        .and_then(|(target, root)| target.strip_prefix(root).ok());
+    let within = real.as_ref().and_then(|(target, root)| target.strip_prefix(root).ok());
     let within = within.ok_or_else(|| {
         let rule = format!(
             "links to {}, which is not in the package; use `npm install --install-links` to copy the dependency instead",

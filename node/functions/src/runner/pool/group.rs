@@ -189,8 +189,7 @@ impl Group {
             return false;
         }
         let busy = self.slots.iter().filter(|slot| !slot.running.is_empty());
-        let busy =
-            busy.map(|slot| Busy::of(slot.activity.doing(), now - slot.used, slot.calls == 0, now));
+        let busy = busy.map(|slot| Busy::of(slot.activity.doing(), now - slot.used, slot.calls == 0, now));
         let youngest = self.slots.iter().map(|slot| now - slot.since).min();
         self.starting < growth::starts_max(busy, youngest.unwrap_or_default(), cores)
     }
@@ -198,9 +197,7 @@ impl Group {
     /// Whether a call of this depth would leave the places that are kept for deeper ones.
     fn may_begin(&self, depth: u32) -> bool {
         let kept = self.kept.keys().filter(|kept| **kept > depth).count();
-        kept == 0
-            || self.running() + kept < self.slots.len() * self.concurrency()
-            || !self.runs_as_deep(depth)
+        kept == 0 || self.running() + kept < self.slots.len() * self.concurrency() || !self.runs_as_deep(depth)
     }
 
     /// Gives a new call to a free worker; gives it back if it has to wait.
@@ -208,7 +205,7 @@ impl Group {
         if let Some(needed) = self.kept.get_mut(&job.depth) {
             *needed = now;
         }
-        let is_first = (self.waiting.front()).is_none_or(|first| first.job.depth < job.depth);
+        let is_first = self.waiting.front().is_none_or(|first| first.job.depth < job.depth);
         match is_first && self.may_begin(job.depth) {
             true => self.run(job, now),
             false => Some(job),
@@ -250,17 +247,13 @@ impl Group {
         if job.is_ordinary() {
             self.shedder.offered(job.queued);
         }
-        let at = self
-            .waiting
-            .partition_point(|it| it.job.priority() >= job.priority());
+        let at = self.waiting.partition_point(|it| it.job.priority() >= job.priority());
         self.waiting.insert(at, Waiting { job, _room: room });
     }
 
     /// Makes a call the first of its priority.
     pub(super) fn put_back(&mut self, job: Job) {
-        let at = self
-            .waiting
-            .partition_point(|it| it.job.priority() > job.priority());
+        let at = self.waiting.partition_point(|it| it.job.priority() > job.priority());
         self.waiting.insert(at, Waiting { job, _room: None });
     }
 
@@ -283,8 +276,7 @@ impl Group {
 
     /// Answers calls that wait and whose time is over, and frees the places that nested calls no longer need.
     pub(super) fn expire(&mut self, now: Instant) {
-        self.kept
-            .retain(|_, needed| now.duration_since(*needed) < NESTED_PLACE_FOR);
+        self.kept.retain(|_, needed| now.duration_since(*needed) < NESTED_PLACE_FOR);
         if self.waiting.iter().all(|it| it.job.is_wanted(now)) {
             return;
         }

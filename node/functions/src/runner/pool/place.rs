@@ -64,15 +64,7 @@ impl Place {
             worker.charge_to(charge.take().unwrap_or_else(|| self.pool.budget().force()));
             self.loading();
             let compiled = prewarmed.compiled().of_version(&self.version.id);
-            match worker
-                .load(
-                    &self.version,
-                    prewarmed.egress(),
-                    compiled,
-                    self.host.as_deref(),
-                )
-                .await
-            {
+            match worker.load(&self.version, prewarmed.egress(), compiled, self.host.as_deref()).await {
                 Ok(connector) => break (worker, connector),
                 Err(LoadError::Failed(error)) => return self.failed(error),
                 Err(LoadError::Gone(why)) => {
@@ -88,9 +80,7 @@ impl Place {
         self.open(jobs, &worker);
         match self.host.as_deref().zip(connector) {
             Some(server) => {
-                worker
-                    .serve_requests(&self.version, server, receiver, &self)
-                    .await;
+                worker.serve_requests(&self.version, server, receiver, &self).await;
             }
             None => worker.serve(&self.version, receiver, &self).await,
         }
@@ -193,8 +183,8 @@ impl Place {
         slot.used = now;
         let is_over = slot.is_worn(&self.pool.limits, now) || self.is_on_probation;
         // An idle worker makes room as any other does, and a server only without open requests.
-        let may_give_way = (!slot.is_server || slot.running.is_empty())
-            && (!group.waiting.is_empty() || group.needs_all_workers());
+        let may_give_way =
+            (!slot.is_server || slot.running.is_empty()) && (!group.waiting.is_empty() || group.needs_all_workers());
         group.crashes = Crashes::default();
         if is_over || (group.is_retired && group.waiting.is_empty()) {
             group.slots.remove(at);

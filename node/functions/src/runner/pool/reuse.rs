@@ -54,11 +54,7 @@ impl Group {
             && let Some(job) = self.next(now)
         {
             // The pace so far was that of the timers.
-            if self
-                .reused
-                .replace(now)
-                .is_none_or(|at| now - at >= AT_CAPACITY_FOR)
-            {
+            if self.reused.replace(now).is_none_or(|at| now - at >= AT_CAPACITY_FOR) {
                 self.pace = Pace::default();
             }
             let returned = match self.slots.iter_mut().max_by_key(|slot| slot.timer) {

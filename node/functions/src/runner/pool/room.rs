@@ -11,8 +11,8 @@ use super::group::Group;
 use super::reuse::Pressure;
 use super::{Place, Pool, State};
 use crate::limits::{
-    BUSY_GROWTH_PAUSE, FAIR_AFTER, IN_USE_FOR, LOAD_COUNTS_FOR, NESTED_EXTRA_WORKERS,
-    NESTED_LEVELS, STARTS_MIN, STARTS_PER_CORE,
+    BUSY_GROWTH_PAUSE, FAIR_AFTER, IN_USE_FOR, LOAD_COUNTS_FOR, NESTED_EXTRA_WORKERS, NESTED_LEVELS, STARTS_MIN,
+    STARTS_PER_CORE,
 };
 use crate::runner::budget::{Charge, WORKER_KIB};
 use crate::runner::growth::Cores;
@@ -52,11 +52,10 @@ impl Pool {
         let (now, mut has_queue) = (Instant::now(), false);
         for group in state.groups.values_mut() {
             group.dispatch(now);
-            let pressure =
-                match state.is_full || group.workers() >= self.limits.workers_per_version_max {
-                    true => Pressure::AtCapacity,
-                    false => Pressure::MayGrow,
-                };
+            let pressure = match state.is_full || group.workers() >= self.limits.workers_per_version_max {
+                true => Pressure::AtCapacity,
+                false => Pressure::MayGrow,
+            };
             group.reuse(&self.findings, pressure, now);
             has_queue |= !group.waiting.is_empty();
         }
@@ -64,10 +63,7 @@ impl Pool {
             let idle = state.processors.idle_cores();
             state.idle_cores = idle.map(|idle| idle.round() as usize);
         }
-        let cores = Cores {
-            all: yunbase_load::cores(),
-            idle: state.idle_cores.unwrap_or(0),
-        };
+        let cores = Cores { all: yunbase_load::cores(), idle: state.idle_cores.unwrap_or(0) };
         let is_recent = |since: Instant| now.duration_since(since) < LOAD_COUNTS_FOR;
         state.starts.retain(|it| it.loading.is_none_or(is_recent));
         state.is_full = false;
@@ -91,8 +87,7 @@ impl Pool {
         for (id, group) in &mut state.groups {
             let workers = group.workers();
             let stalled = group.stalled(now);
-            let stalled = stalled
-                .filter(|_| group.starting == 0 && workers < max.saturating_add(NESTED_LEVELS));
+            let stalled = stalled.filter(|_| group.starting == 0 && workers < max.saturating_add(NESTED_LEVELS));
             let would_grow = workers < max && group.wants_worker(cores, now);
             if stalled.is_none() && !would_grow {
                 group.in_line_since = None;
@@ -110,12 +105,7 @@ impl Pool {
         line
     }
 
-    fn first_with_room(
-        &self,
-        state: &mut State,
-        line: Vec<Applicant>,
-        now: Instant,
-    ) -> Option<(String, Charge)> {
+    fn first_with_room(&self, state: &mut State, line: Vec<Applicant>, now: Instant) -> Option<(String, Charge)> {
         for applicant in line {
             if let Some(charge) = self.find_room(state, &applicant, now) {
                 return Some((applicant.id, charge));
@@ -234,8 +224,7 @@ impl State {
     /// Whether the cores have time to replace a worker that is in use. Busy ones still replace one at times, so that nobody starves.
     fn may_replace(&self, now: Instant) -> bool {
         let is_due = |replaced: Instant| now.duration_since(replaced) >= BUSY_GROWTH_PAUSE;
-        self.starts.len() < self.idle_cores.unwrap_or(1)
-            || (self.starts.is_empty() && self.replaced.is_none_or(is_due))
+        self.starts.len() < self.idle_cores.unwrap_or(1) || (self.starts.is_empty() && self.replaced.is_none_or(is_due))
     }
 
     /// The idle worker that was not used for longest, in any version but `except`.
@@ -246,24 +235,17 @@ impl State {
             let idle = group.slots.iter().filter(|slot| slot.active().is_empty());
             idle.map(move |slot| (slot.used, slot.id, id))
         });
-        idle.min().map(|(used, slot, group)| Victim {
-            used,
-            slot,
-            group: group.clone(),
-        })
+        idle.min().map(|(used, slot, group)| Victim { used, slot, group: group.clone() })
     }
 
     /// A worker of the version that has most, if that has several. A server's requests may stay open for too long.
     fn surplus(&self) -> Option<Victim> {
-        let groups = self.groups.iter().filter(|(_, group)| {
-            group.slots.len() > 1 && group.host.is_none() && !group.needs_all_workers()
-        });
+        let groups = self
+            .groups
+            .iter()
+            .filter(|(_, group)| group.slots.len() > 1 && group.host.is_none() && !group.needs_all_workers());
         let (id, group) = groups.max_by_key(|(_, group)| group.slots.len())?;
-        group.slots.first().map(|slot| Victim {
-            used: slot.used,
-            slot: slot.id,
-            group: id.clone(),
-        })
+        group.slots.first().map(|slot| Victim { used: slot.used, slot: slot.id, group: id.clone() })
     }
 
     /// Lets a worker end after its calls.
@@ -283,8 +265,7 @@ impl State {
         let workers = self.groups.get(id).map_or(0, Group::workers);
         let has_waited = |since: Instant| now.duration_since(since) >= FAIR_AFTER;
         let is_poorer = |group: &Group| {
-            (group.workers() == 0 || group.workers() + 1 < workers)
-                && group.in_line_since.is_some_and(has_waited)
+            (group.workers() == 0 || group.workers() + 1 < workers) && group.in_line_since.is_some_and(has_waited)
         };
         // This worker is idle too at the moment, but it was used last.
         let has_other_idle = || self.least_used(None).is_some_and(|idle| idle.slot != slot);

@@ -22,16 +22,12 @@ pub(super) struct Backlog {
 }
 
 fn calls_of(function: &str, queue: &VecDeque<Entry>, range: Range<usize>) -> usize {
-    queue
-        .range(range)
-        .filter(|entry| entry.version.function == function)
-        .count()
+    queue.range(range).filter(|entry| entry.version.function == function).count()
 }
 
 impl Backlog {
     fn passed_over(&self, queue: &VecDeque<Entry>) -> Range<usize> {
-        let is_reached =
-            |entry: &Entry| !entry.job.is_ordinary() || Some(entry.job.queued) <= self.reached;
+        let is_reached = |entry: &Entry| !entry.job.is_ordinary() || Some(entry.job.queued) <= self.reached;
         queue.partition_point(|entry| !entry.job.is_ordinary())..queue.partition_point(is_reached)
     }
 
@@ -90,7 +86,6 @@ impl Backlog {
     }
 
     pub(super) fn forget_idle(&mut self, now: Instant) {
-        self.functions
-            .retain(|_, (_, shedder)| !shedder.is_idle(now));
+        self.functions.retain(|_, (_, shedder)| !shedder.is_idle(now));
     }
 }

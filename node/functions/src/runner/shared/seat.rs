@@ -31,12 +31,7 @@ pub(crate) struct Seat {
 
 impl Seat {
     pub(super) fn new(shared: Arc<Shared>, lane: LaneId, number: u64, wake: Arc<Notify>) -> Self {
-        Self {
-            shared,
-            lane,
-            number,
-            wake,
-        }
+        Self { shared, lane, number, wake }
     }
 
     pub(crate) fn family(&self) -> &Family {
@@ -79,11 +74,7 @@ impl Seat {
 
     /// The first waiting call that `has_room` accepts, and how many calls are left waiting.
     /// With `is_full`, only a nested call is considered.
-    pub(crate) fn take(
-        &self,
-        is_full: bool,
-        has_room: impl Fn(&Entry) -> bool,
-    ) -> (Option<Entry>, usize) {
+    pub(crate) fn take(&self, is_full: bool, has_room: impl Fn(&Entry) -> bool) -> (Option<Entry>, usize) {
         let (now, mut state) = (Instant::now(), self.shared.state.lock());
         let Some(lane) = state.lanes.get_mut(&self.lane) else {
             return (None, 0);
@@ -93,10 +84,11 @@ impl Seat {
             let has_waited = is_first || now - entry.job.queued >= HELP_AFTER;
             has_waited && (entry.job.is_nested || !is_full)
         };
-        let at =
-            lane.waiting.iter().take_while(is_due).position(|entry| {
-                entry.job.is_wanted(now) && (entry.job.is_nested || has_room(entry))
-            });
+        let at = lane
+            .waiting
+            .iter()
+            .take_while(is_due)
+            .position(|entry| entry.job.is_wanted(now) && (entry.job.is_nested || has_room(entry)));
         let entry = at.and_then(|at| lane.remove(at));
         let waiting = lane.waiting.len();
         match &entry {
@@ -186,11 +178,7 @@ impl Seat {
             }
             _ => {
                 let count = versions.len();
-                tracing::warn!(
-                    count,
-                    why,
-                    "a function has harmed a shared worker; separating the suspects"
-                );
+                tracing::warn!(count, why, "a function has harmed a shared worker; separating the suspects");
                 state.last_number += 2;
                 let lanes = [state.last_number - 1, state.last_number];
                 let ids = versions.iter().map(|version| version.id.clone());

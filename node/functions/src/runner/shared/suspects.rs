@@ -18,10 +18,7 @@ pub(super) struct Suspects {
 
 impl Suspects {
     pub(super) fn divide(ids: impl Iterator<Item = String>, lanes: [u64; 2], now: Instant) -> Self {
-        Self {
-            lanes: ids.zip(lanes.into_iter().cycle()).collect(),
-            since: now,
-        }
+        Self { lanes: ids.zip(lanes.into_iter().cycle()).collect(), since: now }
     }
 
     pub(super) fn lane_of(&self, version_id: &str) -> Option<u64> {

@@ -17,11 +17,7 @@ pub(super) fn usage(process: u32) -> Option<Usage> {
     let mut info = MaybeUninit::<libc::rusage_info_v4>::zeroed();
     // SAFETY: the buffer has the type that the flavor names, and zeros are valid for all of its fields.
     let (status, info) = unsafe {
-        let status = libc::proc_pid_rusage(
-            process.cast_signed(),
-            libc::RUSAGE_INFO_V4,
-            info.as_mut_ptr().cast(),
-        );
+        let status = libc::proc_pid_rusage(process.cast_signed(), libc::RUSAGE_INFO_V4, info.as_mut_ptr().cast());
         (status, info.assume_init())
     };
     let mut fraction = [1, 1];

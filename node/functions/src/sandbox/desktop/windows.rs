@@ -7,9 +7,7 @@ use std::time::Duration;
 
 use windows_sys::Win32::Foundation::FILETIME;
 use windows_sys::Win32::System::ProcessStatus::{K32GetProcessMemoryInfo, PROCESS_MEMORY_COUNTERS};
-use windows_sys::Win32::System::Threading::{
-    GetProcessTimes, OpenProcess, PROCESS_QUERY_LIMITED_INFORMATION,
-};
+use windows_sys::Win32::System::Threading::{GetProcessTimes, OpenProcess, PROCESS_QUERY_LIMITED_INFORMATION};
 
 use super::Usage;
 
@@ -28,13 +26,7 @@ pub(super) fn usage(process: u32) -> Option<Usage> {
     unsafe {
         let size = size_of::<PROCESS_MEMORY_COUNTERS>() as u32;
         K32GetProcessMemoryInfo(handle.as_raw_handle(), &mut memory, size);
-        GetProcessTimes(
-            handle.as_raw_handle(),
-            &mut created,
-            &mut ended,
-            &mut kernel,
-            &mut user,
-        );
+        GetProcessTimes(handle.as_raw_handle(), &mut created, &mut ended, &mut kernel, &mut user);
     }
     Some(Usage {
         cpu: duration(kernel) + duration(user),

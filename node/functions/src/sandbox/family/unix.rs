@@ -29,15 +29,8 @@ impl Family {
             .process_group(group.as_raw_nonzero().get())
             .spawn();
         // A container may have no shell.
-        let shell = shell
-            .inspect_err(|error| tracing::debug!(%error, "cannot watch a worker's process group"));
-        Ok((
-            child,
-            Self {
-                group,
-                _shell: shell.ok(),
-            },
-        ))
+        let shell = shell.inspect_err(|error| tracing::debug!(%error, "cannot watch a worker's process group"));
+        Ok((child, Self { group, _shell: shell.ok() }))
     }
 }
 

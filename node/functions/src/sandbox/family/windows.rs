@@ -9,23 +9,14 @@ use std::ptr;
 use tokio::process::{Child, Command};
 use windows_sys::Win32::System::JobObjects::{
     AssignProcessToJobObject, CreateJobObjectW, JOB_OBJECT_LIMIT_KILL_ON_JOB_CLOSE,
-    JOBOBJECT_EXTENDED_LIMIT_INFORMATION, JobObjectExtendedLimitInformation,
-    SetInformationJobObject, TerminateJobObject,
+    JOBOBJECT_EXTENDED_LIMIT_INFORMATION, JobObjectExtendedLimitInformation, SetInformationJobObject,
+    TerminateJobObject,
 };
 use windows_sys::Win32::System::Threading::CREATE_NO_WINDOW;
 
 /// The variables without which Node.js cannot use the network, find temporary files or start programs.
-const INHERITED: [&str; 9] = [
-    "SystemRoot",
-    "SystemDrive",
-    "windir",
-    "ComSpec",
-    "PATH",
-    "PATHEXT",
-    "TEMP",
-    "TMP",
-    "USERPROFILE",
-];
+const INHERITED: [&str; 9] =
+    ["SystemRoot", "SystemDrive", "windir", "ComSpec", "PATH", "PATHEXT", "TEMP", "TMP", "USERPROFILE"];
 
 #[derive(Debug)]
 pub(crate) struct Family(OwnedHandle);

@@ -3,13 +3,13 @@
 use std::path::{Path, PathBuf};
 
 use landlock::{
-    ABI, Access, AccessFs, Ruleset, RulesetAttr, RulesetCreatedAttr, RulesetError, RulesetStatus,
-    Scope, path_beneath_rules,
+    ABI, Access, AccessFs, Ruleset, RulesetAttr, RulesetCreatedAttr, RulesetError, RulesetStatus, Scope,
+    path_beneath_rules,
 };
 use rustix::process::{Gid, Resource, Rlimit, Uid, setrlimit};
 use rustix::thread::{
-    CapabilitySet, CapabilitySets, remove_capability_from_bounding_set, set_capabilities,
-    set_no_new_privs, set_thread_groups, set_thread_res_gid, set_thread_res_uid,
+    CapabilitySet, CapabilitySets, remove_capability_from_bounding_set, set_capabilities, set_no_new_privs,
+    set_thread_groups, set_thread_res_gid, set_thread_res_uid,
 };
 
 use super::{Refusal, syscalls};
@@ -37,22 +37,12 @@ const READABLE: [&str; 15] = [
 
 /// Limits of this process and all that it starts.
 pub(super) fn limit(setup: &Setup) -> Result<(), Refusal> {
-    let mut limits = vec![
-        (Resource::Core, 0),
-        (Resource::Nofile, bounds::OPEN_FILES),
-        (Resource::Fsize, bounds::FILE_BYTES),
-    ];
-    limits.extend(
-        setup
-            .processes
-            .map(|processes| (Resource::Nproc, processes)),
-    );
+    let mut limits =
+        vec![(Resource::Core, 0), (Resource::Nofile, bounds::OPEN_FILES), (Resource::Fsize, bounds::FILE_BYTES)];
+    limits.extend(setup.processes.map(|processes| (Resource::Nproc, processes)));
     for (resource, most) in limits {
         let most = Some(most);
-        let limit = Rlimit {
-            current: most,
-            maximum: most,
-        };
+        let limit = Rlimit { current: most, maximum: most };
         setrlimit(resource, limit).map_err(|error| Refusal::new("set limits", error.into()))?;
     }
     Ok(())
@@ -75,11 +65,7 @@ pub(super) fn give_up_rights(user: Option<u32>) -> Result<(), Refusal> {
         set_thread_res_uid(user, user, user).map_err(refuse)?;
     }
     let none = CapabilitySet::empty();
-    let none = CapabilitySets {
-        effective: none,
-        permitted: none,
-        inheritable: none,
-    };
+    let none = CapabilitySets { effective: none, permitted: none, inheritable: none };
     set_capabilities(None, none).map_err(refuse)?;
     set_no_new_privs(true).map_err(refuse)
 }
@@ -87,25 +73,16 @@ pub(super) fn give_up_rights(user: Option<u32>) -> Result<(), Refusal> {
 /// Restricts files, signals and system calls as far as this kernel can.
 pub(super) fn restrict(setup: &Setup) -> Found {
     let status = restrict_files(setup);
-    let confines_files = matches!(
-        status,
-        Ok(RulesetStatus::FullyEnforced | RulesetStatus::PartiallyEnforced)
-    );
+    let confines_files = matches!(status, Ok(RulesetStatus::FullyEnforced | RulesetStatus::PartiallyEnforced));
     let landlock = match status {
         Ok(RulesetStatus::FullyEnforced) => None,
-        Ok(RulesetStatus::PartiallyEnforced) => Some(
-            "this kernel supports Landlock only partially; full support requires Linux 6.12"
-                .to_owned(),
-        ),
+        Ok(RulesetStatus::PartiallyEnforced) => {
+            Some("this kernel supports Landlock only partially; full support requires Linux 6.12".to_owned())
+        }
         Ok(RulesetStatus::NotEnforced) => Some("this kernel does not support Landlock".to_owned()),
         Err(error) => Some(error.to_string()),
     };
-    Found {
-        landlock,
-        confines_files,
-        seccomp: syscalls::filter(setup.namespaces).err(),
-        proc: None,
-    }
+    Found { landlock, confines_files, seccomp: syscalls::filter(setup.namespaces).err(), proc: None }
 }
 
 fn restrict_files(setup: &Setup) -> Result<RulesetStatus, RulesetError> {
@@ -127,10 +104,7 @@ fn restrict_files(setup: &Setup) -> Result<RulesetStatus, RulesetError> {
         .create()?
         .add_rules(path_beneath_rules(readable, AccessFs::from_read(abi)))?
         .add_rules(path_beneath_rules([writable], AccessFs::from_all(abi)))?
-        .add_rules(path_beneath_rules(
-            ["/dev/null", "/dev/zero", "/dev/full"],
-            AccessFs::from_file(abi),
-        ))?
+        .add_rules(path_beneath_rules(["/dev/null", "/dev/zero", "/dev/full"], AccessFs::from_file(abi)))?
         .restrict_self()?;
     Ok(status.ruleset)
 }

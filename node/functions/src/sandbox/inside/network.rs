@@ -44,21 +44,13 @@ fn switch_on() -> io::Result<()> {
     request.extend(IFF_UP.to_ne_bytes());
     request.extend(IFF_UP.to_ne_bytes());
 
-    let socket = rustix::net::socket_with(
-        AddressFamily::NETLINK,
-        SocketType::RAW,
-        SocketFlags::CLOEXEC,
-        None,
-    )?;
+    let socket = rustix::net::socket_with(AddressFamily::NETLINK, SocketType::RAW, SocketFlags::CLOEXEC, None)?;
     rustix::net::send(&socket, &request, SendFlags::empty())?;
     let mut answer = [0; 64];
     let (length, _) = rustix::net::recv(&socket, &mut answer, RecvFlags::empty())?;
     // An answer has a header of 16 bytes, and an error number, negative.
-    let code = answer
-        .get(16..20)
-        .filter(|_| length >= 20)
-        .and_then(|code| code.try_into().ok())
-        .map(i32::from_ne_bytes);
+    let code =
+        answer.get(16..20).filter(|_| length >= 20).and_then(|code| code.try_into().ok()).map(i32::from_ne_bytes);
     match code {
         Some(0) => Ok(()),
         Some(code) => Err(io::Error::from_raw_os_error(-code)),

@@ -11,8 +11,7 @@ use std::path::{Component, Path, PathBuf};
 
 use rustix::fs::{StatVfsMountFlags, statvfs};
 use rustix::mount::{
-    MountFlags, MountPropagationFlags, UnmountFlags, mount, mount_bind_recursive, mount_change,
-    mount_remount, unmount,
+    MountFlags, MountPropagationFlags, UnmountFlags, mount, mount_bind_recursive, mount_change, mount_remount, unmount,
 };
 
 use super::Refusal;
@@ -40,13 +39,7 @@ const SETTINGS: [&str; 5] = [
     "etc/ca-certificates/extracted",
     "etc/ld.so.cache",
 ];
-const DEVICES: [&str; 5] = [
-    "dev/null",
-    "dev/zero",
-    "dev/full",
-    "dev/random",
-    "dev/urandom",
-];
+const DEVICES: [&str; 5] = ["dev/null", "dev/zero", "dev/full", "dev/random", "dev/urandom"];
 
 /// What was made.
 pub(super) struct Root {
@@ -71,8 +64,7 @@ pub(super) fn build(setup: &Setup, user: u32) -> Result<Root, Refusal> {
     mount("tmpfs", "/tmp", "tmpfs", plain, c"size=1m,mode=755")
         .map_err(|error| refuse("mount a tmpfs")(error.into()))?;
     fs::create_dir("/tmp/old").map_err(refuse("create the root file system"))?;
-    rustix::process::pivot_root("/tmp", "/tmp/old")
-        .map_err(|error| refuse("change the root")(error.into()))?;
+    rustix::process::pivot_root("/tmp", "/tmp/old").map_err(|error| refuse("change the root")(error.into()))?;
     std::env::set_current_dir("/").map_err(refuse("change the root"))?;
 
     for name in PROGRAMS {
@@ -103,11 +95,9 @@ pub(super) fn build(setup: &Setup, user: u32) -> Result<Root, Refusal> {
     };
     show(&in_old(&setup.scripts), Path::new(SCRIPTS), true).map_err(refuse("mount the scripts"))?;
     if let Some(shared) = &setup.shared {
-        show(&in_old(shared), Path::new(SHARED), true)
-            .map_err(refuse("mount the shared directory"))?;
+        show(&in_old(shared), Path::new(SHARED), true).map_err(refuse("mount the shared directory"))?;
     }
-    show(&in_old(&setup.packages), Path::new(PACKAGES), true)
-        .map_err(refuse("mount the packages"))?;
+    show(&in_old(&setup.packages), Path::new(PACKAGES), true).map_err(refuse("mount the packages"))?;
     fs::create_dir_all(PACKAGE).map_err(refuse("create the package directory"))?;
 
     fs::create_dir("/proc").map_err(refuse("create /proc"))?;
@@ -115,33 +105,26 @@ pub(super) fn build(setup: &Setup, user: u32) -> Result<Root, Refusal> {
     // Refused where some of the machine's own /proc is hidden from us, as in many containers.
     let proc = mount("proc", "/proc", "proc", locked, c"").err();
     fs::create_dir("/tmp").map_err(refuse("create /tmp"))?;
-    let size =
-        std::ffi::CString::new(bounds::TMP).map_err(|error| refuse("create /tmp")(error.into()))?;
-    mount("tmpfs", "/tmp", "tmpfs", plain, size.as_c_str())
-        .map_err(|error| refuse("mount /tmp")(error.into()))?;
+    let size = std::ffi::CString::new(bounds::TMP).map_err(|error| refuse("create /tmp")(error.into()))?;
+    mount("tmpfs", "/tmp", "tmpfs", plain, size.as_c_str()).map_err(|error| refuse("mount /tmp")(error.into()))?;
 
     // Last, because one may lie below /tmp.
     for folder in &setup.interpreters {
         show(&in_old(folder), folder, true).map_err(refuse("mount Python"))?;
     }
 
-    unmount(OLD, UnmountFlags::DETACH)
-        .map_err(|error| refuse("detach the old root")(error.into()))?;
+    unmount(OLD, UnmountFlags::DETACH).map_err(|error| refuse("detach the old root")(error.into()))?;
     fs::remove_dir(OLD).map_err(refuse("detach the old root"))?;
     mount_remount("/", MountFlags::BIND | MountFlags::RDONLY | plain, c"")
         .map_err(|error| refuse("remount the root read-only")(error.into()))?;
     rustix::process::umask(umask);
-    Ok(Root {
-        node,
-        proc: proc.map(|error| error.to_string()),
-    })
+    Ok(Root { node, proc: proc.map(|error| error.to_string()) })
 }
 
 /// Shows the worker its package, and takes the folder of all packages away.
 pub(super) fn assign(package: &Path) -> Result<(), Refusal> {
     mount_package(package, Path::new(PACKAGES), Path::new(PACKAGE))?;
-    unmount(PACKAGES, UnmountFlags::DETACH)
-        .map_err(|error| Refusal::new("hide the packages", error.into()))
+    unmount(PACKAGES, UnmountFlags::DETACH).map_err(|error| Refusal::new("hide the packages", error.into()))
 }
 
 /// Covers the folder of all packages with empty places. It stays reachable only as the working directory of this process, which
@@ -152,11 +135,7 @@ pub(super) fn share() -> Result<(), Refusal> {
         let plain = MountFlags::NOSUID | MountFlags::NODEV;
         mount("tmpfs", PACKAGES, "tmpfs", plain, c"size=64k,mode=755")?;
         (0..PACKAGES_MAX).try_for_each(|number| fs::create_dir(place(number)))?;
-        Ok(mount_remount(
-            PACKAGES,
-            MountFlags::BIND | MountFlags::RDONLY | plain,
-            c"",
-        )?)
+        Ok(mount_remount(PACKAGES, MountFlags::BIND | MountFlags::RDONLY | plain, c"")?)
     };
     cover().map_err(|error| Refusal::new("hide the packages", error))
 }
@@ -175,9 +154,7 @@ fn mount_package(package: &Path, packages: &Path, to: &Path) -> Result<(), Refus
     let refuse = |error| Refusal::new(format!("mount the package {}", package.display()), error);
     let is_plain = |part| matches!(part, Component::Normal(_));
     if !package.components().all(is_plain) || package.as_os_str().is_empty() {
-        return Err(refuse(io::Error::other(
-            "the path is not inside the packages directory",
-        )));
+        return Err(refuse(io::Error::other("the path is not inside the packages directory")));
     }
     bind(&packages.join(package), to, true).map_err(refuse)
 }
@@ -224,18 +201,12 @@ fn bind(from: &Path, to: &Path, read_only: bool) -> io::Result<()> {
 /// Names of users and hosts as if there were no others, and the time zone.
 fn write_settings(user: u32) -> io::Result<()> {
     fs::create_dir_all("/etc")?;
-    fs::write(
-        "/etc/passwd",
-        format!("function:x:{user}:{user}::/tmp:/bin/sh\n"),
-    )?;
+    fs::write("/etc/passwd", format!("function:x:{user}:{user}::/tmp:/bin/sh\n"))?;
     fs::write("/etc/group", format!("function:x:{user}:\n"))?;
     fs::write("/etc/hosts", "127.0.0.1 localhost function\n")?;
     fs::write("/etc/nsswitch.conf", "hosts: files dns\n")?;
     // Without this link the zone is UTC too, but Node.js opens every file in `zoneinfo` before it formats its first date.
     symlink("/usr/share/zoneinfo/UTC", "/etc/localtime")?;
     // Names are looked up by the proxy. Here nobody answers, at once.
-    fs::write(
-        "/etc/resolv.conf",
-        "nameserver 127.0.0.1\noptions timeout:1 attempts:1\n",
-    )
+    fs::write("/etc/resolv.conf", "nameserver 127.0.0.1\noptions timeout:1 attempts:1\n")
 }

@@ -5,8 +5,8 @@
 use std::collections::BTreeMap;
 
 use seccompiler::{
-    BpfProgram, SeccompAction, SeccompCmpArgLen, SeccompCmpOp, SeccompCondition, SeccompFilter,
-    SeccompRule, sock_filter,
+    BpfProgram, SeccompAction, SeccompCmpArgLen, SeccompCmpOp, SeccompCondition, SeccompFilter, SeccompRule,
+    sock_filter,
 };
 
 /// Refused whatever their arguments are.
@@ -96,34 +96,23 @@ pub(super) fn filter(namespaces: bool) -> Result<(), String> {
 }
 
 fn programs(namespaces: bool) -> Result<Vec<BpfProgram>, seccompiler::BackendError> {
-    let mut refused: BTreeMap<i64, Vec<SeccompRule>> =
-        REFUSED.iter().map(|call| (*call, Vec::new())).collect();
+    let mut refused: BTreeMap<i64, Vec<SeccompRule>> = REFUSED.iter().map(|call| (*call, Vec::new())).collect();
     if !namespaces {
-        refused.extend(
-            REFUSED_WITHOUT_NAMESPACES
-                .iter()
-                .map(|call| (*call, Vec::new())),
-        );
+        refused.extend(REFUSED_WITHOUT_NAMESPACES.iter().map(|call| (*call, Vec::new())));
     }
     refused.insert(libc::SYS_clone, clones()?);
     refused.insert(libc::SYS_socket, sockets()?);
     refused.insert(libc::SYS_ioctl, vec![typing()?]);
     // The arguments of clone3 lie in memory, where no filter sees them. Everybody falls back to clone without it.
     let unknown = BTreeMap::from([(libc::SYS_clone3, Vec::new())]);
-    let mut programs = vec![
-        compile(refused, libc::EPERM)?,
-        compile(unknown, libc::ENOSYS)?,
-    ];
+    let mut programs = vec![compile(refused, libc::EPERM)?, compile(unknown, libc::ENOSYS)?];
     if cfg!(target_arch = "x86_64") {
         programs.push(x32());
     }
     Ok(programs)
 }
 
-fn compile(
-    calls: BTreeMap<i64, Vec<SeccompRule>>,
-    error: i32,
-) -> Result<BpfProgram, seccompiler::BackendError> {
+fn compile(calls: BTreeMap<i64, Vec<SeccompRule>>, error: i32) -> Result<BpfProgram, seccompiler::BackendError> {
     SeccompFilter::new(
         calls,
         SeccompAction::Allow,
@@ -156,31 +145,18 @@ fn clones() -> Rules {
 /// Sockets but those of Unix, IP, and rtnetlink, which tells the names of network devices. `AF_VSOCK` is the one that matters: it
 /// leads from a virtual machine to its host, past all namespaces.
 fn sockets() -> Rules {
-    let [unix, ip, ip6, netlink] = [
-        libc::AF_UNIX,
-        libc::AF_INET,
-        libc::AF_INET6,
-        libc::AF_NETLINK,
-    ]
-    .map(|family| u64::from(family.unsigned_abs()));
+    let [unix, ip, ip6, netlink] =
+        [libc::AF_UNIX, libc::AF_INET, libc::AF_INET6, libc::AF_NETLINK].map(|family| u64::from(family.unsigned_abs()));
     let is_not = |family| argument(0, SeccompCmpOp::Ne, family);
     let raw = u64::from(libc::SOCK_RAW.unsigned_abs());
     Ok(vec![
-        SeccompRule::new(vec![
-            is_not(unix)?,
-            is_not(ip)?,
-            is_not(ip6)?,
-            is_not(netlink)?,
-        ])?,
+        SeccompRule::new(vec![is_not(unix)?, is_not(ip)?, is_not(ip6)?, is_not(netlink)?])?,
         SeccompRule::new(vec![
             is_not(netlink)?,
             // The type is in the lowest bits, beside flags.
             argument(1, SeccompCmpOp::MaskedEq(0xf), raw)?,
         ])?,
-        SeccompRule::new(vec![
-            argument(0, SeccompCmpOp::Eq, netlink)?,
-            argument(2, SeccompCmpOp::Ne, 0)?,
-        ])?,
+        SeccompRule::new(vec![argument(0, SeccompCmpOp::Eq, netlink)?, argument(2, SeccompCmpOp::Ne, 0)?])?,
     ])
 }
 
@@ -190,11 +166,7 @@ fn typing() -> Result<SeccompRule, seccompiler::BackendError> {
 }
 
 /// The kernel reads 32 bits of each of these arguments: the rest must not make a difference.
-fn argument(
-    index: u8,
-    operator: SeccompCmpOp,
-    value: u64,
-) -> Result<SeccompCondition, seccompiler::BackendError> {
+fn argument(index: u8, operator: SeccompCmpOp, value: u64) -> Result<SeccompCondition, seccompiler::BackendError> {
     SeccompCondition::new(index, SeccompCmpArgLen::Dword, operator, value)
 }
 
@@ -208,12 +180,7 @@ fn x32() -> BpfProgram {
     vec![
         step(LOAD_NUMBER, 0, 0, 0),
         step(JUMP_IF_AT_LEAST, 0, 1, FIRST_X32),
-        step(
-            RETURN,
-            0,
-            0,
-            libc::SECCOMP_RET_ERRNO | libc::ENOSYS.unsigned_abs(),
-        ),
+        step(RETURN, 0, 0, libc::SECCOMP_RET_ERRNO | libc::ENOSYS.unsigned_abs()),
         step(RETURN, 0, 0, libc::SECCOMP_RET_ALLOW),
     ]
 }

@@ -31,11 +31,7 @@ impl Session<'_> {
     /// Whether only nested calls are taken.
     pub(super) fn is_full(&mut self) -> bool {
         let extra = self.waiting / WAITING_PER_EXTRA_CALL;
-        let reserved = if self.load() >= CALLS_MAX {
-            RESERVED_CALLS
-        } else {
-            0
-        };
+        let reserved = if self.load() >= CALLS_MAX { RESERVED_CALLS } else { 0 };
         self.unbegun.len() >= UNBEGUN_MAX + extra
             || self.load() + self.holds.working() >= CALLS_MAX + reserved
             || self.worker.link.recent_requests() >= RECENT_REQUESTS_MAX + extra

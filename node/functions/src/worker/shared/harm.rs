@@ -61,9 +61,7 @@ impl Session<'_> {
         if let Some(loading) = self.loading.filter(|_| !is_anyone) {
             numbers = vec![loading];
         }
-        let known = numbers
-            .into_iter()
-            .filter_map(|number| self.versions.get(number));
+        let known = numbers.into_iter().filter_map(|number| self.versions.get(number));
         let versions = known.filter(|known| known.loaded.is_some() || self.loading.is_some());
         let versions = versions.map(|known| known.version.clone()).collect();
         if std::mem::take(&mut self.is_open) {
@@ -119,11 +117,7 @@ mod tests {
             let (start, mut excess) = (Instant::now(), Excess::default());
             (1..1000).find(|turn| {
                 let now = start + Duration::from_millis(turn * every_ms);
-                excess.add(
-                    Duration::from_millis(cpu_ms),
-                    Duration::from_millis(elapsed_ms),
-                    now,
-                )
+                excess.add(Duration::from_millis(cpu_ms), Duration::from_millis(elapsed_ms), now)
             })
         };
         assert_eq!(leaves_at(1000, 1000, 60_000), Some(1));

@@ -25,9 +25,7 @@ impl Holds {
     }
 
     pub(super) fn counts(&self) -> impl Iterator<Item = (usize, HeldCounts)> {
-        self.counts
-            .iter()
-            .map(|(number, counts)| (*number, *counts))
+        self.counts.iter().map(|(number, counts)| (*number, *counts))
     }
 
     pub(super) fn len(&self) -> usize {
@@ -42,12 +40,7 @@ impl Holds {
     /// When the next work is due, which is now if any is in progress.
     pub(super) fn next_due(&self) -> Option<Instant> {
         match self.working() {
-            0 => self
-                .timers
-                .values()
-                .flat_map(HashMap::values)
-                .min()
-                .copied(),
+            0 => self.timers.values().flat_map(HashMap::values).min().copied(),
             _ => Some(Instant::now()),
         }
     }
@@ -63,13 +56,7 @@ impl Holds {
     }
 
     /// Returns whether the call was not held before.
-    pub(super) fn insert(
-        &mut self,
-        id: u32,
-        number: usize,
-        holder: Holder,
-        timer: Option<Instant>,
-    ) -> bool {
+    pub(super) fn insert(&mut self, id: u32, number: usize, holder: Holder, timer: Option<Instant>) -> bool {
         let is_new = self.remove(id).is_none();
         self.version_of.insert(id, (number, holder));
         *self.counts.entry(number).or_default().of(holder) += 1;

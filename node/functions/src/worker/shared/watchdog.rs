@@ -37,12 +37,7 @@ impl Watchdog {
         self.silence.is_some_and(|(_, checks)| checks > 0)
     }
 
-    pub(super) fn check(
-        &mut self,
-        now: Instant,
-        is_loading: bool,
-        cpu_time: impl FnOnce() -> Duration,
-    ) -> Verdict {
+    pub(super) fn check(&mut self, now: Instant, is_loading: bool, cpu_time: impl FnOnce() -> Duration) -> Verdict {
         if self.checked.is_some_and(|at| now - at < CHECK_EVERY) {
             return Verdict::Fine;
         }
@@ -70,24 +65,17 @@ mod tests {
     /// The check at which a silent worker that gets this share of a core counts as blocked.
     fn blocked_at(percent: u32, is_loading: bool) -> u32 {
         let (start, mut watchdog) = (Instant::now(), Watchdog::default());
-        assert_eq!(
-            watchdog.check(start, is_loading, || Duration::ZERO),
-            Verdict::Ping
-        );
+        assert_eq!(watchdog.check(start, is_loading, || Duration::ZERO), Verdict::Ping);
         let is_blocked = |check: &u32| {
             let elapsed = CHECK_EVERY * *check;
-            watchdog.check(start + elapsed, is_loading, || elapsed * percent / 100)
-                == Verdict::Blocked
+            watchdog.check(start + elapsed, is_loading, || elapsed * percent / 100) == Verdict::Blocked
         };
         (1..1000).find(is_blocked).unwrap()
     }
 
     #[test]
     fn a_worker_is_judged_by_the_cpu_time_that_it_gets() {
-        assert_eq!(
-            [100, 20, 0].map(|percent| blocked_at(percent, false)),
-            [5, 25, 50]
-        );
+        assert_eq!([100, 20, 0].map(|percent| blocked_at(percent, false)), [5, 25, 50]);
         assert_eq!([100, 0].map(|percent| blocked_at(percent, true)), [50, 150]);
     }
 }

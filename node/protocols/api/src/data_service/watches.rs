@@ -50,17 +50,11 @@ pub(super) struct Watches {
 
 impl Watches {
     /// Authorizes and opens a watch.
-    pub(super) async fn open(
-        &self,
-        request: Request<WatchRequest>,
-    ) -> Result<Response<Events>, Status> {
+    pub(super) async fn open(&self, request: Request<WatchRequest>) -> Result<Response<Events>, Status> {
         let env = request.get_ref().env.clone();
         let keys = self.authenticator.keys();
         let place = Place::Environment(&env);
-        let (admitted, origin) = self
-            .authenticator
-            .authorize(&request, WATCH, Action::DataRead, place)
-            .await?;
+        let (admitted, origin) = self.authenticator.authorize(&request, WATCH, Action::DataRead, place).await?;
         let request_id = origin.request_id;
         let lease = self.authenticator.lease(&admitted, Action::DataRead, &env);
         let opened = async {
@@ -68,13 +62,8 @@ impl Watches {
             let query = query_of(request.into_inner())?;
             self.realtime.stream(&admitted.caller, query).await
         };
-        let opened = opened
-            .await
-            .map_err(|failure| status_of(failure, &request_id))?;
-        let watch = Watch {
-            lease,
-            stopping: self.stopping.clone(),
-        };
+        let opened = opened.await.map_err(|failure| status_of(failure, &request_id))?;
+        let watch = Watch { lease, stopping: self.stopping.clone() };
         let (events, receiver) = mpsc::channel(1);
         let ended = tokio::spawn(watch.run(opened, events));
         let end = stream::once(async move {
@@ -108,15 +97,8 @@ struct Watch {
 
 impl Watch {
     /// Sends the result and its changes to the caller, until the watch ends or the caller disconnects.
-    async fn run(
-        self,
-        opened: ResultStream,
-        events: mpsc::Sender<WatchEvent>,
-    ) -> Result<Infallible, Failure> {
-        let ResultStream {
-            first,
-            steps: mut read,
-        } = opened;
+    async fn run(self, opened: ResultStream, events: mpsc::Sender<WatchEvent>) -> Result<Infallible, Failure> {
+        let ResultStream { first, steps: mut read } = opened;
         // Opening may have taken a while.
         self.lease.check().await?;
         for event in parts(true, &first.documents) {
@@ -171,11 +153,7 @@ fn parts(first: bool, changes: &[ResultChange]) -> impl Iterator<Item = WatchEve
         let count = fitting.count().max(1).min(changes.len());
         let (part, others) = changes.split_at(count);
         rest = (!others.is_empty()).then_some(others);
-        Some(WatchEvent {
-            first,
-            changes: part.iter().map(shown).collect(),
-            more: rest.is_some(),
-        })
+        Some(WatchEvent { first, changes: part.iter().map(shown).collect(), more: rest.is_some() })
     })
 }
 
@@ -189,9 +167,7 @@ fn shown(change: &ResultChange) -> WatchedChange {
     WatchedChange {
         kind: kind.into(),
         id: rawdoc! { "": change.id.clone() }.into_bytes().into(),
-        document: document.map_or_else(Bytes::new, |document| {
-            Bytes::copy_from_slice(document.as_bytes())
-        }),
+        document: document.map_or_else(Bytes::new, |document| Bytes::copy_from_slice(document.as_bytes())),
     }
 }
 

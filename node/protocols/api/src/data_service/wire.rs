@@ -6,9 +6,7 @@ use yunbase_base::call::{Failure, ReadLevel, Retry};
 use yunbase_base::clock::now_ms;
 use yunbase_base::error_code::ErrorCode;
 use yunbase_base::ids::{DocumentIds, document_id, with_id_first};
-use yunbase_docdb_core::op::{
-    FindOp, IndexField, IndexOptions, IndexSpec, Op, OpReply, UpdateOp, ValidationLevel,
-};
+use yunbase_docdb_core::op::{FindOp, IndexField, IndexOptions, IndexSpec, Op, OpReply, UpdateOp, ValidationLevel};
 use yunbase_protocol::proto;
 
 /// What a request asks for.
@@ -24,34 +22,16 @@ pub(super) fn decode_op(op: proto::request::Op) -> Result<DecodedOp, Failure> {
     use proto::request::Op as Wire;
     Ok(DecodedOp::Op(match op {
         Wire::OpenSession(_) => return Ok(DecodedOp::OpenSession),
-        Wire::CreateCollection(op) => Op::CreateCollection {
-            collection: op.collection,
-        },
-        Wire::DropCollection(op) => Op::DropCollection {
-            collection: op.collection,
-        },
+        Wire::CreateCollection(op) => Op::CreateCollection { collection: op.collection },
+        Wire::DropCollection(op) => Op::DropCollection { collection: op.collection },
         Wire::ListCollections(_) => Op::ListCollections,
-        Wire::Insert(op) => Op::Insert {
-            collection: op.collection,
-            documents: inserted(op.documents)?,
-        },
-        Wire::Find(op) => Op::Find {
-            collection: op.collection.clone(),
-            find: find(op)?,
-        },
-        Wire::Count(op) => Op::Count {
-            filter: document("filter", op.filter)?,
-            collection: op.collection,
-        },
-        Wire::Update(op) => Op::Update {
-            collection: op.collection.clone(),
-            update: update(op)?,
-        },
-        Wire::Remove(op) => Op::Remove {
-            filter: document("filter", op.filter)?,
-            collection: op.collection,
-            multi: op.multi,
-        },
+        Wire::Insert(op) => Op::Insert { collection: op.collection, documents: inserted(op.documents)? },
+        Wire::Find(op) => Op::Find { collection: op.collection.clone(), find: find(op)? },
+        Wire::Count(op) => Op::Count { filter: document("filter", op.filter)?, collection: op.collection },
+        Wire::Update(op) => Op::Update { collection: op.collection.clone(), update: update(op)? },
+        Wire::Remove(op) => {
+            Op::Remove { filter: document("filter", op.filter)?, collection: op.collection, multi: op.multi }
+        }
         Wire::CreateIndex(op) => create_index(op)?,
         Wire::SetValidator(op) => Op::SetValidator {
             level: match op.level() {
@@ -62,33 +42,16 @@ pub(super) fn decode_op(op: proto::request::Op) -> Result<DecodedOp, Failure> {
             schema: document("schema", op.schema)?,
             collection: op.collection,
         },
-        Wire::RenameCollection(op) => Op::RenameCollection {
-            collection: op.collection,
-            to: op.to,
-        },
-        Wire::DropIndex(op) => Op::DropIndex {
-            collection: op.collection,
-            name: op.name,
-        },
-        Wire::ListIndexes(op) => Op::ListIndexes {
-            collection: op.collection,
-        },
+        Wire::RenameCollection(op) => Op::RenameCollection { collection: op.collection, to: op.to },
+        Wire::DropIndex(op) => Op::DropIndex { collection: op.collection, name: op.name },
+        Wire::ListIndexes(op) => Op::ListIndexes { collection: op.collection },
         Wire::Aggregate(op) => Op::Aggregate {
             collection: op.collection,
-            pipeline: op
-                .pipeline
-                .into_iter()
-                .map(|stage| document("pipeline", stage))
-                .collect::<Result<_, _>>()?,
+            pipeline: op.pipeline.into_iter().map(|stage| document("pipeline", stage)).collect::<Result<_, _>>()?,
             seed: rand::random(),
         },
-        Wire::SetAccess(op) => Op::SetAccess {
-            access: document("access", op.access)?,
-            collection: op.collection,
-        },
-        Wire::GetAccess(op) => Op::GetAccess {
-            collection: op.collection,
-        },
+        Wire::SetAccess(op) => Op::SetAccess { access: document("access", op.access)?, collection: op.collection },
+        Wire::GetAccess(op) => Op::GetAccess { collection: op.collection },
         Wire::Explain(op) => {
             use proto::explain::Op as Inner;
             let inner = match op.op.ok_or_else(|| missing("explain.op"))? {
@@ -110,21 +73,14 @@ fn create_index(op: proto::CreateIndex) -> Result<Op, Failure> {
     let mut places = (0..).zip(&op.fields).filter(|(_, field)| field.geo);
     let geo = places.next().map(|(at, _)| at);
     if places.next().is_some() {
-        return Err(Failure::new(
-            ErrorCode::InvalidParam,
-            "an index may have at most one GeoJSON field",
-            Retry::Never,
-        ));
+        return Err(Failure::new(ErrorCode::InvalidParam, "an index may have at most one GeoJSON field", Retry::Never));
     }
     let index = IndexSpec {
         name: op.name,
         fields: op
             .fields
             .into_iter()
-            .map(|field| IndexField {
-                path: field.path,
-                descending: field.descending,
-            })
+            .map(|field| IndexField { path: field.path, descending: field.descending })
             .collect(),
         unique: op.unique,
     };
@@ -138,11 +94,7 @@ fn create_index(op: proto::CreateIndex) -> Result<Op, Failure> {
     Ok(if options == IndexOptions::default() {
         Op::CreateIndex { collection, index }
     } else {
-        Op::CreateIndexWith {
-            collection,
-            index,
-            options,
-        }
+        Op::CreateIndexWith { collection, index, options }
     })
 }
 
@@ -166,20 +118,12 @@ fn update(op: proto::Update) -> Result<UpdateOp, Failure> {
         multi: op.multi,
         return_document: op.return_document,
         sort: document("sort", op.sort)?,
-        upsert_id: if op.upsert {
-            document_id(now_ms())
-        } else {
-            String::new()
-        },
+        upsert_id: if op.upsert { document_id(now_ms()) } else { String::new() },
     })
 }
 
 fn missing(member: &str) -> Failure {
-    Failure::new(
-        ErrorCode::InvalidParam,
-        format!("`{member}` is missing"),
-        Retry::Never,
-    )
+    Failure::new(ErrorCode::InvalidParam, format!("`{member}` is missing"), Retry::Never)
 }
 
 /// A BSON document; absent bytes mean the empty one.
@@ -188,20 +132,14 @@ pub(crate) fn document(member: &str, bytes: Bytes) -> Result<RawDocumentBuf, Fai
         return Ok(RawDocumentBuf::new());
     }
     RawDocumentBuf::from_bytes(bytes.into()).map_err(|error| {
-        Failure::new(
-            ErrorCode::InvalidParam,
-            format!("`{member}` is not a BSON document: {error}"),
-            Retry::Never,
-        )
+        Failure::new(ErrorCode::InvalidParam, format!("`{member}` is not a BSON document: {error}"), Retry::Never)
     })
 }
 
 /// The documents of an insert, each with `_id` first. Generated ids ascend in the order of the documents.
 fn inserted(documents: Vec<Bytes>) -> Result<Vec<RawDocumentBuf>, Failure> {
-    let mut documents: Vec<RawDocumentBuf> = documents
-        .into_iter()
-        .map(|bytes| document("documents", bytes))
-        .collect::<Result<_, _>>()?;
+    let mut documents: Vec<RawDocumentBuf> =
+        documents.into_iter().map(|bytes| document("documents", bytes)).collect::<Result<_, _>>()?;
     let (mut ids, now_unix_ms) = (DocumentIds::default(), now_ms());
     for document in &mut documents {
         *document = with_id_from(std::mem::take(document), || ids.next(now_unix_ms));
@@ -247,29 +185,21 @@ pub(super) fn replied(reply: OpReply) -> proto::response::Result {
     use proto::response::Result as Wire;
     match reply {
         OpReply::Done => Wire::Done(proto::Done {}),
-        OpReply::Inserted { ids } => Wire::Inserted(proto::Inserted {
-            ids: ids.into_iter().map(bytes).collect(),
-        }),
-        OpReply::Found { documents, next } => Wire::Found(proto::Found {
-            documents: documents.into_iter().map(bytes).collect(),
-            next: next.into(),
-        }),
+        OpReply::Inserted { ids } => Wire::Inserted(proto::Inserted { ids: ids.into_iter().map(bytes).collect() }),
+        OpReply::Found { documents, next } => {
+            Wire::Found(proto::Found { documents: documents.into_iter().map(bytes).collect(), next: next.into() })
+        }
         OpReply::Counted { count } => Wire::Counted(proto::Counted { count }),
-        OpReply::Updated {
-            matched,
-            modified,
-            upserted_id,
-            document,
-        } => Wire::Updated(proto::Updated {
+        OpReply::Updated { matched, modified, upserted_id, document } => Wire::Updated(proto::Updated {
             matched,
             modified,
             upserted_id: upserted_id.map(bytes),
             document: document.map(bytes),
         }),
         OpReply::Removed { removed } => Wire::Removed(proto::Removed { removed }),
-        OpReply::Described { documents } => Wire::Described(proto::Described {
-            documents: documents.into_iter().map(bytes).collect(),
-        }),
+        OpReply::Described { documents } => {
+            Wire::Described(proto::Described { documents: documents.into_iter().map(bytes).collect() })
+        }
         OpReply::Positioned { reply, .. } => replied(*reply),
     }
 }
@@ -298,12 +228,8 @@ fn bytes(document: RawDocumentBuf) -> Bytes {
 pub(super) fn size_of(response: &proto::Response) -> usize {
     match &response.result {
         Some(proto::response::Result::Found(found)) => found.documents.iter().map(Bytes::len).sum(),
-        Some(proto::response::Result::Updated(updated)) => {
-            updated.document.as_ref().map_or(0, Bytes::len)
-        }
-        Some(proto::response::Result::Described(described)) => {
-            described.documents.iter().map(Bytes::len).sum()
-        }
+        Some(proto::response::Result::Updated(updated)) => updated.document.as_ref().map_or(0, Bytes::len),
+        Some(proto::response::Result::Described(described)) => described.documents.iter().map(Bytes::len).sum(),
         _ => 64,
     }
 }
@@ -319,9 +245,7 @@ mod tests {
         let given = with_id(rawdoc! { "_id": 5, "a": 1 });
         assert_eq!(given, rawdoc! { "_id": 5, "a": 1 });
         let made = with_id(rawdoc! { "a": 1 });
-        let Ok(Some(RawBsonRef::String(id))) = made.get("_id") else {
-            panic!("an id of text")
-        };
+        let Ok(Some(RawBsonRef::String(id))) = made.get("_id") else { panic!("an id of text") };
         assert_eq!(id.len(), 32);
         assert_eq!(made.iter().count(), 2);
     }
@@ -341,23 +265,16 @@ mod tests {
     #[test]
     fn a_limit_of_zero_is_no_limit() {
         for (limit, expected) in [(Some(0), None), (None, None), (Some(1), Some(1))] {
-            let op = proto::Find {
-                limit,
-                ..proto::Find::default()
-            };
+            let op = proto::Find { limit, ..proto::Find::default() };
             assert_eq!(find(op).unwrap().limit, expected);
         }
     }
 
     #[test]
     fn what_is_not_bson_is_refused_by_name() {
-        let wire = proto::request::Op::Count(proto::Count {
-            collection: "c".into(),
-            filter: Bytes::from_static(b"junk!"),
-        });
-        let Err(failure) = decode_op(wire) else {
-            panic!("refused")
-        };
+        let wire =
+            proto::request::Op::Count(proto::Count { collection: "c".into(), filter: Bytes::from_static(b"junk!") });
+        let Err(failure) = decode_op(wire) else { panic!("refused") };
         assert!(failure.message.contains("filter"), "{failure}");
     }
 }

@@ -9,10 +9,7 @@ use super::DoctorService;
 use crate::failed_indexes::collections;
 
 pub(super) async fn check(doctor: &DoctorService, env: &str) -> Result<Vec<Issue>, Failure> {
-    let scope = Scope {
-        env: env.to_owned(),
-        request_id: "doctor".to_owned(),
-    };
+    let scope = Scope { env: env.to_owned(), request_id: "doctor".to_owned() };
     let collections = collections(&doctor.environments, &scope).await?;
     let mut issues = Vec::new();
     for collection in &collections {

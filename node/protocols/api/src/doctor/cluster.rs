@@ -54,36 +54,23 @@ pub(super) async fn of_secrets(
     let mut issues = Vec::new();
     if map.active_master_key().is_none() {
         let problem = match reports.values().any(|report| report.master_key.is_some()) {
-            true => {
-                "secrets are stored unencrypted, because not all nodes have the same master key"
-            }
+            true => "secrets are stored unencrypted, because not all nodes have the same master key",
             false => "secrets are stored unencrypted",
         };
-        let fix =
-            "set master_key_file on every node to a copy of one file with 32 or more random bytes";
+        let fix = "set master_key_file on every node to a copy of one file with 32 or more random bytes";
         issues.push(Issue::new("no_master_key", problem, fix));
     }
     let known = map.get();
-    for key in known
-        .keys
-        .values()
-        .filter(|key| key.secret.len() < SECRET_BYTES_MIN)
-    {
+    for key in known.keys.values().filter(|key| key.secret.len() < SECRET_BYTES_MIN) {
         let id = &key.id;
-        let problem =
-            format!("the secret of key {id} has fewer than {SECRET_BYTES_MIN} characters");
+        let problem = format!("the secret of key {id} has fewer than {SECRET_BYTES_MIN} characters");
         let fix = format!("replace it: run `yunbase key create`, then `yunbase key delete {id}`");
         issues.push(Issue::new("weak_key", problem, fix).about(id));
     }
     let since_ms = join_tokens::permanent(store).await?.created_at_ms;
     let removed = doc! { "removed_at_ms": { "$gt": since_ms } };
-    if !store
-        .kept::<RemovedNode>(REMOVED_NODES, removed)
-        .await?
-        .is_empty()
-    {
-        let problem =
-            "a removed node may still have the permanent join token, and could join again";
+    if !store.kept::<RemovedNode>(REMOVED_NODES, removed).await?.is_empty() {
+        let problem = "a removed node may still have the permanent join token, and could join again";
         let fix = format!("run `yunbase cluster token revoke {PERMANENT}`");
         issues.push(Issue::new("stale_join_token", problem, fix));
     }
@@ -92,18 +79,9 @@ pub(super) async fn of_secrets(
 
 /// Reports an upgrade that all nodes have, but that has not been finalized.
 pub(super) fn of_levels(map: &SharedMap, reports: &BTreeMap<u64, NodeReport>) -> Option<Issue> {
-    let (level, available) = (
-        map.lifecycle().level(),
-        reports.values().map(|report| report.level).min()?,
-    );
+    let (level, available) = (map.lifecycle().level(), reports.values().map(|report| report.level).min()?);
     (level < available).then(|| {
-        let problem = format!(
-            "all nodes support feature level {available}, but the cluster is at level {level}"
-        );
-        Issue::new(
-            "upgrade_unfinalized",
-            problem,
-            "run `yunbase cluster upgrade finalize`",
-        )
+        let problem = format!("all nodes support feature level {available}, but the cluster is at level {level}");
+        Issue::new("upgrade_unfinalized", problem, "run `yunbase cluster upgrade finalize`")
     })
 }

@@ -31,11 +31,8 @@ async fn echo(parts: Parts) -> Response {
     let sent_host = head::text(&parts.headers, SENT_HOST).unwrap_or_default();
     let is_kept = sent_host.eq_ignore_ascii_case(head::host(&parts));
     let nonce = rand::random::<u64>().to_string();
-    let headers = [
-        (NONCE, nonce.as_str()),
-        (HOST, if is_kept { "kept" } else { "changed" }),
-        (ADDRESS, address(&parts)),
-    ];
+    let headers =
+        [(NONCE, nonce.as_str()), (HOST, if is_kept { "kept" } else { "changed" }), (ADDRESS, address(&parts))];
     (headers, "ok\n").into_response()
 }
 

@@ -22,51 +22,21 @@ use yunbase_cluster::personal_data::Erasure;
 
 /// A setting, its unsafe value, the name of the check, and the problem.
 const UNSAFE_VALUES: [(&str, &str, &str, &str); 6] = [
-    (
-        names::ANONYMOUS,
-        "true",
-        "anonymous_sign_in",
-        "anybody can sign in anonymously",
-    ),
-    (
-        names::SIGN_UP,
-        "true",
-        "open_sign_up",
-        "anybody can create an account",
-    ),
-    (
-        INVOKE_DEFAULT,
-        "true",
-        "open_functions",
-        "anybody can call every function",
-    ),
-    (
-        INVOKE_TRIGGERED,
-        "true",
-        "open_triggered_functions",
-        "apps can call functions that timers and changes trigger",
-    ),
-    (
-        names::UNSIGNED_URLS,
-        "true",
-        "unsigned_file_urls",
-        "files that all users may read are also served to strangers",
-    ),
-    (
-        names::USER_BYTES,
-        UNLIMITED,
-        "no_user_quota",
-        "a single user can fill the disks",
-    ),
+    (names::ANONYMOUS, "true", "anonymous_sign_in", "anybody can sign in anonymously"),
+    (names::SIGN_UP, "true", "open_sign_up", "anybody can create an account"),
+    (INVOKE_DEFAULT, "true", "open_functions", "anybody can call every function"),
+    (INVOKE_TRIGGERED, "true", "open_triggered_functions", "apps can call functions that timers and changes trigger"),
+    (names::UNSIGNED_URLS, "true", "unsigned_file_urls", "files that all users may read are also served to strangers"),
+    (names::USER_BYTES, UNLIMITED, "no_user_quota", "a single user can fill the disks"),
 ];
 
 /// Reports what is open only by default, because an override is a decision of the operator. It also reports a pause, which
 /// a restore sets by itself.
 pub(super) fn of_policy(env: &str, policy: &Policy) -> Vec<Issue> {
     let production = Preset::Production.as_str();
-    let open = UNSAFE_VALUES.iter().filter(|(setting, value, ..)| {
-        policy.value(setting) == *value && !policy.overrides().contains_key(*setting)
-    });
+    let open = UNSAFE_VALUES
+        .iter()
+        .filter(|(setting, value, ..)| policy.value(setting) == *value && !policy.overrides().contains_key(*setting));
     let issues = open.map(|(setting, value, check, problem)| {
         let fix = format!(
             "run `yunbase policy preset {production} --env {env}`; if this is intended, run `yunbase policy set {setting}={value} --env {env}`"
@@ -74,12 +44,15 @@ pub(super) fn of_policy(env: &str, policy: &Policy) -> Vec<Issue> {
         Issue::new(check, *problem, fix).about(*setting)
     });
     let paused = (!policy.allows(names::TRIGGERS)).then(|| {
-        let fix = format!("run `yunbase policy set triggers=true --env {env}`, or delete the environment if it is a copy");
-        Issue::new("triggers_paused", "timers, triggers, payment notices and TTL expiry are paused", fix).about(names::TRIGGERS)
+        let fix =
+            format!("run `yunbase policy set triggers=true --env {env}`, or delete the environment if it is a copy");
+        Issue::new("triggers_paused", "timers, triggers, payment notices and TTL expiry are paused", fix)
+            .about(names::TRIGGERS)
     });
     let isolated = (!policy.allows(names::OUTSIDE_CALLS)).then(|| {
         let problem = "`outside_calls` is off, so payments, refunds and messages fail";
-        let fix = format!("unless this is a copy or a rehearsal, run `yunbase policy set outside_calls=true --env {env}`");
+        let fix =
+            format!("unless this is a copy or a rehearsal, run `yunbase policy set outside_calls=true --env {env}`");
         Issue::new("outside_calls_paused", problem, fix).about(names::OUTSIDE_CALLS)
     });
     issues.chain(paused).chain(isolated).collect()
@@ -91,12 +64,8 @@ pub(super) async fn of_browser_keys(
     keys: &dyn KeyDirectory,
     env: &str,
 ) -> Result<Vec<Issue>, Failure> {
-    let scope = Scope {
-        env: env.to_owned(),
-        request_id: "doctor".to_owned(),
-    };
-    let seen =
-        store.page::<bson::Document>(&scope, BROWSER_KEYS, bson::doc! {}, &[], Vec::new(), 1000);
+    let scope = Scope { env: env.to_owned(), request_id: "doctor".to_owned() };
+    let seen = store.page::<bson::Document>(&scope, BROWSER_KEYS, bson::doc! {}, &[], Vec::new(), 1000);
     let issues = seen.await?.records.into_iter().filter_map(|record| {
         let (id, origin) = (keys.find(record.get_str("_id").ok()?)?.id, record.get_str("origin").ok()?);
         let problem = format!("a page of {origin} has sent the secret key {id}, so its visitors may have administrator rights");
@@ -108,10 +77,7 @@ pub(super) async fn of_browser_keys(
 
 /// Reports the erasures of users that have begun and not ended.
 pub(super) async fn of_erasures(store: &SystemStore, env: &str) -> Result<Vec<Issue>, Failure> {
-    let scope = Scope {
-        env: env.to_owned(),
-        request_id: "doctor".to_owned(),
-    };
+    let scope = Scope { env: env.to_owned(), request_id: "doctor".to_owned() };
     let filter = bson::doc! { "is_done": false };
     let unfinished = store.page::<Erasure>(&scope, ERASURES, filter, &[], Vec::new(), 100);
     let issues = unfinished.await?.records.into_iter().filter_map(|erasure| {
@@ -122,9 +88,7 @@ pub(super) async fn of_erasures(store: &SystemStore, env: &str) -> Result<Vec<Is
             command.push_str(" --keep ");
             command.push_str(collection);
         }
-        let problem = format!(
-            "the erasure of user {user} has not finished, so some of the user's data remains"
-        );
+        let problem = format!("the erasure of user {user} has not finished, so some of the user's data remains");
         let fix = format!("unless it is still running, run `{command} --env {env} --yes`");
         Some(Issue::new("erasure_unfinished", problem, fix).about(user.clone()))
     });
@@ -147,20 +111,12 @@ fn admits_anonymous_users(rule: &Expression) -> bool {
         fetched: &Fetched::new(),
     };
     // A rule that tests the written values restricts what can be changed.
-    !rule.source.contains("request.data")
-        && matches!(fold::fold(rule, &scope), Ok(Condition::Always))
+    !rule.source.contains("request.data") && matches!(fold::fold(rule, &scope), Ok(Condition::Always))
 }
 
 /// Reports the collections in which every user may change or delete the documents of others.
-pub(super) async fn of_rules(
-    store: &SystemStore,
-    env: &str,
-    policy: &Policy,
-) -> Result<Vec<Issue>, Failure> {
-    let scope = Scope {
-        env: env.to_owned(),
-        request_id: "doctor".to_owned(),
-    };
+pub(super) async fn of_rules(store: &SystemStore, env: &str, policy: &Policy) -> Result<Vec<Issue>, Failure> {
+    let scope = Scope { env: env.to_owned(), request_id: "doctor".to_owned() };
     let described = async |op| match store.run(&scope, op).await? {
         OpReply::Described { documents } => Ok::<Vec<RawDocumentBuf>, Failure>(documents),
         _ => Err(unexpected()),
@@ -173,18 +129,13 @@ pub(super) async fn of_rules(
         }
         let collection = name.to_owned();
         let access = described(Op::GetAccess { collection }).await?.pop();
-        let rules =
-            access.and_then(|access| Rules::parse(access.get_document("access").ok()?).ok());
+        let rules = access.and_then(|access| Rules::parse(access.get_document("access").ok()?).ok());
         let is_open = |rules: Rules| {
             let actions = [Action::Update, Action::Delete];
-            actions
-                .iter()
-                .any(|action| match rules.permission(*action) {
-                    Permission::When(rule) => {
-                        policy.allows(names::ANONYMOUS) && admits_anonymous_users(rule)
-                    }
-                    permission => permission == Permission::Everyone,
-                })
+            actions.iter().any(|action| match rules.permission(*action) {
+                Permission::When(rule) => policy.allows(names::ANONYMOUS) && admits_anonymous_users(rule),
+                permission => permission == Permission::Everyone,
+            })
         };
         if rules.is_some_and(is_open) {
             let problem = format!("every user can change or delete everything in `{name}`");
@@ -211,11 +162,7 @@ mod tests {
         let mut policy = Policy::default();
         assert_eq!(of_policy(ENV, &policy).len(), UNSAFE_VALUES.len());
         policy.set(names::SIGN_UP, "true").unwrap();
-        assert!(
-            of_policy(ENV, &policy)
-                .iter()
-                .all(|issue| issue.check != "open_sign_up")
-        );
+        assert!(of_policy(ENV, &policy).iter().all(|issue| issue.check != "open_sign_up"));
         policy.preset = Preset::Production;
         assert_eq!(of_policy(ENV, &policy), []);
     }
@@ -224,10 +171,7 @@ mod tests {
     async fn an_unfinished_erasure_is_reported_with_its_command() {
         let layouts = Arc::new(|_: &str| Layout::default());
         let store = SystemStore::new(Fixture::new(), Duration::from_secs(5), layouts);
-        let scope = Scope {
-            env: ENV.to_owned(),
-            request_id: String::new(),
-        };
+        let scope = Scope { env: ENV.to_owned(), request_id: String::new() };
         for (uid, is_done) in [("ann", true), ("bea", false)] {
             let mut erasure = Erasure::default();
             (erasure.id, erasure.is_done) = (uid.to_owned(), is_done);
@@ -247,10 +191,7 @@ mod tests {
     async fn rules_that_let_everybody_write_are_reported() {
         let layouts = Arc::new(|_: &str| Layout::default());
         let store = SystemStore::new(Fixture::new(), Duration::from_secs(5), layouts);
-        let scope = Scope {
-            env: ENV.to_owned(),
-            request_id: String::new(),
-        };
+        let scope = Scope { env: ENV.to_owned(), request_id: String::new() };
         for (name, rule) in [
             ("open", rawdoc! { "write": true }),
             ("signed", rawdoc! { "write": "auth != null" }),
@@ -260,8 +201,7 @@ mod tests {
             let collection = name.to_owned();
             let created = store.run(&scope, Op::CreateCollection { collection });
             created.await.unwrap();
-            let (collection, access) =
-                (name.to_owned(), rawdoc! { "mode": "CUSTOM", "rule": rule });
+            let (collection, access) = (name.to_owned(), rawdoc! { "mode": "CUSTOM", "rule": rule });
             let set = store.run(&scope, Op::SetAccess { collection, access });
             set.await.unwrap();
         }

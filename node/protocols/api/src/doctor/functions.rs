@@ -16,10 +16,7 @@ use super::DoctorService;
 const SENDERS: &str = "_sys.code_senders";
 
 pub(super) async fn check(doctor: &DoctorService, env: &str, policy: &Policy) -> Vec<Issue> {
-    let scope = Scope {
-        env: env.to_owned(),
-        request_id: "doctor".to_owned(),
-    };
+    let scope = Scope { env: env.to_owned(), request_id: "doctor".to_owned() };
     let checked = issues(doctor, &scope, policy).await;
     checked.unwrap_or_else(|failure| {
         let problem = format!("the functions could not be checked: {failure}");
@@ -28,16 +25,12 @@ pub(super) async fn check(doctor: &DoctorService, env: &str, policy: &Policy) ->
 }
 
 /// A rule of its own shows that the operator has chosen the callers of a function, but not that they may forge notices.
-async fn issues(
-    doctor: &DoctorService,
-    scope: &Scope,
-    policy: &Policy,
-) -> Result<Vec<Issue>, Failure> {
+async fn issues(doctor: &DoctorService, scope: &Scope, policy: &Policy) -> Result<Vec<Issue>, Failure> {
     let env = &scope.env;
     let others = users_without_openid(doctor, scope, policy).await?;
     let users = [&others[..], &[LoginType::Wechat]].concat();
     let mut issues = Vec::new();
-    for exposure in (doctor.functions.exposures(scope, !others.is_empty())).await? {
+    for exposure in doctor.functions.exposures(scope, !others.is_empty()).await? {
         let name = &exposure.function;
         let (setting, rule) = policy.invoke_rule(name, exposure.is_triggered);
         if let Some(library) = &exposure.context_loser {
@@ -47,11 +40,7 @@ async fn issues(
             continue;
         }
         // An invoke rule does not settle these two, because it does not apply to nested calls.
-        issues.extend(
-            exposure
-                .is_undeclared_receiver
-                .then(|| of_undeclared_receiver(name)),
-        );
+        issues.extend(exposure.is_undeclared_receiver.then(|| of_undeclared_receiver(name)));
         issues.extend(exposure.is_open_by_mention.then(|| of_mention(name)));
         let is_indirect = exposure.serves_callback || !exposure.relays_to.is_empty();
         if is_indirect && doctor.enforcer.admits_any(scope, rule, &users).await? {
@@ -64,10 +53,7 @@ async fn issues(
             && doctor.enforcer.admits_any(scope, rule, &users).await?
         {
             issues.push(of_handler(env, name, handler));
-        } else if is_default
-            && exposure.reads_openid
-            && doctor.enforcer.admits_any(scope, rule, &others).await?
-        {
+        } else if is_default && exposure.reads_openid && doctor.enforcer.admits_any(scope, rule, &others).await? {
             issues.push(of_openid_reader(env, name));
         }
     }
@@ -91,9 +77,7 @@ async fn users_without_openid(
         types.push(LoginType::Anonymous);
     }
     let user_names = rawdoc! { "_id": { "$gte": "name:", "$lt": "name;" } };
-    if policy.allows(names::PASSWORD)
-        && (policy.allows(names::SIGN_UP) || has(IDENTITIES, user_names).await?)
-    {
+    if policy.allows(names::PASSWORD) && (policy.allows(names::SIGN_UP) || has(IDENTITIES, user_names).await?) {
         types.push(LoginType::Username);
     }
     if policy.allows(names::CUSTOM) && has(TICKET_KEYS, rawdoc! {}).await? {
@@ -115,12 +99,8 @@ async fn has_record(
     collection: &str,
     filter: RawDocumentBuf,
 ) -> Result<bool, Failure> {
-    let find = FindOp {
-        filter,
-        limit: Some(1),
-        ..FindOp::default()
-    };
-    let found = (doctor.environments).find(scope, collection, find, ReadLevel::Linearizable);
+    let find = FindOp { filter, limit: Some(1), ..FindOp::default() };
+    let found = doctor.environments.find(scope, collection, find, ReadLevel::Linearizable);
     Ok(!found.await?.0.is_empty())
 }
 
@@ -141,20 +121,14 @@ fn of_handler(env: &str, name: &str, handler: Handler) -> Issue {
             ),
         ),
         Handler::Push => ("push_handler_open", "push handler", declare("wx_push")),
-        Handler::Payment => (
-            "pay_callback_open",
-            "payment callback",
-            declare("wx_paycallback"),
-        ),
+        Handler::Payment => ("pay_callback_open", "payment callback", declare("wx_paycallback")),
     };
     let problem = format!("users can call the {role} `{name}` with a forged event");
     Issue::new(check, problem, fix).about(name)
 }
 
 fn of_undeclared_receiver(name: &str) -> Issue {
-    let problem = format!(
-        "a payment notice or a pushed message has reached `{name}`, which users can call too"
-    );
+    let problem = format!("a payment notice or a pushed message has reached `{name}`, which users can call too");
     let fix = format!(
         "list the function that calls it as its `callers` in yunbase.json, and deploy; add \"{USERS}\" only if it is safe for any user to call it"
     );
@@ -166,9 +140,7 @@ fn of_mention(name: &str) -> Issue {
         "`{name}` receives WeChat's events, and is open to users only since its code mentions SOURCE, which does not show that it checks it"
     );
     let line = declaration(name, [WECHAT]);
-    let fix = format!(
-        "put {line} into `functions` of yunbase.json, with \"{USERS}\" if pages call it, and deploy"
-    );
+    let fix = format!("put {line} into `functions` of yunbase.json, with \"{USERS}\" if pages call it, and deploy");
     Issue::new("source_only_mentioned", problem, fix).about(name)
 }
 
@@ -181,9 +153,8 @@ fn of_callee(env: &str, name: &str) -> Issue {
 }
 
 fn of_relay(name: &str, handler: &str) -> Issue {
-    let problem = format!(
-        "function `{name}` may pass a user's event to `{handler}`, which takes it for one from WeChat"
-    );
+    let problem =
+        format!("function `{name}` may pass a user's event to `{handler}`, which takes it for one from WeChat");
     let fix = format!(
         "put {} into `functions` of yunbase.json, with its other callers, and deploy",
         declaration(handler, [WECHAT])
@@ -200,9 +171,8 @@ fn of_openid_reader(env: &str, name: &str) -> Issue {
 }
 
 fn of_context_loser(name: &str, library: &str) -> Issue {
-    let problem = format!(
-        "function `{name}` can run as the wrong user, because `{library}` mixes up calls that overlap"
-    );
+    let problem =
+        format!("function `{name}` can run as the wrong user, because `{library}` mixes up calls that overlap");
     Issue::new("concurrency_unsafe", problem, "set its `concurrency` to 1").about(name)
 }
 
@@ -218,9 +188,8 @@ fn of_timer(ahead: &TimerAhead) -> Issue {
     let (name, timer) = (&ahead.function, &ahead.timer);
     let due = bson::DateTime::from_millis(ahead.due_ms);
     let due = due.try_to_rfc3339_string().unwrap_or_default();
-    let problem = format!(
-        "timer `{timer}` of function `{name}` does not run before {due}, because the clock was ahead"
-    );
+    let problem =
+        format!("timer `{timer}` of function `{name}` does not run before {due}, because the clock was ahead");
     let fix = "check the clock, then deploy the function again";
     Issue::new("timer_ahead", problem, fix).about(name)
 }

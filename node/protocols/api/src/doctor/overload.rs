@@ -17,10 +17,8 @@ const HOUR_MS: i64 = 3_600_000;
 
 pub(super) async fn check(doctor: &DoctorService, access: &Access) -> Vec<Finding> {
     let map = doctor.map.get();
-    let is_shown = |env: &str| {
-        map.environments.contains_key(env)
-            && access.allows(Action::SchemaView, Place::Environment(env))
-    };
+    let is_shown =
+        |env: &str| map.environments.contains_key(env) && access.allows(Action::SchemaView, Place::Environment(env));
     let (mut findings, mut settings) = (Vec::new(), BTreeSet::new());
     let held = doctor.functions.held().list();
     for (env, name, holder) in held.iter().filter(|(env, ..)| is_shown(env)) {
@@ -37,9 +35,7 @@ pub(super) async fn check(doctor: &DoctorService, access: &Access) -> Vec<Findin
             Issue::new("node_overloaded", problem, "add cores or nodes")
         } else if is_shown(env) && !held.iter().any(|one| one.0 == env && one.1 == name) {
             settings.insert((env.to_owned(), SHARED_WORKERS));
-            let problem = format!(
-                "the function `{name}` got more calls than it could serve within the last hour"
-            );
+            let problem = format!("the function `{name}` got more calls than it could serve within the last hour");
             let fix = "make it faster, or add nodes";
             Issue::new("function_overloaded", problem, fix).about(name)
         } else {

@@ -7,11 +7,7 @@ use yunbase_wechat::Result;
 pub(super) fn check(env: &str, status: Result<PayStatus>) -> Vec<Issue> {
     match status {
         Ok(status) => of_status(env, &status),
-        Err(error) => vec![Issue::new(
-            "pay_unknown",
-            format!("the payments could not be checked: {error}"),
-            "retry",
-        )],
+        Err(error) => vec![Issue::new("pay_unknown", format!("the payments could not be checked: {error}"), "retry")],
     }
 }
 
@@ -19,10 +15,7 @@ fn of_status(env: &str, status: &PayStatus) -> Vec<Issue> {
     let counts = [
         (
             "pay_undelivered",
-            status.late_notices
-                + status
-                    .abandoned_notices
-                    .saturating_sub(status.undone_notices),
+            status.late_notices + status.abandoned_notices.saturating_sub(status.undone_notices),
             "payment notices have not been accepted by their function",
             "notices",
             "; repair a failing function, --retry or --discard a held payment after checking its refunds, and for a shipping reminder report the shipment and add a route",
@@ -36,11 +29,7 @@ fn of_status(env: &str, status: &PayStatus) -> Vec<Issue> {
         ),
         (
             "pay_lookups",
-            if status.paused {
-                0
-            } else {
-                status.overdue_lookups.max(status.failing_lookups)
-            },
+            if status.paused { 0 } else { status.overdue_lookups.max(status.failing_lookups) },
             "orders cannot be looked up at WeChat Pay",
             "orders",
             "",
@@ -52,13 +41,8 @@ fn of_status(env: &str, status: &PayStatus) -> Vec<Issue> {
         Issue::new(check, format!("{count} {problem}"), fix).about(count.to_string())
     });
     let url = Some(&status.notify_url_warning).filter(|warning| !warning.is_empty());
-    let url = url.map(|warning| {
-        Issue::new(
-            "pay_notify_url",
-            warning,
-            "set public_url to a public HTTPS address on every node",
-        )
-    });
+    let url = url
+        .map(|warning| Issue::new("pay_notify_url", warning, "set public_url to a public HTTPS address on every node"));
     let count = status.undone_notices;
     let undone = (count > 0).then(|| {
         Issue::new(

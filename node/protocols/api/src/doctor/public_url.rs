@@ -34,9 +34,7 @@ pub(super) async fn check(url: Option<&str>, has_certificate: bool) -> Vec<Issue
         Ok(issues) => issues,
         Err(error) if has_certificate && is_about_certificate(&error) => Vec::new(),
         Err(error) => {
-            let problem = format!(
-                "the node cannot reach itself at {url}, so the proxy was not tested: {error}"
-            );
+            let problem = format!("the node cannot reach itself at {url}, so the proxy was not tested: {error}");
             let fix = "check public_url, its DNS record, its certificate, the firewall and the proxy's proxy_pass; if this machine cannot connect to its own public address, add the domain to /etc/hosts";
             vec![Issue::new("public_url_unreachable", problem, fix).about(url)]
         }
@@ -44,9 +42,7 @@ pub(super) async fn check(url: Option<&str>, has_certificate: bool) -> Vec<Issue
 }
 
 fn is_about_certificate(error: &io::Error) -> bool {
-    let cause = error
-        .get_ref()
-        .and_then(|cause| cause.downcast_ref::<rustls::Error>());
+    let cause = error.get_ref().and_then(|cause| cause.downcast_ref::<rustls::Error>());
     matches!(cause, Some(rustls::Error::InvalidCertificate(_)))
 }
 
@@ -56,9 +52,7 @@ async fn issues(url: &str) -> io::Result<Vec<Issue>> {
     let echo = site.request("GET", &path, "").await?;
     if echo.header(NONCE).is_none() {
         let status = echo.status;
-        return Err(io::Error::other(format!(
-            "another server answered with HTTP {status}"
-        )));
+        return Err(io::Error::other(format!("another server answered with HTTP {status}")));
     }
     let image = path.replacen('?', ".png?", 1);
     let (socket, refused_mib, is_cached, is_image_cached) = tokio::join!(
@@ -133,8 +127,7 @@ impl Head {
     }
 
     fn forbids_storing(&self) -> bool {
-        (self.headers.iter())
-            .any(|(key, value)| key == "cache-control" && value.contains("no-store"))
+        self.headers.iter().any(|(key, value)| key == "cache-control" && value.contains("no-store"))
     }
 }
 
@@ -148,11 +141,8 @@ impl Site {
         let mut tls = None;
         if is_https {
             // This reads the system's certificates from disk.
-            let config =
-                tokio::task::spawn_blocking(yunbase_net::tls::public_client_config).await?;
-            tls = Some(TlsConnector::from(Arc::new(
-                config.map_err(io::Error::other)?,
-            )));
+            let config = tokio::task::spawn_blocking(yunbase_net::tls::public_client_config).await?;
+            tls = Some(TlsConnector::from(Arc::new(config.map_err(io::Error::other)?)));
         }
         Ok(Self {
             name: name.trim_matches(['[', ']']).to_owned(),
@@ -177,10 +167,7 @@ impl Site {
     }
 
     async fn is_cached(&self, path: &str) -> bool {
-        let (first, second) = (
-            self.request("GET", path, "").await,
-            self.request("GET", path, "").await,
-        );
+        let (first, second) = (self.request("GET", path, "").await, self.request("GET", path, "").await);
         let (Ok(first), Ok(second)) = (first, second) else {
             return false;
         };
@@ -197,9 +184,7 @@ impl Site {
         );
         match tokio::time::timeout(REQUEST_TIMEOUT, Box::pin(self.exchange(request))).await {
             Ok(head) => head,
-            Err(_) => Err(io::Error::other(format!(
-                "no response within {REQUEST_TIMEOUT:?}"
-            ))),
+            Err(_) => Err(io::Error::other(format!("no response within {REQUEST_TIMEOUT:?}"))),
         }
     }
 
@@ -217,8 +202,7 @@ impl Site {
         let mut reader = BufReader::new(socket.take(HEAD_BYTES_MAX));
         let mut line = Vec::new();
         reader.read_until(b'\n', &mut line).await?;
-        let status =
-            status_of(&line).ok_or_else(|| io::Error::other("the response is not HTTP"))?;
+        let status = status_of(&line).ok_or_else(|| io::Error::other("the response is not HTTP"))?;
         let mut headers = Vec::new();
         loop {
             line.clear();

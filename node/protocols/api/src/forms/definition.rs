@@ -61,15 +61,8 @@ pub(super) enum Kind {
 }
 
 impl Kind {
-    const ALL: [Self; 7] = [
-        Self::Text,
-        Self::LongText,
-        Self::Number,
-        Self::Boolean,
-        Self::Date,
-        Self::Choice,
-        Self::Image,
-    ];
+    const ALL: [Self; 7] =
+        [Self::Text, Self::LongText, Self::Number, Self::Boolean, Self::Date, Self::Choice, Self::Image];
 
     fn name(self) -> &'static str {
         match self {
@@ -86,9 +79,7 @@ impl Kind {
 
 fn short(what: &str, text: &str) -> Result<String, String> {
     if text.chars().count() > NAME_CHARS_MAX || text.contains(char::is_control) {
-        return Err(format!(
-            "{what} must be one line of at most {NAME_CHARS_MAX} characters"
-        ));
+        return Err(format!("{what} must be one line of at most {NAME_CHARS_MAX} characters"));
     }
     Ok(text.to_owned())
 }
@@ -100,16 +91,10 @@ impl Form {
             return Err("a form needs the name of one of the app's collections".to_owned());
         }
         if !(1..=FIELDS_MAX).contains(&given.fields.len()) {
-            return Err(format!(
-                "the form has {} fields; give it 1 to {FIELDS_MAX}",
-                given.fields.len()
-            ));
+            return Err(format!("the form has {} fields; give it 1 to {FIELDS_MAX}", given.fields.len()));
         }
         if given.editors.len() > EDITORS_MAX {
-            return Err(format!(
-                "the form has {} editors; name at most {EDITORS_MAX}",
-                given.editors.len()
-            ));
+            return Err(format!("the form has {} editors; name at most {EDITORS_MAX}", given.editors.len()));
         }
         let mut fields: Vec<Field> = Vec::new();
         for field in &given.fields {
@@ -138,9 +123,8 @@ impl Form {
             kind: field.kind.name().to_owned(),
             required: field.required,
             choices: field.choices.clone(),
-            choice_labels: (!field.choice_labels.is_empty()).then(|| proto::FormChoiceLabels {
-                by_choice: field.choice_labels.iter().cloned().collect(),
-            }),
+            choice_labels: (!field.choice_labels.is_empty())
+                .then(|| proto::FormChoiceLabels { by_choice: field.choice_labels.iter().cloned().collect() }),
             mismatch: None,
         };
         proto::Form {
@@ -148,11 +132,7 @@ impl Form {
             collection: self.collection.clone(),
             title: self.title.clone(),
             fields: self.fields.iter().map(field).collect(),
-            editors: self
-                .editors
-                .iter()
-                .map(|editor| editor.name.clone())
-                .collect(),
+            editors: self.editors.iter().map(|editor| editor.name.clone()).collect(),
             can_add: self.can_add,
             can_remove: self.can_remove,
         }
@@ -164,20 +144,12 @@ impl Form {
     }
 
     /// Checks the changes to a document. `images` names the fields that get a new picture.
-    pub(super) fn check_values(
-        &self,
-        values: &Document,
-        images: &[&str],
-        is_new: bool,
-    ) -> Result<(), String> {
+    pub(super) fn check_values(&self, values: &Document, images: &[&str], is_new: bool) -> Result<(), String> {
         for (name, value) in values {
             self.field(name)?.check(value)?;
         }
         if images.len() > PICTURES_MAX {
-            return Err(format!(
-                "the request has {} pictures; save at most {PICTURES_MAX} at a time",
-                images.len()
-            ));
+            return Err(format!("the request has {} pictures; save at most {PICTURES_MAX} at a time", images.len()));
         }
         for name in images {
             if self.field(name)?.kind != Kind::Image || values.get(name) == Some(&Bson::Null) {
@@ -186,15 +158,9 @@ impl Form {
                 ));
             }
         }
-        let is_absent = |field: &&Field| {
-            !values.contains_key(&field.name) && !images.contains(&field.name.as_str())
-        };
+        let is_absent = |field: &&Field| !values.contains_key(&field.name) && !images.contains(&field.name.as_str());
         match is_new {
-            true => self
-                .fields
-                .iter()
-                .filter(is_absent)
-                .try_for_each(|field| field.check(&Bson::Null)),
+            true => self.fields.iter().filter(is_absent).try_for_each(|field| field.check(&Bson::Null)),
             false => Ok(()),
         }
     }
@@ -214,29 +180,19 @@ impl Field {
 
     fn checked(given: &proto::FormField) -> Result<Self, String> {
         let name = short("the name of a field", &given.name)?;
-        if ["", "_id", "_openid"].contains(&name.as_str())
-            || name.contains('.')
-            || name.starts_with('$')
-        {
+        if ["", "_id", "_openid"].contains(&name.as_str()) || name.contains('.') || name.starts_with('$') {
             return Err(format!(
                 "a form cannot have the field `{name}`; use a top-level field other than `_id` and `_openid`"
             ));
         }
-        let kind = Kind::ALL
-            .into_iter()
-            .find(|kind| kind.name() == given.kind)
-            .ok_or_else(|| {
-                format!(
-                    "field `{name}` has the unknown kind `{:.32}`; use one of {}",
-                    given.kind,
-                    Kind::ALL.map(Kind::name).join(", ")
-                )
-            })?;
-        let allowed = if kind == Kind::Choice {
-            1..=CHOICES_MAX
-        } else {
-            0..=0
-        };
+        let kind = Kind::ALL.into_iter().find(|kind| kind.name() == given.kind).ok_or_else(|| {
+            format!(
+                "field `{name}` has the unknown kind `{:.32}`; use one of {}",
+                given.kind,
+                Kind::ALL.map(Kind::name).join(", ")
+            )
+        })?;
+        let allowed = if kind == Kind::Choice { 1..=CHOICES_MAX } else { 0..=0 };
         if !allowed.contains(&given.choices.len()) || given.choices.iter().any(String::is_empty) {
             return Err(format!(
                 "field `{name}` has {} choices; a field of kind `choice` needs 1 to {CHOICES_MAX} that are not empty, and other kinds take none",
@@ -244,26 +200,16 @@ impl Field {
             ));
         }
         let mut choice_labels = Vec::new();
-        for (choice, label) in given
-            .choice_labels
-            .iter()
-            .flat_map(|labels| &labels.by_choice)
-        {
+        for (choice, label) in given.choice_labels.iter().flat_map(|labels| &labels.by_choice) {
             if !given.choices.contains(choice) {
-                return Err(format!(
-                    "field `{name}` has a label for `{choice:.100}`, which is not one of its choices"
-                ));
+                return Err(format!("field `{name}` has a label for `{choice:.100}`, which is not one of its choices"));
             }
             choice_labels.push((choice.clone(), short("a label", label)?));
         }
         Ok(Self {
             choice_labels,
             label: short("a label", &given.label)?,
-            choices: given
-                .choices
-                .iter()
-                .map(|choice| short("a choice", choice))
-                .collect::<Result<_, _>>()?,
+            choices: given.choices.iter().map(|choice| short("a choice", choice)).collect::<Result<_, _>>()?,
             required: given.required,
             name,
             kind,
@@ -271,11 +217,7 @@ impl Field {
     }
 
     pub(super) fn label(&self) -> &str {
-        if self.label.is_empty() {
-            &self.name
-        } else {
-            &self.label
-        }
+        if self.label.is_empty() { &self.name } else { &self.label }
     }
 
     fn check(&self, value: &Bson) -> Result<(), String> {
@@ -298,9 +240,7 @@ impl Field {
             (Kind::Number, Bson::String(text)) if text.parse().is_ok_and(f64::is_finite) => {
                 return Ok(());
             }
-            (Kind::Text | Kind::LongText, Bson::String(text))
-                if text.chars().count() <= TEXT_CHARS_MAX =>
-            {
+            (Kind::Text | Kind::LongText, Bson::String(text)) if text.chars().count() <= TEXT_CHARS_MAX => {
                 return Ok(());
             }
             (Kind::Choice, Bson::String(text)) if self.choices.contains(text) => return Ok(()),
@@ -329,11 +269,7 @@ mod tests {
             name: (*name).to_owned(),
             kind: (*kind).to_owned(),
             required: *name == "name",
-            choices: if *name == "state" {
-                vec!["on".to_owned()]
-            } else {
-                Vec::new()
-            },
+            choices: if *name == "state" { vec!["on".to_owned()] } else { Vec::new() },
             ..proto::FormField::default()
         };
         let given = proto::Form {
@@ -349,43 +285,19 @@ mod tests {
         for name in ["", "_id", "_openid", "a.b", "$set", "a\0"] {
             assert!(form(&[(name, "text")]).is_err(), "{name}");
         }
-        for fields in [
-            &[][..],
-            &[("a", "json")],
-            &[("a", "choice")],
-            &[("state", "text")],
-            &[("a", "text"), ("a", "date")],
-        ] {
+        for fields in
+            [&[][..], &[("a", "json")], &[("a", "choice")], &[("state", "text")], &[("a", "text"), ("a", "date")]]
+        {
             assert!(form(fields).is_err(), "{fields:?}");
         }
     }
 
     #[test]
     fn values_must_fit_their_fields() {
-        let form = form(&[
-            ("name", "text"),
-            ("price", "number"),
-            ("state", "choice"),
-            ("photo", "image"),
-        ])
-        .unwrap();
-        assert_eq!(
-            form.check_values(
-                &doc! { "name": "茶", "price": 1.5, "state": "on" },
-                &["photo"],
-                true
-            ),
-            Ok(())
-        );
-        assert_eq!(
-            form.check_values(&doc! { "price": null, "photo": null }, &[], false),
-            Ok(())
-        );
-        assert!(
-            form.check_values(&doc! { "price": 1 }, &[], true)
-                .unwrap_err()
-                .contains("required")
-        );
+        let form = form(&[("name", "text"), ("price", "number"), ("state", "choice"), ("photo", "image")]).unwrap();
+        assert_eq!(form.check_values(&doc! { "name": "茶", "price": 1.5, "state": "on" }, &["photo"], true), Ok(()));
+        assert_eq!(form.check_values(&doc! { "price": null, "photo": null }, &[], false), Ok(()));
+        assert!(form.check_values(&doc! { "price": 1 }, &[], true).unwrap_err().contains("required"));
         for values in [
             doc! { "name": " " },
             doc! { "name": null },
@@ -399,10 +311,7 @@ mod tests {
             assert!(form.check_values(&values, &[], false).is_err(), "{values}");
         }
         for images in [&["name"][..], &["photo"; PICTURES_MAX + 1], &["other"]] {
-            assert!(
-                form.check_values(&doc! {}, images, false).is_err(),
-                "{images:?}"
-            );
+            assert!(form.check_values(&doc! {}, images, false).is_err(), "{images:?}");
         }
     }
 }

@@ -39,9 +39,8 @@ pub(super) fn decode(name: &str, bytes: &[u8]) -> Result<Document, Status> {
     if bytes.is_empty() {
         return Ok(Document::new());
     }
-    let malformed = |why: &dyn std::fmt::Display| {
-        Status::invalid_argument(format!("`{name}` is not a valid document: {why}"))
-    };
+    let malformed =
+        |why: &dyn std::fmt::Display| Status::invalid_argument(format!("`{name}` is not a valid document: {why}"));
     let document = bson::RawDocument::from_bytes(bytes).map_err(|error| malformed(&error))?;
     // Bounds the depth, because the conversion recurses.
     check_document(document).map_err(|error| malformed(&error.message))?;
@@ -50,9 +49,8 @@ pub(super) fn decode(name: &str, bytes: &[u8]) -> Result<Document, Status> {
 
 /// The filter for one row. `$eq` keeps a value from being read as an operator or a pattern.
 pub(super) fn by_id(row: &Document) -> Result<Document, Status> {
-    let id = row.get("_id").ok_or_else(|| {
-        Status::invalid_argument("the row has no `_id`; send it as it was listed")
-    })?;
+    let id =
+        row.get("_id").ok_or_else(|| Status::invalid_argument("the row has no `_id`; send it as it was listed"))?;
     Ok(doc! { "_id": { "$eq": id } })
 }
 
@@ -67,14 +65,8 @@ pub(super) fn id_text(row: &Document) -> String {
     }
 }
 
-pub(super) fn projection<'a>(
-    fields: impl Iterator<Item = &'a Field>,
-) -> Result<RawDocumentBuf, Status> {
-    encode(
-        &fields
-            .map(|field| (field.name.clone(), Bson::Int32(1)))
-            .collect(),
-    )
+pub(super) fn projection<'a>(fields: impl Iterator<Item = &'a Field>) -> Result<RawDocumentBuf, Status> {
+    encode(&fields.map(|field| (field.name.clone(), Bson::Int32(1))).collect())
 }
 
 impl Rows<'_> {
@@ -92,25 +84,17 @@ impl Rows<'_> {
     }
 
     async fn run(&self, op: Op) -> Result<OpReply, Status> {
-        self.execute(op)
-            .await
-            .map_err(|failure| self.refusal(failure))
+        self.execute(op).await.map_err(|failure| self.refusal(failure))
     }
 
     /// A document's errors can quote any of its values, so only those about a field of the form are passed on.
     pub(super) fn refusal(&self, failure: Failure) -> Status {
-        let is_shown = |field: &Field| {
-            failure
-                .message
-                .starts_with(&format!("field '{}' ", field.name))
-        };
+        let is_shown = |field: &Field| failure.message.starts_with(&format!("field '{}' ", field.name));
         match failure.known_code() {
-            Some(ErrorCode::DatabaseDuplicateWrite) => Status::already_exists(
-                "another row already has a value that must be unique; enter a different one",
-            ),
-            Some(ErrorCode::DatabaseRequestFailed)
-                if failure.message.contains("according to the schema") =>
-            {
+            Some(ErrorCode::DatabaseDuplicateWrite) => {
+                Status::already_exists("another row already has a value that must be unique; enter a different one")
+            }
+            Some(ErrorCode::DatabaseRequestFailed) if failure.message.contains("according to the schema") => {
                 match self.form.fields.iter().any(is_shown) {
                     true => Status::invalid_argument(failure.message),
                     false => Status::failed_precondition(
@@ -127,13 +111,7 @@ impl Rows<'_> {
     }
 
     pub(super) async fn count(&self, filter: &Document) -> Result<u64, Status> {
-        match self
-            .run(Op::Count {
-                collection: self.collection(),
-                filter: encode(filter)?,
-            })
-            .await?
-        {
+        match self.run(Op::Count { collection: self.collection(), filter: encode(filter)? }).await? {
             OpReply::Counted { count } => Ok(count),
             _ => Err(failed(unexpected())),
         }
@@ -142,20 +120,14 @@ impl Rows<'_> {
     pub(super) async fn indexes(&self) -> Result<Vec<Document>, Status> {
         let collection = self.collection();
         match self.run(Op::ListIndexes { collection }).await? {
-            OpReply::Described { documents } => documents
-                .iter()
-                .map(|index| decode("index", index.as_bytes()))
-                .collect(),
+            OpReply::Described { documents } => {
+                documents.iter().map(|index| decode("index", index.as_bytes())).collect()
+            }
             _ => Err(failed(unexpected())),
         }
     }
 
-    pub(super) async fn find(
-        &self,
-        filter: &Document,
-        skip: u64,
-        limit: u32,
-    ) -> Result<Vec<RawDocumentBuf>, Status> {
+    pub(super) async fn find(&self, filter: &Document, skip: u64, limit: u32) -> Result<Vec<RawDocumentBuf>, Status> {
         let find = FindOp {
             filter: encode(filter)?,
             projection: projection(self.form.fields.iter())?,
@@ -168,13 +140,7 @@ impl Rows<'_> {
     }
 
     pub(super) async fn read(&self, find: FindOp) -> Result<Vec<RawDocumentBuf>, Status> {
-        match self
-            .run(Op::Find {
-                collection: self.collection(),
-                find,
-            })
-            .await?
-        {
+        match self.run(Op::Find { collection: self.collection(), find }).await? {
             OpReply::Found { documents, .. } => Ok(documents),
             _ => Err(failed(unexpected())),
         }
@@ -199,8 +165,7 @@ impl Rows<'_> {
                 )));
             }
         };
-        let mut filter = search::filter(&self.form.fields, request.search.trim())
-            .map_err(Status::invalid_argument)?;
+        let mut filter = search::filter(&self.form.fields, request.search.trim()).map_err(Status::invalid_argument)?;
         if request.only.len() > ONLY_MAX {
             return Err(Status::invalid_argument(format!(
                 "`only` has {} rows; the limit is {ONLY_MAX}",
@@ -216,18 +181,8 @@ impl Rows<'_> {
             let row = self.typical_row(self.form.fields.iter().collect()).await?;
             typical = Some(encode(&row)?.into_bytes().into());
         }
-        let (rows, total) = tokio::try_join!(
-            self.find(&filter, request.offset, limit),
-            self.count(&filter)
-        )?;
-        let rows = rows
-            .into_iter()
-            .map(|row| row.into_bytes().into())
-            .collect();
-        Ok(proto::ListFormRowsResponse {
-            rows,
-            total,
-            typical,
-        })
+        let (rows, total) = tokio::try_join!(self.find(&filter, request.offset, limit), self.count(&filter))?;
+        let rows = rows.into_iter().map(|row| row.into_bytes().into()).collect();
+        Ok(proto::ListFormRowsResponse { rows, total, typical })
     }
 }

@@ -49,18 +49,12 @@ impl Rows<'_> {
     pub(super) async fn typical_row(&self, mut fields: Vec<&Field>) -> Result<Document, Status> {
         fields.retain(|field| field.kind != Kind::LongText);
         let rows = self.sample(&fields).await?;
-        let values = fields
-            .into_iter()
-            .filter_map(|field| Some((field.name.clone(), typical(field, &rows)?.clone())));
+        let values = fields.into_iter().filter_map(|field| Some((field.name.clone(), typical(field, &rows)?.clone())));
         Ok(values.collect())
     }
 
     /// The type that each field has in `row`, or else in most rows. Those also decide an ambiguous unit of a date.
-    pub(super) async fn stored_types(
-        &self,
-        row: &Document,
-        fields: Vec<&Field>,
-    ) -> Result<StoredTypes, Status> {
+    pub(super) async fn stored_types(&self, row: &Document, fields: Vec<&Field>) -> Result<StoredTypes, Status> {
         let (mut types, mut unknown) = (StoredTypes::new(), Vec::new());
         for field in fields {
             let value = row.get(&field.name).unwrap_or(&Bson::Null);
@@ -72,13 +66,8 @@ impl Rows<'_> {
         }
         let typical = self.typical_row(unknown.clone()).await?;
         for field in unknown {
-            let mut usual = typical
-                .get(&field.name)
-                .and_then(|value| StoredType::of(field, value));
-            if row
-                .get(&field.name)
-                .is_some_and(|value| has_ambiguous_unit(field, value))
-            {
+            let mut usual = typical.get(&field.name).and_then(|value| StoredType::of(field, value));
+            if row.get(&field.name).is_some_and(|value| has_ambiguous_unit(field, value)) {
                 usual = match (types.get(&field.name), usual) {
                     (Some(StoredType::Seconds(own)), Some(StoredType::Milliseconds(_))) => {
                         Some(StoredType::Milliseconds(*own))
@@ -103,10 +92,7 @@ impl Rows<'_> {
         let rows = self.sample(&fields).await?;
         let mut form = self.form.shown();
         for (field, shown) in fields.into_iter().zip(&mut form.fields) {
-            let mut unfit = rows.iter().filter(|row| {
-                row.get(&field.name)
-                    .is_some_and(|value| !fits(field, value))
-            });
+            let mut unfit = rows.iter().filter(|row| row.get(&field.name).is_some_and(|value| !fits(field, value)));
             shown.mismatch = unfit.next().map(|first| proto::FormMismatch {
                 count: 1 + unfit.count() as u32,
                 checked: rows.len() as u32,

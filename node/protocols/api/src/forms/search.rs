@@ -20,10 +20,7 @@ fn number_of(word: &str) -> Option<Bson> {
     });
     let text: String = plain.collect();
     let fraction = text.parse::<f64>().ok().filter(|number| number.is_finite());
-    text.parse()
-        .ok()
-        .map(Bson::Int64)
-        .or(fraction.map(Bson::Double))
+    text.parse().ok().map(Bson::Int64).or(fraction.map(Bson::Double))
 }
 
 fn is_text(field: &Field) -> bool {
@@ -55,23 +52,14 @@ pub(super) fn filter(fields: &[Field], text: &str) -> Result<Document, String> {
         return Ok(Document::new());
     }
     if text.chars().count() > SEARCH_CHARS_MAX || text.contains(char::is_control) {
-        return Err(format!(
-            "a search must be one line of at most {SEARCH_CHARS_MAX} characters"
-        ));
+        return Err(format!("a search must be one line of at most {SEARCH_CHARS_MAX} characters"));
     }
     let texts = fields.iter().filter(|field| is_text(field)).count();
     let words_max = (REGEXES_PER_FILTER_MAX / texts.max(1)).clamp(1, WORDS_MAX);
     let mut all = Vec::new();
     // The words beyond the limit are searched as one phrase.
-    for word in text
-        .splitn(words_max, char::is_whitespace)
-        .map(str::trim)
-        .filter(|word| !word.is_empty())
-    {
-        let any: Vec<Document> = fields
-            .iter()
-            .flat_map(|field| conditions(field, word))
-            .collect();
+    for word in text.splitn(words_max, char::is_whitespace).map(str::trim).filter(|word| !word.is_empty()) {
+        let any: Vec<Document> = fields.iter().flat_map(|field| conditions(field, word)).collect();
         if any.is_empty() {
             return Err("the form has no text or number field to search".to_owned());
         }

@@ -12,30 +12,17 @@ use super::types::{fits, to_stored};
 impl Rows<'_> {
     /// The times to save with `row`, in their stored types. One that is a field of the form is left to the editor.
     pub(super) async fn times(&self, row: &Document, is_new: bool) -> Result<Document, Status> {
-        let names = is_new
-            .then_some("_createTime")
-            .into_iter()
-            .chain(["_updateTime"]);
-        let mut fields: Vec<Field> = names
-            .filter(|name| self.form.field(name).is_err())
-            .map(Field::date)
-            .collect();
+        let names = is_new.then_some("_createTime").into_iter().chain(["_updateTime"]);
+        let mut fields: Vec<Field> = names.filter(|name| self.form.field(name).is_err()).map(Field::date).collect();
         let mut stored = Document::new();
         if !is_new && !fields.is_empty() {
-            let find = FindOp {
-                filter: encode(&by_id(row)?)?,
-                projection: projection(fields.iter())?,
-                ..FindOp::default()
-            };
+            let find =
+                FindOp { filter: encode(&by_id(row)?)?, projection: projection(fields.iter())?, ..FindOp::default() };
             if let Some(found) = self.read(find).await?.pop() {
                 stored = decode("row", found.as_bytes())?;
             }
         }
-        fields.retain(|field| {
-            stored
-                .get(&field.name)
-                .is_none_or(|value| fits(field, value))
-        });
+        fields.retain(|field| stored.get(&field.name).is_none_or(|value| fits(field, value)));
         let types = self.stored_types(&stored, fields.iter().collect()).await?;
         let now = Bson::DateTime(DateTime::from_millis(now_ms()));
         let times = fields.iter().filter_map(|field| {

@@ -92,8 +92,7 @@ pub(super) fn is_blank(field: &Field, value: &Bson) -> bool {
     match value {
         Bson::Null => true,
         Bson::Array(items) => field.kind == Kind::Image && items.is_empty(),
-        _ => scalar_of(value)
-            .is_some_and(|(_, text)| text.is_empty() || (field.kind == Kind::Date && text == "0")),
+        _ => scalar_of(value).is_some_and(|(_, text)| text.is_empty() || (field.kind == Kind::Date && text == "0")),
     }
 }
 
@@ -102,17 +101,9 @@ pub(super) fn fits(field: &Field, value: &Bson) -> bool {
     match (field.kind, value) {
         _ if is_blank(field, value) => true,
         // An edit would drop the leading zeros of a code.
-        (Kind::Number, Bson::String(text))
-            if matches!(text.as_bytes(), [b'0', b'0'..=b'9', ..]) =>
-        {
-            false
-        }
-        (Kind::Choice, _) => {
-            scalar_of(value).is_some_and(|(_, text)| field.choices.contains(&text))
-        }
-        (Kind::Image, Bson::Array(items)) => items
-            .iter()
-            .all(|item| item.as_str().is_some() && fits(field, item)),
+        (Kind::Number, Bson::String(text)) if matches!(text.as_bytes(), [b'0', b'0'..=b'9', ..]) => false,
+        (Kind::Choice, _) => scalar_of(value).is_some_and(|(_, text)| field.choices.contains(&text)),
+        (Kind::Image, Bson::Array(items)) => items.iter().all(|item| item.as_str().is_some() && fits(field, item)),
         _ => StoredType::of(field, value).is_some(),
     }
 }
@@ -130,9 +121,7 @@ pub(super) fn typical<'a>(field: &Field, rows: &'a [Document]) -> Option<&'a Bso
             None => tally.push((key, 1, value)),
         }
     }
-    let most = tally
-        .into_iter()
-        .max_by_key(|((_, is_filled), count, _)| (*is_filled, *count));
+    let most = tally.into_iter().max_by_key(|((_, is_filled), count, _)| (*is_filled, *count));
     most.map(|(.., value)| value)
 }
 
@@ -140,17 +129,11 @@ pub(super) fn typical<'a>(field: &Field, rows: &'a [Document]) -> Option<&'a Bso
 pub(super) fn has_ambiguous_unit(field: &Field, value: &Bson) -> bool {
     let number = scalar_of(value).and_then(|(_, text)| text.parse::<f64>().ok());
     field.kind == Kind::Date
-        && number.is_some_and(|number| {
-            (SECONDS.start..MILLISECONDS.end / 1000.0).contains(&number.abs())
-        })
+        && number.is_some_and(|number| (SECONDS.start..MILLISECONDS.end / 1000.0).contains(&number.abs()))
 }
 
 /// A checked value as it is to be stored. Refuses one that would be read back differently.
-pub(super) fn to_stored(
-    field: &Field,
-    stored_type: Option<StoredType>,
-    value: &Bson,
-) -> Result<Bson, String> {
+pub(super) fn to_stored(field: &Field, stored_type: Option<StoredType>, value: &Bson) -> Result<Bson, String> {
     let label = field.label();
     let converted = stored_type.and_then(|stored_type| stored_type.convert(value));
     let converted = converted.unwrap_or_else(|| value.clone());
@@ -181,27 +164,15 @@ impl StoredType {
                 return Some(Self::Native);
             }
             (Kind::Image, Bson::Array(items)) => {
-                let list = Self::Pictures {
-                    is_list: true,
-                    is_link: items.iter().any(is_link),
-                };
-                return items
-                    .iter()
-                    .all(|item| item.as_str().is_some())
-                    .then_some(list);
+                let list = Self::Pictures { is_list: true, is_link: items.iter().any(is_link) };
+                return items.iter().all(|item| item.as_str().is_some()).then_some(list);
             }
             _ => {}
         }
         let (scalar, text) = scalar_of(value)?;
-        let magnitude = text
-            .parse()
-            .ok()
-            .map(f64::abs)
-            .filter(|number| number.is_finite());
+        let magnitude = text.parse().ok().map(f64::abs).filter(|number| number.is_finite());
         match (field.kind, magnitude) {
-            (Kind::Text | Kind::LongText | Kind::Choice, _) | (Kind::Number, Some(_)) => {
-                Some(Self::Scalar(scalar))
-            }
+            (Kind::Text | Kind::LongText | Kind::Choice, _) | (Kind::Number, Some(_)) => Some(Self::Scalar(scalar)),
             (Kind::Boolean, _) if text == "0" || text == "1" => Some(Self::Scalar(scalar)),
             (Kind::Boolean, _) if text == "true" || text == "false" => Some(Self::Word),
             (Kind::Date, Some(number)) if SECONDS.contains(&number) => Some(Self::Seconds(scalar)),
@@ -210,16 +181,11 @@ impl StoredType {
             }
             (Kind::Date, None) => {
                 let time: DateTime = text.replace('/', "-").trim_end_matches('Z').parse().ok()?;
-                let layout = DATE_LAYOUTS
-                    .into_iter()
-                    .find(|layout| time.strftime(*layout).to_string() == text);
+                let layout = DATE_LAYOUTS.into_iter().find(|layout| time.strftime(*layout).to_string() == text);
                 layout.map(Self::DateText)
             }
             (Kind::Image, _) if text.starts_with("cloud://") || is_link(value) => {
-                Some(Self::Pictures {
-                    is_list: false,
-                    is_link: is_link(value),
-                })
+                Some(Self::Pictures { is_list: false, is_link: is_link(value) })
             }
             _ => None,
         }
@@ -228,29 +194,18 @@ impl StoredType {
     /// `None` if the value needs no conversion, or this type cannot hold it.
     fn convert(self, value: &Bson) -> Option<Bson> {
         match (self, value) {
-            (Self::Scalar(scalar), Bson::Boolean(is_set)) => {
-                scalar.holding(if *is_set { "1" } else { "0" })
-            }
+            (Self::Scalar(scalar), Bson::Boolean(is_set)) => scalar.holding(if *is_set { "1" } else { "0" }),
             (Self::Scalar(scalar), _) => scalar.holding(&scalar_of(value)?.1),
             (Self::Word, Bson::Boolean(is_set)) => Some(is_set.to_string().into()),
             (Self::Seconds(scalar), Bson::DateTime(date)) => {
                 scalar.holding(&date.timestamp_millis().div_euclid(1000).to_string())
             }
-            (Self::Milliseconds(scalar), Bson::DateTime(date)) => {
-                scalar.holding(&date.timestamp_millis().to_string())
-            }
+            (Self::Milliseconds(scalar), Bson::DateTime(date)) => scalar.holding(&date.timestamp_millis().to_string()),
             (Self::DateText(layout), Bson::DateTime(date)) => {
-                let zone = if layout.ends_with('Z') {
-                    Offset::UTC
-                } else {
-                    CHINA
-                };
+                let zone = if layout.ends_with('Z') { Offset::UTC } else { CHINA };
                 // A `Timestamp` ends before 9999-12-31, which apps use for "never".
                 let elapsed = jiff::SignedDuration::from_millis(date.timestamp_millis());
-                let time = zone
-                    .to_datetime(Timestamp::UNIX_EPOCH)
-                    .checked_add(elapsed)
-                    .ok()?;
+                let time = zone.to_datetime(Timestamp::UNIX_EPOCH).checked_add(elapsed).ok()?;
                 Some(time.strftime(layout).to_string().into())
             }
             _ => None,
@@ -271,10 +226,7 @@ mod tests {
 
     fn saved(kind: &str, stored: impl Into<Bson>, value: impl Into<Bson>) -> Bson {
         let value = value.into();
-        StoredType::of(&field(kind), &stored.into())
-            .unwrap()
-            .convert(&value)
-            .unwrap_or(value)
+        StoredType::of(&field(kind), &stored.into()).unwrap().convert(&value).unwrap_or(value)
     }
 
     #[test]
@@ -288,10 +240,7 @@ mod tests {
             (bson!("2020-01-02"), bson!("2026-03-01")),
             (bson!("2020-01-02 03:04:05"), bson!("2026-03-01 03:30:00")),
             (bson!("2020/01/02 03:04"), bson!("2026/03/01 03:30")),
-            (
-                bson!("2020-01-02T03:04:05.060Z"),
-                bson!("2026-02-28T19:30:00.000Z"),
-            ),
+            (bson!("2020-01-02T03:04:05.060Z"), bson!("2026-02-28T19:30:00.000Z")),
             (bson::DateTime::from_millis(0).into(), date.into()),
         ] {
             assert_eq!(saved("date", stored, date), expected);
@@ -306,10 +255,7 @@ mod tests {
         assert_eq!(saved("boolean", "true", false), bson!("false"));
         assert_eq!(saved("number", "12.50", 13), bson!("13"));
         assert_eq!(saved("number", 1, 2.5), bson!(2.5));
-        assert_eq!(
-            saved("number", 1.5, 9_007_199_254_740_993_i64),
-            bson!(9_007_199_254_740_993_i64)
-        );
+        assert_eq!(saved("number", 1.5, 9_007_199_254_740_993_i64), bson!(9_007_199_254_740_993_i64));
         assert_eq!(saved("text", 7, "8"), bson!(8));
         assert_eq!(saved("text", 7, "007"), bson!("007"));
     }
@@ -334,12 +280,7 @@ mod tests {
     #[test]
     fn blanks_and_strays_do_not_decide_the_typical_type() {
         let values = bson!([0, 0, 0, "", "2020-01-02", 1_600_000_000, 1_700_000_000]);
-        let rows: Vec<_> = values
-            .as_array()
-            .unwrap()
-            .iter()
-            .map(|value| doc! { "a": value })
-            .collect();
+        let rows: Vec<_> = values.as_array().unwrap().iter().map(|value| doc! { "a": value }).collect();
         assert_eq!(typical(&field("date"), &rows), Some(&bson!(1_600_000_000)));
     }
 }

@@ -12,8 +12,7 @@ use yunbase_base::call::{Failure, malformed};
 use yunbase_base::clock::now_ms;
 use yunbase_base::system_store::{Scope, raw};
 use yunbase_docdb_core::history::{
-    self, Author, Conflict, Counts, Kind, Plan, Reason, Resolutions, Reverted, Selection, Step,
-    Trigger, Undo,
+    self, Author, Conflict, Counts, Kind, Plan, Reason, Resolutions, Reverted, Selection, Step, Trigger, Undo,
 };
 use yunbase_docdb_core::value::decode_value;
 use yunbase_faas::record::{CHANGES, ChangeRecord};
@@ -71,14 +70,10 @@ fn selection(request: &proto::UndoRequest, until_ms: i64) -> Result<Selection, F
     }
     let has_period = (!request.origin.is_empty(), request.since_ms != 0);
     match (request.operations.is_empty(), has_period) {
-        (true, (true, true)) if request.since_ms > until_ms => {
-            Err(invalid("the period ends before it begins"))
+        (true, (true, true)) if request.since_ms > until_ms => Err(invalid("the period ends before it begins")),
+        (true, (true, true)) => {
+            Ok(Selection::Period { origin: request.origin.clone(), since_ms: request.since_ms, until_ms })
         }
-        (true, (true, true)) => Ok(Selection::Period {
-            origin: request.origin.clone(),
-            since_ms: request.since_ms,
-            until_ms,
-        }),
         (false, (false, false)) => {
             let parse = |id: &String| {
                 let number = u64::from_str_radix(id, 16).ok();
@@ -91,9 +86,7 @@ fn selection(request: &proto::UndoRequest, until_ms: i64) -> Result<Selection, F
             let ids = request.operations.iter().map(parse);
             Ok(Selection::Operations(ids.collect::<Result<_, _>>()?))
         }
-        _ => Err(invalid(
-            "select either operations, or an origin and the beginning of a period",
-        )),
+        _ => Err(invalid("select either operations, or an origin and the beginning of a period")),
     }
 }
 
@@ -104,10 +97,7 @@ fn counted(record: &ChangeRecord) -> Result<Trigger, Failure> {
         "delete" => Kind::Remove,
         _ => Kind::Update,
     });
-    Ok(Trigger {
-        kinds: kinds.collect(),
-        filter: record.trigger.query().map_err(invalid)?,
-    })
+    Ok(Trigger { kinds: kinds.collect(), filter: record.trigger.query().map_err(invalid)? })
 }
 
 fn runs_triggers(request: &proto::UndoRequest, records: &[ChangeRecord]) -> Result<bool, Failure> {
@@ -118,9 +108,7 @@ fn runs_triggers(request: &proto::UndoRequest, records: &[ChangeRecord]) -> Resu
             first.function
         ))),
         ("run" | "", _) => Ok(true),
-        (other, _) => Err(invalid(format!(
-            "`triggers` is `{other:.20}`; use `run` or `skip`"
-        ))),
+        (other, _) => Err(invalid(format!("`triggers` is `{other:.20}`; use `run` or `skip`"))),
     }
 }
 
@@ -154,7 +142,7 @@ pub(super) async fn run(
     let mut cursor = Cursor::of(request, scope)?;
     let selection = selection(request, cursor.until_ms)?;
     let filter = doc! { "trigger.collection": collection };
-    let records = (service.documents).page(scope, CHANGES, filter, &[], Vec::new(), TRIGGERS_MAX);
+    let records = service.documents.page(scope, CHANGES, filter, &[], Vec::new(), TRIGGERS_MAX);
     let records: Vec<ChangeRecord> = records.await?.records;
     let runs_triggers = runs_triggers(request, &records)?;
     let by = call.admitted.access.by();
@@ -172,10 +160,7 @@ pub(super) async fn run(
             None => RawDocumentBuf::new(),
         },
         removes_inserted: request.remove_inserted,
-        resolutions: Resolutions {
-            counters: request.counters.clone(),
-            overwrites: request.overwrite,
-        },
+        resolutions: Resolutions { counters: request.counters.clone(), overwrites: request.overwrite },
         triggers: records.iter().map(counted).collect::<Result<_, _>>()?,
     };
     let triggers = records.into_iter().map(|record| proto::UndoTrigger {
@@ -204,12 +189,12 @@ pub(super) async fn run(
                 resolutions,
                 runs_triggers,
             };
-            let reply = (service.documents.run(scope, step.into_op(collection)?)).await?;
+            let reply = service.documents.run(scope, step.into_op(collection)?).await?;
             let reverted: Reverted = history::answer(&reply)?;
             plan.counts = reverted.counts;
             for (at, reason) in reverted.conflicts {
                 let candidate = plan.candidates.get(at as usize);
-                (plan.conflicts).extend(candidate.map(|one| Conflict::new(&one.id, reason)));
+                plan.conflicts.extend(candidate.map(|one| Conflict::new(&one.id, reason)));
             }
         }
         cursor.from = hex::encode(&plan.next);
@@ -225,12 +210,7 @@ pub(super) async fn run(
 }
 
 fn add(response: &mut proto::UndoResponse, plan: Plan) -> Result<(), Failure> {
-    let Counts {
-        reverted,
-        restored,
-        removed,
-        unchanged,
-    } = plan.counts;
+    let Counts { reverted, restored, removed, unchanged } = plan.counts;
     response.reverted += reverted;
     response.restored += restored;
     response.removed += removed;
@@ -248,10 +228,7 @@ fn add(response: &mut proto::UndoResponse, plan: Plan) -> Result<(), Failure> {
 }
 
 /// What the audit log says about a part.
-pub(super) fn audit_detail(
-    request: &proto::UndoRequest,
-    response: Option<&proto::UndoResponse>,
-) -> String {
+pub(super) fn audit_detail(request: &proto::UndoRequest, response: Option<&proto::UndoResponse>) -> String {
     let selected = match request.operations.is_empty() {
         true => format!("origin {}", request.origin),
         false => format!("operations {}", request.operations.join(",")),

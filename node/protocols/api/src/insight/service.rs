@@ -43,13 +43,7 @@ impl InsightService {
         authenticator: Authenticator,
         now_ms: fn() -> i64,
     ) -> Self {
-        Self {
-            recorder,
-            others: Arc::new(others),
-            map,
-            authenticator,
-            now_ms,
-        }
+        Self { recorder, others: Arc::new(others), map, authenticator, now_ms }
     }
 
     /// The service as tonic mounts it.
@@ -87,9 +81,7 @@ impl InsightService {
         };
         self.authorize(request, method, action, place).await?;
         if !env.is_empty() && !self.authenticator.keys().has_env(env) {
-            return Err(Status::not_found(format!(
-                "environment `{env}` does not exist"
-            )));
+            return Err(Status::not_found(format!("environment `{env}` does not exist")));
         }
         Ok(())
     }
@@ -102,10 +94,7 @@ impl InsightService {
         place: Place<'_>,
     ) -> Result<Access, Status> {
         let method = format!("/yunbase.v1.{method}");
-        let (admitted, _) = self
-            .authenticator
-            .authorize(request, &method, action, place)
-            .await?;
+        let (admitted, _) = self.authenticator.authorize(request, &method, action, place).await?;
         Ok(admitted.access)
     }
 }
@@ -132,10 +121,7 @@ impl QueryAdvice for InsightService {
 
 #[tonic::async_trait]
 impl Insight for InsightService {
-    async fn series(
-        &self,
-        request: Request<proto::SeriesRequest>,
-    ) -> Result<Response<proto::SeriesResponse>, Status> {
+    async fn series(&self, request: Request<proto::SeriesRequest>) -> Result<Response<proto::SeriesResponse>, Status> {
         let env = &request.get_ref().env;
         let actions = (Action::SchemaView, Action::ClusterView);
         self.admit(&request, "Insight/Series", env, actions).await?;
@@ -147,8 +133,7 @@ impl Insight for InsightService {
             async move { other.steps(question).await }
         });
         let answers = answers.await.into_iter();
-        let mut nodes: BTreeMap<u64, Vec<Figures>> =
-            answers.map(|(node, answer)| (node, answer.steps)).collect();
+        let mut nodes: BTreeMap<u64, Vec<Figures>> = answers.map(|(node, answer)| (node, answer.steps)).collect();
         let own = self.recorder.steps(&requested.env, &grid);
         nodes.insert(self.recorder.node(), own);
         let answer = series(grid, &nodes, requested.by_node, !requested.env.is_empty());
@@ -170,16 +155,12 @@ impl Insight for InsightService {
     ) -> Result<Response<proto::FunctionFiguresResponse>, Status> {
         let env = &request.get_ref().env;
         let actions = (Action::DataRead, Action::DataRead);
-        self.admit(&request, "Insight/FunctionFigures", env, actions)
-            .await?;
+        self.admit(&request, "Insight/FunctionFigures", env, actions).await?;
         if env.is_empty() {
             return Err(Status::invalid_argument("`env` is missing"));
         }
         let requested = request.into_inner();
-        let question = CalledFunctionsRequest {
-            env: requested.env.clone(),
-            since_ms: requested.since_ms,
-        };
+        let question = CalledFunctionsRequest { env: requested.env.clone(), since_ms: requested.since_ms };
         let answers = self.others.ask(|mut other| {
             let question = question.clone();
             async move { other.called_functions(question).await }
@@ -188,27 +169,13 @@ impl Insight for InsightService {
         let reported = answers.flat_map(|(_, reported)| reported.functions);
         let functions = &self.recorder.functions;
         let own = functions.of(&requested.env, requested.since_ms, (self.now_ms)());
-        Ok(Response::new(proto::FunctionFiguresResponse {
-            functions: called::together(reported.chain(own)),
-        }))
+        Ok(Response::new(proto::FunctionFiguresResponse { functions: called::together(reported.chain(own)) }))
     }
 
-    async fn events(
-        &self,
-        request: Request<proto::EventsRequest>,
-    ) -> Result<Response<proto::EventsResponse>, Status> {
-        let access = self
-            .authorize(
-                &request,
-                "Insight/Events",
-                Action::ClusterView,
-                Place::Anywhere,
-            )
-            .await?;
+    async fn events(&self, request: Request<proto::EventsRequest>) -> Result<Response<proto::EventsResponse>, Status> {
+        let access = self.authorize(&request, "Insight/Events", Action::ClusterView, Place::Anywhere).await?;
         let requested = request.into_inner();
-        let answers = self
-            .others
-            .ask(|mut other| async move { other.noticed(NoticedRequest {}).await });
+        let answers = self.others.ask(|mut other| async move { other.noticed(NoticedRequest {}).await });
         let answers = answers.await.into_iter();
         let reported = answers.filter_map(|(_, reported)| {
             let reported = proto::EventsResponse::decode(reported.answer).ok()?;
@@ -221,9 +188,7 @@ impl Insight for InsightService {
         let sees = |env: &str| access.allows(Action::SchemaView, Place::Environment(env));
         all.retain(|event| event.env.is_empty() || sees(&event.env));
         let limit = limit(requested.limit, EVENTS, EVENTS_MAX);
-        Ok(Response::new(proto::EventsResponse {
-            events: events::together(all, requested.since_ms, limit),
-        }))
+        Ok(Response::new(proto::EventsResponse { events: events::together(all, requested.since_ms, limit) }))
     }
 }
 

@@ -64,11 +64,7 @@ struct Before {
 }
 
 /// Runs until `stop` says so.
-pub fn run(
-    recorder: Arc<Recorder>,
-    views: Views,
-    mut stop: watch::Receiver<bool>,
-) -> BoxFuture<'static, ()> {
+pub fn run(recorder: Arc<Recorder>, views: Views, mut stop: watch::Receiver<bool>) -> BoxFuture<'static, ()> {
     Box::pin(async move {
         let mut before = Before::default();
         let mut kept_ms = now_ms();
@@ -125,9 +121,7 @@ impl Views {
         let room = match self.host.disk_room() {
             DiskRoom::Enough => None,
             DiskRoom::Low => Some("the database disk is nearly full; writes are rejected"),
-            DiskRoom::Full => {
-                Some("the database disk is full; writes and end users' sign-in are rejected")
-            }
+            DiskRoom::Full => Some("the database disk is full; writes and end users' sign-in are rejected"),
         };
         shortages.extend(room.map(str::to_owned));
         let map = self.map.get();
@@ -171,10 +165,7 @@ impl Before {
             self.terms.insert(*group, *term);
             // Another node that leads when this one starts may have led for a long time, and reports that itself.
             if known.is_some() || *here {
-                events.push(ClusterEvent {
-                    group: Some(*group),
-                    ..event(kind::ELECTION, leader, term.to_string())
-                });
+                events.push(ClusterEvent { group: Some(*group), ..event(kind::ELECTION, leader, term.to_string()) });
             }
         }
         let unreachable = self.silent(at_ms, sample.silent);
@@ -203,20 +194,14 @@ impl Before {
     }
 
     /// The unresponsive followers, while this node leads. One that never responded counts as silent since this node became leader.
-    fn silent(
-        &mut self,
-        at_ms: i64,
-        followers: Option<BTreeMap<u64, Option<Duration>>>,
-    ) -> BTreeSet<u64> {
+    fn silent(&mut self, at_ms: i64, followers: Option<BTreeMap<u64, Option<Duration>>>) -> BTreeSet<u64> {
         let Some(followers) = followers else {
             self.leads_since_ms = None;
             return BTreeSet::new();
         };
         let leads_ms = at_ms - *self.leads_since_ms.get_or_insert(at_ms);
         let leads_for = Duration::from_millis(u64::try_from(leads_ms).unwrap_or(0));
-        let silent = followers
-            .into_iter()
-            .filter(|(_, silent_for)| silent_for.unwrap_or(leads_for) > SILENCE_MAX);
+        let silent = followers.into_iter().filter(|(_, silent_for)| silent_for.unwrap_or(leads_for) > SILENCE_MAX);
         silent.map(|(node, _)| node).collect()
     }
 }
@@ -228,8 +213,7 @@ mod tests {
     /// Summarizes a sample's events.
     fn summaries(before: &mut Before, at_s: i64, sample: &Sample) -> Vec<String> {
         let events = before.compare(at_s * 1_000, sample.clone()).into_iter();
-        let summaries =
-            events.map(|event| format!("{} {} {}", event.kind, event.about, event.detail));
+        let summaries = events.map(|event| format!("{} {} {}", event.kind, event.about, event.detail));
         summaries.collect()
     }
 
@@ -241,10 +225,7 @@ mod tests {
             sample.groups.insert(group, (term, leader, here));
             summaries(&mut before, 0, &sample)
         };
-        assert!(
-            see(1, 7, Some(2), false).is_empty(),
-            "nobody knows since when"
-        );
+        assert!(see(1, 7, Some(2), false).is_empty(), "nobody knows since when");
         assert_eq!(see(2, 3, Some(1), true), ["election 1 3"]);
         assert!(see(1, 8, None, false).is_empty(), "nobody has won yet");
         assert_eq!(see(1, 9, Some(3), false), ["election 3 9"]);
@@ -256,30 +237,15 @@ mod tests {
     fn the_leader_tells_who_falls_silent_and_who_comes_back() {
         let mut before = Before::default();
         let sample = |silent_s: Option<u64>| Sample {
-            silent: Some(BTreeMap::from([
-                (2, Some(Duration::ZERO)),
-                (3, silent_s.map(Duration::from_secs)),
-            ])),
+            silent: Some(BTreeMap::from([(2, Some(Duration::ZERO)), (3, silent_s.map(Duration::from_secs))])),
             ..Sample::default()
         };
-        assert!(
-            summaries(&mut before, 100, &sample(None)).is_empty(),
-            "it leads for a moment"
-        );
+        assert!(summaries(&mut before, 100, &sample(None)).is_empty(), "it leads for a moment");
         assert!(summaries(&mut before, 105, &sample(None)).is_empty());
-        assert_eq!(
-            summaries(&mut before, 106, &sample(None)),
-            ["node_unreachable 3 "]
-        );
+        assert_eq!(summaries(&mut before, 106, &sample(None)), ["node_unreachable 3 "]);
         assert!(summaries(&mut before, 107, &sample(Some(9))).is_empty());
-        assert_eq!(
-            summaries(&mut before, 108, &sample(Some(1))),
-            ["node_back 3 "]
-        );
-        assert_eq!(
-            summaries(&mut before, 120, &sample(Some(6))),
-            ["node_unreachable 3 "]
-        );
+        assert_eq!(summaries(&mut before, 108, &sample(Some(1))), ["node_back 3 "]);
+        assert_eq!(summaries(&mut before, 120, &sample(Some(6))), ["node_unreachable 3 "]);
         // Only the leader reports this.
         assert!(summaries(&mut before, 121, &Sample::default()).is_empty());
         assert!(summaries(&mut before, 122, &sample(Some(1))).is_empty());
@@ -294,20 +260,11 @@ mod tests {
             ..Sample::default()
         };
         assert!(summaries(&mut before, 0, &Sample::default()).is_empty());
-        assert!(
-            summaries(&mut before, 1, &sample(&[4], &[])).is_empty(),
-            "gone long ago"
-        );
-        assert_eq!(
-            summaries(&mut before, 2, &sample(&[4, 5], &["full"])),
-            ["node_left 5 ", "disk_low 0 full"]
-        );
+        assert!(summaries(&mut before, 1, &sample(&[4], &[])).is_empty(), "gone long ago");
+        assert_eq!(summaries(&mut before, 2, &sample(&[4, 5], &["full"])), ["node_left 5 ", "disk_low 0 full"]);
         assert!(summaries(&mut before, 3, &sample(&[4, 5], &["full"])).is_empty());
         assert!(summaries(&mut before, 4, &sample(&[4, 5], &[])).is_empty());
-        assert_eq!(
-            summaries(&mut before, 5, &sample(&[4, 5], &["full"])),
-            ["disk_low 0 full"]
-        );
+        assert_eq!(summaries(&mut before, 5, &sample(&[4, 5], &["full"])), ["disk_low 0 full"]);
     }
 
     #[test]

@@ -35,14 +35,10 @@ pub(super) async fn count(
         let fields = Box::pin(openid_fields(store, scope, &holding.name)).await?;
         let fields: Vec<String> = fields.into_iter().collect();
         let filter = filter(&fields, subject, holding.treatment);
-        let op = Op::Count {
-            collection: holding.name.clone(),
-            filter: raw(&filter)?,
-        };
+        let op = Op::Count { collection: holding.name.clone(), filter: raw(&filter)? };
         let mut documents = None;
         if Instant::now() < deadline
-            && let Ok(Ok(OpReply::Counted { count })) =
-                timeout_at(deadline, store.run(scope, op)).await
+            && let Ok(Ok(OpReply::Counted { count })) = timeout_at(deadline, store.run(scope, op)).await
         {
             documents = Some(count);
         }

@@ -36,16 +36,8 @@ pub struct ByRules {
 impl ByRules {
     /// Decides by `keys`, the rules that `router` knows, and the sessions of `auth`.
     pub fn new(keys: KeysOnly, router: Arc<Router>, auth: Arc<Auth>) -> Self {
-        let leases = Leases {
-            keys: keys.0.clone(),
-            auth: Some(auth),
-            operators: None,
-        };
-        Self {
-            keys,
-            router,
-            leases,
-        }
+        let leases = Leases { keys: keys.0.clone(), auth: Some(auth), operators: None };
+        Self { keys, router, leases }
     }
 
     /// The restriction of the grant is as of `opened_ms`, so that a watch has the same one when it resumes.
@@ -70,10 +62,7 @@ impl ByRules {
             }
             failure
         })?;
-        let grant = Grant {
-            restriction: decision.restriction(opened_ms)?,
-            version,
-        };
+        let grant = Grant { restriction: decision.restriction(opened_ms)?, version };
         Ok((grant, (!decision.is_constant()).then_some(decision)))
     }
 }
@@ -113,21 +102,13 @@ impl Access for ByRules {
         })
     }
 
-    fn try_standing<'a>(
-        &'a self,
-        caller: &'a Caller,
-        env: &'a str,
-    ) -> BoxFuture<'a, Result<Standing, Failure>> {
-        let lease = self
-            .leases
-            .grant(env, Holder::of(caller, None), Action::DataRead);
+    fn try_standing<'a>(&'a self, caller: &'a Caller, env: &'a str) -> BoxFuture<'a, Result<Standing, Failure>> {
+        let lease = self.leases.grant(env, Holder::of(caller, None), Action::DataRead);
         Box::pin(async move {
             match lease.check().await {
                 Ok(()) => Ok(Standing::Good),
                 // The user is still signed in, under another `_openid`.
-                Err(Lapse::Ended(failure)) if failure.code == ErrorCode::AccessTokenExpired => {
-                    Err(failure)
-                }
+                Err(Lapse::Ended(failure)) if failure.code == ErrorCode::AccessTokenExpired => Err(failure),
                 Err(Lapse::Ended(_)) => Ok(Standing::Ended),
                 Err(Lapse::Unknown(failure)) => Err(failure),
             }

@@ -16,27 +16,16 @@ impl Stage {
         let bed = Fixture::new();
         let authenticator = Authenticator::new(Arc::new(bed.map()), node(&bed));
         let timeout = Duration::from_secs(5);
-        let stage = Self {
-            service: RulesService::new(bed.clone(), authenticator, ScanThreads::new(), timeout),
-            bed,
-        };
+        let stage = Self { service: RulesService::new(bed.clone(), authenticator, ScanThreads::new(), timeout), bed };
         for (collection, document) in [
             ("users", rawdoc! { "_id": "ann", "role": "editor" }),
-            (
-                "notes",
-                rawdoc! { "_id": 7, "_openid": "bob", "open": true },
-            ),
+            ("notes", rawdoc! { "_id": 7, "_openid": "bob", "open": true }),
         ] {
             let collection = collection.to_owned();
-            let create = Op::CreateCollection {
-                collection: collection.clone(),
-            };
+            let create = Op::CreateCollection { collection: collection.clone() };
             stage.run(create).await;
             let documents = vec![document];
-            let insert = Op::Insert {
-                collection,
-                documents,
-            };
+            let insert = Op::Insert { collection, documents };
             stage.run(insert).await;
         }
         stage
@@ -67,10 +56,7 @@ fn bytes(document: &RawDocumentBuf) -> Bytes {
 }
 
 fn by(uid: &str) -> Option<TrialUser> {
-    Some(TrialUser {
-        uid: uid.into(),
-        ..TrialUser::default()
-    })
+    Some(TrialUser { uid: uid.into(), ..TrialUser::default() })
 }
 
 /// `uid` reads the note.
@@ -95,10 +81,7 @@ async fn rules_in_force_and_rules_to_come_judge_real_documents() {
     let access = rawdoc! { "mode": "CUSTOM", "rule": {
         "read": "doc.open && get(`database.users.${auth.uid}`).role == 'editor'",
     } };
-    let to_come = |uid| TryRulesRequest {
-        access: bytes(&access),
-        ..reads(uid)
-    };
+    let to_come = |uid| TryRulesRequest { access: bytes(&access), ..reads(uid) };
     assert!(!allowed(to_come("bob")).await);
     let answer = stage.tried(to_come("ann")).await.unwrap();
     assert!(answer.allowed, "{answer:?}");
@@ -108,17 +91,9 @@ async fn rules_in_force_and_rules_to_come_judge_real_documents() {
     assert_eq!(whole.value, bytes(&rawdoc! { "": true }));
     assert_eq!(part("auth.uid").value, bytes(&rawdoc! { "": "ann" }));
 
-    stage
-        .run(Op::SetAccess {
-            collection: "notes".into(),
-            access,
-        })
-        .await;
+    stage.run(Op::SetAccess { collection: "notes".into(), access }).await;
     assert!(allowed(reads("ann")).await, "in force now");
-    let stranger = stage.tried(TryRulesRequest {
-        user: None,
-        ..reads("")
-    });
+    let stranger = stage.tried(TryRulesRequest { user: None, ..reads("") });
     let stranger = stranger.await.unwrap();
     assert!(!stranger.allowed && stranger.reason.contains("signed in"));
     let files = TryRulesRequest {
@@ -127,10 +102,7 @@ async fn rules_in_force_and_rules_to_come_judge_real_documents() {
         before_id: Bytes::new(),
         ..reads("ann")
     };
-    assert!(
-        allowed(files).await,
-        "all read files unless rules say otherwise"
-    );
+    assert!(allowed(files).await, "all read files unless rules say otherwise");
 }
 
 #[tokio::test]
@@ -141,49 +113,19 @@ async fn what_cannot_be_tried_is_refused_by_name() {
     for _ in 0..200 {
         deep = rawdoc! { "a": deep };
     }
-    let given = |before: &RawDocumentBuf| TryRulesRequest {
-        before: bytes(before),
-        before_id: Bytes::new(),
-        ..reads("ann")
-    };
+    let given =
+        |before: &RawDocumentBuf| TryRulesRequest { before: bytes(before), before_id: Bytes::new(), ..reads("ann") };
     for (request, part) in [
         (given(&large), "larger"),
         (given(&deep), "deeper"),
-        (
-            TryRulesRequest {
-                before_id: bytes(&rawdoc! { "": 8 }),
-                ..reads("ann")
-            },
-            "no document",
-        ),
-        (
-            TryRulesRequest {
-                action: "drop".into(),
-                ..reads("ann")
-            },
-            "`action`",
-        ),
-        (
-            TryRulesRequest {
-                access: bytes(&rawdoc! { "mode": "OPEN" }),
-                ..reads("ann")
-            },
-            "READONLY",
-        ),
-        (
-            TryRulesRequest {
-                collection: "absent".into(),
-                ..reads("ann")
-            },
-            "absent",
-        ),
+        (TryRulesRequest { before_id: bytes(&rawdoc! { "": 8 }), ..reads("ann") }, "no document"),
+        (TryRulesRequest { action: "drop".into(), ..reads("ann") }, "`action`"),
+        (TryRulesRequest { access: bytes(&rawdoc! { "mode": "OPEN" }), ..reads("ann") }, "READONLY"),
+        (TryRulesRequest { collection: "absent".into(), ..reads("ann") }, "absent"),
     ] {
         let refused = stage.tried(request).await.expect_err(part);
         assert!(refused.message.contains(part), "{refused}");
     }
-    let system = TryRulesRequest {
-        collection: "_sys.users".into(),
-        ..reads("ann")
-    };
+    let system = TryRulesRequest { collection: "_sys.users".into(), ..reads("ann") };
     assert!(!stage.tried(system).await.unwrap().allowed);
 }

@@ -20,31 +20,21 @@ pub(crate) struct PurgeService {
 
 impl StorageService {
     pub(crate) fn purge_server(&self) -> FilePurgeServer<PurgeService> {
-        FilePurgeServer::new(PurgeService {
-            files: self.files.clone(),
-            authenticator: self.authenticator.clone(),
-        })
+        FilePurgeServer::new(PurgeService { files: self.files.clone(), authenticator: self.authenticator.clone() })
     }
 }
 
 #[tonic::async_trait]
 impl FilePurge for PurgeService {
-    async fn purge_files(
-        &self,
-        request: Request<PurgeFilesRequest>,
-    ) -> Result<Response<PurgeFilesResponse>, Status> {
+    async fn purge_files(&self, request: Request<PurgeFilesRequest>) -> Result<Response<PurgeFilesResponse>, Status> {
         let (method, env) = ("/yunbase.v1.FilePurge/PurgeFiles", &request.get_ref().env);
         let refused = yunbase_net::status::status_of;
-        let authorized =
-            (self.authenticator).authorize_in(&request, method, Action::SchemaChange, env, refused);
+        let authorized = self.authenticator.authorize_in(&request, method, Action::SchemaChange, env, refused);
         let (_, origin) = authorized.await?;
         let PurgeFilesRequest { env, path, dry_run } = request.into_inner();
         let request_id = origin.request_id.clone();
         let scope = Scope { env, request_id };
-        let Self {
-            files,
-            authenticator,
-        } = self.clone();
+        let Self { files, authenticator } = self.clone();
         // In a task, so that a caller that disconnects leaves no purge without its audit entry.
         let purge = tokio::spawn(async move {
             let mut purged = Held::default();

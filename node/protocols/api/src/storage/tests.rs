@@ -41,11 +41,7 @@ async fn serve(bed: &Fixture) -> String {
     let map = SharedMap::default();
     map.set(ClusterMap {
         environments: documents.map().get().environments.clone(),
-        keys: HashMap::from([
-            key("own", Some(ENV)),
-            key("other", Some(OTHER_ENV)),
-            key("all", None),
-        ]),
+        keys: HashMap::from([key("own", Some(ENV)), key("other", Some(OTHER_ENV)), key("all", None)]),
         ..ClusterMap::default()
     });
     let authenticator = Authenticator::new(Arc::new(map), testing::node(&documents));
@@ -84,26 +80,14 @@ async fn files_of_every_size_come_back_as_they_were() {
         let new = NewFile::at("a/b").metadata("k", "v").content_type("x/y");
         let stored = client.put_bytes(new, expected.clone()).await.unwrap();
         assert_eq!(stored.file.bytes, bytes as u64);
-        assert!(
-            content(&client, "a/b").await.unwrap() == expected,
-            "{bytes}"
-        );
+        assert!(content(&client, "a/b").await.unwrap() == expected, "{bytes}");
         let known = client.stat("a/b").await.unwrap().unwrap();
-        assert_eq!(
-            (known.content_type.as_str(), known.metadata["k"].as_str()),
-            ("x/y", "v")
-        );
+        assert_eq!((known.content_type.as_str(), known.metadata["k"].as_str()), ("x/y", "v"));
         // The client and the cluster compute the same content hash.
         let print = client.fingerprint(&expected[..]).await.unwrap();
         assert_eq!(Some(print.content_hash), known.content_hash);
     }
-    let range: Vec<_> = client
-        .get("a/b", 1_000_000..1_500_000)
-        .await
-        .unwrap()
-        .try_collect()
-        .await
-        .unwrap();
+    let range: Vec<_> = client.get("a/b", 1_000_000..1_500_000).await.unwrap().try_collect().await.unwrap();
     assert!(range.concat() == noise(3_000_000, 3_000_000)[1_000_000..1_500_000]);
     assert!(client.get("a/b", 3_000_001..).await.is_err());
 }
@@ -120,11 +104,7 @@ async fn what_is_there_is_not_sent_again() {
     large[1_000_000] ^= 1;
     let edited = client.put_bytes("a", large.clone()).await.unwrap();
     let largest = u64::from(SPLIT.chunk_bytes_max);
-    assert!(
-        (1..=3 * largest).contains(&edited.sent_bytes),
-        "{}",
-        edited.sent_bytes
-    );
+    assert!((1..=3 * largest).contains(&edited.sent_bytes), "{}", edited.sent_bytes);
     assert!(content(&client, "a").await.unwrap() == large);
     let detail = client.describe("a").await.unwrap();
     assert_eq!((detail.replicas_min, detail.replicas_wanted), (3, 3));
@@ -146,43 +126,26 @@ async fn conditions_hold_and_refusals_have_their_codes() {
     client.put_bytes(second, "two").await.unwrap();
     let stale = client.get_version("a", &first.version, ..).await;
     assert_eq!(code(stale.unwrap_err()), "STORAGE_CONDITION_FAILED");
-    let stale = client
-        .delete("a", Condition::Version(first.version.clone()))
-        .await;
+    let stale = client.delete("a", Condition::Version(first.version.clone())).await;
     assert_eq!(code(stale.unwrap_err()), "STORAGE_CONDITION_FAILED");
     client.copy("a", None, "b").await.unwrap();
     assert!(client.delete("a", Condition::None).await.unwrap());
     assert!(!client.delete("a", Condition::None).await.unwrap());
     assert_eq!(content(&client, "b").await.unwrap(), b"two");
-    assert_eq!(
-        code(content(&client, "a").await.unwrap_err()),
-        "STORAGE_FILE_NONEXIST"
-    );
-    assert_eq!(
-        code(client.copy("a", None, "c").await.unwrap_err()),
-        "STORAGE_FILE_NONEXIST"
-    );
+    assert_eq!(code(content(&client, "a").await.unwrap_err()), "STORAGE_FILE_NONEXIST");
+    assert_eq!(code(client.copy("a", None, "c").await.unwrap_err()), "STORAGE_FILE_NONEXIST");
     let trick = client.put_bytes("../a", "x").await.unwrap_err();
-    assert_eq!(
-        (trick.kind(), trick.code()),
-        (ErrorKind::InvalidArgument, "INVALID_PARAM")
-    );
+    assert_eq!((trick.kind(), trick.code()), (ErrorKind::InvalidArgument, "INVALID_PARAM"));
 }
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_key_opens_its_own_environment_only() {
     let bed = Fixture::new(1).await;
     let url = serve(&bed).await;
-    client(&url, "own", ENV)
-        .put_bytes("a", "one")
-        .await
-        .unwrap();
+    client(&url, "own", ENV).put_bytes("a", "one").await.unwrap();
     for client in [client(&url, "other", ENV), client(&url, "unknown", ENV)] {
         let kind = |error: Error| error.kind();
-        assert_eq!(
-            client.stat("a").await.map_err(kind),
-            Err(ErrorKind::Unauthenticated)
-        );
+        assert_eq!(client.stat("a").await.map_err(kind), Err(ErrorKind::Unauthenticated));
         let put = client.put_file("a", &b"two"[..]).await;
         assert_eq!(put.map_err(kind), Err(ErrorKind::Unauthenticated));
     }
@@ -200,34 +163,21 @@ async fn files_are_listed_and_linked() {
         client.put_bytes(path, path.to_owned()).await.unwrap();
     }
     let page = client.list(&FileQuery::level("")).await.unwrap();
-    assert_eq!(
-        (page.prefixes, page.files.len()),
-        (vec!["a b/".to_owned()], 1)
-    );
+    assert_eq!((page.prefixes, page.files.len()), (vec!["a b/".to_owned()], 1));
     let all: Vec<_> = client.files("a b/").try_collect().await.unwrap();
     assert_eq!(all.len(), 2);
     client.delete("a b/2", Condition::None).await.unwrap();
     let usage = client.usage().await.unwrap();
     assert_eq!((usage.files, usage.bytes), (2, 6));
     assert_eq!((usage.deleted_files, usage.deleted_bytes), (1, 5));
-    let link = client
-        .link("a b/1", Some(Duration::from_secs(60)))
-        .await
-        .unwrap();
+    let link = client.link("a b/1", Some(Duration::from_secs(60))).await.unwrap();
     assert_eq!(link.until_s, 1_700_000_060);
     let (address, query) = link.url.split_once('?').unwrap();
     assert!(address.ends_with("/storage/demo/a%20b/1"), "{address}");
-    let signature = query
-        .strip_prefix("sign=")
-        .and_then(|rest| rest.split_once('&'))
-        .unwrap()
-        .0;
+    let signature = query.strip_prefix("sign=").and_then(|rest| rest.split_once('&')).unwrap().0;
     let path = FilePath::parse("a b/1").unwrap();
     assert!(links().check_download(ENV, &path, link.until_s, signature));
-    let ages = client
-        .link("c", Some(Duration::from_secs(1 << 40)))
-        .await
-        .unwrap_err();
+    let ages = client.link("c", Some(Duration::from_secs(1 << 40))).await.unwrap_err();
     assert_eq!(ages.kind(), ErrorKind::InvalidArgument);
 }
 
@@ -245,10 +195,7 @@ impl Caller {
     }
 
     fn request<T>(method: &str, message: T) -> Request<T> {
-        let credentials = Credentials::SecretKey {
-            secret_id: "all".to_owned(),
-            secret_key: SECRET.to_owned(),
-        };
+        let credentials = Credentials::SecretKey { secret_id: "all".to_owned(), secret_key: SECRET.to_owned() };
         let now_s = SystemTime::now().duration_since(UNIX_EPOCH).unwrap();
         let method = format!("/yunbase.v1.Storage/{method}");
         let value = credentials.authorization(&method, now_s.as_secs(), &nonce());
@@ -278,29 +225,19 @@ impl Caller {
             upload: Bytes::copy_from_slice(&upload),
             chunks: vec![Bytes::copy_from_slice(content)],
         };
-        let response = self
-            .connection
-            .put_chunks(Self::request("PutChunks", message));
+        let response = self.connection.put_chunks(Self::request("PutChunks", message));
         response.await.unwrap().into_inner().tickets
     }
 
     /// Makes the file `stolen` of one chunk.
-    async fn commit(
-        &mut self,
-        upload: [u8; 16],
-        chunk: Piece,
-        ticket: &[u8],
-    ) -> Result<(), Status> {
+    async fn commit(&mut self, upload: [u8; 16], chunk: Piece, ticket: &[u8]) -> Result<(), Status> {
         let mut pieces = Vec::new();
         chunk.encode(&mut pieces);
         pieces.extend_from_slice(ticket);
         let message = proto::CommitFileRequest {
             env: self.env.to_owned(),
             upload: Bytes::copy_from_slice(&upload),
-            file: Some(proto::NewStoredFile {
-                path: "stolen".to_owned(),
-                ..proto::NewStoredFile::default()
-            }),
+            file: Some(proto::NewStoredFile { path: "stolen".to_owned(), ..proto::NewStoredFile::default() }),
             pieces: pieces.into(),
         };
         let messages = tokio_stream::iter([message]);
@@ -317,10 +254,7 @@ async fn the_name_of_a_chunk_does_not_open_it() {
     let secret = noise(5000, 1);
     let owner = client(&url, "all", ENV);
     owner.put_bytes("secret", secret.clone()).await.unwrap();
-    let chunk = Piece {
-        hash: ChunkHash::of(&secret),
-        bytes: 5000,
-    };
+    let chunk = Piece { hash: ChunkHash::of(&secret), bytes: 5000 };
     let (one, other) = ([1; 16], [2; 16]);
     let mut thief = Caller::new(&url, OTHER_ENV);
     let half: [u8; 16] = *chunk.hash.as_bytes().first_chunk().unwrap();
@@ -361,10 +295,7 @@ async fn chunks_of_other_nodes_are_proven_and_tickets_are_good_on_every_node() {
 
     let id = UploadId(9);
     let chunk = Chunk::new(Bytes::from_static(b"chunk")).unwrap();
-    let piece = Piece {
-        hash: chunk.hash(),
-        bytes: 5,
-    };
+    let piece = Piece { hash: chunk.hash(), bytes: 5 };
     let sent = bed.nodes[0].files.chunk_upload(&scope(), id).unwrap();
     let tickets = sent.put(vec![chunk]).await.unwrap();
     let mut committed = bed.nodes[5].files.chunk_upload(&scope(), id).unwrap();
@@ -376,14 +307,8 @@ async fn chunks_of_other_nodes_are_proven_and_tickets_are_good_on_every_node() {
 #[tokio::test(flavor = "multi_thread")]
 async fn copies_that_are_lost_before_the_commit_are_made_again() {
     let mut bed = Fixture::new(3).await;
-    let (chunk, id) = (
-        Chunk::new(Bytes::from_static(b"chunk")).unwrap(),
-        UploadId(9),
-    );
-    let piece = Piece {
-        hash: chunk.hash(),
-        bytes: 5,
-    };
+    let (chunk, id) = (Chunk::new(Bytes::from_static(b"chunk")).unwrap(), UploadId(9));
+    let piece = Piece { hash: chunk.hash(), bytes: 5 };
     let sent = bed.nodes[0].files.chunk_upload(&scope(), id).unwrap();
     let tickets = sent.put(vec![chunk]).await.unwrap();
     for wiped in [1, 2] {
@@ -412,14 +337,8 @@ async fn copies_that_are_lost_before_the_commit_are_made_again() {
 #[tokio::test(flavor = "multi_thread")]
 async fn copies_that_were_made_again_need_not_be_found_again() {
     let mut bed = Fixture::new(3).await;
-    let (chunk, id) = (
-        Chunk::new(Bytes::from_static(b"chunk")).unwrap(),
-        UploadId(9),
-    );
-    let piece = Piece {
-        hash: chunk.hash(),
-        bytes: 5,
-    };
+    let (chunk, id) = (Chunk::new(Bytes::from_static(b"chunk")).unwrap(), UploadId(9));
+    let piece = Piece { hash: chunk.hash(), bytes: 5 };
     let files = bed.nodes[0].files.clone();
     let mut upload = files.chunk_upload(&scope(), id).unwrap();
     let tickets = upload.put(vec![chunk]).await.unwrap();

@@ -44,10 +44,7 @@ pub(super) fn shown(record: FileRecord) -> proto::StoredFile {
 
 /// Like `shown`, but without the fields that are derived from the content.
 pub(super) fn listed(record: FileRecord) -> proto::StoredFile {
-    proto::StoredFile {
-        content_hash: Bytes::new(),
-        ..shown(record)
-    }
+    proto::StoredFile { content_hash: Bytes::new(), ..shown(record) }
 }
 
 pub(super) fn condition(condition: Option<proto::FileCondition>) -> StorageResult<Condition> {
@@ -64,10 +61,7 @@ pub(super) fn condition(condition: Option<proto::FileCondition>) -> StorageResul
 }
 
 /// A new file of at most `bytes_max` bytes.
-pub(super) fn new_file(
-    file: Option<proto::NewStoredFile>,
-    bytes_max: u64,
-) -> StorageResult<NewFile> {
+pub(super) fn new_file(file: Option<proto::NewStoredFile>, bytes_max: u64) -> StorageResult<NewFile> {
     let missing = || StorageError::Invalid("the request specifies no file".to_owned());
     let file = file.ok_or_else(missing)?;
     if let Some(name) = file.metadata.keys().find(|name| is_internal(name)) {
@@ -88,18 +82,15 @@ pub(super) fn new_file(
 }
 
 pub(super) fn upload(id: &[u8]) -> StorageResult<UploadId> {
-    let bytes: [u8; 16] = id
-        .try_into()
-        .map_err(|_| StorageError::Invalid("an upload id must be 16 random bytes".to_owned()))?;
+    let bytes: [u8; 16] =
+        id.try_into().map_err(|_| StorageError::Invalid("an upload id must be 16 random bytes".to_owned()))?;
     Ok(UploadId(u128::from_be_bytes(bytes)))
 }
 
 /// Chunks that the caller says it has.
 pub(super) fn claims(hashes: &[u8], proofs: &[u8]) -> StorageResult<Vec<Claim>> {
     let (hashes, []) = hashes.as_chunks::<{ ChunkHash::BYTES }>() else {
-        return Err(StorageError::Invalid(
-            "each chunk hash must be 32 bytes".to_owned(),
-        ));
+        return Err(StorageError::Invalid("each chunk hash must be 32 bytes".to_owned()));
     };
     check_count(hashes.len())?;
     let proofs = match proofs.as_chunks::<PROOF_BYTES>() {
@@ -110,10 +101,8 @@ pub(super) fn claims(hashes: &[u8], proofs: &[u8]) -> StorageResult<Vec<Claim>> 
             )));
         }
     };
-    let claims = hashes.iter().zip(proofs).map(|(hash, proof)| Claim {
-        hash: ChunkHash::from_bytes(*hash),
-        proof: *proof,
-    });
+    let claims =
+        hashes.iter().zip(proofs).map(|(hash, proof)| Claim { hash: ChunkHash::from_bytes(*hash), proof: *proof });
     Ok(claims.collect())
 }
 
@@ -131,9 +120,7 @@ pub(super) fn chunks(contents: Vec<Bytes>) -> StorageResult<Vec<Chunk>> {
 
 fn check_count(chunks: usize) -> StorageResult<()> {
     if chunks > MESSAGE_CHUNKS_MAX {
-        return Err(StorageError::Invalid(format!(
-            "a message can contain at most {MESSAGE_CHUNKS_MAX} chunks"
-        )));
+        return Err(StorageError::Invalid(format!("a message can contain at most {MESSAGE_CHUNKS_MAX} chunks")));
     }
     Ok(())
 }
@@ -141,18 +128,13 @@ fn check_count(chunks: usize) -> StorageResult<()> {
 /// Pieces of a commit with their tickets, none of them empty.
 pub(super) fn pieces(encoded: &[u8]) -> StorageResult<Vec<(Piece, Ticket)>> {
     let (named, []) = encoded.as_chunks::<{ Piece::BYTES + TICKET_BYTES }>() else {
-        return Err(StorageError::Invalid(
-            "each piece must be 52 bytes, including its ticket".to_owned(),
-        ));
+        return Err(StorageError::Invalid("each piece must be 52 bytes, including its ticket".to_owned()));
     };
     let decoded = named.iter().map(|named| {
         let (hash, rest) = named.split_first_chunk::<{ ChunkHash::BYTES }>()?;
         let (bytes, ticket) = rest.split_first_chunk::<4>()?;
         let ticket: Ticket = ticket.try_into().ok()?;
-        let piece = Piece {
-            hash: ChunkHash::from_bytes(*hash),
-            bytes: u32::from_le_bytes(*bytes),
-        };
+        let piece = Piece { hash: ChunkHash::from_bytes(*hash), bytes: u32::from_le_bytes(*bytes) };
         (piece.bytes > 0).then_some((piece, ticket))
     });
     let pieces: Option<Vec<(Piece, Ticket)>> = decoded.collect();
@@ -160,11 +142,7 @@ pub(super) fn pieces(encoded: &[u8]) -> StorageResult<Vec<(Piece, Ticket)>> {
 }
 
 /// The requested range. It may extend past the end of the file, but not start there.
-pub(super) fn range(
-    record: &FileRecord,
-    from: u64,
-    until: Option<u64>,
-) -> StorageResult<Range<u64>> {
+pub(super) fn range(record: &FileRecord, from: u64, until: Option<u64>) -> StorageResult<Range<u64>> {
     let bytes = record.bytes();
     let until = until.unwrap_or(bytes).min(bytes);
     if from > until {
@@ -185,10 +163,7 @@ pub(super) fn messages(content: StorageResult<Bytes>, request_id: &str) -> Vec<M
     let mut messages = Vec::with_capacity(content.len().div_ceil(CONTENT_BYTES_MAX));
     while !content.is_empty() {
         let part = content.split_to(content.len().min(CONTENT_BYTES_MAX));
-        messages.push(Ok(proto::GetFileResponse {
-            file: None,
-            content: part,
-        }));
+        messages.push(Ok(proto::GetFileResponse { file: None, content: part }));
     }
     messages
 }
@@ -203,9 +178,7 @@ fn class_of(error: &StorageError) -> Code {
         StorageError::ConditionFailed(_) | StorageError::Unproven(_) => Code::FailedPrecondition,
         StorageError::Denied(_) => Code::PermissionDenied,
         StorageError::Invalid(_) => Code::InvalidArgument,
-        StorageError::TooLarge { .. } | StorageError::TooMany(_) | StorageError::Full(_) => {
-            Code::ResourceExhausted
-        }
+        StorageError::TooLarge { .. } | StorageError::TooMany(_) | StorageError::Full(_) => Code::ResourceExhausted,
         StorageError::BadContent(_) => Code::Aborted,
         StorageError::Aborted(_) | StorageError::Unavailable(_) => Code::Unavailable,
         StorageError::Damaged(_) => Code::DataLoss,
@@ -217,9 +190,7 @@ fn class_of_failure(failure: &Failure) -> Code {
     match failure.known_code() {
         Some(ErrorCode::InvalidParam) => Code::InvalidArgument,
         Some(ErrorCode::InvalidEnv) => Code::NotFound,
-        Some(ErrorCode::PermissionDenied | ErrorCode::DatabasePermissionDenied) => {
-            Code::PermissionDenied
-        }
+        Some(ErrorCode::PermissionDenied | ErrorCode::DatabasePermissionDenied) => Code::PermissionDenied,
         Some(
             ErrorCode::ResourceInsufficient
             | ErrorCode::ExceedRequestLimit
@@ -294,10 +265,7 @@ mod tests {
         assert!(chunks(vec![Bytes::new()]).is_err());
         assert!(pieces(&[1; 36]).is_err() && pieces(&[0; 52]).is_err());
         let one = [&[1; 32][..], &[2, 0, 0, 0], &[3; 16]].concat();
-        let piece = Piece {
-            hash: ChunkHash::from_bytes([1; 32]),
-            bytes: 2,
-        };
+        let piece = Piece { hash: ChunkHash::from_bytes([1; 32]), bytes: 2 };
         let expected = vec![(piece, [3; 16]); 2];
         assert_eq!(pieces(&one.repeat(2)), Ok(expected));
         assert!(new_file(None, 1).is_err());
@@ -333,20 +301,9 @@ mod tests {
         let failure = Failure::new("SERVER_TIMEOUT", "late", Retry::SameSequence);
         let status = status_of(failure.into(), "r1");
         assert_eq!(status.code(), Code::Unavailable);
-        let reported = |key: &str| {
-            status
-                .metadata()
-                .get(key)
-                .and_then(|value| value.to_str().ok())
-        };
-        assert_eq!(
-            reported(yunbase_protocol::status::CODE),
-            Some("SERVER_TIMEOUT")
-        );
-        assert_eq!(
-            reported(yunbase_protocol::status::RETRY),
-            Some("same-sequence")
-        );
+        let reported = |key: &str| status.metadata().get(key).and_then(|value| value.to_str().ok());
+        assert_eq!(reported(yunbase_protocol::status::CODE), Some("SERVER_TIMEOUT"));
+        assert_eq!(reported(yunbase_protocol::status::RETRY), Some("same-sequence"));
         assert_eq!(reported(yunbase_protocol::status::REQUEST_ID), Some("r1"));
     }
 }

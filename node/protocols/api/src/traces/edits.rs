@@ -12,10 +12,7 @@ use super::fix;
 const ANYBODY: &str = "true";
 
 fn edit(path: &[&str], value: &Value) -> ProjectEdit {
-    ProjectEdit {
-        path: path.iter().map(|&name| name.to_owned()).collect(),
-        json: value.to_string(),
-    }
+    ProjectEdit { path: path.iter().map(|&name| name.to_owned()).collect(), json: value.to_string() }
 }
 
 pub(super) fn of_rules(collection: &str, rules: &Value) -> ProjectEdit {
@@ -32,10 +29,7 @@ pub(super) fn of_missing_collection(name: &str, is_for_users: bool) -> ProjectEd
 }
 
 /// The function that has the name of a segment of `path`, and the path up to that segment.
-pub(super) fn function_in<'a>(
-    path: &'a str,
-    deployed: &'a [Deployed],
-) -> Option<(&'a Deployed, &'a str)> {
+pub(super) fn function_in<'a>(path: &'a str, deployed: &'a [Deployed]) -> Option<(&'a Deployed, &'a str)> {
     let is_plain = |c: char| c.is_ascii_alphanumeric() || "/_-".contains(c);
     let mut end = 0;
     path.split('/').find_map(|segment| {
@@ -47,31 +41,17 @@ pub(super) fn function_in<'a>(
 }
 
 /// The edits for a span whose fix has been named.
-pub(super) fn of_span(
-    span: &Span,
-    policy: &Policy,
-    deployed: &[Deployed],
-) -> Option<Vec<ProjectEdit>> {
+pub(super) fn of_span(span: &Span, policy: &Policy, deployed: &[Deployed]) -> Option<Vec<ProjectEdit>> {
     let name = span.subject.as_str();
     let function = |name: &str| deployed.iter().find(|one| one.name == name);
     let rule_of = |function: &Deployed| {
-        let is_triggered = function
-            .exposure
-            .as_ref()
-            .is_some_and(|one| one.is_triggered);
-        policy
-            .invoke_rule(&function.name, is_triggered)
-            .1
-            .to_owned()
+        let is_triggered = function.exposure.as_ref().is_some_and(|one| one.is_triggered);
+        policy.invoke_rule(&function.name, is_triggered).1.to_owned()
     };
-    let invoke =
-        |name: &str, rule: &str| edit(&["policy", &format!("{INVOKE_PREFIX}{name}")], &json!(rule));
+    let invoke = |name: &str, rule: &str| edit(&["policy", &format!("{INVOKE_PREFIX}{name}")], &json!(rule));
     Some(match span.fix.as_str() {
         fix::INVOKE_RULE => {
-            let (current, own) = (
-                rule_of(function(name)?),
-                format!("auth.loginType == '{}'", span.login_type),
-            );
+            let (current, own) = (rule_of(function(name)?), format!("auth.loginType == '{}'", span.login_type));
             let rule = match current.as_str() {
                 _ if span.login_type.is_empty() => ANYBODY.to_owned(),
                 "false" => own,
@@ -91,23 +71,13 @@ pub(super) fn of_span(
         }
         fix::ALLOW_HOST => {
             let host = name.split(':').next().filter(|host| host.contains('.'))?;
-            let listed = function(&span.caller)?
-                .allowed_hosts
-                .iter()
-                .map(String::as_str);
+            let listed = function(&span.caller)?.allowed_hosts.iter().map(String::as_str);
             let hosts = Vec::from_iter(listed.chain([host]));
-            vec![edit(
-                &["functions", &span.caller, "allowedHosts"],
-                &json!(hosts),
-            )]
+            vec![edit(&["functions", &span.caller, "allowedHosts"], &json!(hosts))]
         }
         fix::FUNCTION_PATH => {
             let (function, path) = function_in(name, deployed)?;
-            if function
-                .exposure
-                .as_ref()
-                .is_none_or(super::unfixed::is_handler)
-            {
+            if function.exposure.as_ref().is_none_or(super::unfixed::is_handler) {
                 return None;
             }
             let mut edits = vec![edit(&["functions", &function.name, "path"], &json!(path))];

@@ -27,19 +27,11 @@ pub(super) const SITE_FILE: &str = "add_site_path";
 /// Parts of the messages with which the database asks for an index. These errors have no code of their own.
 const INDEX_HINTS: [&str; 3] = ["add an index", "2dsphere index", "text index"];
 /// Parts of the messages of denials that no rule can lift.
-const UNCONDITIONAL: [&str; 3] = [
-    "is set by the server",
-    "restricted to administrators",
-    "a pipeline joins more than",
-];
+const UNCONDITIONAL: [&str; 3] = ["is set by the server", "restricted to administrators", "a pipeline joins more than"];
 /// How the part of a message begins that says how to allow the request.
 const WAYS_TO_OPEN: [&str; 2] = ["; an administrator can set", ". An operator can allow"];
 /// The refusals of calls that could pass for one of WeChat's.
-const FORGERIES: [&str; 3] = [
-    "an event from a client",
-    "from other events",
-    "is a callback of WeChat",
-];
+const FORGERIES: [&str; 3] = ["an event from a client", "from other events", "is a callback of WeChat"];
 
 /// Sets `fix` and `subject`.
 pub(super) fn name(span: &mut Span) {
@@ -91,38 +83,25 @@ fn of(span: &Span) -> Option<(&'static str, &str)> {
             .or_else(|| between(message, "scans collection `", '`'))
             .unwrap_or(target),
     };
-    let is_collection =
-        span.action.starts_with("database.") && !collection.is_empty() && !is_system(collection);
+    let is_collection = span.action.starts_with("database.") && !collection.is_empty() && !is_system(collection);
     Some(match ErrorCode::parse(&span.code)? {
         ErrorCode::DatabaseCollectionNotExist if is_collection => (CREATE_COLLECTION, collection),
-        ErrorCode::DatabasePermissionDenied if is_app && is_collection => {
-            match says(&UNCONDITIONAL) {
-                true => (CHANGE_REQUEST, collection),
-                false => (RULES, collection),
-            }
-        }
+        ErrorCode::DatabasePermissionDenied if is_app && is_collection => match says(&UNCONDITIONAL) {
+            true => (CHANGE_REQUEST, collection),
+            false => (RULES, collection),
+        },
         // Private files and expired links have the same code.
-        ErrorCode::StorageExceedAuthority if is_app && message.contains("rule") => {
-            (FILE_RULES, FILES)
-        }
+        ErrorCode::StorageExceedAuthority if is_app && message.contains("rule") => (FILE_RULES, FILES),
         ErrorCode::PermissionDenied if message.starts_with("the rule `") => {
             (INVOKE_RULE, between(message, "to call `", '`')?)
         }
-        ErrorCode::PermissionDenied if span.action == FUNCTION && says(&FORGERIES) => {
-            (KEEP_CLOSED, target)
-        }
+        ErrorCode::PermissionDenied if span.action == FUNCTION && says(&FORGERIES) => (KEEP_CLOSED, target),
         ErrorCode::PermissionDenied if span.action == CONDITION => (OPENID_OPTIONAL, target),
         ErrorCode::PermissionDenied => (DECLARE_CALLER, missing_caller(message)?.0),
         // No deploy adds a built-in function of the vendor. The message has the remedy.
-        ErrorCode::FunctionNotFound if !message.contains(" not supported") => {
-            (DEPLOY_FUNCTION, target)
-        }
+        ErrorCode::FunctionNotFound if !message.contains(" not supported") => (DEPLOY_FUNCTION, target),
         ErrorCode::InvalidEnv => ("name_environment", ""),
-        ErrorCode::ExceedRequestLimit | ErrorCode::ExceedRatelimit
-            if says(&["`user.", "`env."]) =>
-        {
-            ("raise_quota", "")
-        }
+        ErrorCode::ExceedRequestLimit | ErrorCode::ExceedRatelimit if says(&["`user.", "`env."]) => ("raise_quota", ""),
         _ if is_collection && says(&INDEX_HINTS) => ("add_index", collection),
         _ => return None,
     })
@@ -162,17 +141,9 @@ mod tests {
         let denied = ErrorCode::DatabasePermissionDenied;
         for (code, message, expected) in [
             (denied, "collection 'it's' does not allow", (RULES, "it's")),
-            (
-                denied,
-                "collection 'users' does not allow",
-                (RULES, "users"),
-            ),
+            (denied, "collection 'users' does not allow", (RULES, "users")),
             (denied, "collection '_sys.users' is reserved", ("", "")),
-            (
-                denied,
-                "`_openid` is set by the server",
-                (CHANGE_REQUEST, "it's"),
-            ),
+            (denied, "`_openid` is set by the server", (CHANGE_REQUEST, "it's")),
             (
                 ErrorCode::ServerTimeout,
                 "it scans collection `users` (9 documents); add an index",

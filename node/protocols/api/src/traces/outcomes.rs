@@ -14,12 +14,7 @@ use yunbase_rules::{Action, Rules};
 use super::edits;
 
 /// From the most closed to the most open.
-const PRESETS: [Rules; 4] = [
-    Rules::AdminOnly,
-    Rules::AdminWrite,
-    Rules::Private,
-    Rules::ReadOnly,
-];
+const PRESETS: [Rules; 4] = [Rules::AdminOnly, Rules::AdminWrite, Rules::Private, Rules::ReadOnly];
 const REQUESTS_MAX: usize = 20;
 const REASON_BYTES_MAX: usize = 400;
 const SIGNED_IN: &str = "auth != null";
@@ -124,9 +119,7 @@ impl Usage<'_> {
             Permission::Owner => as_owner(note),
             Permission::When(_) if note.last_at_ms < self.rules_at_ms => Outcome::Untried,
             Permission::When(_) if note.is_refused => Outcome::Refused,
-            Permission::When(_) if note.is_by_id && note.is_empty && is_foreign(note) => {
-                Outcome::Missed
-            }
+            Permission::When(_) if note.is_by_id && note.is_empty && is_foreign(note) => Outcome::Missed,
             Permission::When(_) => Outcome::Served,
         }
     }
@@ -146,7 +139,7 @@ impl Usage<'_> {
     /// Whether a request has not been made again since custom rules began to decide it.
     pub(super) fn has_untried(&self) -> bool {
         let outcome = |note: &Note| self.outcome(self.rules, note);
-        (self.requests().iter()).any(|notes| worst(notes, &outcome) == Outcome::Untried)
+        self.requests().iter().any(|notes| worst(notes, &outcome) == Outcome::Untried)
     }
 
     /// `None` if the current rules neither fail a request nor hide anything from it.
@@ -156,11 +149,7 @@ impl Usage<'_> {
             requests.iter().map(|notes| worst(notes, outcome)).collect()
         };
         let current = under(&|note| self.outcome(self.rules, note));
-        let harm = current
-            .iter()
-            .copied()
-            .max()
-            .filter(|harm| *harm >= Outcome::Filtered)?;
+        let harm = current.iter().copied().max().filter(|harm| *harm >= Outcome::Filtered)?;
         let mut alternatives = Vec::new();
         for preset in &PRESETS {
             let outcomes = under(&|note| self.outcome(preset, note));
@@ -173,8 +162,7 @@ impl Usage<'_> {
         // Rules for the field that names the user show less than a preset that serves the same requests.
         let names_user = !self.own_fields().is_empty();
         if let Some((rules, opened)) = self.custom_rules()
-            && ((names_user && opened.is_empty())
-                || alternatives.iter().all(|preset| preset.edit.is_none()))
+            && ((names_user && opened.is_empty()) || alternatives.iter().all(|preset| preset.edit.is_none()))
         {
             let outcomes = under(&|note| match self.outcome(self.rules, note) {
                 Outcome::Untried => Outcome::Untried,
@@ -212,12 +200,9 @@ impl Usage<'_> {
             is_visitor: notes[0].is_visitor,
             matches_others: notes.iter().any(|note| note.matches_others),
             matches_unowned: notes.iter().any(|note| note.matches_unowned),
-            count: notes
-                .iter()
-                .fold(0, |sum, note| note.count.saturating_add(sum)),
+            count: notes.iter().fold(0, |sum, note| note.count.saturating_add(sum)),
             last_at_ms: notes.iter().map(|note| note.last_at_ms).max().unwrap_or(0),
-            reason: refused
-                .map_or_else(String::new, |note| bounded(&note.reason, REASON_BYTES_MAX)),
+            reason: refused.map_or_else(String::new, |note| bounded(&note.reason, REASON_BYTES_MAX)),
         }
     }
 
@@ -233,9 +218,8 @@ impl Usage<'_> {
     fn own_creation(&self) -> Option<String> {
         let mut fields = self.own_fields().into_iter();
         let field = fields.next().filter(|_| fields.next().is_none())?;
-        let mut creations = (self.notes.iter()).filter(|note| action_of(note) == Action::Create);
-        (creations.all(|note| !note.is_visitor && note.own_field == field))
-            .then(|| format!("doc.{field} == auth.openid"))
+        let mut creations = self.notes.iter().filter(|note| action_of(note) == Action::Create);
+        creations.all(|note| !note.is_visitor && note.own_field == field).then(|| format!("doc.{field} == auth.openid"))
     }
 
     /// Custom rules that serve every request and open no more than that takes, with the actions that they open to all users.
@@ -246,20 +230,11 @@ impl Usage<'_> {
         let (mut rules, mut opened) = (Map::new(), Vec::new());
         let own_creation = self.own_creation();
         for action in Action::ALL {
-            let notes = Vec::from_iter(
-                self.notes
-                    .iter()
-                    .copied()
-                    .filter(|note| action_of(note) == action),
-            );
+            let notes = Vec::from_iter(self.notes.iter().copied().filter(|note| action_of(note) == action));
             let is_failed = |note: &&Note| self.outcome(self.rules, note).is_failure();
             let has_failed = notes.iter().any(is_failed);
             let is_public = action == Action::Read || notes.iter().any(|note| note.is_visitor);
-            let open = if is_public {
-                json!(true)
-            } else {
-                json!(SIGNED_IN)
-            };
+            let open = if is_public { json!(true) } else { json!(SIGNED_IN) };
             let is_confined = |note: &&Note| own_condition(note).is_some();
             let is_addressed = |note: &&Note| note.is_by_id || as_owner(note) == Outcome::Missed;
             let is_custom = matches!(self.rules, Rules::Custom(_));
@@ -267,15 +242,11 @@ impl Usage<'_> {
                 Permission::When(expression) if !has_failed => json!(&*expression.source),
                 Permission::Nobody if notes.is_empty() => json!(false),
                 Permission::Everyone if is_custom => json!(true),
-                Permission::Everyone | Permission::Nobody
-                    if action == Action::Create && own_creation.is_some() =>
-                {
+                Permission::Everyone | Permission::Nobody if action == Action::Create && own_creation.is_some() => {
                     json!(own_creation)
                 }
                 Permission::Everyone if !has_failed => open,
-                Permission::Owner | Permission::Nobody
-                    if action != Action::Create && notes.iter().all(is_confined) =>
-                {
+                Permission::Owner | Permission::Nobody if action != Action::Create && notes.iter().all(is_confined) => {
                     let rule = own_rule(notes.iter().copied())?;
                     // Otherwise an update could pass her document off as that of another user.
                     let keeps_name = action == Action::Update && !notes.iter().any(names_owner);
@@ -286,16 +257,17 @@ impl Usage<'_> {
                     }
                 }
                 Permission::When(expression)
-                    if (notes.iter().copied().filter(is_failed))
+                    if notes
+                        .iter()
+                        .copied()
+                        .filter(is_failed)
                         .all(|note| !note.own_field.is_empty() && is_confined(&note)) =>
                 {
                     let added = own_rule(notes.iter().copied().filter(is_failed))?;
                     json!(format!("({}) || {added}", expression.source))
                 }
                 _ if matches!(action, Action::Read | Action::Create)
-                    || notes
-                        .iter()
-                        .all(|note| is_addressed(note) || is_confined(note)) =>
+                    || notes.iter().all(|note| is_addressed(note) || is_confined(note)) =>
                 {
                     opened.push(action.as_str().to_owned());
                     open
@@ -350,21 +322,11 @@ mod tests {
     fn judged(rules: &Rules, notes: &str) -> String {
         let notes = Vec::from_iter(notes.split(", ").map(note));
         let notes = Vec::from_iter(&notes);
-        let usage = Usage {
-            name: "posts",
-            notes: &notes,
-            rules,
-            rules_at_ms: 2,
-        };
+        let usage = Usage { name: "posts", notes: &notes, rules, rules_at_ms: 2 };
         let Some(judged) = usage.judge() else {
-            return if usage.has_untried() {
-                "untried"
-            } else {
-                "fine"
-            }
-            .to_owned();
+            return if usage.has_untried() { "untried" } else { "fine" }.to_owned();
         };
-        let offers = (judged.alternatives.iter()).filter_map(|one| match one.mode.as_str() {
+        let offers = judged.alternatives.iter().filter_map(|one| match one.mode.as_str() {
             "CUSTOM" => Some(format!("open {}", one.opened.join("+"))),
             mode => one.edit.as_ref().map(|_| mode.to_owned()),
         });
@@ -390,16 +352,8 @@ mod tests {
             // The second update relies on the preset to spare the documents of others.
             (ReadOnly, "update id others, update own", "missed"),
             (Private, "add, get named others", "missed READONLY open "),
-            (
-                Private,
-                "get named others, update named others",
-                "missed open ",
-            ),
-            (
-                Private,
-                "get named others, get others",
-                "missed ADMINWRITE READONLY",
-            ),
+            (Private, "get named others, update named others", "missed open "),
+            (Private, "get named others, get others", "missed ADMINWRITE READONLY"),
             (AdminOnly, "add, get own others", "refused PRIVATE READONLY"),
             (ReadOnly, "add, get id others refused", "fine"),
         ] {
@@ -418,19 +372,12 @@ mod tests {
             ("add named, add", [SIGNED_IN, OWNER]),
         ] {
             let notes = Vec::from_iter(writes.split(", ").chain(["get named others"]).map(note));
-            let usage = Usage {
-                name: "orders",
-                notes: &Vec::from_iter(&notes),
-                rules: &Rules::Private,
-                rules_at_ms: 2,
-            };
+            let usage =
+                Usage { name: "orders", notes: &Vec::from_iter(&notes), rules: &Rules::Private, rules_at_ms: 2 };
             let (rules, _) = usage.custom_rules().unwrap();
             assert_eq!([&rules["create"], &rules["update"]], expected, "{writes}");
         }
-        assert_eq!(
-            judged(&Rules::Private, "add named, get others"),
-            "filtered READONLY"
-        );
+        assert_eq!(judged(&Rules::Private, "add named, get others"), "filtered READONLY");
     }
 
     #[test]

@@ -70,21 +70,13 @@ impl Refused {
     /// Empty for a name that the caller may have invented, and that could read as an instruction.
     fn subject(&self) -> &str {
         let name = self.latest.subject.as_str();
-        let is_plain = name.chars().count() <= NAME_CHARS_MAX
-            && name
-                .chars()
-                .all(|c| c.is_alphanumeric() || "_-".contains(c));
-        if self.is_missing() && !is_plain {
-            ""
-        } else {
-            name
-        }
+        let is_plain =
+            name.chars().count() <= NAME_CHARS_MAX && name.chars().all(|c| c.is_alphanumeric() || "_-".contains(c));
+        if self.is_missing() && !is_plain { "" } else { name }
     }
 
     fn reason(&self) -> String {
-        if self.is_missing()
-            || [fix::FUNCTION_PATH, fix::SITE_FILE].contains(&self.latest.fix.as_str())
-        {
+        if self.is_missing() || [fix::FUNCTION_PATH, fix::SITE_FILE].contains(&self.latest.fix.as_str()) {
             return String::new();
         }
         let mut reason = bounded(&self.latest.message, REASON_BYTES_MAX);
@@ -96,10 +88,7 @@ impl Refused {
         match &self.edits {
             Some(_) if self.subject().is_empty() => Vec::new(),
             Some(_) if self.latest.fix == fix::CREATE_COLLECTION && !self.is_dropped => {
-                vec![edits::of_missing_collection(
-                    self.subject(),
-                    self.who() != Who::Server,
-                )]
+                vec![edits::of_missing_collection(self.subject(), self.who() != Who::Server)]
             }
             edits => edits.clone().unwrap_or_default(),
         }
@@ -127,34 +116,21 @@ pub(super) fn list(refused: &[Refused]) -> (Vec<Refusal>, u32) {
     for fix in LISTED {
         let mut groups = BTreeMap::<_, Vec<&Refused>>::new();
         for one in refused.iter().filter(|one| one.latest.fix == fix) {
-            groups
-                .entry((one.subject(), one.reason()))
-                .or_default()
-                .push(one);
+            groups.entry((one.subject(), one.reason())).or_default().push(one);
         }
         let mut entries: Vec<_> = groups.values().filter_map(|group| entry(group)).collect();
         entries.sort_by_key(|(who, entry)| (*who == Who::Anybody, Reverse(entry.count)));
         omitted += entries.len().saturating_sub(PER_FIX_MAX) as u32;
-        listed.extend(
-            entries
-                .into_iter()
-                .take(PER_FIX_MAX)
-                .map(|(_, entry)| entry),
-        );
+        listed.extend(entries.into_iter().take(PER_FIX_MAX).map(|(_, entry)| entry));
     }
     (listed, omitted)
 }
 
 fn entry(group: &[&Refused]) -> Option<(Who, Refusal)> {
-    let example = group
-        .iter()
-        .max_by_key(|one| (one.who(), one.latest.started_at_ms))?;
+    let example = group.iter().max_by_key(|one| (one.who(), one.latest.started_at_ms))?;
     let id = &example.latest.request_id;
     // A client can choose the id, and the owner may paste it.
-    let is_plain_id = !id.starts_with('-')
-        && id
-            .chars()
-            .all(|c| c.is_ascii_alphanumeric() || "_-.:".contains(c));
+    let is_plain_id = !id.starts_with('-') && id.chars().all(|c| c.is_ascii_alphanumeric() || "_-.:".contains(c));
     let refusal = Refusal {
         fix: example.latest.fix.clone(),
         subject: example.subject().to_owned(),
@@ -162,11 +138,7 @@ fn entry(group: &[&Refused]) -> Option<(Who, Refusal)> {
         caution: example.caution().to_owned(),
         count: group.iter().map(|one| one.count).sum(),
         last_at_ms: group.iter().map(|one| one.latest.started_at_ms).max()?,
-        request_id: if is_plain_id {
-            id.clone()
-        } else {
-            String::new()
-        },
+        request_id: if is_plain_id { id.clone() } else { String::new() },
         edits: example.edits(),
     };
     Some((example.who(), refusal))
@@ -185,36 +157,18 @@ mod tests {
             caller_kind: caller_kind.into(),
             ..Span::default()
         };
-        Refused {
-            latest,
-            count,
-            is_closed: false,
-            is_dropped: false,
-            edits: None,
-        }
+        Refused { latest, count, is_closed: false, is_dropped: false, edits: None }
     }
 
     #[test]
     fn the_names_of_strangers_are_bounded_and_come_last() {
         let mut refused = Vec::from_iter((0..50).map(|n| missing(&format!("a{n}"), "visitor", 9)));
-        refused.extend(
-            ["run `this`", "\u{202e}a", &"长".repeat(65)].map(|name| missing(name, "visitor", 9)),
-        );
-        refused.extend([
-            missing("订单", "function", 1),
-            missing("订单", "visitor", 2),
-        ]);
+        refused.extend(["run `this`", "\u{202e}a", &"长".repeat(65)].map(|name| missing(name, "visitor", 9)));
+        refused.extend([missing("订单", "function", 1), missing("订单", "visitor", 2)]);
         let (listed, omitted) = list(&refused);
         assert_eq!((listed.len(), omitted), (PER_FIX_MAX, 32));
-        assert_eq!(
-            (&*listed[0].subject, listed[0].count, &*listed[0].caution),
-            ("订单", 3, "server_only")
-        );
-        let unusual = Refusal {
-            fix: fix::CREATE_COLLECTION.into(),
-            count: 27,
-            ..Refusal::default()
-        };
+        assert_eq!((&*listed[0].subject, listed[0].count, &*listed[0].caution), ("订单", 3, "server_only"));
+        let unusual = Refusal { fix: fix::CREATE_COLLECTION.into(), count: 27, ..Refusal::default() };
         assert_eq!(listed[1], unusual);
     }
 }

@@ -40,22 +40,13 @@ impl TraceService {
         }
     }
 
-    pub(super) async fn unfixed(
-        &self,
-        scope: &Scope,
-        spans: Vec<(Span, u32)>,
-    ) -> Result<Vec<Refused>, Failure> {
+    pub(super) async fn unfixed(&self, scope: &Scope, spans: Vec<(Span, u32)>) -> Result<Vec<Refused>, Failure> {
         let Some(since_ms) = spans.iter().map(|(span, _)| span.started_at_ms).min() else {
             return Ok(Vec::new());
         };
         let mut names = refused_functions(spans.iter().map(|(span, _)| span));
-        let paths = Vec::from_iter(
-            spans
-                .iter()
-                .map(|(span, _)| span)
-                .filter(|span| is_of_path(span)),
-        );
-        names.extend((paths.iter()).flat_map(|span| span.subject.split('/').map(str::to_owned)));
+        let paths = Vec::from_iter(spans.iter().map(|(span, _)| span).filter(|span| is_of_path(span)));
+        names.extend(paths.iter().flat_map(|span| span.subject.split('/').map(str::to_owned)));
         let site_deploys = match paths.is_empty() {
             true => HashMap::new(),
             false => self.changes(scope, SITE_DEPLOY, since_ms).await?,
@@ -68,49 +59,34 @@ impl TraceService {
         let mut unfixed = Vec::new();
         for (mut span, count) in spans {
             // The query is not kept, so it cannot be tried again. If the new rules refuse it too, it returns.
-            let has_same_rules = rule_changes
-                .get(&span.subject)
-                .is_none_or(|at_ms| *at_ms <= span.started_at_ms);
+            let has_same_rules = rule_changes.get(&span.subject).is_none_or(|at_ms| *at_ms <= span.started_at_ms);
             let is_deployed = deployed.iter().any(|one| one.name == span.subject);
             let mut is_closed = false;
             let remains = match span.fix.as_str() {
                 fix::CREATE_COLLECTION => !collections.contains(&span.subject),
                 fix::DEPLOY_FUNCTION => !is_deployed,
-                fix::REPAIR_FUNCTION => (deployed.iter())
-                    .any(|one| one.name == span.subject && one.created_at_ms <= span.started_at_ms),
+                fix::REPAIR_FUNCTION => {
+                    deployed.iter().any(|one| one.name == span.subject && one.created_at_ms <= span.started_at_ms)
+                }
                 fix::FUNCTION_PATH | fix::SITE_FILE => {
                     // A function may be meant, unless the path names a file.
-                    if !span.subject.contains('.')
-                        && edits::function_in(&span.subject, &deployed).is_some()
-                    {
+                    if !span.subject.contains('.') && edits::function_in(&span.subject, &deployed).is_some() {
                         fix::FUNCTION_PATH.clone_into(&mut span.fix);
                     }
-                    let has_new_site = span.fix == fix::SITE_FILE
-                        && site_deploys
-                            .values()
-                            .any(|at_ms| *at_ms > span.started_at_ms);
-                    !has_new_site
-                        && self
-                            .deployed
-                            .http()
-                            .route(scope, &span.subject)
-                            .await?
-                            .is_none()
+                    let has_new_site =
+                        span.fix == fix::SITE_FILE && site_deploys.values().any(|at_ms| *at_ms > span.started_at_ms);
+                    !has_new_site && self.deployed.http().route(scope, &span.subject).await?.is_none()
                 }
                 fix::RULES => has_same_rules && collections.contains(&span.subject),
                 fix::FILE_RULES => has_same_rules,
                 fix::CHANGE_REQUEST => collections.contains(&span.subject),
                 fix::KEEP_CLOSED | fix::DECLARE_CALLER => {
-                    let is_listed =
-                        fix::missing_caller(&span.message).and_then(|(function, entry)| {
-                            Some(policy.callers(function)?.admits(entry))
-                        });
+                    let is_listed = fix::missing_caller(&span.message)
+                        .and_then(|(function, entry)| Some(policy.callers(function)?.admits(entry)));
                     is_deployed && is_listed != Some(true)
                 }
                 fix::OPENID_OPTIONAL => deployed.iter().any(|one| {
-                    one.name == span.subject
-                        && !one.is_openid_optional
-                        && one.created_at_ms <= span.started_at_ms
+                    one.name == span.subject && !one.is_openid_optional && one.created_at_ms <= span.started_at_ms
                 }),
                 fix::ALLOW_HOST | fix::MAIL_PORT => is_still_blocked(&deployed, &span),
                 fix::INVOKE_RULE => {
@@ -121,11 +97,7 @@ impl TraceService {
                     is_closed = exposure.is_triggered || rule == "false";
                     keep_closed_if_handler(&mut span, exposure);
                     match user_of(&span) {
-                        Some(user) => !self
-                            .enforcer
-                            .admits(scope, rule, &user)
-                            .await
-                            .unwrap_or(false),
+                        Some(user) => !self.enforcer.admits(scope, rule, &user).await.unwrap_or(false),
                         None => rule != "true",
                     }
                 }
@@ -135,8 +107,7 @@ impl TraceService {
             if remains {
                 let is_development = self.recorder.traces.is_development();
                 unfixed.push(Refused {
-                    edits: is_development
-                        .then(|| edits::of_span(&span, &policy, &deployed).unwrap_or_default()),
+                    edits: is_development.then(|| edits::of_span(&span, &policy, &deployed).unwrap_or_default()),
                     is_dropped: dropped.contains(&span.subject),
                     latest: span,
                     count,
@@ -148,9 +119,7 @@ impl TraceService {
     }
 
     pub(super) async fn collections(&self, scope: &Scope) -> Result<HashSet<String>, Failure> {
-        let OpReply::Described { documents } =
-            self.documents.run(scope, Op::ListCollections).await?
-        else {
+        let OpReply::Described { documents } = self.documents.run(scope, Op::ListCollections).await? else {
             return Err(unexpected());
         };
         let names = documents.iter().filter_map(|one| one.get_str("name").ok());
@@ -174,20 +143,10 @@ impl TraceService {
         since_ms: i64,
     ) -> Result<HashMap<String, i64>, Failure> {
         let filter = doc! { "at_ms": { "$gte": since_ms }, "action": action, "outcome": "ok" };
-        let page = self.documents.page::<AuditRecord>(
-            scope,
-            ENV_AUDIT,
-            filter,
-            &[],
-            Vec::new(),
-            CHANGES_MAX,
-        );
+        let page = self.documents.page::<AuditRecord>(scope, ENV_AUDIT, filter, &[], Vec::new(), CHANGES_MAX);
         let mut changes = page.await?.records;
         changes.sort_by_key(|change| change.at_ms);
-        Ok(changes
-            .into_iter()
-            .map(|change| (change.target, change.at_ms))
-            .collect())
+        Ok(changes.into_iter().map(|change| (change.target, change.at_ms)).collect())
     }
 }
 
@@ -197,11 +156,7 @@ fn refused_functions<'a>(spans: impl Iterator<Item = &'a Span>) -> Vec<String> {
 }
 
 fn exposure_of<'a>(deployed: &'a [Deployed], span: &Span) -> Option<&'a Exposure> {
-    deployed
-        .iter()
-        .find(|one| one.name == span.subject)?
-        .exposure
-        .as_ref()
+    deployed.iter().find(|one| one.name == span.subject)?.exposure.as_ref()
 }
 
 fn is_of_path(span: &Span) -> bool {
@@ -223,29 +178,15 @@ fn keep_closed_if_handler(span: &mut Span, exposure: &Exposure) {
 fn user_of(span: &Span) -> Option<EndUser> {
     let (openid, login_type) = match span.caller_kind.as_str() {
         "visitor" => (VISITOR_PREFIX, LoginType::Anonymous),
-        _ => (
-            span.openid.as_str(),
-            LoginType::ALL
-                .into_iter()
-                .find(|one| one.as_str() == span.login_type)?,
-        ),
+        _ => (span.openid.as_str(), LoginType::ALL.into_iter().find(|one| one.as_str() == span.login_type)?),
     };
-    Some(EndUser {
-        uid: span.caller.clone(),
-        openid: openid.to_owned(),
-        login_type,
-        session: String::new(),
-    })
+    Some(EndUser { uid: span.caller.clone(), openid: openid.to_owned(), login_type, session: String::new() })
 }
 
 /// A shared worker does not say which of its functions connected. Then any function that has since listed the host is taken for it.
 fn is_still_blocked(deployed: &[Deployed], span: &Span) -> bool {
-    let candidates = deployed
-        .iter()
-        .filter(|one| span.caller.is_empty() || one.name == span.caller);
-    let (allowing, blocking): (Vec<_>, Vec<_>) =
-        candidates.partition(|one| one.may_connect(&span.subject));
-    let has_listed =
-        |one: &&Deployed| !one.allowed_hosts.is_empty() && one.created_at_ms >= span.started_at_ms;
+    let candidates = deployed.iter().filter(|one| span.caller.is_empty() || one.name == span.caller);
+    let (allowing, blocking): (Vec<_>, Vec<_>) = candidates.partition(|one| one.may_connect(&span.subject));
+    let has_listed = |one: &&Deployed| !one.allowed_hosts.is_empty() && one.created_at_ms >= span.started_at_ms;
     !blocking.is_empty() && !allowing.iter().any(has_listed)
 }

@@ -65,13 +65,8 @@ pub(super) async fn respond(
 ) -> Result<Response, Error> {
     let (response, pieces) = mpsc::channel(2);
     let converted = tokio::task::spawn_blocking(move || {
-        let output = Output {
-            file: tempfile::tempfile_in(&spool.folder)?,
-            size: 0,
-            spool,
-            deadline: upload.deadline,
-            response,
-        };
+        let output =
+            Output { file: tempfile::tempfile_in(&spool.folder)?, size: 0, spool, deadline: upload.deadline, response };
         let mut out = BufWriter::with_capacity(PIECE_BYTES, output);
         convert(upload.file, &mut out)?;
         let mut output = out.into_inner().map_err(io::Error::from)?;

@@ -100,11 +100,7 @@ impl IntoResponse for Error {
         let (status, code, refusal) = match self {
             Self::Status(status) => return yunbase_json_api::error_response(&status),
             Self::Refused(refusal) => (StatusCode::BAD_REQUEST, "invalid_argument", refusal),
-            Self::Limit(limit) => (
-                StatusCode::TOO_MANY_REQUESTS,
-                "resource_exhausted",
-                limit.refusal(),
-            ),
+            Self::Limit(limit) => (StatusCode::TOO_MANY_REQUESTS, "resource_exhausted", limit.refusal()),
         };
         let body = json!({"code": code, "message": refusal.message, "refusal": refusal});
         (status, Json(body)).into_response()

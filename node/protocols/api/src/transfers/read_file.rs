@@ -14,9 +14,7 @@ use tokio::runtime::Handle;
 use yunbase_base::ejson::{Dialect, write_document};
 use yunbase_base::roles::{self, Action};
 use yunbase_net::status::status_of;
-use yunbase_transfer::read::{
-    Change, Destination, Existing, Input, Message, Options, Place, inspect_for,
-};
+use yunbase_transfer::read::{Change, Destination, Existing, Input, Message, Options, Place, inspect_for};
 
 use super::error::Error;
 use super::stored::Stored;
@@ -40,22 +38,13 @@ struct Target {
     conflict: Option<Existing>,
 }
 
-pub(super) async fn respond(
-    State(transfers): State<Arc<Transfers>>,
-    request: Request,
-) -> Result<Response, Error> {
-    let (parameters, admitted, upload) = transfers
-        .accept::<Parameters>(request, Action::DataWrite)
-        .await?;
-    let Target {
-        collection,
-        conflict,
-    } = parse_options(parameters.options.as_deref())?;
+pub(super) async fn respond(State(transfers): State<Arc<Transfers>>, request: Request) -> Result<Response, Error> {
+    let (parameters, admitted, upload) = transfers.accept::<Parameters>(request, Action::DataWrite).await?;
+    let Target { collection, conflict } = parse_options(parameters.options.as_deref())?;
     let caller = Arc::new(admitted.caller);
     let mut destination = None;
     if let Some((collection, existing)) = collection.zip(conflict) {
-        let allowed =
-            (admitted.access).check(Action::DataRead, roles::Place::Environment(&parameters.env));
+        let allowed = admitted.access.check(Action::DataRead, roles::Place::Environment(&parameters.env));
         allowed.map_err(|failure| status_of(failure, ""))?;
         let collection = Arc::new(Stored {
             execute: transfers.execute.clone(),
@@ -65,17 +54,11 @@ pub(super) async fn respond(
             collection,
             deadline: upload.deadline,
         });
-        destination = Some(Destination {
-            collection,
-            existing,
-        });
+        destination = Some(Destination { collection, existing });
     }
     let spool = transfers.spool.clone();
     let folder = spool.folder.clone();
-    convert::respond(spool, upload, move |file, out| {
-        read(file, &parameters, destination, folder, out)
-    })
-    .await
+    convert::respond(spool, upload, move |file, out| read(file, &parameters, destination, folder, out)).await
 }
 
 fn read(
@@ -85,19 +68,13 @@ fn read(
     folder: PathBuf,
     out: &mut impl Write,
 ) -> Result<(), Error> {
-    let options = Options {
-        temporary_directory: Some(folder),
-        ..parse_options(parameters.options.as_deref())?
-    };
-    let merges = (destination.as_ref()).is_some_and(|to| to.existing == Existing::Merge);
+    let options = Options { temporary_directory: Some(folder), ..parse_options(parameters.options.as_deref())? };
+    let merges = destination.as_ref().is_some_and(|to| to.existing == Existing::Merge);
     let input = Input::opened(file)?.named(&parameters.name);
     let plan = inspect_for(input, &options, destination)?;
     writeln!(out, "{}", json!({"findings": plan.findings()}))?;
     let mut text = String::new();
-    for row in plan
-        .rows(Place::default())?
-        .take(parameters.limit.unwrap_or(usize::MAX))
-    {
+    for row in plan.rows(Place::default())?.take(parameters.limit.unwrap_or(usize::MAX)) {
         let row = row?;
         let (number, line) = (row.number, json!(row.line));
         text.clear();
@@ -117,8 +94,7 @@ fn read(
         match written {
             Ok(()) => writeln!(out, r#"{{"row":{number},"line":{line},"document":{text}}}"#)?,
             Err(error) => {
-                let rejected =
-                    json!({"row": number, "line": line, "error": error, "text": row.text});
+                let rejected = json!({"row": number, "line": line, "error": error, "text": row.text});
                 writeln!(out, "{rejected}")?;
             }
         }
@@ -161,12 +137,7 @@ fn invalid(reason: String) -> Message {
 /// Appends `before`, and then `document`.
 fn write_member(before: &str, document: &Document, text: &mut String) -> Result<(), Message> {
     text.push_str(before);
-    canonical(
-        &document
-            .to_vec()
-            .map_err(|error| invalid(error.to_string()))?,
-        text,
-    )
+    canonical(&document.to_vec().map_err(|error| invalid(error.to_string()))?, text)
 }
 
 fn canonical(document: &[u8], text: &mut String) -> Result<(), Message> {

@@ -51,11 +51,7 @@ impl Spool {
         let slot = slot.map_err(|_| Limit::Requests)?;
         let deadline = Instant::now() + REQUEST_TIMEOUT;
         let file = timeout(REQUEST_TIMEOUT, self.store(body)).await;
-        Ok(Upload {
-            file: file.map_err(|_| Limit::Time)??,
-            deadline,
-            slot,
-        })
+        Ok(Upload { file: file.map_err(|_| Limit::Time)??, deadline, slot })
     }
 
     async fn store(&self, body: &mut Body) -> Result<File, Error> {
@@ -63,7 +59,7 @@ impl Spool {
         let file = tokio::task::spawn_blocking(move || tempfile::tempfile_in(folder)).await;
         let mut file = tokio::fs::File::from_std(file.map_err(io::Error::other)??);
         let mut size = 0;
-        while let Some(frame) = (timeout(IDLE_TIMEOUT, body.frame()).await).or(Err(Limit::Idle))? {
+        while let Some(frame) = timeout(IDLE_TIMEOUT, body.frame()).await.or(Err(Limit::Idle))? {
             let frame = frame.map_err(|_| Error::invalid("the request body is incomplete"))?;
             let Ok(data) = frame.into_data() else {
                 continue;

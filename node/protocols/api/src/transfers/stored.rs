@@ -38,10 +38,7 @@ fn unanswered(reason: &str) -> Refusal {
 impl Stored {
     /// The reply to `op`; `None` if the collection is missing.
     fn run(&self, op: Op) -> Result<Option<OpReply>, Refusal> {
-        let caller = self
-            .caller
-            .upgrade()
-            .filter(|_| Instant::now() < self.deadline);
+        let caller = self.caller.upgrade().filter(|_| Instant::now() < self.deadline);
         let caller = caller.ok_or_else(|| Limit::Time.refusal())?;
         let call = Call {
             caller: Caller::clone(&caller),
@@ -55,9 +52,7 @@ impl Stored {
         let task = self.runtime.spawn(self.execute.execute(call));
         match self.runtime.block_on(task).map_err(io::Error::other)? {
             Ok(reply) => Ok(Some(reply)),
-            Err(failure) if failure.known_code() == Some(ErrorCode::DatabaseCollectionNotExist) => {
-                Ok(None)
-            }
+            Err(failure) if failure.known_code() == Some(ErrorCode::DatabaseCollectionNotExist) => Ok(None),
             Err(failure) => Err(unanswered(&failure.message)),
         }
     }
@@ -75,13 +70,8 @@ impl Collection for Stored {
         let collection = self.collection.clone();
         match self.run(Op::Find { collection, find })? {
             Some(OpReply::Found { documents, next }) => {
-                let documents = documents
-                    .into_iter()
-                    .map(|document| document.into_bytes().into());
-                Ok(Page {
-                    documents: documents.collect(),
-                    next: next.into(),
-                })
+                let documents = documents.into_iter().map(|document| document.into_bytes().into());
+                Ok(Page { documents: documents.collect(), next: next.into() })
             }
             Some(_) => Err(unanswered("the reply is not a list of documents")),
             None => Ok(Page::default()),
@@ -92,9 +82,7 @@ impl Collection for Stored {
         let Some(OpReply::Described { documents }) = self.run(Op::ListCollections)? else {
             return Err(unanswered("the reply is not a list of collections"));
         };
-        let known = documents
-            .iter()
-            .map(|one| Document::from_reader(one.as_bytes()));
+        let known = documents.iter().map(|one| Document::from_reader(one.as_bytes()));
         let known: Vec<Document> = known.collect::<Result<_, _>>().map_err(io::Error::other)?;
         Ok(Source::find(&known, &self.collection))
     }

@@ -22,16 +22,10 @@ struct Parameters {
     options: Option<String>,
 }
 
-pub(super) async fn respond(
-    State(transfers): State<Arc<Transfers>>,
-    request: Request,
-) -> Result<Response, Error> {
+pub(super) async fn respond(State(transfers): State<Arc<Transfers>>, request: Request) -> Result<Response, Error> {
     let (Parameters { options }, _, upload) = transfers.accept(request, Action::DataRead).await?;
     let spool = transfers.spool.clone();
-    let options = Options {
-        temporary_directory: Some(spool.folder.clone()),
-        ..parse_options(options.as_deref())?
-    };
+    let options = Options { temporary_directory: Some(spool.folder.clone()), ..parse_options(options.as_deref())? };
     convert::respond(spool, upload, move |file, out| write(file, &options, out)).await
 }
 
@@ -46,14 +40,9 @@ fn write(file: File, options: &Options, out: &mut (impl Write + Send)) -> Result
     let mut lines = BufReader::new(file);
     let mut line = Vec::new();
     // A line that is cut at the limit is not valid JSON.
-    while (&mut lines)
-        .take(ROW_BYTES_MAX as u64)
-        .read_until(b'\n', &mut line)?
-        > 0
-    {
+    while (&mut lines).take(ROW_BYTES_MAX as u64).read_until(b'\n', &mut line)? > 0 {
         let number = writer.count() + 1;
-        let invalid =
-            |reason: &str| Error::invalid(format!("line {number} is not a document: {reason}"));
+        let invalid = |reason: &str| Error::invalid(format!("line {number} is not a document: {reason}"));
         let text = std::str::from_utf8(&line).map_err(|_| invalid("it is not UTF-8"))?;
         match ejson::decode(text, &context).map_err(|error| invalid(&error.0))? {
             Root::Document(document) => writer.write(out, document.as_bytes())?,

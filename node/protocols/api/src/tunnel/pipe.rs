@@ -57,13 +57,7 @@ impl Pipe {
         let (reader, writer) = tokio::io::split(near);
         let pipe = Self {
             input: Mutex::new(Input { writer, offset: 0 }),
-            output: Mutex::new(Output {
-                reader,
-                offset: 0,
-                unacknowledged: Vec::new(),
-                pool,
-                borrowed: Vec::new(),
-            }),
+            output: Mutex::new(Output { reader, offset: 0, unacknowledged: Vec::new(), pool, borrowed: Vec::new() }),
             expires: watch::Sender::new(Instant::now() + ABANDONED_MAX),
         };
         (pipe, far)
@@ -130,8 +124,7 @@ impl Output {
         loop {
             let end = (self.borrowed.len() + 1) * BLOCK_BYTES;
             let mut block = (&mut self.reader).take((end - self.unacknowledged.len()) as u64);
-            let fill =
-                async { while let Ok(1..) = block.read_buf(&mut self.unacknowledged).await {} };
+            let fill = async { while let Ok(1..) = block.read_buf(&mut self.unacknowledged).await {} };
             let _ = timeout(GATHER_WAIT, fill).await;
             if self.unacknowledged.len() < end || end == BODY_BYTES_MAX {
                 break;

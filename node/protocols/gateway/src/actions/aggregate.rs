@@ -41,20 +41,12 @@ pub(super) async fn aggregate(action: &Action<'_>) -> Result<Answer, Failure> {
 }
 
 /// A JSON array of the documents.
-pub(super) fn list_of(
-    documents: &[RawDocumentBuf],
-    spelling: Family,
-    bytes_max: usize,
-) -> Result<String, Failure> {
+pub(super) fn list_of(documents: &[RawDocumentBuf], spelling: Family, bytes_max: usize) -> Result<String, Failure> {
     let bytes = documents.iter().map(|one| one.as_bytes().len()).sum();
     aside(bytes, || write_list(documents, spelling, bytes_max))
 }
 
-fn write_list(
-    documents: &[RawDocumentBuf],
-    spelling: Family,
-    bytes_max: usize,
-) -> Result<String, Failure> {
+fn write_list(documents: &[RawDocumentBuf], spelling: Family, bytes_max: usize) -> Result<String, Failure> {
     let bytes: usize = documents.iter().map(|one| one.as_bytes().len()).sum();
     // JSON is seldom more than twice as long as BSON.
     let mut list = String::with_capacity((2 * bytes).min(bytes_max));
@@ -65,9 +57,7 @@ fn write_list(
         }
         write_found(&mut list, document, spelling)?;
         if list.len() > bytes_max {
-            return Err(too_large(format!(
-                "the result is larger than {bytes_max} bytes"
-            )));
+            return Err(too_large(format!("the result is larger than {bytes_max} bytes")));
         }
     }
     list.push(']');

@@ -94,9 +94,7 @@ fn is_owner(context: &CallContext<'_>) -> bool {
 
 /// Refuses from compatibility 0.6 on. Below it, the warning is listed with the failed requests, because no SDK shows one.
 fn warn_or_refuse(op: &Op, problem: &str, context: &CallContext<'_>) -> Result<String, Failure> {
-    let CallContext {
-        state, env, caller, ..
-    } = context;
+    let CallContext { state, env, caller, .. } = context;
     let auth = state.auth.as_ref();
     if auth.is_some_and(|auth| auth.compatibility(env) >= Compatibility::V0_6) {
         return Err(refusal(problem));
@@ -120,20 +118,15 @@ fn warn_or_refuse(op: &Op, problem: &str, context: &CallContext<'_>) -> Result<S
 
 /// The parser of the request has limited the depth.
 fn scope(filter: &RawDocument) -> Scope {
-    let conditions = filter
-        .iter()
-        .flatten()
-        .map(|(name, value)| match (name.as_str(), value) {
-            ("$and", _) => branches(value).fold(Scope::AllByEmptyConditions, Scope::and),
-            ("$or", _) => branches(value).fold(Scope::Restricted, Scope::or),
-            ("$all", _) => branches(value).fold(Scope::Restricted, Scope::and),
-            (name, RawBsonRef::Document(inner))
-                if name == "$elemMatch" || !name.starts_with('$') =>
-            {
-                Scope::Restricted.and(scope(inner))
-            }
-            _ => Scope::Restricted,
-        });
+    let conditions = filter.iter().flatten().map(|(name, value)| match (name.as_str(), value) {
+        ("$and", _) => branches(value).fold(Scope::AllByEmptyConditions, Scope::and),
+        ("$or", _) => branches(value).fold(Scope::Restricted, Scope::or),
+        ("$all", _) => branches(value).fold(Scope::Restricted, Scope::and),
+        (name, RawBsonRef::Document(inner)) if name == "$elemMatch" || !name.starts_with('$') => {
+            Scope::Restricted.and(scope(inner))
+        }
+        _ => Scope::Restricted,
+    });
     conditions.fold(Scope::All, Scope::and)
 }
 

@@ -16,10 +16,7 @@ pub(super) async fn find(action: &Action<'_>) -> Result<Answer, Failure> {
     check_query_type(action)?;
     let offset = params.count("offset")?.unwrap_or(0);
     // The clients send no limit for zero, so zero and absent mean the same.
-    let limit = params
-        .count("limit")?
-        .filter(|limit| *limit > 0)
-        .unwrap_or(params.limits.find_limit_default);
+    let limit = params.count("limit")?.filter(|limit| *limit > 0).unwrap_or(params.limits.find_limit_default);
     let limit = limit.min(params.limits.find_limit_max);
     let find = FindOp {
         filter: query(params)?,
@@ -29,23 +26,15 @@ pub(super) async fn find(action: &Action<'_>) -> Result<Answer, Failure> {
         limit: Some(limit),
         after: Vec::new(),
     };
-    let OpReply::Found { documents, next } = action.query(Op::Find { collection, find }).await?
-    else {
+    let OpReply::Found { documents, next } = action.query(Op::Find { collection, find }).await? else {
         return Err(unexpected_reply());
     };
     // The protocol has no way to say "there is more", so half a result must not look like a whole one.
     if !next.is_empty() && (documents.len() as u64) < limit {
-        return Err(too_large(format!(
-            "only {} of the requested documents fit in one result",
-            documents.len()
-        )));
+        return Err(too_large(format!("only {} of the requested documents fit in one result", documents.len())));
     }
     let mut data = String::from("{\"list\":");
-    data.push_str(&list_of(
-        &documents,
-        action.spelling(action.family)?,
-        params.limits.answer_bytes_max,
-    )?);
+    data.push_str(&list_of(&documents, action.spelling(action.family)?, params.limits.answer_bytes_max)?);
     data.push_str(&format!(",\"offset\":{offset},\"limit\":{limit}"));
     if action.family == Family::Rest {
         let found = documents.len() as u64;
@@ -90,10 +79,7 @@ pub(super) fn too_large(what: String) -> Failure {
 
 pub(super) async fn count(action: &Action<'_>) -> Result<Answer, Failure> {
     let params = &action.params;
-    let op = Op::Count {
-        collection: params.collection()?,
-        filter: query(params)?,
-    };
+    let op = Op::Count { collection: params.collection()?, filter: query(params)? };
     match action.query(op).await? {
         OpReply::Counted { count } => Ok(Answer::of(format!("{{\"total\":{count}}}"))),
         _ => Err(unexpected_reply()),

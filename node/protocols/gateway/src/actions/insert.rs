@@ -19,17 +19,9 @@ pub(super) async fn insert(action: &Action<'_>) -> Result<Answer, Failure> {
     let given_id = given_id(params, documents.len())?;
     let mut new_ids = ids::DocumentIds::default();
     for document in &mut documents {
-        *document = with_id(document, given_id.as_deref(), || {
-            new_ids.next(params.now_unix_ms)
-        })?;
+        *document = with_id(document, given_id.as_deref(), || new_ids.next(params.now_unix_ms))?;
     }
-    let OpReply::Inserted { ids } = action
-        .run(Op::Insert {
-            collection,
-            documents,
-        })
-        .await?
-    else {
+    let OpReply::Inserted { ids } = action.run(Op::Insert { collection, documents }).await? else {
         return Err(unexpected_reply());
     };
     let mut data = String::from("{\"insertedIds\":[");
@@ -49,10 +41,7 @@ pub(super) async fn insert(action: &Action<'_>) -> Result<Answer, Failure> {
 }
 
 /// The member `_id` beside the document, with which the older clients name a single new document.
-pub(super) fn given_id(
-    params: &Params<'_>,
-    documents: usize,
-) -> Result<Option<RawDocumentBuf>, Failure> {
+pub(super) fn given_id(params: &Params<'_>, documents: usize) -> Result<Option<RawDocumentBuf>, Failure> {
     let Some(raw) = params.raw("_id") else {
         return Ok(None);
     };
@@ -111,8 +100,5 @@ fn check_id(id: RawBsonRef<'_>) -> Result<(), Failure> {
 }
 
 fn wrong_id() -> Failure {
-    wrong(
-        "_id",
-        "a non-empty string or a finite number; omit it to generate an id",
-    )
+    wrong("_id", "a non-empty string or a finite number; omit it to generate an id")
 }

@@ -24,11 +24,7 @@ pub(super) fn id_of(params: &Params<'_>) -> Result<Option<String>, Failure> {
 }
 
 /// Carries out one step of a transaction.
-pub(super) async fn step(
-    context: &CallContext<'_>,
-    id: &str,
-    step: Step,
-) -> Result<OpReply, Failure> {
+pub(super) async fn step(context: &CallContext<'_>, id: &str, step: Step) -> Result<OpReply, Failure> {
     let call = TransactionCall {
         id: id.to_owned(),
         step,
@@ -73,19 +69,16 @@ pub(super) async fn get(action: &Action<'_>) -> Result<Answer, Failure> {
     required(action)?;
     let op = Op::Find {
         collection: action.params.collection()?,
-        find: FindOp {
-            filter: one(&action.params)?,
-            limit: Some(1),
-            ..FindOp::default()
-        },
+        find: FindOp { filter: one(&action.params)?, limit: Some(1), ..FindOp::default() },
     };
     let OpReply::Found { documents, .. } = action.run(op).await? else {
         return Err(unexpected_reply());
     };
     let mut text = String::new();
     match documents.first() {
-        Some(document) => ejson::write_document(&mut text, document, Dialect::Canonical)
-            .map_err(|error| super::unreadable(&error))?,
+        Some(document) => {
+            ejson::write_document(&mut text, document, Dialect::Canonical).map_err(|error| super::unreadable(&error))?
+        }
         None => text.push_str("null"),
     }
     let mut data = String::new();
@@ -97,17 +90,10 @@ pub(super) async fn get(action: &Action<'_>) -> Result<Answer, Failure> {
 pub(super) async fn insert(action: &Action<'_>) -> Result<Answer, Failure> {
     required(action)?;
     let params = &action.params;
-    let document = params
-        .document("data")?
-        .ok_or_else(|| wrong("data", "a document"))?;
+    let document = params.document("data")?.ok_or_else(|| wrong("data", "a document"))?;
     let given = insert::given_id(params, 1)?;
-    let document = insert::with_id(&document, given.as_deref(), || {
-        ids::document_id(params.now_unix_ms)
-    })?;
-    let op = Op::Insert {
-        collection: params.collection()?,
-        documents: vec![document],
-    };
+    let document = insert::with_id(&document, given.as_deref(), || ids::document_id(params.now_unix_ms))?;
+    let op = Op::Insert { collection: params.collection()?, documents: vec![document] };
     let OpReply::Inserted { ids } = action.run(op).await? else {
         return Err(unexpected_reply());
     };
@@ -122,34 +108,20 @@ pub(super) async fn insert(action: &Action<'_>) -> Result<Answer, Failure> {
 pub(super) async fn update(action: &Action<'_>) -> Result<Answer, Failure> {
     required(action)?;
     let params = &action.params;
-    let data = params
-        .document("data")?
-        .ok_or_else(|| wrong("data", "an update or a document"))?;
-    let replace = !data
-        .iter()
-        .flatten()
-        .any(|(name, _)| name.as_str().starts_with('$'));
+    let data = params.document("data")?.ok_or_else(|| wrong("data", "an update or a document"))?;
+    let replace = !data.iter().flatten().any(|(name, _)| name.as_str().starts_with('$'));
     let op = Op::Update {
         collection: params.collection()?,
         update: UpdateOp {
             filter: one(params)?,
-            update: if replace {
-                update::replacement(data)?
-            } else {
-                data
-            },
+            update: if replace { update::replacement(data)? } else { data },
             replace,
             upsert: params.flag("upsert")?.unwrap_or(false),
             upsert_id: ids::document_id(params.now_unix_ms),
             ..UpdateOp::default()
         },
     };
-    let OpReply::Updated {
-        modified,
-        upserted_id,
-        ..
-    } = action.run(op).await?
-    else {
+    let OpReply::Updated { modified, upserted_id, .. } = action.run(op).await? else {
         return Err(unexpected_reply());
     };
     let updated = format!("{{\"$numberInt\":\"{modified}\"}}");
@@ -159,20 +131,13 @@ pub(super) async fn update(action: &Action<'_>) -> Result<Answer, Failure> {
     let mut upserted = String::from("[{\"_id\":");
     write_id(&mut upserted, &id)?;
     upserted.push_str("}]");
-    Ok(beside([
-        ("updated", updated.as_str()),
-        ("upserted", &upserted),
-    ]))
+    Ok(beside([("updated", updated.as_str()), ("upserted", &upserted)]))
 }
 
 /// `database.deleteDocInTransaction`.
 pub(super) async fn delete(action: &Action<'_>) -> Result<Answer, Failure> {
     required(action)?;
-    let op = Op::Remove {
-        collection: action.params.collection()?,
-        filter: one(&action.params)?,
-        multi: false,
-    };
+    let op = Op::Remove { collection: action.params.collection()?, filter: one(&action.params)?, multi: false };
     match action.run(op).await? {
         OpReply::Removed { removed } => Ok(beside([("deleted", removed.to_string().as_str())])),
         _ => Err(unexpected_reply()),

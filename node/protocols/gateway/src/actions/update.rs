@@ -8,9 +8,7 @@ use yunbase_base::call::Failure;
 use yunbase_base::ids;
 use yunbase_docdb_core::op::{FindOp, Op, OpReply, UpdateOp};
 
-use super::{
-    Action, Family, query, unexpected_reply, unreadable, with_id_in, write_found, write_id,
-};
+use super::{Action, Family, query, unexpected_reply, unreadable, with_id_in, write_found, write_id};
 use crate::envelope::Answer;
 use crate::params::wrong;
 
@@ -23,26 +21,17 @@ pub(super) async fn modify(action: &Action<'_>) -> Result<Answer, Failure> {
     let merge = params.flag("merge")?.unwrap_or(true);
     let multi = params.flag("multi")?.unwrap_or(false);
     let upsert = params.flag("upsert")?.unwrap_or(false);
-    let data = params
-        .document("data")?
-        .ok_or_else(|| wrong("data", "an update"))?;
+    let data = params.document("data")?.ok_or_else(|| wrong("data", "an update"))?;
     let filter = query(params)?;
     if merge && !upsert && data.is_empty() {
         return touch_nothing(action, collection, filter, multi).await;
     }
     if !merge && multi {
-        return Err(wrong(
-            "multi",
-            "false when merge is false, because a replacement applies to one document",
-        ));
+        return Err(wrong("multi", "false when merge is false, because a replacement applies to one document"));
     }
     let update = UpdateOp {
         filter,
-        update: if merge {
-            operators(&data)?
-        } else {
-            replacement(data)?
-        },
+        update: if merge { operators(&data)? } else { replacement(data)? },
         replace: !merge,
         upsert,
         multi,
@@ -50,12 +39,7 @@ pub(super) async fn modify(action: &Action<'_>) -> Result<Answer, Failure> {
         sort: RawDocumentBuf::new(),
         upsert_id: ids::document_id(params.now_unix_ms),
     };
-    let OpReply::Updated {
-        matched,
-        modified,
-        upserted_id,
-        ..
-    } = action.run(Op::Update { collection, update }).await?
+    let OpReply::Updated { matched, modified, upserted_id, .. } = action.run(Op::Update { collection, update }).await?
     else {
         return Err(unexpected_reply());
     };
@@ -81,9 +65,7 @@ pub(super) async fn modify(action: &Action<'_>) -> Result<Answer, Failure> {
 pub(super) async fn modify_and_return(action: &Action<'_>) -> Result<Answer, Failure> {
     let params = &action.params;
     let collection = params.collection()?;
-    let data = params
-        .document("data")?
-        .ok_or_else(|| wrong("data", "an update"))?;
+    let data = params.document("data")?.ok_or_else(|| wrong("data", "an update"))?;
     let update = UpdateOp {
         filter: query(params)?,
         update: operators(&data)?,
@@ -95,10 +77,7 @@ pub(super) async fn modify_and_return(action: &Action<'_>) -> Result<Answer, Fai
         upsert_id: String::new(),
     };
     let op = Op::Update { collection, update };
-    let OpReply::Updated {
-        modified, document, ..
-    } = action.run(op).await?
-    else {
+    let OpReply::Updated { modified, document, .. } = action.run(op).await? else {
         return Err(unexpected_reply());
     };
     let mut data = format!("{{\"updated\":{modified},\"doc\":");
@@ -115,9 +94,7 @@ pub(super) async fn one(action: &Action<'_>, ids: &[Bson]) -> Result<Answer, Fai
     let params = &action.params;
     let collection = params.collection()?;
     let return_document = params.flag("returnDoc")?.unwrap_or(false);
-    let data = params
-        .document("data")?
-        .ok_or_else(|| wrong("data", "an update"))?;
+    let data = params.document("data")?.ok_or_else(|| wrong("data", "an update"))?;
     let update = UpdateOp {
         filter: with_id_in(ids)?,
         update: operators(&data)?,
@@ -125,10 +102,7 @@ pub(super) async fn one(action: &Action<'_>, ids: &[Bson]) -> Result<Answer, Fai
         sort: rawdoc! { "_id": -1 },
         ..UpdateOp::default()
     };
-    let OpReply::Updated {
-        modified, document, ..
-    } = action.run(Op::Update { collection, update }).await?
-    else {
+    let OpReply::Updated { modified, document, .. } = action.run(Op::Update { collection, update }).await? else {
         return Err(unexpected_reply());
     };
     let mut data = format!("{{\"updated\":{modified}");
@@ -161,12 +135,7 @@ async fn touch_nothing(
         let matched = if multi { count } else { count.min(1) };
         data.push_str(&format!(",\"matched\":{matched}"));
     } else {
-        let find = FindOp {
-            filter,
-            projection: rawdoc! { "_id": 1 },
-            limit: Some(1),
-            ..FindOp::default()
-        };
+        let find = FindOp { filter, projection: rawdoc! { "_id": 1 }, limit: Some(1), ..FindOp::default() };
         action.run(Op::Find { collection, find }).await?;
     }
     data.push('}');
@@ -221,10 +190,7 @@ pub(crate) fn replacement(data: RawDocumentBuf) -> Result<RawDocumentBuf, Failur
     for member in &data {
         let (name, _) = member.map_err(|error| unreadable(&error))?;
         if name.as_str().starts_with('$') {
-            return Err(wrong(
-                "data",
-                "a whole document without operators when merge is false",
-            ));
+            return Err(wrong("data", "a whole document without operators when merge is false"));
         }
         if name == ID {
             return Err(wrong("data", "no `_id`: it cannot be changed"));

@@ -67,11 +67,7 @@ fn may_name_action(start: &[u8]) -> bool {
         #[serde(default)]
         action: Value,
     }
-    let is_known = |action: &str| {
-        ACTION_PREFIXES
-            .iter()
-            .any(|prefix| action.starts_with(prefix))
-    };
+    let is_known = |action: &str| ACTION_PREFIXES.iter().any(|prefix| action.starts_with(prefix));
     let start = &start[..start.len().min(START_BYTES_MAX)];
     start.trim_ascii_start().starts_with(b"{")
         && match serde_json::from_slice::<Call>(start) {

@@ -47,25 +47,15 @@ pub(crate) async fn verify<'a>(
     if matches!(caller, Caller::User(_)) {
         check_session(state, &caller, callee).await?;
     }
-    (gate.permit(Action::DataWrite, callee.env, callee.request_id)).await?;
+    gate.permit(Action::DataWrite, callee.env, callee.request_id).await?;
     Ok(Verified { caller, callee })
 }
 
 /// A call that would wait for a worker anyway spends part of that time here. Any read barrier that begins meanwhile then serves its
 /// check too, so the calls of a busy function share a few barriers instead of needing one each.
-async fn check_session(
-    state: &GatewayState,
-    caller: &Caller,
-    callee: Callee<'_>,
-) -> Result<(), Failure> {
-    let Callee {
-        env,
-        name,
-        request_id,
-        deadline,
-    } = callee;
-    let pause = (state.functions.as_ref())
-        .map_or(Duration::ZERO, |door| door.calls.queue_delay(env, name) / 2);
+async fn check_session(state: &GatewayState, caller: &Caller, callee: Callee<'_>) -> Result<(), Failure> {
+    let Callee { env, name, request_id, deadline } = callee;
+    let pause = state.functions.as_ref().map_or(Duration::ZERO, |door| door.calls.queue_delay(env, name) / 2);
     if pause >= SESSION_PAUSE_MIN {
         tokio::time::sleep(pause.min(SESSION_PAUSE_MAX)).await;
     }
@@ -73,9 +63,7 @@ async fn check_session(
         shared_barrier::declare_read_only();
         state.check_session(caller, env, request_id, deadline).await
     });
-    shared_barrier::backdated(arrival_of(state, deadline), check)
-        .await
-        .0
+    shared_barrier::backdated(arrival_of(state, deadline), check).await.0
 }
 
 impl<'a> Verified<'a> {

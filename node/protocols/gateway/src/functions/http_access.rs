@@ -61,26 +61,17 @@ pub(crate) async fn resolve(
     let env = aliased.as_deref().unwrap_or(env);
     let is_name = env.len() <= state.limits.name_bytes_max;
     if !is_name || env == CLUSTER_ENV || !state.keys.has_env(env) {
-        let message =
-            "the environment does not exist; function paths have the form `/http/{env}/{path}`";
+        let message = "the environment does not exist; function paths have the form `/http/{env}/{path}`";
         return Err(Failure::new(ErrorCode::InvalidEnv, message, Retry::Never));
     }
     env.clone_into(&mut trace.env);
-    let scope = Scope {
-        env: env.to_owned(),
-        request_id: request_id.to_owned(),
-    };
+    let scope = Scope { env: env.to_owned(), request_id: request_id.to_owned() };
     let path = format!("/{path}");
     let route = route(state, parts, &scope, &path).await;
     let route = route.inspect_err(|_| trace.target.clone_from(&path))?;
     trace.target.clone_from(&route.record.function);
     overload::admit_call(parts, env, &route.record.function)?;
-    let callee = Callee {
-        env,
-        name: &route.record.function,
-        request_id,
-        deadline,
-    };
+    let callee = Callee { env, name: &route.record.function, request_id, deadline };
     let verified = match (caller(state, parts, callee).await, route.needs_credentials) {
         (Ok(verified), true) => match verified.caller() {
             Caller::User(user) if user.is_visitor() => return Err(visitor_refused()),
@@ -100,23 +91,14 @@ pub(crate) async fn resolve(
     })
 }
 
-async fn route(
-    state: &GatewayState,
-    parts: &Parts,
-    scope: &Scope,
-    path: &str,
-) -> Result<Route, Failure> {
+async fn route(state: &GatewayState, parts: &Parts, scope: &Scope, path: &str) -> Result<Route, Failure> {
     let route = match parts.extensions.get::<Arc<Backends>>() {
         Some(backends) => backends.functions.route(scope, path).await?,
-        None => door(state)?
-            .paths
-            .route(scope, path)
-            .await?
-            .map(|record| Route {
-                record,
-                is_server: false,
-                needs_credentials: false,
-            }),
+        None => door(state)?.paths.route(scope, path).await?.map(|record| Route {
+            record,
+            is_server: false,
+            needs_credentials: false,
+        }),
     };
     let route = route.ok_or_else(|| {
         let message = "no function is mapped to this path; set a path when deploying the function";
@@ -129,17 +111,9 @@ async fn route(
 }
 
 /// The user or the key whose bearer token is in the request.
-async fn caller<'a>(
-    state: &GatewayState,
-    parts: &Parts,
-    callee: Callee<'a>,
-) -> Result<Verified<'a>, Failure> {
-    let credentials =
-        head::text(&parts.headers, CREDENTIALS).map_or_else(|| rest::credentials(parts), Ok)?;
-    let token = credentials
-        .strip_prefix("Bearer ")
-        .unwrap_or(credentials)
-        .trim();
+async fn caller<'a>(state: &GatewayState, parts: &Parts, callee: Callee<'a>) -> Result<Verified<'a>, Failure> {
+    let credentials = head::text(&parts.headers, CREDENTIALS).map_or_else(|| rest::credentials(parts), Ok)?;
+    let token = credentials.strip_prefix("Bearer ").unwrap_or(credentials).trim();
     let named = Named::stating(callee.env.to_owned(), parts);
     let identity = bearer::identify(state, token, named, state.clock.now_unix_ms())?;
     let gate = operator::gate(state, parts, identity.access);
@@ -158,28 +132,18 @@ impl Resolved {
         let mut event = event(parts, &self.path, body, &env, &request_id)?;
         if self.has_secret {
             for member in ["headers", "multiValueHeaders"] {
-                event[member]
-                    .as_object_mut()
-                    .map(|all| all.shift_remove("authorization"));
+                event[member].as_object_mut().map(|all| all.shift_remove("authorization"));
             }
         }
         let has_credentials = self.call.caller != Caller::System;
-        let call = FunctionCall {
-            event: event.to_string().into(),
-            deadline: wait_longer(parts),
-            ..self.call
-        };
+        let call = FunctionCall { event: event.to_string().into(), deadline: wait_longer(parts), ..self.call };
         let calls = &door(state)?.calls;
         let answer = calls.call_from(self.sender, call, Arrival::now()).await?;
         let mut response = response(serde_json::from_slice(&answer.result).unwrap_or(Value::Null))?;
         if has_credentials {
             make_private(response.headers_mut());
         }
-        confine(
-            &mut response,
-            &request_id,
-            head::env_of_host(parts) == Some(&env),
-        );
+        confine(&mut response, &request_id, head::env_of_host(parts) == Some(&env));
         Ok(response)
     }
 
@@ -207,8 +171,6 @@ pub(crate) fn confine(response: &mut Response<Body>, request_id: &str, is_own_ho
     headers::set(response.headers_mut(), "x-request-id", request_id);
     if !is_own_host {
         let sandbox = HeaderValue::from_static(SANDBOX);
-        response
-            .headers_mut()
-            .append(header::CONTENT_SECURITY_POLICY, sandbox);
+        response.headers_mut().append(header::CONTENT_SECURITY_POLICY, sandbox);
     }
 }

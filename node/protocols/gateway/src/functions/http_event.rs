@@ -15,36 +15,20 @@ use yunbase_proxy::headers::sanitized;
 use super::address_of;
 
 /// Headers that belong to one connection, or that say what the body's encoding here says.
-const NOT_PASSED_ON: [&str; 6] = [
-    "connection",
-    "content-length",
-    "keep-alive",
-    "transfer-encoding",
-    "upgrade",
-    "trailer",
-];
+const NOT_PASSED_ON: [&str; 6] =
+    ["connection", "content-length", "keep-alive", "transfer-encoding", "upgrade", "trailer"];
 
 /// The event for a request of which the function sees `path`.
-pub(super) fn event(
-    parts: &Parts,
-    path: &str,
-    body: &[u8],
-    env: &str,
-    request_id: &str,
-) -> Result<Value, Failure> {
+pub(super) fn event(parts: &Parts, path: &str, body: &[u8], env: &str, request_id: &str) -> Result<Value, Failure> {
     let headers = sanitized(parts);
     let headers = headers.iter();
-    let headers = grouped(headers.map(|(name, value)| {
-        (
-            name.as_str().to_owned(),
-            String::from_utf8_lossy(value.as_bytes()).into_owned(),
-        )
-    }));
-    let Query(pairs) =
-        Query::<Vec<(String, String)>>::try_from_uri(&parts.uri).map_err(|error| {
-            let message = format!("cannot parse the query string: {error}");
-            Failure::new(ErrorCode::InvalidParam, message, Retry::Never)
-        })?;
+    let headers = grouped(
+        headers.map(|(name, value)| (name.as_str().to_owned(), String::from_utf8_lossy(value.as_bytes()).into_owned())),
+    );
+    let Query(pairs) = Query::<Vec<(String, String)>>::try_from_uri(&parts.uri).map_err(|error| {
+        let message = format!("cannot parse the query string: {error}");
+        Failure::new(ErrorCode::InvalidParam, message, Retry::Never)
+    })?;
     let query = grouped(pairs.into_iter());
     let (body, is_base64) = match std::str::from_utf8(body) {
         Ok(text) => (text.to_owned(), false),
@@ -121,8 +105,7 @@ pub(super) fn response(result: Value) -> Result<Response<Body>, Failure> {
         None | Some(Value::Null) => Response::new(Body::empty()),
         Some(Value::String(body)) if is_base64 => {
             let bytes = STANDARD.decode(body);
-            let bytes = bytes
-                .map_err(|_| wrong("its `body` is marked as base64 but is not valid base64"))?;
+            let bytes = bytes.map_err(|_| wrong("its `body` is marked as base64 but is not valid base64"))?;
             Response::new(Body::from(bytes))
         }
         Some(Value::String(body)) => text(body.clone(), PLAIN),
@@ -183,10 +166,7 @@ mod tests {
     async fn what_a_function_returns_becomes_a_response() {
         assert_eq!(sent(Value::Null).await.0, 204);
         let (_, kind, body) = sent(json!("<b>")).await;
-        assert_eq!(
-            (kind.as_deref(), body.as_slice()),
-            (Some("text/plain; charset=utf-8"), &b"<b>"[..])
-        );
+        assert_eq!((kind.as_deref(), body.as_slice()), (Some("text/plain; charset=utf-8"), &b"<b>"[..]));
         let (_, _, body) = sent(json!({ "a": 1 })).await;
         assert_eq!(body, br#"{"a":1}"#);
         let whole = json!({
@@ -196,10 +176,7 @@ mod tests {
         let made = response(whole.clone()).expect("a response");
         assert_eq!(made.headers().get_all("set-cookie").iter().count(), 2);
         assert!(!made.headers().contains_key("content-length"));
-        assert_eq!(
-            sent(whole).await,
-            (201, Some("image/png".to_owned()), vec![0, 255])
-        );
+        assert_eq!(sent(whole).await, (201, Some("image/png".to_owned()), vec![0, 255]));
     }
 
     #[test]

@@ -13,10 +13,7 @@ use super::{DeadlineExtension, Gateway, Trace, log};
 use crate::tcb;
 
 /// `/tcb/{name}`, the two token endpoints, and everything below [`tcb::BASE`].
-pub(crate) async fn server_api(
-    State(gateway): State<Arc<Gateway>>,
-    request: Request,
-) -> Response<Body> {
+pub(crate) async fn server_api(State(gateway): State<Arc<Gateway>>, request: Request) -> Response<Body> {
     let (began, patience) = (Instant::now(), DeadlineExtension::default());
     let (mut parts, body) = request.into_parts();
     parts.extensions.insert(patience.clone());
@@ -25,13 +22,7 @@ pub(crate) async fn server_api(
     let (deadline, mut trace) = (began + limits.request_deadline, Trace::default());
     let work = async {
         let body = body::read(body, limits, &gateway.body_memory).await?;
-        let request = tcb::Request {
-            state,
-            parts: &parts,
-            body: &body.bytes,
-            request_id,
-            deadline,
-        };
+        let request = tcb::Request { state, parts: &parts, body: &body.bytes, request_id, deadline };
         let mut outcome = request.answer(&mut trace).await;
         // Another node may have created the environment a moment ago.
         if matches!(&outcome, Err(refusal) if refusal.failure.code == ErrorCode::InvalidEnv) {
@@ -45,10 +36,7 @@ pub(crate) async fn server_api(
     };
     let outcome = Box::pin(gateway.bounded(&parts, request_id, deadline, &patience, work)).await;
     let outcome = outcome.unwrap_or_else(|failure| Err(failure.into()));
-    let logged = outcome
-        .as_ref()
-        .map(|_| 0)
-        .map_err(|refusal| &refusal.failure);
+    let logged = outcome.as_ref().map(|_| 0).map_err(|refusal| &refusal.failure);
     log(state, logged, request_id, &trace, began);
     let mut response = outcome.unwrap_or_else(|refusal| refusal.response(request_id));
     if trace.allows_compression() {

@@ -70,8 +70,7 @@ impl Gateway {
         let (mut trace, mut held) = (Trace::default(), None);
         let work = async {
             if streams::needs_body(&parts) {
-                held =
-                    Some(body::read(std::mem::take(&mut body), limits, &self.body_memory).await?);
+                held = Some(body::read(std::mem::take(&mut body), limits, &self.body_memory).await?);
             }
             let request = (&parts, held.as_ref().map_or(&[][..], |held| &held.bytes));
             let admitted = streams::admit(state, request, id, deadline, &mut trace).await;
@@ -85,13 +84,9 @@ impl Gateway {
         let outcome = match Box::pin(self.bounded(&parts, id, deadline, &patience, work)).await {
             Ok(stream) => {
                 // `held` keeps its share of the memory for bodies until the response begins.
-                let read = held
-                    .as_mut()
-                    .map(|held| bytes::Bytes::from(std::mem::take(&mut held.bytes)));
+                let read = held.as_mut().map(|held| bytes::Bytes::from(std::mem::take(&mut held.bytes)));
                 let body = read.clone().map_or(body, Body::from);
-                stream
-                    .open(parts, body, &read.unwrap_or_default(), &self.polls)
-                    .await
+                stream.open(parts, body, &read.unwrap_or_default(), &self.polls).await
             }
             Err(failure) => Err(failure),
         };
@@ -110,15 +105,8 @@ impl Gateway {
             Ok(response) => response.extensions().get::<Failure>(),
             Err(failure) => Some(failure),
         };
-        log(
-            &self.state,
-            failure.map_or(Ok(0), Err),
-            request_id,
-            trace,
-            began,
-        );
-        let mut response =
-            outcome.unwrap_or_else(|failure| streams::error_response(failure, request_id));
+        log(&self.state, failure.map_or(Ok(0), Err), request_id, trace, began);
+        let mut response = outcome.unwrap_or_else(|failure| streams::error_response(failure, request_id));
         compression::allow(&mut response);
         response
     }

@@ -83,13 +83,7 @@ impl Trace {
         self.identified = Some(identity.caller.clone());
     }
 
-    fn record(
-        &self,
-        state: &GatewayState,
-        request_id: &str,
-        failure: Option<&Failure>,
-        took: Duration,
-    ) {
+    fn record(&self, state: &GatewayState, request_id: &str, failure: Option<&Failure>, took: Duration) {
         let failure = failure.or(self.refusal.as_ref());
         // The call of a function has its own span.
         let is_call = failure.is_none() && self.action == functions::INVOKE;
@@ -116,10 +110,7 @@ impl Trace {
             true => &self.env,
             false => UNPLACED,
         };
-        state
-            .recorder
-            .traces
-            .add(env, span, took, state.clock.now_unix_ms());
+        state.recorder.traces.add(env, span, took, state.clock.now_unix_ms());
     }
 }
 
@@ -131,11 +122,7 @@ pub(crate) fn log(
     trace: &Trace,
     began: Instant,
 ) {
-    let (action, env, caller) = (
-        trace.action.as_str(),
-        trace.env.as_str(),
-        logged_caller(&trace.caller),
-    );
+    let (action, env, caller) = (trace.action.as_str(), trace.env.as_str(), logged_caller(&trace.caller));
     let took = began.elapsed();
     let meter = state.recorder.meter(env);
     meter.request_ended(took, answer_bytes.is_err());
@@ -146,27 +133,11 @@ pub(crate) fn log(
     let duration_us = u64::try_from(took.as_micros()).unwrap_or(u64::MAX);
     match answer_bytes {
         Ok(answer_bytes) => {
-            tracing::debug!(
-                request_id,
-                action,
-                env,
-                caller,
-                duration_us,
-                answer_bytes,
-                "request completed"
-            );
+            tracing::debug!(request_id, action, env, caller, duration_us, answer_bytes, "request completed");
         }
         Err(failure) => {
             let code = failure.code.as_ref();
-            tracing::info!(
-                request_id,
-                action,
-                env,
-                caller,
-                duration_us,
-                code,
-                "request rejected"
-            );
+            tracing::info!(request_id, action, env, caller, duration_us, code, "request rejected");
         }
     }
 }
@@ -176,11 +147,7 @@ pub fn with_traced_sign_ins(routes: Router, recorder: Arc<Recorder>) -> Router {
     routes.route_layer(middleware::from_fn_with_state(recorder, trace_sign_in))
 }
 
-async fn trace_sign_in(
-    State(recorder): State<Arc<Recorder>>,
-    request: Request,
-    next: Next,
-) -> Response {
+async fn trace_sign_in(State(recorder): State<Arc<Recorder>>, request: Request, next: Next) -> Response {
     let began = Instant::now();
     let mut response = next.run(request).await;
     if let Some(refused) = response.extensions_mut().remove::<Refused>()
@@ -194,9 +161,7 @@ async fn trace_sign_in(
             message: refused.message,
             ..Span::default()
         };
-        recorder
-            .traces
-            .add(&refused.env, span, began.elapsed(), now_ms());
+        recorder.traces.add(&refused.env, span, began.elapsed(), now_ms());
     }
     response
 }
@@ -207,12 +172,7 @@ mod tests {
 
     #[test]
     fn the_key_of_a_function_is_not_logged() {
-        let right = yunbase_base::functions::keys::Right {
-            env: "demo".to_owned(),
-            until_ms: 1,
-            depth: 1,
-            user: None,
-        };
+        let right = yunbase_base::functions::keys::Right { env: "demo".to_owned(), until_ms: 1, depth: 1, user: None };
         let key = FunctionKeys::fixed([1; 32]).issue(&right).unwrap();
         assert_eq!(logged_caller(&key.id), "function");
         assert_eq!(logged_caller("AKIDexample"), "AKIDexample");

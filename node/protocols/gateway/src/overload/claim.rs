@@ -45,9 +45,7 @@ impl Protocol {
             ("web", None) => Self::Web,
             ("v1", Some("database")) => Self::Database,
             ("v1", Some("storages")) if !storage::is_content(request) => Self::Storages,
-            ("v1", Some("functions")) if !streams::is_web_function(request.uri()) => {
-                Self::Functions
-            }
+            ("v1", Some("functions")) if !streams::is_web_function(request.uri()) => Self::Functions,
             ("v1", Some("functions" | "cloudrun" | "ai")) => Self::Stream,
             ("http", _) => Self::Http,
             ("auth", _) => Self::SignIn,
@@ -74,22 +72,15 @@ pub(super) struct Claim<'a> {
 
 impl<'a> Claim<'a> {
     /// `start` is from [`start_of_body`].
-    pub(super) fn of(
-        state: &GatewayState,
-        protocol: Protocol,
-        parts: &'a Parts,
-        start: &'a [u8],
-    ) -> Self {
+    pub(super) fn of(state: &GatewayState, protocol: Protocol, parts: &'a Parts, start: &'a [u8]) -> Self {
         let header = |name: &str| head::text(&parts.headers, name);
         let offered = match protocol {
             Protocol::Web => [token_in(start), None],
-            _ => [CREDENTIALS, "authorization"]
-                .map(|name| Some(header(name)?.trim_start_matches("Bearer ").trim())),
+            _ => [CREDENTIALS, "authorization"].map(|name| Some(header(name)?.trim_start_matches("Bearer ").trim())),
         };
         let offered = || offered.into_iter().flatten();
-        let token = offered().find(|one| {
-            one.len() <= state.limits.access_token_bytes_max && bearer::is_access_token(one)
-        });
+        let token =
+            offered().find(|one| one.len() <= state.limits.access_token_bytes_max && bearer::is_access_token(one));
         let visited = offered().find_map(publishable::parse);
         let env = match (parts.uri.path().strip_prefix(ROOT), token) {
             (Some(below), _) => below.split('/').next().map(str::to_owned),
@@ -107,9 +98,7 @@ impl<'a> Claim<'a> {
             _ => offered().next().is_some(),
         };
         Self {
-            env: env
-                .filter(|env| state.keys.has_env(env))
-                .unwrap_or_default(),
+            env: env.filter(|env| state.keys.has_env(env)).unwrap_or_default(),
             user: name.map_or_else(|| User::Address(address_of(parts)), User::Named),
             has_priority: has_priority && token.is_none() && visited.is_none(),
         }
@@ -118,12 +107,7 @@ impl<'a> Claim<'a> {
 
 /// The function that the path names.
 pub(super) fn function_of(parts: &Parts) -> Option<&str> {
-    parts
-        .uri
-        .path()
-        .strip_prefix("/v1/functions/")?
-        .split('/')
-        .next()
+    parts.uri.path().strip_prefix("/v1/functions/")?.split('/').next()
 }
 
 /// The first piece of a body that has the token. It also stays in `body`.
@@ -135,10 +119,9 @@ pub(super) async fn start_of_body(protocol: Protocol, body: &mut Body) -> Bytes 
     let start;
     (start, *body) = match tokio::time::timeout(BODY_WAIT_MAX, rest.next()).await {
         Ok(Some(Ok(first))) if rest.is_end_stream() => (first.clone(), Body::from(first)),
-        Ok(Some(first)) => (
-            first.as_ref().cloned().unwrap_or_default(),
-            Body::from_stream(stream::once(ready(first)).chain(rest)),
-        ),
+        Ok(Some(first)) => {
+            (first.as_ref().cloned().unwrap_or_default(), Body::from_stream(stream::once(ready(first)).chain(rest)))
+        }
         Ok(None) => (Bytes::new(), Body::empty()),
         Err(_) => (Bytes::new(), Body::from_stream(rest)),
     };
@@ -161,10 +144,7 @@ mod tests {
         for mut body in [split, Body::from(pieces.concat())] {
             let start = start_of_body(Protocol::Web, &mut body).await;
             assert_eq!(token_in(&start), Some("a.b.c"));
-            assert_eq!(
-                axum::body::to_bytes(body, 100).await.unwrap(),
-                pieces.concat()
-            );
+            assert_eq!(axum::body::to_bytes(body, 100).await.unwrap(), pieces.concat());
         }
         assert_eq!(token_in(TOKEN_MEMBER), None);
     }
@@ -172,10 +152,7 @@ mod tests {
     #[test]
     fn notices_never_wait_with_the_requests_of_apps() {
         for path in ["/wechat/pay/demo", "/wechat/push/demo"] {
-            assert_eq!(
-                Protocol::of(&Request::post(path).body(Body::empty()).unwrap()),
-                None
-            );
+            assert_eq!(Protocol::of(&Request::post(path).body(Body::empty()).unwrap()), None);
         }
     }
 }

@@ -90,13 +90,11 @@ impl<T> Entrance<T> {
 
     fn queue(&mut self, sender: Sender, now: Instant) -> &mut Queue<T> {
         if !self.queues.contains_key(&sender.queue) {
-            self.queues
-                .retain(|_, queue| !queue.waiting.is_empty() || !queue.shedder.is_idle(now));
+            self.queues.retain(|_, queue| !queue.waiting.is_empty() || !queue.shedder.is_idle(now));
         }
-        self.queues.entry(sender.queue).or_insert_with(|| Queue {
-            waiting: VecDeque::new(),
-            shedder: Shedder::default(),
-        })
+        self.queues
+            .entry(sender.queue)
+            .or_insert_with(|| Queue { waiting: VecDeque::new(), shedder: Shedder::default() })
     }
 
     /// How long a request may wait in an overload. It follows the wall clock, so that all nodes prefer the same users.
@@ -109,11 +107,7 @@ impl<T> Entrance<T> {
         let excess = requests.saturating_sub(USER_REQUESTS) as f64 / (2 * USER_REQUESTS) as f64;
         // The others' allowances begin a little higher, so that a queue which only floods fill admits all of them.
         let rank = (0.9 * (2.0 * phase - 1.0).abs() + excess).min(1.0);
-        let extra_s = if self.is_active(sender) {
-            ACTIVE_EXTRA_S * (1.0 - excess).max(0.0)
-        } else {
-            0.0
-        };
+        let extra_s = if self.is_active(sender) { ACTIVE_EXTRA_S * (1.0 - excess).max(0.0) } else { 0.0 };
         Forecast::new(ALLOWED_MAX_S - rank * (ALLOWED_MAX_S - ALLOWED_MIN_S) + extra_s)
     }
 
@@ -139,10 +133,7 @@ impl<T> Entrance<T> {
         let (is_full, queues) = (self.waiting >= max, self.turns.len());
         let is_crowded = self.entered > BURST_MAX.1;
         let queue = self.queue(sender, now);
-        let waited = queue
-            .waiting
-            .front()
-            .map_or(Duration::ZERO, |(since, _)| elapsed - *since);
+        let waited = queue.waiting.front().map_or(Duration::ZERO, |(since, _)| elapsed - *since);
         let overflows = (is_full && queue.waiting.len() * queues >= max)
             || waited > WAIT_MAX
             // Those hold the node's concurrent requests, and other environments need some too.

@@ -18,8 +18,7 @@ use super::claim::Protocol;
 use crate::{GatewayState, envelope, functions, rest, streams};
 
 const OF_NODE: &str = "this node is overloaded and has not started the request; retry later";
-const OF_FUNCTION: &str =
-    "the function gets more calls than it can serve and has not started this one; retry later";
+const OF_FUNCTION: &str = "the function gets more calls than it can serve and has not started this one; retry later";
 /// An overload is lasting once refusals have gone on for this long without a gap. Those of a burst end sooner.
 const LASTING_AFTER: Duration = Duration::from_secs(5);
 const GAP: Duration = Duration::from_secs(1);
@@ -53,13 +52,7 @@ impl Refusals {
     }
 
     /// Counts one, and returns whether the overload is lasting.
-    pub(super) fn count(
-        &self,
-        state: &GatewayState,
-        bottleneck: Bottleneck,
-        env: &str,
-        function: &str,
-    ) -> bool {
+    pub(super) fn count(&self, state: &GatewayState, bottleneck: Bottleneck, env: &str, function: &str) -> bool {
         let (now, mut tallies) = (Instant::now(), self.0.lock());
         let (tally, env, function) = match bottleneck {
             Bottleneck::Node => (&mut tallies[0], "", ""),
@@ -69,22 +62,12 @@ impl Refusals {
             tally.began = Some(now);
         }
         (tally.count, tally.latest) = (tally.count + 1, Some(now));
-        if tally
-            .reported
-            .is_none_or(|reported| now - reported >= REPORT_EVERY)
-        {
+        if tally.reported.is_none_or(|reported| now - reported >= REPORT_EVERY) {
             tally.reported = Some(now);
             tracing::warn!(env, function, "overloaded; refusing some requests");
-            yunbase_insight::overloads::note(
-                &state.recorder,
-                env,
-                function,
-                state.clock.now_unix_ms(),
-            );
+            yunbase_insight::overloads::note(&state.recorder, env, function, state.clock.now_unix_ms());
         }
-        tally
-            .began
-            .is_some_and(|began| now - began >= LASTING_AFTER)
+        tally.began.is_some_and(|began| now - began >= LASTING_AFTER)
     }
 }
 
@@ -94,9 +77,7 @@ pub(super) fn failure(protocol: Protocol, parts: &Parts, bottleneck: Bottleneck)
         Protocol::Functions | Protocol::Http if functions::is_first_attempt(parts) => {
             ErrorCode::FunctionExceedResourceLimit
         }
-        Protocol::Stream if bottleneck == Bottleneck::Function => {
-            ErrorCode::FunctionExceedResourceLimit
-        }
+        Protocol::Stream if bottleneck == Bottleneck::Function => ErrorCode::FunctionExceedResourceLimit,
         _ => ErrorCode::ExceedConcurrentRequestLimit,
     };
     let message = match bottleneck {
@@ -119,10 +100,7 @@ pub(super) fn respond(
     env: &str,
     failure: Failure,
 ) -> Response {
-    state
-        .recorder
-        .meter(env)
-        .request_ended(Duration::ZERO, true);
+    state.recorder.meter(env).request_ended(Duration::ZERO, true);
     let id = match protocol {
         Protocol::Functions => functions::request_id(parts, state.limits.request_id_bytes_max),
         _ => head::request_id(parts, state.limits.request_id_bytes_max),
@@ -132,10 +110,7 @@ pub(super) fn respond(
         Protocol::Database => rest::respond_to_failure(parts, failure, &id),
         Protocol::Storages | Protocol::Functions => rest::respond(Err(failure), &id),
         Protocol::Stream | Protocol::Http => streams::error_response(failure, &id),
-        Protocol::SignIn => yunbase_auth::rest::respond(
-            Err(AuthError::new(Reason::Unavailable, failure.message)),
-            &id,
-        ),
+        Protocol::SignIn => yunbase_auth::rest::respond(Err(AuthError::new(Reason::Unavailable, failure.message)), &id),
     }
 }
 

@@ -7,11 +7,7 @@ use yunbase_net::limits::Limits;
 use super::Params;
 
 fn with<T>(body: &str, read: impl FnOnce(&Params<'_>) -> T) -> T {
-    let limits = Limits {
-        insert_documents_max: 3,
-        name_bytes_max: 10,
-        ..Limits::default()
-    };
+    let limits = Limits { insert_documents_max: 3, name_bytes_max: 10, ..Limits::default() };
     let members = Members::parse(body.as_bytes(), &limits).unwrap();
     read(&Params::new(&members, &limits, 0))
 }
@@ -31,21 +27,13 @@ fn absent_null_and_empty_are_the_same() {
 #[test]
 fn queries_are_strings_or_objects() {
     let expected = rawdoc! { "a": 1 };
-    for body in [
-        r#"{"query":"{\"a\":{\"$numberInt\":\"1\"}}"}"#,
-        r#"{"query":{"a":1}}"#,
-    ] {
+    for body in [r#"{"query":"{\"a\":{\"$numberInt\":\"1\"}}"}"#, r#"{"query":{"a":1}}"#] {
         with(body, |params| {
             assert_eq!(params.document("query").unwrap().unwrap(), expected);
         });
     }
-    for body in [
-        r#"{"query":5}"#,
-        r#"{"query":[]}"#,
-        r#"{"query":"x"}"#,
-        r#"{"query":"[]"}"#,
-        r#"{"query":"\"{}\""}"#,
-    ] {
+    for body in [r#"{"query":5}"#, r#"{"query":[]}"#, r#"{"query":"x"}"#, r#"{"query":"[]"}"#, r#"{"query":"\"{}\""}"#]
+    {
         let failure = with(body, |params| params.document("query").unwrap_err());
         assert_eq!(failure.code, "INVALID_PARAM");
         assert!(failure.message.contains("`query`"), "{}", failure.message);
@@ -62,18 +50,10 @@ fn orders_keep_their_sequence() {
     ] {
         with(body, |params| assert_eq!(params.order().unwrap(), expected));
     }
-    for body in [
-        r#"{"order":{"a":2}}"#,
-        r#"{"order":[{"field":"a"}]}"#,
-        r#"{"order":["a"]}"#,
-        r#"{"order":{"a":"asc"}}"#,
-    ] {
-        assert!(
-            with(body, |params| params.order().unwrap_err())
-                .message
-                .contains("`order`"),
-            "{body}"
-        );
+    for body in
+        [r#"{"order":{"a":2}}"#, r#"{"order":[{"field":"a"}]}"#, r#"{"order":["a"]}"#, r#"{"order":{"a":"asc"}}"#]
+    {
+        assert!(with(body, |params| params.order().unwrap_err()).message.contains("`order`"), "{body}");
     }
 }
 
@@ -85,39 +65,21 @@ fn counts_are_whole() {
         });
     }
     for raw in ["-1", "1.5", "\"5\"", "{}", "1e300", "true"] {
-        assert!(
-            with(&format!(r#"{{"limit":{raw}}}"#), |params| params
-                .count("limit")
-                .is_err()),
-            "{raw}"
-        );
+        assert!(with(&format!(r#"{{"limit":{raw}}}"#), |params| params.count("limit").is_err()), "{raw}");
     }
 }
 
 #[test]
 fn documents_come_alone_or_in_an_array() {
     let expected = vec![rawdoc! { "a": 1 }];
-    for body in [
-        r#"{"data":["{\"a\":1}"]}"#,
-        r#"{"data":[{"a":1}]}"#,
-        r#"{"data":{"a":1}}"#,
-        r#"{"data":"{\"a\":1}"}"#,
-    ] {
+    for body in [r#"{"data":["{\"a\":1}"]}"#, r#"{"data":[{"a":1}]}"#, r#"{"data":{"a":1}}"#, r#"{"data":"{\"a\":1}"}"#]
+    {
         with(body, |params| {
             assert_eq!(params.documents("data").unwrap(), expected);
         });
     }
-    for body in [
-        "{}",
-        r#"{"data":[]}"#,
-        r#"{"data":[{},{},{},{}]}"#,
-        r#"{"data":[5]}"#,
-        r#"{"data":[[]]}"#,
-    ] {
-        assert!(
-            with(body, |params| params.documents("data").is_err()),
-            "{body}"
-        );
+    for body in ["{}", r#"{"data":[]}"#, r#"{"data":[{},{},{},{}]}"#, r#"{"data":[5]}"#, r#"{"data":[[]]}"#] {
+        assert!(with(body, |params| params.documents("data").is_err()), "{body}");
     }
 }
 
@@ -128,15 +90,8 @@ fn flags_and_names_have_their_types() {
         assert_eq!(params.flag("merge").unwrap(), None);
         assert_eq!(params.collection().unwrap(), "todo");
     });
-    for body in [
-        r#"{"collectionName":5}"#,
-        "{}",
-        r#"{"collectionName":"elevenbytes"}"#,
-        r#"{"collectionName":""}"#,
-    ] {
+    for body in [r#"{"collectionName":5}"#, "{}", r#"{"collectionName":"elevenbytes"}"#, r#"{"collectionName":""}"#] {
         assert!(with(body, |params| params.collection().is_err()), "{body}");
     }
-    assert!(with(r#"{"multi":"true"}"#, |params| params
-        .flag("multi")
-        .is_err()));
+    assert!(with(r#"{"multi":"true"}"#, |params| params.flag("multi").is_err()));
 }

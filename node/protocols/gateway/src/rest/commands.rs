@@ -18,11 +18,8 @@ use crate::envelope::Answer;
 use crate::params::{Params, wrong};
 
 /// Options of a command or statement, and the keys under which the database expects them in the filter.
-const FILTER_OPTIONS: [(&str, &CStr); 3] = [
-    ("let", cstr!("$let")),
-    ("hint", cstr!("$hint")),
-    ("collation", cstr!("$collation")),
-];
+const FILTER_OPTIONS: [(&str, &CStr); 3] =
+    [("let", cstr!("$let")), ("hint", cstr!("$hint")), ("collation", cstr!("$collation"))];
 
 /// A command, as the operations that it takes.
 enum Command {
@@ -40,15 +37,9 @@ pub(super) async fn run(params: &Params<'_>, context: &CallContext<'_>) -> Resul
     let commands = params.documents("commands")?;
     let commands_max = params.limits.commands_max;
     if commands.len() > commands_max {
-        return Err(wrong(
-            "commands",
-            &format!("at most {commands_max} commands"),
-        ));
+        return Err(wrong("commands", &format!("at most {commands_max} commands")));
     }
-    let commands = commands
-        .iter()
-        .map(|command| parse(command, params))
-        .collect::<Result<Vec<_>, _>>()?;
+    let commands = commands.iter().map(|command| parse(command, params)).collect::<Result<Vec<_>, _>>()?;
     for command in &commands {
         if let Command::Update(ops) | Command::Delete(ops) = command {
             for op in ops {
@@ -59,21 +50,14 @@ pub(super) async fn run(params: &Params<'_>, context: &CallContext<'_>) -> Resul
     let mut data = String::from("{\"list\":[");
     for (index, command) in commands.into_iter().enumerate() {
         data.push_str(if index == 0 { "[" } else { ",[" });
-        carry_out(command, context, &mut data)
-            .await
-            .map_err(|mut failure| {
-                failure.message = format!("command {index}: {}", failure.message);
-                failure
-            })?;
+        carry_out(command, context, &mut data).await.map_err(|mut failure| {
+            failure.message = format!("command {index}: {}", failure.message);
+            failure
+        })?;
         data.push(']');
         if data.len() > params.limits.answer_bytes_max {
-            let message =
-                "the results of these commands are too large for one response; send fewer commands";
-            return Err(Failure::new(
-                ErrorCode::ExceedRequestSizeLimit,
-                message,
-                Retry::Never,
-            ));
+            let message = "the results of these commands are too large for one response; send fewer commands";
+            return Err(Failure::new(ErrorCode::ExceedRequestSizeLimit, message, Retry::Never));
         }
     }
     data.push_str("]}");
@@ -82,21 +66,11 @@ pub(super) async fn run(params: &Params<'_>, context: &CallContext<'_>) -> Resul
 
 fn parse(command: &RawDocument, params: &Params<'_>) -> Result<Command, Failure> {
     let first = command.iter().next();
-    let (name, target) = first
-        .ok_or_else(|| wrong("commands", "commands, not empty objects"))?
-        .map_err(|error| unreadable(&error))?;
+    let (name, target) =
+        first.ok_or_else(|| wrong("commands", "commands, not empty objects"))?.map_err(|error| unreadable(&error))?;
     let name = name.as_str();
     let known: &[&str] = match name {
-        "find" => &[
-            "filter",
-            "sort",
-            "projection",
-            "skip",
-            "limit",
-            "let",
-            "hint",
-            "collation",
-        ],
+        "find" => &["filter", "sort", "projection", "skip", "limit", "let", "hint", "collation"],
         "count" => &["query", "let", "hint", "collation"],
         "insert" => &["documents", "ordered"],
         "update" => &["updates", "ordered", "let"],
@@ -104,11 +78,7 @@ fn parse(command: &RawDocument, params: &Params<'_>) -> Result<Command, Failure>
         _ => {
             let shown: String = name.chars().filter(|c| !c.is_control()).take(64).collect();
             let message = format!("the command `{shown}` is not supported by this version");
-            return Err(Failure::new(
-                ErrorCode::InvalidAction,
-                message,
-                Retry::Never,
-            ));
+            return Err(Failure::new(ErrorCode::InvalidAction, message, Retry::Never));
         }
     };
     let collection = target
@@ -117,14 +87,8 @@ fn parse(command: &RawDocument, params: &Params<'_>) -> Result<Command, Failure>
         .ok_or_else(|| wrong(name, "a collection name"))?
         .to_owned();
     let fields = Fields::of(command, name, known)?;
-    if fields
-        .get("ordered")
-        .is_some_and(|value| value != RawBsonRef::Boolean(true))
-    {
-        return Err(wrong(
-            "ordered",
-            "true, because commands always stop at the first failure",
-        ));
+    if fields.get("ordered").is_some_and(|value| value != RawBsonRef::Boolean(true)) {
+        return Err(wrong("ordered", "true, because commands always stop at the first failure"));
     }
     Ok(match name {
         "find" => {
@@ -155,18 +119,12 @@ fn parse(command: &RawDocument, params: &Params<'_>) -> Result<Command, Failure>
                 .iter()
                 .map(|document| with_id(document, None, || new_ids.next(params.now_unix_ms)))
                 .collect::<Result<_, _>>()?;
-            Command::Insert(Op::Insert {
-                collection,
-                documents,
-            })
+            Command::Insert(Op::Insert { collection, documents })
         }
         "update" => {
             let updates = fields.documents("updates", params)?;
             let op = |update: &RawDocumentBuf| {
-                Ok(Op::Update {
-                    collection: collection.clone(),
-                    update: update_of(update, &fields, params)?,
-                })
+                Ok(Op::Update { collection: collection.clone(), update: update_of(update, &fields, params)? })
             };
             Command::Update(updates.iter().map(op).collect::<Result<_, Failure>>()?)
         }
@@ -191,20 +149,8 @@ fn parse(command: &RawDocument, params: &Params<'_>) -> Result<Command, Failure>
     })
 }
 
-fn update_of(
-    update: &RawDocumentBuf,
-    command: &Fields<'_>,
-    params: &Params<'_>,
-) -> Result<UpdateOp, Failure> {
-    let known = [
-        "q",
-        "u",
-        "multi",
-        "upsert",
-        "arrayFilters",
-        "hint",
-        "collation",
-    ];
+fn update_of(update: &RawDocumentBuf, command: &Fields<'_>, params: &Params<'_>) -> Result<UpdateOp, Failure> {
+    let known = ["q", "u", "multi", "upsert", "arrayFilters", "hint", "collation"];
     let fields = Fields::of_element(update, "updates", &known)?;
     let change = match fields.get("u") {
         Some(RawBsonRef::Array(stages)) => {
@@ -214,21 +160,13 @@ fn update_of(
         }
         _ => fields.needed("u")?,
     };
-    let first = change
-        .iter()
-        .next()
-        .transpose()
-        .map_err(|error| unreadable(&error))?;
+    let first = change.iter().next().transpose().map_err(|error| unreadable(&error))?;
     let replace = !first.is_some_and(|(name, _)| name.as_str().starts_with('$'));
     let multi = fields.flag("multi")?;
     if replace && multi {
         return Err(wrong("multi", "false when `u` is a whole document"));
     }
-    let mut change = if replace {
-        replacement(change)?
-    } else {
-        operators(&change)?
-    };
+    let mut change = if replace { replacement(change)? } else { operators(&change)? };
     match fields.get("arrayFilters") {
         None | Some(RawBsonRef::Null) => {}
         Some(RawBsonRef::Array(filters)) if filters.is_empty() => {}
@@ -236,10 +174,7 @@ fn update_of(
             change.append(cstr!("$arrayFilters"), filters);
         }
         Some(_) => {
-            return Err(wrong(
-                "arrayFilters",
-                "an array, and only when `u` has operators",
-            ));
+            return Err(wrong("arrayFilters", "an array, and only when `u` has operators"));
         }
     }
     Ok(UpdateOp {
@@ -254,11 +189,7 @@ fn update_of(
     })
 }
 
-async fn carry_out(
-    command: Command,
-    context: &CallContext<'_>,
-    out: &mut String,
-) -> Result<(), Failure> {
+async fn carry_out(command: Command, context: &CallContext<'_>, out: &mut String) -> Result<(), Failure> {
     match command {
         Command::Find { op, limit } => {
             let OpReply::Found { documents, next } = context.run(op).await? else {
@@ -266,11 +197,7 @@ async fn carry_out(
             };
             if !next.is_empty() && (documents.len() as u64) < limit {
                 let message = "the requested documents do not fit in one result; request fewer";
-                return Err(Failure::new(
-                    ErrorCode::ExceedRequestSizeLimit,
-                    message,
-                    Retry::Never,
-                ));
+                return Err(Failure::new(ErrorCode::ExceedRequestSizeLimit, message, Retry::Never));
             }
             for (index, document) in documents.iter().enumerate() {
                 if index > 0 {
@@ -304,21 +231,11 @@ async fn carry_out(
     Ok(())
 }
 
-async fn update_all(
-    ops: Vec<Op>,
-    context: &CallContext<'_>,
-    out: &mut String,
-) -> Result<(), Failure> {
+async fn update_all(ops: Vec<Op>, context: &CallContext<'_>, out: &mut String) -> Result<(), Failure> {
     let (mut touched, mut changed) = (0_u64, 0_u64);
     let mut upserted = String::new();
     for (index, op) in ops.into_iter().enumerate() {
-        let OpReply::Updated {
-            matched,
-            modified,
-            upserted_id,
-            ..
-        } = context.run(op).await?
-        else {
+        let OpReply::Updated { matched, modified, upserted_id, .. } = context.run(op).await? else {
             return Err(unexpected_reply());
         };
         touched += matched;
@@ -395,10 +312,7 @@ impl<'a> Fields<'a> {
     fn documents(&self, name: &str, params: &Params<'_>) -> Result<Vec<RawDocumentBuf>, Failure> {
         let documents_max = params.limits.insert_documents_max;
         let expected = || wrong(name, &format!("an array of 1 to {documents_max} objects"));
-        let array: &RawArray = self
-            .get(name)
-            .and_then(RawBsonRef::as_array)
-            .ok_or_else(expected)?;
+        let array: &RawArray = self.get(name).and_then(RawBsonRef::as_array).ok_or_else(expected)?;
         let documents = array
             .into_iter()
             .map(|element| {
@@ -426,25 +340,17 @@ impl<'a> Fields<'a> {
             None | Some(RawBsonRef::Null) => return Ok(None),
             Some(RawBsonRef::Int32(number)) => u64::try_from(number).ok(),
             Some(RawBsonRef::Int64(number)) => u64::try_from(number).ok(),
-            Some(RawBsonRef::Double(number))
-                if number.fract() == 0.0 && (0.0..9e15).contains(&number) =>
-            {
+            Some(RawBsonRef::Double(number)) if number.fract() == 0.0 && (0.0..9e15).contains(&number) => {
                 Some(number as u64)
             }
             Some(_) => None,
         };
-        whole
-            .map(Some)
-            .ok_or_else(|| wrong(name, "a non-negative integer"))
+        whole.map(Some).ok_or_else(|| wrong(name, "a non-negative integer"))
     }
 }
 
 fn unknown(place: &str, member: &str) -> Failure {
-    let shown: String = member
-        .chars()
-        .filter(|c| !c.is_control())
-        .take(64)
-        .collect();
+    let shown: String = member.chars().filter(|c| !c.is_control()).take(64).collect();
     let message = format!("`{shown}` in `{place}` is not supported by this version; omit it");
     Failure::new(ErrorCode::InvalidParam, message, Retry::Never)
 }

@@ -27,14 +27,9 @@ pub(super) enum Transport {
 }
 
 /// The response to a database request that has failed.
-pub(crate) fn respond_to_failure(
-    parts: &Parts,
-    failure: Failure,
-    request_id: &str,
-) -> Response<Body> {
-    let must_throw = failure.code == ErrorCode::ServerTimeout
-        || crate::overload::is_refusal(&failure)
-        || is_commit(parts);
+pub(crate) fn respond_to_failure(parts: &Parts, failure: Failure, request_id: &str) -> Response<Body> {
+    let must_throw =
+        failure.code == ErrorCode::ServerTimeout || crate::overload::is_refusal(&failure) || is_commit(parts);
     match transport_of(parts).filter(|_| must_throw) {
         Some(transport) => fail_transport(transport, failure, request_id),
         None => respond(Err(failure), request_id),
@@ -42,11 +37,7 @@ pub(crate) fn respond_to_failure(
 }
 
 /// The response that makes `transport` throw.
-pub(super) fn fail_transport(
-    transport: Transport,
-    failure: Failure,
-    request_id: &str,
-) -> Response<Body> {
+pub(super) fn fail_transport(transport: Transport, failure: Failure, request_id: &str) -> Response<Body> {
     let failure = as_rest_spells_it(failure);
     let location = invalid_url(&failure);
     let mut response = respond(Err(failure), request_id);
@@ -61,9 +52,8 @@ pub(super) fn fail_transport(
 }
 
 pub(super) fn transport_of(parts: &Parts) -> Option<Transport> {
-    let starts = |name: &str, prefix: &str| {
-        head::text(&parts.headers, name).is_some_and(|value| value.starts_with(prefix))
-    };
+    let starts =
+        |name: &str, prefix: &str| head::text(&parts.headers, name).is_some_and(|value| value.starts_with(prefix));
     if !starts("x-sdk-version", "@cloudbase/js-sdk/") {
         None
     } else if starts("user-agent", "adapter-node/") {
@@ -122,18 +112,13 @@ mod tests {
         ] {
             let response = conflict(step, &headers, "lost");
             assert_eq!(response.status().as_u16(), status, "{step} {headers:?}");
-            assert_eq!(
-                response.headers().contains_key("content-encoding"),
-                is_encoded
-            );
+            assert_eq!(response.headers().contains_key("content-encoding"), is_encoded);
         }
     }
 
     #[test]
     fn an_unavailable_cluster_fails_any_request_of_such_a_client() {
-        let request = Request::post("/")
-            .header(SDK.0, SDK.1)
-            .header(NODE.0, NODE.1);
+        let request = Request::post("/").header(SDK.0, SDK.1).header(NODE.0, NODE.1);
         let (parts, ()) = request.body(()).unwrap().into_parts();
         let failure = Failure::new("SERVER_TIMEOUT", "no majority", Retry::Safe);
         assert_eq!(respond_to_failure(&parts, failure, "r-1").status(), 307);

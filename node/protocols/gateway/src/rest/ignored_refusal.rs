@@ -18,11 +18,7 @@ use super::route::{self, Route};
 const PRINTING_VERSIONS: [&str; 2] = ["@cloudbase/js-sdk/3.5.4", "@cloudbase/js-sdk/3.7."];
 
 /// The response to a failed database request whose body names no transaction.
-pub(crate) fn respond_outside_transaction(
-    parts: &Parts,
-    failure: Failure,
-    request_id: &str,
-) -> Response<Body> {
+pub(crate) fn respond_outside_transaction(parts: &Parts, failure: Failure, request_id: &str) -> Response<Body> {
     let Some(transport) = transport_of(parts).filter(|_| drops_the_error(parts)) else {
         return respond_to_failure(parts, failure, request_id);
     };
@@ -38,9 +34,7 @@ pub(crate) fn respond_outside_transaction(
         let Failure { code, message, .. } = as_rest_spells_it(failure);
         *response.body_mut() = Body::from(format!("{code}: {message} [request {request_id}]"));
         let media_type = HeaderValue::from_static("text/plain; charset=utf-8");
-        response
-            .headers_mut()
-            .insert(header::CONTENT_TYPE, media_type);
+        response.headers_mut().insert(header::CONTENT_TYPE, media_type);
     }
     response
 }
@@ -48,10 +42,7 @@ pub(crate) fn respond_outside_transaction(
 fn drops_the_error(parts: &Parts) -> bool {
     route::parse(super::method(parts), parts.uri.path()).is_ok_and(|address| match address.route {
         Route::Add { .. } | Route::Update { .. } | Route::Remove { .. } => true,
-        Route::Find { .. } => parts
-            .uri
-            .query()
-            .is_some_and(|query| query.starts_with("count=true")),
+        Route::Find { .. } => parts.uri.query().is_some_and(|query| query.starts_with("count=true")),
         _ => false,
     })
 }
@@ -65,11 +56,7 @@ mod tests {
 
     #[test]
     fn only_an_error_that_the_sdk_would_drop_changes_its_form() {
-        let (node, duplicate, full) = (
-            "adapter-node/",
-            "DATABASE_DUPLICATE_WRITE",
-            "RESOURCE_INSUFFICIENT",
-        );
+        let (node, duplicate, full) = ("adapter-node/", "DATABASE_DUPLICATE_WRITE", "RESOURCE_INSUFFICIENT");
         for (method, agent, version, code, expected) in [
             ("POST", node, "3.7.0", duplicate, (409, true)),
             ("POST", node, "4.0.0", duplicate, (409, false)),
@@ -84,16 +71,9 @@ mod tests {
                 .header("user-agent", agent)
                 .header("x-sdk-version", format!("@cloudbase/js-sdk/{version}"));
             let (parts, ()) = request.body(()).unwrap().into_parts();
-            let response =
-                respond_outside_transaction(&parts, Failure::new(code, "no", Retry::Never), "r-1");
-            let is_text = response.headers()["content-type"]
-                .as_bytes()
-                .starts_with(b"text/");
-            assert_eq!(
-                (response.status().as_u16(), is_text),
-                expected,
-                "{method} {agent} {version} {code}"
-            );
+            let response = respond_outside_transaction(&parts, Failure::new(code, "no", Retry::Never), "r-1");
+            let is_text = response.headers()["content-type"].as_bytes().starts_with(b"text/");
+            assert_eq!((response.status().as_u16(), is_text), expected, "{method} {agent} {version} {code}");
         }
     }
 }

@@ -13,18 +13,12 @@ const REQUEST_ID: HeaderName = HeaderName::from_static("x-request-id");
 pub(crate) fn respond(outcome: Result<Answer, Failure>, request_id: &str) -> Response<Body> {
     let (status, body) = match outcome.map_err(as_rest_spells_it) {
         Ok(answer) => (StatusCode::OK, answer.data),
-        Err(failure) => (
-            status_of(&failure.code),
-            body_of_failure(&failure, request_id),
-        ),
+        Err(failure) => (status_of(&failure.code), body_of_failure(&failure, request_id)),
     };
     let mut response = Response::new(Body::from(body));
     *response.status_mut() = status;
     let headers = response.headers_mut();
-    headers.insert(
-        header::CONTENT_TYPE,
-        HeaderValue::from_static("application/json; charset=utf-8"),
-    );
+    headers.insert(header::CONTENT_TYPE, HeaderValue::from_static("application/json; charset=utf-8"));
     if let Ok(value) = HeaderValue::from_str(request_id) {
         headers.insert(REQUEST_ID, value);
     }
@@ -33,10 +27,7 @@ pub(crate) fn respond(outcome: Result<Answer, Failure>, request_id: &str) -> Res
 
 /// Here all that is wrong with credentials has one code, but for a token that only needs to be refreshed.
 pub(crate) fn as_rest_spells_it(mut failure: Failure) -> Failure {
-    if matches!(
-        failure.known_code(),
-        Some(ErrorCode::SignParamInvalid | ErrorCode::InvalidAccessToken)
-    ) {
+    if matches!(failure.known_code(), Some(ErrorCode::SignParamInvalid | ErrorCode::InvalidAccessToken)) {
         failure.code = ErrorCode::InvalidCredentials.into();
     }
     failure
@@ -90,13 +81,9 @@ fn status_of(code: &str) -> StatusCode {
         ) => StatusCode::INTERNAL_SERVER_ERROR,
         // Not one of those that js-sdk takes for the absence of a file.
         Some(ErrorCode::StorageBucketNotExist) => StatusCode::UNPROCESSABLE_ENTITY,
-        Some(ErrorCode::SysErr | ErrorCode::StorageFileDamaged) => {
-            StatusCode::INTERNAL_SERVER_ERROR
-        }
+        Some(ErrorCode::SysErr | ErrorCode::StorageFileDamaged) => StatusCode::INTERNAL_SERVER_ERROR,
         Some(ErrorCode::InvalidAction) => StatusCode::NOT_IMPLEMENTED,
-        Some(ErrorCode::ResourceNotInitial | ErrorCode::ResourceUnavailable) => {
-            StatusCode::SERVICE_UNAVAILABLE
-        }
+        Some(ErrorCode::ResourceNotInitial | ErrorCode::ResourceUnavailable) => StatusCode::SERVICE_UNAVAILABLE,
         Some(ErrorCode::ResourceInsufficient) => StatusCode::INSUFFICIENT_STORAGE,
         Some(ErrorCode::UpstreamFailed) => StatusCode::BAD_GATEWAY,
         Some(ErrorCode::ServerTimeout | ErrorCode::UpstreamTimeout) => StatusCode::GATEWAY_TIMEOUT,

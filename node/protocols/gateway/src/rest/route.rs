@@ -32,17 +32,11 @@ pub(super) enum Route<'a> {
     /// `GET /collections/{c}/documents`: find or count.
     Find { collection: Cow<'a, str> },
     /// `GET /collections/{c}/documents/{id}`
-    Get {
-        collection: Cow<'a, str>,
-        id: Cow<'a, str>,
-    },
+    Get { collection: Cow<'a, str>, id: Cow<'a, str> },
     /// `PATCH /collections/{c}/documents`
     Update { collection: Cow<'a, str> },
     /// `PATCH /collections/{c}/documents/{id}`
-    UpdateOne {
-        collection: Cow<'a, str>,
-        id: Cow<'a, str>,
-    },
+    UpdateOne { collection: Cow<'a, str>, id: Cow<'a, str> },
     /// `POST /collections/{c}/documents/remove`
     Remove { collection: Cow<'a, str> },
     /// `POST /collections/{c}/documents/aggregations`
@@ -85,11 +79,7 @@ pub(super) fn parse<'a>(method: &str, path: &'a str) -> Result<Address<'a>, Fail
     if instance.contains('/') {
         return Err(no_such_path());
     }
-    Ok(Address {
-        instance: decode(instance),
-        database: decode(database),
-        route: route(method, rest)?,
-    })
+    Ok(Address { instance: decode(instance), database: decode(database), route: route(method, rest)? })
 }
 
 fn route<'a>(method: &str, path: &'a str) -> Result<Route<'a>, Failure> {
@@ -120,38 +110,23 @@ fn route<'a>(method: &str, path: &'a str) -> Result<Route<'a>, Failure> {
             _ => Err(wrong_method("GET, POST or PATCH")),
         };
     }
-    let rest = rest
-        .strip_prefix("documents/")
-        .filter(|rest| !rest.is_empty())
-        .ok_or_else(no_such_path)?;
+    let rest = rest.strip_prefix("documents/").filter(|rest| !rest.is_empty()).ok_or_else(no_such_path)?;
     match (method, rest) {
         ("POST", "remove") => Ok(Route::Remove { collection }),
         ("POST", "aggregations") => Ok(Route::Aggregate { collection }),
-        ("GET", id) => Ok(Route::Get {
-            collection,
-            id: decode(id),
-        }),
-        ("PATCH", id) => Ok(Route::UpdateOne {
-            collection,
-            id: decode(id),
-        }),
+        ("GET", id) => Ok(Route::Get { collection, id: decode(id) }),
+        ("PATCH", id) => Ok(Route::UpdateOne { collection, id: decode(id) }),
         _ => Err(wrong_method("GET or PATCH")),
     }
 }
 
 /// A part of a path in plain text; one that is no encoding of any text stands for itself.
 fn decode(part: &str) -> Cow<'_, str> {
-    percent_decode_str(part)
-        .decode_utf8()
-        .unwrap_or(Cow::Borrowed(part))
+    percent_decode_str(part).decode_utf8().unwrap_or(Cow::Borrowed(part))
 }
 
 fn only<'a>(wanted: &str, method: &str, route: Route<'a>) -> Result<Route<'a>, Failure> {
-    if method == wanted {
-        Ok(route)
-    } else {
-        Err(wrong_method(wanted))
-    }
+    if method == wanted { Ok(route) } else { Err(wrong_method(wanted)) }
 }
 
 fn no_such_path() -> Failure {
@@ -186,10 +161,7 @@ mod tests {
             ("(x)+y", "(x)+y"),
         ] {
             let path = format!("collections/c/documents/{path}");
-            let expected = Route::Get {
-                collection: collection(),
-                id: id.into(),
-            };
+            let expected = Route::Get { collection: collection(), id: id.into() };
             assert_eq!(at("GET", &path), expected, "{path}");
         }
         let encoded = "collections/%E6%95%B0%2Fx/documents";
@@ -201,10 +173,7 @@ mod tests {
     fn instances_and_databases_are_read() {
         let path = "/v1/database/instances/(default)/databases/%28default%29/commands";
         let address = parse("POST", path).unwrap();
-        assert_eq!(
-            (&*address.instance, &*address.database),
-            ("(default)", "(default)")
-        );
+        assert_eq!((&*address.instance, &*address.database), ("(default)", "(default)"));
         assert_eq!(address.route, Route::RunCommands);
     }
 
@@ -224,11 +193,7 @@ mod tests {
             "/v1/database/instances/i/databases/d/collections/c/documents/",
             "/v1/database/instances/i/databases/d/transactions/t/keep",
         ] {
-            assert_eq!(
-                parse("POST", path).unwrap_err().code,
-                "PATH_NOT_FOUND",
-                "{path}"
-            );
+            assert_eq!(parse("POST", path).unwrap_err().code, "PATH_NOT_FOUND", "{path}");
         }
         for (method, path) in [
             ("GET", "collections"),

@@ -26,14 +26,10 @@ impl<'a> Claim<'a> {
             let mut parts = authorization.split('&');
             parts
                 .find_map(|part| part.strip_prefix(name)?.strip_prefix('='))
-                .ok_or_else(|| {
-                    refusal("the `authorization` member is missing a signature component")
-                })
+                .ok_or_else(|| refusal("the `authorization` member is missing a signature component"))
         };
         if field("q-sign-algorithm")? != "sha1" {
-            return Err(refusal(
-                "the algorithm in the `authorization` member must be sha1",
-            ));
+            return Err(refusal("the algorithm in the `authorization` member must be sha1"));
         }
         let sign_time = field("q-sign-time")?;
         let key_time = field("q-key-time")?;
@@ -41,9 +37,7 @@ impl<'a> Claim<'a> {
             .split_once(';')
             .and_then(|(from, until)| Some((from.parse().ok()?, until.parse().ok()?)))
             .filter(|_| sign_time == key_time)
-            .ok_or_else(|| {
-                refusal("q-sign-time and q-key-time must be the same <from>;<until> in seconds")
-            })?;
+            .ok_or_else(|| refusal("q-sign-time and q-key-time must be the same <from>;<until> in seconds"))?;
         Ok(Self {
             key_id: field("q-ak")?,
             valid_from,
@@ -62,46 +56,24 @@ impl<'a> Claim<'a> {
     }
 
     /// Whether the signature was made with `secret`.
-    pub(super) fn verify(
-        &self,
-        request: &SignedRequest<'_>,
-        secret: &str,
-    ) -> Result<bool, Failure> {
-        let mut format = Format {
-            hash: Sha1::new_with_prefix("post\n/admin\n"),
-            first: true,
-        };
+    pub(super) fn verify(&self, request: &SignedRequest<'_>, secret: &str) -> Result<bool, Failure> {
+        let mut format = Format { hash: Sha1::new_with_prefix("post\n/admin\n"), first: true };
         for name in self.member_list.split(';').filter(|name| !name.is_empty()) {
             let mut members = request.members.iter();
-            let raw = members
-                .find(|(own, _)| own.to_lowercase() == name)
-                .map(|(_, raw)| raw);
+            let raw = members.find(|(own, _)| own.to_lowercase() == name).map(|(_, raw)| raw);
             let raw = raw.ok_or_else(|| refusal("a signed member is missing from the body"))?;
             let text = string_of(raw);
-            format.pair(
-                name,
-                text.as_deref()
-                    .unwrap_or(if raw == "null" { "" } else { raw }),
-            );
+            format.pair(name, text.as_deref().unwrap_or(if raw == "null" { "" } else { raw }));
         }
         format.end_line();
         for name in self.header_list.split(';').filter(|name| !name.is_empty()) {
-            let value = request
-                .header(name)
-                .ok_or_else(|| refusal("a signed header is missing from the request"))?;
+            let value = request.header(name).ok_or_else(|| refusal("a signed header is missing from the request"))?;
             format.pair(name, value);
         }
         format.end_line();
-        let text = format!(
-            "sha1\n{}\n{}\n",
-            self.sign_time,
-            hex::encode(format.hash.finalize())
-        );
+        let text = format!("sha1\n{}\n{}\n", self.sign_time, hex::encode(format.hash.finalize()));
         let key = hmac(secret.as_bytes(), self.key_time);
-        Ok(same(
-            hmac(key.as_bytes(), &text).as_bytes(),
-            self.signature.as_bytes(),
-        ))
+        Ok(same(hmac(key.as_bytes(), &text).as_bytes(), self.signature.as_bytes()))
     }
 }
 
@@ -132,10 +104,7 @@ impl Format {
         let plain = |byte: &u8| byte.is_ascii_alphanumeric() || b"-_.~".contains(byte);
         let mut rest = text.as_bytes();
         while !rest.is_empty() {
-            let run = rest
-                .iter()
-                .position(|byte| !plain(byte))
-                .unwrap_or(rest.len());
+            let run = rest.iter().position(|byte| !plain(byte)).unwrap_or(rest.len());
             self.hash.update(&rest[..run]);
             if let Some(byte) = rest.get(run) {
                 self.hash.update(format!("%{byte:02X}"));

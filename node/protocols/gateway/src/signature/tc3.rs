@@ -37,32 +37,22 @@ impl<'a> Claim<'a> {
             let mut parts = fields.split(',').map(str::trim);
             parts.find_map(|part| part.strip_prefix(name)?.strip_prefix('='))
         };
-        let incomplete = || {
-            refusal("the Authorization header must contain Credential, SignedHeaders and Signature")
-        };
+        let incomplete = || refusal("the Authorization header must contain Credential, SignedHeaders and Signature");
         let mut scope = field("Credential").ok_or_else(incomplete)?.rsplitn(4, '/');
-        let (terminator, service, date, key_id) =
-            (scope.next(), scope.next(), scope.next(), scope.next());
-        let (Some("tc3_request"), Some(service), Some(date), Some(key_id)) =
-            (terminator, service, date, key_id)
-        else {
-            return Err(refusal(
-                "the Credential must have the form <secretId>/<date>/<service>/tc3_request",
-            ));
+        let (terminator, service, date, key_id) = (scope.next(), scope.next(), scope.next(), scope.next());
+        let (Some("tc3_request"), Some(service), Some(date), Some(key_id)) = (terminator, service, date, key_id) else {
+            return Err(refusal("the Credential must have the form <secretId>/<date>/<service>/tc3_request"));
         };
         let timestamp_text = request
             .header("x-timestamp")
             .or_else(|| request.header("x-tc-timestamp"))
             .or_else(|| field("Timestamp"))
             .ok_or_else(|| refusal("the header X-Timestamp is missing"))?;
-        let timestamp = timestamp_text
-            .parse()
-            .map_err(|_| refusal("the header X-Timestamp must be seconds since 1970"))?;
+        let timestamp =
+            timestamp_text.parse().map_err(|_| refusal("the header X-Timestamp must be seconds since 1970"))?;
         // The day a date names is 86400 s long whatever the rest says, so it must agree with the timestamp.
         if utc_date(u64::min(timestamp, 253_402_300_799)) != date {
-            return Err(refusal(
-                "the date of the Credential is not the UTC date of X-Timestamp",
-            ));
+            return Err(refusal("the date of the Credential is not the UTC date of X-Timestamp"));
         }
         let signed_params = field("SignedParams");
         if signed_params.is_some() && service != "tcb" {
@@ -83,9 +73,7 @@ impl<'a> Claim<'a> {
 
     /// How long the signature counts: `X-Signature-Expires`, but not longer than `life_max`.
     pub(super) fn life(&self, request: &SignedRequest<'_>, life_max: u64) -> u64 {
-        let asked = request
-            .header("x-signature-expires")
-            .and_then(|text| text.trim().parse().ok());
+        let asked = request.header("x-signature-expires").and_then(|text| text.trim().parse().ok());
         asked.unwrap_or(LIFE_DEFAULT_SECONDS).min(life_max)
     }
 
@@ -95,11 +83,7 @@ impl<'a> Claim<'a> {
     }
 
     /// Refuses a signature that leaves out what the action acts on.
-    pub(super) fn check_members(
-        &self,
-        request: &SignedRequest<'_>,
-        binary: BinaryParts<'_>,
-    ) -> Result<(), Failure> {
+    pub(super) fn check_members(&self, request: &SignedRequest<'_>, binary: BinaryParts<'_>) -> Result<(), Failure> {
         match self.signed_params {
             None => Ok(()),
             Some(list) => check_signed(request, binary, list),
@@ -115,33 +99,17 @@ impl<'a> Claim<'a> {
     ) -> Result<bool, Failure> {
         // mgr writes the method in capitals, node3 as its caller wrote it: the Cloud API flavour takes both.
         let rest = self.canonical_after_method(request, binary)?;
-        let genuine_as = |method: &str| {
-            same(
-                self.sign(method, &rest, secret).as_bytes(),
-                self.signature.as_bytes(),
-            )
-        };
+        let genuine_as = |method: &str| same(self.sign(method, &rest, secret).as_bytes(), self.signature.as_bytes());
         let lower = genuine_as(&request.method.to_ascii_lowercase());
-        let upper =
-            self.signed_params.is_none() && genuine_as(&request.method.to_ascii_uppercase());
+        let upper = self.signed_params.is_none() && genuine_as(&request.method.to_ascii_uppercase());
         Ok(lower | upper)
     }
 
-    fn canonical_after_method(
-        &self,
-        request: &SignedRequest<'_>,
-        binary: BinaryParts<'_>,
-    ) -> Result<String, Failure> {
+    fn canonical_after_method(&self, request: &SignedRequest<'_>, binary: BinaryParts<'_>) -> Result<String, Failure> {
         let mut canonical = String::with_capacity(512);
         let (payload, path) = match self.signed_params {
-            Some(list) => (
-                payload_hash(list, request, binary),
-                format!("//{}{}", request.host, request.path),
-            ),
-            None => (
-                hex::encode(Sha256::digest(request.body)),
-                request.path.to_owned(),
-            ),
+            Some(list) => (payload_hash(list, request, binary), format!("//{}{}", request.host, request.path)),
+            None => (hex::encode(Sha256::digest(request.body)), request.path.to_owned()),
         };
         for part in ["", &path, request.raw_query] {
             canonical.push_str(part);
@@ -160,21 +128,13 @@ impl<'a> Claim<'a> {
     }
 
     fn header_value(&self, name: &str, request: &SignedRequest<'_>) -> Result<String, Failure> {
-        let value = request
-            .header(name)
-            .ok_or_else(|| refusal("a signed header is missing from the request"))?
-            .trim();
+        let value = request.header(name).ok_or_else(|| refusal("a signed header is missing from the request"))?.trim();
         Ok(match name {
-            "content-type" if value.starts_with("multipart/form-data") => {
-                "multipart/form-data".to_owned()
-            }
+            "content-type" if value.starts_with("multipart/form-data") => "multipart/form-data".to_owned(),
             "content-type" => value.to_owned(),
             // The Cloud API clients sign the host without its port.
             "host" if self.signed_params.is_none() && request.header("x-tc-action").is_some() => {
-                value
-                    .rsplit_once(':')
-                    .map_or(value, |(host, _)| host)
-                    .to_lowercase()
+                value.rsplit_once(':').map_or(value, |(host, _)| host).to_lowercase()
             }
             _ => value.to_lowercase(),
         })
@@ -209,11 +169,7 @@ fn payload_hash(list: &str, request: &SignedRequest<'_>, binary: BinaryParts<'_>
             }
             continue;
         }
-        let Some((_, raw)) = request
-            .members
-            .iter()
-            .find(|(own, _)| encoded_name(own) == name)
-        else {
+        let Some((_, raw)) = request.members.iter().find(|(own, _)| encoded_name(own) == name) else {
             continue;
         };
         let text = string_of(raw);

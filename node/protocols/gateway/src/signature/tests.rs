@@ -49,11 +49,7 @@ impl Sample {
     }
 
     fn in_header(mut self, name: &str, from: &str, to: &str) -> Self {
-        let (_, value) = self
-            .headers
-            .iter_mut()
-            .find(|(own, _)| own == name)
-            .unwrap();
+        let (_, value) = self.headers.iter_mut().find(|(own, _)| own == name).unwrap();
         assert!(value.contains(from), "{value}");
         *value = value.replacen(from, to, 1);
         self
@@ -98,97 +94,38 @@ fn tc3() -> Sample {
 
 fn assert_refused(sample: &Sample, why: &str) -> String {
     let failure = sample.authenticate().expect_err(why);
-    assert_eq!(
-        failure.code, "SIGN_PARAM_INVALID",
-        "{why}: {}",
-        failure.message
-    );
-    assert!(
-        !failure.message.contains("SKEXAMPLE") && !failure.message.contains(SIGNATURE),
-        "{}",
-        failure.message
-    );
+    assert_eq!(failure.code, "SIGN_PARAM_INVALID", "{why}: {}", failure.message);
+    assert!(!failure.message.contains("SKEXAMPLE") && !failure.message.contains(SIGNATURE), "{}", failure.message);
     failure.message
 }
 
 #[test]
 fn the_tc3_vector_holds() {
     let proven = tc3().authenticate().unwrap();
-    assert_eq!(
-        proven,
-        Proven {
-            key_id: "AKIDEXAMPLE".into(),
-            env: None
-        }
-    );
+    assert_eq!(proven, Proven { key_id: "AKIDEXAMPLE".into(), env: None });
     // The older signer lists empty members too.
-    assert!(
-        tc3()
-            .in_header("authorization", "querytype", "querytype;wxcloudapitoken")
-            .authenticate()
-            .is_ok()
-    );
+    assert!(tc3().in_header("authorization", "querytype", "querytype;wxcloudapitoken").authenticate().is_ok());
 }
 
 #[test]
 fn any_change_of_a_signed_part_is_noticed() {
     let changes = [
-        (
-            "path",
-            Sample {
-                path: "/web".into(),
-                ..tc3()
-            },
-        ),
-        (
-            "query",
-            Sample {
-                query: "env=env-2&seqId=s1".into(),
-                ..tc3()
-            },
-        ),
-        (
-            "host",
-            Sample {
-                host: "db.example".into(),
-                ..tc3()
-            },
-        ),
+        ("path", Sample { path: "/web".into(), ..tc3() }),
+        ("query", Sample { query: "env=env-2&seqId=s1".into(), ..tc3() }),
+        ("host", Sample { host: "db.example".into(), ..tc3() }),
         ("member text", tc3().in_body("todo", "tod0")),
         ("member raw JSON", tc3().in_body("false", "true")),
         ("header", tc3().header("x-tcb-source", "elsewhere")),
         ("timestamp", tc3().header("x-timestamp", "1700000001")),
-        (
-            "signature",
-            tc3().in_header("authorization", "eb9b", "eb9c"),
-        ),
-        (
-            "signature length",
-            tc3().in_header("authorization", SIGNATURE, "eb9b"),
-        ),
-        (
-            "secret of another key",
-            tc3().in_header("authorization", "AKIDEXAMPLE", "AKIDTEST"),
-        ),
-        (
-            "unknown key",
-            tc3().in_header("authorization", "AKIDEXAMPLE", "AKIDNOBODY"),
-        ),
-        (
-            "text undefined",
-            tc3().in_header("authorization", "AKIDEXAMPLE", "undefined"),
-        ),
+        ("signature", tc3().in_header("authorization", "eb9b", "eb9c")),
+        ("signature length", tc3().in_header("authorization", SIGNATURE, "eb9b")),
+        ("secret of another key", tc3().in_header("authorization", "AKIDEXAMPLE", "AKIDTEST")),
+        ("unknown key", tc3().in_header("authorization", "AKIDEXAMPLE", "AKIDNOBODY")),
+        ("text undefined", tc3().in_header("authorization", "AKIDEXAMPLE", "undefined")),
     ];
-    let mut answers: Vec<String> = changes
-        .iter()
-        .map(|(why, sample)| assert_refused(sample, why))
-        .collect();
+    let mut answers: Vec<String> = changes.iter().map(|(why, sample)| assert_refused(sample, why)).collect();
     answers.dedup();
-    assert_eq!(
-        answers.len(),
-        1,
-        "an answer tells a wrong key from a wrong signature: {answers:?}"
-    );
+    assert_eq!(answers.len(), 1, "an answer tells a wrong key from a wrong signature: {answers:?}");
 }
 
 #[test]
@@ -197,29 +134,17 @@ fn members_that_are_acted_on_must_be_signed() {
     assert!(assert_refused(&unsigned, "unsigned member").contains("does not cover"));
     let shorter = tc3().in_header("authorization", "action;", "");
     assert!(assert_refused(&shorter, "unsigned action").contains("does not cover"));
-    assert!(
-        tc3()
-            .in_body(r#""wxCloudApiToken":"""#, r#""eventId":"e""#)
-            .authenticate()
-            .is_ok()
-    );
+    assert!(tc3().in_body(r#""wxCloudApiToken":"""#, r#""eventId":"e""#).authenticate().is_ok());
 }
 
 #[test]
 fn signatures_count_in_their_time_only() {
-    let at = |seconds: i64| Sample {
-        now_unix_ms: (1_700_000_000 + seconds) * 1000,
-        ..tc3()
-    };
+    let at = |seconds: i64| Sample { now_unix_ms: (1_700_000_000 + seconds) * 1000, ..tc3() };
     assert!(at(899).authenticate().is_ok());
     assert!(at(-299).authenticate().is_ok());
     assert!(assert_refused(&at(902), "expired").contains("clock"));
     assert!(assert_refused(&at(-302), "from the future").contains("clock"));
-    let greedy = Sample {
-        now_unix_ms: 1_700_004_000_000,
-        ..tc3()
-    }
-    .header("x-signature-expires", "99999999");
+    let greedy = Sample { now_unix_ms: 1_700_004_000_000, ..tc3() }.header("x-signature-expires", "99999999");
     assert_refused(&greedy, "a life longer than the maximum");
 }
 
@@ -247,10 +172,7 @@ fn malformed_credentials_are_refused() {
         assert_refused(&tc3().header("authorization", authorization), authorization);
     }
     assert_refused(&tc3().header("x-timestamp", "-5"), "negative time");
-    assert_refused(
-        &tc3().header("x-timestamp", "18446744073709551615"),
-        "huge time",
-    );
+    assert_refused(&tc3().header("x-timestamp", "18446744073709551615"), "huge time");
 }
 
 fn without_credentials() -> Sample {
@@ -261,17 +183,8 @@ fn without_credentials() -> Sample {
 
 #[test]
 fn api_keys_are_id_and_secret() {
-    let proven = tc3()
-        .header("authorization", "Bearer AKIDLIMITED.SKLIMITED")
-        .authenticate()
-        .unwrap();
-    assert_eq!(
-        proven,
-        Proven {
-            key_id: "AKIDLIMITED".into(),
-            env: Some("env-2".into())
-        }
-    );
+    let proven = tc3().header("authorization", "Bearer AKIDLIMITED.SKLIMITED").authenticate().unwrap();
+    assert_eq!(proven, Proven { key_id: "AKIDLIMITED".into(), env: Some("env-2".into()) });
 }
 
 #[test]
@@ -299,17 +212,12 @@ fn the_cloud_api_flavour_covers_the_whole_body() {
             "TC3-HMAC-SHA256\n1700000000\n2023-11-14/scf/tc3_request\n{}",
             hex::encode(Sha256::digest(&canonical))
         );
-        let key = hmac(
-            &hmac(&hmac(b"TC3SKEXAMPLE", "2023-11-14"), "scf"),
-            "tc3_request",
-        );
+        let key = hmac(&hmac(&hmac(b"TC3SKEXAMPLE", "2023-11-14"), "scf"), "tc3_request");
         let authorization = format!(
             "TC3-HMAC-SHA256 Credential=AKIDEXAMPLE/2023-11-14/scf/tc3_request, SignedHeaders=content-type;host, Signature={}",
             hex::encode(hmac(&key, &text))
         );
-        let mut sample = tc3()
-            .header("authorization", &authorization)
-            .header("x-tc-action", "ListFunctions");
+        let mut sample = tc3().header("authorization", &authorization).header("x-tc-action", "ListFunctions");
         sample.headers.retain(|(name, _)| name != "x-timestamp");
         sample = sample.header("x-tc-timestamp", "1700000000");
         sample.path = "/".into();
@@ -324,8 +232,7 @@ fn the_cloud_api_flavour_covers_the_whole_body() {
 /// Requests as the unmodified packages sent them, one for each kind of signature.
 #[test]
 fn recorded_requests_of_the_packages_are_genuine() {
-    let recorded: Vec<serde_json::Value> =
-        serde_json::from_str(include_str!("../testdata/requests.json")).unwrap();
+    let recorded: Vec<serde_json::Value> = serde_json::from_str(include_str!("../testdata/requests.json")).unwrap();
     assert!(recorded.len() >= 5);
     for request in recorded {
         let text = |name: &str| request[name].as_str().unwrap().to_owned();
@@ -337,25 +244,14 @@ fn recorded_requests_of_the_packages_are_genuine() {
             host: headers["host"].as_str().unwrap().into(),
             path: path.into(),
             query: query.into(),
-            headers: headers
-                .iter()
-                .map(|(name, value)| (name.clone(), value.as_str().unwrap().to_owned()))
-                .collect(),
+            headers: headers.iter().map(|(name, value)| (name.clone(), value.as_str().unwrap().to_owned())).collect(),
             body: text("body"),
             now_unix_ms: request["receivedAtUnixMs"].as_i64().unwrap(),
         };
-        let proven = sample
-            .authenticate()
-            .unwrap_or_else(|failure| panic!("{client}: {failure}"));
+        let proven = sample.authenticate().unwrap_or_else(|failure| panic!("{client}: {failure}"));
         assert_eq!(proven.key_id, "AKIDTEST");
         assert_refused(&sample.clone().in_body("compat", "compAt"), &client);
-        assert_refused(
-            &Sample {
-                now_unix_ms: sample.now_unix_ms + 3_600_000,
-                ..sample
-            },
-            &client,
-        );
+        assert_refused(&Sample { now_unix_ms: sample.now_unix_ms + 3_600_000, ..sample }, &client);
     }
 }
 
@@ -383,9 +279,5 @@ fn where_the_whole_body_must_be_signed_named_members_are_not_enough() {
         whole_body: true,
     };
     let refused = authenticate(&request, &Keys, sample.now_unix_ms, &limits).unwrap_err();
-    assert!(
-        refused.message.contains("the whole body"),
-        "{}",
-        refused.message
-    );
+    assert!(refused.message.contains("the whole body"), "{}", refused.message);
 }

@@ -53,16 +53,8 @@ pub(crate) async fn dispatch(
         UPLOAD | DELETE | COPY => Action::DataWrite,
         _ => return Err(actions::unknown(name)),
     };
-    gate.permit(action, &context.env, context.request_id)
-        .await?;
-    let calls = FileCalls::of(
-        state,
-        parts,
-        &context.env,
-        &context.caller,
-        gate,
-        context.request_id,
-    )?;
+    gate.permit(action, &context.env, context.request_id).await?;
+    let calls = FileCalls::of(state, parts, &context.env, &context.caller, gate, context.request_id)?;
     let data = match name {
         UPLOAD => upload(&calls, params).await?,
         LINK => links(&calls, params).await?,
@@ -81,23 +73,14 @@ async fn view_token(calls: &FileCalls<'_>) -> Result<Value, Failure> {
         return Err(Failure::new(ErrorCode::InvalidParam, message, Retry::Never));
     };
     let env = &calls.scope.env;
-    let viewer = Viewer {
-        env: env.clone(),
-        user: (**user).clone(),
-        until_s: calls.now_s + VIEW_TOKEN_LIFE_S,
-    };
+    let viewer = Viewer { env: env.clone(), user: (**user).clone(), until_s: calls.now_s + VIEW_TOKEN_LIFE_S };
     let is_public = calls.door.access.is_public(&calls.scope).await?;
     let token = match is_public {
         true => String::new(),
-        false => calls
-            .door
-            .links
-            .issue_viewer(&viewer)
-            .ok_or_else(super::no_files)?,
+        false => calls.door.links.issue_viewer(&viewer).ok_or_else(super::no_files)?,
     };
     let aliases = calls.keys.aliases_of(env);
-    let mut grant =
-        json!({ "env": env, "aliases": aliases, "token": token, "expiresIn": VIEW_TOKEN_LIFE_S });
+    let mut grant = json!({ "env": env, "aliases": aliases, "token": token, "expiresIn": VIEW_TOKEN_LIFE_S });
     let key = sharing::view_key(calls.door, &calls.scope, user, is_public, calls.now_s);
     // The token is enough to show files, for example while a full disk refuses the environment's first key.
     if let Ok(Some(key)) = Box::pin(key).await {
@@ -108,9 +91,7 @@ async fn view_token(calls: &FileCalls<'_>) -> Result<Value, Failure> {
 }
 
 async fn upload(calls: &FileCalls<'_>, params: &Params<'_>) -> Result<Value, Failure> {
-    let path = params
-        .text("path")?
-        .ok_or_else(|| wrong("path", "the destination path of the file"))?;
+    let path = params.text("path")?.ok_or_else(|| wrong("path", "the destination path of the file"))?;
     let content_type = content_type_of(params.raw("headers"));
     let upload = calls.upload(&path, content_type).await?;
     Ok(json!({
@@ -128,9 +109,7 @@ async fn upload(calls: &FileCalls<'_>, params: &Params<'_>) -> Result<Value, Fai
 /// The media type among headers that a client announces: texts, or lists of them.
 pub(super) fn content_type_of(headers: Option<&str>) -> Option<String> {
     let headers: Map<String, Value> = serde_json::from_str(headers?).ok()?;
-    let (_, value) = headers
-        .iter()
-        .find(|(name, _)| name.eq_ignore_ascii_case("content-type"))?;
+    let (_, value) = headers.iter().find(|(name, _)| name.eq_ignore_ascii_case("content-type"))?;
     let text = match value {
         Value::Array(several) => several.first()?.as_str()?,
         other => other.as_str()?,
@@ -178,9 +157,7 @@ pub(super) fn life_of(value: &Value) -> StorageResult<Option<u64>> {
     };
     match number {
         Some(number) if number.is_finite() && number >= 0.0 => Ok(Some(number.ceil() as u64)),
-        _ => Err(StorageError::Invalid(
-            "`max_age` must be a non-negative number of seconds".to_owned(),
-        )),
+        _ => Err(StorageError::Invalid("`max_age` must be a non-negative number of seconds".to_owned())),
     }
 }
 
@@ -192,13 +169,9 @@ async fn links(calls: &FileCalls<'_>, params: &Params<'_>) -> Result<Value, Fail
         true => calls.default_life().await?,
         false => super::DefaultLife::Usual,
     };
-    let opened = join_all(
-        wanted
-            .iter()
-            .zip(lives)
-            .map(|(one, life)| async move { calls.link(one.id(), life?, default).await }),
-    )
-    .await;
+    let opened =
+        join_all(wanted.iter().zip(lives).map(|(one, life)| async move { calls.link(one.id(), life?, default).await }))
+            .await;
     outage(&opened)?;
     let rows = wanted.iter().zip(&opened).map(|(one, outcome)| {
         let id = one.id();
@@ -207,10 +180,7 @@ async fn links(calls: &FileCalls<'_>, params: &Params<'_>) -> Result<Value, Fail
                 "fileid": id, "fileID": id, "code": SUCCESS,
                 "tempFileURL": link.url, "download_url": link.url, "maxAge": link.life_s,
             }),
-            Err(error) => failed(
-                json!({ "fileid": id, "fileID": id, "tempFileURL": "", "download_url": "" }),
-                error,
-            ),
+            Err(error) => failed(json!({ "fileid": id, "fileID": id, "tempFileURL": "", "download_url": "" }), error),
         }
     });
     let mut answer = json!({ "download_list": rows.collect::<Vec<_>>() });
@@ -222,13 +192,7 @@ async fn links(calls: &FileCalls<'_>, params: &Params<'_>) -> Result<Value, Fail
 }
 
 async fn deletions(calls: &FileCalls<'_>, params: &Params<'_>) -> Result<Value, Failure> {
-    let names = [
-        "fileid_list",
-        "fileIdList",
-        "fileIDList",
-        "file_list",
-        "fileList",
-    ];
+    let names = ["fileid_list", "fileIdList", "fileIDList", "file_list", "fileList"];
     let ids: Vec<Wanted> = list(params, &names)?;
     let outcomes = join_all(ids.iter().map(|one| calls.delete(one.id()))).await;
     let rows = ids.iter().zip(&outcomes).map(|(one, outcome)| {
@@ -282,19 +246,14 @@ async fn copies(calls: &FileCalls<'_>, params: &Params<'_>) -> Result<Value, Fai
 }
 
 /// The list of files in the first of `names` that is there.
-pub(super) fn list<T: DeserializeOwned>(
-    params: &Params<'_>,
-    names: &[&str],
-) -> Result<Vec<T>, Failure> {
-    let found = names
-        .iter()
-        .find_map(|name| params.raw(name).map(|raw| (*name, raw)));
+pub(super) fn list<T: DeserializeOwned>(params: &Params<'_>, names: &[&str]) -> Result<Vec<T>, Failure> {
+    let found = names.iter().find_map(|name| params.raw(name).map(|raw| (*name, raw)));
     let needs = format!("a list of 1 to {FILES_MAX} files");
     let Some((name, raw)) = found else {
         return Err(wrong(names.first().copied().unwrap_or_default(), &needs));
     };
-    let listed: Vec<T> = serde_json::from_str(&well_formed(raw))
-        .map_err(|error| wrong(name, &format!("{needs}: {error}")))?;
+    let listed: Vec<T> =
+        serde_json::from_str(&well_formed(raw)).map_err(|error| wrong(name, &format!("{needs}: {error}")))?;
     if listed.is_empty() || listed.len() > FILES_MAX {
         return Err(wrong(name, &needs));
     }

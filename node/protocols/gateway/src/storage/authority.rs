@@ -58,12 +58,7 @@ fn named(params: &Params<'_>) -> Result<EndUser, Failure> {
     };
     let uid = params.text("uid")?;
     let known = openid.clone().or_else(|| uid.clone());
-    let known = known.ok_or_else(|| {
-        wrong(
-            "uid",
-            "an end user id, because rules do not apply to administrators",
-        )
-    })?;
+    let known = known.ok_or_else(|| wrong("uid", "an end user id, because rules do not apply to administrators"))?;
     let login_type = match params.text("loginType")?.as_deref() {
         Some("ANONYMOUS") => LoginType::Anonymous,
         Some("EMAIL") => LoginType::Email,
@@ -73,29 +68,13 @@ fn named(params: &Params<'_>) -> Result<EndUser, Failure> {
         Some(_) | None if openid.is_some() => LoginType::Wechat,
         Some(_) | None => LoginType::Username,
     };
-    Ok(EndUser {
-        uid: uid.unwrap_or_else(|| known.clone()),
-        openid: known,
-        login_type,
-        session: String::new(),
-    })
+    Ok(EndUser { uid: uid.unwrap_or_else(|| known.clone()), openid: known, login_type, session: String::new() })
 }
 
-async fn judge(
-    calls: &FileCalls<'_>,
-    rules: &Rules,
-    user: &EndUser,
-    asked: &Asked,
-) -> StorageResult<()> {
+async fn judge(calls: &FileCalls<'_>, rules: &Rules, user: &EndUser, asked: &Asked) -> StorageResult<()> {
     let path = calls.path_or_id(&asked.path)?;
     let record = calls.door.files.stat(&calls.scope, &path).await?;
-    let ask = Ask {
-        calls,
-        rules,
-        user,
-        path: &path,
-        record: record.as_ref(),
-    };
+    let ask = Ask { calls, rules, user, path: &path, record: record.as_ref() };
     match asked.kind {
         Kind::Read => ask.one(Action::Read).await,
         Kind::Write => ask.write().await,
@@ -118,9 +97,7 @@ struct Ask<'a> {
 impl Ask<'_> {
     async fn one(&self, action: Action) -> StorageResult<()> {
         let (scope, access) = (&self.calls.scope, &self.calls.door.access);
-        access
-            .judge(scope, self.rules, self.user, action, self.path, self.record)
-            .await
+        access.judge(scope, self.rules, self.user, action, self.path, self.record).await
     }
 
     async fn write(&self) -> StorageResult<()> {

@@ -45,11 +45,7 @@ fn check_bucket(calls: &FileCalls<'_>, bucket: &str) -> Result<(), Failure> {
     let message = format!(
         "bucket `{shown}` does not exist: each environment has one bucket, so use `from(\"{env}\")` and a folder for each kind of file"
     );
-    Err(Failure::new(
-        ErrorCode::StorageBucketNotExist,
-        message,
-        Retry::Never,
-    ))
+    Err(Failure::new(ErrorCode::StorageBucketNotExist, message, Retry::Never))
 }
 
 /// What went wrong with a file as the failure of the request, with the codes that the clients of the REST know.

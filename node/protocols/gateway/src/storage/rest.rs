@@ -55,11 +55,7 @@ impl Route {
         };
         if method != "POST" {
             let message = "this endpoint requires the method POST";
-            return Err(Failure::new(
-                ErrorCode::MethodNotAllowed,
-                message,
-                Retry::Never,
-            ));
+            return Err(Failure::new(ErrorCode::MethodNotAllowed, message, Retry::Never));
         }
         Ok(route)
     }
@@ -112,14 +108,7 @@ pub(crate) async fn answer(
         Route::UploadInfo | Route::Delete | Route::Copy => Action::DataWrite,
     };
     gate.permit(action, &identity.env, request_id).await?;
-    let calls = FileCalls::of(
-        state,
-        parts,
-        &identity.env,
-        &identity.caller,
-        &gate,
-        request_id,
-    )?;
+    let calls = FileCalls::of(state, parts, &identity.env, &identity.caller, &gate, request_id)?;
     let rows = match route {
         Route::UploadInfo => uploads(&calls, text).await?,
         Route::DownloadInfo => downloads(&calls, text).await?,
@@ -140,17 +129,11 @@ fn text_of(body: &[u8], depth_max: usize) -> Result<&str, Failure> {
 /// The elements of a request.
 fn elements<T: DeserializeOwned>(text: &str) -> Result<Vec<T>, Failure> {
     let needs = format!("a list of 1 to {FILES_MAX} elements");
-    let elements: Vec<T> = serde_json::from_str(&well_formed(text))
-        .map_err(|error| wrong("body", &format!("{needs}: {error}")))?;
+    let elements: Vec<T> =
+        serde_json::from_str(&well_formed(text)).map_err(|error| wrong("body", &format!("{needs}: {error}")))?;
     if elements.len() > FILES_MAX {
-        let message = format!(
-            "a request may contain at most {FILES_MAX} files; split it into several requests"
-        );
-        return Err(Failure::new(
-            ErrorCode::ObjectBatchTooLarge,
-            message,
-            Retry::Never,
-        ));
+        let message = format!("a request may contain at most {FILES_MAX} files; split it into several requests");
+        return Err(Failure::new(ErrorCode::ObjectBatchTooLarge, message, Retry::Never));
     }
     if elements.is_empty() {
         return Err(wrong("body", &needs));
@@ -228,9 +211,7 @@ async fn downloads(calls: &FileCalls<'_>, text: &str) -> Result<Vec<Value>, Fail
 
 async fn deletions(calls: &FileCalls<'_>, text: &str) -> Result<Vec<Value>, Failure> {
     let elements: Vec<IdElement> = elements(text)?;
-    let deleted = elements
-        .iter()
-        .map(|one| calls.delete(&one.cloud_object_id));
+    let deleted = elements.iter().map(|one| calls.delete(&one.cloud_object_id));
     let outcomes = join_all(deleted).await;
     let rows = elements.iter().zip(&outcomes).map(|(element, outcome)| {
         let row = json!({ "cloudObjectId": element.cloud_object_id });
@@ -259,9 +240,7 @@ async fn copies(calls: &FileCalls<'_>, text: &str) -> Result<Vec<Value>, Failure
 /// The code that the clients of the REST know for what is wrong with a file; `None` where nothing is wrong with the file.
 pub(super) fn code_of(error: &StorageError) -> Option<&'static str> {
     Some(match error {
-        StorageError::NotFound(_) | StorageError::NoSuchUpload(_) => {
-            ErrorCode::ObjectNotExist.as_str()
-        }
+        StorageError::NotFound(_) | StorageError::NoSuchUpload(_) => ErrorCode::ObjectNotExist.as_str(),
         StorageError::Exists(_) => ErrorCode::ObjectAlreadyExist.as_str(),
         StorageError::Denied(_) => ErrorCode::StorageExceedAuthority.as_str(),
         StorageError::Invalid(_) => ErrorCode::InvalidParam.as_str(),
@@ -282,18 +261,11 @@ mod tests {
 
     #[test]
     fn paths_mean_calls() {
-        let parse = |method, path: &str| {
-            Route::parse(method, &format!("{PREFIX}{path}")).map_err(|failure| failure.code)
-        };
+        let parse =
+            |method, path: &str| Route::parse(method, &format!("{PREFIX}{path}")).map_err(|failure| failure.code);
         assert_eq!(parse("POST", "delete-objects"), Ok(Route::Delete));
-        assert_eq!(
-            parse("GET", "delete-objects"),
-            Err("METHOD_NOT_ALLOWED".into())
-        );
-        assert_eq!(
-            parse("POST", "delete-objects/x"),
-            Err("PATH_NOT_FOUND".into())
-        );
+        assert_eq!(parse("GET", "delete-objects"), Err("METHOD_NOT_ALLOWED".into()));
+        assert_eq!(parse("POST", "delete-objects/x"), Err("PATH_NOT_FOUND".into()));
     }
 
     #[test]
@@ -302,10 +274,7 @@ mod tests {
         let one = r#"{"cloudObjectId":"cloud://demo.demo/a"}"#;
         assert_eq!(of(&format!("[{one}]")).map(|all| all.len()).ok(), Some(1));
         let many = vec![one; FILES_MAX + 1].join(",");
-        assert_eq!(
-            of(&format!("[{many}]")).err().unwrap(),
-            "OBJECT_BATCH_TOO_LARGE"
-        );
+        assert_eq!(of(&format!("[{many}]")).err().unwrap(), "OBJECT_BATCH_TOO_LARGE");
         for bad in ["", "[]", "{}", "[1]", "[{}]"] {
             assert_eq!(of(bad).err().unwrap(), "INVALID_PARAM", "{bad}");
         }

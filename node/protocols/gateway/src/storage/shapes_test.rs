@@ -15,10 +15,7 @@ use crate::router;
 
 async fn send(request: Request<Body>) -> (u16, Value) {
     let node = Arc::new(StandIn::default());
-    let response = router(node.state(Limits::default()))
-        .oneshot(request)
-        .await
-        .unwrap();
+    let response = router(node.state(Limits::default())).oneshot(request).await.unwrap();
     let status = response.status().as_u16();
     let bytes = response.into_body().collect().await.unwrap().to_bytes();
     (status, serde_json::from_slice(&bytes).unwrap())
@@ -35,16 +32,9 @@ async fn a_node_without_files_says_so() {
         "storage.getFileAuthority",
     ] {
         let body = json!({ "action": action, "env": "env-1", "access_token": token });
-        let request = Request::post("/web")
-            .header("host", "h:1")
-            .body(Body::from(body.to_string()))
-            .unwrap();
+        let request = Request::post("/web").header("host", "h:1").body(Body::from(body.to_string())).unwrap();
         let (status, answer) = send(request).await;
-        assert_eq!(
-            (status, &answer["code"]),
-            (200, &json!("RESOURCE_NOT_INITIAL")),
-            "{action}"
-        );
+        assert_eq!((status, &answer["code"]), (200, &json!("RESOURCE_NOT_INITIAL")), "{action}");
     }
     let request = Request::post("/v1/storages/delete-objects")
         .header("host", "h:1")
@@ -52,34 +42,16 @@ async fn a_node_without_files_says_so() {
         .body(Body::from(r#"[{"cloudObjectId":"cloud://env-2.b/a"}]"#))
         .unwrap();
     let (status, answer) = send(request).await;
-    assert_eq!(
-        (status, &answer["code"]),
-        (503, &json!("RESOURCE_NOT_INITIAL"))
-    );
+    assert_eq!((status, &answer["code"]), (503, &json!("RESOURCE_NOT_INITIAL")));
 }
 
 #[tokio::test]
 async fn the_rest_wants_credentials_and_names_what_it_lacks() {
     for (authorization, path, status, code) in [
         (None, "delete-objects", 401, "MISSING_CREDENTIALS"),
-        (
-            Some("Bearer AKIDLIMITED.wrong"),
-            "delete-objects",
-            401,
-            "INVALID_CREDENTIALS",
-        ),
-        (
-            Some("Bearer AKIDLIMITED.SKLIMITED"),
-            "bucket/",
-            501,
-            "INVALID_ACTION",
-        ),
-        (
-            Some("Bearer AKIDLIMITED.SKLIMITED"),
-            "nonsense",
-            404,
-            "PATH_NOT_FOUND",
-        ),
+        (Some("Bearer AKIDLIMITED.wrong"), "delete-objects", 401, "INVALID_CREDENTIALS"),
+        (Some("Bearer AKIDLIMITED.SKLIMITED"), "bucket/", 501, "INVALID_ACTION"),
+        (Some("Bearer AKIDLIMITED.SKLIMITED"), "nonsense", 404, "PATH_NOT_FOUND"),
     ] {
         let mut request = Request::post(format!("/v1/storages/{path}")).header("host", "h:1");
         if let Some(authorization) = authorization {
@@ -87,11 +59,7 @@ async fn the_rest_wants_credentials_and_names_what_it_lacks() {
         }
         let body = if path == "bucket/" { "{}" } else { "[]" };
         let answer = send(request.body(Body::from(body)).unwrap()).await;
-        assert_eq!(
-            (answer.0, &answer.1["code"]),
-            (status, &json!(code)),
-            "{path}"
-        );
+        assert_eq!((answer.0, &answer.1["code"]), (status, &json!(code)), "{path}");
     }
 }
 
@@ -116,10 +84,7 @@ fn lives_are_numbers_of_seconds() {
 fn media_types_are_found_among_headers() {
     for (headers, found) in [
         (Some(r#"{"Content-Type":"image/png"}"#), Some("image/png")),
-        (
-            Some(r#"{"content-length":["3"],"content-type":["a/b","c/d"]}"#),
-            Some("a/b"),
-        ),
+        (Some(r#"{"content-length":["3"],"content-type":["a/b","c/d"]}"#), Some("a/b")),
         (Some(r#"{"content-type":""}"#), None),
         (Some(r#"{"content-type":[]}"#), None),
         (Some("[]"), None),

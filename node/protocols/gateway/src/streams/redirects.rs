@@ -13,14 +13,7 @@ use yunbase_proxy::{ServerAddress, headers};
 use super::{WEB_FUNCTION, is_web_function};
 
 /// The paths of the node to which a server has reason to redirect.
-const NODE_PATHS: [&str; 6] = [
-    "/auth/v1",
-    "/http",
-    "/storage",
-    "/v1/cloudrun",
-    "/v1/functions",
-    "/v1/storages",
-];
+const NODE_PATHS: [&str; 6] = ["/auth/v1", "/http", "/storage", "/v1/cloudrun", "/v1/functions", "/v1/storages"];
 
 /// A response extension: the `Location` before it got the prefix. It is restored if the site or a route serves `path`.
 #[derive(Clone)]
@@ -74,10 +67,7 @@ impl Mount {
         Self {
             host: text("host").to_owned(),
             is_secure: text("x-forwarded-proto") == "https",
-            prefix: segments
-                .take(segments_max)
-                .flat_map(|segment| ["/", segment])
-                .collect(),
+            prefix: segments.take(segments_max).flat_map(|segment| ["/", segment]).collect(),
             path: split_before(target, &['?']).0.to_owned(),
             entry: match (is_call, prefixes_routes) {
                 (true, _) => Entry::Call,
@@ -92,8 +82,7 @@ impl Mount {
     pub(super) fn rewrite(self, response: &mut Response<Body>) {
         let location = response.headers().get(header::LOCATION);
         let location = location.filter(|_| response.status().is_redirection());
-        let (Some(location), Some(server)) = (location.cloned(), response.extensions().get())
-        else {
+        let (Some(location), Some(server)) = (location.cloned(), response.extensions().get()) else {
             return;
         };
         let text = std::str::from_utf8(location.as_bytes()).ok();
@@ -103,11 +92,7 @@ impl Mount {
         headers::set(response.headers_mut(), "location", &rewritten.location);
         if let Some(path) = rewritten.ambiguous_path.map(str::to_owned) {
             let host = self.host;
-            response.extensions_mut().insert(Unprefixed {
-                location,
-                host,
-                path,
-            });
+            response.extensions_mut().insert(Unprefixed { location, host, path });
         }
     }
 
@@ -136,20 +121,15 @@ impl Mount {
         }
         let path = below(path, server.base_path())?;
         // Frameworks add or remove a final slash by a redirect.
-        let is_same_page =
-            path != self.path && path.trim_end_matches('/') == self.path.trim_end_matches('/');
+        let is_same_page = path != self.path && path.trim_end_matches('/') == self.path.trim_end_matches('/');
         // An app that reads `X-Forwarded-Prefix` has added the prefix itself.
         let mut complete = NODE_PATHS.into_iter().chain([self.prefix.as_str()]);
         if !is_same_page && complete.any(|start| below(path, start).is_some()) {
-            return Some(Rewritten {
-                location: format!("{origin}{path}{tail}"),
-                ambiguous_path: None,
-            });
+            return Some(Rewritten { location: format!("{origin}{path}{tail}"), ambiguous_path: None });
         }
         Some(Rewritten {
             location: format!("{origin}{}{path}{}", self.prefix, self.marked(tail)),
-            ambiguous_path: (!is_internal && !is_same_page && self.entry != Entry::Call)
-                .then_some(path),
+            ambiguous_path: (!is_internal && !is_same_page && self.entry != Entry::Call).then_some(path),
         })
     }
 
@@ -160,10 +140,8 @@ impl Mount {
             "" => format!("{}{}", self.prefix, self.path),
             _ => format!("{}{folder}/{address}", self.prefix),
         };
-        (self.entry == Entry::Call && !has_scheme).then(|| Rewritten {
-            location: location + &self.marked(tail),
-            ambiguous_path: None,
-        })
+        (self.entry == Entry::Call && !has_scheme)
+            .then(|| Rewritten { location: location + &self.marked(tail), ambiguous_path: None })
     }
 
     /// The query and fragment `tail`, with the parameter that the node needs to reach the server again.

@@ -27,11 +27,7 @@ impl Call<'_> {
 
     pub(super) async fn run_query(&self, method: &str) -> Result<Value, Refusal> {
         let statement = self.statement()?;
-        let runner = Runner {
-            state: self.state,
-            context: self.context,
-            default_limit: DEFAULT_LIMIT,
-        };
+        let runner = Runner { state: self.state, context: self.context, default_limit: DEFAULT_LIMIT };
         let mut pager = Value::Null;
         match (method, &statement.action) {
             ("databasequery", Action::Get { skip, limit, .. }) => {
@@ -48,12 +44,7 @@ impl Call<'_> {
                 )));
             }
         }
-        let Outcome {
-            documents,
-            matched,
-            changed,
-            ids,
-        } = runner.run(statement).await?;
+        let Outcome { documents, matched, changed, ids } = runner.run(statement).await?;
         Ok(match method {
             "databasequery" => {
                 pager["Total"] = matched.into();
@@ -88,111 +79,51 @@ impl Call<'_> {
     }
 
     pub(super) async fn collections(&self) -> Result<Value, Refusal> {
-        let (offset, limit) = (
-            self.number("offset", 0)?,
-            self.number("limit", DEFAULT_LIMIT)?.min(1000),
-        );
+        let (offset, limit) = (self.number("offset", 0)?, self.number("limit", DEFAULT_LIMIT)?.min(1000));
         let mut all = self.described(Op::ListCollections).await?;
         all.retain(|one| one.get_str("name").is_ok_and(|name| !is_system(name)));
         let mut page = Vec::new();
         for one in all.iter().skip(offset as usize).take(limit as usize) {
             let collection = one.get_str("name").unwrap_or_default().to_owned();
-            let (count, size) = (
-                one.get_i64("count").unwrap_or(0),
-                one.get_i64("size").unwrap_or(0),
-            );
-            let indexes = self
-                .described(Op::ListIndexes {
-                    collection: collection.clone(),
-                })
-                .await?;
+            let (count, size) = (one.get_i64("count").unwrap_or(0), one.get_i64("size").unwrap_or(0));
+            let indexes = self.described(Op::ListIndexes { collection: collection.clone() }).await?;
             page.push(json!({ "name": collection, "count": count, "size": size, "index_count": indexes.len(), "index_size": 0 }));
         }
-        Ok(
-            json!({ "collections": page, "pager": { "Offset": offset, "Limit": limit, "Total": all.len() } }),
-        )
+        Ok(json!({ "collections": page, "pager": { "Offset": offset, "Limit": limit, "Total": all.len() } }))
     }
 
     fn list(&self, name: &str) -> Result<&[Value], Refusal> {
         match &self.members[name] {
             Value::Null => Ok(&[]),
-            value => value
-                .as_array()
-                .map(Vec::as_slice)
-                .ok_or_else(|| wrong(format!("`{name}` must be a list"))),
+            value => value.as_array().map(Vec::as_slice).ok_or_else(|| wrong(format!("`{name}` must be a list"))),
         }
     }
 
     /// Drops first, so that one request can replace an index.
     pub(super) async fn update_indexes(&self) -> Result<Value, Refusal> {
         let collection = || self.text("collection_name").map(str::to_owned);
-        let new: Vec<_> = self
-            .list("create_indexes")?
-            .iter()
-            .map(index_of)
-            .collect::<Result<_, _>>()?;
-        let old: Vec<_> = self
-            .list("drop_indexes")?
-            .iter()
-            .map(name_of)
-            .collect::<Result<_, _>>()?;
-        let present = self
-            .described(Op::ListIndexes {
-                collection: collection()?,
-            })
-            .await?;
+        let new: Vec<_> = self.list("create_indexes")?.iter().map(index_of).collect::<Result<_, _>>()?;
+        let old: Vec<_> = self.list("drop_indexes")?.iter().map(name_of).collect::<Result<_, _>>()?;
+        let present = self.described(Op::ListIndexes { collection: collection()? }).await?;
         for name in old {
             // wechatpy names every new index among those to drop.
             let is_new = new.iter().any(|(index, _)| index.name == name);
-            if !is_new
-                || present
-                    .iter()
-                    .any(|index| index.get_str("name").ok() == Some(&name))
-            {
-                self.context
-                    .run(Op::DropIndex {
-                        collection: collection()?,
-                        name,
-                    })
-                    .await?;
+            if !is_new || present.iter().any(|index| index.get_str("name").ok() == Some(&name)) {
+                self.context.run(Op::DropIndex { collection: collection()?, name }).await?;
             }
         }
         for (index, options) in new.iter().cloned() {
-            self.context
-                .run(Op::CreateIndexWith {
-                    collection: collection()?,
-                    index,
-                    options,
-                })
-                .await?;
+            self.context.run(Op::CreateIndexWith { collection: collection()?, index, options }).await?;
         }
         let until = Instant::now() + BUILD_WAIT;
         loop {
-            let mut indexes = self
-                .described(Op::ListIndexes {
-                    collection: collection()?,
-                })
-                .await?;
-            indexes.retain(|one| {
-                new.iter()
-                    .any(|(index, _)| one.get_str("name").ok() == Some(&index.name))
-            });
-            if let Some(why) = indexes
-                .iter()
-                .find_map(|one| one.get_str("error").ok().filter(|why| !why.is_empty()))
-            {
-                let message = format!(
-                    "an index could not be built: {why}; drop it and correct the documents"
-                );
-                return Err(
-                    Failure::new(ErrorCode::DatabaseRequestFailed, message, Retry::Never).into(),
-                );
+            let mut indexes = self.described(Op::ListIndexes { collection: collection()? }).await?;
+            indexes.retain(|one| new.iter().any(|(index, _)| one.get_str("name").ok() == Some(&index.name)));
+            if let Some(why) = indexes.iter().find_map(|one| one.get_str("error").ok().filter(|why| !why.is_empty())) {
+                let message = format!("an index could not be built: {why}; drop it and correct the documents");
+                return Err(Failure::new(ErrorCode::DatabaseRequestFailed, message, Retry::Never).into());
             }
-            if Instant::now() > until
-                || indexes
-                    .iter()
-                    .all(|one| one.get_str("state").ok() == Some("ready"))
-            {
+            if Instant::now() > until || indexes.iter().all(|one| one.get_str("state").ok() == Some("ready")) {
                 return Ok(json!({}));
             }
             tokio::time::sleep(BUILD_POLL).await;
@@ -201,10 +132,7 @@ impl Call<'_> {
 }
 
 fn name_of(value: &Value) -> Result<String, Refusal> {
-    value["name"]
-        .as_str()
-        .map(str::to_owned)
-        .ok_or_else(|| wrong("each index and each of its keys must have a `name`"))
+    value["name"].as_str().map(str::to_owned).ok_or_else(|| wrong("each index and each of its keys must have a `name`"))
 }
 
 fn index_of(value: &Value) -> Result<(IndexSpec, IndexOptions), Refusal> {
@@ -215,27 +143,15 @@ fn index_of(value: &Value) -> Result<(IndexSpec, IndexOptions), Refusal> {
             "1" | "-1" => {}
             "2dsphere" if options.geo.is_none() => options.geo = Some(position),
             _ => {
-                return Err(wrong(
-                    "the `direction` of a key must be 1, -1 or, for one key, 2dsphere",
-                ));
+                return Err(wrong("the `direction` of a key must be 1, -1 or, for one key, 2dsphere"));
             }
         }
-        fields.push(IndexField {
-            path: name_of(key)?,
-            descending: direction.contains('-'),
-        });
+        fields.push(IndexField { path: name_of(key)?, descending: direction.contains('-') });
     }
     let unique = match value["unique"].to_string().trim_matches('"') {
         "true" => true,
         "false" | "null" => false,
         _ => return Err(wrong("`unique` must be true or false")),
     };
-    Ok((
-        IndexSpec {
-            name: name_of(value)?,
-            fields,
-            unique,
-        },
-        options,
-    ))
+    Ok((IndexSpec { name: name_of(value)?, fields, unique }, options))
 }

@@ -38,10 +38,7 @@ fn escaped(url: &Value) -> String {
         .add(b'}');
     let url = url.as_str().unwrap_or_default();
     let (origin, rest) = url.split_at(url.find(address::PREFIX).unwrap_or(0));
-    format!(
-        "{origin}{}",
-        percent_encoding::utf8_percent_encode(rest, UNSAFE)
-    )
+    format!("{origin}{}", percent_encoding::utf8_percent_encode(rest, UNSAFE))
 }
 
 impl Call<'_> {
@@ -49,32 +46,15 @@ impl Call<'_> {
         let (state, text) = (self.state, members.to_string());
         let members = Members::parse(text.as_bytes(), &state.limits)?;
         let params = Params::new(&members, &state.limits, state.clock.now_unix_ms());
-        let answer = Box::pin(storage::dispatch(
-            state,
-            self.parts,
-            self.gate,
-            action,
-            &params,
-            self.context,
-        ))
-        .await?;
+        let answer = Box::pin(storage::dispatch(state, self.parts, self.gate, action, &params, self.context)).await?;
         Ok(serde_json::from_str(&answer.data).map_err(|error| unreadable(&error))?)
     }
 
     pub(super) async fn upload(&self) -> Result<Value, Refusal> {
-        let upload = self
-            .storage(
-                "storage.getUploadMetadata",
-                &json!({ "path": self.text("path")? }),
-            )
-            .await?;
+        let upload = self.storage("storage.getUploadMetadata", &json!({ "path": self.text("path")? })).await?;
         // wechatpy sends the file before the fields with the ticket.
-        let url = format!(
-            "{}?{}={}",
-            escaped(&upload["url"]),
-            address::TICKET,
-            upload["token"].as_str().unwrap_or_default()
-        );
+        let url =
+            format!("{}?{}={}", escaped(&upload["url"]), address::TICKET, upload["token"].as_str().unwrap_or_default());
         Ok(json!({
             "url": url, "token": upload["token"], "authorization": upload["authorization"],
             "file_id": upload["fileId"], "cos_file_id": upload["cosFileId"],
@@ -82,12 +62,7 @@ impl Call<'_> {
     }
 
     pub(super) async fn links(&self, files: &Value) -> Result<Value, Refusal> {
-        let links = self
-            .storage(
-                "storage.batchGetDownloadUrl",
-                &json!({ "file_list": files }),
-            )
-            .await?;
+        let links = self.storage("storage.batchGetDownloadUrl", &json!({ "file_list": files })).await?;
         let with_url = |row: &Value, outcome: &mut Value| {
             outcome["download_url"] = escaped(&row["download_url"]).into();
         };
@@ -95,12 +70,8 @@ impl Call<'_> {
     }
 
     pub(super) async fn delete_files(&self) -> Result<Value, Refusal> {
-        let deleted = self
-            .storage(
-                "storage.batchDeleteFile",
-                &json!({ "fileid_list": self.members["fileid_list"] }),
-            )
-            .await?;
+        let deleted =
+            self.storage("storage.batchDeleteFile", &json!({ "fileid_list": self.members["fileid_list"] })).await?;
         Ok(json!({ "delete_list": outcomes(&deleted["delete_list"], |_, _| {}) }))
     }
 }

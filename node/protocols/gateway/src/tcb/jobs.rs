@@ -41,17 +41,8 @@ const BATCH_BYTES: usize = 1 << 20;
 static RUNNING: Semaphore = Semaphore::const_new(2);
 
 enum Work {
-    Import {
-        file: Box<FileRecord>,
-        is_csv: bool,
-        replaces: bool,
-        stops_on_error: bool,
-    },
-    Export {
-        find: FindOp,
-        path: FilePath,
-        is_csv: bool,
-    },
+    Import { file: Box<FileRecord>, is_csv: bool, replaces: bool, stops_on_error: bool },
+    Export { find: FindOp, path: FilePath, is_csv: bool },
 }
 
 /// A running job.
@@ -77,14 +68,9 @@ struct Task {
 /// The notes that `db import` would print.
 fn notes_of(findings: &read::Findings) -> Vec<String> {
     let shown = findings.notes.iter().take(NOTES_MAX);
-    let mut notes: Vec<_> = shown
-        .map(|note| format!("note: {:.500}", note.message))
-        .collect();
+    let mut notes: Vec<_> = shown.map(|note| format!("note: {:.500}", note.message)).collect();
     if findings.notes.len() > NOTES_MAX {
-        notes.push(format!(
-            "and {} more notes",
-            findings.notes.len() - NOTES_MAX
-        ));
+        notes.push(format!("and {} more notes", findings.notes.len() - NOTES_MAX));
     }
     notes
 }
@@ -94,10 +80,7 @@ fn failed(why: impl std::fmt::Display) -> Failure {
 }
 
 fn too_large(command: &str) -> Failure {
-    failed(format!(
-        "the file exceeds {} MiB; use `yunbase db {command}`",
-        FILE_BYTES_MAX >> 20
-    ))
+    failed(format!("the file exceeds {} MiB; use `yunbase db {command}`", FILE_BYTES_MAX >> 20))
 }
 
 fn has_id_column(csv: &[u8]) -> bool {
@@ -109,38 +92,24 @@ fn has_id_column(csv: &[u8]) -> bool {
 
 fn inspect(content: &Bytes, is_csv: bool) -> Result<read::Plan, read::Refusal> {
     // Ids are texts, even if they consist of digits.
-    let id_type = "_id:string"
-        .parse()
-        .ok()
-        .filter(|_| is_csv && has_id_column(content));
+    let id_type = "_id:string".parse().ok().filter(|_| is_csv && has_id_column(content));
     let options = read::Options {
         format: is_csv.then_some(read::FileFormat::Csv),
         types: id_type.into_iter().collect(),
         infer_types: is_csv,
         ..read::Options::default()
     };
-    read::inspect(
-        read::Input::stream(std::io::Cursor::new(content.clone())),
-        &options,
-    )
+    read::inspect(read::Input::stream(std::io::Cursor::new(content.clone())), &options)
 }
 
 impl Call<'_> {
     fn scope(&self) -> Scope {
-        Scope {
-            env: self.context.env.clone(),
-            request_id: self.context.request_id.to_owned(),
-        }
+        Scope { env: self.context.env.clone(), request_id: self.context.request_id.to_owned() }
     }
 
     fn jobs(&self) -> Jobs {
         let state = self.state;
-        Jobs::new(
-            state.execute.clone(),
-            state.limits.request_deadline,
-            state.clock.clone(),
-            self.scope(),
-        )
+        Jobs::new(state.execute.clone(), state.limits.request_deadline, state.clock.clone(), self.scope())
     }
 
     /// Whether the member `name`, which must be 1 or 2, is 2.
@@ -157,50 +126,25 @@ impl Call<'_> {
 
     pub(super) async fn start_import(&self) -> Result<Value, Refusal> {
         let path = FilePath::parse(self.text("file_path")?).map_err(Failure::from)?;
-        let found = self
-            .files()?
-            .allowed(
-                &self.scope(),
-                &self.context.caller,
-                yunbase_rules::Action::Read,
-                &path,
-            )
-            .await;
+        let found =
+            self.files()?.allowed(&self.scope(), &self.context.caller, yunbase_rules::Action::Read, &path).await;
         let file = Box::new(found.map_err(Failure::from)?);
         if file.bytes() > FILE_BYTES_MAX as u64 {
             return Err(too_large("import").into());
         }
         self.state.recorder.room().check_import(file.bytes())?;
-        let (is_csv, replaces) = (
-            self.is_second("file_type")?,
-            self.is_second("conflict_mode")?,
-        );
+        let (is_csv, replaces) = (self.is_second("file_type")?, self.is_second("conflict_mode")?);
         let stops_on_error = !lenient::is_false(&self.members["stop_on_error"]);
-        self.start(
-            self.text("collection_name")?.to_owned(),
-            Work::Import {
-                file,
-                is_csv,
-                replaces,
-                stops_on_error,
-            },
-        )
-        .await
+        self.start(self.text("collection_name")?.to_owned(), Work::Import { file, is_csv, replaces, stops_on_error })
+            .await
     }
 
     pub(super) async fn start_export(&self) -> Result<Value, Refusal> {
         let statement = self.statement()?;
-        let Action::Get {
-            field,
-            order,
-            skip,
-            limit,
-        } = statement.action
-        else {
+        let Action::Get { field, order, skip, limit } = statement.action else {
             return Err(wrong("the query of an export must end with get()"));
         };
-        let text =
-            json!({ "query": statement.filter, "projection": field, "order": order }).to_string();
+        let text = json!({ "query": statement.filter, "projection": field, "order": order }).to_string();
         let members = Members::parse(text.as_bytes(), &self.state.limits)?;
         let params = Params::new(&members, &self.state.limits, self.state.clock.now_unix_ms());
         let find = FindOp {
@@ -211,40 +155,21 @@ impl Call<'_> {
             limit: limit.filter(|limit| *limit > 0),
             after: Vec::new(),
         };
-        let path = FilePath::parse(self.text("file_path")?.trim_start_matches('/'))
-            .map_err(Failure::from)?;
-        self.start(
-            statement.collection,
-            Work::Export {
-                find,
-                path,
-                is_csv: self.is_second("file_type")?,
-            },
-        )
-        .await
+        let path = FilePath::parse(self.text("file_path")?.trim_start_matches('/')).map_err(Failure::from)?;
+        self.start(statement.collection, Work::Export { find, path, is_csv: self.is_second("file_type")? }).await
     }
 
     async fn start(&self, collection: String, work: Work) -> Result<Value, Refusal> {
         // A wrong collection fails the request and not the job.
-        self.context
-            .run(Op::ListIndexes {
-                collection: collection.clone(),
-            })
-            .await?;
+        self.context.run(Op::ListIndexes { collection: collection.clone() }).await?;
         let permit = RUNNING.try_acquire().map_err(|_| {
             let message = "this node already runs two imports or exports; retry when one has ended";
-            Failure::new(
-                ErrorCode::ExceedConcurrentRequestLimit,
-                message,
-                Retry::Safe,
-            )
+            Failure::new(ErrorCode::ExceedConcurrentRequestLimit, message, Retry::Safe)
         })?;
         let (state, scope) = (self.state.clone(), self.scope());
         let caller = self.context.caller.clone();
         let holder = state.holder(&scope.env, &caller, self.access).await?;
-        let lease = state
-            .leases()
-            .grant(&scope.env, holder, roles::Action::DataWrite);
+        let lease = state.leases().grant(&scope.env, holder, roles::Action::DataWrite);
         let gate = operator::gate(&state, self.parts, self.access.clone());
         let backends = self.parts.extensions.get::<Arc<Backends>>();
         let infers_types = backends.is_some_and(|node| node.allows(&scope.env, INFER_CSV_TYPES));
@@ -274,12 +199,10 @@ impl Call<'_> {
     pub(super) async fn job(&self) -> Result<Value, Refusal> {
         let id = i64::try_from(self.number("job_id", 0)?).unwrap_or(0);
         let job = self.jobs().get(id).await?;
-        let job =
-            job.ok_or_else(|| wrong(format!("there is no job {id}; jobs are kept for a week")))?;
+        let job = job.ok_or_else(|| wrong(format!("there is no job {id}; jobs are kept for a week")))?;
         let url = match job.output.and_then(|path| FilePath::parse(&path).ok()) {
-            Some(path) => self
-                .links(&json!([FileId::new(&self.context.env, path).to_string()]))
-                .await?["file_list"][0]["download_url"]
+            Some(path) => self.links(&json!([FileId::new(&self.context.env, path).to_string()])).await?["file_list"][0]
+                ["download_url"]
                 .take(),
             None => json!(""),
         };
@@ -299,12 +222,9 @@ impl Task {
         };
         let working = async {
             match work {
-                Work::Import {
-                    file,
-                    is_csv,
-                    replaces,
-                    stops_on_error,
-                } => self.import(&file, is_csv, replaces, stops_on_error).await,
+                Work::Import { file, is_csv, replaces, stops_on_error } => {
+                    self.import(&file, is_csv, replaces, stops_on_error).await
+                }
                 Work::Export { find, path, is_csv } => self.export(find, path, is_csv).await,
             }
         };
@@ -312,22 +232,13 @@ impl Task {
             outcome = tokio::time::timeout(TIME_MAX, working) => outcome,
             () = jobs.keep_alive(id, &progress) => Ok(Err(failed(INTERRUPTED))),
         };
-        let outcome = outcome.unwrap_or_else(|_| {
-            Err(failed(
-                "the job took more than 30 minutes; use the command line",
-            ))
-        });
+        let outcome =
+            outcome.unwrap_or_else(|_| Err(failed("the job took more than 30 minutes; use the command line")));
         let error = outcome.err().map(|failure| failure.message);
         let status = if error.is_some() { "fail" } else { "success" };
-        let mut lines: Vec<String> = error
-            .or(self.first_error)
-            .into_iter()
-            .chain(self.notes)
-            .collect();
+        let mut lines: Vec<String> = error.or(self.first_error).into_iter().chain(self.notes).collect();
         if lines.iter().any(|line| line.contains(" --")) {
-            lines.push(format!(
-                "note: this API has no such options; to use them, run `yunbase db {command}`"
-            ));
+            lines.push(format!("note: this API has no such options; to use them, run `yunbase db {command}`"));
         }
         let fields = doc! { "status": status, "output": self.output, "error": lines.join("\n") };
         jobs.finish(id, &progress, fields).await;
@@ -356,12 +267,7 @@ impl Task {
         replaces: bool,
         stops_on_error: bool,
     ) -> Result<(), Failure> {
-        let pieces: Vec<Bytes> = self
-            .files
-            .files
-            .open(file, 0..file.bytes())
-            .try_collect()
-            .await?;
+        let pieces: Vec<Bytes> = self.files.files.open(file, 0..file.bytes()).try_collect().await?;
         let (sender, mut rows) = tokio::sync::mpsc::channel(BATCH_DOCUMENTS);
         let (notes_sender, notes) = tokio::sync::oneshot::channel();
         let infers_types = self.infers_types;
@@ -376,9 +282,7 @@ impl Task {
                 } else {
                     "its cells stay text unless `file_type` is 2"
                 };
-                notes.push(format!(
-                    "note: the file is not JSON and is imported as CSV; {advice}"
-                ));
+                notes.push(format!("note: the file is not JSON and is imported as CSV; {advice}"));
             }
             notes.extend(notes_of(plan.findings()));
             notes_sender.send(notes).ok();
@@ -396,19 +300,12 @@ impl Task {
         while rows.recv_many(&mut batch, BATCH_DOCUMENTS).await > 0 {
             let sizes = batch.iter().filter_map(|row| row.document.as_ref().ok());
             sent_bytes += sizes.map(|bytes| bytes.len() as u64).sum::<u64>();
-            self.state
-                .recorder
-                .room()
-                .check_running_import(sent_bytes)?;
+            self.state.recorder.room().check_running_import(sent_bytes)?;
             let now_ms = self.state.clock.now_unix_ms();
             let document_of = |row: read::Row| {
                 let bytes = row.document.map_err(|why| failed(why.message));
-                let document = bytes
-                    .and_then(|bytes| RawDocumentBuf::from_bytes(bytes.to_vec()).map_err(failed));
-                (
-                    row.number,
-                    document.and_then(|document| with_id(&document, None, || new_ids.next(now_ms))),
-                )
+                let document = bytes.and_then(|bytes| RawDocumentBuf::from_bytes(bytes.to_vec()).map_err(failed));
+                (row.number, document.and_then(|document| with_id(&document, None, || new_ids.next(now_ms))))
             };
             let documents: Vec<_> = batch.drain(..).map(document_of).collect();
             if !replaces && self.insert_all(&documents).await? {
@@ -419,34 +316,18 @@ impl Task {
                 self.count(number, outcome, stops_on_error)?;
             }
         }
-        reading
-            .await
-            .map_err(failed)?
-            .map_err(|why| failed(why.message))
+        reading.await.map_err(failed)?.map_err(|why| failed(why.message))
     }
 
     /// Tries a batch as one write. `false` means that it has stored nothing.
-    async fn insert_all(
-        &mut self,
-        rows: &[(u64, Result<RawDocumentBuf, Failure>)],
-    ) -> Result<bool, Failure> {
-        let documents: Option<Vec<_>> = rows
-            .iter()
-            .map(|(_, document)| document.clone().ok())
-            .collect();
-        let is_small = |all: &Vec<RawDocumentBuf>| {
-            all.iter().map(|one| one.as_bytes().len()).sum::<usize>() <= BATCH_BYTES
-        };
+    async fn insert_all(&mut self, rows: &[(u64, Result<RawDocumentBuf, Failure>)]) -> Result<bool, Failure> {
+        let documents: Option<Vec<_>> = rows.iter().map(|(_, document)| document.clone().ok()).collect();
+        let is_small =
+            |all: &Vec<RawDocumentBuf>| all.iter().map(|one| one.as_bytes().len()).sum::<usize>() <= BATCH_BYTES;
         let Some(documents) = documents.filter(is_small) else {
             return Ok(false);
         };
-        match self
-            .execute(Op::Insert {
-                collection: self.collection.clone(),
-                documents,
-            })
-            .await
-        {
+        match self.execute(Op::Insert { collection: self.collection.clone(), documents }).await {
             Ok(_) => self.progress.add_succeeded(rows.len()),
             Err(failure) if failure.retry == Retry::Never => return Ok(false),
             Err(failure) => return Err(failure),
@@ -457,42 +338,18 @@ impl Task {
     async fn write(&self, document: RawDocumentBuf, replaces: bool) -> Result<(), Failure> {
         let collection = self.collection.clone();
         if !replaces {
-            return self
-                .execute(Op::Insert {
-                    collection,
-                    documents: vec![document],
-                })
-                .await
-                .map(drop);
+            return self.execute(Op::Insert { collection, documents: vec![document] }).await.map(drop);
         }
         let (mut filter, mut update) = (RawDocumentBuf::new(), RawDocumentBuf::new());
         for member in &document {
             let (name, value) = member.map_err(|error| unreadable(&error))?;
-            if name.as_str() == "_id" {
-                &mut filter
-            } else {
-                &mut update
-            }
-            .append(name, value);
+            if name.as_str() == "_id" { &mut filter } else { &mut update }.append(name, value);
         }
-        let update = UpdateOp {
-            filter,
-            update,
-            replace: true,
-            upsert: true,
-            ..UpdateOp::default()
-        };
-        self.execute(Op::Update { collection, update })
-            .await
-            .map(drop)
+        let update = UpdateOp { filter, update, replace: true, upsert: true, ..UpdateOp::default() };
+        self.execute(Op::Update { collection, update }).await.map(drop)
     }
 
-    fn count(
-        &mut self,
-        row: u64,
-        outcome: Result<(), Failure>,
-        stops_on_error: bool,
-    ) -> Result<(), Failure> {
+    fn count(&mut self, row: u64, outcome: Result<(), Failure>, stops_on_error: bool) -> Result<(), Failure> {
         let Err(failure) = outcome else {
             self.progress.add_succeeded(1);
             return Ok(());
@@ -502,11 +359,7 @@ impl Task {
         // The lease has ended or the collection is gone, so every later row would fail too.
         let ends_job = matches!(
             failure.known_code(),
-            Some(
-                ErrorCode::InvalidAccessToken
-                    | ErrorCode::InvalidEnv
-                    | ErrorCode::DatabaseCollectionNotExist
-            )
+            Some(ErrorCode::InvalidAccessToken | ErrorCode::InvalidEnv | ErrorCode::DatabaseCollectionNotExist)
         );
         if stops_on_error || ends_job || failure.retry != Retry::Never {
             return Err(failed(message));
@@ -515,53 +368,27 @@ impl Task {
         Ok(())
     }
 
-    async fn export(
-        &mut self,
-        mut find: FindOp,
-        path: FilePath,
-        is_csv: bool,
-    ) -> Result<(), Failure> {
+    async fn export(&mut self, mut find: FindOp, path: FilePath, is_csv: bool) -> Result<(), Failure> {
         let (mut documents, mut bytes) = (Vec::new(), 0);
         while find.limit != Some(0) {
-            let op = Op::Find {
-                collection: self.collection.clone(),
-                find: find.clone(),
-            };
-            let OpReply::Found {
-                documents: page,
-                next,
-            } = self.execute(op).await?
-            else {
+            let op = Op::Find { collection: self.collection.clone(), find: find.clone() };
+            let OpReply::Found { documents: page, next } = self.execute(op).await? else {
                 return Err(unexpected_reply());
             };
             bytes += page.iter().map(|one| one.as_bytes().len()).sum::<usize>();
             if bytes > FILE_BYTES_MAX {
                 return Err(too_large("export"));
             }
-            let left = find
-                .limit
-                .map(|limit| limit.saturating_sub(page.len() as u64));
-            (find.limit, find.skip, find.after) =
-                (if next.is_empty() { Some(0) } else { left }, 0, next);
+            let left = find.limit.map(|limit| limit.saturating_sub(page.len() as u64));
+            (find.limit, find.skip, find.after) = (if next.is_empty() { Some(0) } else { left }, 0, next);
             documents.extend(page);
         }
         let count = documents.len();
         let writing = tokio::task::spawn_blocking(move || {
-            let format = if is_csv {
-                write::Format::Csv
-            } else {
-                write::Format::Jsonl
-            };
-            let (mut writer, mut out) = (
-                write::Writer::new(&write::Options {
-                    format,
-                    ..write::Options::default()
-                })?,
-                Bounded(Vec::new()),
-            );
-            documents
-                .into_iter()
-                .try_for_each(|document| writer.write(&mut out, document.as_bytes()))?;
+            let format = if is_csv { write::Format::Csv } else { write::Format::Jsonl };
+            let (mut writer, mut out) =
+                (write::Writer::new(&write::Options { format, ..write::Options::default() })?, Bounded(Vec::new()));
+            documents.into_iter().try_for_each(|document| writer.write(&mut out, document.as_bytes()))?;
             writer.finish(&mut out).map(|_| out.0)
         });
         let content = writing.await.map_err(failed)?.map_err(failed)?;
@@ -569,11 +396,7 @@ impl Task {
             path: path.clone(),
             content_type: None,
             // By default every user may read files.
-            metadata: [(
-                yunbase_files::metadata::ACL.to_owned(),
-                "private".to_owned(),
-            )]
-            .into(),
+            metadata: [(yunbase_files::metadata::ACL.to_owned(), "private".to_owned())].into(),
             owner: None,
             condition: Condition::default(),
             md5_etag: false,

@@ -22,13 +22,8 @@ pub(super) fn escape_white_space(json: &str) -> String {
 
 /// Accepts `1`, `1.0` and `"1"`.
 pub(super) fn whole_number(value: &Value) -> Option<u64> {
-    let whole = value
-        .as_f64()
-        .filter(|n| n.fract() == 0.0 && (0.0..u64::MAX as f64).contains(n));
-    value
-        .as_u64()
-        .or(whole.map(|n| n as u64))
-        .or_else(|| value.as_str()?.parse().ok())
+    let whole = value.as_f64().filter(|n| n.fract() == 0.0 && (0.0..u64::MAX as f64).contains(n));
+    value.as_u64().or(whole.map(|n| n as u64)).or_else(|| value.as_str()?.parse().ok())
 }
 
 /// Accepts `false`, `"false"` and zero.

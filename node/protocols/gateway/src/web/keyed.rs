@@ -23,20 +23,14 @@ impl<E: Execute> Execute for Keyed<E> {
 
 /// The name of a request with a key. It covers the caller and the request, so that a key which another user has chosen
 /// too, or which is used again for another write, never returns the wrong outcome.
-pub(super) fn name_of(
-    parts: &Parts,
-    identity: &Identity,
-    members: &Members<'_>,
-) -> Option<SessionSequence> {
+pub(super) fn name_of(parts: &Parts, identity: &Identity, members: &Members<'_>) -> Option<SessionSequence> {
     let key = parts.headers.get("idempotency-key")?;
     if key.is_empty() {
         return None;
     }
     let mut hasher = blake3::Hasher::new();
     let mut add = |field: &[u8]| {
-        hasher
-            .update(&(field.len() as u64).to_be_bytes())
-            .update(field);
+        hasher.update(&(field.len() as u64).to_be_bytes()).update(field);
     };
     add(key.as_bytes());
     add(identity.env.as_bytes());
@@ -48,8 +42,5 @@ pub(super) fn name_of(
     }
     let hash = u64::from_be_bytes(*hasher.finalize().as_bytes().first_chunk()?);
     let name = yunbase_docdb_core::SessionSequence::of_key(hash);
-    Some(SessionSequence {
-        session: name.session,
-        sequence: name.sequence,
-    })
+    Some(SessionSequence { session: name.session, sequence: name.sequence })
 }

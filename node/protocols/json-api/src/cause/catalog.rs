@@ -153,10 +153,7 @@ pub(super) const TEMPLATES: &[(&str, &str)] = &[
 
 /// The text of `message` for each `{name}` of `template`. A parameter ends at the first occurrence of the text that
 /// follows it, except for the last one, which takes all that remains.
-pub(super) fn parameters<'a>(
-    template: &'static str,
-    message: &'a str,
-) -> Option<BTreeMap<&'static str, &'a str>> {
+pub(super) fn parameters<'a>(template: &'static str, message: &'a str) -> Option<BTreeMap<&'static str, &'a str>> {
     let mut pieces = template.split('{').peekable();
     let mut rest = message.strip_prefix(pieces.next()?)?;
     let mut found = BTreeMap::new();

@@ -24,10 +24,7 @@ fn composed_errors() -> Vec<(String, Value)> {
     let world = World::with("c", &doc! {}, &[doc! { "_id": 1, "phone": "1" }]);
     let index = IndexSpec {
         name: "by_phone".into(),
-        fields: vec![IndexField {
-            path: "phone".into(),
-            descending: false,
-        }],
+        fields: vec![IndexField { path: "phone".into(), descending: false }],
         unique: true,
     };
     world.add("u", &doc! {}, &[]);
@@ -96,10 +93,7 @@ fn read_sources(folder: &Path, out: &mut String) {
         }
         if path.is_dir() {
             read_sources(&path, out);
-        } else if path
-            .extension()
-            .is_some_and(|end| end == "rs" || end == "js")
-        {
+        } else if path.extension().is_some_and(|end| end == "rs" || end == "js") {
             let text = std::fs::read_to_string(path).unwrap();
             for line in text.lines().take_while(|line| *line != "mod tests {") {
                 let line = without_names(line.trim_start());
@@ -139,10 +133,8 @@ fn every_template_matches_a_message_of_the_server() {
             _ => sources.contains(&format!("\"{text}\"")),
         }
     };
-    let stale: Vec<_> = TEMPLATES
-        .iter()
-        .filter(|(kind, template)| !produced.contains(kind) && !is_written(kind, template))
-        .collect();
+    let stale: Vec<_> =
+        TEMPLATES.iter().filter(|(kind, template)| !produced.contains(kind) && !is_written(kind, template)).collect();
     assert!(stale.is_empty(), "no message matches {stale:#?}");
 }
 

@@ -40,14 +40,8 @@ fn code<T>(outcome: S3Result<T>) -> String {
 fn parts_are_listed_in_order() {
     let of = |parts: &[(Option<i32>, Option<&str>)]| code(listed_parts(named(parts)));
     assert_eq!(of(&[(Some(1), Some(A)), (Some(3), Some(B))]), "ok");
-    assert_eq!(
-        of(&[(Some(3), Some(A)), (Some(1), Some(B))]),
-        "InvalidPartOrder"
-    );
-    assert_eq!(
-        of(&[(Some(1), Some(A)), (Some(1), Some(A))]),
-        "InvalidPartOrder"
-    );
+    assert_eq!(of(&[(Some(3), Some(A)), (Some(1), Some(B))]), "InvalidPartOrder");
+    assert_eq!(of(&[(Some(1), Some(A)), (Some(1), Some(A))]), "InvalidPartOrder");
     for bad in [[(None, Some(A))], [(Some(-1), Some(A))], [(Some(1), None)]] {
         assert_eq!(of(&bad), "MalformedXML");
     }
@@ -57,24 +51,14 @@ fn parts_are_listed_in_order() {
 #[test]
 fn parts_must_be_there_and_large_enough() {
     let least = i64::try_from(PART_BYTES_MIN).expect("small");
-    let there = [
-        stored(1, least, A),
-        stored(2, least - 1, B),
-        stored(5, 1, A),
-    ]
-    .map(|part| (part, None));
+    let there = [stored(1, least, A), stored(2, least - 1, B), stored(5, 1, A)].map(|part| (part, None));
     let of = |parts: &[(i32, &str)], size| {
-        let parts = parts
-            .iter()
-            .map(|(number, etag)| (Some(*number), Some(*etag)));
+        let parts = parts.iter().map(|(number, etag)| (Some(*number), Some(*etag)));
         let listed = listed_parts(named(&parts.collect::<Vec<_>>()))?;
         let parts = check_parts(&listed, &there, size)?;
         S3Result::Ok(parts.iter().map(|part| part.bytes).collect::<Vec<_>>())
     };
-    assert_eq!(
-        of(&[(1, A), (5, A)], Some(least + 1)).ok(),
-        Some(vec![PART_BYTES_MIN, 1])
-    );
+    assert_eq!(of(&[(1, A), (5, A)], Some(least + 1)).ok(), Some(vec![PART_BYTES_MIN, 1]));
     // Some tools send etags in upper case.
     assert_eq!(code(of(&[(1, &A.to_uppercase())], None)), "ok");
     assert_eq!(code(of(&[(1, B)], None)), "InvalidPart");

@@ -71,10 +71,7 @@ fn key_scope(time: &str) -> String {
 fn signature(canonical: &str, time: &str) -> String {
     let scope = key_scope(time);
     let digest = hex::encode(Sha256::digest(canonical));
-    sign(
-        &format!("AWS4-HMAC-SHA256\n{time}\n{scope}\n{digest}"),
-        time,
-    )
+    sign(&format!("AWS4-HMAC-SHA256\n{time}\n{scope}\n{digest}"), time)
 }
 
 fn sign_v2(text: &str) -> String {
@@ -97,9 +94,7 @@ fn sign(text: &str, time: &str) -> String {
 fn canonical(mut headers: Vec<(&str, &str)>) -> (String, String) {
     headers.sort_unstable();
     let names: Vec<&str> = headers.iter().map(|(name, _)| *name).collect();
-    let lines = headers
-        .iter()
-        .map(|(name, value)| format!("{name}:{value}\n"));
+    let lines = headers.iter().map(|(name, value)| format!("{name}:{value}\n"));
     (names.join(";"), lines.collect())
 }
 
@@ -115,20 +110,13 @@ fn presigned(method: &str, path: &str, query: &str, headers: Headers<'_>) -> req
     );
     let text = format!("{method}\n{path}\n{query}\n{lines}\n{names}\n{UNSIGNED}");
     let signature = signature(&text, &time);
-    Request::builder()
-        .method(method)
-        .uri(format!("{path}?{query}&X-Amz-Signature={signature}"))
-        .header("host", HOST)
+    Request::builder().method(method).uri(format!("{path}?{query}&X-Amz-Signature={signature}")).header("host", HOST)
 }
 
 /// A request with a signature among its headers, which covers `headers`.
 fn signed(method: &str, path: &str, query: &str, headers: Headers<'_>) -> request::Builder {
     let time = now();
-    let own = [
-        ("host", HOST),
-        ("x-amz-content-sha256", UNSIGNED),
-        ("x-amz-date", time.as_str()),
-    ];
+    let own = [("host", HOST), ("x-amz-content-sha256", UNSIGNED), ("x-amz-date", time.as_str())];
     let all = [&own[..], headers].concat();
     let (names, lines) = canonical(all.clone());
     let text = format!("{method}\n{path}\n{query}\n{lines}\n{names}\n{UNSIGNED}");
@@ -137,13 +125,9 @@ fn signed(method: &str, path: &str, query: &str, headers: Headers<'_>) -> reques
         key_scope(&time),
         signature(&text, &time)
     );
-    let request = Request::builder()
-        .method(method)
-        .uri(format!("{path}?{query}"))
-        .header("authorization", authorization);
-    all.iter().fold(request, |request, (name, value)| {
-        request.header(*name, *value)
-    })
+    let request =
+        Request::builder().method(method).uri(format!("{path}?{query}")).header("authorization", authorization);
+    all.iter().fold(request, |request, (name, value)| request.header(*name, *value))
 }
 
 /// The endpoint over the files of one node.
@@ -168,9 +152,7 @@ impl Reply {
         let (open, close) = (format!("<{name}>"), format!("</{name}>"));
         let starts = self.body.match_indices(&open);
         let rests = starts.map(|(at, _)| &self.body[at + open.len()..]);
-        rests
-            .filter_map(|rest| Some(rest.split_once(&close)?.0))
-            .collect()
+        rests.filter_map(|rest| Some(rest.split_once(&close)?.0)).collect()
     }
 
     fn refusal(&self) -> (u16, &str) {
@@ -194,11 +176,7 @@ impl Port {
     async fn send(&self, request: request::Builder, body: &str) -> Reply {
         let request = request.header("content-length", body.len());
         let request = request.body(Body::from(body.to_owned()));
-        let Ok(answer) = self
-            .router
-            .clone()
-            .oneshot(request.expect("a request"))
-            .await;
+        let Ok(answer) = self.router.clone().oneshot(request.expect("a request")).await;
         let (parts, body) = answer.into_parts();
         let body = axum::body::to_bytes(body, 16 << 20).await.expect("a body");
         Reply {
@@ -284,7 +262,8 @@ fn completing() -> request::Builder {
     signed("POST", "/demo/a", "uploadId=u", &[])
 }
 
-const PARTS: &str = "<CompleteMultipartUpload><Part><PartNumber>1</PartNumber><ETag>0</ETag></Part></CompleteMultipartUpload>";
+const PARTS: &str =
+    "<CompleteMultipartUpload><Part><PartNumber>1</PartNumber><ETag>0</ETag></Part></CompleteMultipartUpload>";
 
 #[tokio::test(flavor = "multi_thread")]
 async fn who_has_no_key_takes_no_place_of_xml() {
@@ -310,10 +289,7 @@ async fn who_has_no_key_takes_no_place_of_xml() {
 #[tokio::test(flavor = "multi_thread")]
 async fn xml_that_does_not_arrive_is_the_clients_fault() {
     let bed = Fixture::new(1).await;
-    let timeouts = Timeouts {
-        idle: Duration::from_millis(50),
-        whole: Duration::from_secs(60),
-    };
+    let timeouts = Timeouts { idle: Duration::from_millis(50), whole: Duration::from_secs(60) };
     let front = Front::new(service(&bed), timeouts);
     let port = Router::new().fallback(answer).with_state(Arc::new(front));
     let outcome = answer_of(&port, stalled(completing(), PARTS.len())).await;

@@ -6,10 +6,9 @@ use std::collections::BTreeSet;
 use futures::StreamExt as _;
 use md5::{Digest as _, Md5};
 use s3s::dto::{
-    CompleteMultipartUploadInput, CompletedMultipartUpload, CompletedPart, CopyObjectInput,
-    CopySource, CreateMultipartUploadInput, Delete, DeleteObjectsInput, ETag, GetObjectInput,
-    HeadObjectInput, ListObjectsInput, ListObjectsV2Input, Metadata, ObjectIdentifier,
-    PutObjectInput, StreamingBlob, UploadPartInput,
+    CompleteMultipartUploadInput, CompletedMultipartUpload, CompletedPart, CopyObjectInput, CopySource,
+    CreateMultipartUploadInput, Delete, DeleteObjectsInput, ETag, GetObjectInput, HeadObjectInput, ListObjectsInput,
+    ListObjectsV2Input, Metadata, ObjectIdentifier, PutObjectInput, StreamingBlob, UploadPartInput,
 };
 use yunbase_base::cluster::map::ClusterMap;
 use yunbase_base::testing::ENV;
@@ -60,13 +59,7 @@ fn blob(content: &[u8]) -> (Option<StreamingBlob>, Option<i64>) {
 /// A PutObject input with default options.
 fn putting(key: &str, content: &[u8]) -> PutObjectInput {
     let (body, content_length) = blob(content);
-    PutObjectInput {
-        bucket: ENV.to_owned(),
-        key: key.to_owned(),
-        body,
-        content_length,
-        ..PutObjectInput::default()
-    }
+    PutObjectInput { bucket: ENV.to_owned(), key: key.to_owned(), body, content_length, ..PutObjectInput::default() }
 }
 
 impl Stage {
@@ -74,36 +67,18 @@ impl Stage {
         self.put_with(input, &[]).await
     }
 
-    async fn put_with(
-        &self,
-        input: PutObjectInput,
-        headers: &[(&str, &str)],
-    ) -> Result<String, String> {
+    async fn put_with(&self, input: PutObjectInput, headers: &[(&str, &str)]) -> Result<String, String> {
         let context = context_with(headers);
-        let stored = self
-            .service
-            .put(&context, input, BodyContext::default())
-            .await;
-        let etag = stored
-            .map_err(|error| error.code().as_str().to_owned())?
-            .0
-            .e_tag;
+        let stored = self.service.put(&context, input, BodyContext::default()).await;
+        let etag = stored.map_err(|error| error.code().as_str().to_owned())?.0.e_tag;
         Ok(etag.expect("an etag").value().to_owned())
     }
 
     async fn get(&self, key: &str, range: Option<&str>) -> Result<Vec<u8>, String> {
-        let input = GetObjectInput {
-            bucket: ENV.to_owned(),
-            key: key.to_owned(),
-            ..GetObjectInput::default()
-        };
+        let input = GetObjectInput { bucket: ENV.to_owned(), key: key.to_owned(), ..GetObjectInput::default() };
         let context = context_with(range.map(|range| ("range", range)).as_slice());
         let got = self.service.get(&context, input).await;
-        let mut body = got
-            .map_err(|error| error.code().as_str().to_owned())?
-            .0
-            .body
-            .expect("a body");
+        let mut body = got.map_err(|error| error.code().as_str().to_owned())?.0.body.expect("a body");
         let mut content = Vec::new();
         while let Some(piece) = body.next().await {
             content.extend_from_slice(&piece.map_err(|error| error.to_string())?);
@@ -123,14 +98,8 @@ async fn objects_are_files_with_their_md5_for_an_etag() {
         assert_eq!(stage.get(&key, None).await, Ok(content));
     }
     let part = stage.get("a/3000000", Some("bytes=1000000-1999999")).await;
-    assert_eq!(
-        part.as_deref(),
-        Ok(&noise(3_000_000, 3_000_000)[1_000_000..2_000_000])
-    );
-    assert_eq!(
-        stage.get("a/0", Some("bytes=0-")).await,
-        Err("InvalidRange".into())
-    );
+    assert_eq!(part.as_deref(), Ok(&noise(3_000_000, 3_000_000)[1_000_000..2_000_000]));
+    assert_eq!(stage.get("a/0", Some("bytes=0-")).await, Err("InvalidRange".into()));
     assert_eq!(stage.get("a/2", None).await, Err("NoSuchKey".into()));
     assert_eq!(stage.get("a//2", None).await, Err("NoSuchKey".into()));
 }
@@ -158,16 +127,10 @@ async fn what_is_wrong_with_a_put_leaves_what_was_there() {
         ("content-length", "6", "IncompleteBody"),
         ("x-amz-tagging", "a=b&a=c", "InvalidTag"),
         ("x-amz-storage-class", "GLACIER", "InvalidStorageClass"),
-        (
-            "x-amz-acl",
-            "public-read-write",
-            "AccessControlListNotSupported",
-        ),
+        ("x-amz-acl", "public-read-write", "AccessControlListNotSupported"),
         ("x-amz-grant-read", "id=x", "AccessControlListNotSupported"),
     ] {
-        let refused = stage
-            .put_with(putting("a", b"another"), &[(name, value)])
-            .await;
+        let refused = stage.put_with(putting("a", b"another"), &[(name, value)]).await;
         assert_eq!(refused, Err(code.to_owned()), "{name}");
     }
     let escaping = stage.put(putting("a/../b", b"")).await;
@@ -183,15 +146,11 @@ async fn what_is_wrong_with_a_put_leaves_what_was_there() {
 #[tokio::test(flavor = "multi_thread")]
 async fn both_listings_tell_everything_once_whatever_the_size_of_pages() {
     let stage = stage().await;
-    let keys = [
-        "a", "a b", "b/", "b/1", "b/2", "b/c/3", "c", "d/1", "é", "图/片",
-    ];
+    let keys = ["a", "a b", "b/", "b/1", "b/2", "b/c/3", "c", "d/1", "é", "图/片"];
     for key in keys {
         stage.put(putting(key, b"")).await.expect("stored");
     }
-    let folders: BTreeSet<String> = ["a", "a b", "b/", "c", "d/", "é", "图/"]
-        .map(String::from)
-        .into();
+    let folders: BTreeSet<String> = ["a", "a b", "b/", "c", "d/", "é", "图/"].map(String::from).into();
     for page in [1, 2, 3, 1000] {
         let (mut first, mut second, mut all) = (Vec::new(), Vec::new(), Vec::new());
         let mut marker = None;
@@ -203,11 +162,7 @@ async fn both_listings_tell_everything_once_whatever_the_size_of_pages() {
                 marker: marker.take(),
                 ..ListObjectsInput::default()
             };
-            let listed = stage
-                .service
-                .list_v1(&default_context(), input)
-                .await
-                .expect("listed");
+            let listed = stage.service.list_v1(&default_context(), input).await.expect("listed");
             let objects = listed.contents.unwrap_or_default().into_iter();
             first.extend(objects.filter_map(|object| object.key));
             let prefixes = listed.common_prefixes.unwrap_or_default().into_iter();
@@ -227,11 +182,7 @@ async fn both_listings_tell_everything_once_whatever_the_size_of_pages() {
                     continuation_token: token.take(),
                     ..ListObjectsV2Input::default()
                 };
-                let listed = stage
-                    .service
-                    .list_v2(&default_context(), input)
-                    .await
-                    .expect("listed");
+                let listed = stage.service.list_v2(&default_context(), input).await.expect("listed");
                 assert!(listed.key_count <= Some(page));
                 let objects = listed.contents.unwrap_or_default().into_iter();
                 into.extend(objects.filter_map(|object| object.key));
@@ -244,11 +195,7 @@ async fn both_listings_tell_everything_once_whatever_the_size_of_pages() {
             }
         }
         for returned in [&first, &second] {
-            assert_eq!(
-                returned.len(),
-                folders.len(),
-                "pages of {page}: {returned:?}"
-            );
+            assert_eq!(returned.len(), folders.len(), "pages of {page}: {returned:?}");
             assert_eq!(returned.iter().cloned().collect::<BTreeSet<_>>(), folders);
         }
         assert_eq!(all, keys, "pages of {page}");
@@ -260,70 +207,33 @@ async fn copies_and_deletes() {
     let stage = stage().await;
     let mut input = putting("from", b"content");
     input.metadata = Some(Metadata::from([("k".to_owned(), "v".to_owned())]));
-    let etag = stage
-        .put_with(input, &[("content-type", "a/b")])
-        .await
-        .expect("stored");
-    let copied = stage
-        .service
-        .copy(&default_context(), copy_of("to"))
-        .await
-        .expect("copied");
+    let etag = stage.put_with(input, &[("content-type", "a/b")]).await.expect("stored");
+    let copied = stage.service.copy(&default_context(), copy_of("to")).await.expect("copied");
     let returned = copied.copy_object_result.and_then(|result| result.e_tag);
     assert_eq!(returned.map(ETag::into_value), Some(etag));
     assert_eq!(stage.get("to", None).await, Ok(b"content".to_vec()));
-    let head = |key: &str| HeadObjectInput {
-        bucket: ENV.to_owned(),
-        key: key.to_owned(),
-        ..HeadObjectInput::default()
-    };
-    let (to, _) = stage
-        .service
-        .head(&default_context(), head("to"))
-        .await
-        .expect("there");
+    let head =
+        |key: &str| HeadObjectInput { bucket: ENV.to_owned(), key: key.to_owned(), ..HeadObjectInput::default() };
+    let (to, _) = stage.service.head(&default_context(), head("to")).await.expect("there");
     assert_eq!(to.content_type.as_deref(), Some("a/b"));
     assert_eq!(to.metadata.map(|metadata| metadata.len()), Some(1));
-    assert!(
-        stage
-            .service
-            .copy(&default_context(), copy_of("from"))
-            .await
-            .is_err()
-    );
-    stage
-        .service
-        .copy(&context_with(&[REPLACE]), copy_of("from"))
-        .await
-        .expect("copied");
-    let (from, _) = stage
-        .service
-        .head(&default_context(), head("from"))
-        .await
-        .expect("there");
+    assert!(stage.service.copy(&default_context(), copy_of("from")).await.is_err());
+    stage.service.copy(&context_with(&[REPLACE]), copy_of("from")).await.expect("copied");
+    let (from, _) = stage.service.head(&default_context(), head("from")).await.expect("there");
     assert_eq!((from.metadata, from.content_length), (None, Some(7)));
 
-    let objects = ["from", "never", "a//b"].map(|key| ObjectIdentifier {
-        key: key.to_owned(),
-        ..ObjectIdentifier::default()
-    });
+    let objects =
+        ["from", "never", "a//b"].map(|key| ObjectIdentifier { key: key.to_owned(), ..ObjectIdentifier::default() });
     let delete = DeleteObjectsInput {
         bucket: ENV.to_owned(),
         bypass_governance_retention: None,
         checksum_algorithm: None,
-        delete: Delete {
-            objects: objects.into(),
-            quiet: None,
-        },
+        delete: Delete { objects: objects.into(), quiet: None },
         expected_bucket_owner: None,
         mfa: None,
         request_payer: None,
     };
-    let returned = stage
-        .service
-        .delete_many(&default_context(), delete)
-        .await
-        .expect("deleted");
+    let returned = stage.service.delete_many(&default_context(), delete).await.expect("deleted");
     assert_eq!(returned.deleted.map(|deleted| deleted.len()), Some(3));
     assert!(returned.errors.is_none());
     assert_eq!(stage.get("from", None).await, Err("NoSuchKey".into()));
@@ -332,11 +242,7 @@ async fn copies_and_deletes() {
 
 /// A copy of `from` to a key.
 fn copy_of(key: &str) -> CopyObjectInput {
-    let source = CopySource::Bucket {
-        bucket: ENV.into(),
-        key: "from".into(),
-        version_id: None,
-    };
+    let source = CopySource::Bucket { bucket: ENV.into(), key: "from".into(), version_id: None };
     let mut builder = CopyObjectInput::builder();
     builder.set_bucket(ENV.to_owned());
     builder.set_key(key.to_owned());
@@ -359,10 +265,7 @@ async fn new_metadata_leaves_the_newest_content() {
         // One copy at least is under way when the content changes.
         let describe = async {
             while !is_stored.get() {
-                let copied = stage
-                    .service
-                    .copy(&context_with(&[REPLACE]), copy_of("from"))
-                    .await;
+                let copied = stage.service.copy(&context_with(&[REPLACE]), copy_of("from")).await;
                 copied.expect("copied");
                 tokio::task::yield_now().await;
             }
@@ -380,11 +283,7 @@ async fn parts_become_an_object_once() {
         key: "big".to_owned(),
         ..CreateMultipartUploadInput::default()
     };
-    let begun = stage
-        .service
-        .begin(&default_context(), begin)
-        .await
-        .expect("begun");
+    let begun = stage.service.begin(&default_context(), begin).await.expect("begun");
     let upload = begun.upload_id.expect("an id");
     let contents = [noise(5 << 20, 1), noise(1_000, 2)];
     let mut parts = Vec::new();
@@ -400,37 +299,18 @@ async fn parts_become_an_object_once() {
             content_length,
             ..UploadPartInput::default()
         };
-        let stored = stage
-            .service
-            .part(&default_context(), input, BodyContext::default())
-            .await
-            .expect("stored");
-        parts.push(CompletedPart {
-            e_tag: stored.0.e_tag,
-            part_number: Some(number),
-            ..CompletedPart::default()
-        });
+        let stored = stage.service.part(&default_context(), input, BodyContext::default()).await.expect("stored");
+        parts.push(CompletedPart { e_tag: stored.0.e_tag, part_number: Some(number), ..CompletedPart::default() });
     }
     let complete = |key: &str| CompleteMultipartUploadInput {
         bucket: ENV.to_owned(),
         key: key.to_owned(),
         upload_id: upload.clone(),
-        multipart_upload: Some(CompletedMultipartUpload {
-            parts: Some(parts.clone()),
-        }),
+        multipart_upload: Some(CompletedMultipartUpload { parts: Some(parts.clone()) }),
         ..CompleteMultipartUploadInput::default()
     };
-    let other = stage
-        .service
-        .complete(&default_context(), complete("other"))
-        .await;
-    assert_eq!(
-        other
-            .err()
-            .map(|error| error.code().as_str().to_owned())
-            .as_deref(),
-        Some("NoSuchUpload")
-    );
+    let other = stage.service.complete(&default_context(), complete("other")).await;
+    assert_eq!(other.err().map(|error| error.code().as_str().to_owned()).as_deref(), Some("NoSuchUpload"));
     // A client that has timed out retries, either while the first request is still running or after it has finished.
     let conditional = context_with(&[("if-none-match", "*")]);
     let (first, second) = tokio::join!(
@@ -439,21 +319,11 @@ async fn parts_become_an_object_once() {
     );
     let first = first.expect("completed");
     assert_eq!(first.e_tag, second.expect("told too").e_tag);
-    let again = stage
-        .service
-        .complete(&conditional, complete("big"))
-        .await
-        .expect("told again");
+    let again = stage.service.complete(&conditional, complete("big")).await.expect("told again");
     assert_eq!(first.e_tag, again.e_tag);
     assert!(first.e_tag.is_some_and(|etag| etag.value().ends_with("-2")));
     assert_eq!(stage.get("big", None).await, Ok(contents.concat()));
     // The retry fails once the object is replaced.
     stage.put(putting("big", b"another")).await.expect("stored");
-    assert!(
-        stage
-            .service
-            .complete(&default_context(), complete("big"))
-            .await
-            .is_err()
-    );
+    assert!(stage.service.complete(&default_context(), complete("big")).await.is_err());
 }

@@ -7,10 +7,7 @@ use super::*;
 use crate::headers::header_map;
 
 fn body(pieces: &[&'static str], announced: i64, crc32: &str) -> UploadBody {
-    let pieces: Vec<_> = pieces
-        .iter()
-        .map(|piece| Ok::<_, io::Error>(Bytes::from_static(piece.as_bytes())))
-        .collect();
+    let pieces: Vec<_> = pieces.iter().map(|piece| Ok::<_, io::Error>(Bytes::from_static(piece.as_bytes()))).collect();
     let stream = StreamingBlob::wrap(stream::iter(pieces));
     let length = announced.to_string();
     let headers = header_map(&[("content-length", &length), ("x-amz-checksum-crc32", crc32)]);
@@ -20,12 +17,7 @@ fn body(pieces: &[&'static str], announced: i64, crc32: &str) -> UploadBody {
 
 fn unchecked(stream: Option<StreamingBlob>, headers: &[(&str, &str)]) -> S3Result<UploadBody> {
     let body_context = BodyContext::default();
-    UploadBody::new(
-        stream,
-        &header_map(headers),
-        Checksums::default(),
-        body_context,
-    )
+    UploadBody::new(stream, &header_map(headers), Checksums::default(), body_context)
 }
 
 #[tokio::test]
@@ -43,24 +35,8 @@ async fn a_content_arrives_whole() {
 async fn what_is_wrong_is_an_error_before_the_end() {
     for (pieces, announced, sent, wanted) in [
         (["1234", "5678"], 8, "y/Q5Jg==", Fault::Checksum("CRC32")),
-        (
-            ["1234", "5678"],
-            9,
-            "",
-            Fault::Length {
-                received: 8,
-                announced: 9,
-            },
-        ),
-        (
-            ["1234", "5678"],
-            7,
-            "",
-            Fault::Length {
-                received: 8,
-                announced: 7,
-            },
-        ),
+        (["1234", "5678"], 9, "", Fault::Length { received: 8, announced: 9 }),
+        (["1234", "5678"], 7, "", Fault::Length { received: 8, announced: 7 }),
     ] {
         let mut body = body(&pieces, announced, sent);
         let mut content = Vec::new();
@@ -73,14 +49,8 @@ async fn what_is_wrong_is_an_error_before_the_end() {
 #[tokio::test]
 async fn errors_of_the_stream_are_told_apart() {
     for (text, code) in [
-        (
-            "UploadStreamError: Sha256Mismatch",
-            "XAmzContentSHA256Mismatch",
-        ),
-        (
-            "AwsChunkedStreamError: SignatureMismatch",
-            "SignatureDoesNotMatch",
-        ),
+        ("UploadStreamError: Sha256Mismatch", "XAmzContentSHA256Mismatch"),
+        ("AwsChunkedStreamError: SignatureMismatch", "SignatureDoesNotMatch"),
         ("AwsChunkedStreamError: Incomplete", "IncompleteBody"),
         ("AwsChunkedStreamError: FormatError", "InvalidRequest"),
     ] {
@@ -90,11 +60,7 @@ async fn errors_of_the_stream_are_told_apart() {
         assert!(body.read(&mut [0; 8]).await.is_err());
         let s3_error = body.fault().expect("a fault").to_s3_error();
         assert_eq!(s3_error.code().as_str(), code);
-        assert!(
-            s3_error
-                .status_code()
-                .is_some_and(|status| status.is_client_error())
-        );
+        assert!(s3_error.status_code().is_some_and(|status| status.is_client_error()));
     }
 }
 

@@ -10,11 +10,7 @@ struct Sender {
 
 impl Sender {
     fn new() -> Self {
-        Self {
-            decider: Decider::new(Duration::from_secs(30)),
-            ledger: Ledger::default(),
-            now: Instant::now(),
-        }
+        Self { decider: Decider::new(Duration::from_secs(30)), ledger: Ledger::default(), now: Instant::now() }
     }
 
     /// The changes while `view` lasts.
@@ -32,12 +28,7 @@ impl Sender {
 
 fn without(silent: &[u64]) -> View {
     let voters = [(0, [1, 2, 3].into()), (1, [3, 4, 5].into())].into();
-    View::new(
-        1,
-        (1..=5).collect(),
-        &silent.iter().copied().collect(),
-        &voters,
-    )
+    View::new(1, (1..=5).collect(), &silent.iter().copied().collect(), &voters)
 }
 
 fn probed(node: u64, kind: Kind, found: &Observation) -> View {
@@ -74,26 +65,13 @@ fn a_minority_reports_the_quorum_and_blames_no_node() {
 fn what_is_unknown_does_not_end_an_alert() {
     let (mut sender, kind) = (Sender::new(), Kind::DrillFailed);
     let failed = Observation::from_iter([Condition::of_env(kind, "shop", 0)]);
-    let undecided = Observation {
-        undecided: failed.present.clone(),
-        ..Observation::default()
-    };
+    let undecided = Observation { undecided: failed.present.clone(), ..Observation::default() };
     assert_eq!(sender.sees(&probed(1, kind, &undecided), 99), "");
-    assert_eq!(
-        sender.sees(&probed(1, kind, &failed), 99),
-        "+drill_failed/0/shop/"
-    );
-    for view in [
-        without(&[]),
-        probed(1, kind, &Observation::unknown()),
-        probed(1, kind, &undecided),
-    ] {
+    assert_eq!(sender.sees(&probed(1, kind, &failed), 99), "+drill_failed/0/shop/");
+    for view in [without(&[]), probed(1, kind, &Observation::unknown()), probed(1, kind, &undecided)] {
         assert_eq!(sender.sees(&view, 99), "");
     }
-    assert_eq!(
-        sender.sees(&probed(1, kind, &Observation::default()), 99),
-        "-drill_failed/0/shop/"
-    );
+    assert_eq!(sender.sees(&probed(1, kind, &Observation::default()), 99), "-drill_failed/0/shop/");
 }
 
 #[test]

@@ -27,10 +27,7 @@ struct Rpc {
 
 /// The routes of the gRPC service.
 pub fn grpc_routes(auth: Arc<Auth>, authenticator: Authenticator) -> axum::Router {
-    let server = UserAddressesServer::new(Rpc {
-        auth,
-        authenticator,
-    });
+    let server = UserAddressesServer::new(Rpc { auth, authenticator });
     let routes = tonic::service::Routes::new(server.max_decoding_message_size(MESSAGE_BYTES_MAX));
     routes.into_axum_router().reset_fallback()
 }
@@ -39,11 +36,7 @@ impl Rpc {
     async fn list(&self, scope: &Scope, uid: String) -> Reply {
         let identities = self.auth.identities(scope, &uid).await;
         let identities = identities.map_err(status_of)?;
-        let shown = |address, is_former, changed_at_ms| proto::UserAddress {
-            address,
-            is_former,
-            changed_at_ms,
-        };
+        let shown = |address, is_former, changed_at_ms| proto::UserAddress { address, is_former, changed_at_ms };
         let mut addresses = Vec::new();
         for (address, at_ms) in present(&identities) {
             addresses.push(shown(address.to_string(), false, at_ms));
@@ -61,16 +54,10 @@ impl Rpc {
 
 #[tonic::async_trait]
 impl UserAddresses for Rpc {
-    async fn list_user_addresses(
-        &self,
-        request: Request<proto::ListUserAddressesRequest>,
-    ) -> Reply {
+    async fn list_user_addresses(&self, request: Request<proto::ListUserAddressesRequest>) -> Reply {
         let asked = request.get_ref();
         let method = "UserAddresses/ListUserAddresses";
-        let call = self
-            .authenticator
-            .begin(&request, method, Action::UserView, &asked.env)
-            .await?;
+        let call = self.authenticator.begin(&request, method, Action::UserView, &asked.env).await?;
         let scope = self.auth.scope_of(&call)?;
         let user = self.auth.resolve_user(&scope, &asked.user).await;
         let uid = user.map_err(status_of)?.uid;
@@ -83,16 +70,10 @@ impl UserAddresses for Rpc {
     ) -> Result<Response<proto::ListUserContactsResponse>, Status> {
         let proto::ListUserContactsRequest { env, uids } = request.get_ref();
         let method = "UserAddresses/ListUserContacts";
-        let call = self
-            .authenticator
-            .begin(&request, method, Action::UserView, env)
-            .await?;
+        let call = self.authenticator.begin(&request, method, Action::UserView, env).await?;
         let scope = self.auth.scope_of(&call)?;
         if uids.len() as u64 > PAGE_MAX {
-            let message = format!(
-                "the request names {} users; name at most {PAGE_MAX}",
-                uids.len()
-            );
+            let message = format!("the request names {} users; name at most {PAGE_MAX}", uids.len());
             return Err(Status::invalid_argument(message));
         }
         let identities = self.auth.contact_identities(&scope, uids).await;
@@ -104,28 +85,17 @@ impl UserAddresses for Rpc {
             email: contact_of(own, EMAIL_PREFIX).unwrap_or_default().to_owned(),
             phone: contact_of(own, PHONE_PREFIX).unwrap_or_default().to_owned(),
         });
-        Ok(Response::new(proto::ListUserContactsResponse {
-            contacts: contacts.collect(),
-        }))
+        Ok(Response::new(proto::ListUserContactsResponse { contacts: contacts.collect() }))
     }
 
     async fn set_user_address(&self, request: Request<proto::SetUserAddressRequest>) -> Reply {
         let asked = request.get_ref();
         let method = "UserAddresses/SetUserAddress";
-        let call = self
-            .authenticator
-            .begin(&request, method, Action::UserChange, &asked.env)
-            .await?;
+        let call = self.authenticator.begin(&request, method, Action::UserChange, &asked.env).await?;
         let scope = self.auth.scope_of(&call)?;
         let user = self.auth.resolve_user(&scope, &asked.user).await;
         let uid = user.map_err(status_of)?.uid;
-        if asked.remove
-            && self
-                .auth
-                .remove_link(&scope, &uid, &asked.address)
-                .await
-                .map_err(status_of)?
-        {
+        if asked.remove && self.auth.remove_link(&scope, &uid, &asked.address).await.map_err(status_of)? {
             let act = Act::new("user.remove_address", &uid).with("link");
             call.audit(act).await;
             return self.list(&scope, uid).await;

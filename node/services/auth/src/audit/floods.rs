@@ -60,11 +60,7 @@ mod tests {
     async fn a_flood_of_failures_is_counted_and_hides_nothing_else() {
         let bed = Fixture::new();
         let audit = Audit::new(bed.clone(), bed.clone());
-        let by = |name: &str| Origin {
-            by: name.to_owned(),
-            from: String::new(),
-            request_id: String::new(),
-        };
+        let by = |name: &str| Origin { by: name.to_owned(), from: String::new(), request_id: String::new() };
         let act = || Act::new("collection.drop", "orders");
         let failure = audit.record_of(&by("a"), &act(), "DENIED");
         for _ in 0..BURST - 2 {

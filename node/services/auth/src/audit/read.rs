@@ -45,8 +45,7 @@ impl Audit {
                 .iter()
                 .rev()
                 .map(|document| {
-                    bson::deserialize_from_slice(document.as_bytes())
-                        .map_err(|error| broken(&error.to_string()))
+                    bson::deserialize_from_slice(document.as_bytes()).map_err(|error| broken(&error.to_string()))
                 })
                 .collect(),
             Ok(_) => Err(broken("unexpected reply type from the database")),
@@ -82,13 +81,7 @@ fn filter(query: &AuditQuery) -> Document {
     if !query.action.is_empty() {
         // Everything from `key.` up to what comes after it in the order of texts.
         let (from, to) = (format!("{}.", query.action), format!("{}/", query.action));
-        filter.insert(
-            "$or",
-            vec![
-                doc! { "action": &query.action },
-                doc! { "action": { "$gte": from, "$lt": to } },
-            ],
-        );
+        filter.insert("$or", vec![doc! { "action": &query.action }, doc! { "action": { "$gte": from, "$lt": to } }]);
     }
     filter
 }
@@ -98,9 +91,5 @@ fn raw(document: &Document) -> Result<RawDocumentBuf, Failure> {
 }
 
 fn broken(reason: &str) -> Failure {
-    Failure::new(
-        ErrorCode::SysErr,
-        format!("failed to read the audit log: {reason}"),
-        Retry::Never,
-    )
+    Failure::new(ErrorCode::SysErr, format!("failed to read the audit log: {reason}"), Retry::Never)
 }

@@ -46,11 +46,9 @@ impl AuditService {
 fn status_of(failure: Failure) -> Status {
     let text = failure.to_string();
     match failure.known_code() {
-        Some(
-            ErrorCode::ServerTimeout
-            | ErrorCode::ResourceNotInitial
-            | ErrorCode::ResourceInsufficient,
-        ) => Status::unavailable(text),
+        Some(ErrorCode::ServerTimeout | ErrorCode::ResourceNotInitial | ErrorCode::ResourceInsufficient) => {
+            Status::unavailable(text)
+        }
         Some(ErrorCode::ExceedRequestLimit) => Status::resource_exhausted(text),
         _ => Status::internal(text),
     }
@@ -83,9 +81,7 @@ impl AuditRpc for AuditService {
             (Action::AuditView, Place::Environment(&env))
         };
         let method = "/yunbase.v1.Audit/ReadAudit";
-        self.authenticator
-            .authorize(&request, method, action, place)
-            .await?;
+        self.authenticator.authorize(&request, method, action, place).await?;
         let asked = request.into_inner();
         let env = if env.is_empty() {
             CLUSTER_ENV
@@ -102,9 +98,7 @@ impl AuditRpc for AuditService {
         };
         let audit = self.authenticator.operators().audit();
         let entries = audit.read(env, &query).await.map_err(status_of)?;
-        Ok(Response::new(proto::ReadAuditResponse {
-            entries: entries.into_iter().map(shown).collect(),
-        }))
+        Ok(Response::new(proto::ReadAuditResponse { entries: entries.into_iter().map(shown).collect() }))
     }
 
     async fn note_movement(
@@ -122,10 +116,7 @@ impl AuditRpc for AuditService {
         };
         let method = "/yunbase.v1.Audit/NoteMovement";
         let place = Place::Environment(&asked.env);
-        let (_, origin) = self
-            .authenticator
-            .authorize(&request, method, needs, place)
-            .await?;
+        let (_, origin) = self.authenticator.authorize(&request, method, needs, place).await?;
         let asked = request.into_inner();
         self.require_env(&asked.env)?;
         let detail = if asked.begins {

@@ -31,9 +31,7 @@ pub fn run(
         let pass = || async {
             let mut errors = Vec::new();
             let environments = map.get().environments.clone();
-            let all = environments
-                .into_iter()
-                .chain([(CLUSTER_ENV.to_owned(), GroupId(0))]);
+            let all = environments.into_iter().chain([(CLUSTER_ENV.to_owned(), GroupId(0))]);
             for (env, group) in all {
                 if *stop.borrow() || !lead.leads_group(group) {
                     continue;
@@ -43,9 +41,9 @@ pub fn run(
                     Ok(removed) => {
                         tracing::info!(env, removed, "removed expired audit log entries");
                     }
-                    Err(failure) => errors.push(format!(
-                        "failed to remove expired audit log entries of {env}: {failure}"
-                    )),
+                    Err(failure) => {
+                        errors.push(format!("failed to remove expired audit log entries of {env}: {failure}"))
+                    }
                 }
             }
             errors

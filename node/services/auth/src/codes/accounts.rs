@@ -15,10 +15,7 @@ use crate::users::{Identity, check_username, no_user};
 use crate::{Auth, passwords};
 
 pub(super) fn taken() -> AuthError {
-    AuthError::new(
-        Reason::AlreadyExists,
-        "the address belongs to another user; sign in with it instead",
-    )
+    AuthError::new(Reason::AlreadyExists, "the address belongs to another user; sign in with it instead")
 }
 
 /// The address among `identities` whose id begins with `prefix`.
@@ -36,17 +33,10 @@ fn method_of(contact: &Contact) -> LoginType {
 
 impl Auth {
     /// The owner of the address that `token` proves.
-    async fn proven_user(
-        &self,
-        scope: &Scope,
-        contact: &Contact,
-        token: &str,
-    ) -> AuthResult<UserRecord> {
+    async fn proven_user(&self, scope: &Scope, contact: &Contact, token: &str) -> AuthResult<UserRecord> {
         self.require_enabled(scope, names::CODE)?;
         self.spend_token(scope, token, contact).await?;
-        let user = self
-            .user_by(scope, &Identity::Contact(contact.clone()))
-            .await?;
+        let user = self.user_by(scope, &Identity::Contact(contact.clone())).await?;
         match user.ok_or_else(no_user)? {
             user if user.disabled => Err(blocked()),
             user => Ok(user),
@@ -60,8 +50,7 @@ impl Auth {
         token: &str,
     ) -> AuthResult<Credentials> {
         let user = self.proven_user(scope, contact, token).await?;
-        self.begin_session(scope, &user, SignIn::by(method_of(contact)))
-            .await
+        self.begin_session(scope, &user, SignIn::by(method_of(contact))).await
     }
 
     /// Validates what a request sets for the user `uid`, or for a new user. A mistake in it must not cost the code.
@@ -79,14 +68,10 @@ impl Auth {
             return Ok(());
         };
         check_username(name, &self.limits)?;
-        match self
-            .user_by(scope, &Identity::Name(name.to_owned()))
-            .await?
-        {
-            Some(owner) if Some(&*owner.uid) != uid => Err(AuthError::new(
-                Reason::AlreadyExists,
-                "the user name is already taken; choose another",
-            )),
+        match self.user_by(scope, &Identity::Name(name.to_owned())).await? {
+            Some(owner) if Some(&*owner.uid) != uid => {
+                Err(AuthError::new(Reason::AlreadyExists, "the user name is already taken; choose another"))
+            }
             _ => Ok(()),
         }
     }
@@ -101,14 +86,9 @@ impl Auth {
     ) -> AuthResult<Credentials> {
         self.require_enabled(scope, names::CODE)?;
         self.require_enabled(scope, names::CODE_SIGN_UP)?;
-        if let Err(mut error) = self
-            .check_account(scope, None, (username, password, profile))
-            .await
-        {
+        if let Err(mut error) = self.check_account(scope, None, (username, password, profile)).await {
             self.keep_code(scope, token).await?;
-            error
-                .message
-                .push_str("; sign up again with the same verification code");
+            error.message.push_str("; sign up again with the same verification code");
             return Err(error);
         }
         let anonymous = match anonymous_token {
@@ -122,13 +102,8 @@ impl Auth {
                 attached.map(|_| user).ok_or_else(taken)?
             }
             None => {
-                let (user, identity) = (
-                    self.new_user(scope, method_of(contact)),
-                    Identity::Contact(contact.clone()),
-                );
-                self.add_user(scope, &user, &identity)
-                    .await?
-                    .ok_or_else(taken)?
+                let (user, identity) = (self.new_user(scope, method_of(contact)), Identity::Contact(contact.clone()));
+                self.add_user(scope, &user, &identity).await?.ok_or_else(taken)?
             }
         };
         if let Some(password) = password {
@@ -138,8 +113,7 @@ impl Auth {
             self.rename_user(scope, &user, name).await?;
         }
         let user = self.edit_profile(scope, &user.uid, profile).await?;
-        self.begin_session(scope, &user, SignIn::by(method_of(contact)))
-            .await
+        self.begin_session(scope, &user, SignIn::by(method_of(contact))).await
     }
 
     /// Sets the password of an address's owner, and ends all their sessions.
@@ -176,43 +150,24 @@ impl Auth {
     }
 
     /// Like [`Self::replace_address`], and ends the user's anonymity.
-    pub(crate) async fn attach(
-        &self,
-        scope: &Scope,
-        uid: &str,
-        contact: &Contact,
-    ) -> AuthResult<Option<Vec<Contact>>> {
+    pub(crate) async fn attach(&self, scope: &Scope, uid: &str, contact: &Contact) -> AuthResult<Option<Vec<Contact>>> {
         let Some(before) = self.replace_address(scope, uid, contact).await? else {
             return Ok(None);
         };
-        self.change_user(scope, uid, doc! { "anonymous": false })
-            .await?;
-        self.change_method(scope, uid, LoginType::Anonymous, method_of(contact))
-            .await?;
+        self.change_user(scope, uid, doc! { "anonymous": false }).await?;
+        self.change_method(scope, uid, LoginType::Anonymous, method_of(contact)).await?;
         self.forget_devices(scope, uid).await?;
         Ok(Some(before))
     }
 
     /// Whether `contact` is an address of the user.
-    pub(crate) async fn has_contact(
-        &self,
-        scope: &Scope,
-        uid: &str,
-        contact: &Contact,
-    ) -> AuthResult<bool> {
-        let owner = self
-            .user_by(scope, &Identity::Contact(contact.clone()))
-            .await?;
+    pub(crate) async fn has_contact(&self, scope: &Scope, uid: &str, contact: &Contact) -> AuthResult<bool> {
+        let owner = self.user_by(scope, &Identity::Contact(contact.clone())).await?;
         Ok(owner.is_some_and(|owner| owner.uid == uid))
     }
 
     /// Gives a WeChat user the number that WeChat has confirmed, unless the user has one, or the number has an owner.
-    pub(crate) async fn adopt_phone(
-        &self,
-        scope: &Scope,
-        uid: &str,
-        phone: Contact,
-    ) -> AuthResult<()> {
+    pub(crate) async fn adopt_phone(&self, scope: &Scope, uid: &str, phone: Contact) -> AuthResult<()> {
         if contact_of(&self.identities(scope, uid).await?, PHONE_PREFIX).is_none() {
             self.claim(scope, &Identity::Contact(phone), uid).await?;
         }
@@ -220,11 +175,7 @@ impl Auth {
     }
 
     /// Puts an address in the place of a missing user name, for lists.
-    pub(crate) async fn name_by_contact(
-        &self,
-        scope: &Scope,
-        users: &mut [UserRecord],
-    ) -> AuthResult<()> {
+    pub(crate) async fn name_by_contact(&self, scope: &Scope, users: &mut [UserRecord]) -> AuthResult<()> {
         let nameless = users.iter().filter(|user| user.username.is_none());
         let uids: Vec<String> = nameless.map(|user| user.uid.clone()).collect();
         let identities = self.contact_identities(scope, &uids).await?;
@@ -236,11 +187,7 @@ impl Auth {
     }
 
     /// The identities of these users that are addresses.
-    pub(crate) async fn contact_identities(
-        &self,
-        scope: &Scope,
-        uids: &[String],
-    ) -> AuthResult<Vec<IdentityRecord>> {
+    pub(crate) async fn contact_identities(&self, scope: &Scope, uids: &[String]) -> AuthResult<Vec<IdentityRecord>> {
         let kinds = [EMAIL_PREFIX, PHONE_PREFIX].map(|prefix| doc! { "_id": with_prefix(prefix) });
         let mut identities = Vec::new();
         // One page must hold both addresses of every user.

@@ -42,9 +42,7 @@ impl Auth {
         let mut used = self.codes_of(scope, uid).await?;
         used.extend(doc! { "session": session, "token_hash": SPENT });
         if let Err(error) = passwords::check_new(password, &self.limits) {
-            self.store
-                .set_all(scope, CODES, used, doc! { "reopened": true })
-                .await?;
+            self.store.set_all(scope, CODES, used, doc! { "reopened": true }).await?;
             return Err(error);
         }
         self.store.remove(scope, CODES, used, true).await?;

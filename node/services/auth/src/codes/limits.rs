@@ -32,25 +32,15 @@ fn end_of_day(scope: &Scope) -> i64 {
 }
 
 fn sender_is_exhausted(scope: &Scope, limit: u32) -> AuthError {
-    tracing::warn!(
-        env = scope.env,
-        limit,
-        "the daily limit of verification codes is reached"
-    );
-    let message = format!(
-        "the environment has sent its {limit} codes of today, which `--daily-limit` of its sender allows"
-    );
+    tracing::warn!(env = scope.env, limit, "the daily limit of verification codes is reached");
+    let message =
+        format!("the environment has sent its {limit} codes of today, which `--daily-limit` of its sender allows");
     exhausted(&message, end_of_day(scope) - scope.now_ms)
 }
 
 impl Auth {
     /// Counts a request of the client.
-    pub(super) async fn count_client(
-        &self,
-        scope: &Scope,
-        to: &Contact,
-        daily_limit: u32,
-    ) -> AuthResult<()> {
+    pub(super) async fn count_client(&self, scope: &Scope, to: &Contact, daily_limit: u32) -> AuthResult<()> {
         // Once nothing can be sent, further clients get no document.
         let id = self.count_id(scope, to.channel()).await?;
         let sent: Option<Document> = self.store.get(scope, COUNTS, &id).await?;
@@ -59,34 +49,17 @@ impl Auth {
         }
         let client = format!("client:{}", network_of(scope.address));
         match self.count(scope, &client, PER_CLIENT, None).await? {
-            Some(wait_ms) => Err(exhausted(
-                "too many codes were requested from this network today",
-                wait_ms,
-            )),
+            Some(wait_ms) => Err(exhausted("too many codes were requested from this network today", wait_ms)),
             None => Ok(()),
         }
     }
 
     /// Counts a message to an address.
-    pub(super) async fn count_message(
-        &self,
-        scope: &Scope,
-        to: &Contact,
-        daily_limit: u32,
-    ) -> AuthResult<()> {
-        if let Some(wait_ms) = self
-            .count(scope, &to.limit_key(), PER_ADDRESS, Some(PAUSE_MS))
-            .await?
-        {
-            return Err(exhausted(
-                "too many codes were sent to this address",
-                wait_ms,
-            ));
+    pub(super) async fn count_message(&self, scope: &Scope, to: &Contact, daily_limit: u32) -> AuthResult<()> {
+        if let Some(wait_ms) = self.count(scope, &to.limit_key(), PER_ADDRESS, Some(PAUSE_MS)).await? {
+            return Err(exhausted("too many codes were sent to this address", wait_ms));
         }
-        match self
-            .count(scope, to.channel(), daily_limit.into(), None)
-            .await?
-        {
+        match self.count(scope, to.channel(), daily_limit.into(), None).await? {
             Some(_) => Err(sender_is_exhausted(scope, daily_limit)),
             None => Ok(()),
         }
@@ -94,21 +67,11 @@ impl Auth {
 
     async fn count_id(&self, scope: &Scope, subject: &str) -> AuthResult<String> {
         let hash = keyed_hash(&self.secret(scope).await?, "count", subject);
-        Ok(format!(
-            "{}/{}",
-            scope.now_ms / DAY_MS,
-            hex::encode(&hash[..16])
-        ))
+        Ok(format!("{}/{}", scope.now_ms / DAY_MS, hex::encode(&hash[..16])))
     }
 
     /// Adds one to the count of `subject`, or returns how long that must wait.
-    async fn count(
-        &self,
-        scope: &Scope,
-        subject: &str,
-        most: i64,
-        pause_ms: Option<i64>,
-    ) -> AuthResult<Option<i64>> {
+    async fn count(&self, scope: &Scope, subject: &str, most: i64, pause_ms: Option<i64>) -> AuthResult<Option<i64>> {
         let id = self.count_id(scope, subject).await?;
         let first = doc! { "_id": &id, "count": 1_i64, "last_ms": scope.now_ms, "expires_at_ms": end_of_day(scope) };
         if self.store.insert(scope, COUNTS, &first).await? {
@@ -119,19 +82,10 @@ impl Auth {
             filter.insert("last_ms", doc! { "$lte": scope.now_ms - pause_ms });
         }
         let add = doc! { "$inc": { "count": 1_i64 }, "$set": { "last_ms": scope.now_ms } };
-        if self
-            .store
-            .update::<Document>(scope, COUNTS, filter, add)
-            .await?
-            .is_some()
-        {
+        if self.store.update::<Document>(scope, COUNTS, filter, add).await?.is_some() {
             return Ok(None);
         }
-        let known: Document = self
-            .store
-            .get(scope, COUNTS, &id)
-            .await?
-            .unwrap_or_default();
+        let known: Document = self.store.get(scope, COUNTS, &id).await?.unwrap_or_default();
         let until_ms = match (known.get_i64("count"), known.get_i64("last_ms"), pause_ms) {
             (Ok(count), Ok(last_ms), Some(pause_ms)) if count < most => last_ms + pause_ms,
             _ => end_of_day(scope),

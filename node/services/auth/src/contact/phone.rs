@@ -14,7 +14,7 @@ pub(super) fn split(text: &str) -> Option<(String, String)> {
     // js-sdk puts +86 before whatever it does not recognize, up to twice.
     let rest = compact.trim_start_matches("+86");
     let international = rest.strip_prefix('+');
-    if !(international.unwrap_or(rest).bytes()).all(|byte| byte.is_ascii_digit()) {
+    if !international.unwrap_or(rest).bytes().all(|byte| byte.is_ascii_digit()) {
         return None;
     }
     if let Some(number) = chinese_mobile(rest) {
@@ -27,15 +27,12 @@ pub(super) fn split(text: &str) -> Option<(String, String)> {
     // The position of the space comes second, because js-sdk inserts one after two digits.
     let country = assigned_code(digits).or_else(|| typed_code(text))?;
     let number = national_number(country, digits.strip_prefix(country)?);
-    (DIGITS.contains(&(country.len() + number.len()))).then(|| (country.to_owned(), number))
+    DIGITS.contains(&(country.len() + number.len())).then(|| (country.to_owned(), number))
 }
 
 fn chinese_mobile(digits: &str) -> Option<&str> {
     let digits = digits.trim_start_matches('0');
-    let number = digits
-        .strip_prefix(CHINA)
-        .unwrap_or(digits)
-        .trim_start_matches('0');
+    let number = digits.strip_prefix(CHINA).unwrap_or(digits).trim_start_matches('0');
     (number.len() == 11 && number.starts_with('1')).then_some(number)
 }
 

@@ -25,10 +25,7 @@ fn every_spelling_gives_the_same_contact() {
         "（＋８６）13800000001",
     ] {
         for added in ["", "+86 ", "+86 +86 "] {
-            assert_eq!(
-                parsed(&format!("{added}{text}")).to_string(),
-                "+86 13800000001"
-            );
+            assert_eq!(parsed(&format!("{added}{text}")).to_string(), "+86 13800000001");
         }
     }
     for (text, expected) in [
@@ -87,9 +84,6 @@ fn two_valid_numbers_never_share_an_identity() {
     assert_ne!(fixed.id(), mobile.id());
     assert_eq!((fixed.legacy_id(), mobile.legacy_id()), (None, None));
     let (valid, short) = (parsed("+225 0701234567"), parsed("+225 701234567"));
-    assert_eq!(
-        (valid.legacy_id(), short.legacy_id()),
-        (Some(short.id()), None)
-    );
+    assert_eq!((valid.legacy_id(), short.legacy_id()), (Some(short.id()), None));
     assert_eq!(valid.limit_key(), short.limit_key());
 }

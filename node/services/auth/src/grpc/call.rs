@@ -56,10 +56,7 @@ impl Authenticator {
     /// Sets whether [`Call::check_wechat_url`] refuses a caller or only logs a warning.
     #[doc(hidden)]
     pub fn restricting_wechat_urls(self, restricts_wechat_urls: bool) -> Self {
-        Self {
-            restricts_wechat_urls,
-            ..self
-        }
+        Self { restricts_wechat_urls, ..self }
     }
 
     /// Authorizes `action` in `env`, which must exist.
@@ -75,10 +72,7 @@ impl Authenticator {
         let authorized = self.authorize_in(request, &path, action, env, self.status_of);
         let (admitted, origin) = authorized.await?;
         Ok(Call {
-            scope: Scope {
-                env: env.to_owned(),
-                request_id: origin.request_id.clone(),
-            },
+            scope: Scope { env: env.to_owned(), request_id: origin.request_id.clone() },
             admitted,
             origin,
             authenticator: self.clone(),
@@ -116,8 +110,7 @@ impl Call {
     /// A refusal is audited as `act`.
     pub async fn check_wechat_url(&self, base_url: &str, act: &Act) -> Result<(), Status> {
         let access = &self.admitted.access;
-        if WECHAT_URLS.contains(&base_url.trim_end_matches('/'))
-            || access.allows(Action::ClusterChange, Place::Cluster)
+        if WECHAT_URLS.contains(&base_url.trim_end_matches('/')) || access.allows(Action::ClusterChange, Place::Cluster)
         {
             return Ok(());
         }
@@ -142,9 +135,7 @@ impl Call {
     ) -> Result<T, Status> {
         if let Some(act) = act.into() {
             let code = outcome.as_ref().err().map(E::audit_code);
-            self.authenticator
-                .audit(&self.scope.env, &self.origin, act, code.as_deref())
-                .await;
+            self.authenticator.audit(&self.scope.env, &self.origin, act, code.as_deref()).await;
         }
         outcome.map_err(|error| error.into_status(self))
     }

@@ -30,11 +30,7 @@ impl Execute for Flaky {
 }
 
 fn leases(fixture: &Fixture, auth: Arc<Auth>) -> Leases {
-    Leases {
-        keys: Arc::new(fixture.map()),
-        auth: Some(auth),
-        operators: None,
-    }
+    Leases { keys: Arc::new(fixture.map()), auth: Some(auth), operators: None }
 }
 
 async fn has_ended(lease: &Lease) -> bool {
@@ -47,19 +43,10 @@ async fn one_poll_serves_a_credential_and_waits_out_a_lost_quorum() {
     let auth = auth_node(&fixture);
     let token = auth.newcomer(ENV, "annabel").await.access_token;
     let user = auth.end_user(&auth.at(ENV), &token).await.unwrap();
-    let database = Arc::new(Flaky {
-        fixture: fixture.clone(),
-        calls: AtomicUsize::new(0),
-        is_down: AtomicBool::new(true),
-    });
+    let database =
+        Arc::new(Flaky { fixture: fixture.clone(), calls: AtomicUsize::new(0), is_down: AtomicBool::new(true) });
     let (random, limits) = (Arc::new(SystemRandom), AuthLimits::default());
-    let other = Auth::new(
-        database.clone(),
-        fixture.map(),
-        fixture.clone(),
-        random,
-        limits,
-    );
+    let other = Auth::new(database.clone(), fixture.map(), fixture.clone(), random, limits);
     let leases = leases(&fixture, Arc::new(other.unwrap()));
     let lease = leases.grant(ENV, Holder::of_user(&user), Action::DataRead);
     let polls = Polls::default();

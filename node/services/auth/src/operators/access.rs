@@ -45,9 +45,9 @@ impl Access {
                 action.name()
             ))),
             (Self::Key { env: Some(own), .. }, Place::Environment(env)) if own == env => Ok(()),
-            (Self::Key { .. }, Place::Environment(env)) => Err(denied(format!(
-                "this key is not authorized for environment `{env}`"
-            ))),
+            (Self::Key { .. }, Place::Environment(env)) => {
+                Err(denied(format!("this key is not authorized for environment `{env}`")))
+            }
             (Self::Key { env: Some(own), .. }, _) => Err(denied(format!(
                 "managing the cluster requires a key for all environments; this key is authorized for `{own}` only"
             ))),
@@ -96,9 +96,7 @@ impl Access {
     pub fn origin(&self, address: Option<IpAddr>, request_id: &str) -> Origin {
         Origin {
             by: self.by(),
-            from: address
-                .map(|address| address.to_string())
-                .unwrap_or_default(),
+            from: address.map(|address| address.to_string()).unwrap_or_default(),
             request_id: request_id.to_owned(),
         }
     }

@@ -23,9 +23,7 @@ use yunbase_base::system_store::{Changes, Kept};
 
 use super::access::by_operator;
 use super::manage::{OWNER, check_name, check_password};
-use super::records::{
-    OPERATOR_SESSIONS, OPERATOR_SETUP, OPERATORS, OperatorRecord, SETUP_ID, SetupRecord,
-};
+use super::records::{OPERATOR_SESSIONS, OPERATOR_SETUP, OPERATORS, OperatorRecord, SETUP_ID, SetupRecord};
 use super::sessions::signed_in;
 use super::{Operators, SignedIn};
 use crate::{AuthError, AuthResult, Counted, Reason, equal, hash, random_bytes};
@@ -64,19 +62,11 @@ impl Operators {
         // Counted by address alone: by one counter for all, any stranger could keep the owner out.
         let counted = [Counted::Address(scope.address)];
         let charged = self.auth.charge(&scope, &counted).await?;
-        let setup: Option<Kept<SetupRecord>> =
-            self.store.kept_one(OPERATOR_SETUP, SETUP_ID).await?;
+        let setup: Option<Kept<SetupRecord>> = self.store.kept_one(OPERATOR_SETUP, SETUP_ID).await?;
         let presented = hash(code.trim().as_bytes());
         let Some(setup) = setup.filter(|setup| equal(&presented, &setup.record.code_hash)) else {
             let act = Act::new("operator.add", "").with("with a setup code");
-            self.audit
-                .record(
-                    CLUSTER_ENV,
-                    origin,
-                    act,
-                    ErrorCode::InvalidCredentials.as_str(),
-                )
-                .await;
+            self.audit.record(CLUSTER_ENV, origin, act, ErrorCode::InvalidCredentials.as_str()).await;
             return Err(AuthError::new(
                 Reason::InvalidPassword,
                 "the setup code is wrong; find it in the log or in the data directory (`setup-code`) of one of the nodes",
@@ -93,13 +83,9 @@ impl Operators {
         setup: &Kept<SetupRecord>,
         operator: OperatorRecord,
     ) -> AuthResult<SignedIn> {
-        let origin = Origin {
-            by: by_operator(&operator.name),
-            ..origin.clone()
-        };
+        let origin = Origin { by: by_operator(&operator.name), ..origin.clone() };
         let (session, refresh) = self.new_session(&operator, &origin.from);
-        let act =
-            Act::new("operator.add", &operator.name).with("owner, created with the setup code");
+        let act = Act::new("operator.add", &operator.name).with("owner, created with the setup code");
         let mut changes = Changes::default();
         changes.expect(OPERATOR_SETUP, setup)?;
         changes.remove(OPERATOR_SETUP, SETUP_ID);
@@ -114,8 +100,7 @@ impl Operators {
 
     /// The set-up code, if this node holds it: in `file`, as long as there is no operator. Draws one where the cluster has none.
     async fn setup_code(&self, file: &Path) -> anyhow::Result<Option<String>> {
-        let setup: Option<Kept<SetupRecord>> =
-            self.store.kept_one(OPERATOR_SETUP, SETUP_ID).await?;
+        let setup: Option<Kept<SetupRecord>> = self.store.kept_one(OPERATOR_SETUP, SETUP_ID).await?;
         if !self.awaits_first().await? {
             if setup.is_some() {
                 self.store.remove(OPERATOR_SETUP, SETUP_ID).await?;
@@ -136,10 +121,7 @@ impl Operators {
         let code = held.unwrap_or_else(|| hex::encode(random_bytes::<16>(self.auth.random())));
         // Written before it is known, or nobody might ever learn it.
         durable_file::write_bytes(file, format!("{code}\n").as_bytes())?;
-        let record = SetupRecord {
-            id: SETUP_ID.to_owned(),
-            code_hash: hash(code.as_bytes()),
-        };
+        let record = SetupRecord { id: SETUP_ID.to_owned(), code_hash: hash(code.as_bytes()) };
         let mut changes = Changes::default();
         changes.add(OPERATOR_SETUP, SETUP_ID, &record)?;
         if self.store.commit(changes).await? {
@@ -170,17 +152,12 @@ pub fn run(
                 Ok(Some(code)) if !is_told => {
                     // The one secret that is meant to be seen in a log: it makes the first operator and nothing else, and a browser
                     // does not send what stands behind the `#`.
-                    tracing::info!(
-                        "no operator exists yet; set up this cluster at {origin}/console/setup#{code}"
-                    );
+                    tracing::info!("no operator exists yet; set up this cluster at {origin}/console/setup#{code}");
                     is_told = true;
                 }
                 Ok(Some(_)) => {}
                 Err(error) => {
-                    tracing::debug!(
-                        error = format!("{error:#}"),
-                        "failed to check or create the setup code"
-                    );
+                    tracing::debug!(error = format!("{error:#}"), "failed to check or create the setup code");
                 }
             }
             tokio::select! {
@@ -192,10 +169,7 @@ pub fn run(
 }
 
 fn not_first() -> AuthError {
-    AuthError::new(
-        Reason::FailedPrecondition,
-        "an operator already exists; sign in, or ask an owner to add you",
-    )
+    AuthError::new(Reason::FailedPrecondition, "an operator already exists; sign in, or ask an owner to add you")
 }
 
 fn read(file: &Path) -> io::Result<Option<String>> {

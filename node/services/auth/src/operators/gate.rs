@@ -36,13 +36,7 @@ impl Gate {
         access: Access,
         address: Option<IpAddr>,
     ) -> Self {
-        Self {
-            execute,
-            transactions,
-            operators,
-            access,
-            address,
-        }
+        Self { execute, transactions, operators, access, address }
     }
 
     /// The caller.
@@ -76,19 +70,11 @@ impl Gate {
     }
 
     /// Writes the refusal down, and answers with it.
-    fn refuse(
-        &self,
-        action: Action,
-        env: String,
-        request_id: &str,
-        failure: Failure,
-    ) -> CallFuture {
+    fn refuse(&self, action: Action, env: String, request_id: &str, failure: Failure) -> CallFuture {
         let (gate, origin) = (self.clone(), self.origin(request_id));
         Box::pin(async move {
             if let (Some(operators), Access::Operator(operator)) = (&gate.operators, &gate.access) {
-                operators
-                    .refused(&origin, operator, action, Some(&env), &failure)
-                    .await;
+                operators.refused(&origin, operator, action, Some(&env), &failure).await;
             }
             Err(failure)
         })
@@ -180,19 +166,14 @@ fn act_of(op: &Op, by_operator: bool) -> Option<Act> {
     Some(match op {
         Op::CreateCollection { collection } => Act::new("collection.create", collection),
         Op::DropCollection { collection } => Act::new("collection.drop", collection),
-        Op::CreateIndex { collection, index }
-        | Op::CreateIndexWith {
-            collection, index, ..
-        } => Act::new("index.create", format!("{collection}/{}", index.name)),
-        Op::RenameCollection { collection, to } => {
-            Act::new("collection.rename", collection).with(to.clone())
+        Op::CreateIndex { collection, index } | Op::CreateIndexWith { collection, index, .. } => {
+            Act::new("index.create", format!("{collection}/{}", index.name))
         }
-        Op::SetValidator {
-            collection, level, ..
-        } => Act::new("collection.validator", collection).with(format!("{level:?}").to_lowercase()),
-        Op::DropIndex { collection, name } => {
-            Act::new("index.drop", format!("{collection}/{name}"))
+        Op::RenameCollection { collection, to } => Act::new("collection.rename", collection).with(to.clone()),
+        Op::SetValidator { collection, level, .. } => {
+            Act::new("collection.validator", collection).with(format!("{level:?}").to_lowercase())
         }
+        Op::DropIndex { collection, name } => Act::new("index.drop", format!("{collection}/{name}")),
         Op::SetAccess { collection, access } => {
             let mode = match access.get("mode") {
                 Ok(Some(RawBsonRef::String(mode))) => mode.to_owned(),
@@ -200,16 +181,10 @@ fn act_of(op: &Op, by_operator: bool) -> Option<Act> {
             };
             Act::new("rules.set", collection).with(mode)
         }
-        Op::Remove {
-            collection,
-            filter,
-            multi: true,
-        } if by_operator || filter.iter().next().is_none() => {
+        Op::Remove { collection, filter, multi: true } if by_operator || filter.iter().next().is_none() => {
             Act::new("data.remove_many", collection)
         }
-        Op::Update { collection, update } if by_operator && update.multi => {
-            Act::new("data.update_many", collection)
-        }
+        Op::Update { collection, update } if by_operator && update.multi => Act::new("data.update_many", collection),
         op if op.has_output() => {
             let (_, output) = op.split_output().ok()??;
             Act::new("data.write_result", output.collection)
@@ -235,18 +210,8 @@ mod tests {
 
     #[test]
     fn the_log_wants_what_administrators_do_and_not_an_app_at_its_work() {
-        let remove = |filter: RawDocumentBuf, multi| Op::Remove {
-            collection: "c".into(),
-            filter,
-            multi,
-        };
-        let update = |multi| Op::Update {
-            collection: "c".into(),
-            update: UpdateOp {
-                multi,
-                ..UpdateOp::default()
-            },
-        };
+        let remove = |filter: RawDocumentBuf, multi| Op::Remove { collection: "c".into(), filter, multi };
+        let update = |multi| Op::Update { collection: "c".into(), update: UpdateOp { multi, ..UpdateOp::default() } };
         let action = |op: &Op, by_operator| act_of(op, by_operator).map(|act| act.action);
         let all = remove(RawDocumentBuf::new(), true);
         let some = remove(rawdoc! { "a": 1 }, true);
@@ -260,32 +225,16 @@ mod tests {
             assert_eq!(action(op, false), by_key, "{op:?}");
             assert_eq!(action(op, true), by_operator, "{op:?}");
         }
-        let rename = Op::RenameCollection {
-            collection: "c".into(),
-            to: "d".into(),
-        };
+        let rename = Op::RenameCollection { collection: "c".into(), to: "d".into() };
         let act = act_of(&rename, false).expect("wanted");
-        assert_eq!(
-            (act.action, act.detail.as_str()),
-            ("collection.rename", "d")
-        );
-        let validator = Op::SetValidator {
-            collection: "c".into(),
-            schema: RawDocumentBuf::new(),
-            level: ValidationLevel::Warn,
-        };
+        assert_eq!((act.action, act.detail.as_str()), ("collection.rename", "d"));
+        let validator =
+            Op::SetValidator { collection: "c".into(), schema: RawDocumentBuf::new(), level: ValidationLevel::Warn };
         let act = act_of(&validator, false).expect("wanted");
-        assert_eq!(
-            (act.action, act.detail.as_str()),
-            ("collection.validator", "warn")
-        );
+        assert_eq!((act.action, act.detail.as_str()), ("collection.validator", "warn"));
         let index = Op::CreateIndexWith {
             collection: "c".into(),
-            index: IndexSpec {
-                name: "i".into(),
-                fields: Vec::new(),
-                unique: false,
-            },
+            index: IndexSpec { name: "i".into(), fields: Vec::new(), unique: false },
             options: IndexOptions::default(),
         };
         let act = act_of(&index, false).expect("wanted");

@@ -44,10 +44,7 @@ pub fn router(operators: Arc<Operators>) -> Router {
         .route("/operators/v1/sign-out", post(sign_out))
         .route("/operators/v1/whoami", get(whoami))
         .layer(DefaultBodyLimit::max(BODY_BYTES_MAX))
-        .with_state(Arc::new(Endpoint {
-            operators,
-            requests: Semaphore::new(REQUESTS_MAX),
-        }))
+        .with_state(Arc::new(Endpoint { operators, requests: Semaphore::new(REQUESTS_MAX) }))
 }
 
 #[derive(Deserialize)]
@@ -94,11 +91,7 @@ async fn refresh(
     .await
 }
 
-async fn sign_out(
-    State(door): State<Arc<Endpoint>>,
-    address: Address,
-    headers: HeaderMap,
-) -> Response {
+async fn sign_out(State(door): State<Arc<Endpoint>>, address: Address, headers: HeaderMap) -> Response {
     let address = address_of(address);
     door.answer(Access::User.origin(address, ""), async |origin| {
         let operator = door.caller(&headers).await?;
@@ -128,27 +121,16 @@ impl Endpoint {
             .get(header::AUTHORIZATION)
             .and_then(|value| value.to_str().ok())
             .and_then(|value| value.strip_prefix("Bearer "))
-            .ok_or_else(|| {
-                AuthError::unauthenticated("an operator access token is required; sign in")
-            })?;
+            .ok_or_else(|| AuthError::unauthenticated("an operator access token is required; sign in"))?;
         self.operators.authenticate(token.trim()).await
     }
 
-    async fn answer(
-        &self,
-        origin: Origin,
-        work: impl AsyncFnOnce(&Origin) -> AuthResult<Value>,
-    ) -> Response {
+    async fn answer(&self, origin: Origin, work: impl AsyncFnOnce(&Origin) -> AuthResult<Value>) -> Response {
         let request_id = yunbase_base::ids::request_id();
-        let origin = Origin {
-            request_id: request_id.clone(),
-            ..origin
-        };
+        let origin = Origin { request_id: request_id.clone(), ..origin };
         let outcome = match self.requests.try_acquire() {
             Ok(_permit) => work(&origin).await,
-            Err(_) => Err(super::unavailable(
-                "too many concurrent operator sign-ins; retry later",
-            )),
+            Err(_) => Err(super::unavailable("too many concurrent operator sign-ins; retry later")),
         };
         let no_store = [(header::CACHE_CONTROL, "no-store")];
         match outcome {
@@ -207,13 +189,7 @@ mod tests {
     use super::*;
     use crate::operators::testing::{PASSWORD, grant, node};
 
-    async fn call(
-        operators: &Arc<Operators>,
-        method: &str,
-        path: &str,
-        token: &str,
-        body: &str,
-    ) -> (u16, Value) {
+    async fn call(operators: &Arc<Operators>, method: &str, path: &str, token: &str, body: &str) -> (u16, Value) {
         let mut request = Request::builder()
             .method(method)
             .uri(format!("/operators/v1/{path}"))
@@ -225,26 +201,18 @@ mod tests {
         let answer = router(operators.clone()).oneshot(request).await.unwrap();
         let status = answer.status().as_u16();
         let bytes = answer.into_body().collect().await.unwrap().to_bytes();
-        (
-            status,
-            serde_json::from_slice(&bytes).unwrap_or(Value::Null),
-        )
+        (status, serde_json::from_slice(&bytes).unwrap_or(Value::Null))
     }
 
     #[tokio::test]
     async fn operators_sign_in_stay_and_sign_out() {
         let bed = Fixture::new();
         let operators = node(&bed);
-        operators
-            .newcomer(&bed, "root", vec![grant(Role::Owner, None)])
-            .await;
+        operators.newcomer(&bed, "root", vec![grant(Role::Owner, None)]).await;
         let body = json!({ "name": "root", "password": PASSWORD }).to_string();
         let (status, signed_in) = call(&operators, "POST", "sign-in", "", &body).await;
         assert_eq!(status, 200);
-        assert_eq!(
-            signed_in["roles"],
-            json!([{ "role": "owner", "env": null }])
-        );
+        assert_eq!(signed_in["roles"], json!([{ "role": "owner", "env": null }]));
         let refresh = json!({ "refresh_token": signed_in["refresh_token"] }).to_string();
         let (status, fresh) = call(&operators, "POST", "refresh", "", &refresh).await;
         assert_eq!(status, 200);
@@ -253,10 +221,7 @@ mod tests {
         assert_eq!(who["operator"], "root");
         assert_eq!(call(&operators, "POST", "sign-out", token, "").await.0, 200);
         let (status, refused) = call(&operators, "GET", "whoami", token, "").await;
-        assert_eq!(
-            (status, &refused["code"]),
-            (401, &json!("INVALID_ACCESS_TOKEN"))
-        );
+        assert_eq!((status, &refused["code"]), (401, &json!("INVALID_ACCESS_TOKEN")));
         assert!(refused["requestId"].is_string());
     }
 
@@ -266,19 +231,9 @@ mod tests {
         let operators = node(&bed);
         let long = json!({ "name": "x".repeat(BODY_BYTES_MAX), "password": "p" }).to_string();
         for (method, path, body, expected) in [
-            (
-                "POST",
-                "sign-in",
-                r#"{"name": "root", "password": "x"}"#,
-                401,
-            ),
+            ("POST", "sign-in", r#"{"name": "root", "password": "x"}"#, 401),
             ("POST", "sign-in", r#"{"name": "root"}"#, 400),
-            (
-                "POST",
-                "sign-in",
-                r#"{"name": {"$ne": 1}, "password": "x"}"#,
-                400,
-            ),
+            ("POST", "sign-in", r#"{"name": {"$ne": 1}, "password": "x"}"#, 400),
             ("POST", "sign-in", "{", 400),
             ("POST", "sign-in", long.as_str(), 400),
             ("POST", "refresh", r#"{"refresh_token": "x"}"#, 401),

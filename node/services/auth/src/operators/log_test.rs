@@ -21,15 +21,8 @@ async fn only_age_takes_entries_out() {
     bed.pass(1);
     assert_eq!(audit.remove_older(ENV, 30).await, Ok(1));
     assert_eq!(audit.remove_older(OTHER_ENV, 30).await, Ok(0), "no log yet");
-    assert!(
-        audit.remove_older(ENV, 0).await.is_err(),
-        "nothing is that old"
-    );
-    let query = |by: &str, action: &str| AuditQuery {
-        by: by.into(),
-        action: action.into(),
-        ..AuditQuery::default()
-    };
+    assert!(audit.remove_older(ENV, 0).await.is_err(), "nothing is that old");
+    let query = |by: &str, action: &str| AuditQuery { by: by.into(), action: action.into(), ..AuditQuery::default() };
     for (by, action, expected) in [
         ("", "", 1),
         ("key:test", "key", 1),

@@ -17,10 +17,7 @@ use crate::{AuthError, AuthResult, Counted, Reason};
 pub(super) const EDITOR: &str = "editor";
 
 /// What the first operator is.
-pub(super) const OWNER: Grant = Grant {
-    role: Role::Owner,
-    env: None,
-};
+pub(super) const OWNER: Grant = Grant { role: Role::Owner, env: None };
 
 impl Operators {
     /// All operators, by name.
@@ -31,8 +28,7 @@ impl Operators {
 
     /// One operator.
     pub async fn get(&self, name: &str) -> AuthResult<OperatorRecord> {
-        let known: Option<Kept<OperatorRecord>> =
-            self.store.kept_one(OPERATORS, &name.to_lowercase()).await?;
+        let known: Option<Kept<OperatorRecord>> = self.store.kept_one(OPERATORS, &name.to_lowercase()).await?;
         known.map(|known| known.record).ok_or_else(|| no_such(name))
     }
 
@@ -65,26 +61,17 @@ impl Operators {
         if self.insert(origin, &act, &record).await? {
             return Ok(record);
         }
-        Err(AuthError::new(
-            Reason::AlreadyExists,
-            "an operator with this name already exists; choose another name",
-        ))
+        Err(AuthError::new(Reason::AlreadyExists, "an operator with this name already exists; choose another name"))
     }
 
     /// Adds the first operator, an owner, should there be none at all. What its configuration asks of a new cluster.
-    pub async fn ensure_owner(
-        &self,
-        origin: &Origin,
-        name: &str,
-        password: &str,
-    ) -> AuthResult<()> {
+    pub async fn ensure_owner(&self, origin: &Origin, name: &str, password: &str) -> AuthResult<()> {
         if !self.all().await?.is_empty() {
             return Ok(());
         }
         let name = name.to_lowercase();
         let record = self.new_record(name, password, vec![OWNER]).await?;
-        let act =
-            Act::new("operator.add", &record.name).with("owner, created from the configuration");
+        let act = Act::new("operator.add", &record.name).with("owner, created from the configuration");
         // Should another node have been faster, it was asked for the same.
         self.insert(origin, &act, &record).await.map(drop)
     }
@@ -108,12 +95,7 @@ impl Operators {
         })
     }
 
-    async fn insert(
-        &self,
-        origin: &Origin,
-        act: &Act,
-        record: &OperatorRecord,
-    ) -> AuthResult<bool> {
+    async fn insert(&self, origin: &Origin, act: &Act, record: &OperatorRecord) -> AuthResult<bool> {
         let mut changes = Changes::default();
         changes.add(OPERATORS, &record.name, record)?;
         // Invalidate the setup code, so that it cannot create a first operator after this one.
@@ -132,45 +114,25 @@ impl Operators {
     ) -> AuthResult<OperatorRecord> {
         check_grants(&grants, environments, &self.limits)?;
         let act = Act::new("operator.role", name.to_lowercase()).with(shown(&grants));
-        let changed = self
-            .change(origin, act, name, |record| {
-                Some(OperatorRecord {
-                    grants: grants.clone(),
-                    ..record
-                })
-            })
-            .await?;
+        let changed =
+            self.change(origin, act, name, |record| Some(OperatorRecord { grants: grants.clone(), ..record })).await?;
         changed.ok_or_else(|| no_such(name))
     }
 
     /// Sets an operator's password; all its sign-ins end with the commit.
-    pub async fn set_password(
-        &self,
-        origin: &Origin,
-        name: &str,
-        password: &str,
-    ) -> AuthResult<()> {
+    pub async fn set_password(&self, origin: &Origin, name: &str, password: &str) -> AuthResult<()> {
         check_password(password, &self.limits)?;
         let hash = self.auth.passwords().hash(password.to_owned()).await?;
         let act = Act::new("operator.password", name.to_lowercase());
         self.change(origin, act, name, |record| {
-            Some(OperatorRecord {
-                password: hash.clone(),
-                credential_version: record.credential_version + 1,
-                ..record
-            })
+            Some(OperatorRecord { password: hash.clone(), credential_version: record.credential_version + 1, ..record })
         })
         .await?;
         Ok(())
     }
 
     /// Whether `password` is the operator's; counted as a try to sign in.
-    pub async fn prove_password(
-        &self,
-        origin: &Origin,
-        name: &str,
-        password: &str,
-    ) -> AuthResult<()> {
+    pub async fn prove_password(&self, origin: &Origin, name: &str, password: &str) -> AuthResult<()> {
         let record = self.get(name).await?;
         let scope = self.scope(&origin.request_id, None);
         let counted = [Counted::Name(record.name.clone())];
@@ -184,10 +146,7 @@ impl Operators {
                 return Ok(());
             }
         }
-        Err(AuthError::new(
-            Reason::InvalidPassword,
-            "the current password is wrong",
-        ))
+        Err(AuthError::new(Reason::InvalidPassword, "the current password is wrong"))
     }
 
     /// Removes an operator; all its sign-ins end with the commit.
@@ -207,10 +166,7 @@ impl Operators {
         let name = name.to_lowercase();
         for _ in 0..self.limits.rounds_max {
             let all = self.all().await?;
-            let known = all
-                .iter()
-                .find(|known| known.record.name == name)
-                .ok_or_else(|| no_such(&name))?;
+            let known = all.iter().find(|known| known.record.name == name).ok_or_else(|| no_such(&name))?;
             let mut after = change(known.record.clone());
             if let Some(after) = &mut after {
                 after.updated_at_ms = self.clock.now_unix_ms();
@@ -230,10 +186,7 @@ impl Operators {
                 Some(after) => changes.put(OPERATORS, &name, after)?,
                 None => changes.remove(OPERATORS, &name),
             }
-            if after
-                .as_ref()
-                .is_none_or(|after| after.credential_version != known.record.credential_version)
-            {
+            if after.as_ref().is_none_or(|after| after.credential_version != known.record.credential_version) {
                 self.remove_wechat_link(&name, &mut changes).await?;
             }
             changes.tell(self.audit.entry(origin, &act)?);
@@ -246,18 +199,12 @@ impl Operators {
 }
 
 fn last_owner() -> AuthError {
-    AuthError::new(
-        Reason::FailedPrecondition,
-        format!("{LAST_OWNER}: make another operator an owner first"),
-    )
+    AuthError::new(Reason::FailedPrecondition, format!("{LAST_OWNER}: make another operator an owner first"))
 }
 
 fn no_such(name: &str) -> AuthError {
     let shown: String = name.chars().filter(|c| !c.is_control()).take(64).collect();
-    AuthError::new(
-        Reason::NotFound,
-        format!("operator `{shown}` does not exist"),
-    )
+    AuthError::new(Reason::NotFound, format!("operator `{shown}` does not exist"))
 }
 
 /// Roles in words, such as `developer@shop, viewer`.
@@ -296,16 +243,9 @@ pub fn check_password(password: &str, limits: &OperatorLimits) -> AuthResult<()>
     )))
 }
 
-fn check_grants(
-    grants: &[Grant],
-    environments: &dyn KeyDirectory,
-    limits: &OperatorLimits,
-) -> AuthResult<()> {
+fn check_grants(grants: &[Grant], environments: &dyn KeyDirectory, limits: &OperatorLimits) -> AuthResult<()> {
     if grants.len() > limits.grants_max {
-        return Err(AuthError::argument(format!(
-            "an operator may have at most {} roles",
-            limits.grants_max
-        )));
+        return Err(AuthError::argument(format!("an operator may have at most {} roles", limits.grants_max)));
     }
     for grant in grants {
         match &grant.env {

@@ -13,9 +13,7 @@ use crate::Reason;
 async fn bed() -> (Arc<Fixture>, Arc<Operators>) {
     let bed = Fixture::new();
     let operators = node(&bed);
-    operators
-        .newcomer(&bed, "root", vec![grant(Role::Owner, None)])
-        .await;
+    operators.newcomer(&bed, "root", vec![grant(Role::Owner, None)]).await;
     (bed, operators)
 }
 
@@ -25,14 +23,8 @@ async fn every_change_is_written_down_with_it_and_no_secret_is() {
     let developer = vec![grant(Role::Developer, Some(ENV))];
     operators.newcomer(&bed, "Ann", developer).await;
     let viewer = vec![grant(Role::Viewer, None)];
-    operators
-        .set_grants(&origin(), &bed.map(), "ANN", viewer.clone())
-        .await
-        .unwrap();
-    operators
-        .set_password(&origin(), "ann", "another password")
-        .await
-        .unwrap();
+    operators.set_grants(&origin(), &bed.map(), "ANN", viewer.clone()).await.unwrap();
+    operators.set_password(&origin(), "ann", "another password").await.unwrap();
     assert_eq!(operators.get("ann").await.unwrap().grants, viewer);
     operators.remove(&origin(), "ann").await.unwrap();
     assert_eq!(
@@ -47,10 +39,7 @@ async fn every_change_is_written_down_with_it_and_no_secret_is() {
     );
     let log = operators.log().await;
     assert_eq!(log[1].detail, "developer@demo");
-    assert!(
-        log.iter()
-            .all(|entry| entry.from == "192.0.2.7" && entry.request_id == "r" && entry.at_ms > 0)
-    );
+    assert!(log.iter().all(|entry| entry.from == "192.0.2.7" && entry.request_id == "r" && entry.at_ms > 0));
     let text = format!("{log:?}");
     assert!(!text.contains("argon2") && !text.contains("another password"));
 }
@@ -72,21 +61,12 @@ async fn what_cannot_be_is_refused_and_changes_nothing() {
         ("ROOT", PASSWORD, owner(), Reason::AlreadyExists),
         ("a b", PASSWORD, owner(), Reason::InvalidArgument),
         ("ann", "short", owner(), Reason::InvalidArgument),
-        (
-            "ann",
-            PASSWORD,
-            vec![grant(Role::Viewer, None); 65],
-            Reason::InvalidArgument,
-        ),
+        ("ann", PASSWORD, vec![grant(Role::Viewer, None); 65], Reason::InvalidArgument),
         ("ann", PASSWORD, owner_of_one, Reason::InvalidArgument),
         ("ann", PASSWORD, elsewhere, Reason::NotFound),
         ("ann", PASSWORD, cluster, Reason::NotFound),
     ] {
-        assert_eq!(
-            reason(name, password, grants).await,
-            Some(expected),
-            "{name}"
-        );
+        assert_eq!(reason(name, password, grants).await, Some(expected), "{name}");
     }
     let missing = operators.remove(&origin(), "nobody").await.unwrap_err();
     assert_eq!(missing.reason, Reason::NotFound);
@@ -101,35 +81,23 @@ async fn the_last_owner_stays_whoever_else_tries_at_the_same_time() {
     operators.newcomer(&bed, "dev", developer.clone()).await;
     for refused in [
         operators.remove(&origin(), "root").await,
-        operators
-            .set_grants(&origin(), &bed.map(), "root", developer.clone())
-            .await
-            .map(drop),
+        operators.set_grants(&origin(), &bed.map(), "root", developer.clone()).await.map(drop),
     ] {
         let refused = refused.unwrap_err();
         assert_eq!(refused.reason, Reason::FailedPrecondition);
         assert!(refused.message.starts_with(yunbase_base::roles::LAST_OWNER));
     }
-    operators
-        .newcomer(&bed, "second", vec![grant(Role::Owner, None)])
-        .await;
+    operators.newcomer(&bed, "second", vec![grant(Role::Owner, None)]).await;
     // Each has read that the other is an owner when the other's commit comes.
     let (one, two) = (node(&bed), node(&bed));
-    let first: Vec<_> = one
-        .store
-        .kept::<OperatorRecord>(OPERATORS, bson::doc! {})
-        .await
-        .unwrap();
+    let first: Vec<_> = one.store.kept::<OperatorRecord>(OPERATORS, bson::doc! {}).await.unwrap();
     two.remove(&origin(), "second").await.unwrap();
     let mut changes = yunbase_base::system_store::Changes::default();
     for owner in first.iter().filter(|known| known.record.is_owner()) {
         changes.expect(OPERATORS, owner).unwrap();
     }
     changes.remove(OPERATORS, "root");
-    assert!(
-        !one.store.commit(changes).await.unwrap(),
-        "decided by what is no more"
-    );
+    assert!(!one.store.commit(changes).await.unwrap(), "decided by what is no more");
     assert!(one.remove(&origin(), "root").await.is_err());
     let left = operators.list().await.unwrap();
     assert!(left.iter().any(OperatorRecord::is_owner));
@@ -141,9 +109,7 @@ async fn many_removals_at_once_leave_an_owner() {
     let operators = node(&bed);
     let names: Vec<String> = (0..6).map(|n| format!("owner{n}")).collect();
     for name in &names {
-        operators
-            .newcomer(&bed, name, vec![grant(Role::Owner, None)])
-            .await;
+        operators.newcomer(&bed, name, vec![grant(Role::Owner, None)]).await;
     }
     let tasks: Vec<_> = names
         .into_iter()
@@ -166,22 +132,14 @@ async fn the_configuration_makes_one_owner_where_there_is_nobody() {
     let bed = Fixture::new();
     let operators = node(&bed);
     for name in ["root", "other"] {
-        operators
-            .ensure_owner(&origin(), name, PASSWORD)
-            .await
-            .unwrap();
+        operators.ensure_owner(&origin(), name, PASSWORD).await.unwrap();
     }
     let all = operators.list().await.unwrap();
     assert_eq!(all.len(), 1);
     assert!(all[0].is_owner() && all[0].name == "root");
     operators.enter("root").await;
-    operators
-        .newcomer(&bed, "ann", vec![grant(Role::Owner, None)])
-        .await;
+    operators.newcomer(&bed, "ann", vec![grant(Role::Owner, None)]).await;
     operators.remove(&origin(), "root").await.unwrap();
-    operators
-        .ensure_owner(&origin(), "root", PASSWORD)
-        .await
-        .unwrap();
+    operators.ensure_owner(&origin(), "root", PASSWORD).await.unwrap();
     assert!(operators.get("root").await.is_err(), "removed for good");
 }

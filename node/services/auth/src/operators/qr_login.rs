@@ -54,27 +54,16 @@ fn parse(text: &str) -> Option<(&str, Secret)> {
 }
 
 fn ended() -> AuthError {
-    AuthError::new(
-        Reason::NotFound,
-        "the QR code is unknown or has expired; display a new code in the browser",
-    )
+    AuthError::new(Reason::NotFound, "the QR code is unknown or has expired; display a new code in the browser")
 }
 
 fn answered() -> AuthError {
-    AuthError::new(
-        Reason::FailedPrecondition,
-        "the QR code has already been used; display a new code in the browser",
-    )
+    AuthError::new(Reason::FailedPrecondition, "the QR code has already been used; display a new code in the browser")
 }
 
 impl Operators {
     /// Begins a scan for a browser that calls itself `browser`.
-    pub async fn begin_scan(
-        &self,
-        origin: &Origin,
-        address: Option<IpAddr>,
-        browser: &str,
-    ) -> AuthResult<Begun> {
+    pub async fn begin_scan(&self, origin: &Origin, address: Option<IpAddr>, browser: &str) -> AuthResult<Begun> {
         self.check_browser(browser)?;
         let random = self.auth.random();
         let (code, secret): (Secret, Secret) = (random_bytes(random), random_bytes(random));
@@ -90,14 +79,8 @@ impl Operators {
             until_ms,
             answer: None,
         };
-        let slot = self
-            .fill_slot(origin, address, OPERATOR_SCANS, scan)
-            .await?;
-        Ok(Begun {
-            code: text(&slot, &code),
-            secret: text(&slot, &secret),
-            until_ms,
-        })
+        let slot = self.fill_slot(origin, address, OPERATOR_SCANS, scan).await?;
+        Ok(Begun { code: text(&slot, &code), secret: text(&slot, &secret), until_ms })
     }
 
     /// Whom a confirmation would let in.
@@ -107,13 +90,7 @@ impl Operators {
     }
 
     /// Lets the browser in as `operator`, or refuses it; either once.
-    pub async fn answer_scan(
-        &self,
-        origin: &Origin,
-        operator: &Operator,
-        code: &str,
-        refuse: bool,
-    ) -> AuthResult<()> {
+    pub async fn answer_scan(&self, origin: &Origin, operator: &Operator, code: &str, refuse: bool) -> AuthResult<()> {
         let scan = self.scan_to_answer(code).await?;
         let (action, answer) = if refuse {
             ("operator.scan_refuse", ScanAnswer::Refused)
@@ -123,10 +100,7 @@ impl Operators {
         };
         let ScanRecord { browser, from, .. } = &scan.record;
         let act = Act::new(action, &operator.name).with(format!("from {from}: {browser}"));
-        let answer = ScanRecord {
-            answer: Some(answer),
-            ..scan.record.clone()
-        };
+        let answer = ScanRecord { answer: Some(answer), ..scan.record.clone() };
         let mut changes = Changes::default();
         changes.expect(OPERATOR_SCANS, &scan)?;
         changes.put(OPERATOR_SCANS, &answer.id, &answer)?;
@@ -141,11 +115,7 @@ impl Operators {
     pub async fn take_scan(&self, origin: &Origin, secret: &str) -> AuthResult<Taken> {
         // Without a place a browser asks again sooner: nobody keeps others out by waiting many times.
         let place = self.scans_waiting.try_acquire().ok();
-        let wait = if place.is_some() {
-            self.limits.scan_wait
-        } else {
-            self.limits.scan_look_interval
-        };
+        let wait = if place.is_some() { self.limits.scan_wait } else { self.limits.scan_look_interval };
         let given_up = Instant::now() + wait;
         loop {
             let scan = self.scan(secret, |scan| &scan.secret_hash).await?;
@@ -171,12 +141,7 @@ impl Operators {
 
     /// Begins the sign-in that `session` has confirmed. `None`: something has changed meanwhile, so the scan must be
     /// read again.
-    async fn let_in(
-        &self,
-        origin: &Origin,
-        scan: &Kept<ScanRecord>,
-        session: &str,
-    ) -> AuthResult<Option<Taken>> {
+    async fn let_in(&self, origin: &Origin, scan: &Kept<ScanRecord>, session: &str) -> AuthResult<Option<Taken>> {
         let in_force = async {
             let confirming = self.live_session(session).await?;
             let operator = self.in_force(&confirming.record).await?;
@@ -185,17 +150,11 @@ impl Operators {
         let (confirming, operator) = match in_force.await {
             Ok(found) => found,
             // The confirming operator can no longer sign in.
-            Err(AuthError {
-                reason: Reason::Unauthenticated,
-                ..
-            }) => return Ok(Some(Taken::Refused)),
+            Err(AuthError { reason: Reason::Unauthenticated, .. }) => return Ok(Some(Taken::Refused)),
             Err(error) => return Err(error),
         };
         let name = operator.record.name.clone();
-        let origin = Origin {
-            by: by_operator(&name),
-            ..origin.clone()
-        };
+        let origin = Origin { by: by_operator(&name), ..origin.clone() };
         let (mut session, refresh) = self.new_session(&operator.record, &origin.from);
         // Otherwise a stolen session could be extended forever without a password.
         session.ends_at_ms = session.ends_at_ms.min(confirming.record.ends_at_ms);
@@ -236,11 +195,7 @@ impl Operators {
     }
 
     /// The scan that `presented` names, if it proves the secret whose hash `hash_of` picks.
-    async fn scan(
-        &self,
-        presented: &str,
-        hash_of: fn(&ScanRecord) -> &Vec<u8>,
-    ) -> AuthResult<Kept<ScanRecord>> {
+    async fn scan(&self, presented: &str, hash_of: fn(&ScanRecord) -> &Vec<u8>) -> AuthResult<Kept<ScanRecord>> {
         let (place, secret) = parse(presented).ok_or_else(ended)?;
         let known: Option<Kept<ScanRecord>> = self.store.kept_one(OPERATOR_SCANS, place).await?;
         let scan = known.ok_or_else(ended)?;

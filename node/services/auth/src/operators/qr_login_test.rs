@@ -16,17 +16,13 @@ use crate::{AuthResult, Reason};
 async fn bed() -> (Arc<Fixture>, Arc<Operators>, Arc<Operators>, SignedIn) {
     let bed = Fixture::new();
     let (here, there) = (node(&bed), node(&bed));
-    here.newcomer(&bed, "root", vec![grant(Role::Owner, None)])
-        .await;
+    here.newcomer(&bed, "root", vec![grant(Role::Owner, None)]).await;
     let phone = here.enter("root").await;
     (bed, here, there, phone)
 }
 
 fn by(phone: &SignedIn) -> Origin {
-    Origin {
-        by: format!("operator:{}", phone.operator.name),
-        ..origin()
-    }
+    Origin { by: format!("operator:{}", phone.operator.name), ..origin() }
 }
 
 impl Operators {
@@ -37,8 +33,7 @@ impl Operators {
     }
 
     async fn answered(&self, phone: &SignedIn, code: &str, refuse: bool) -> AuthResult<()> {
-        self.answer_scan(&by(phone), &phone.operator, code, refuse)
-            .await
+        self.answer_scan(&by(phone), &phone.operator, code, refuse).await
     }
 
     async fn taken(&self, secret: &str) -> Result<Taken, Reason> {
@@ -64,10 +59,7 @@ async fn a_browser_is_let_in_once_as_whoever_confirms() {
     assert_eq!(name(&there.taken(&begun.secret).await), "waiting");
     let described = there.describe_scan(&begun.code).await;
     let described = described.unwrap_or_else(|error| panic!("{error}"));
-    assert_eq!(
-        (described.browser.as_str(), described.from.as_str()),
-        ("Firefox", "192.0.2.7")
-    );
+    assert_eq!((described.browser.as_str(), described.from.as_str()), ("Firefox", "192.0.2.7"));
 
     // The browser waits while the phone confirms, on another node.
     let waiting = {
@@ -91,17 +83,11 @@ async fn a_browser_is_let_in_once_as_whoever_confirms() {
     let told = here.told().await;
     assert_eq!(
         told[told.len() - 2..],
-        [
-            "operator:root operator.scan_confirm root ok",
-            "operator:root operator.sign_in root ok"
-        ]
+        ["operator:root operator.scan_confirm root ok", "operator:root operator.sign_in root ok"]
     );
     // It is a sign-in like any other.
     let session = browser.operator.session.as_str();
-    there
-        .revoke(&origin(), "root", Some(session))
-        .await
-        .unwrap();
+    there.revoke(&origin(), "root", Some(session)).await.unwrap();
     assert!(here.authenticate(&browser.access_token).await.is_err());
 }
 
@@ -132,14 +118,7 @@ async fn codes_secrets_and_scans_do_not_stand_for_each_other() {
     let place = |text: &str| text.split_once('.').unwrap().0.to_owned();
     let secret = |text: &str| text.split_once('.').unwrap().1.to_owned();
     let forged = format!("{}.{}", place(&mine.secret), secret(&other.secret));
-    for wrong in [
-        forged.as_str(),
-        &mine.code,
-        "",
-        ".",
-        "0-0.",
-        "nowhere.00000000000000000000000000000000",
-    ] {
+    for wrong in [forged.as_str(), &mine.code, "", ".", "0-0.", "nowhere.00000000000000000000000000000000"] {
         assert_eq!(name(&there.taken(wrong).await), "ended", "{wrong}");
     }
     assert!(there.answered(&phone, &other.secret, false).await.is_err());

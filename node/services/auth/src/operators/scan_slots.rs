@@ -23,9 +23,7 @@ impl Operators {
     pub(super) fn check_browser(&self, browser: &str) -> AuthResult<()> {
         let most = self.limits.browser_chars_max;
         if browser.chars().count() > most {
-            return Err(AuthError::argument(format!(
-                "a browser name may have at most {most} characters"
-            )));
+            return Err(AuthError::argument(format!("a browser name may have at most {most} characters")));
         }
         Ok(())
     }
@@ -40,20 +38,14 @@ impl Operators {
     ) -> AuthResult<String> {
         let scope = self.scope(&origin.request_id, address);
         let counted = Counted::Address(scope.address);
-        let bucket = self
-            .auth
-            .bucket(&scope, &counted, self.limits.scan_buckets)
-            .await?;
-        let slots: Vec<String> = (0..self.limits.scans_per_bucket)
-            .map(|number| format!("{bucket}-{number}"))
-            .collect();
+        let bucket = self.auth.bucket(&scope, &counted, self.limits.scan_buckets).await?;
+        let slots: Vec<String> = (0..self.limits.scans_per_bucket).map(|number| format!("{bucket}-{number}")).collect();
         for _ in 0..self.limits.rounds_max {
             let now_ms = self.clock.now_unix_ms();
             let filter = doc! { "_id": { "$in": &slots } };
             let known: Vec<Kept<Slot>> = self.store.kept(collection, filter).await?;
             let at = |slot: &String| known.iter().find(|scan| scan.record.id == *slot);
-            let is_free =
-                |slot: &&String| at(slot).is_none_or(|scan| scan.record.until_ms <= now_ms);
+            let is_free = |slot: &&String| at(slot).is_none_or(|scan| scan.record.until_ms <= now_ms);
             let free: Vec<&String> = slots.iter().filter(is_free).collect();
             // A random one, so that concurrent requests seldom conflict.
             let [draw] = random_bytes::<1>(self.auth.random());

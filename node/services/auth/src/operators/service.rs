@@ -40,31 +40,17 @@ impl OperatorsService {
     }
 
     /// Lets in who may do `action` to operators.
-    async fn manage<T>(
-        &self,
-        request: &Request<T>,
-        method: &str,
-        action: Action,
-    ) -> Result<Origin, Status> {
+    async fn manage<T>(&self, request: &Request<T>, method: &str, action: Action) -> Result<Origin, Status> {
         let method = full(method);
-        let admitted = self
-            .authenticator
-            .authorize(request, &method, action, Place::Cluster)
-            .await?;
+        let admitted = self.authenticator.authorize(request, &method, action, Place::Cluster).await?;
         Ok(admitted.1)
     }
 
     /// Admits any signed-in operator, regardless of roles.
-    async fn itself<T>(
-        &self,
-        request: &Request<T>,
-        method: &str,
-    ) -> Result<(Arc<Operator>, Origin), Status> {
+    async fn itself<T>(&self, request: &Request<T>, method: &str) -> Result<(Arc<Operator>, Origin), Status> {
         let admitted = self.authenticator.admit(request, &full(method)).await?;
         let operator = admitted.access.operator().cloned().ok_or_else(|| {
-            Status::failed_precondition(
-                "this method requires a signed-in operator and cannot be called with a key",
-            )
+            Status::failed_precondition("this method requires a signed-in operator and cannot be called with a key")
         })?;
         Ok((operator, admitted.origin(&yunbase_base::ids::request_id())))
     }
@@ -87,9 +73,7 @@ impl OperatorsService {
         }
         let origin = self.manage(request, method, action).await?;
         if name.is_empty() {
-            return Err(Status::invalid_argument(
-                "an operator name is required when calling with a key",
-            ));
+            return Err(Status::invalid_argument("an operator name is required when calling with a key"));
         }
         Ok((name.to_lowercase(), origin, None))
     }
@@ -115,10 +99,7 @@ pub(super) fn status_of(error: AuthError) -> Status {
 
 fn shown_roles(grants: &[Grant]) -> Vec<proto::Role> {
     if grants.is_empty() {
-        return vec![proto::Role {
-            role: EDITOR.to_owned(),
-            env: String::new(),
-        }];
+        return vec![proto::Role { role: EDITOR.to_owned(), env: String::new() }];
     }
     let shown = |grant: &Grant| proto::Role {
         role: grant.role.as_str().to_owned(),
@@ -166,9 +147,7 @@ fn let_in(outcome: AuthResult<SignedIn>) -> Result<Response<proto::SignInRespons
 fn grants(roles: Vec<proto::Role>) -> Result<Vec<Grant>, Status> {
     match &roles[..] {
         [] => {
-            return Err(Status::invalid_argument(
-                "an operator must have at least one role",
-            ));
+            return Err(Status::invalid_argument("an operator must have at least one role"));
         }
         [only] if only.role == EDITOR && only.env.is_empty() => return Ok(Vec::new()),
         _ => {}
@@ -179,29 +158,19 @@ fn grants(roles: Vec<proto::Role>) -> Result<Vec<Grant>, Status> {
                 "the editor role takes no environment and no other role; name the operator in a form to give access to it",
             ));
         }
-        let known = Role::of(&role.role).ok_or_else(|| {
-            Status::invalid_argument("the role must be `owner`, `developer`, `viewer` or `editor`")
-        })?;
-        Ok(Grant {
-            role: known,
-            env: Some(role.env).filter(|env| !env.is_empty()),
-        })
+        let known = Role::of(&role.role)
+            .ok_or_else(|| Status::invalid_argument("the role must be `owner`, `developer`, `viewer` or `editor`"))?;
+        Ok(Grant { role: known, env: Some(role.env).filter(|env| !env.is_empty()) })
     };
     roles.into_iter().map(grant).collect()
 }
 
 #[tonic::async_trait]
 impl OperatorsRpc for OperatorsService {
-    async fn sign_in(
-        &self,
-        request: Request<proto::SignInRequest>,
-    ) -> Result<Response<proto::SignInResponse>, Status> {
+    async fn sign_in(&self, request: Request<proto::SignInRequest>) -> Result<Response<proto::SignInResponse>, Status> {
         let (origin, address) = (stranger(&request), address_of(&request));
         let asked = request.into_inner();
-        let outcome = self
-            .operators()
-            .sign_in(&origin, address, &asked.name, &asked.password)
-            .await;
+        let outcome = self.operators().sign_in(&origin, address, &asked.name, &asked.password).await;
         let_in(outcome)
     }
 
@@ -215,10 +184,7 @@ impl OperatorsRpc for OperatorsService {
         let_in(outcome)
     }
 
-    async fn first_run(
-        &self,
-        _: Request<proto::FirstRunRequest>,
-    ) -> Result<Response<proto::FirstRunResponse>, Status> {
+    async fn first_run(&self, _: Request<proto::FirstRunRequest>) -> Result<Response<proto::FirstRunResponse>, Status> {
         let waiting = self.operators().awaits_first().await.map_err(status_of)?;
         Ok(Response::new(proto::FirstRunResponse { waiting }))
     }
@@ -230,10 +196,7 @@ impl OperatorsRpc for OperatorsService {
         let (origin, address) = (stranger(&request), address_of(&request));
         let asked = request.into_inner();
         let (code, name) = (&asked.setup_code, &asked.name);
-        let outcome = self
-            .operators()
-            .add_first(&origin, address, code, name, &asked.password)
-            .await;
+        let outcome = self.operators().add_first(&origin, address, code, name, &asked.password).await;
         let_in(outcome)
     }
 
@@ -243,16 +206,8 @@ impl OperatorsRpc for OperatorsService {
     ) -> Result<Response<proto::BeginScanResponse>, Status> {
         let (origin, address) = (stranger(&request), address_of(&request));
         let browser = request.into_inner().browser;
-        let begun = self
-            .operators()
-            .begin_scan(&origin, address, &browser)
-            .await
-            .map_err(status_of)?;
-        Ok(Response::new(proto::BeginScanResponse {
-            code: begun.code,
-            secret: begun.secret,
-            until_ms: begun.until_ms,
-        }))
+        let begun = self.operators().begin_scan(&origin, address, &browser).await.map_err(status_of)?;
+        Ok(Response::new(proto::BeginScanResponse { code: begun.code, secret: begun.secret, until_ms: begun.until_ms }))
     }
 
     async fn describe_scan(
@@ -260,11 +215,7 @@ impl OperatorsRpc for OperatorsService {
         request: Request<proto::DescribeScanRequest>,
     ) -> Result<Response<proto::DescribeScanResponse>, Status> {
         self.itself(&request, "DescribeScan").await?;
-        let scan = self
-            .operators()
-            .describe_scan(&request.into_inner().code)
-            .await
-            .map_err(status_of)?;
+        let scan = self.operators().describe_scan(&request.into_inner().code).await.map_err(status_of)?;
         Ok(Response::new(proto::DescribeScanResponse {
             browser: scan.browser,
             from: scan.from,
@@ -279,10 +230,7 @@ impl OperatorsRpc for OperatorsService {
     ) -> Result<Response<proto::ConfirmScanResponse>, Status> {
         let (operator, origin) = self.itself(&request, "ConfirmScan").await?;
         let proto::ConfirmScanRequest { code, refuse } = request.into_inner();
-        self.operators()
-            .answer_scan(&origin, &operator, &code, refuse)
-            .await
-            .map_err(status_of)?;
+        self.operators().answer_scan(&origin, &operator, &code, refuse).await.map_err(status_of)?;
         Ok(Response::new(proto::ConfirmScanResponse {}))
     }
 
@@ -293,20 +241,13 @@ impl OperatorsRpc for OperatorsService {
         use proto::take_scan_response::State;
         let origin = stranger(&request);
         let secret = request.into_inner().secret;
-        let taken = self
-            .operators()
-            .take_scan(&origin, &secret)
-            .await
-            .map_err(status_of)?;
+        let taken = self.operators().take_scan(&origin, &secret).await.map_err(status_of)?;
         let (state, tokens) = match taken {
             Taken::Waiting => (State::Waiting, None),
             Taken::Refused => (State::Refused, None),
             Taken::SignedIn(tokens) => (State::SignedIn, Some(signed_in(*tokens))),
         };
-        Ok(Response::new(proto::TakeScanResponse {
-            state: state.into(),
-            signed_in: tokens,
-        }))
+        Ok(Response::new(proto::TakeScanResponse { state: state.into(), signed_in: tokens }))
     }
 
     async fn sign_out(
@@ -314,10 +255,7 @@ impl OperatorsRpc for OperatorsService {
         request: Request<proto::SignOutRequest>,
     ) -> Result<Response<proto::SignOutResponse>, Status> {
         let (operator, origin) = self.itself(&request, "SignOut").await?;
-        self.operators()
-            .sign_out(&origin, &operator)
-            .await
-            .map_err(status_of)?;
+        self.operators().sign_out(&origin, &operator).await.map_err(status_of)?;
         Ok(Response::new(proto::SignOutResponse {}))
     }
 
@@ -346,52 +284,34 @@ impl OperatorsRpc for OperatorsService {
         &self,
         request: Request<proto::ListOperatorsRequest>,
     ) -> Result<Response<proto::ListOperatorsResponse>, Status> {
-        self.manage(&request, "ListOperators", Action::OperatorView)
-            .await?;
+        self.manage(&request, "ListOperators", Action::OperatorView).await?;
         let operators = self.operators().list().await.map_err(status_of)?;
-        Ok(Response::new(proto::ListOperatorsResponse {
-            operators: operators.into_iter().map(shown).collect(),
-        }))
+        Ok(Response::new(proto::ListOperatorsResponse { operators: operators.into_iter().map(shown).collect() }))
     }
 
     async fn add_operator(
         &self,
         request: Request<proto::AddOperatorRequest>,
     ) -> Result<Response<proto::AddOperatorResponse>, Status> {
-        let origin = self
-            .manage(&request, "AddOperator", Action::OperatorChange)
-            .await?;
+        let origin = self.manage(&request, "AddOperator", Action::OperatorChange).await?;
         let asked = request.into_inner();
         let grants = grants(asked.roles)?;
         let keys = &**self.authenticator.keys();
-        let operator = self
-            .operators()
-            .add(&origin, keys, &asked.name, &asked.password, grants)
-            .await
-            .map_err(status_of)?;
-        Ok(Response::new(proto::AddOperatorResponse {
-            operator: Some(shown(operator)),
-        }))
+        let operator =
+            self.operators().add(&origin, keys, &asked.name, &asked.password, grants).await.map_err(status_of)?;
+        Ok(Response::new(proto::AddOperatorResponse { operator: Some(shown(operator)) }))
     }
 
     async fn set_operator_roles(
         &self,
         request: Request<proto::SetOperatorRolesRequest>,
     ) -> Result<Response<proto::SetOperatorRolesResponse>, Status> {
-        let origin = self
-            .manage(&request, "SetOperatorRoles", Action::OperatorChange)
-            .await?;
+        let origin = self.manage(&request, "SetOperatorRoles", Action::OperatorChange).await?;
         let asked = request.into_inner();
         let grants = grants(asked.roles)?;
         let keys = &**self.authenticator.keys();
-        let operator = self
-            .operators()
-            .set_grants(&origin, keys, &asked.name, grants)
-            .await
-            .map_err(status_of)?;
-        Ok(Response::new(proto::SetOperatorRolesResponse {
-            operator: Some(shown(operator)),
-        }))
+        let operator = self.operators().set_grants(&origin, keys, &asked.name, grants).await.map_err(status_of)?;
+        Ok(Response::new(proto::SetOperatorRolesResponse { operator: Some(shown(operator)) }))
     }
 
     async fn set_operator_password(
@@ -399,26 +319,13 @@ impl OperatorsRpc for OperatorsService {
         request: Request<proto::SetOperatorPasswordRequest>,
     ) -> Result<Response<proto::SetOperatorPasswordResponse>, Status> {
         let named = &request.get_ref().name;
-        let (name, origin, itself) = self
-            .about(
-                &request,
-                "SetOperatorPassword",
-                named,
-                Action::OperatorChange,
-            )
-            .await?;
+        let (name, origin, itself) = self.about(&request, "SetOperatorPassword", named, Action::OperatorChange).await?;
         let asked = request.into_inner();
         // Access to a signed-in terminal must not be enough to take over the account.
         if itself.is_some() {
-            self.operators()
-                .prove_password(&origin, &name, &asked.present_password)
-                .await
-                .map_err(status_of)?;
+            self.operators().prove_password(&origin, &name, &asked.present_password).await.map_err(status_of)?;
         }
-        self.operators()
-            .set_password(&origin, &name, &asked.password)
-            .await
-            .map_err(status_of)?;
+        self.operators().set_password(&origin, &name, &asked.password).await.map_err(status_of)?;
         Ok(Response::new(proto::SetOperatorPasswordResponse {}))
     }
 
@@ -426,14 +333,9 @@ impl OperatorsRpc for OperatorsService {
         &self,
         request: Request<proto::RemoveOperatorRequest>,
     ) -> Result<Response<proto::RemoveOperatorResponse>, Status> {
-        let origin = self
-            .manage(&request, "RemoveOperator", Action::OperatorChange)
-            .await?;
+        let origin = self.manage(&request, "RemoveOperator", Action::OperatorChange).await?;
         let name = request.into_inner().name;
-        self.operators()
-            .remove(&origin, &name)
-            .await
-            .map_err(status_of)?;
+        self.operators().remove(&origin, &name).await.map_err(status_of)?;
         Ok(Response::new(proto::RemoveOperatorResponse {}))
     }
 
@@ -442,14 +344,7 @@ impl OperatorsRpc for OperatorsService {
         request: Request<proto::ListOperatorSessionsRequest>,
     ) -> Result<Response<proto::ListOperatorSessionsResponse>, Status> {
         let named = &request.get_ref().name;
-        let (name, _, itself) = self
-            .about(
-                &request,
-                "ListOperatorSessions",
-                named,
-                Action::OperatorView,
-            )
-            .await?;
+        let (name, _, itself) = self.about(&request, "ListOperatorSessions", named, Action::OperatorView).await?;
         let operators = self.operators();
         if itself.is_none() {
             operators.get(&name).await.map_err(status_of)?;
@@ -465,26 +360,15 @@ impl OperatorsRpc for OperatorsService {
         request: Request<proto::RevokeOperatorSessionsRequest>,
     ) -> Result<Response<proto::RevokeOperatorSessionsResponse>, Status> {
         let named = &request.get_ref().name;
-        let (name, origin, itself) = self
-            .about(
-                &request,
-                "RevokeOperatorSessions",
-                named,
-                Action::OperatorChange,
-            )
-            .await?;
+        let (name, origin, itself) =
+            self.about(&request, "RevokeOperatorSessions", named, Action::OperatorChange).await?;
         let operators = self.operators();
         if itself.is_none() {
             operators.get(&name).await.map_err(status_of)?;
         }
         let session = request.into_inner().session;
         let one = Some(session.as_str()).filter(|id| !id.is_empty());
-        let revoked = operators
-            .revoke(&origin, &name, one)
-            .await
-            .map_err(status_of)?;
-        Ok(Response::new(proto::RevokeOperatorSessionsResponse {
-            revoked,
-        }))
+        let revoked = operators.revoke(&origin, &name, one).await.map_err(status_of)?;
+        Ok(Response::new(proto::RevokeOperatorSessionsResponse { revoked }))
     }
 }

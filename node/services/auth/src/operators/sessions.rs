@@ -17,9 +17,7 @@ use yunbase_base::system_store::{Changes, Kept};
 use super::access::{Operator, by_operator};
 use super::records::{OPERATOR_SESSIONS, OPERATORS, OperatorRecord, OperatorSession};
 use super::{Operators, busy};
-use crate::{
-    AuthError, AuthResult, Counted, Reason, RefreshToken, equal, hash, keyed, random_bytes,
-};
+use crate::{AuthError, AuthResult, Counted, Reason, RefreshToken, equal, hash, keyed, random_bytes};
 
 /// The prefix of every access token, which lets endpoints distinguish it from other credentials.
 const ACCESS_PREFIX: &str = "yop_";
@@ -52,10 +50,7 @@ fn ended() -> AuthError {
 }
 
 fn wrong() -> AuthError {
-    AuthError::new(
-        Reason::InvalidUsernameOrPassword,
-        "the operator does not exist or the password is wrong",
-    )
+    AuthError::new(Reason::InvalidUsernameOrPassword, "the operator does not exist or the password is wrong")
 }
 
 impl Operators {
@@ -67,9 +62,7 @@ impl Operators {
         name: &str,
         password: &str,
     ) -> AuthResult<SignedIn> {
-        if name.len() > self.limits.password_bytes_max
-            || password.len() > self.limits.password_bytes_max
-        {
+        if name.len() > self.limits.password_bytes_max || password.len() > self.limits.password_bytes_max {
             return Err(wrong());
         }
         let name = name.to_lowercase();
@@ -86,18 +79,12 @@ impl Operators {
             return Err(wrong());
         };
         self.auth.give_back(&scope, charged).await;
-        let origin = Origin {
-            by: by_operator(&name),
-            ..origin.clone()
-        };
+        let origin = Origin { by: by_operator(&name), ..origin.clone() };
         let (session, refresh) = self.new_session(&known.record, &origin.from);
         let mut changes = Changes::default();
         changes.expect(OPERATORS, &known)?;
         changes.add(OPERATOR_SESSIONS, &session.id, &session)?;
-        changes.tell(
-            self.audit
-                .entry(&origin, &Act::new("operator.sign_in", &name))?,
-        );
+        changes.tell(self.audit.entry(&origin, &Act::new("operator.sign_in", &name))?);
         if !self.store.commit(changes).await? {
             return busy();
         }
@@ -112,27 +99,13 @@ impl Operators {
             Ok(Some(_)) => (by_operator(name), name),
             _ => ("unknown".to_owned(), ""),
         };
-        let origin = Origin {
-            by,
-            ..origin.clone()
-        };
+        let origin = Origin { by, ..origin.clone() };
         let act = Act::new("operator.sign_in", target);
-        self.audit
-            .record(
-                CLUSTER_ENV,
-                &origin,
-                act,
-                ErrorCode::InvalidCredentials.as_str(),
-            )
-            .await;
+        self.audit.record(CLUSTER_ENV, &origin, act, ErrorCode::InvalidCredentials.as_str()).await;
     }
 
     /// A sign-in of `operator` that begins now, and the secret of its refresh token.
-    pub(super) fn new_session(
-        &self,
-        operator: &OperatorRecord,
-        from: &str,
-    ) -> (OperatorSession, [u8; 32]) {
+    pub(super) fn new_session(&self, operator: &OperatorRecord, from: &str) -> (OperatorSession, [u8; 32]) {
         let random = self.auth.random();
         let now_ms = self.clock.now_unix_ms();
         let (refresh, seed) = (random_bytes::<32>(random), random_bytes::<32>(random));
@@ -182,11 +155,7 @@ impl Operators {
         busy()
     }
 
-    fn turned_over(
-        &self,
-        session: &OperatorSession,
-        refresh: &[u8; 32],
-    ) -> (OperatorSession, [u8; 32]) {
+    fn turned_over(&self, session: &OperatorSession, refresh: &[u8; 32]) -> (OperatorSession, [u8; 32]) {
         let now_ms = self.clock.now_unix_ms();
         let secret = keyed(&session.seed, &[refresh]);
         let overlap_ms = now_ms + self.limits.access_overlap_ms;
@@ -227,12 +196,8 @@ impl Operators {
         if behind == 1 && age_ms <= self.limits.refresh_repeat_ms {
             return Ok(signed_in(operator, session, &secret));
         }
-        let origin = Origin {
-            by: by_operator(&session.operator),
-            ..origin.clone()
-        };
-        let act = Act::new("operator.session_end", &session.operator)
-            .with("a refresh token was used twice");
+        let origin = Origin { by: by_operator(&session.operator), ..origin.clone() };
+        let act = Act::new("operator.session_end", &session.operator).with("a refresh token was used twice");
         self.end(&origin, act, &session.id).await?;
         Err(ended())
     }
@@ -250,8 +215,7 @@ impl Operators {
         let now_ms = self.clock.now_unix_ms();
         let presented = hash(&bytes);
         let current = equal(&presented, &session.access_hash) & (now_ms < session.access_until_ms);
-        let previous = equal(&presented, &session.previous_access_hash)
-            & (now_ms < session.previous_access_until_ms);
+        let previous = equal(&presented, &session.previous_access_hash) & (now_ms < session.previous_access_until_ms);
         if !(current | previous) {
             return Err(ended());
         }
@@ -282,19 +246,12 @@ impl Operators {
         // A new password ends them without a trace in their own records.
         let version = operator.map(|known| known.record.credential_version);
         let mut sessions: Vec<OperatorSession> = self.sessions_of(name).await?;
-        sessions.retain(|session| {
-            session.expires_at_ms > now_ms && Some(session.credential_version) == version
-        });
+        sessions.retain(|session| session.expires_at_ms > now_ms && Some(session.credential_version) == version);
         Ok(sessions)
     }
 
     /// Ends one sign-in of an operator, or all; says how many.
-    pub async fn revoke(
-        &self,
-        origin: &Origin,
-        name: &str,
-        session: Option<&str>,
-    ) -> AuthResult<u64> {
+    pub async fn revoke(&self, origin: &Origin, name: &str, session: Option<&str>) -> AuthResult<u64> {
         let mut ended = 0;
         for known in self.sessions_of(name).await? {
             if session.is_some_and(|one| one != known.id) {
@@ -316,8 +273,7 @@ impl Operators {
 
     async fn end(&self, origin: &Origin, act: Act, id: &str) -> AuthResult<bool> {
         for _ in 0..self.limits.rounds_max {
-            let known: Option<Kept<OperatorSession>> =
-                self.store.kept_one(OPERATOR_SESSIONS, id).await?;
+            let known: Option<Kept<OperatorSession>> = self.store.kept_one(OPERATOR_SESSIONS, id).await?;
             let Some(known) = known else {
                 return Ok(false);
             };
@@ -342,17 +298,11 @@ impl Operators {
     }
 
     /// The sign-in of this id, if it has not ended.
-    pub(super) fn live_session<'a>(
-        &'a self,
-        id: &'a str,
-    ) -> BoxFuture<'a, AuthResult<Kept<OperatorSession>>> {
+    pub(super) fn live_session<'a>(&'a self, id: &'a str) -> BoxFuture<'a, AuthResult<Kept<OperatorSession>>> {
         Box::pin(async move {
-            let session: Option<Kept<OperatorSession>> =
-                self.store.kept_one(OPERATOR_SESSIONS, id).await?;
+            let session: Option<Kept<OperatorSession>> = self.store.kept_one(OPERATOR_SESSIONS, id).await?;
             let now_ms = self.clock.now_unix_ms();
-            session
-                .filter(|session| session.record.expires_at_ms > now_ms)
-                .ok_or_else(ended)
+            session.filter(|session| session.record.expires_at_ms > now_ms).ok_or_else(ended)
         })
     }
 
@@ -362,29 +312,18 @@ impl Operators {
         session: &'a OperatorSession,
     ) -> BoxFuture<'a, AuthResult<Kept<OperatorRecord>>> {
         Box::pin(async move {
-            let operator: Option<Kept<OperatorRecord>> =
-                self.store.kept_one(OPERATORS, &session.operator).await?;
-            operator
-                .filter(|known| known.record.credential_version == session.credential_version)
-                .ok_or_else(ended)
+            let operator: Option<Kept<OperatorRecord>> = self.store.kept_one(OPERATORS, &session.operator).await?;
+            operator.filter(|known| known.record.credential_version == session.credential_version).ok_or_else(ended)
         })
     }
 }
 
 fn identity(operator: OperatorRecord, session: String) -> Operator {
-    Operator {
-        name: operator.name,
-        grants: operator.grants,
-        session,
-    }
+    Operator { name: operator.name, grants: operator.grants, session }
 }
 
 /// The result of a sign-in or a refresh, built from the secret of its refresh token.
-pub(super) fn signed_in(
-    operator: OperatorRecord,
-    session: &OperatorSession,
-    refresh: &[u8; 32],
-) -> SignedIn {
+pub(super) fn signed_in(operator: OperatorRecord, session: &OperatorSession, refresh: &[u8; 32]) -> SignedIn {
     let access = hex::encode(access_secret(&session.seed, refresh));
     SignedIn {
         operator: identity(operator, session.id.clone()),

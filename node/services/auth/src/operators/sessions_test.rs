@@ -16,8 +16,7 @@ use crate::Reason;
 async fn bed() -> (Arc<Fixture>, Arc<Operators>, Arc<Operators>) {
     let bed = Fixture::new();
     let (here, there) = (node(&bed), node(&bed));
-    here.newcomer(&bed, "root", vec![grant(Role::Owner, None)])
-        .await;
+    here.newcomer(&bed, "root", vec![grant(Role::Owner, None)]).await;
     (bed, here, there)
 }
 
@@ -60,37 +59,23 @@ async fn passwords_roles_and_removal_are_in_force_with_their_commit() {
     here.newcomer(&bed, "ann", developer.clone()).await;
     let ann = here.enter("ann").await;
     let viewer = vec![grant(Role::Viewer, Some("demo"))];
-    here.set_grants(&origin(), &bed.map(), "ann", viewer.clone())
-        .await
-        .unwrap();
+    here.set_grants(&origin(), &bed.map(), "ann", viewer.clone()).await.unwrap();
     let now = there.again(&ann.operator).await.unwrap();
     assert_eq!(now.grants, viewer, "no new sign-in is needed");
 
-    there
-        .set_password(&origin(), "ann", "another password")
-        .await
-        .unwrap();
+    there.set_password(&origin(), "ann", "another password").await.unwrap();
     assert!(!counts(&here, &ann).await);
     assert!(here.sessions("ann").await.unwrap().is_empty());
     let refused = here.sign_in(&origin(), None, "ann", PASSWORD).await;
-    assert_eq!(
-        refused.err().unwrap().reason,
-        Reason::InvalidUsernameOrPassword
-    );
-    there
-        .set_password(&origin(), "ann", PASSWORD)
-        .await
-        .unwrap();
+    assert_eq!(refused.err().unwrap().reason, Reason::InvalidUsernameOrPassword);
+    there.set_password(&origin(), "ann", PASSWORD).await.unwrap();
 
     let ann = here.enter("ann").await;
     there.remove(&origin(), "ann").await.unwrap();
     assert!(!counts(&here, &ann).await);
     bed.pass(1);
     here.newcomer(&bed, "ann", developer).await;
-    assert!(
-        !counts(&here, &ann).await,
-        "a sign-in of an earlier operator of that name"
-    );
+    assert!(!counts(&here, &ann).await, "a sign-in of an earlier operator of that name");
 }
 
 #[tokio::test]
@@ -98,10 +83,7 @@ async fn refresh_tokens_are_used_once_and_reuse_ends_the_sign_in() {
     let (bed, here, there) = bed().await;
     let limits = OperatorLimits::default();
     let first = here.enter("root").await;
-    let second = there
-        .refresh(&origin(), &first.refresh_token)
-        .await
-        .unwrap();
+    let second = there.refresh(&origin(), &first.refresh_token).await.unwrap();
     assert_ne!(first.access_token, second.access_token);
     assert!(counts(&here, &first).await, "for a short while");
     let repeated = here.refresh(&origin(), &first.refresh_token).await.unwrap();
@@ -123,10 +105,7 @@ async fn refresh_tokens_are_used_once_and_reuse_ends_the_sign_in() {
     assert_eq!(stolen.err().unwrap().reason, Reason::Unauthenticated);
     assert!(!counts(&there, &second).await);
     let told = there.told().await;
-    assert_eq!(
-        told.last().unwrap(),
-        "operator:root operator.session_end root ok"
-    );
+    assert_eq!(told.last().unwrap(), "operator:root operator.session_end root ok");
 }
 
 #[tokio::test]
@@ -139,16 +118,10 @@ async fn tokens_end_by_themselves() {
     let began = signed_in.access_until_ms - limits.access_token_ms;
     // A session that is used every few days stays valid, but not forever.
     for _ in 0..4 {
-        signed_in = here
-            .refresh(&origin(), &signed_in.refresh_token)
-            .await
-            .unwrap();
+        signed_in = here.refresh(&origin(), &signed_in.refresh_token).await.unwrap();
         bed.pass(limits.idle_ms - 1);
     }
-    signed_in = here
-        .refresh(&origin(), &signed_in.refresh_token)
-        .await
-        .unwrap();
+    signed_in = here.refresh(&origin(), &signed_in.refresh_token).await.unwrap();
     bed.pass(began + limits.session_ms - signed_in.access_until_ms + limits.access_token_ms);
     let ended = here.refresh(&origin(), &signed_in.refresh_token).await;
     assert!(ended.is_err());
@@ -169,29 +142,16 @@ async fn guessing_is_slowed_down_and_written_down_without_what_was_typed() {
         outcome.err().map(|error| error.reason)
     };
     let typed = "my-password-in-the-wrong-field";
-    assert_eq!(
-        reason(&here, typed, "x").await,
-        Some(Reason::InvalidUsernameOrPassword)
-    );
+    assert_eq!(reason(&here, typed, "x").await, Some(Reason::InvalidUsernameOrPassword));
     for operators in [&here, &there, &here, &there, &here] {
-        assert_eq!(
-            reason(operators, "root", "wrong").await,
-            Some(Reason::InvalidUsernameOrPassword)
-        );
+        assert_eq!(reason(operators, "root", "wrong").await, Some(Reason::InvalidUsernameOrPassword));
     }
     for operators in [&here, &there] {
-        assert_eq!(
-            reason(operators, "root", PASSWORD).await,
-            Some(Reason::ResourceExhausted),
-            "on every node"
-        );
+        assert_eq!(reason(operators, "root", PASSWORD).await, Some(Reason::ResourceExhausted), "on every node");
     }
     let told = there.told().await;
     let refused = |line: &str| told.iter().filter(|told| told.as_str() == line).count();
-    assert_eq!(
-        refused("operator:root operator.sign_in root INVALID_CREDENTIALS"),
-        5
-    );
+    assert_eq!(refused("operator:root operator.sign_in root INVALID_CREDENTIALS"), 5);
     assert_eq!(refused("unknown operator.sign_in  INVALID_CREDENTIALS"), 1);
     let all = format!("{:?}", there.log().await);
     for secret in [typed, PASSWORD, "wrong"] {
@@ -232,8 +192,7 @@ async fn garbage_is_no_token_and_sign_ins_are_bounded() {
 async fn attempts_under_a_clock_far_ahead_cost_only_the_usual_delay() {
     const YEAR_MS: i64 = 365 * 86_400_000;
     let (bed, here, there) = bed().await;
-    here.newcomer(&bed, "ann", vec![grant(Role::Owner, None)])
-        .await;
+    here.newcomer(&bed, "ann", vec![grant(Role::Owner, None)]).await;
     bed.pass(YEAR_MS);
     here.enter("root").await;
     for _ in 0..5 {
@@ -256,9 +215,7 @@ async fn a_listing_of_cluster_records_continues_after_the_first_page() {
         let mut changes = Changes::default();
         for _ in 0..100 {
             let (session, _) = here.new_session(&root, "");
-            changes
-                .add(OPERATOR_SESSIONS, &session.id, &session)
-                .unwrap();
+            changes.add(OPERATOR_SESSIONS, &session.id, &session).unwrap();
         }
         assert!(here.store.commit(changes).await.unwrap());
     }

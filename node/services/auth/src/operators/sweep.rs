@@ -21,20 +21,14 @@ use crate::AuthResult;
 const INTERVAL: Duration = Duration::from_secs(600);
 
 /// Runs until `stop` says so.
-pub fn run(
-    operators: Arc<Operators>,
-    lead: Arc<dyn Lead>,
-    stop: watch::Receiver<bool>,
-) -> BoxFuture<'static, ()> {
+pub fn run(operators: Arc<Operators>, lead: Arc<dyn Lead>, stop: watch::Receiver<bool>) -> BoxFuture<'static, ()> {
     Box::pin(async move {
         let pass = || async {
             if !lead.leads_group(GroupId(0)) {
                 return None;
             }
             let error = operators.sweep().await.err()?;
-            Some(format!(
-                "failed to remove expired operator sessions: {error}"
-            ))
+            Some(format!("failed to remove expired operator sessions: {error}"))
         };
         every(INTERVAL, stop).run(pass).await;
     })

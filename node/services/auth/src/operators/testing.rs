@@ -34,53 +34,34 @@ pub fn node(bed: &Arc<Fixture>) -> Arc<Operators> {
 }
 
 pub fn origin() -> Origin {
-    Origin {
-        by: "key:test".to_owned(),
-        from: "192.0.2.7".to_owned(),
-        request_id: "r".to_owned(),
-    }
+    Origin { by: "key:test".to_owned(), from: "192.0.2.7".to_owned(), request_id: "r".to_owned() }
 }
 
 pub fn grant(role: Role, env: Option<&str>) -> Grant {
-    Grant {
-        role,
-        env: env.map(str::to_owned),
-    }
+    Grant { role, env: env.map(str::to_owned) }
 }
 
 impl Operators {
     /// Adds an operator with [`PASSWORD`].
     pub async fn newcomer(&self, bed: &Fixture, name: &str, grants: Vec<Grant>) {
-        self.add(&origin(), &bed.map(), name, PASSWORD, grants)
-            .await
-            .unwrap();
+        self.add(&origin(), &bed.map(), name, PASSWORD, grants).await.unwrap();
     }
 
     /// Signs one in.
     pub async fn enter(&self, name: &str) -> SignedIn {
         let address = "192.0.2.7".parse().ok();
-        self.sign_in(&origin(), address, name, PASSWORD)
-            .await
-            .unwrap()
+        self.sign_in(&origin(), address, name, PASSWORD).await.unwrap()
     }
 
     /// The log of the cluster.
     pub async fn log(&self) -> Vec<AuditRecord> {
-        let query = AuditQuery {
-            limit: 1000,
-            ..AuditQuery::default()
-        };
+        let query = AuditQuery { limit: 1000, ..AuditQuery::default() };
         self.audit().read(CLUSTER_ENV, &query).await.unwrap()
     }
 
     /// The log in short: who, what, to what, with what outcome.
     pub async fn told(&self) -> Vec<String> {
-        let told = |entry: AuditRecord| {
-            format!(
-                "{} {} {} {}",
-                entry.by, entry.action, entry.target, entry.outcome
-            )
-        };
+        let told = |entry: AuditRecord| format!("{} {} {} {}", entry.by, entry.action, entry.target, entry.outcome);
         self.log().await.into_iter().map(told).collect()
     }
 }

@@ -59,14 +59,10 @@ struct Settings {
 }
 
 impl Settings {
-    async fn image(
-        &self,
-        images: &dyn CodeImages,
-        scope: &Scope,
-        scene: &str,
-    ) -> AuthResult<(String, Bytes)> {
+    async fn image(&self, images: &dyn CodeImages, scope: &Scope, scene: &str) -> AuthResult<(String, Bytes)> {
         // WeChat can check only the pages of a released version.
-        let mut request = serde_json::json!({ "scene": scene, "env_version": self.version, "check_path": self.version == "release" });
+        let mut request =
+            serde_json::json!({ "scene": scene, "env_version": self.version, "check_path": self.version == "release" });
         if !self.page.is_empty() {
             request["page"] = self.page.as_str().into();
         }
@@ -91,11 +87,7 @@ fn precondition(message: String) -> AuthError {
 
 impl Operators {
     async fn wechat_settings(&self) -> AuthResult<Option<Settings>> {
-        Ok(self
-            .store
-            .kept_one(SETTINGS, SETTINGS_ID)
-            .await?
-            .map(|kept| kept.record))
+        Ok(self.store.kept_one(SETTINGS, SETTINGS_ID).await?.map(|kept| kept.record))
     }
 
     fn scope_in(&self, env: &str, origin: &Origin) -> AuthResult<Scope> {
@@ -105,14 +97,9 @@ impl Operators {
     /// The chosen Mini Program, if it is still as the owner approved it.
     async fn sign_in_app(&self, origin: &Origin) -> AuthResult<(Settings, WechatRecord)> {
         let refusal = |why: &str| {
-            precondition(format!(
-                "sign-in with WeChat {why}; an owner must run `yunbase operator wechat set`"
-            ))
+            precondition(format!("sign-in with WeChat {why}; an owner must run `yunbase operator wechat set`"))
         };
-        let settings = self
-            .wechat_settings()
-            .await?
-            .ok_or_else(|| refusal("is off"))?;
+        let settings = self.wechat_settings().await?.ok_or_else(|| refusal("is off"))?;
         if self.auth.map.env_identity(&settings.env) != settings.env_identity {
             return Err(refusal("uses an environment that has been deleted"));
         }
@@ -120,9 +107,7 @@ impl Operators {
         match self.auth.wechat_app(&scope, &settings.appid).await? {
             Some(app) if app.base_url == settings.base_url => Ok((settings, app)),
             Some(_) => Err(refusal("uses a Mini Program whose base URL has changed")),
-            None => Err(refusal(
-                "uses a Mini Program that has been removed from its environment",
-            )),
+            None => Err(refusal("uses a Mini Program that has been removed from its environment")),
         }
     }
 
@@ -140,33 +125,18 @@ impl Operators {
             None => changes.remove(SETTINGS, SETTINGS_ID),
             Some(app) => {
                 let settings = self.checked_settings(origin, app).await?;
-                settings
-                    .image(images, &self.scope_in(&settings.env, origin)?, "test")
-                    .await?;
+                settings.image(images, &self.scope_in(&settings.env, origin)?, "test").await?;
                 act = Act::new(act.action, &settings.appid)
                     .with(format!("in {}, at {}", settings.env, settings.base_url));
                 changes.put(SETTINGS, SETTINGS_ID, &settings)?;
             }
         }
         changes.tell(self.audit.entry(origin, &act)?);
-        if dry_run || self.store.commit(changes).await? {
-            Ok(())
-        } else {
-            busy()
-        }
+        if dry_run || self.store.commit(changes).await? { Ok(()) } else { busy() }
     }
 
-    async fn checked_settings(
-        &self,
-        origin: &Origin,
-        app: yunbase_proto::WechatSignInApp,
-    ) -> AuthResult<Settings> {
-        let yunbase_proto::WechatSignInApp {
-            env,
-            appid,
-            page,
-            version,
-        } = app;
+    async fn checked_settings(&self, origin: &Origin, app: yunbase_proto::WechatSignInApp) -> AuthResult<Settings> {
+        let yunbase_proto::WechatSignInApp { env, appid, page, version } = app;
         if self.auth.map.lifecycle().level() < FEATURE_LEVEL {
             return Err(precondition(format!(
                 "sign-in with WeChat needs feature level {FEATURE_LEVEL}; finalize the upgrade first"
@@ -187,11 +157,12 @@ impl Operators {
             ));
         }
         let missing = |what: String| AuthError::new(Reason::NotFound, what);
-        let scope = self
-            .scope_in(&env, origin)
-            .map_err(|_| missing(format!("environment `{env:.64}` does not exist")))?;
+        let scope =
+            self.scope_in(&env, origin).map_err(|_| missing(format!("environment `{env:.64}` does not exist")))?;
         let record = self.auth.wechat_app(&scope, &appid).await?.ok_or_else(|| {
-            missing(format!("Mini Program `{appid:.64}` is not configured in environment `{env}`; run `yunbase wechat set`"))
+            missing(format!(
+                "Mini Program `{appid:.64}` is not configured in environment `{env}`; run `yunbase wechat set`"
+            ))
         })?;
         Ok(Settings {
             id: SETTINGS_ID.to_owned(),
@@ -209,13 +180,8 @@ impl Operators {
         let Some(link) = self.store.kept_one::<Link>(LINKS, id).await? else {
             return Ok(None);
         };
-        let operator = self
-            .store
-            .kept_one::<OperatorRecord>(OPERATORS, &link.record.operator)
-            .await?;
-        let operator = operator.filter(|operator| {
-            operator.record.credential_version == link.record.credential_version
-        });
+        let operator = self.store.kept_one::<OperatorRecord>(OPERATORS, &link.record.operator).await?;
+        let operator = operator.filter(|operator| operator.record.credential_version == link.record.credential_version);
         Ok(operator.map(|operator| (link, operator)))
     }
 
@@ -225,30 +191,19 @@ impl Operators {
         let links: Vec<Kept<Link>> = self.store.kept(LINKS, doc! {}).await?;
         let shown = |link: Link| {
             let openid = link.id.strip_prefix(appid)?.strip_prefix('/')?.to_owned();
-            let is_its = |one: &OperatorRecord| {
-                one.name == link.operator && one.credential_version == link.credential_version
-            };
-            operators
-                .iter()
-                .any(is_its)
-                .then_some(yunbase_proto::WechatLink {
-                    operator: link.operator,
-                    openid,
-                    linked_at_ms: link.linked_at_ms,
-                })
+            let is_its =
+                |one: &OperatorRecord| one.name == link.operator && one.credential_version == link.credential_version;
+            operators.iter().any(is_its).then_some(yunbase_proto::WechatLink {
+                operator: link.operator,
+                openid,
+                linked_at_ms: link.linked_at_ms,
+            })
         };
-        Ok(links
-            .into_iter()
-            .filter_map(|link| shown(link.record))
-            .collect())
+        Ok(links.into_iter().filter_map(|link| shown(link.record)).collect())
     }
 
     /// Adds the removal of an operator's link to `changes`, and returns whether there is one.
-    pub(super) async fn remove_wechat_link(
-        &self,
-        name: &str,
-        changes: &mut Changes,
-    ) -> AuthResult<bool> {
+    pub(super) async fn remove_wechat_link(&self, name: &str, changes: &mut Changes) -> AuthResult<bool> {
         let links: Vec<Kept<Link>> = self.store.kept(LINKS, doc! { "operator": name }).await?;
         for link in &links {
             changes.expect(LINKS, link)?;
@@ -265,14 +220,7 @@ impl Operators {
                 format!("operator `{name:.64}` has no linked WeChat account"),
             ));
         }
-        changes.tell(
-            self.audit
-                .entry(origin, &Act::new("operator.wechat_unlink", name))?,
-        );
-        if self.store.commit(changes).await? {
-            Ok(())
-        } else {
-            busy()
-        }
+        changes.tell(self.audit.entry(origin, &Act::new("operator.wechat_unlink", name))?);
+        if self.store.commit(changes).await? { Ok(()) } else { busy() }
     }
 }

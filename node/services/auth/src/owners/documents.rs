@@ -26,11 +26,7 @@ pub type Moves = BTreeMap<String, String>;
 
 /// Applies `moves` to an environment or to the area of a restore. Returns the number of documents whose change the database has
 /// refused, for example because of a unique index.
-pub async fn move_documents(
-    store: &SystemStore,
-    scope: &Scope,
-    moves: &Moves,
-) -> Result<u64, Failure> {
+pub async fn move_documents(store: &SystemStore, scope: &Scope, moves: &Moves) -> Result<u64, Failure> {
     if moves.is_empty() {
         return Ok(0);
     }
@@ -47,11 +43,7 @@ pub async fn move_documents(
 }
 
 /// Nothing if `op` names a collection that was dropped meanwhile.
-async fn described(
-    store: &SystemStore,
-    scope: &Scope,
-    op: Op,
-) -> Result<Vec<RawDocumentBuf>, Failure> {
+async fn described(store: &SystemStore, scope: &Scope, op: Op) -> Result<Vec<RawDocumentBuf>, Failure> {
     match or_empty(store.run(scope, op).await.map(Some))? {
         Some(OpReply::Described { documents }) => Ok(documents),
         Some(_) => Err(unexpected()),
@@ -60,11 +52,7 @@ async fn described(
 }
 
 /// The paths of the fields of a collection that are known to hold an openid.
-pub async fn openid_fields(
-    store: &SystemStore,
-    scope: &Scope,
-    collection: &str,
-) -> Result<BTreeSet<String>, Failure> {
+pub async fn openid_fields(store: &SystemStore, scope: &Scope, collection: &str) -> Result<BTreeSet<String>, Failure> {
     let mut fields = BTreeSet::from(USUAL_FIELDS.map(str::to_owned));
     let collection = collection.to_owned();
     for description in described(store, scope, Op::GetAccess { collection }).await? {
@@ -91,22 +79,14 @@ async fn move_in(
     moves: &Moves,
 ) -> Result<u64, Failure> {
     let former: Vec<String> = moves.keys().cloned().collect();
-    let mut conditions: Vec<Document> = fields
-        .iter()
-        .map(|path| doc! { path: { "$in": former.clone() } })
-        .collect();
+    let mut conditions: Vec<Document> = fields.iter().map(|path| doc! { path: { "$in": former.clone() } }).collect();
     let filter = match conditions.len() {
         1 => conditions.remove(0),
         _ => doc! { "$or": conditions },
     };
     let (mut refused, mut after) = (0, Vec::new());
     loop {
-        let find = FindOp {
-            filter: raw(&filter)?,
-            limit: Some(PAGE_DOCUMENTS),
-            after,
-            ..FindOp::default()
-        };
+        let find = FindOp { filter: raw(&filter)?, limit: Some(PAGE_DOCUMENTS), after, ..FindOp::default() };
         let found = store.find(scope, collection, find, ReadLevel::Linearizable);
         let (documents, next) = found.await?;
         let (mut owners, mut changes) = (Vec::new(), Vec::new());
@@ -123,11 +103,7 @@ async fn move_in(
             match outcome {
                 Ok(_) => {}
                 // The message may quote the document.
-                Err(Failure {
-                    code,
-                    retry: Retry::Never,
-                    ..
-                }) => {
+                Err(Failure { code, retry: Retry::Never, .. }) => {
                     let (from, to) = (from.as_str(), moves[from].as_str());
                     tracing::warn!(env = scope.env, collection, from, to, %code, "failed to change the owner of a document; check the collection's unique indexes and schema");
                     refused += 1;
@@ -184,10 +160,8 @@ fn replacement(
             None => {}
         }
     }
-    let changes: Vec<(String, (&String, &String))> = places
-        .into_iter()
-        .filter_map(|(path, value)| Some((path, moves.get_key_value(value.as_str()?)?)))
-        .collect();
+    let changes: Vec<(String, (&String, &String))> =
+        places.into_iter().filter_map(|(path, value)| Some((path, moves.get_key_value(value.as_str()?)?))).collect();
     let (Some(id), Some((_, (first, _)))) = (document.get("_id"), changes.first()) else {
         return Ok(None);
     };
@@ -196,11 +170,7 @@ fn replacement(
         filter.insert(path.as_str(), from.as_str());
         set.insert(path.as_str(), to.as_str());
     }
-    let update = UpdateOp {
-        filter: raw(&filter)?,
-        update: raw(&doc! { "$set": set })?,
-        ..UpdateOp::default()
-    };
+    let update = UpdateOp { filter: raw(&filter)?, update: raw(&doc! { "$set": set })?, ..UpdateOp::default() };
     Ok(Some(((*first).clone(), update)))
 }
 

@@ -26,9 +26,7 @@ impl Hold {
 
     /// A hold that begins now.
     pub fn new(now_ms: i64) -> Self {
-        Self {
-            holds_links_until_ms: now_ms + Self::LIFE.as_millis() as i64,
-        }
+        Self { holds_links_until_ms: now_ms + Self::LIFE.as_millis() as i64 }
     }
 }
 
@@ -46,10 +44,7 @@ fn held() -> AuthError {
 impl Auth {
     /// Fails if a restore is finishing.
     pub(crate) async fn require_no_hold(&self, scope: &Scope) -> AuthResult<LastRestore> {
-        let cluster = Scope {
-            env: CLUSTER_ENV.to_owned(),
-            ..scope.clone()
-        };
+        let cluster = Scope { env: CLUSTER_ENV.to_owned(), ..scope.clone() };
         let hold: Option<Hold> = self.store.get(&cluster, RESTORES, &scope.env).await?;
         if hold.is_some_and(|hold| hold.holds_links_until_ms > scope.now_ms) {
             return Err(held());
@@ -60,11 +55,7 @@ impl Auth {
     }
 
     /// Fails if a restore may have missed the writes since `last` was read.
-    pub(crate) async fn require_no_restore_since(
-        &self,
-        scope: &Scope,
-        last: LastRestore,
-    ) -> AuthResult<()> {
+    pub(crate) async fn require_no_restore_since(&self, scope: &Scope, last: LastRestore) -> AuthResult<()> {
         let is_same = self.require_no_hold(scope).await? == last;
         is_same.then_some(()).ok_or_else(held)
     }

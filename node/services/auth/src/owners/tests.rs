@@ -30,11 +30,7 @@ impl Shop {
         let fixture = Fixture::new();
         let auth = auth_node(&fixture);
         let alice = auth.newcomer(ENV, "alice").await;
-        Self {
-            fixture,
-            auth,
-            alice,
-        }
+        Self { fixture, auth, alice }
     }
 
     fn at(&self) -> Scope {
@@ -46,19 +42,9 @@ impl Shop {
     }
 
     async fn raise_level(&self, level: u32) {
-        let cluster = Scope {
-            env: CLUSTER_ENV.to_owned(),
-            ..self.at()
-        };
-        let record = LevelRecord {
-            id: lifecycle::FEATURE_LEVEL.to_owned(),
-            level,
-        };
-        self.auth
-            .store
-            .put(&cluster, lifecycle::FEATURE_LEVEL, &record.id, &record)
-            .await
-            .unwrap();
+        let cluster = Scope { env: CLUSTER_ENV.to_owned(), ..self.at() };
+        let record = LevelRecord { id: lifecycle::FEATURE_LEVEL.to_owned(), level };
+        self.auth.store.put(&cluster, lifecycle::FEATURE_LEVEL, &record.id, &record).await.unwrap();
     }
 
     async fn refresh(&self, session: &Credentials) -> Result<(), Reason> {
@@ -69,9 +55,7 @@ impl Shop {
     async fn begin(&self, method: LoginType) -> Credentials {
         let (auth, scope) = (&self.auth, self.at());
         let user = auth.require_user(&scope, &self.alice.sub).await.unwrap();
-        auth.begin_session(&scope, &user, SignIn::by(method))
-            .await
-            .unwrap()
+        auth.begin_session(&scope, &user, SignIn::by(method)).await.unwrap()
     }
 
     /// Unlinks WeChat as release 0.4.0 does.
@@ -80,17 +64,11 @@ impl Shop {
         let user = auth.require_user(&scope, uid).await.unwrap();
         auth.give_up_openid(&scope, &user).await.unwrap();
         auth.release(&scope, "wechat:wx1:o-1", uid).await.unwrap();
-        auth.change_method(&scope, uid, LoginType::Wechat, LoginType::Username)
-            .await
-            .unwrap();
+        auth.change_method(&scope, uid, LoginType::Wechat, LoginType::Username).await.unwrap();
     }
 
     async fn add(&self, collection: &str, document: Document) {
-        let inserted = self
-            .auth
-            .store
-            .insert(&self.at(), collection, &document)
-            .await;
+        let inserted = self.auth.store.insert(&self.at(), collection, &document).await;
         assert!(inserted.unwrap());
     }
 
@@ -107,17 +85,12 @@ impl Shop {
             by_union: false,
             expires_at_ms: 0,
         };
-        self.auth
-            .bind_wechat(&self.at(), &self.alice.sub, grant)
-            .await
-            .unwrap();
+        self.auth.bind_wechat(&self.at(), &self.alice.sub, grant).await.unwrap();
     }
 
     async fn sign_in_by_wechat(&self) -> Credentials {
         let scope = self.at();
-        let signed_in =
-            self.auth
-                .sign_in_with_wechat(&scope, "wx1".into(), OPENID.into(), None, false, true);
+        let signed_in = self.auth.sign_in_with_wechat(&scope, "wx1".into(), OPENID.into(), None, false, true);
         signed_in.await.unwrap()
     }
 
@@ -125,34 +98,21 @@ impl Shop {
     async fn openid_of(&self, credentials: &Credentials) -> Result<String, Reason> {
         use yunbase_base::call::TokenVerifier as _;
         let scope = self.at();
-        let user = self
-            .auth
-            .verifier()
-            .verify(ENV, &credentials.access_token, scope.now_ms)
-            .unwrap();
+        let user = self.auth.verifier().verify(ENV, &credentials.access_token, scope.now_ms).unwrap();
         let checked = self.auth.check_session(&scope, &user).await;
-        checked
-            .map(|()| user.openid.clone())
-            .map_err(|error| error.reason)
+        checked.map(|()| user.openid.clone()).map_err(|error| error.reason)
     }
 
     fn owners(&self, collection: &str) -> Vec<String> {
         let documents = self.fixture.documents(ENV, collection);
-        documents
-            .iter()
-            .map(|one| one.get_str("_openid").unwrap().to_owned())
-            .collect()
+        documents.iter().map(|one| one.get_str("_openid").unwrap().to_owned()).collect()
     }
 
     /// Returns whether a move is left.
     async fn sweep_after(&self, ms: i64) -> bool {
         self.fixture.pass(ms);
         self.auth.continue_moves(&self.at()).await.unwrap();
-        let identities = self
-            .auth
-            .identities(&self.at(), &self.alice.sub)
-            .await
-            .unwrap();
+        let identities = self.auth.identities(&self.at(), &self.alice.sub).await.unwrap();
         identities.iter().any(|one| one.id.starts_with(MOVE_PREFIX))
     }
 }
@@ -166,38 +126,23 @@ async fn a_finishing_restore_refuses_an_unlink_until_its_hold_ends() {
     shop.link().await;
     let user = auth.require_user(&shop.at(), uid).await.unwrap();
     let identities = auth.identities(&shop.at(), uid).await.unwrap();
-    let linked: Vec<_> = identities
-        .iter()
-        .filter(|one| one.provider.is_some())
-        .collect();
+    let linked: Vec<_> = identities.iter().filter(|one| one.provider.is_some()).collect();
     let earlier = auth.require_no_hold(&shop.at()).await.unwrap();
 
-    let cluster = Scope {
-        env: CLUSTER_ENV.to_owned(),
-        ..shop.at()
-    };
+    let cluster = Scope { env: CLUSTER_ENV.to_owned(), ..shop.at() };
     let mut restore = doc! {
         "_id": ENV, "group": 1, "plan": "a", "creates_environment": false, "began_at_ms": cluster.now_ms,
     };
     restore.extend(bson::serialize_to_document(&Hold::new(cluster.now_ms)).unwrap());
-    let inserted = auth
-        .store
-        .insert(&cluster, lifecycle::RESTORES, &restore)
-        .await;
+    let inserted = auth.store.insert(&cluster, lifecycle::RESTORES, &restore).await;
     assert!(inserted.unwrap());
     let refused = auth.unlink(&shop.at(), &user, &linked, None).await;
     assert_eq!(refused.unwrap_err().reason, Reason::Unavailable);
     assert_eq!(shop.owners("orders"), [OPENID]);
 
     // A request that outlasts a whole hold fails too.
-    let finished = lifecycle::FinishedRestore {
-        env: ENV.to_owned(),
-        ..Default::default()
-    };
-    let inserted = auth
-        .store
-        .insert(&cluster, lifecycle::RESTORED, &finished)
-        .await;
+    let finished = lifecycle::FinishedRestore { env: ENV.to_owned(), ..Default::default() };
+    let inserted = auth.store.insert(&cluster, lifecycle::RESTORED, &finished).await;
     assert!(inserted.unwrap());
     shop.fixture.pass(Hold::LIFE.as_millis() as i64);
     let refused = auth.require_no_restore_since(&shop.at(), earlier).await;
@@ -214,8 +159,7 @@ async fn documents_and_files_follow_a_link_and_an_unlink() {
     for n in 0..150 {
         shop.add("orders", doc! { "_id": n, "_openid": uid }).await;
     }
-    shop.add(FILES, doc! { "_id": "a.png", "_openid": uid })
-        .await;
+    shop.add(FILES, doc! { "_id": "a.png", "_openid": uid }).await;
     let team = |me: &str| {
         doc! {
             "_id": "t", "_openid": "other", "openid": me, "members": ["other", me], "lead": { "id": me }, "uid": uid,
@@ -224,63 +168,34 @@ async fn documents_and_files_follow_a_link_and_an_unlink() {
     shop.add("teams", team(uid)).await;
     let rule = "auth.openid in doc.members || doc.lead.id == auth.openid || doc.uid == auth.uid";
     let access = rawdoc! { "mode": "CUSTOM", "rule": { "read": rule } };
-    shop.run(Op::SetAccess {
-        collection: "teams".to_owned(),
-        access,
-    })
-    .await;
+    shop.run(Op::SetAccess { collection: "teams".to_owned(), access }).await;
 
     shop.link().await;
     assert_eq!(shop.owners("orders"), [OPENID; 150]);
     assert_eq!(shop.owners(FILES), [OPENID]);
     assert_eq!(shop.fixture.documents(ENV, "teams"), [team(OPENID)]);
     assert_eq!(shop.openid_of(&shop.alice).await, Err(Reason::TokenExpired));
-    let renewed = shop
-        .auth
-        .refresh(&shop.at(), &shop.alice.refresh_token)
-        .await
-        .unwrap();
+    let renewed = shop.auth.refresh(&shop.at(), &shop.alice.refresh_token).await.unwrap();
     assert_eq!(shop.openid_of(&renewed).await.unwrap(), OPENID);
-    let acting = shop
-        .auth
-        .begin_impersonation(&shop.at(), OPENID)
-        .await
-        .unwrap();
-    assert_eq!(
-        (&*acting.uid, &*acting.openid, acting.login_type),
-        (uid, OPENID, LoginType::Wechat)
-    );
+    let acting = shop.auth.begin_impersonation(&shop.at(), OPENID).await.unwrap();
+    assert_eq!((&*acting.uid, &*acting.openid, acting.login_type), (uid, OPENID, LoginType::Wechat));
 
     let by_wechat = shop.sign_in_by_wechat().await;
     let user = shop.auth.require_user(&shop.at(), uid).await.unwrap();
     let identities = shop.auth.identities(&shop.at(), uid).await.unwrap();
-    let linked: Vec<_> = identities
-        .iter()
-        .filter(|one| one.provider.is_some())
-        .collect();
+    let linked: Vec<_> = identities.iter().filter(|one| one.provider.is_some()).collect();
     let other_phone = shop.sign_in_by_wechat().await;
     let caller = by_wechat.refresh_token.split('.').next();
     shop.raise_level(4).await;
-    shop.auth
-        .unlink(&shop.at(), &user, &linked, caller)
-        .await
-        .unwrap();
+    shop.auth.unlink(&shop.at(), &user, &linked, caller).await.unwrap();
     for (session, continues) in [(&other_phone, false), (&renewed, true)] {
         let refreshed = shop.auth.refresh(&shop.at(), &session.refresh_token).await;
         assert_eq!(refreshed.is_ok(), continues);
     }
-    let still = shop
-        .auth
-        .end_user(&shop.at(), &by_wechat.access_token)
-        .await
-        .unwrap();
-    assert_eq!(
-        (&*still.openid, still.login_type),
-        (uid, LoginType::Username)
-    );
+    let still = shop.auth.end_user(&shop.at(), &by_wechat.access_token).await.unwrap();
+    assert_eq!((&*still.openid, still.login_type), (uid, LoginType::Username));
     assert_ne!(shop.sign_in_by_wechat().await.sub, uid);
-    shop.add("later", doc! { "_id": 1, "_openid": OPENID })
-        .await;
+    shop.add("later", doc! { "_id": 1, "_openid": OPENID }).await;
     assert!(!shop.sweep_after(SETTLE_MS).await);
     assert_eq!(shop.owners("orders"), [uid; 150]);
     assert_eq!(shop.fixture.documents(ENV, "teams"), [team(uid)]);
@@ -337,21 +252,13 @@ async fn an_earlier_session_needs_the_identity_that_began_it() {
         assert_eq!(shop.refresh(kept).await, Ok(()));
     }
     shop.unlink_and_keep_sessions().await;
-    assert_eq!(
-        shop.refresh(&shop.alice).await,
-        Ok(()),
-        "it is checked once"
-    );
+    assert_eq!(shop.refresh(&shop.alice).await, Ok(()), "it is checked once");
 }
 
 #[tokio::test]
 async fn an_anonymous_session_that_linked_wechat_survives_the_upgrade() {
     let mut shop = Shop::new().await;
-    shop.alice = shop
-        .auth
-        .sign_in_anonymously(&shop.at(), None, true)
-        .await
-        .unwrap();
+    shop.alice = shop.auth.sign_in_anonymously(&shop.at(), None, true).await.unwrap();
     shop.fixture.pass(120_000);
     shop.link().await;
     shop.raise_level(4).await;
@@ -368,11 +275,7 @@ async fn a_link_from_before_the_upgrade_gets_its_openid_at_the_next_refresh() {
     assert_eq!(shop.openid_of(&earlier).await.unwrap(), uid);
 
     shop.finalize_upgrade().await;
-    let renewed = shop
-        .auth
-        .refresh(&shop.at(), &earlier.refresh_token)
-        .await
-        .unwrap();
+    let renewed = shop.auth.refresh(&shop.at(), &earlier.refresh_token).await.unwrap();
     assert_eq!(shop.openid_of(&renewed).await.unwrap(), OPENID);
     assert_eq!(shop.owners("orders"), [OPENID]);
 }
@@ -383,22 +286,10 @@ async fn the_sweep_moves_late_and_refused_documents() {
     shop.finalize_upgrade().await;
     let uid = shop.alice.sub.as_str();
     shop.add("cards", doc! { "_id": 1, "_openid": uid }).await;
-    shop.add("cards", doc! { "_id": 2, "_openid": OPENID })
-        .await;
-    let fields = vec![IndexField {
-        path: "_openid".to_owned(),
-        descending: false,
-    }];
-    let index = IndexSpec {
-        name: "one_each".to_owned(),
-        fields,
-        unique: true,
-    };
-    shop.run(Op::CreateIndex {
-        collection: "cards".to_owned(),
-        index,
-    })
-    .await;
+    shop.add("cards", doc! { "_id": 2, "_openid": OPENID }).await;
+    let fields = vec![IndexField { path: "_openid".to_owned(), descending: false }];
+    let index = IndexSpec { name: "one_each".to_owned(), fields, unique: true };
+    shop.run(Op::CreateIndex { collection: "cards".to_owned(), index }).await;
     shop.fixture.finish_builds();
     shop.link().await;
     shop.add("orders", doc! { "_id": 1, "_openid": uid }).await;
@@ -406,11 +297,7 @@ async fn the_sweep_moves_late_and_refused_documents() {
     assert!(shop.sweep_after(SETTLE_MS).await);
     assert_eq!(shop.owners("orders"), [OPENID]);
     assert_eq!(shop.owners("cards"), [uid, OPENID]);
-    let removed = shop
-        .auth
-        .store
-        .remove(&shop.at(), "cards", doc! { "_id": 2 }, false)
-        .await;
+    let removed = shop.auth.store.remove(&shop.at(), "cards", doc! { "_id": 2 }, false).await;
     assert_eq!(removed.unwrap(), 1);
     assert!(!shop.sweep_after(SETTLE_MS).await);
     assert_eq!(shop.owners("cards"), [OPENID]);
@@ -422,21 +309,13 @@ async fn the_next_user_of_an_openid_gains_nothing_of_one_who_has_lost_the_link()
     shop.finalize_upgrade().await;
     let uid = shop.alice.sub.as_str();
     shop.link().await;
-    shop.add("orders", doc! { "_id": 1, "_openid": OPENID })
-        .await;
+    shop.add("orders", doc! { "_id": 1, "_openid": OPENID }).await;
     // As an earlier release unlinks, and as a restore to a time before the unlink leaves it.
-    shop.auth
-        .release(&shop.at(), "wechat:wx1:o-1", uid)
-        .await
-        .unwrap();
+    shop.auth.release(&shop.at(), "wechat:wx1:o-1", uid).await.unwrap();
 
     let next = shop.sign_in_by_wechat().await;
     assert_eq!(shop.openid_of(&next).await.unwrap(), OPENID);
     assert_eq!(shop.owners("orders"), [uid]);
-    let alice = shop
-        .auth
-        .end_user(&shop.at(), &shop.alice.access_token)
-        .await
-        .unwrap();
+    let alice = shop.auth.end_user(&shop.at(), &shop.alice.access_token).await.unwrap();
     assert_eq!(alice.openid, uid);
 }

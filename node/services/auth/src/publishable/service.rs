@@ -23,19 +23,13 @@ struct Rpc {
 
 /// The routes of the gRPC service.
 pub fn grpc_routes(auth: Arc<Auth>, authenticator: Authenticator) -> axum::Router {
-    let server = PublishableKeysServer::new(Rpc {
-        auth,
-        authenticator,
-    });
+    let server = PublishableKeysServer::new(Rpc { auth, authenticator });
     let routes = tonic::service::Routes::new(server.max_decoding_message_size(MESSAGE_BYTES_MAX));
     routes.into_axum_router().reset_fallback()
 }
 
 fn shown(scope: &Scope, session: &SessionRecord) -> proto::PublishableKey {
-    proto::PublishableKey {
-        key: format!("{}_{}", session.id, scope.env),
-        created_at_ms: session.created_at_ms,
-    }
+    proto::PublishableKey { key: format!("{}_{}", session.id, scope.env), created_at_ms: session.created_at_ms }
 }
 
 #[tonic::async_trait]
@@ -46,10 +40,7 @@ impl PublishableKeys for Rpc {
     ) -> Result<Response<proto::PublishableKey>, Status> {
         let env = &request.get_ref().env;
         let method = "PublishableKeys/CreatePublishableKey";
-        let call = self
-            .authenticator
-            .begin(&request, method, Action::LoginChange, env)
-            .await?;
+        let call = self.authenticator.begin(&request, method, Action::LoginChange, env).await?;
         let scope = self.auth.scope_of(&call)?;
         let session = self.auth.create_publishable_key(&scope).await;
         let created = session.map(|session| shown(&scope, &session));
@@ -64,20 +55,10 @@ impl PublishableKeys for Rpc {
     ) -> Result<Response<proto::ListPublishableKeysResponse>, Status> {
         let env = &request.get_ref().env;
         let method = "PublishableKeys/ListPublishableKeys";
-        let call = self
-            .authenticator
-            .begin(&request, method, Action::UserView, env)
-            .await?;
+        let call = self.authenticator.begin(&request, method, Action::UserView, env).await?;
         let scope = self.auth.scope_of(&call)?;
-        let sessions = self
-            .auth
-            .publishable_keys(&scope)
-            .await
-            .map_err(status_of)?;
-        let keys = sessions
-            .iter()
-            .map(|session| shown(&scope, session))
-            .collect();
+        let sessions = self.auth.publishable_keys(&scope).await.map_err(status_of)?;
+        let keys = sessions.iter().map(|session| shown(&scope, session)).collect();
         Ok(Response::new(proto::ListPublishableKeysResponse { keys }))
     }
 
@@ -87,10 +68,7 @@ impl PublishableKeys for Rpc {
     ) -> Result<Response<proto::DeletePublishableKeyResponse>, Status> {
         let proto::DeletePublishableKeyRequest { env, key } = request.get_ref();
         let method = "PublishableKeys/DeletePublishableKey";
-        let call = self
-            .authenticator
-            .begin(&request, method, Action::LoginChange, env)
-            .await?;
+        let call = self.authenticator.begin(&request, method, Action::LoginChange, env).await?;
         let scope = self.auth.scope_of(&call)?;
         let deleted = self.auth.delete_publishable_key(&scope, key).await;
         // A text that names no publishable key may be a secret one.

@@ -32,9 +32,7 @@ async fn shown(auth: &Auth, scope: &Scope, caller: &EndUser) -> AuthResult<Value
 
 /// The user of a session: one that has just been deleted has none.
 async fn owner(auth: &Auth, scope: &Scope, caller: &EndUser) -> AuthResult<UserRecord> {
-    auth.user(scope, &caller.uid)
-        .await?
-        .ok_or_else(|| AuthError::unauthenticated("the user has been deleted"))
+    auth.user(scope, &caller.uid).await?.ok_or_else(|| AuthError::unauthenticated("the user has been deleted"))
 }
 
 fn user_object(user: &UserRecord, identities: &[IdentityRecord], caller: &EndUser) -> Value {
@@ -88,9 +86,7 @@ pub(super) fn provider_list(identities: &[IdentityRecord]) -> Value {
 }
 
 fn timestamp(ms: i64) -> String {
-    bson::DateTime::from_millis(ms)
-        .try_to_rfc3339_string()
-        .unwrap_or_default()
+    bson::DateTime::from_millis(ms).try_to_rfc3339_string().unwrap_or_default()
 }
 
 pub(super) async fn sign_out(auth: &Auth, request: &Request) -> AuthResult<Value> {
@@ -125,8 +121,7 @@ pub(super) async fn edit(auth: &Auth, request: &Request) -> AuthResult<Value> {
     };
     if let Some(change) = change {
         let password = request.text("password")?;
-        auth.authorize_change(scope, (&user, &caller.session), change, password)
-            .await?;
+        auth.authorize_change(scope, (&user, &caller.session), change, password).await?;
     }
     if new_password.is_some() && user.password.is_some() {
         let old = request.required("password")?;
@@ -139,10 +134,7 @@ pub(super) async fn edit(auth: &Auth, request: &Request) -> AuthResult<Value> {
         description: owned(request.text("description")?),
         ..Profile::default()
     };
-    let (token, account) = (
-        request.text("verification_token")?,
-        (username, new_password, &profile),
-    );
+    let (token, account) = (request.text("verification_token")?, (username, new_password, &profile));
     if let Err(error) = auth.check_account(scope, Some(&user.uid), account).await {
         if let Some(token) = token {
             auth.reopen_code(scope, token).await?;
@@ -150,8 +142,7 @@ pub(super) async fn edit(auth: &Auth, request: &Request) -> AuthResult<Value> {
         return Err(error);
     }
     if let Some(contact) = &contact {
-        auth.change_contact(scope, &user.uid, contact, token)
-            .await?;
+        auth.change_contact(scope, &user.uid, contact, token).await?;
     }
     if let Some(new) = new_password {
         let keep = Some(caller.session.as_str());
@@ -171,8 +162,7 @@ fn owned(text: Option<&str>) -> Option<String> {
 pub(super) async fn profile(auth: &Auth, request: &Request) -> AuthResult<Value> {
     let caller = request.caller(auth).await?;
     let profile: Profile = request.members()?;
-    auth.edit_profile(&request.scope, &caller.uid, &profile)
-        .await?;
+    auth.edit_profile(&request.scope, &caller.uid, &profile).await?;
     shown(auth, &request.scope, &caller).await
 }
 
@@ -182,12 +172,10 @@ pub(super) async fn sudo(auth: &Auth, request: &Request) -> AuthResult<Value> {
     let user = owner(auth, scope, &caller).await?;
     match request.text("verification_token")? {
         Some(token) => {
-            auth.prove_own_contact(scope, (&user.uid, &caller.session), token)
-                .await?;
+            auth.prove_own_contact(scope, (&user.uid, &caller.session), token).await?;
         }
         None => {
-            auth.prove_password(scope, &user, request.text("password")?.unwrap_or_default())
-                .await?;
+            auth.prove_password(scope, &user, request.text("password")?.unwrap_or_default()).await?;
         }
     }
     let token = auth.open_sudo(scope, &caller).await?;
@@ -226,10 +214,8 @@ pub(super) async fn set_password(auth: &Auth, request: &Request) -> AuthResult<V
     let (sudo, old) = (request.text("sudo_token")?, request.text("old_password")?);
     let new = request.required("new_password")?;
     prove_again(auth, scope, &user, &session, sudo, old).await?;
-    auth.authorize_change(scope, (&user, &caller.session), Change::Password, old)
-        .await?;
-    auth.set_own_password(scope, (&user.uid, &caller.session), new)
-        .await?;
+    auth.authorize_change(scope, (&user, &caller.session), Change::Password, old).await?;
+    auth.set_own_password(scope, (&user.uid, &caller.session), new).await?;
     Ok(json!({}))
 }
 
@@ -238,26 +224,13 @@ pub(super) async fn set_contact(auth: &Auth, request: &Request) -> AuthResult<Va
     let caller = request.caller(auth).await?;
     let user = owner(auth, scope, &caller).await?;
     let session = auth.session_of(scope, &caller).await?;
-    let (contact, token) = (
-        codes::required_contact(request)?,
-        request.required("verification_token")?,
-    );
-    prove_again(
-        auth,
-        scope,
-        &user,
-        &session,
-        request.text("sudo_token")?,
-        None,
-    )
-    .await?;
+    let (contact, token) = (codes::required_contact(request)?, request.required("verification_token")?);
+    prove_again(auth, scope, &user, &session, request.text("sudo_token")?, None).await?;
     if auth.has_contact(scope, &user.uid, &contact).await? {
         return Ok(json!({}));
     }
-    auth.authorize_change(scope, (&user, &caller.session), Change::Address, None)
-        .await?;
-    auth.change_contact(scope, &user.uid, &contact, Some(token))
-        .await?;
+    auth.authorize_change(scope, (&user, &caller.session), Change::Address, None).await?;
+    auth.change_contact(scope, &user.uid, &contact, Some(token)).await?;
     Ok(json!({}))
 }
 
@@ -270,8 +243,7 @@ pub(super) async fn delete(auth: &Auth, request: &Request) -> AuthResult<Value> 
     prove_again(auth, scope, &user, &session, sudo, None).await?;
     // An anonymous user has no way to sign in again.
     if !user.anonymous {
-        auth.require_recent_proof(scope, (&user, &caller.session), None)
-            .await?;
+        auth.require_recent_proof(scope, (&user, &caller.session), None).await?;
     }
     let identities = auth.identities(scope, &user.uid).await?;
     let gone = user_object(&user, &identities, &caller);
@@ -294,16 +266,11 @@ pub(super) async fn query(auth: &Auth, request: &Request) -> AuthResult<Value> {
     let scope = &request.scope;
     let caller = request.caller(auth).await?;
     if caller.login_type == yunbase_base::call::LoginType::Anonymous {
-        return Err(AuthError::new(
-            Reason::PermissionDenied,
-            "anonymous users may not look up users",
-        ));
+        return Err(AuthError::new(Reason::PermissionDenied, "anonymous users may not look up users"));
     }
     let ids = request.asked_all("id");
     if ids.len() > QUERY_USERS_MAX {
-        return Err(AuthError::argument(format!(
-            "a query may specify at most {QUERY_USERS_MAX} users"
-        )));
+        return Err(AuthError::argument(format!("a query may specify at most {QUERY_USERS_MAX} users")));
     }
     let mut found = Vec::new();
     for id in ids {

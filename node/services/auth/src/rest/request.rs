@@ -34,39 +34,23 @@ pub(super) struct Request {
 
 impl Request {
     /// Reads a request and settles which environment it is about.
-    pub(super) async fn read(
-        auth: &Auth,
-        request: HttpRequest,
-        request_id: &str,
-    ) -> AuthResult<Self> {
+    pub(super) async fn read(auth: &Auth, request: HttpRequest, request_id: &str) -> AuthResult<Self> {
         let (parts, body) = request.into_parts();
         let address = parts.extensions.get::<ClientAddress>().map(|one| one.0);
         let body = read_body(body, auth.limits.body_bytes_max).await?;
         let query: Vec<(String, String)> =
-            form_urlencoded::parse(parts.uri.query().unwrap_or_default().as_bytes())
-                .into_owned()
-                .collect();
+            form_urlencoded::parse(parts.uri.query().unwrap_or_default().as_bytes()).into_owned().collect();
         let body = parse_body(&body)?;
         let bearer = authorization(&parts.headers, "Bearer ");
         // js-sdk sends its publishable key until a user signs in. Signing in needs none.
         let published = bearer.and_then(publishable::parse).map(|(_, env)| env);
         let bearer = bearer.filter(|_| published.is_none()).map(str::to_owned);
-        let env = env_of(
-            &auth.map,
-            &query,
-            &body,
-            &parts.headers,
-            (bearer.as_deref(), published),
-        )?;
+        let env = env_of(&auth.map, &query, &body, &parts.headers, (bearer.as_deref(), published))?;
         Ok(Self {
             method: method_of(&parts.method, &parts.headers)?,
             path: parts.uri.path().to_owned(),
             scope: auth.scope(&env, request_id, auth.limits.request_deadline, address)?,
-            device_id: parts
-                .headers
-                .get("x-device-id")
-                .and_then(|value| value.to_str().ok())
-                .map(str::to_owned),
+            device_id: parts.headers.get("x-device-id").and_then(|value| value.to_str().ok()).map(str::to_owned),
             query,
             body,
             bearer,
@@ -75,10 +59,8 @@ impl Request {
 
     /// The user whose access token was sent, if its session is valid.
     pub(super) async fn caller(&self, auth: &Auth) -> AuthResult<std::sync::Arc<EndUser>> {
-        let bearer = self
-            .bearer
-            .as_deref()
-            .ok_or_else(|| AuthError::unauthenticated("an access token is required; sign in"))?;
+        let bearer =
+            self.bearer.as_deref().ok_or_else(|| AuthError::unauthenticated("an access token is required; sign in"))?;
         auth.end_user(&self.scope, bearer).await
     }
 
@@ -93,16 +75,12 @@ impl Request {
 
     /// A text that must be there.
     pub(super) fn required(&self, name: &str) -> AuthResult<&str> {
-        self.text(name)?
-            .ok_or_else(|| AuthError::argument(format!("`{name}` is missing")))
+        self.text(name)?.ok_or_else(|| AuthError::argument(format!("`{name}` is missing")))
     }
 
     /// A text in the query.
     pub(super) fn asked(&self, name: &str) -> Option<&str> {
-        self.query
-            .iter()
-            .find(|(own, value)| own == name && !value.is_empty())
-            .map(|(_, value)| value.as_str())
+        self.query.iter().find(|(own, value)| own == name && !value.is_empty()).map(|(_, value)| value.as_str())
     }
 
     /// All texts of one name in the query, also as `name[]` and separated by commas.
@@ -129,23 +107,19 @@ pub(super) fn answer<T: Serialize>(record: &T) -> AuthResult<Value> {
 
 async fn read_body(body: Body, bytes_max: usize) -> AuthResult<Vec<u8>> {
     let collected = Limited::new(body, bytes_max).collect().await;
-    collected
-        .map(|body| body.to_bytes().to_vec())
-        .map_err(|error| {
-            let too_large = error.is::<http_body_util::LengthLimitError>();
-            AuthError::argument(if too_large {
-                format!("the body is larger than {bytes_max} bytes")
-            } else {
-                "the request body is incomplete".to_owned()
-            })
+    collected.map(|body| body.to_bytes().to_vec()).map_err(|error| {
+        let too_large = error.is::<http_body_util::LengthLimitError>();
+        AuthError::argument(if too_large {
+            format!("the body is larger than {bytes_max} bytes")
+        } else {
+            "the request body is incomplete".to_owned()
         })
+    })
 }
 
 /// A JSON object, a form, or nothing. The parser bounds the nesting itself.
 fn parse_body(bytes: &[u8]) -> AuthResult<Map<String, Value>> {
-    let text = std::str::from_utf8(bytes)
-        .map_err(|_| AuthError::argument("the body is not UTF-8"))?
-        .trim();
+    let text = std::str::from_utf8(bytes).map_err(|_| AuthError::argument("the body is not UTF-8"))?.trim();
     if text.is_empty() || text == "null" {
         return Ok(Map::new());
     }
@@ -169,9 +143,7 @@ fn method_of(method: &Method, headers: &HeaderMap) -> AuthResult<Method> {
         (&Method::POST, b"PUT") => Ok(Method::PUT),
         (&Method::POST, b"DELETE") => Ok(Method::DELETE),
         (&Method::POST, b"POST") => Ok(Method::POST),
-        _ => Err(AuthError::argument(
-            "X-HTTP-Method-Override can only change POST to PATCH, PUT or DELETE",
-        )),
+        _ => Err(AuthError::argument("X-HTTP-Method-Override can only change POST to PATCH, PUT or DELETE")),
     }
 }
 
@@ -190,12 +162,8 @@ fn env_of(
     headers: &HeaderMap,
     (bearer, published): (Option<&str>, Option<&str>),
 ) -> AuthResult<String> {
-    let asked = |name: &str| {
-        query
-            .iter()
-            .find(|(own, value)| own == name && !value.is_empty())
-            .map(|(_, value)| value.clone())
-    };
+    let asked =
+        |name: &str| query.iter().find(|(own, value)| own == name && !value.is_empty()).map(|(_, value)| value.clone());
     let basic = || {
         let decoded = STANDARD.decode(authorization(headers, "Basic ")?).ok()?;
         let text = String::from_utf8(decoded).ok()?;
@@ -213,14 +181,12 @@ fn env_of(
     let Some(bearer) = bearer else {
         let named = named.or(published.map(str::to_owned));
         let env = named.map(|name| resolved(name, None));
-        return env.or_else(|| directory.only_env()).ok_or_else(|| {
-            AuthError::argument("the request does not specify an environment; pass `client_id`")
-        });
+        return env
+            .or_else(|| directory.only_env())
+            .ok_or_else(|| AuthError::argument("the request does not specify an environment; pass `client_id`"));
     };
     let Some(claimed) = claimed_env(bearer) else {
-        return Err(AuthError::unauthenticated(
-            "the access token is malformed: sign in again",
-        ));
+        return Err(AuthError::unauthenticated("the access token is malformed: sign in again"));
     };
     if named.is_some_and(|named| resolved(named, Some(&claimed)) != claimed) {
         return Err(AuthError::new(

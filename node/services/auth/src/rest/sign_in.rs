@@ -26,11 +26,7 @@ pub(super) async fn with_password(auth: &Auth, request: &Request) -> AuthResult<
     let username = request.required("username")?;
     if let Some(token) = request.text("verification_token")? {
         let contact = Contact::parse(username)?;
-        return answer(
-            &auth
-                .sign_in_with_code(&request.scope, &contact, token)
-                .await?,
-        );
+        return answer(&auth.sign_in_with_code(&request.scope, &contact, token).await?);
     }
     if request.text("password")?.is_none() && request.text("params")?.is_some() {
         return Err(AuthError::new(
@@ -40,11 +36,7 @@ pub(super) async fn with_password(auth: &Auth, request: &Request) -> AuthResult<
     }
     let password = request.required("password")?;
     let scope = &request.scope;
-    answer(
-        &auth
-            .sign_in_with_password(scope, username, password, true)
-            .await?,
-    )
+    answer(&auth.sign_in_with_password(scope, username, password, true).await?)
 }
 
 pub(super) async fn sign_up(auth: &Auth, request: &Request) -> AuthResult<Value> {
@@ -52,9 +44,7 @@ pub(super) async fn sign_up(auth: &Auth, request: &Request) -> AuthResult<Value>
         return codes::sign_up(auth, request, &contact).await;
     }
     if request.text("verification_token")?.is_some() {
-        return Err(AuthError::argument(
-            "`verification_token` needs the `email` or `phone_number` that it proves",
-        ));
+        return Err(AuthError::argument("`verification_token` needs the `email` or `phone_number` that it proves"));
     }
     if let Some(token) = request.text("provider_token")? {
         return answer(&auth.sign_in_with_grant(&request.scope, token).await?);
@@ -74,11 +64,7 @@ pub(super) async fn sign_up(auth: &Auth, request: &Request) -> AuthResult<Value>
 
 pub(super) async fn with_ticket(auth: &Auth, request: &Request) -> AuthResult<Value> {
     let ticket = request.required("ticket")?;
-    answer(
-        &auth
-            .sign_in_with_ticket(&request.scope, ticket, true)
-            .await?,
-    )
+    answer(&auth.sign_in_with_ticket(&request.scope, ticket, true).await?)
 }
 
 pub(super) async fn with_provider(auth: &Auth, request: &Request) -> AuthResult<Value> {

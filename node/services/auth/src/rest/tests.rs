@@ -47,14 +47,10 @@ impl Client {
             .header("content-type", "text/plain;charset=UTF-8")
             .header("x-device-id", "5f1c7a34-0000-4000-8000-000000000001");
         request = match token {
-            Some(token) => request
-                .uri(format!("/auth{path}"))
-                .header("authorization", format!("Bearer {token}")),
+            Some(token) => request.uri(format!("/auth{path}")).header("authorization", format!("Bearer {token}")),
             None => request.uri(format!("/auth{path}{joint}client_id={ENV}")),
         };
-        let (parts, body) = self
-            .send(request.body(Body::from(body.to_owned())).unwrap())
-            .await;
+        let (parts, body) = self.send(request.body(Body::from(body.to_owned())).unwrap()).await;
         assert_eq!(parts.headers[header::CACHE_CONTROL], "no-store");
         assert!(parts.headers.contains_key("x-request-id"));
         (parts.status, serde_json::from_slice(&body).unwrap())
@@ -65,8 +61,7 @@ impl Client {
     }
 
     async fn post_as(&self, token: &str, path: &str, body: Value) -> Answer {
-        self.call("POST", path, Some(token), &body.to_string())
-            .await
+        self.call("POST", path, Some(token), &body.to_string()).await
     }
 
     async fn sign_up(&self, username: &str) -> Value {
@@ -83,11 +78,7 @@ fn token(credentials: &Value) -> &str {
 
 fn refused(answer: &Answer, status: u16, error: &str, number: i64) {
     let (own, body) = answer;
-    assert_eq!(
-        (own.as_u16(), &body["error"]),
-        (status, &json!(error)),
-        "{body}"
-    );
+    assert_eq!((own.as_u16(), &body["error"]), (status, &json!(error)), "{body}");
     assert_eq!(body["error_code"], number, "{body}");
     let text = body["error_description"].as_str().unwrap();
     assert!(!text.is_empty());
@@ -103,24 +94,16 @@ async fn credentials_have_the_shape_that_the_clients_store() {
     assert_eq!(credentials["scope"], "anonymous");
     assert_eq!(credentials["groups"], Value::Null);
     assert!(token(&credentials).len() <= 4096);
-    let (status, me) = client
-        .call("GET", "/v1/user/me", Some(token(&credentials)), "")
-        .await;
+    let (status, me) = client.call("GET", "/v1/user/me", Some(token(&credentials)), "").await;
     assert_eq!(status, StatusCode::OK);
-    assert_eq!(
-        (&me["sub"], &me["name"]),
-        (&credentials["sub"], &json!("anonymous"))
-    );
+    assert_eq!((&me["sub"], &me["name"]), (&credentials["sub"], &json!("anonymous")));
 
     let body = json!({
         "client_id": ENV, "client_secret": "", "grant_type": "refresh_token",
         "refresh_token": credentials["refresh_token"],
     });
     let (status, next) = client.post("/v1/token", body.clone()).await;
-    assert_eq!(
-        (status, &next["sub"]),
-        (StatusCode::OK, &credentials["sub"])
-    );
+    assert_eq!((status, &next["sub"]), (StatusCode::OK, &credentials["sub"]));
     let (status, _) = client.post("/v2/token", body).await;
     assert_eq!(status, StatusCode::OK);
 }
@@ -130,18 +113,10 @@ async fn accounts_are_seen_and_changed() {
     let client = Client::new();
     let user = client.sign_up("alice").await;
     assert_eq!(user["scope"], "user");
-    let me = client
-        .call("GET", "/v1/user/me", Some(token(&user)), "")
-        .await
-        .1;
-    assert_eq!(
-        (&me["username"], &me["name"], &me["has_password"]),
-        (&json!("alice"), &json!("A Name"), &json!(true))
-    );
+    let me = client.call("GET", "/v1/user/me", Some(token(&user)), "").await.1;
+    assert_eq!((&me["username"], &me["name"], &me["has_password"]), (&json!("alice"), &json!("A Name"), &json!(true)));
     let edited = json!({ "nickname": "Alice", "gender": "FEMALE", "avatar_url": "https://a/b" });
-    let (status, body) = client
-        .post_as(token(&user), "/v1/user/basic/edit", edited)
-        .await;
+    let (status, body) = client.post_as(token(&user), "/v1/user/basic/edit", edited).await;
     assert_eq!((status, body), (StatusCode::OK, json!({})));
 
     let request = HttpRequest::post("/auth/v1/user/profile")
@@ -157,18 +132,9 @@ async fn accounts_are_seen_and_changed() {
         (&json!("zh-CN"), &json!("Alice"), &json!("FEMALE"))
     );
 
-    let exists = client
-        .call("GET", "/v1/checkIfUserExist?username=ALICE", None, "")
-        .await;
+    let exists = client.call("GET", "/v1/checkIfUserExist?username=ALICE", None, "").await;
     assert_eq!(exists.1, json!({ "exist": true }));
-    let found = client
-        .call(
-            "GET",
-            "/v1/user/query?username=alice",
-            Some(token(&user)),
-            "",
-        )
-        .await;
+    let found = client.call("GET", "/v1/user/query?username=alice", Some(token(&user)), "").await;
     assert_eq!(found.1["total"], 1);
     assert!(!found.1.to_string().contains("argon2"));
 }
@@ -179,53 +145,23 @@ async fn what_is_dangerous_asks_for_the_password_again() {
     let user = client.sign_up("alice").await;
     let own = token(&user);
     let new = json!({ "new_password": "another-horse-2" });
-    let without = client
-        .call("PATCH", "/v1/user/password", Some(own), &new.to_string())
-        .await;
+    let without = client.call("PATCH", "/v1/user/password", Some(own), &new.to_string()).await;
     refused(&without, 403, "permission_denied", 7);
     let without = client.call("DELETE", "/v1/user/me", Some(own), "").await;
     refused(&without, 403, "permission_denied", 7);
-    let wrong = client
-        .post_as(own, "/v1/user/sudo", json!({ "password": "wrong-horse-1" }))
-        .await;
+    let wrong = client.post_as(own, "/v1/user/sudo", json!({ "password": "wrong-horse-1" })).await;
     refused(&wrong, 400, "invalid_password", 3);
-    let sudo = client
-        .post_as(own, "/v1/user/sudo", json!({ "password": PASSWORD }))
-        .await
-        .1;
+    let sudo = client.post_as(own, "/v1/user/sudo", json!({ "password": PASSWORD })).await.1;
     let sudo = sudo["sudo_token"].as_str().unwrap();
     let new = json!({ "new_password": "another-horse-2", "sudo_token": sudo });
-    let done = client
-        .call("PATCH", "/v1/user/password", Some(own), &new.to_string())
-        .await;
+    let done = client.call("PATCH", "/v1/user/password", Some(own), &new.to_string()).await;
     assert_eq!(done, (StatusCode::OK, json!({})));
     client.bed.pass(11 * 60_000);
-    let late = client
-        .call(
-            "DELETE",
-            &format!("/v1/user/me?sudo_token={sudo}"),
-            Some(own),
-            "",
-        )
-        .await;
+    let late = client.call("DELETE", &format!("/v1/user/me?sudo_token={sudo}"), Some(own), "").await;
     refused(&late, 403, "permission_denied", 7);
-    let sudo = client
-        .post_as(
-            own,
-            "/v1/user/sudo",
-            json!({ "password": "another-horse-2" }),
-        )
-        .await
-        .1;
+    let sudo = client.post_as(own, "/v1/user/sudo", json!({ "password": "another-horse-2" })).await.1;
     let sudo = sudo["sudo_token"].as_str().unwrap();
-    let gone = client
-        .call(
-            "DELETE",
-            &format!("/v1/user/me?sudo_token={sudo}"),
-            Some(own),
-            "",
-        )
-        .await;
+    let gone = client.call("DELETE", &format!("/v1/user/me?sudo_token={sudo}"), Some(own), "").await;
     assert_eq!(gone.0, StatusCode::OK);
     let after = client.call("GET", "/v1/user/me", Some(own), "").await;
     refused(&after, 401, "unauthenticated", 16);
@@ -242,26 +178,11 @@ async fn refusals_have_names_that_the_clients_act_on() {
     let client = Client::new();
     client.sign_up("alice").await;
     let again = json!({ "username": "alice", "password": PASSWORD });
-    refused(
-        &client.post("/v1/signup", again).await,
-        409,
-        "already_exists",
-        6,
-    );
+    refused(&client.post("/v1/signup", again).await, 409, "already_exists", 6);
     let weak = json!({ "username": "robert", "password": "short" });
-    refused(
-        &client.post("/v1/signup", weak).await,
-        400,
-        "invalid_argument",
-        3,
-    );
+    refused(&client.post("/v1/signup", weak).await, 400, "invalid_argument", 3);
     let mail = json!({ "email": "a@example.com", "password": PASSWORD });
-    refused(
-        &client.post("/v1/signup", mail).await,
-        400,
-        "provider_not_enabled",
-        9,
-    );
+    refused(&client.post("/v1/signup", mail).await, 400, "provider_not_enabled", 9);
     let wrong = json!({ "username": "alice", "password": "wrong-horse-1" });
     let wrong = client.post("/v1/signin", wrong).await;
     refused(&wrong, 400, "invalid_username_or_password", 3);
@@ -269,70 +190,25 @@ async fn refusals_have_names_that_the_clients_act_on() {
     let nobody = client.post("/v1/signin", nobody).await;
     assert_eq!(nobody.1["error_description"], wrong.1["error_description"]);
     let grant = json!({ "grant_type": "refresh_token", "refresh_token": "x" });
-    refused(
-        &client.post("/v1/token", grant).await,
-        400,
-        "invalid_grant",
-        3,
-    );
-    refused(
-        &client.call("GET", "/v1/user/me", None, "").await,
-        401,
-        "unauthenticated",
-        16,
-    );
+    refused(&client.post("/v1/token", grant).await, 400, "invalid_grant", 3);
+    refused(&client.call("GET", "/v1/user/me", None, "").await, 401, "unauthenticated", 16);
     let garbage = client.call("GET", "/v1/user/me", Some("garbage"), "").await;
     refused(&garbage, 401, "unauthenticated", 16);
     let code = json!({ "phone_number": "+86 13800000000", "target": "ANY" });
-    refused(
-        &client.post("/v1/verification", code).await,
-        400,
-        "provider_not_enabled",
-        9,
-    );
-    refused(
-        &client.post("/v1/qrcode/generate", json!({})).await,
-        501,
-        "unimplemented",
-        12,
-    );
-    refused(
-        &client.call("GET", "/v3/nothing", None, "").await,
-        501,
-        "unimplemented",
-        12,
-    );
+    refused(&client.post("/v1/verification", code).await, 400, "provider_not_enabled", 9);
+    refused(&client.post("/v1/qrcode/generate", json!({})).await, 501, "unimplemented", 12);
+    refused(&client.call("GET", "/v3/nothing", None, "").await, 501, "unimplemented", 12);
     let ticket = json!({ "provider_id": "custom", "ticket": "x" });
-    refused(
-        &client.post("/v1/signin/custom", ticket).await,
-        400,
-        "invalid_argument",
-        3,
-    );
-    for body in [
-        "{",
-        "[1]",
-        "nonsense",
-        "{\"username\":{\"$ne\":1},\"password\":\"x\"}",
-    ] {
+    refused(&client.post("/v1/signin/custom", ticket).await, 400, "invalid_argument", 3);
+    for body in ["{", "[1]", "nonsense", "{\"username\":{\"$ne\":1},\"password\":\"x\"}"] {
         let answer = client.call("POST", "/v1/signin", None, body).await;
         refused(&answer, 400, "invalid_argument", 3);
     }
     let large = format!("{{\"username\":\"{}\"}}", "x".repeat(70_000));
-    refused(
-        &client.call("POST", "/v1/signin", None, &large).await,
-        400,
-        "invalid_argument",
-        3,
-    );
+    refused(&client.call("POST", "/v1/signin", None, &large).await, 400, "invalid_argument", 3);
     let deep = "[".repeat(5000);
     let deep = format!("{{\"username\":{deep}");
-    refused(
-        &client.call("POST", "/v1/signin", None, &deep).await,
-        400,
-        "invalid_argument",
-        3,
-    );
+    refused(&client.call("POST", "/v1/signin", None, &deep).await, 400, "invalid_argument", 3);
     for env in ["nowhere", "_cluster", ""] {
         let request = HttpRequest::post(format!("/auth/v1/signin/anonymously?client_id={env}"));
         let (parts, _) = client.send(request.body(Body::empty()).unwrap()).await;
@@ -347,11 +223,7 @@ async fn the_environment_comes_from_wherever_the_client_says_it() {
         ("/auth/v1/signin/anonymously?env=demo", None, ""),
         ("/auth/v1/signin/anonymously", Some("Basic ZGVtbzo="), ""),
         ("/auth/v1/signin/anonymously", None, "client_id=demo"),
-        (
-            "/auth/v1/signin/anonymously",
-            None,
-            "{\"client_id\":\"demo\"}",
-        ),
+        ("/auth/v1/signin/anonymously", None, "{\"client_id\":\"demo\"}"),
     ] {
         let mut request = HttpRequest::post(path);
         if let Some(authorization) = authorization {
@@ -408,23 +280,16 @@ fn code(code: &str, kind: &str) -> Value {
 #[tokio::test]
 async fn wechat_users_sign_in_by_openid_and_unionid() {
     let client = Client::new();
-    let unset = client
-        .post("/v1/provider/token", code("good", "open_id"))
-        .await;
+    let unset = client.post("/v1/provider/token", code("good", "open_id")).await;
     refused(&unset, 400, "provider_not_enabled", 9);
     let (url, asked) = stand_in_for_wechat().await;
     let scope = client.auth.at(ENV);
     let set = client.auth.set_wechat(&scope, "wx1", "app-secret", &url);
     set.await.unwrap();
 
-    let (status, grant) = client
-        .post("/v1/provider/token", code("good", "open_id"))
-        .await;
+    let (status, grant) = client.post("/v1/provider/token", code("good", "open_id")).await;
     assert_eq!(status, StatusCode::OK, "{grant}");
-    assert!(
-        !grant.to_string().contains("hush"),
-        "the session key stays inside"
-    );
+    assert!(!grant.to_string().contains("hush"), "the session key stays inside");
     assert!(asked.lock()[0].contains("secret=app-secret"));
     let with = json!({ "provider_token": grant["provider_token"] });
     let (status, user) = client.post("/v1/signin/with/provider", with.clone()).await;
@@ -435,33 +300,20 @@ async fn wechat_users_sign_in_by_openid_and_unionid() {
     let caller = client.auth.end_user(&scope, token(&user)).await.unwrap();
     assert_eq!(caller.openid, "o-1");
     assert_eq!(caller.login_type.as_str(), "WECHAT");
-    for document in client
-        .bed
-        .documents(ENV, SESSIONS)
-        .into_iter()
-        .chain(client.bed.documents(ENV, GRANTS))
-    {
+    for document in client.bed.documents(ENV, SESSIONS).into_iter().chain(client.bed.documents(ENV, GRANTS)) {
         assert!(!document.to_string().contains("hush"));
     }
 
-    let (_, grant) = client
-        .post("/v1/provider/token", code("good", "union_id"))
-        .await;
+    let (_, grant) = client.post("/v1/provider/token", code("good", "union_id")).await;
     let with = json!({ "provider_token": grant["provider_token"] });
     let (_, union) = client.post("/v2/signin/with/provider", with).await;
     assert_eq!(union["sub"], user["sub"], "one person");
-    let none = client
-        .post("/v1/provider/token", code("plain", "union_id"))
-        .await;
+    let none = client.post("/v1/provider/token", code("plain", "union_id")).await;
     refused(&none, 400, "failed_precondition", 9);
 
-    let (_, list) = client
-        .call("GET", "/v1/user/provider", Some(token(&user)), "")
-        .await;
+    let (_, list) = client.call("GET", "/v1/user/provider", Some(token(&user)), "").await;
     assert_eq!(list["total"], 2);
-    let only = client
-        .call("DELETE", "/v1/user/provider/wx1", Some(token(&user)), "")
-        .await;
+    let only = client.call("DELETE", "/v1/user/provider/wx1", Some(token(&user)), "").await;
     refused(&only, 400, "failed_precondition", 9);
 }
 
@@ -470,17 +322,11 @@ async fn wechat_is_linked_to_a_user_and_taken_away_again() {
     let client = Client::new();
     let (url, _) = stand_in_for_wechat().await;
     let scope = client.auth.at(ENV);
-    client
-        .auth
-        .set_wechat(&scope, "wx1", "app-secret", &url)
-        .await
-        .unwrap();
+    client.auth.set_wechat(&scope, "wx1", "app-secret", &url).await.unwrap();
     let alice = client.sign_up("alice").await;
     let robert = client.sign_up("robert").await;
     let grant = || async {
-        let (_, grant) = client
-            .post("/v1/provider/token", code("plain", "open_id"))
-            .await;
+        let (_, grant) = client.post("/v1/provider/token", code("plain", "open_id")).await;
         json!({ "provider_token": grant["provider_token"] })
     };
     let bind = "/v1/user/provider/bind";
@@ -490,22 +336,12 @@ async fn wechat_is_linked_to_a_user_and_taken_away_again() {
     refused(&taken, 409, "already_exists", 6);
     let (_, signed_in) = client.post("/v1/signin/with/provider", grant().await).await;
     assert_eq!(signed_in["sub"], alice["sub"]);
-    let caller = client
-        .auth
-        .end_user(&client.auth.at(ENV), token(&signed_in))
-        .await
-        .unwrap();
-    assert_eq!(
-        json!(caller.openid),
-        alice["sub"],
-        "its `_openid` stays until the upgrade is finalized"
-    );
+    let caller = client.auth.end_user(&client.auth.at(ENV), token(&signed_in)).await.unwrap();
+    assert_eq!(json!(caller.openid), alice["sub"], "its `_openid` stays until the upgrade is finalized");
     let unbind = "/v1/user/provider/wx1";
     let done = client.call("DELETE", unbind, Some(token(&alice)), "").await;
     assert_eq!(done, (StatusCode::OK, json!({})));
-    let ended = client
-        .call("GET", "/v1/user/me", Some(token(&signed_in)), "")
-        .await;
+    let ended = client.call("GET", "/v1/user/me", Some(token(&signed_in)), "").await;
     assert_eq!(ended.0, StatusCode::UNAUTHORIZED);
     let gone = client.call("DELETE", unbind, Some(token(&alice)), "").await;
     refused(&gone, 404, "not_found", 5);
@@ -518,11 +354,7 @@ async fn what_wechat_says_is_told_without_its_secrets() {
     let client = Client::new();
     let (url, _) = stand_in_for_wechat().await;
     let scope = client.auth.at(ENV);
-    client
-        .auth
-        .set_wechat(&scope, "wx1", "app-secret", &url)
-        .await
-        .unwrap();
+    client.auth.set_wechat(&scope, "wx1", "app-secret", &url).await.unwrap();
     for (said, status, error, number) in [
         ("used", 400, "invalid_argument", 3),
         ("secret", 400, "failed_precondition", 9),
@@ -530,46 +362,22 @@ async fn what_wechat_says_is_told_without_its_secrets() {
         ("large", 503, "unavailable", 14),
         ("odd", 503, "unavailable", 14),
     ] {
-        let answer = client
-            .post("/v1/provider/token", code(said, "open_id"))
-            .await;
+        let answer = client.post("/v1/provider/token", code(said, "open_id")).await;
         refused(&answer, status, error, number);
         assert!(!answer.1.to_string().contains("app-secret"));
     }
-    let phone = client
-        .post("/v1/provider/token", code("good", "phone"))
-        .await;
+    let phone = client.post("/v1/provider/token", code("good", "phone")).await;
     refused(&phone, 400, "invalid_argument", 3);
-    let gone = client
-        .auth
-        .set_wechat(&scope, "wx1", "app-secret", "http://127.0.0.1:1");
+    let gone = client.auth.set_wechat(&scope, "wx1", "app-secret", "http://127.0.0.1:1");
     gone.await.unwrap();
-    let away = client
-        .post("/v1/provider/token", code("good", "open_id"))
-        .await;
+    let away = client.post("/v1/provider/token", code("good", "open_id")).await;
     refused(&away, 503, "unavailable", 14);
-    for (appid, base) in [
-        ("", ""),
-        ("wx 1", ""),
-        ("wx1", "ftp://x"),
-        ("wx1", "nonsense"),
-    ] {
-        assert!(
-            client
-                .auth
-                .set_wechat(&scope, appid, "s", base)
-                .await
-                .is_err(),
-            "{appid} {base}"
-        );
+    for (appid, base) in [("", ""), ("wx 1", ""), ("wx1", "ftp://x"), ("wx1", "nonsense")] {
+        assert!(client.auth.set_wechat(&scope, appid, "s", base).await.is_err(), "{appid} {base}");
     }
     let removed = client.auth.set_wechat(&scope, "wx1", "", "");
     removed.await.unwrap();
-    client
-        .auth
-        .set_wechat(&scope, "wx2", "s", "")
-        .await
-        .unwrap();
+    client.auth.set_wechat(&scope, "wx2", "s", "").await.unwrap();
     let apps = client.auth.wechat_apps(&scope).await.unwrap();
     let appids: Vec<_> = apps.iter().map(|app| &*app.appid).collect();
     assert_eq!(appids, ["wx2"]);

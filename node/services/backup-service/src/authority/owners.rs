@@ -82,11 +82,7 @@ impl Account {
     }
 }
 
-pub(super) fn written(
-    collection: &str,
-    id: &str,
-    record: &impl serde::Serialize,
-) -> Result<WrittenDocument, Failure> {
+pub(super) fn written(collection: &str, id: &str, record: &impl serde::Serialize) -> Result<WrittenDocument, Failure> {
     Ok(WrittenDocument {
         collection: collection.to_owned(),
         id: rawdoc! { "": id },
@@ -121,9 +117,7 @@ impl Reconciliation<'_> {
         }
         filter.insert("former_openid", doc! { "$exists": true });
         let (store, present) = (self.cluster.documents(), scope(env));
-        let page = store
-            .page::<Document>(&present, collection, filter, &[], after, 1)
-            .await?;
+        let page = store.page::<Document>(&present, collection, filter, &[], after, 1).await?;
         if page.records.is_empty() {
             return Ok(page.next);
         }
@@ -145,17 +139,11 @@ impl Reconciliation<'_> {
         let (users, next) = if filter.is_empty() {
             // The marker has other documents too.
             let all = doc! { "created_from": { "$exists": true } };
-            let page = store
-                .page::<Document>(restored, collection, all, &[], after, PAGE_DOCUMENTS)
-                .await?;
+            let page = store.page::<Document>(restored, collection, all, &[], after, PAGE_DOCUMENTS).await?;
             (page.records, page.next)
         } else if let Some(env) = presents.last() {
-            let page = store
-                .page::<Document>(&scope(env), USERS, filter, &[], after, PAGE_DOCUMENTS)
-                .await?;
-            let users = self
-                .look_up(restored, collection, &page.records, "_id")
-                .await?;
+            let page = store.page::<Document>(&scope(env), USERS, filter, &[], after, PAGE_DOCUMENTS).await?;
+            let users = self.look_up(restored, collection, &page.records, "_id").await?;
             (users.into_values().collect(), page.next)
         } else {
             return Ok(Vec::new());
@@ -172,16 +160,9 @@ impl Reconciliation<'_> {
 
         // Those who have one of the openids that change hands may be on another page.
         let claimed = claimed_by(&accounts);
-        let left = accounts
-            .values()
-            .filter_map(|one| one.leaves(&claimed, self.is_whole));
-        let openids: Vec<Bson> = left
-            .chain(claimed.iter().map(String::as_str))
-            .map(Bson::from)
-            .collect();
-        let holders = self
-            .find_all(restored, collection, "openid", openids)
-            .await?;
+        let left = accounts.values().filter_map(|one| one.leaves(&claimed, self.is_whole));
+        let openids: Vec<Bson> = left.chain(claimed.iter().map(String::as_str)).map(Bson::from).collect();
+        let holders = self.find_all(restored, collection, "openid", openids).await?;
         accounts.extend(self.accounts(presents, holders).await?);
 
         self.leave_openids(&mut accounts, &claimed).await?;
@@ -189,11 +170,7 @@ impl Reconciliation<'_> {
         self.take_openids(&mut accounts).await
     }
 
-    async fn accounts(
-        &self,
-        presents: &[String],
-        users: Vec<Document>,
-    ) -> Result<Accounts, Failure> {
+    async fn accounts(&self, presents: &[String], users: Vec<Document>) -> Result<Accounts, Failure> {
         let mut known = Vec::new();
         for env in presents.iter().rev() {
             let present = &scope(env);
@@ -209,8 +186,7 @@ impl Reconciliation<'_> {
             let removed = known.iter().find_map(|(_, removed)| removed.get(&uid));
             let had_openid = |removed: &Document| {
                 let owners = removed.get_array("owners");
-                owners
-                    .is_ok_and(|owners| owners.iter().any(|one| Some(one) == record.get("openid")))
+                owners.is_ok_and(|owners| owners.iter().any(|one| Some(one) == record.get("openid")))
             };
             let fate = match (existing, removed) {
                 // The WeChat account of a user who is kept for a ban may have stayed with a restored one.
@@ -221,22 +197,14 @@ impl Reconciliation<'_> {
                 (None, Some(_)) => Fate::Unlinked,
                 (None, None) => Fate::Unknown,
             };
-            let account = Account {
-                record,
-                fate,
-                is_changed: is_unlinked,
-            };
+            let account = Account { record, fate, is_changed: is_unlinked };
             accounts.insert(uid, account);
         }
         Ok(accounts)
     }
 
     /// Moves the documents of the users who have given up their openid to the uid.
-    async fn leave_openids(
-        &self,
-        accounts: &mut Accounts,
-        claimed: &BTreeSet<String>,
-    ) -> Result<(), Failure> {
+    async fn leave_openids(&self, accounts: &mut Accounts, claimed: &BTreeSet<String>) -> Result<(), Failure> {
         // The documents of users who share an openid cannot be told apart, so they stay with the one who keeps it.
         let kept: BTreeSet<String> = accounts
             .values()
@@ -297,8 +265,7 @@ impl Reconciliation<'_> {
         // A move may have been unfinished at the restored moment. Only a whole restore has the records that tell.
         let mut moves = Moves::new();
         for (uid, account) in accounts.iter() {
-            let began_with_openid = text(&account.record, "created_from")
-                == LoginType::Wechat.as_str()
+            let began_with_openid = text(&account.record, "created_from") == LoginType::Wechat.as_str()
                 && !account.record.contains_key("former_openid");
             if let Fate::Exists(Some(openid)) = &account.fate
                 && !began_with_openid
@@ -307,18 +274,9 @@ impl Reconciliation<'_> {
             }
         }
         if self.is_whole {
-            let ids: Vec<Bson> = moves
-                .keys()
-                .map(|uid| Bson::String(format!("{MOVE_PREFIX}{uid}")))
-                .collect();
-            let unfinished = self
-                .find_all(&self.area.scope, IDENTITIES, "_id", ids)
-                .await?;
-            moves.retain(|uid, _| {
-                unfinished
-                    .iter()
-                    .any(|one| text(one, "uid") == uid.as_str())
-            });
+            let ids: Vec<Bson> = moves.keys().map(|uid| Bson::String(format!("{MOVE_PREFIX}{uid}"))).collect();
+            let unfinished = self.find_all(&self.area.scope, IDENTITIES, "_id", ids).await?;
+            moves.retain(|uid, _| unfinished.iter().any(|one| text(one, "uid") == uid.as_str()));
         }
         self.move_in_area(&moves).await.map(drop)
     }
@@ -328,19 +286,13 @@ impl Reconciliation<'_> {
             return Ok(0);
         }
         // Fails if another restore has taken over the area.
-        self.cluster
-            .write(self.area, None, vec![self.area.claim()])
-            .await?;
+        self.cluster.write(self.area, None, vec![self.area.claim()]).await?;
         let store = self.cluster.documents();
         Box::pin(move_documents(&store, &self.area.scope, moves)).await
     }
 
     /// Writes `writes` and then the changed users. Their restored sessions get the same `_openid`.
-    async fn record_changes(
-        &self,
-        accounts: &mut Accounts,
-        mut writes: Vec<WrittenDocument>,
-    ) -> Result<(), Failure> {
+    async fn record_changes(&self, accounts: &mut Accounts, mut writes: Vec<WrittenDocument>) -> Result<(), Failure> {
         let (store, collection) = (self.cluster.documents(), self.area.users(self.is_whole));
         for (uid, account) in accounts.iter_mut() {
             if !std::mem::take(&mut account.is_changed) {

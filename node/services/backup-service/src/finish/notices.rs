@@ -9,9 +9,7 @@ use yunbase_backup::Restore;
 use yunbase_base::call::{Failure, KeyDirectory as _};
 use yunbase_base::clock::now_ms;
 use yunbase_base::cluster::lifecycle::OpenRestore;
-use yunbase_base::state::notices::{
-    ABANDONED_MS, Change, MARKER_PREFIX, NOTICES, PARTLY_UNDONE, hold, void_attempts,
-};
+use yunbase_base::state::notices::{ABANDONED_MS, Change, MARKER_PREFIX, NOTICES, PARTLY_UNDONE, hold, void_attempts};
 use yunbase_base::system_store::{Scope, or_empty, raw};
 use yunbase_docdb_core::op::{Op, UpdateOp};
 
@@ -42,11 +40,7 @@ fn explain(mut selection: Document, is_whole: bool, is_later_order: bool) -> Cha
 }
 
 impl LocalCluster {
-    pub(super) async fn hold_listed_notices(
-        &self,
-        area: &Area,
-        is_whole: bool,
-    ) -> Result<(), Failure> {
+    pub(super) async fn hold_listed_notices(&self, area: &Area, is_whole: bool) -> Result<(), Failure> {
         let store = self.documents();
         for number in 0_u64.. {
             let id = format!("{MARKER_PREFIX}{number}");
@@ -71,17 +65,12 @@ impl LocalCluster {
     }
 
     /// Voids running attempts first, so that none finishes unseen between the two updates.
-    pub(super) async fn hold_concurrent_notices(
-        &self,
-        open: &OpenRestore,
-        is_whole: bool,
-    ) -> Result<(), Failure> {
+    pub(super) async fn hold_concurrent_notices(&self, open: &OpenRestore, is_whole: bool) -> Result<(), Failure> {
         if open.creates_environment {
             return Ok(());
         }
         let (present, until_ms) = (scope(&open.env), now_ms() + MARGIN_MS);
-        self.change_notices(&present, &void_attempts(until_ms))
-            .await?;
+        self.change_notices(&present, &void_attempts(until_ms)).await?;
         let [from, until] = [open.began_at_ms, until_ms].map(DateTime::from_millis);
         let period = doc! { "$gte": from, "$lte": until };
         self.mark_payments(&present, &period).await?;
@@ -104,12 +93,7 @@ impl LocalCluster {
     ) -> Result<(), Failure> {
         let op = Op::Update {
             collection: collection.to_owned(),
-            update: UpdateOp {
-                filter: raw(filter)?,
-                update: raw(update)?,
-                multi: true,
-                ..UpdateOp::default()
-            },
+            update: UpdateOp { filter: raw(filter)?, update: raw(update)?, multi: true, ..UpdateOp::default() },
         };
         or_empty(self.documents().run(scope, op).await.map(drop))
     }

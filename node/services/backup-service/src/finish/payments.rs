@@ -41,11 +41,7 @@ impl LocalCluster {
     }
 
     /// Marks the orders and refunds whose time meets the condition `period`.
-    pub(super) async fn mark_payments(
-        &self,
-        scope: &Scope,
-        period: &Document,
-    ) -> Result<(), Failure> {
+    pub(super) async fn mark_payments(&self, scope: &Scope, period: &Document) -> Result<(), Failure> {
         let orders = (
             doc! {
                 "placed_at": period,

@@ -23,13 +23,7 @@ use crate::LocalCluster;
 use crate::health::Findings;
 use crate::schedule::Schedule;
 
-#[allow(
-    unreachable_pub,
-    unused_qualifications,
-    clippy::all,
-    clippy::pedantic,
-    reason = "generated code"
-)]
+#[allow(unreachable_pub, unused_qualifications, clippy::all, clippy::pedantic, reason = "generated code")]
 mod proto {
     tonic::include_proto!("yunbase.peer.v1");
 }
@@ -63,17 +57,8 @@ impl FolderPeers {
         origin: &Origin,
         request: &RunRestoreRequest,
     ) -> Result<RunRestoreResponse, Status> {
-        let Origin {
-            by,
-            from,
-            request_id,
-        } = origin.clone();
-        let request = ForwardedRestore {
-            request: request.encode_to_vec(),
-            by,
-            from,
-            request_id,
-        };
+        let Origin { by, from, request_id } = origin.clone();
+        let request = ForwardedRestore { request: request.encode_to_vec(), by, from, request_id };
         let send = |mut client: Client| async move { client.restore(request).await };
         RunRestoreResponse::decode(&*self.call(node, send).await?).map_err(malformed)
     }
@@ -93,8 +78,7 @@ impl FolderPeers {
             .connect_timeout(SILENCE_MAX)
             .http2_keep_alive_interval(SILENCE_MAX)
             .keep_alive_timeout(SILENCE_MAX);
-        let client = Client::new(lanes::bulk_channel(&endpoint))
-            .max_decoding_message_size(MESSAGE_BYTES_MAX);
+        let client = Client::new(lanes::bulk_channel(&endpoint)).max_decoding_message_size(MESSAGE_BYTES_MAX);
         match tokio::time::timeout(REQUEST_TIMEOUT, send(client)).await {
             Ok(Ok(response)) => Ok(response.into_inner().content),
             // Only an error of the transport has a source.
@@ -107,18 +91,13 @@ impl FolderPeers {
 type Client = BackupFolderClient<Channel>;
 
 fn malformed(error: impl std::fmt::Display) -> Status {
-    Status::internal(format!(
-        "a message between nodes about the backup folder is malformed: {error}"
-    ))
+    Status::internal(format!("a message between nodes about the backup folder is malformed: {error}"))
 }
 
 /// Adds the service to the routes of the peer port. It admits only members.
 pub fn serve_peers(routes: Routes, cluster: Arc<LocalCluster>, audit: Arc<Audit>) -> Routes {
     let members = PeerAuth::new(cluster.map.clone());
-    routes.add_service(BackupFolderServer::with_interceptor(
-        Service { cluster, audit },
-        members,
-    ))
+    routes.add_service(BackupFolderServer::with_interceptor(Service { cluster, audit }, members))
 }
 
 struct Service {
@@ -145,30 +124,15 @@ impl BackupFolder for Service {
 
     async fn diagnose(&self, _: Request<Encoded>) -> Result<Response<Encoded>, Status> {
         let (repository, schedule) = self.open().await?;
-        let findings = self
-            .cluster
-            .diagnose_contents(&repository, &schedule)
-            .await?;
+        let findings = self.cluster.diagnose_contents(&repository, &schedule).await?;
         let content = serde_json::to_vec(&findings).map_err(malformed)?;
         Ok(Response::new(Encoded { content }))
     }
 
-    async fn restore(
-        &self,
-        request: Request<ForwardedRestore>,
-    ) -> Result<Response<Encoded>, Status> {
-        let ForwardedRestore {
-            request,
-            by,
-            from,
-            request_id,
-        } = request.into_inner();
+    async fn restore(&self, request: Request<ForwardedRestore>) -> Result<Response<Encoded>, Status> {
+        let ForwardedRestore { request, by, from, request_id } = request.into_inner();
         let request = RunRestoreRequest::decode(&*request).map_err(malformed)?;
-        let origin = Origin {
-            by,
-            from,
-            request_id,
-        };
+        let origin = Origin { by, from, request_id };
         let (repository, _) = self.open().await?;
         let audit = |act| self.audit.record(CLUSTER_ENV, &origin, act, OK);
         let started = self.cluster.start_restore(&repository, &request, audit);

@@ -50,22 +50,17 @@ impl Copier {
     /// Copies a collection in the format `version`.
     pub(super) async fn collection(&self, name: &str, version: u32) -> Result<Vec<Page>> {
         let mut cutter = Cutter::default();
-        let reads = self
-            .cluster
-            .documents(&self.env, name)
-            .map_ok(move |mut documents| {
-                if version >= OUTPUT_VERSION {
-                    for one in &mut documents {
-                        discard_numbered(name, one);
-                    }
+        let reads = self.cluster.documents(&self.env, name).map_ok(move |mut documents| {
+            if version >= OUTPUT_VERSION {
+                for one in &mut documents {
+                    discard_numbered(name, one);
                 }
-                (documents, false)
-            });
+            }
+            (documents, false)
+        });
         let reads = reads.chain(stream::iter([Ok((Vec::new(), true))]));
         let pages = reads
-            .map_ok(move |(documents, is_last)| {
-                stream::iter(cutter.cut(documents, is_last)).map(Ok)
-            })
+            .map_ok(move |(documents, is_last)| stream::iter(cutter.cut(documents, is_last)).map(Ok))
             .try_flatten()
             .boxed();
         // In tasks, so that the next read proceeds while they are hashed and encrypted.
@@ -73,16 +68,9 @@ impl Copier {
         let stored = pages.map_ok(move |page| {
             let place = places.advance(&page);
             let task = tokio::spawn(self.clone().page(place, page));
-            async {
-                task.await
-                    .map_err(|error| tonic::Status::internal(error.to_string()))?
-            }
+            async { task.await.map_err(|error| tonic::Status::internal(error.to_string()))? }
         });
-        stored
-            .try_buffered(PAGES_AT_ONCE)
-            .boxed()
-            .try_collect()
-            .await
+        stored.try_buffered(PAGES_AT_ONCE).boxed().try_collect().await
     }
 
     async fn page(self, place: u64, documents: Vec<BackupDocument>) -> Result<Page> {
@@ -93,15 +81,10 @@ impl Copier {
             documents: items.len() as u64,
             has_contents: items.iter().any(|item| !item.contents.is_empty()),
             damaged_files: items.iter().filter(|item| item.is_damaged()).count() as u64,
-            layout: Layout {
-                place,
-                patched: None,
-            },
+            layout: Layout { place, patched: None },
         };
         let (earlier, content) = (&self.earlier, (&items[..], record.len()));
-        let patched = earlier
-            .patch(&self.repository, &self.env, &page, content)
-            .await?;
+        let patched = earlier.patch(&self.repository, &self.env, &page, content).await?;
         drop(items);
         page.layout.patched = patched;
         if patched.is_none() {
@@ -122,9 +105,7 @@ impl Copier {
         if self.has(id).await? {
             return Ok(());
         }
-        self.repository
-            .put(&object_path(&self.env, id), record)
-            .await
+        self.repository.put(&object_path(&self.env, id), record).await
     }
 
     /// Stores an encoded record under the hash of its content.
@@ -183,11 +164,7 @@ impl Content {
     /// The name of an extent in `repository`.
     pub(crate) fn of(repository: &Repository, extent: &Extent) -> Self {
         let kind = if extent.is_list { "list" } else { "chunks" };
-        Self {
-            id: repository.id(kind, &extent.pieces),
-            blocks: extent.blocks,
-            is_lost: false,
-        }
+        Self { id: repository.id(kind, &extent.pieces), blocks: extent.blocks, is_lost: false }
     }
 }
 
@@ -227,10 +204,7 @@ struct Places {
 impl Places {
     fn new(collection: &str) -> Self {
         let collection = short_hash(collection.as_bytes());
-        Self {
-            collection,
-            place: collection,
-        }
+        Self { collection, place: collection }
     }
 
     /// The place of `page`, which follows that of the previous call.
@@ -247,9 +221,7 @@ impl Places {
 }
 
 fn ends_page(document: &[u8]) -> bool {
-    let id = RawDocument::from_bytes(document)
-        .ok()
-        .and_then(crate::restore::wrapped_id);
+    let id = RawDocument::from_bytes(document).ok().and_then(crate::restore::wrapped_id);
     id.is_some_and(|id| {
         let [a, b, ..] = *blake3::hash(id.as_bytes()).as_bytes();
         u16::from_le_bytes([a, b]).is_multiple_of(PAGE_DOCUMENTS_AVERAGE)

@@ -33,7 +33,7 @@ impl Listing {
             };
             ids.push(id);
             let of_size = &mut oldest[usize::from(file.size >= LARGE_BYTES)];
-            if (of_size.as_ref()).is_none_or(|other| file.last_modified < other.last_modified) {
+            if of_size.as_ref().is_none_or(|other| file.last_modified < other.last_modified) {
                 *of_size = Some(file);
             }
         }

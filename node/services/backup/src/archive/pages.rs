@@ -47,15 +47,8 @@ pub(super) struct Earlier {
 
 impl Earlier {
     /// Without a `previous` backup that can be read, all pages are stored whole.
-    pub(super) async fn read(
-        cluster: &Retrying,
-        listing: Listing,
-        previous: Option<&Chain>,
-    ) -> Result<Self> {
-        let mut earlier = Self {
-            listing,
-            ..Self::default()
-        };
+    pub(super) async fn read(cluster: &Retrying, listing: Listing, previous: Option<&Chain>) -> Result<Self> {
+        let mut earlier = Self { listing, ..Self::default() };
         let Some(previous) = previous else {
             return Ok(earlier);
         };
@@ -81,8 +74,7 @@ impl Earlier {
             return Ok(None);
         };
         let is_usable = old.objects().all(|id| self.listing.contains(&id))
-            && (old.layout.patched)
-                .is_none_or(|one| (0..=*PATCHED_MS.end()).contains(&(one.expires_ms - now_ms())));
+            && old.layout.patched.is_none_or(|one| (0..=*PATCHED_MS.end()).contains(&(one.expires_ms - now_ms())));
         if !is_usable || bytes < PAGE_BYTES_MIN || self.listing.contains(&page.id) {
             return Ok(None);
         }
@@ -119,9 +111,7 @@ impl Earlier {
                 return Ok(None);
             };
             let second = encode(&diff(&middle, items));
-            if second.len() * FIRST_TO_SECOND_MIN <= first_bytes
-                && !self.hides_erased(&middle, items)
-            {
+            if second.len() * FIRST_TO_SECOND_MIN <= first_bytes && !self.hides_erased(&middle, items) {
                 (kept, record) = (Some(first), second);
             }
         }
@@ -161,10 +151,7 @@ mod tests {
     fn order(number: usize, owner: &str) -> Item {
         let text = "x".repeat(650);
         let document = rawdoc! { "_id": number as i64, "_openid": owner, "text": text };
-        Item {
-            document: document.into_bytes().into(),
-            contents: Vec::new(),
-        }
+        Item { document: document.into_bytes().into(), contents: Vec::new() }
     }
 
     fn orders(count: usize) -> Vec<Item> {

@@ -20,11 +20,7 @@ use crate::restore::Restore;
 
 const BLOCKS_AT_ONCE: usize = 4;
 
-pub(super) async fn run(
-    restore: &Restore,
-    mut written: Written<'_>,
-    result: &mut DrillResult,
-) -> Result<()> {
+pub(super) async fn run(restore: &Restore, mut written: Written<'_>, result: &mut DrillResult) -> Result<()> {
     let work = Box::pin(compare(restore, written.is_complete(), result));
     let unlike_live = written.during(work).await?;
     if !written.is_complete() {
@@ -53,13 +49,8 @@ async fn compare(
     let restored = restore.cluster.collections(&area).await?;
     let mut expected = expected::collections(restore).await?;
     for (name, collection) in &expected {
-        if restored
-            .get(name)
-            .is_none_or(|found| !defines(found.as_bytes(), &collection.definition))
-        {
-            result.problems.push(format!(
-                "the copy lacks `{name}`, or its indexes, rules or schema"
-            ));
+        if restored.get(name).is_none_or(|found| !defines(found.as_bytes(), &collection.definition)) {
+            result.problems.push(format!("the copy lacks `{name}`, or its indexes, rules or schema"));
         }
     }
     if with_live {
@@ -74,7 +65,9 @@ async fn compare(
         result.documents += copy.documents;
         if !copy.differences(&backup).is_empty() {
             let (copied, stored) = (copy.documents, backup.documents);
-            result.problems.push(format!("the {copied} documents of `{name}` in the copy differ from the {stored} in the backup"));
+            result
+                .problems
+                .push(format!("the {copied} documents of `{name}` in the copy differ from the {stored} in the backup"));
         }
         if with_live && !call_output::COLLECTIONS.contains(&name.as_str()) {
             let live = read(restore, (&chain.env, &name), None).await?;
@@ -90,8 +83,7 @@ fn defines(found: &[u8], expected: &[u8]) -> bool {
     let found = operations(found).unwrap_or_default();
     // The management command restores automatic indexes. They change no answer, and a restore may omit them.
     expected.is_empty()
-        || operations(expected)
-            .is_some_and(|all| (all.iter()).all(|op| Management::is_in(op) || found.contains(op)))
+        || operations(expected).is_some_and(|all| all.iter().all(|op| Management::is_in(op) || found.contains(op)))
 }
 
 /// Reads a collection from the cluster. With `result`, also compares the content that it references with the repository's.
@@ -111,8 +103,7 @@ async fn read(
             }
         }
         let Some(result) = &mut result else { continue };
-        let compared =
-            stream::iter(blocks).map(|(extent, block)| equal_bytes(restore, extent, block));
+        let compared = stream::iter(blocks).map(|(extent, block)| equal_bytes(restore, extent, block));
         let mut compared = compared.buffer_unordered(BLOCKS_AT_ONCE).boxed();
         while let Some(bytes) = compared.try_next().await? {
             result.content_bytes += bytes.unwrap_or(0);
@@ -120,9 +111,9 @@ async fn read(
         }
     }
     if let Some(result) = result.filter(|_| different > 0) {
-        result.problems.push(format!(
-            "{different} blocks of content in `{collection}` differ between the copy and the backup"
-        ));
+        result
+            .problems
+            .push(format!("{different} blocks of content in `{collection}` differ between the copy and the backup"));
     }
     Ok(all)
 }
@@ -130,23 +121,14 @@ async fn read(
 /// The size of a block, or 0 if it is not in the sample; `None` if the cluster's differs from the one that was downloaded.
 async fn equal_bytes(restore: &Restore, extent: Extent, block: u32) -> Result<Option<u64>> {
     let content = Content::of(&restore.chain.repository, &extent);
-    let hash_of = |block: u32| {
-        restore
-            .blocks
-            .sample
-            .as_ref()?
-            .hash_of(&content.block(block))
-    };
+    let hash_of = |block: u32| restore.blocks.sample.as_ref()?.hash_of(&content.block(block));
     let Some(stored) = hash_of(block) else {
         return Ok(Some(0));
     };
     // The first block has the list, without which the cluster finds no chunk.
     let may_lack_list = extent.is_list && hash_of(0).is_none();
     let extent = Some(extent);
-    let read = restore
-        .cluster
-        .read_block(ReadBlockRequest { extent, block })
-        .await?;
+    let read = restore.cluster.read_block(ReadBlockRequest { extent, block }).await?;
     if read.is_lost && may_lack_list {
         return Ok(Some(0));
     }

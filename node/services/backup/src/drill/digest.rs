@@ -20,9 +20,7 @@ pub(super) fn hash(bytes: &[u8]) -> Hash {
 
 /// The hash of an `_id` that is given as `{"": _id}`.
 pub(super) fn of_id(wrapped: &[u8]) -> Hash {
-    let key = RawDocument::from_bytes(wrapped)
-        .ok()
-        .and_then(|id| id_key(id).ok());
+    let key = RawDocument::from_bytes(wrapped).ok().and_then(|id| id_key(id).ok());
     hash(&key.unwrap_or_default())
 }
 
@@ -48,9 +46,7 @@ impl Digest {
     /// The buckets in which the two collections differ.
     pub(super) fn differences(&self, other: &Self) -> HashSet<Bucket> {
         let all = self.sums.keys().chain(other.sums.keys());
-        all.filter(|bucket| self.sums.get(bucket) != other.sums.get(bucket))
-            .copied()
-            .collect()
+        all.filter(|bucket| self.sums.get(bucket) != other.sums.get(bucket)).copied().collect()
     }
 }
 

@@ -24,22 +24,16 @@ pub(super) async fn collections(restore: &Restore) -> Result<BTreeMap<String, Ex
     let mut all = BTreeMap::<String, Expected>::new();
     for copied in &restore.base {
         let collection = all.entry(copied.name.clone()).or_default();
-        (collection.definition, collection.pages) =
-            (copied.definition.to_vec(), copied.pages.clone());
+        (collection.definition, collection.pages) = (copied.definition.to_vec(), copied.pages.clone());
     }
     let mut segments = restore.chain.read(restore.links.clone());
     while let Some(events) = segments.try_next().await? {
-        for event in events
-            .into_iter()
-            .filter(|event| event.position <= restore.end)
-        {
+        for event in events.into_iter().filter(|event| event.position <= restore.end) {
             let mut name = event.collection;
             let mut collection = all.remove(&name).unwrap_or_default();
             match event.kind {
                 Kind::Put(Item { document, .. }) => {
-                    collection
-                        .changed
-                        .insert(digest::id_of(&document), Some(digest::hash(&document)));
+                    collection.changed.insert(digest::id_of(&document), Some(digest::hash(&document)));
                 }
                 Kind::Remove(id) => {
                     collection.changed.insert(digest::of_id(&id), None);

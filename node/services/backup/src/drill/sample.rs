@@ -30,9 +30,7 @@ pub(crate) struct Sample {
 }
 
 pub(crate) fn hash_of_chunks<'a>(chunks: impl Iterator<Item = &'a [u8]>) -> Hash {
-    let hashes: Vec<u8> = chunks
-        .flat_map(|chunk| digest::hash(chunk).to_le_bytes())
-        .collect();
+    let hashes: Vec<u8> = chunks.flat_map(|chunk| digest::hash(chunk).to_le_bytes()).collect();
     digest::hash(&hashes)
 }
 
@@ -44,9 +42,7 @@ impl Sample {
         Self {
             sizes,
             bytes_max,
-            chance: (bytes_max as f64 / all.max(1) as f64)
-                .min(by_count)
-                .min(1.0),
+            chance: (bytes_max as f64 / all.max(1) as f64).min(by_count).min(1.0),
             state: Mutex::default(),
         }
     }
@@ -66,8 +62,7 @@ impl Sample {
             state.pending_blocks += u64::from(is_pending);
             return !is_pending;
         };
-        let is_taken =
-            state.taken_bytes + bytes <= self.bytes_max && rand::random_bool(self.chance);
+        let is_taken = state.taken_bytes + bytes <= self.bytes_max && rand::random_bool(self.chance);
         match is_taken {
             true => state.taken_bytes += bytes,
             false => state.listed_bytes += bytes,

@@ -45,8 +45,8 @@ impl DrillTiming {
     /// Whether the drill should begin now.
     pub fn is_due(&self, now_ms: i64) -> bool {
         let night = self.night(self.due_ms(now_ms), now_ms);
-        let awaits_backup = self.full_due_ms <= now_ms
-            && night.is_some_and(|at| now_ms - at.last_ms(now_ms) < BACKUP_WAIT_MS);
+        let awaits_backup =
+            self.full_due_ms <= now_ms && night.is_some_and(|at| now_ms - at.last_ms(now_ms) < BACKUP_WAIT_MS);
         self.next_ms(now_ms) == now_ms && !awaits_backup
     }
 
@@ -63,9 +63,7 @@ impl DrillTiming {
             return now_ms;
         }
         let pause_ms = match self.failures.checked_sub(1) {
-            Some(repeats) => RETRY_MS
-                .saturating_mul(RETRY_FACTOR.saturating_pow(repeats))
-                .min(self.every_ms),
+            Some(repeats) => RETRY_MS.saturating_mul(RETRY_FACTOR.saturating_pow(repeats)).min(self.every_ms),
             None => self.every_ms,
         };
         match self.full_at {
@@ -144,10 +142,7 @@ mod tests {
         let mut timing = weekly();
         timing.ended_at_ms = time(0, 3);
         let nights = [(0, 4), (1, 3), (2, 3), (4, 3), (11, 3), (18, 3)];
-        assert_eq!(
-            retries::<6>(timing),
-            nights.map(|(day, hour)| time(day, hour))
-        );
+        assert_eq!(retries::<6>(timing), nights.map(|(day, hour)| time(day, hour)));
         timing.full_at = None;
         let hours = [1, 5, 21, 85, 253];
         assert_eq!(retries::<5>(timing), hours.map(|hour| time(0, 3 + hour)));

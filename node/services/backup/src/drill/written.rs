@@ -35,12 +35,7 @@ impl<'a> Written<'a> {
             Relation::Present(_) => Some(restore.end),
             _ => None,
         };
-        Ok(Self {
-            restore,
-            after,
-            buckets: HashMap::new(),
-            replaced: HashSet::new(),
-        })
+        Ok(Self { restore, after, buckets: HashMap::new(), replaced: HashSet::new() })
     }
 
     /// Whether all writes are known, so that the live environment can be compared.

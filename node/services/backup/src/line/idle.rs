@@ -19,11 +19,7 @@ pub(super) struct IdleDetector {
 
 impl IdleDetector {
     pub(super) fn new() -> Self {
-        Self {
-            window_began: Instant::now(),
-            bytes_before_window: 0,
-            busy_until: Instant::now() + IDLE_AFTER,
-        }
+        Self { window_began: Instant::now(), bytes_before_window: 0, busy_until: Instant::now() + IDLE_AFTER }
     }
 
     /// Takes a sample. It is cheap enough for every slice, so an upload gives way at once.

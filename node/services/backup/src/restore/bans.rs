@@ -44,10 +44,7 @@ pub fn records_of_ban(
             }
         }
     }
-    if records
-        .iter()
-        .any(|(collection, _)| *collection == IDENTITIES)
-    {
+    if records.iter().any(|(collection, _)| *collection == IDENTITIES) {
         kept.insert(KEPT_BY, plan);
         kept.remove("username");
         // Restored documents under the openid may be another's, so the user takes it at the next sign-in, as after a link.
@@ -77,18 +74,9 @@ mod tests {
         let expected = [
             (USERS, doc! { "_id": "old", "disabled": true }),
             (IDENTITIES, identities[1].clone()),
-            (
-                USERS,
-                doc! { "_id": "new", "disabled": true, KEPT_BY: "plan" },
-            ),
+            (USERS, doc! { "_id": "new", "disabled": true, KEPT_BY: "plan" }),
         ];
-        assert_eq!(
-            records_of_ban(&banned, &identities, &returning, "plan"),
-            expected
-        );
-        assert_eq!(
-            records_of_ban(&banned, &identities[..1], &returning, "plan"),
-            expected[..1]
-        );
+        assert_eq!(records_of_ban(&banned, &identities, &returning, "plan"), expected);
+        assert_eq!(records_of_ban(&banned, &identities[..1], &returning, "plan"), expected[..1]);
     }
 }

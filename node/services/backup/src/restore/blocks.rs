@@ -36,11 +36,7 @@ pub(crate) struct Blocks {
 
 impl Blocks {
     pub(super) async fn of(chain: &Chain) -> Result<Self> {
-        Ok(Self {
-            awaited: backlog::awaited(chain).await?,
-            left_out: Mutex::default(),
-            sample: None,
-        })
+        Ok(Self { awaited: backlog::awaited(chain).await?, left_out: Mutex::default(), sample: None })
     }
 
     fn left_out(&self) -> MutexGuard<'_, BTreeSet<(String, Bytes)>> {
@@ -76,9 +72,7 @@ impl Blocks {
         }
         if left_out.len() > NAMED_MAX {
             let more = left_out.len() - NAMED_MAX;
-            described.push(format!(
-                "the content of {more} more files had not reached the repository"
-            ));
+            described.push(format!("the content of {more} more files had not reached the repository"));
         }
         described
     }
@@ -86,10 +80,7 @@ impl Blocks {
 
 impl Loader<'_> {
     /// Loads the awaited blocks of `writes`, and drops the writes that lack one.
-    pub(super) async fn arrived<'w>(
-        &self,
-        writes: Vec<(&'w str, Kind)>,
-    ) -> Result<Vec<(&'w str, Kind)>> {
+    pub(super) async fn arrived<'w>(&self, writes: Vec<(&'w str, Kind)>) -> Result<Vec<(&'w str, Kind)>> {
         if self.blocks.awaited.is_empty() || self.blocks.sample.is_some() {
             return Ok(writes);
         }
@@ -135,9 +126,7 @@ impl Loader<'_> {
                     read.chunks
                 }
             };
-            self.cluster
-                .write_chunks(WriteChunksRequest { chunks })
-                .await?;
+            self.cluster.write_chunks(WriteChunksRequest { chunks }).await?;
         }
         Ok(true)
     }
@@ -145,10 +134,7 @@ impl Loader<'_> {
     async fn read_block(&self, id: Id) -> Result<Vec<Bytes>> {
         let path = object_path(&self.chain.env, &id);
         let chunks: Vec<ByteBuf> = self.chain.repository.get(&path).await?;
-        Ok(chunks
-            .into_iter()
-            .map(|one| one.into_vec().into())
-            .collect())
+        Ok(chunks.into_iter().map(|one| one.into_vec().into()).collect())
     }
 
     /// Loads a block. Returns `false` if a drill leaves it out.
@@ -165,9 +151,7 @@ impl Loader<'_> {
         if let Some(sample) = sample {
             sample.record(id, hash_of_chunks(chunks.iter().map(|chunk| &chunk[..])));
         }
-        self.cluster
-            .write_chunks(WriteChunksRequest { chunks })
-            .await?;
+        self.cluster.write_chunks(WriteChunksRequest { chunks }).await?;
         Ok(true)
     }
 }

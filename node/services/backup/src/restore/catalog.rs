@@ -39,10 +39,7 @@ impl Tracked {
                 && lacks("multikey")
                 && (lacks("unique") || self.changes == 0)
         };
-        let all = RawDocument::from_bytes(&self.definition)
-            .ok()?
-            .get_array("indexes")
-            .ok()?;
+        let all = RawDocument::from_bytes(&self.definition).ok()?.get_array("indexes").ok()?;
         let all = all.into_iter().map_while(|index| index.ok()?.as_document());
         let mut early = RawArrayBuf::new();
         all.take_while(is_safe).for_each(|index| early.push(index));
@@ -68,10 +65,7 @@ impl Catalog {
             };
             (collection.name.clone(), tracked)
         });
-        Self {
-            by_name: tracked.collect(),
-            next_number: base.len(),
-        }
+        Self { by_name: tracked.collect(), next_number: base.len() }
     }
 
     fn create(&mut self, name: &str) {
@@ -91,8 +85,7 @@ impl Catalog {
     pub(super) fn apply(&mut self, event: &Event) -> Option<usize> {
         let name = &event.collection;
         // A damaged segment that was skipped may have created it.
-        if matches!(event.kind, Kind::Put(_) | Kind::Define(_)) && !self.by_name.contains_key(name)
-        {
+        if matches!(event.kind, Kind::Put(_) | Kind::Define(_)) && !self.by_name.contains_key(name) {
             self.create(name);
         }
         match &event.kind {
@@ -142,21 +135,9 @@ mod tests {
             index.extend(second);
             let definition = doc! { "indexes": [&plain, &index, &plain] };
             let definition = ByteBuf::from(definition.to_vec().unwrap());
-            let tracked = Tracked {
-                number: 0,
-                definition,
-                documents: 1,
-                changes,
-                added_bytes: 0,
-                is_redefined,
-            };
-            let count =
-                |early: RawDocumentBuf| early.get_array("indexes").unwrap().into_iter().count();
-            assert_eq!(
-                tracked.early_definition().map_or(0, count),
-                expected,
-                "{index}"
-            );
+            let tracked = Tracked { number: 0, definition, documents: 1, changes, added_bytes: 0, is_redefined };
+            let count = |early: RawDocumentBuf| early.get_array("indexes").unwrap().into_iter().count();
+            assert_eq!(tracked.early_definition().map_or(0, count), expected, "{index}");
         }
     }
 }

@@ -43,22 +43,15 @@ pub(super) async fn choose(
     (env, at_ms): (&str, Option<i64>),
     request: &RunRestoreRequest,
 ) -> Result<Choice> {
-    let Inventory {
-        mut chains, broken, ..
-    } = Inventory::read(repository, env).await?;
+    let Inventory { mut chains, broken, .. } = Inventory::read(repository, env).await?;
     for broken in broken.iter().filter(|_| request.skips_damaged) {
         chains.extend(Chain::salvage(repository, env, &broken.id).await?);
     }
-    let mut damaged: Vec<_> = broken
-        .into_iter()
-        .map(|one| (one.id, one.problem))
-        .collect();
+    let mut damaged: Vec<_> = broken.into_iter().map(|one| (one.id, one.problem)).collect();
     order::sort(&mut chains);
     let has_any = !chains.is_empty();
     let matches = |wanted: &str, id: &str| wanted.is_empty() || wanted == id;
-    chains.retain(|chain| {
-        matches(&request.timeline, &chain.timeline()) && matches(&request.cluster, chain.cluster())
-    });
+    chains.retain(|chain| matches(&request.timeline, &chain.timeline()) && matches(&request.cluster, chain.cluster()));
     if has_any && chains.is_empty() {
         return Err(Error::NotFound(format!(
             "environment `{env}` has no backup in that timeline or from that cluster; `yunbase backup list` shows both"
@@ -76,23 +69,11 @@ pub(super) async fn choose(
         }
     }
     let own_cluster = cluster.history(env, &[]).await?.cluster;
-    let mut candidates = Candidates {
-        env,
-        at_ms,
-        chains,
-        relations,
-        own_cluster,
-    };
+    let mut candidates = Candidates { env, at_ms, chains, relations, own_cluster };
     loop {
-        let best = candidates
-            .best()
-            .ok_or_else(|| candidates.not_found(&damaged))?;
+        let best = candidates.best().ok_or_else(|| candidates.not_found(&damaged))?;
         candidates.check_unambiguous(best)?;
-        let Moment {
-            chain,
-            dated_from,
-            is_uncertain,
-        } = match at_ms {
+        let Moment { chain, dated_from, is_uncertain } = match at_ms {
             Some(at_ms) => moment::locate(&candidates.chains, best, at_ms).await?,
             None => Moment::plain(best),
         };
@@ -104,12 +85,7 @@ pub(super) async fn choose(
                     let text = "the server's clock was wrong around that moment, so check the result with --as; without --at, all changes are restored in";
                     notes.extend(note("wrong_clock", text, vec![env.to_owned()]));
                 }
-                return Ok(Choice {
-                    chain,
-                    base,
-                    notes,
-                    dated_from,
-                });
+                return Ok(Choice { chain, base, notes, dated_from });
             }
             Err(error) => damaged.push((chain.id.clone(), error.into_damage()?)),
         }
@@ -121,9 +97,7 @@ pub(super) async fn choose(
 /// environment is written rarely.
 async fn was_idle_until(cluster: &Retrying, chain: &Chain, at_ms: i64) -> Result<bool> {
     let head = &chain.head;
-    let is_continued = chain.lineage.taken_by == TakenBy::Schedule
-        && !head.is_closed
-        && head.whole >= head.archived;
+    let is_continued = chain.lineage.taken_by == TakenBy::Schedule && !head.is_closed && head.whole >= head.archived;
     if !is_continued || !(1..=2 * IDLE_HEAD_MS_MAX).contains(&at_ms.saturating_sub(head.until_ms)) {
         return Ok(false);
     }
@@ -151,10 +125,9 @@ impl Candidates<'_> {
     fn best(&self) -> Option<&Chain> {
         match self.at_ms {
             None => timeline::ends(&self.chains).first().copied(),
-            Some(at_ms) => self
-                .chains
-                .iter()
-                .rfind(|chain| (chain.head.from_ms..=chain.head.until_ms).contains(&at_ms)),
+            Some(at_ms) => {
+                self.chains.iter().rfind(|chain| (chain.head.from_ms..=chain.head.until_ms).contains(&at_ms))
+            }
         }
     }
 
@@ -164,40 +137,29 @@ impl Candidates<'_> {
         if let Some(at_ms) = self.at_ms.filter(|_| !self.chains.is_empty()) {
             let ends = self.chains.iter().map(|chain| chain.head.until_ms);
             let starts = self.chains.iter().map(|chain| chain.head.from_ms);
-            let nearest = [
-                ends.filter(|end| *end < at_ms).max(),
-                starts.filter(|start| *start > at_ms).min(),
-            ];
+            let nearest = [ends.filter(|end| *end < at_ms).max(), starts.filter(|start| *start > at_ms).min()];
             let nearest: Vec<String> = nearest.into_iter().flatten().map(shown).collect();
             let (at, nearest) = (shown(at_ms), nearest.join(" or "));
-            message = format!(
-                "no backup of environment `{env}` contains {at}; the nearest restorable moment is {nearest}"
-            );
+            message =
+                format!("no backup of environment `{env}` contains {at}; the nearest restorable moment is {nearest}");
         }
         if let Some((id, problem)) = damaged.last() {
-            let _ = write!(
-                message,
-                "; backup {id} is damaged: {problem}; --skip-damaged restores what is intact"
-            );
+            let _ = write!(message, "; backup {id} is damaged: {problem}; --skip-damaged restores what is intact");
         }
         Error::NotFound(message)
     }
 
     /// Whether the caller could mean `other` instead of `chosen`.
     fn competes(&self, chosen: &Chain, other: &Chain) -> bool {
-        let (is_present, other_is_present) = (
-            self.relation(chosen).is_present(),
-            self.relation(other).is_present(),
-        );
+        let (is_present, other_is_present) = (self.relation(chosen).is_present(), self.relation(other).is_present());
         let began_later = self.at_ms.is_some_and(|at_ms| other.head.from_ms > at_ms);
-        if other.timeline() == chosen.timeline() || (is_present && other_is_present) || began_later
-        {
+        if other.timeline() == chosen.timeline() || (is_present && other_is_present) || began_later {
             return false;
         }
         let overlaps = other.head.until_ms >= self.at_ms.unwrap_or(chosen.head.from_ms);
         // A server that replaces a lost one has the newest backup, and it is empty.
-        let is_other_cluster = other.cluster() != chosen.cluster()
-            && (self.at_ms.is_none() || other.cluster() == self.own_cluster);
+        let is_other_cluster =
+            other.cluster() != chosen.cluster() && (self.at_ms.is_none() || other.cluster() == self.own_cluster);
         overlaps || other_is_present || is_other_cluster
     }
 
@@ -210,21 +172,15 @@ impl Candidates<'_> {
             self.env
         );
         for end in timeline::ends(&self.chains) {
-            let (timeline, cluster, until) =
-                (end.timeline(), end.cluster(), shown(end.head.until_ms));
+            let (timeline, cluster, until) = (end.timeline(), end.cluster(), shown(end.head.until_ms));
             let remark = match self.relation(end) {
                 Relation::Present(_) => "the history of this cluster",
                 Relation::Unknown => "an earlier state of this cluster",
                 Relation::Diverged => "a clone, or before a rollback",
-                Relation::Foreign if cluster == self.own_cluster => {
-                    "before a recovery or a deletion"
-                }
+                Relation::Foreign if cluster == self.own_cluster => "before a recovery or a deletion",
                 Relation::Foreign => "another cluster",
             };
-            let _ = write!(
-                message,
-                "\n  timeline {timeline} of cluster {cluster}, until {until}: {remark}"
-            );
+            let _ = write!(message, "\n  timeline {timeline} of cluster {cluster}, until {until}: {remark}");
         }
         Err(Error::Unsafe(message))
     }
@@ -238,22 +194,14 @@ impl Candidates<'_> {
             };
             notes.extend(note("damaged_backup", &text, vec![id]));
         }
-        if matches!(
-            self.relation(chosen),
-            Relation::Diverged | Relation::Foreign
-        ) {
+        if matches!(self.relation(chosen), Relation::Diverged | Relation::Foreign) {
             let text = "check the keys, operators and sessions that were revoked, because this cluster does not continue the timeline of the backup";
             notes.extend(note(super::OTHER_HISTORY, text, vec![chosen.timeline()]));
         }
         let others = timeline::ends(&self.chains).into_iter();
-        let others =
-            others.filter(|end| self.at_ms.is_none() && end.timeline() != chosen.timeline());
+        let others = others.filter(|end| self.at_ms.is_none() && end.timeline() != chosen.timeline());
         let text = "other timelines may have writes that this one lacks; --timeline restores them";
-        notes.extend(note(
-            "other_timeline",
-            text,
-            others.map(Chain::timeline).collect(),
-        ));
+        notes.extend(note("other_timeline", text, others.map(Chain::timeline).collect()));
         notes
     }
 }

@@ -47,19 +47,13 @@ fn compare<T: PartialEq>(present: &Settings<T>, restored: &Settings<T>) -> Vec<R
             }
             (Some(_), Some(then)) => ("changed", then.detail.clone()),
             (Some(now), None) => ("removed", now.detail.clone()),
-            (None, then) => (
-                "added",
-                then.map(|one| one.detail.clone()).unwrap_or_default(),
-            ),
+            (None, then) => ("added", then.map(|one| one.detail.clone()).unwrap_or_default()),
         };
         let (sort, name) = key;
-        found
-            .entry((*sort, change))
-            .or_default()
-            .push(match detail.is_empty() {
-                true => name.clone(),
-                false => format!("{name} ({detail})"),
-            });
+        found.entry((*sort, change)).or_default().push(match detail.is_empty() {
+            true => name.clone(),
+            false => format!("{name} ({detail})"),
+        });
     }
     let notes = found.into_iter().filter_map(|((sort, change), names)| {
         let text = format!("these {} are {change}", sort.replace('_', " "));
@@ -100,9 +94,7 @@ pub(super) fn of_definitions(
         definition.get_document("access").ok()
     }
     let (mut before, mut after, mut other_rules) = (Settings::new(), Settings::new(), Vec::new());
-    let dropped = present
-        .keys()
-        .filter(|name| is_whole && !restored.contains_key(*name));
+    let dropped = present.keys().filter(|name| is_whole && !restored.contains_key(*name));
     for name in restored.keys().chain(dropped) {
         let now = present.get(name).map(|one| one.as_bytes());
         let then = restored.get(name).map(|one| one.definition.as_slice());
@@ -136,12 +128,7 @@ fn add_record(settings: &mut Settings<Bson>, collection: &'static str, bytes: &[
         other => other.map(Bson::to_string).unwrap_or_default(),
     };
     let field = |name: &str| record.get(name).cloned().unwrap_or(Bson::Null);
-    let version = |name: &str| {
-        (
-            field(name),
-            format!("v{}", record.get_i64(name).unwrap_or(0)),
-        )
-    };
+    let version = |name: &str| (field(name), format!("v{}", record.get_i64(name).unwrap_or(0)));
     let (sort, (value, detail)) = match collection {
         "_sys.functions" => {
             for sort in ["variables", "secrets"] {
@@ -199,8 +186,7 @@ impl Restore {
                     continue;
                 }
             };
-            let is_written =
-                |one: &[u8]| text_of(one, "_id").is_some_and(|id| written.contains_key(&id));
+            let is_written = |one: &[u8]| text_of(one, "_id").is_some_and(|id| written.contains_key(&id));
             let unchanged = base.iter().filter(|one| !is_written(one));
             for record in unchanged.chain(written.values().flatten()) {
                 add_record(&mut after, name, record);

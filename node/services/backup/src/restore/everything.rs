@@ -45,8 +45,7 @@ impl Restore {
             policy: PolicyRecord,
         }
         let stored = bson::deserialize_from_slice::<WithPolicy>(&self.settings);
-        self.chain.env != CLUSTER
-            && stored.is_ok_and(|one| Policy::from(one.policy).allows(setting))
+        self.chain.env != CLUSTER && stored.is_ok_and(|one| Policy::from(one.policy).allows(setting))
     }
 }
 
@@ -64,33 +63,23 @@ impl Roster {
             return Ok(None);
         };
         let at_ms = restore.plan.at_ms;
-        let later =
-            settings_at(&restore.chain, at_ms + ROSTER_DELAY_MS, &Losses::new(true)).await?;
+        let later = settings_at(&restore.chain, at_ms + ROSTER_DELAY_MS, &Losses::new(true)).await?;
         let later = Settings::decode(&later).environments.unwrap_or_default();
         names.retain(|name| later.contains(name));
         let cluster = restore.chain.cluster().to_owned();
-        Ok(Some(Self {
-            cluster,
-            at_ms,
-            names,
-        }))
+        Ok(Some(Self { cluster, at_ms, names }))
     }
 }
 
 /// Whether the environment that has these backups existed at the moment.
 fn existed(env: &str, chains: &[Chain], at_ms: Option<i64>, roster: Option<&Roster>) -> bool {
-    let periods = || {
-        chains
-            .iter()
-            .map(|chain| chain.head.from_ms..=chain.head.until_ms)
-    };
+    let periods = || chains.iter().map(|chain| chain.head.from_ms..=chain.head.until_ms);
     match (roster, at_ms) {
         (Some(roster), _) if roster.names.iter().any(|name| name == env) => true,
         (Some(roster), None) => periods().any(|period| *period.start() > roster.at_ms),
         (Some(_), Some(at_ms)) => periods().any(|period| period.contains(&at_ms)),
         (None, Some(at_ms)) => {
-            periods().any(|period| *period.start() <= at_ms)
-                && periods().any(|period| *period.end() >= at_ms)
+            periods().any(|period| *period.start() <= at_ms) && periods().any(|period| *period.end() >= at_ms)
         }
         (None, None) => true,
     }
@@ -99,12 +88,10 @@ fn existed(env: &str, chains: &[Chain], at_ms: Option<i64>, roster: Option<&Rost
 /// Fails if `env` is absent from the list of `cluster` only because it belongs to another one.
 fn check_same_cluster(env: &str, chains: &[Chain], cluster: &str) -> Result<()> {
     match chains.last() {
-        Some(last) if chains.iter().all(|chain| chain.cluster() != cluster) => {
-            Err(Error::Unsafe(format!(
-                "the repository has several histories: that of cluster {cluster}, and environment `{env}` of cluster {}; choose one with --cluster",
-                last.cluster()
-            )))
-        }
+        Some(last) if chains.iter().all(|chain| chain.cluster() != cluster) => Err(Error::Unsafe(format!(
+            "the repository has several histories: that of cluster {cluster}, and environment `{env}` of cluster {}; choose one with --cluster",
+            last.cluster()
+        ))),
         _ => Ok(()),
     }
 }
@@ -117,38 +104,24 @@ impl Everything {
         request: &RunRestoreRequest,
         timelines: &[String],
     ) -> Result<Self> {
-        let at_ms = request
-            .restore
-            .as_ref()
-            .map(|one| one.at_ms)
-            .filter(|at_ms| *at_ms != 0);
+        let at_ms = request.restore.as_ref().map(|one| one.at_ms).filter(|at_ms| *at_ms != 0);
         let mut stored = repository.environments().await?;
         stored.sort_by_key(|env| env != CLUSTER);
         let mut unused: BTreeSet<&String> = timelines.iter().collect();
         let (mut everything, mut roster) = (Self::default(), None);
         for env in &stored {
-            let Inventory {
-                mut chains, broken, ..
-            } = Inventory::read(repository, env).await?;
+            let Inventory { mut chains, broken, .. } = Inventory::read(repository, env).await?;
             chains.retain(|chain| request.cluster.is_empty() || request.cluster == chain.cluster());
             let mut request = request.clone();
             request.restore.get_or_insert_default().env.clone_from(env);
-            request.timeline = chains
-                .iter()
-                .map(Chain::timeline)
-                .find(|one| unused.remove(one))
-                .unwrap_or_default();
+            request.timeline = chains.iter().map(Chain::timeline).find(|one| unused.remove(one)).unwrap_or_default();
             if chains.is_empty() && broken.is_empty() {
                 continue;
             }
             everything.missing.retain(|missing| missing != env);
             let live = Retrying(cluster.clone()).history(env, &[]).await?;
-            let is_lost =
-                at_ms.is_none() && chains.iter().any(|chain| timeline::is_lost(chain, &live));
-            let (is_wanted, deletion) = (
-                env == CLUSTER || is_lost || !request.timeline.is_empty(),
-                live.deletion,
-            );
+            let is_lost = at_ms.is_none() && chains.iter().any(|chain| timeline::is_lost(chain, &live));
+            let (is_wanted, deletion) = (env == CLUSTER || is_lost || !request.timeline.is_empty(), live.deletion);
             let reason = if !is_wanted && !existed(env, &chains, at_ms, roster.as_ref()) {
                 match &roster {
                     Some(Roster { cluster, .. }) if at_ms.is_none() => {

@@ -24,10 +24,5 @@ pub const KEPT: [&str; 17] = [
 ];
 
 /// Its credentials for WeChat, WeChat Pay, AI providers and senders of codes. They are kept only if the backup has the key that encrypts them.
-pub const KEPT_SECRETS: [&str; 5] = [
-    "_sys.ai_providers",
-    "_sys.code_senders",
-    "_sys.providers",
-    "_sys.pay_merchants",
-    "_sys.wechat_push",
-];
+pub const KEPT_SECRETS: [&str; 5] =
+    ["_sys.ai_providers", "_sys.code_senders", "_sys.providers", "_sys.pay_merchants", "_sys.wechat_push"];

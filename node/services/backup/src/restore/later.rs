@@ -36,14 +36,8 @@ impl Refund {
             true => &self.transaction_id,
             false => &self.out_trade_no,
         };
-        let amount = self
-            .fen
-            .map(|fen| format!(": ¥{}.{:02}", fen / 100, fen % 100));
-        format!(
-            "{} ({order}{})",
-            self.out_refund_no,
-            amount.unwrap_or_default()
-        )
+        let amount = self.fen.map(|fen| format!(": ¥{}.{:02}", fen / 100, fen % 100));
+        format!("{} ({order}{})", self.out_refund_no, amount.unwrap_or_default())
     }
 }
 

@@ -28,17 +28,9 @@ struct Limits {
 
 /// Below the limits of a transaction. Chunks must be referenced within the grace period, so their documents follow after at
 /// most about 1 GiB.
-const LARGE_BATCH: Limits = Limits {
-    documents: 1000,
-    bytes: 2 << 20,
-    blocks: 256,
-};
+const LARGE_BATCH: Limits = Limits { documents: 1000, bytes: 2 << 20, blocks: 256 };
 /// For a drill that yields to calls, whose writes then wait only a few milliseconds behind it.
-const SMALL_BATCH: Limits = Limits {
-    documents: 200,
-    bytes: 256 << 10,
-    blocks: 32,
-};
+const SMALL_BATCH: Limits = Limits { documents: 200, bytes: 256 << 10, blocks: 32 };
 const BLOCKS_AT_ONCE: usize = 4;
 
 pub(super) struct Loader<'a> {
@@ -68,10 +60,7 @@ impl Loader<'_> {
         let items: Vec<Item> = match self.chain.page(&page).await {
             Ok(items) => items,
             Err(error) => {
-                return self.losses.accept(
-                    error,
-                    &format!("{} documents of `{collection}`", page.documents),
-                );
+                return self.losses.accept(error, &format!("{} documents of `{collection}`", page.documents));
             }
         };
         let writes = items.into_iter().map(|item| (collection, Kind::Put(item)));
@@ -86,9 +75,7 @@ impl Loader<'_> {
         let changes = self.arrived(changes).await?;
         for (collection, kind) in changes {
             let id = self.id_of(&kind)?;
-            let key = RawDocument::from_bytes(&id)
-                .ok()
-                .and_then(|id| id_key(id).ok());
+            let key = RawDocument::from_bytes(&id).ok().and_then(|id| id_key(id).ok());
             last.insert((collection, key.ok_or_else(|| self.malformed())?), kind);
         }
         let writes = last.into_iter().map(|((name, _), kind)| (name, kind));
@@ -102,10 +89,7 @@ impl Loader<'_> {
         while let Some(downloaded) = output.next().await {
             let (collection, items) = downloaded?;
             let name = call_output::COLLECTIONS[collection];
-            let writes = items
-                .into_iter()
-                .map(|item| (name, Kind::Put(item)))
-                .collect();
+            let writes = items.into_iter().map(|item| (name, Kind::Put(item))).collect();
             self.write(writes).await?;
         }
         Ok(())
@@ -147,10 +131,7 @@ impl Loader<'_> {
                 self.send(std::mem::take(&mut batch)).await?;
             }
             let intact = contents.into_iter().filter(|content| !content.is_lost);
-            let (blocks, number) = (
-                intact.flat_map(|one| one.all_blocks()),
-                batch.documents.len(),
-            );
+            let (blocks, number) = (intact.flat_map(|one| one.all_blocks()), batch.documents.len());
             batch.blocks.extend(blocks.map(|id| (number, id)));
             batch.bytes += document.document.len();
             batch.documents.push(document);
@@ -162,8 +143,7 @@ impl Loader<'_> {
         if batch.documents.is_empty() {
             return Ok(());
         }
-        let blocks = stream::iter(batch.blocks)
-            .map(|(number, id)| async move { (number, self.block(id).await) });
+        let blocks = stream::iter(batch.blocks).map(|(number, id)| async move { (number, self.block(id).await) });
         let mut blocks = blocks.buffer_unordered(BLOCKS_AT_ONCE).boxed();
         while let Some((number, outcome)) = blocks.next().await {
             let owner = &mut batch.documents[number];
@@ -171,21 +151,13 @@ impl Loader<'_> {
             owner.is_damaged |= !matches!(outcome, Ok(true));
             let Err(error) = outcome else { continue };
             let name = RawDocument::from_bytes(&owner.id).and_then(|id| id.get_str(""));
-            let what = format!(
-                "the content of `{}` in `{}`",
-                name.unwrap_or_default(),
-                owner.collection
-            );
+            let what = format!("the content of `{}` in `{}`", name.unwrap_or_default(), owner.collection);
             self.losses.accept(error, &what)?;
         }
         self.commit(batch.documents, 0).await
     }
 
-    pub(super) async fn commit(
-        &self,
-        documents: Vec<RestoredDocument>,
-        steps_done: u64,
-    ) -> Result<()> {
+    pub(super) async fn commit(&self, documents: Vec<RestoredDocument>, steps_done: u64) -> Result<()> {
         let request = WriteDocumentsRequest {
             restore: Some(self.id.clone()),
             documents,

@@ -15,10 +15,7 @@ pub(super) struct Losses {
 
 impl Losses {
     pub(super) fn new(are_allowed: bool) -> Self {
-        Self {
-            are_allowed,
-            found: Mutex::default(),
-        }
+        Self { are_allowed, found: Mutex::default() }
     }
 
     /// Records that `what` is lost. Returns `error` unless it is damage that the restore may skip.
@@ -36,16 +33,10 @@ impl Losses {
     }
 
     pub(super) fn describe(&self) -> Vec<String> {
-        let (mut described, count) = self
-            .found
-            .lock()
-            .unwrap_or_else(PoisonError::into_inner)
-            .clone();
+        let (mut described, count) = self.found.lock().unwrap_or_else(PoisonError::into_inner).clone();
         if count > described.len() {
             let more = count - described.len();
-            described.push(format!(
-                "{more} more objects are damaged, which `yunbase backup verify` lists"
-            ));
+            described.push(format!("{more} more objects are damaged, which `yunbase backup verify` lists"));
         }
         described
     }

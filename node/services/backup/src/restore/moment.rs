@@ -13,10 +13,7 @@ use crate::format::TakenBy;
 use crate::order::{CLOCK_SLACK_MS, is_later};
 
 /// Follows all changes.
-pub(super) const END: Position = Position {
-    log_index: u64::MAX,
-    op: u32::MAX,
-};
+pub(super) const END: Position = Position { log_index: u64::MAX, op: u32::MAX };
 
 /// Where a moment is.
 pub(super) struct Moment<'a> {
@@ -29,11 +26,7 @@ pub(super) struct Moment<'a> {
 
 impl<'a> Moment<'a> {
     pub(super) fn plain(chain: &'a Chain) -> Self {
-        Self {
-            chain,
-            dated_from: Position::default(),
-            is_uncertain: false,
-        }
+        Self { chain, dated_from: Position::default(), is_uncertain: false }
     }
 }
 
@@ -87,12 +80,7 @@ impl Passages {
 
     /// Ends a backup. `until_ms` is the latest time that it saw, which may be that of an earlier passage.
     fn end(&mut self, backup: usize, until_ms: i64) {
-        let mut earlier = self
-            .all
-            .iter()
-            .rev()
-            .skip(1)
-            .take_while(|one| one.backup == backup);
+        let mut earlier = self.all.iter().rev().skip(1).take_while(|one| one.backup == backup);
         if earlier.all(|one| is_later(until_ms, one.last_ms)) {
             self.add(END, until_ms);
         }
@@ -109,9 +97,7 @@ impl Passages {
                 continue;
             }
             let repeated_ms = chosen.last_ms - later.first_ms;
-            let leaps = |one: Passage| {
-                one.after_ms.unwrap_or(at_ms) - one.before_ms >= repeated_ms / 10 * 9
-            };
+            let leaps = |one: Passage| one.after_ms.unwrap_or(at_ms) - one.before_ms >= repeated_ms / 10 * 9;
             is_twice = true;
             if leaps(chosen) || !leaps(later) {
                 chosen = later;
@@ -124,12 +110,8 @@ impl Passages {
 /// The backups to search, oldest first: only `best`, unless the clock of its timeline was set back.
 fn to_search<'a>(chains: &'a [Chain], best: &'a Chain, at_ms: i64) -> Vec<&'a Chain> {
     let is_continuous = |chain: &Chain| chain.lineage.taken_by != TakenBy::Command;
-    let own = chains
-        .iter()
-        .filter(|one| one.shares_timeline(best) && is_continuous(one));
-    let own: Vec<&Chain> = own
-        .skip_while(|one| !(one.head.from_ms..=one.head.until_ms).contains(&at_ms))
-        .collect();
+    let own = chains.iter().filter(|one| one.shares_timeline(best) && is_continuous(one));
+    let own: Vec<&Chain> = own.skip_while(|one| !(one.head.from_ms..=one.head.until_ms).contains(&at_ms)).collect();
     let (mut found, mut next_ms, mut was_set_back) = (Vec::new(), now_ms(), false);
     for chain in own.into_iter().rev() {
         let is_ahead = is_later(chain.head.until_ms, next_ms);
@@ -147,19 +129,12 @@ fn to_search<'a>(chains: &'a [Chain], best: &'a Chain, at_ms: i64) -> Vec<&'a Ch
 }
 
 /// Locates `at_ms` in the timeline of `best`, the newest backup whose period contains it.
-pub(super) async fn locate<'a>(
-    chains: &'a [Chain],
-    best: &'a Chain,
-    at_ms: i64,
-) -> Result<Moment<'a>> {
+pub(super) async fn locate<'a>(chains: &'a [Chain], best: &'a Chain, at_ms: i64) -> Result<Moment<'a>> {
     let searched = to_search(chains, best, at_ms);
     if searched.len() == 1 && at_ms >= best.head.until_ms {
         return Ok(Moment::plain(best));
     }
-    let mut passages = Passages {
-        at_ms,
-        all: Vec::new(),
-    };
+    let mut passages = Passages { at_ms, all: Vec::new() };
     for (backup, chain) in searched.iter().enumerate() {
         let head = &chain.head;
         passages.begin(backup, Position::default(), head.from_ms);
@@ -181,11 +156,7 @@ pub(super) async fn locate<'a>(
     let precedes_future = passage.after_ms.is_some_and(|ms| is_later(ms, now_ms));
     // Whatever is dated in the future was written before the present.
     if precedes_future && (at_ms - now_ms).abs() <= CLOCK_SLACK_MS {
-        return Ok(Moment {
-            chain: searched[searched.len() - 1],
-            dated_from: END,
-            is_uncertain: true,
-        });
+        return Ok(Moment { chain: searched[searched.len() - 1], dated_from: END, is_uncertain: true });
     }
     if chain.head.until_ms < at_ms {
         return Err(Error::NotFound(format!(
@@ -195,11 +166,7 @@ pub(super) async fn locate<'a>(
             shown(chain.head.until_ms)
         )));
     }
-    Ok(Moment {
-        chain,
-        dated_from: passage.start,
-        is_uncertain: is_twice || precedes_future,
-    })
+    Ok(Moment { chain, dated_from: passage.start, is_uncertain: is_twice || precedes_future })
 }
 
 #[cfg(test)]
@@ -210,10 +177,7 @@ mod tests {
     /// chosen passage starts, and whether the moment occurs twice.
     fn chosen(backups: &[&[i64]], at: i64) -> (usize, u64, bool) {
         let ms = |minute: i64| minute * 60_000;
-        let mut passages = Passages {
-            at_ms: ms(at),
-            all: Vec::new(),
-        };
+        let mut passages = Passages { at_ms: ms(at), all: Vec::new() };
         for (backup, minutes) in backups.iter().enumerate() {
             let last = minutes.len() - 1;
             passages.begin(backup, Position::default(), ms(minutes[0]));
@@ -230,10 +194,7 @@ mod tests {
     fn after_a_clock_that_was_ahead_the_later_passage_has_the_moment() {
         let one: &[&[i64]] = &[&[1000, 1010, 1490, 1015, 1020, 1490]];
         assert_eq!(chosen(one, 1012), (0, 0, false));
-        assert_eq!(
-            [1017, 1030, 1400].map(|at| chosen(one, at)),
-            [(0, 3, true); 3]
-        );
+        assert_eq!([1017, 1030, 1400].map(|at| chosen(one, at)), [(0, 3, true); 3]);
         let two: &[&[i64]] = &[&[1000, 1010, 1490, 1490], &[1015, 1020, 3000]];
         assert_eq!(chosen(two, 1012), (0, 0, false));
         assert_eq!([1017, 1400].map(|at| chosen(two, at)), [(1, 0, true); 2]);

@@ -29,9 +29,7 @@ impl Restore {
         }
         let has_now = |alias: &String| present.is_some_and(|now| now.aliases.contains(alias));
         let added = restored.aliases.iter().chain([source]);
-        let added: Vec<&String> = added
-            .filter(|alias| *alias != target && !has_now(alias))
-            .collect();
+        let added: Vec<&String> = added.filter(|alias| *alias != target && !has_now(alias)).collect();
         let outranked = restored.outranked.iter().flatten();
         let outranked = outranked
             .filter(|(alias, _)| source == target && !is_own && added.contains(alias))
@@ -58,8 +56,7 @@ pub(super) fn note_unrecorded_precedence(restores: &mut [Restore]) {
             }
         }
     }
-    holders
-        .retain(|alias, all| all.len() > 1 && restores.iter().all(|one| one.plan.target != *alias));
+    holders.retain(|alias, all| all.len() > 1 && restores.iter().all(|one| one.plan.target != *alias));
     for (index, restore) in restores.iter_mut().enumerate() {
         let is_oldest = |all: &[(i64, usize)]| all.iter().min().is_some_and(|one| one.1 == index);
         let won = holders.iter().filter(|(_, all)| is_oldest(all));

@@ -33,25 +33,11 @@ pub(super) fn note(kind: &str, text: &str, subjects: Vec<String>) -> Option<Rest
 }
 
 /// The same with all subjects, up to [`FULL_SUBJECTS_MAX`].
-pub(super) fn full_note(
-    kind: &str,
-    text: &str,
-    subjects: impl IntoIterator<Item = String>,
-) -> Option<RestoreNote> {
-    limited_note(
-        kind,
-        text,
-        subjects.into_iter().collect(),
-        FULL_SUBJECTS_MAX,
-    )
+pub(super) fn full_note(kind: &str, text: &str, subjects: impl IntoIterator<Item = String>) -> Option<RestoreNote> {
+    limited_note(kind, text, subjects.into_iter().collect(), FULL_SUBJECTS_MAX)
 }
 
-fn limited_note(
-    kind: &str,
-    text: &str,
-    mut subjects: Vec<String>,
-    limit: usize,
-) -> Option<RestoreNote> {
+fn limited_note(kind: &str, text: &str, mut subjects: Vec<String>, limit: usize) -> Option<RestoreNote> {
     let count = subjects.len();
     subjects.truncate(limit);
     let more = match count - subjects.len() {
@@ -97,22 +83,15 @@ impl Settings {
     /// Its documents of the cluster that a restore can add, as `COLLECTION/NAME`. A copy gets only some of them.
     fn records(&self, env: &str, is_copy: bool) -> BTreeSet<String> {
         let own = [("keys", &self.keys), ("operators", &self.operators)];
-        let carried = self
-            .documents
-            .iter()
-            .map(|(name, all)| (name.as_str(), all));
+        let carried = self.documents.iter().map(|(name, all)| (name.as_str(), all));
         let is_added = |row: &State| {
-            row.restore != state::Restore::Merge
-                && row.name != CLUSTER_AUDIT
-                && !(is_copy && row.copy == Copied::Drop)
+            row.restore != state::Restore::Merge && row.name != CLUSTER_AUDIT && !(is_copy && row.copy == Copied::Drop)
         };
         let (prefix, mut records) = (format!("{env}/"), BTreeSet::new());
         for (name, all) in own.into_iter().chain(carried) {
             if state::find(CLUSTER, name).is_some_and(is_added) {
                 let ids = all.iter().flat_map(|one| one.get_str("_id"));
-                records.extend(
-                    ids.map(|id| format!("{name}/{}", id.strip_prefix(&prefix).unwrap_or(id))),
-                );
+                records.extend(ids.map(|id| format!("{name}/{}", id.strip_prefix(&prefix).unwrap_or(id))));
             }
         }
         records
@@ -124,17 +103,9 @@ impl Settings {
 }
 
 /// The documents that a small collection had in the full backup.
-pub(super) async fn documents_of(
-    chain: &Chain,
-    base: &[Collection],
-    name: &str,
-) -> Result<Vec<Vec<u8>>> {
+pub(super) async fn documents_of(chain: &Chain, base: &[Collection], name: &str) -> Result<Vec<Vec<u8>>> {
     let mut documents = Vec::new();
-    for page in base
-        .iter()
-        .filter(|one| one.name == name)
-        .flat_map(|one| &one.pages)
-    {
+    for page in base.iter().filter(|one| one.name == name).flat_map(|one| &one.pages) {
         let items = chain.page(page).await?;
         documents.extend(items.into_iter().map(|item| item.document.into_vec()));
     }
@@ -146,19 +117,12 @@ fn not_backed_up(rows: impl Iterator<Item = &'static State>) -> impl Iterator<It
     let mut by_reason = BTreeMap::<&str, Vec<String>>::new();
     for row in rows {
         if let Backup::No(reason) = row.backup {
-            by_reason
-                .entry(reason)
-                .or_default()
-                .push(row.name.to_owned());
+            by_reason.entry(reason).or_default().push(row.name.to_owned());
         }
     }
-    (by_reason.into_iter()).filter_map(|(reason, names)| {
-        note(
-            "not_backed_up",
-            &format!("not in a backup ({reason})"),
-            names,
-        )
-    })
+    by_reason
+        .into_iter()
+        .filter_map(|(reason, names)| note("not_backed_up", &format!("not in a backup ({reason})"), names))
 }
 
 /// The name of each user by id; `None` for one who is removed or disabled.
@@ -166,30 +130,16 @@ fn not_backed_up(rows: impl Iterator<Item = &'static State>) -> impl Iterator<It
 pub(super) struct Users(BTreeMap<String, Option<String>>);
 
 pub(super) fn text_of(document: &[u8], field: &str) -> Option<String> {
-    Some(
-        RawDocument::from_bytes(document)
-            .ok()?
-            .get_str(field)
-            .ok()?
-            .to_owned(),
-    )
+    Some(RawDocument::from_bytes(document).ok()?.get_str(field).ok()?.to_owned())
 }
 
 fn user(Item { document, .. }: &Item) -> Option<(String, Option<String>)> {
-    let is_disabled = RawDocument::from_bytes(document)
-        .ok()?
-        .get_bool("disabled")
-        .unwrap_or(false);
-    Some((
-        text_of(document, "_id")?,
-        name_of(document).filter(|_| !is_disabled),
-    ))
+    let is_disabled = RawDocument::from_bytes(document).ok()?.get_bool("disabled").unwrap_or(false);
+    Some((text_of(document, "_id")?, name_of(document).filter(|_| !is_disabled)))
 }
 
 fn name_of(user: &[u8]) -> Option<String> {
-    ["username", "custom_id", "_id"]
-        .iter()
-        .find_map(|field| text_of(user, field))
+    ["username", "custom_id", "_id"].iter().find_map(|field| text_of(user, field))
 }
 
 impl Users {
@@ -206,10 +156,7 @@ impl Users {
 
 fn expires(definition: &[u8]) -> bool {
     let indexes = RawDocument::from_bytes(definition).and_then(|one| one.get_array("indexes"));
-    let mut indexes = indexes
-        .into_iter()
-        .flatten()
-        .filter_map(|index| index.ok()?.as_document());
+    let mut indexes = indexes.into_iter().flatten().filter_map(|index| index.ok()?.as_document());
     indexes.any(|index| matches!(index.get("expireAfterSeconds"), Ok(Some(_))))
 }
 
@@ -225,16 +172,14 @@ impl Restore {
         let restored = Settings::decode(&self.settings).policy();
         if restored.compatibility() != Compatibility::Unset || restored.lists().next().is_some() {
             let level = self.cluster.history(target, &[]).await?.level;
-            (restored.clone().for_nodes_at(level)).map_err(crate::Error::Unsafe)?;
+            restored.clone().for_nodes_at(level).map_err(crate::Error::Unsafe)?;
         }
         let present = match is_new {
             true => None,
             false => Some(self.present_settings().await?),
         };
         let is_paused = (is_whole && (is_new || source != target))
-            || present
-                .as_ref()
-                .is_some_and(|now| !now.policy().allows(TRIGGERS));
+            || present.as_ref().is_some_and(|now| !now.policy().allows(TRIGGERS));
         if is_whole {
             notes.extend(Box::pin(self.effects_on_settings(present.as_ref())).await?);
         }
@@ -243,69 +188,41 @@ impl Restore {
             Some(now) if !is_whole => now.policy().compatibility(),
             _ => restored.compatibility(),
         };
-        if compatibility >= Compatibility::V0_6 && notes.iter().any(|one| one.kind == undone::NOTE)
-        {
-            let text = "timers wait until the held notices are delivered or discarded, so that they cancel no paid order, in";
+        if compatibility >= Compatibility::V0_6 && notes.iter().any(|one| one.kind == undone::NOTE) {
+            let text =
+                "timers wait until the held notices are delivered or discarded, so that they cancel no paid order, in";
             notes.extend(note("timers_wait", text, vec![target.clone()]));
         }
         if is_whole && self.collections.contains_key(USERS) {
-            let live = self
-                .cluster
-                .history(if is_new { source } else { target }, &[])
-                .await?;
+            let live = self.cluster.history(if is_new { source } else { target }, &[]).await?;
             let exists = !live.origin.is_empty();
-            if live.level == 0
-                || live.cluster != self.chain.cluster()
-                || !(exists || live.deletion == "retained")
-            {
+            if live.level == 0 || live.cluster != self.chain.cluster() || !(exists || live.deletion == "retained") {
                 let text = "disabled users, sessions, passwords and ticket keys are those of the newest backup; repeat any later revocation in";
                 notes.extend(note(OLD_CREDENTIALS, text, vec![target.clone()]));
             }
             if exists {
-                let returning = self
-                    .returning_users(if is_new { source } else { target }, changed)
-                    .await?;
+                let returning = self.returning_users(if is_new { source } else { target }, changed).await?;
                 let text = "users that do not exist now return, and can sign in again";
                 notes.extend(note("returning_users", text, returning));
             } else if source == target {
                 notes.extend(not_backed_up(state::of_environments()));
             }
         }
-        let behind: BTreeSet<String> = self
-            .unhandled
-            .iter()
-            .map(|one| one.collection.clone())
-            .collect();
-        let text = "changes that triggers had not handled yet become dead letters, which `yunbase fn dead-letters` lists, for";
-        notes.extend(note(
-            "unhandled_changes",
-            text,
-            behind.into_iter().collect(),
-        ));
+        let behind: BTreeSet<String> = self.unhandled.iter().map(|one| one.collection.clone()).collect();
+        let text =
+            "changes that triggers had not handled yet become dead letters, which `yunbase fn dead-letters` lists, for";
+        notes.extend(note("unhandled_changes", text, behind.into_iter().collect()));
         let pause = format!("`yunbase policy set triggers=false --env {target}`");
         if !is_paused && self.has_documents(TIMERS) {
-            let text = format!(
-                "unless you first run {pause}, the restored timers run at their next times in"
-            );
+            let text = format!("unless you first run {pause}, the restored timers run at their next times in");
             notes.extend(note("timers", &text, vec![target.clone()]));
         }
-        let expiring = self
-            .collections
-            .iter()
-            .filter(|(name, one)| !is_system(name) && expires(&one.definition));
+        let expiring = self.collections.iter().filter(|(name, one)| !is_system(name) && expires(&one.definition));
         let text = match is_paused {
-            true => {
-                "when triggers are started, TTL indexes delete the expired documents of".to_owned()
-            }
-            false => format!(
-                "unless you first run {pause}, TTL indexes at once delete the expired documents of"
-            ),
+            true => "when triggers are started, TTL indexes delete the expired documents of".to_owned(),
+            false => format!("unless you first run {pause}, TTL indexes at once delete the expired documents of"),
         };
-        notes.extend(note(
-            "expiry",
-            &text,
-            expiring.map(|(name, _)| name.clone()).collect(),
-        ));
+        notes.extend(note("expiry", &text, expiring.map(|(name, _)| name.clone()).collect()));
         Ok(notes)
     }
 
@@ -361,12 +278,7 @@ impl Restore {
     }
 
     /// The keys, forms, operators and the like that the target lacks and takes from the backup.
-    fn added_records(
-        &self,
-        restored: &Settings,
-        present: &Settings,
-        is_copy: bool,
-    ) -> Option<RestoreNote> {
+    fn added_records(&self, restored: &Settings, present: &Settings, is_copy: bool) -> Option<RestoreNote> {
         let mut added = restored.records(&self.chain.env, is_copy);
         let known = present.records(&self.plan.target, false);
         added.retain(|record| !known.contains(record));
@@ -375,29 +287,19 @@ impl Restore {
     }
 
     pub(super) fn has_documents(&self, collection: &str) -> bool {
-        (self.collections.get(collection)).is_some_and(|one| one.documents + one.changes > 0)
+        self.collections.get(collection).is_some_and(|one| one.documents + one.changes > 0)
     }
 
     async fn present_settings(&self) -> Result<Settings> {
-        let request = ReadChangesRequest {
-            env: self.plan.target.clone(),
-            ..Default::default()
-        };
-        Ok(Settings::decode(
-            &self.cluster.read_changes(request).await?.settings,
-        ))
+        let request = ReadChangesRequest { env: self.plan.target.clone(), ..Default::default() };
+        Ok(Settings::decode(&self.cluster.read_changes(request).await?.settings))
     }
 
     async fn effects_on_cluster(&self) -> Result<Vec<RestoreNote>> {
-        let (present, restored) = (
-            self.present_settings().await?,
-            Settings::decode(&self.settings),
-        );
+        let (present, restored) = (self.present_settings().await?, Settings::decode(&self.settings));
         let revoked = |settings: &Settings| -> BTreeSet<String> {
             let keys = settings.documents.get(REVOKED_KEYS).into_iter().flatten();
-            keys.flat_map(|key| key.get_str("_id"))
-                .map(str::to_owned)
-                .collect()
+            keys.flat_map(|key| key.get_str("_id")).map(str::to_owned).collect()
         };
         let known = revoked(&present);
         let mut keys = revoked(&restored);
@@ -405,18 +307,9 @@ impl Restore {
         let text = "these keys were revoked, and stop working in this cluster too";
         let mut notes = Vec::from_iter(note("revoked_keys", text, keys.into_iter().collect()));
         if self.cluster.history(CLUSTER, &[]).await?.cluster != self.chain.cluster() {
-            notes.extend(not_backed_up(
-                state::TABLE
-                    .iter()
-                    .filter(|row| row.home != Home::Environment),
-            ));
-            let text =
-                "backups do not have the dropped collections and deleted environments of cluster";
-            notes.extend(note(
-                "deleted_items",
-                text,
-                vec![self.chain.cluster().to_owned()],
-            ));
+            notes.extend(not_backed_up(state::TABLE.iter().filter(|row| row.home != Home::Environment)));
+            let text = "backups do not have the dropped collections and deleted environments of cluster";
+            notes.extend(note("deleted_items", text, vec![self.chain.cluster().to_owned()]));
             notes.extend(self.added_records(&restored, &present, false));
         }
         Ok(notes)
@@ -424,59 +317,34 @@ impl Restore {
 
     /// What happens to the collections that an environment keeps, if it does not descend from the backup.
     async fn effects_of_another_key(&self) -> Result<Vec<RestoreNote>> {
-        let (target, present) = (
-            &self.plan.target,
-            self.cluster.collections(&self.plan.target).await?,
-        );
-        let has_now = |row: &&State| {
-            present
-                .get(row.name)
-                .is_some_and(|one| one.get_i64("count").unwrap_or(0) > 0)
-        };
+        let (target, present) = (&self.plan.target, self.cluster.collections(&self.plan.target).await?);
+        let has_now = |row: &&State| present.get(row.name).is_some_and(|one| one.get_i64("count").unwrap_or(0) > 0);
         let names = |is_wanted: &dyn Fn(&State) -> bool| -> Vec<String> {
-            let rows = state::of_environments()
-                .filter(has_now)
-                .filter(|row| is_wanted(row));
+            let rows = state::of_environments().filter(has_now).filter(|row| is_wanted(row));
             rows.map(|row| row.name.to_owned()).collect()
         };
         let is_secret = |row: &State| row.restore == state::Restore::KeepSecret;
         let text = "the backup has another encryption key, so its credentials replace the present ones; set newer ones again in";
         let mut notes = Vec::from_iter(note("replaced_secrets", text, names(&is_secret)));
-        if self.chain.env == *target
-            && self.cluster.history(target, &[]).await?.cluster != self.chain.cluster()
-        {
-            let merged =
-                names(&|row| row.is_kept() && !is_secret(row) && self.has_documents(row.name));
-            notes.extend(note(
-                "merged",
-                "the records of the other cluster are added to the present ones in",
-                merged,
-            ));
+        if self.chain.env == *target && self.cluster.history(target, &[]).await?.cluster != self.chain.cluster() {
+            let merged = names(&|row| row.is_kept() && !is_secret(row) && self.has_documents(row.name));
+            notes.extend(note("merged", "the records of the other cluster are added to the present ones in", merged));
         }
         Ok(notes)
     }
 
     /// The subjects are the names of the settings, and the text also has their values.
     fn policy_changes(&self, present: &Policy) -> Option<RestoreNote> {
-        let mut record = Settings::decode(&self.settings)
-            .policy()
-            .with_lists_of(present)
-            .record(&self.plan.target);
+        let mut record = Settings::decode(&self.settings).policy().with_lists_of(present).record(&self.plan.target);
         // A copy starts without administrator credentials.
         let is_copy = self.chain.env != self.plan.target;
-        record
-            .overrides
-            .retain(|(name, _)| !(is_copy && name == APPSECRET));
+        record.overrides.retain(|(name, _)| !(is_copy && name == APPSECRET));
         let restored = Policy::from(record);
-        let overridden = present
-            .overrides()
-            .keys()
-            .chain(restored.overrides().keys());
+        let overridden = present.overrides().keys().chain(restored.overrides().keys());
         let mut names: BTreeSet<&str> = overridden.map(String::as_str).collect();
         names.extend(SETTINGS.iter().map(|setting| setting.name));
         names.retain(|name| {
-            ![TRIGGERS, OUTSIDE_CALLS, FILES_URL].contains(name)
-                && present.value(name) != restored.value(name)
+            ![TRIGGERS, OUTSIDE_CALLS, FILES_URL].contains(name) && present.value(name) != restored.value(name)
         });
         let with_values = names.iter().map(|name| match restored.value(name) {
             "" => format!("{name} (unset)"),
@@ -495,8 +363,7 @@ impl Restore {
         for page in base.map_or(&[][..], |users| &users.pages) {
             let items = self.chain.page(page).await;
             // The restore itself reports a damaged page.
-            let items: Vec<Item> =
-                items.or_else(|error| error.into_damage().map(|_| Vec::new()))?;
+            let items: Vec<Item> = items.or_else(|error| error.into_damage().map(|_| Vec::new()))?;
             for (id, name) in items.iter().filter_map(user) {
                 users.entry(id).or_insert(name);
             }
@@ -507,16 +374,13 @@ impl Restore {
                 users.remove(&id);
             }
         }
-        let (mut erasures, mut present) =
-            (self.erasures.clone(), self.cluster.documents(env, ERASURES));
+        let (mut erasures, mut present) = (self.erasures.clone(), self.cluster.documents(env, ERASURES));
         while let Some(page) = present.try_next().await? {
             for one in page {
                 erasures::add(&mut erasures, &one.document);
             }
         }
-        let erased = erasures
-            .values()
-            .filter_map(|one| one.get_document("subject").ok()?.get_array("uids").ok());
+        let erased = erasures.values().filter_map(|one| one.get_document("subject").ok()?.get_array("uids").ok());
         for uid in erased.flatten().filter_map(bson::Bson::as_str) {
             users.remove(uid);
         }

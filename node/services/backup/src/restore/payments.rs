@@ -24,13 +24,7 @@ pub const ORDERS: &str = "_sys.pay_orders";
 /// The numbers and amounts of all refunds.
 pub const REFUNDS: &str = "_sys.pay_refunds";
 /// Merchants are not among them, because the moment may have been chosen to precede a break-in.
-const COLLECTIONS: [&str; 5] = [
-    ORDERS,
-    NOTICES,
-    "_sys.pay_lookups",
-    REFUNDS,
-    "_sys.pay_refusals",
-];
+const COLLECTIONS: [&str; 5] = [ORDERS, NOTICES, "_sys.pay_lookups", REFUNDS, "_sys.pay_refusals"];
 const WRITES_AT_ONCE: usize = 1000;
 
 /// One collection at the end of the timeline.
@@ -90,8 +84,7 @@ impl Restore {
 
     /// Reads the later records, or warns that they are damaged.
     pub(super) async fn read_later_payments(&mut self) -> Result<()> {
-        let lacks_present = self.plan.creates_environment
-            || (self.notes.iter()).any(|one| one.kind == OTHER_HISTORY);
+        let lacks_present = self.plan.creates_environment || self.notes.iter().any(|one| one.kind == OTHER_HISTORY);
         if !lacks_present || self.settings.is_empty() || self.chain.env != self.plan.target {
             return Ok(());
         }

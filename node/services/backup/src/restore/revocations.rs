@@ -34,12 +34,7 @@ async fn read(chain: &Chain, collections: &[&'static str]) -> Result<Latest> {
     let (base, mut latest) = (chain.base().await?, Latest::new());
     for name in collections {
         let documents = documents_of(chain, &base, name).await?.into_iter();
-        latest.insert(
-            name,
-            documents
-                .filter_map(|one| Some((text_of(&one, "_id")?, one)))
-                .collect(),
-        );
+        latest.insert(name, documents.filter_map(|one| Some((text_of(&one, "_id")?, one))).collect());
     }
     let mut segments = chain.read(chain.links().await?);
     while let Some(events) = segments.try_next().await? {
@@ -59,16 +54,11 @@ async fn read(chain: &Chain, collections: &[&'static str]) -> Result<Latest> {
 }
 
 fn parsed(bytes: &[u8]) -> Option<Document> {
-    RawDocument::from_bytes(bytes)
-        .and_then(Document::try_from)
-        .ok()
+    RawDocument::from_bytes(bytes).and_then(Document::try_from).ok()
 }
 
 pub(super) fn put(document: Vec<u8>) -> Kind {
-    Kind::Put(Item {
-        document: document.into(),
-        contents: Vec::new(),
-    })
+    Kind::Put(Item { document: document.into(), contents: Vec::new() })
 }
 
 /// Gives a user or an operator the password and the disabling of `later`.
@@ -130,10 +120,7 @@ fn revoked(latest: &Latest, collection: &str, document: &[u8]) -> Option<Kind> {
             // An openid that the user has linked since may be another's in the restored data.
             Some(later) if collection == SESSIONS && later != document => {
                 let mut session = parsed(later)?;
-                session.extend(
-                    text_of(document, "openid")
-                        .map(|openid| ("openid".to_owned(), Bson::String(openid))),
-                );
+                session.extend(text_of(document, "openid").map(|openid| ("openid".to_owned(), Bson::String(openid))));
                 Some(put(session.to_vec().ok()?))
             }
             Some(later) => (later != document).then(|| put(later.clone())),
@@ -197,17 +184,10 @@ fn revoked_settings(settings: &[u8], later: &[u8]) -> Option<Bytes> {
     for list in ["keys", "operators"] {
         keep_common(settings.get_mut(list), later.get(list));
     }
-    if let (Ok(carried), Ok(later)) = (
-        settings.get_document_mut("documents"),
-        later.get_document("documents"),
-    ) {
+    if let (Ok(carried), Ok(later)) = (settings.get_document_mut("documents"), later.get_document("documents")) {
         const LINKS: &str = "operator_wechat_links";
         keep_common(carried.get_mut(LINKS), later.get(LINKS));
-        carried.extend(
-            later
-                .get("revoked_keys")
-                .map(|keys| ("revoked_keys".to_owned(), keys.clone())),
-        );
+        carried.extend(later.get("revoked_keys").map(|keys| ("revoked_keys".to_owned(), keys.clone())));
     }
     Some(settings.to_vec().ok()?.into())
 }
@@ -217,9 +197,7 @@ impl Restore {
     pub(super) async fn newest(&self) -> Result<Chain> {
         let own = &self.chain;
         let chains = Inventory::read(&own.repository, &own.env).await?.chains;
-        let end = timeline::ends(&chains)
-            .into_iter()
-            .find(|end| end.shares_timeline(own));
+        let end = timeline::ends(&chains).into_iter().find(|end| end.shares_timeline(own));
         Ok(end.unwrap_or(own).clone())
     }
 
@@ -229,8 +207,7 @@ impl Restore {
         }
         match settings_at(&self.newest().await?, i64::MAX, &Losses::new(true)).await {
             Ok(later) => {
-                self.settings =
-                    revoked_settings(&self.settings, &later).unwrap_or(self.settings.clone());
+                self.settings = revoked_settings(&self.settings, &later).unwrap_or(self.settings.clone());
             }
             Err(error) => drop(error.into_damage()?),
         }
@@ -243,12 +220,8 @@ impl Restore {
         if self.is_end_of(&newest) {
             return Ok(());
         }
-        let revocable =
-            state::of_environments().filter(|row| row.restore == state::Restore::Revocable);
-        let mut names: Vec<&str> = revocable
-            .map(|row| row.name)
-            .chain([USERS, IDENTITIES])
-            .collect();
+        let revocable = state::of_environments().filter(|row| row.restore == state::Restore::Revocable);
+        let mut names: Vec<&str> = revocable.map(|row| row.name).chain([USERS, IDENTITIES]).collect();
         let latest = match read(&newest, &[&names[..], &[REMOVED_USERS]].concat()).await {
             Ok(latest) => latest,
             Err(error) => return error.into_damage().map(drop),
@@ -263,9 +236,7 @@ impl Restore {
                 for user in page.iter().filter(|_| name == USERS) {
                     lacking.remove(&text_of(&user.document, "_id").unwrap_or_default());
                 }
-                let changes = page
-                    .iter()
-                    .filter_map(|one| Some((name, revoked(&latest, name, &one.document)?)));
+                let changes = page.iter().filter_map(|one| Some((name, revoked(&latest, name, &one.document)?)));
                 loader.changes(changes.collect()).await?;
             }
         }

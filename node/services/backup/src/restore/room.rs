@@ -40,8 +40,7 @@ pub(crate) async fn object_sizes(chain: &Chain) -> Result<HashMap<Id, u64>> {
 fn refusal(room: &NodeRoom, documents: u64, content: u64) -> Option<String> {
     let documents = if room.holds_documents { documents } else { 0 };
     // Chunks that the node has already are not stored again.
-    let content =
-        (content / 100 * u64::from(room.content_percent)).saturating_sub(room.content_bytes);
+    let content = (content / 100 * u64::from(room.content_percent)).saturating_sub(room.content_bytes);
     let both = documents + content;
     let (on_data_disk, on_chunk_disks) = match (room.shares_disk, content) {
         (true, 0) => (documents, 0),
@@ -49,22 +48,11 @@ fn refusal(room: &NodeRoom, documents: u64, content: u64) -> Option<String> {
         (false, _) => (documents, content),
     };
     let disks = [
-        (
-            on_data_disk,
-            room.free_bytes,
-            room.kept_bytes,
-            "disk_reserve_mib",
-        ),
-        (
-            on_chunk_disks,
-            room.chunk_free_bytes,
-            room.chunk_kept_bytes,
-            "chunk_reserve_mib",
-        ),
+        (on_data_disk, room.free_bytes, room.kept_bytes, "disk_reserve_mib"),
+        (on_chunk_disks, room.chunk_free_bytes, room.chunk_kept_bytes, "chunk_reserve_mib"),
     ];
     let mut disks = disks.into_iter();
-    let (need, free, kept, key) =
-        disks.find(|(need, free, kept, _)| *need > free.saturating_sub(*kept))?;
+    let (need, free, kept, key) = disks.find(|(need, free, kept, _)| *need > free.saturating_sub(*kept))?;
     Some(format!(
         "needs about {} MiB on node {}, which has {} MiB of free disk space and must keep {} MiB (`{key}` and any safety margin)",
         need.div_ceil(MIB),
@@ -97,11 +85,7 @@ impl Restore {
             if self.chain.env == CLUSTER {
                 return Ok(());
             }
-            let request = DescribeHistoryRequest {
-                env: self.id.env.clone(),
-                positions: Vec::new(),
-                wants_room: true,
-            };
+            let request = DescribeHistoryRequest { env: self.id.env.clone(), positions: Vec::new(), wants_room: true };
             let live = match self.cluster.describe_history(request).await {
                 Err(error) if error.has_code(Code::Unimplemented) => return Ok(()),
                 live => live?,
@@ -165,10 +149,7 @@ mod tests {
         assert_eq!(refusal(&room, 76 * MIB, 500 * MIB), None);
         let refused = refusal(&room, 77 * MIB, 500 * MIB).unwrap();
         assert!(refused.contains("`chunk_reserve_mib`"), "{refused}");
-        let other = NodeRoom {
-            holds_documents: false,
-            ..room
-        };
+        let other = NodeRoom { holds_documents: false, ..room };
         assert_eq!(refusal(&other, 5000 * MIB, 0), None);
     }
 }

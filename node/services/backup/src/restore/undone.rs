@@ -9,9 +9,7 @@ use futures::TryStreamExt as _;
 use serde::Deserialize;
 use serde::de::DeserializeOwned;
 use yunbase_base::clock::now_ms;
-use yunbase_base::state::notices::{
-    ABANDONED_MS, ALL_UNDONE, MARKER_PREFIX, NOTICES, is_financial,
-};
+use yunbase_base::state::notices::{ABANDONED_MS, ALL_UNDONE, MARKER_PREFIX, NOTICES, is_financial};
 use yunbase_proto::RestoreNote;
 
 use super::Restore;
@@ -60,9 +58,7 @@ impl Acceptance {
 
 impl Notice {
     pub(super) fn acceptance(&self) -> Option<Acceptance> {
-        let held = self
-            .undone_finish
-            .filter(|_| self.due_ms == Some(ABANDONED_MS));
+        let held = self.undone_finish.filter(|_| self.due_ms == Some(ABANDONED_MS));
         let at = self.finished_at.or(held).filter(|_| !self.discarded)?;
         let is_held = self.finished_at.is_none();
         Some(Acceptance { at, is_held })
@@ -160,9 +156,7 @@ impl Restore {
             for item in items.or_else(|error| error.into_damage().map(|_| Vec::new()))? {
                 if let Some(one) = parse::<Notice>(&item.document)
                     && !changed.contains_key(&one.id)
-                    && undone
-                        .get(&one.id)
-                        .is_some_and(|now| now.outlasts(one.acceptance()))
+                    && undone.get(&one.id).is_some_and(|now| now.outlasts(one.acceptance()))
                 {
                     undone.remove(&one.id);
                 }
@@ -179,10 +173,7 @@ impl Restore {
         }
         self.visit_kept(ORDERS, |one: Order| {
             if one.placed_at.timestamp_millis() > self.plan.at_ms {
-                later.extend(
-                    one.payment_notice()
-                        .filter(|id| ids.binary_search(id).is_ok()),
-                );
+                later.extend(one.payment_notice().filter(|id| ids.binary_search(id).is_ok()));
             }
         })
         .await?;
@@ -220,11 +211,7 @@ impl Restore {
         let is_whole = !self.settings.is_empty();
         let text = format!(
             "the writes of later payment callbacks are undone{}; their notices ({}) are held until you run `yunbase wechat notices --retry {ALL_UNDONE} --env {target}`",
-            if is_whole {
-                ""
-            } else {
-                " only in this collection"
-            },
+            if is_whole { "" } else { " only in this collection" },
             ids.len()
         );
         let later = self.of_later_orders(&ids).await?;
@@ -239,12 +226,9 @@ impl Restore {
             let text = "a node of an earlier release does not hold those notices; finish the upgrade first, or repeat each with `yunbase wechat notices --redeliver ID` in";
             notes.extend(note("unheld_payments", text, vec![target.clone()]));
         }
-        let text = "notices expire after seven days, so enter these later payments and refunds from the merchant's bill";
-        notes.extend(full_note(
-            "expired_payments",
-            text,
-            self.expired_numbers().await?,
-        ));
+        let text =
+            "notices expire after seven days, so enter these later payments and refunds from the merchant's bill";
+        notes.extend(full_note("expired_payments", text, self.expired_numbers().await?));
         notes.extend(Box::pin(self.later_payments()).await?);
         Ok(notes)
     }

@@ -36,29 +36,13 @@ pub struct Unhandled {
 
 impl Unhandled {
     /// The write of `document`, or the removal of the document that has only its `_id`.
-    pub fn change(
-        collection: &str,
-        (position, at_ms): (Position, i64),
-        document: Vec<u8>,
-        is_removed: bool,
-    ) -> Self {
-        Self {
-            at_ms,
-            document: Some(document),
-            is_removed,
-            ..Self::gap(collection, position)
-        }
+    pub fn change(collection: &str, (position, at_ms): (Position, i64), document: Vec<u8>, is_removed: bool) -> Self {
+        Self { at_ms, document: Some(document), is_removed, ..Self::gap(collection, position) }
     }
 
     /// Stands for the changes up to `position`.
     pub fn gap(collection: &str, position: Position) -> Self {
-        Self {
-            collection: collection.to_owned(),
-            position,
-            at_ms: 0,
-            document: None,
-            is_removed: false,
-        }
+        Self { collection: collection.to_owned(), position, at_ms: 0, document: None, is_removed: false }
     }
 
     fn bytes(&self) -> usize {
@@ -70,20 +54,9 @@ impl Unhandled {
 pub fn trigger_position(document: &[u8]) -> Option<(String, String, Position)> {
     let document = RawDocument::from_bytes(document).ok()?;
     let (log_index, op) = document.get_str("position").ok()?.split_once('.')?;
-    let collection = document
-        .get_document("trigger")
-        .ok()?
-        .get_str("collection")
-        .ok()?;
-    let position = Position {
-        log_index: log_index.parse().ok()?,
-        op: op.parse().ok()?,
-    };
-    Some((
-        document.get_str("_id").ok()?.to_owned(),
-        collection.to_owned(),
-        position,
-    ))
+    let collection = document.get_document("trigger").ok()?.get_str("collection").ok()?;
+    let position = Position { log_index: log_index.parse().ok()?, op: op.parse().ok()? };
+    Some((document.get_str("_id").ok()?.to_owned(), collection.to_owned(), position))
 }
 
 /// Follows the triggers through the changes of a backup.
@@ -105,8 +78,7 @@ impl Backlog {
         for trigger in triggers {
             backlog.move_trigger(trigger);
         }
-        let described =
-            base.and_then(|base| bson::deserialize_from_slice::<Described>(&base.definition).ok());
+        let described = base.and_then(|base| bson::deserialize_from_slice::<Described>(&base.definition).ok());
         for change in described.into_iter().flat_map(|one| one.unhandled) {
             backlog.add(change);
         }
@@ -115,27 +87,18 @@ impl Backlog {
 
     pub(super) fn apply(&mut self, event: &Event) {
         let id_of = |wrapped: &[u8]| Document::from_reader(wrapped).ok()?.remove("");
-        let is_followed = self
-            .triggers
-            .values()
-            .any(|(collection, _)| *collection == event.collection);
+        let is_followed = self.triggers.values().any(|(collection, _)| *collection == event.collection);
         let (name, at) = (&event.collection, (event.position, event.at_ms));
         match &event.kind {
             Kind::Put(item) if name == TRIGGERS => self.move_trigger(&item.document),
             Kind::Remove(id) if name == TRIGGERS => {
-                self.triggers.remove(
-                    id_of(id)
-                        .as_ref()
-                        .and_then(|id| id.as_str())
-                        .unwrap_or_default(),
-                );
+                self.triggers.remove(id_of(id).as_ref().and_then(|id| id.as_str()).unwrap_or_default());
             }
             Kind::Put(item) if is_followed => {
                 self.add(Unhandled::change(name, at, item.document.to_vec(), false));
             }
             Kind::Remove(id) if is_followed => {
-                let document = id_of(id)
-                    .and_then(|id| RawDocumentBuf::try_from(&bson::doc! { "_id": id }).ok());
+                let document = id_of(id).and_then(|id| RawDocumentBuf::try_from(&bson::doc! { "_id": id }).ok());
                 if let Some(document) = document {
                     self.add(Unhandled::change(name, at, document.into_bytes(), true));
                 }
@@ -147,19 +110,14 @@ impl Backlog {
     /// The changes that at least one trigger has not passed.
     pub(super) fn into_changes(self) -> Vec<Unhandled> {
         let all = self.changes.values().flatten();
-        let is_open = |change: &&Unhandled| {
-            self.passed(&change.collection)
-                .is_some_and(|passed| passed < change.position)
-        };
+        let is_open =
+            |change: &&Unhandled| self.passed(&change.collection).is_some_and(|passed| passed < change.position);
         all.filter(is_open).cloned().collect()
     }
 
     /// The position that all triggers of `collection` have passed.
     fn passed(&self, collection: &str) -> Option<Position> {
-        let own = self
-            .triggers
-            .values()
-            .filter(|(followed, _)| followed == collection);
+        let own = self.triggers.values().filter(|(followed, _)| followed == collection);
         own.map(|(_, position)| *position).min()
     }
 
@@ -170,10 +128,7 @@ impl Backlog {
         self.triggers.insert(id, (collection.clone(), position));
         let passed = self.passed(&collection);
         let changes = self.changes.entry(collection).or_default();
-        while changes
-            .front()
-            .is_some_and(|first| Some(first.position) <= passed)
-        {
+        while changes.front().is_some_and(|first| Some(first.position) <= passed) {
             self.bytes -= changes.pop_front().map_or(0, |first| first.bytes());
         }
     }
@@ -191,10 +146,7 @@ impl Backlog {
             gap = Some(Unhandled::gap(&first.collection, first.position));
         }
         if let Some(gap) = gap {
-            if changes
-                .front()
-                .is_some_and(|first| first.document.is_none())
-            {
+            if changes.front().is_some_and(|first| first.document.is_none()) {
                 return;
             }
             changes.push_front(gap);
@@ -214,10 +166,7 @@ mod tests {
             position: Position { log_index, op: 0 },
             at_ms: 0,
             collection: collection.to_owned(),
-            kind: Kind::Put(Item {
-                document: document.into_bytes().into(),
-                contents: Vec::new(),
-            }),
+            kind: Kind::Put(Item { document: document.into_bytes().into(), contents: Vec::new() }),
         }
     }
 
@@ -227,17 +176,12 @@ mod tests {
 
     fn listed(backlog: Backlog) -> Vec<(u64, bool)> {
         let changes = backlog.into_changes().into_iter();
-        changes
-            .map(|one| (one.position.log_index, one.document.is_some()))
-            .collect()
+        changes.map(|one| (one.position.log_index, one.document.is_some())).collect()
     }
 
     #[test]
     fn changes_stay_until_the_slowest_trigger_of_their_collection_has_passed_them() {
-        let mut backlog = Backlog::new(
-            None,
-            &["fast", "slow"].map(|id| trigger(id, 0).into_bytes()),
-        );
+        let mut backlog = Backlog::new(None, &["fast", "slow"].map(|id| trigger(id, 0).into_bytes()));
         for (log_index, collection) in [(1, "orders"), (2, "orders"), (3, "other"), (4, "orders")] {
             backlog.apply(&put(collection, log_index, rawdoc! { "_id": 1 }));
         }
@@ -253,9 +197,6 @@ mod tests {
             backlog.apply(&put("orders", log_index, rawdoc! { "_id": 1 }));
         }
         let listed = listed(backlog);
-        assert_eq!(
-            (listed.len(), &listed[..2]),
-            (CHANGES_MAX + 1, &[(5, false), (6, true)][..])
-        );
+        assert_eq!((listed.len(), &listed[..2]), (CHANGES_MAX + 1, &[(5, false), (6, true)][..]));
     }
 }

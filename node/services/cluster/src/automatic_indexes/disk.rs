@@ -10,25 +10,16 @@ const MIB: u64 = 1 << 20;
 
 /// The most that running builds have yet to write.
 pub(super) fn unwritten_bytes(indexes: &[Status]) -> u64 {
-    indexes
-        .iter()
-        .filter(|index| !index.is_ready)
-        .map(|index| index.bytes)
-        .sum()
+    indexes.iter().filter(|index| !index.is_ready).map(|index| index.bytes).sum()
 }
 
 /// Fails unless another index of `bytes` fits into its share.
-pub(super) fn check_share(
-    indexes: &[Status],
-    is_of_user: bool,
-    bytes: u64,
-    disk_bytes: u64,
-) -> Result<(), String> {
+pub(super) fn check_share(indexes: &[Status], is_of_user: bool, bytes: u64, disk_bytes: u64) -> Result<(), String> {
     let (percent, owner) = match is_of_user {
         true => (USERS_PERCENT, "single users"),
         false => (APP_PERCENT, "apps"),
     };
-    let share = (indexes.iter()).filter(|index| index.requester.is_some() == is_of_user);
+    let share = indexes.iter().filter(|index| index.requester.is_some() == is_of_user);
     let total = bytes.saturating_add(share.map(|index| index.bytes).sum());
     let limit = disk_bytes / 100 * percent;
     if total <= limit {

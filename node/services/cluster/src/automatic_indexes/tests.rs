@@ -47,12 +47,8 @@ fn the_first_use_is_recorded_at_once_and_later_ones_daily() {
 fn only_an_index_that_this_node_has_seen_idle_is_retired() {
     let (mut usage, mut index, now) = (Usage::default(), index("a", None, 0), Instant::now());
     let later = now + IDLE_MIN;
-    let verdicts = |usage: &Usage, index: &Status, at| {
-        (
-            usage.has_expired(index, UNUSED_MS, at),
-            usage.never_helped(index, at),
-        )
-    };
+    let verdicts =
+        |usage: &Usage, index: &Status, at| (usage.has_expired(index, UNUSED_MS, at), usage.never_helped(index, at));
     for is_ready in [false, true] {
         index.is_ready = is_ready;
         usage.observe(from_ref(&index), now);
@@ -72,20 +68,12 @@ fn only_an_index_that_this_node_has_seen_idle_is_retired() {
 
 #[test]
 fn the_app_and_users_have_separate_shares_that_include_running_builds() {
-    let mut indexes = [
-        index("a", None, 100),
-        index("b", Some(1), 30),
-        index("c", Some(2), 20),
-    ];
+    let mut indexes = [index("a", None, 100), index("b", Some(1), 30), index("c", Some(2), 20)];
     indexes[0].is_ready = false;
     assert_eq!(disk::unwritten_bytes(&indexes), 100);
     let fits = |is_of_user, bytes| disk::check_share(&indexes, is_of_user, bytes, 1_000).is_ok();
     assert!(fits(false, 50) && !fits(false, 51) && !fits(true, 1));
-    let outgrown = |bytes| {
-        indexes
-            .each_ref()
-            .map(|one| disk::has_outgrown(&indexes, one, bytes))
-    };
+    let outgrown = |bytes| indexes.each_ref().map(|one| disk::has_outgrown(&indexes, one, bytes));
     assert_eq!(outgrown(1_000), [false; 3]);
     assert_eq!(outgrown(900), [false, true, false]);
 }

@@ -51,7 +51,9 @@ impl Usage {
         // If this node's clock is wrong, every record looks old. The pause is short enough to prevent a retirement.
         let has_paused = |at| now.duration_since(at) >= IDLE_MIN / 2;
         index.used_ms.is_none_or(is_old)
-            && (self.0.get(&key(index)))
+            && self
+                .0
+                .get(&key(index))
                 .is_some_and(|one| one.has_unrecorded_use && one.recorded_at.is_none_or(has_paused))
     }
 
@@ -74,9 +76,7 @@ impl Usage {
 
     fn is_idle(&self, index: &Status, now: Instant) -> bool {
         self.0.get(&key(index)).is_some_and(|counter| {
-            let last = counter
-                .recorded_at
-                .map_or(counter.idle_since, |at| at.max(counter.idle_since));
+            let last = counter.recorded_at.map_or(counter.idle_since, |at| at.max(counter.idle_since));
             !counter.has_unrecorded_use && now.duration_since(last) >= IDLE_MIN
         })
     }

@@ -38,10 +38,7 @@ pub struct Contents {
 impl Contents {
     /// Lists the collections of the environment or area `name`.
     pub async fn of(store: &SystemStore, name: &str) -> Result<Self, Failure> {
-        let scope = |env: &str| Scope {
-            env: env.to_owned(),
-            request_id: "purge".to_owned(),
-        };
+        let scope = |env: &str| Scope { env: env.to_owned(), request_id: "purge".to_owned() };
         let mut parts = vec![name.to_owned()];
         if manage::owner_of(name).is_none() {
             parts.extend([dropped_area(name), restore_area(name)]);
@@ -52,18 +49,12 @@ impl Contents {
             let OpReply::Described { documents } = listed else {
                 return Err(unexpected());
             };
-            for created in documents
-                .iter()
-                .flat_map(|one| one.get_datetime("createdAt"))
-            {
+            for created in documents.iter().flat_map(|one| one.get_datetime("createdAt")) {
                 created_until_ms = created_until_ms.max(created.timestamp_millis());
             }
         }
         let scope = scope(name);
-        Ok(Self {
-            scope,
-            created_until_ms,
-        })
+        Ok(Self { scope, created_until_ms })
     }
 
     /// Deletes them. Newer collections stay, so a delayed command cannot harm a successor of the same name.
@@ -117,9 +108,7 @@ impl Purger {
             if is_due(deleted, &*self.clock)
                 && let Err(error) = self.purge(env).await
             {
-                errors.push(format!(
-                    "failed to purge deleted environment {env}: {error}"
-                ));
+                errors.push(format!("failed to purge deleted environment {env}: {error}"));
             }
         }
         for (env, restore) in &lifecycle.restores {
@@ -127,9 +116,7 @@ impl Purger {
                 && !restore.holds_name()
                 && let Err(error) = self.abandon(env).await
             {
-                errors.push(format!(
-                    "failed to delete the abandoned restore of {env}: {error}"
-                ));
+                errors.push(format!("failed to delete the abandoned restore of {env}: {error}"));
             }
         }
         errors
@@ -166,10 +153,7 @@ impl Purger {
     /// Revokes the keys of `env`, so that no restore brings them back, and removes the roles that operators have in it.
     /// Returns whether more remain for another commit.
     async fn revoke_access(&self, env: &str, changes: &mut Changes) -> Result<bool, Failure> {
-        let keys = self
-            .store
-            .kept::<KeyRecord>(KEYS, doc! { "env": env })
-            .await?;
+        let keys = self.store.kept::<KeyRecord>(KEYS, doc! { "env": env }).await?;
         let filter = doc! { "grants.env": env };
         let operators = self.store.kept::<OperatorRecord>(OPERATORS, filter).await?;
         let has_more = keys.len().max(operators.len()) > REVOCATIONS_MAX;
@@ -183,9 +167,7 @@ impl Purger {
         for kept in operators.into_iter().take(REVOCATIONS_MAX) {
             changes.expect(OPERATORS, &kept)?;
             let mut operator = kept.record;
-            operator
-                .grants
-                .retain(|grant| grant.env.as_deref() != Some(env));
+            operator.grants.retain(|grant| grant.env.as_deref() != Some(env));
             operator.updated_at_ms = now_ms();
             changes.put(OPERATORS, &operator.name, &operator)?;
         }
@@ -197,11 +179,7 @@ impl Purger {
         // Keys are removed as they are revoked.
         for row in state::TABLE.iter().filter(|row| row.name != KEYS) {
             if let Home::Attached(field) = row.home {
-                for kept in self
-                    .store
-                    .kept::<bson::Document>(row.name, doc! { field: env })
-                    .await?
-                {
+                for kept in self.store.kept::<bson::Document>(row.name, doc! { field: env }).await? {
                     changes.remove(row.name, kept.record.get_str("_id").unwrap_or_default());
                 }
             }
@@ -225,10 +203,7 @@ impl Purger {
             changes.put(PINNED_ALIASES, &pin.alias, &pin)?;
         }
         if self.map.lifecycle().level() >= TOKEN_SALT_LEVEL {
-            let salt = TokenSalt {
-                env: env.to_owned(),
-                salt: random_id(),
-            };
+            let salt = TokenSalt { env: env.to_owned(), salt: random_id() };
             changes.put(TOKEN_SALTS, env, &salt)?;
         }
         Ok(())

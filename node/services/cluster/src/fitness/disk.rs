@@ -32,35 +32,17 @@ impl Disk {
                 drop(sync(&mut file, &folder));
             }
         });
-        Self {
-            log,
-            tester,
-            syncs: 0,
-            batch: None,
-            idle_ticks: 0,
-            stalled_ticks: 0,
-        }
+        Self { log, tester, syncs: 0, batch: None, idle_ticks: 0, stalled_ticks: 0 }
     }
 
     /// Returns the number of ticks for which a write or a sync has not finished.
     pub(super) fn tick(&mut self, may_test: bool) -> u32 {
         let (syncs, batch) = (self.log.stats().syncs, self.log.batch_in_progress());
         let has_synced = syncs != self.syncs;
-        self.idle_ticks = if has_synced {
-            0
-        } else {
-            self.idle_ticks % IDLE_TICKS_MAX + 1
-        };
-        let sent = self
-            .tester
-            .try_send(may_test && self.idle_ticks == IDLE_TICKS_MAX);
-        let is_waiting =
-            matches!(sent, Err(TrySendError::Full(_))) || (batch.is_some() && batch == self.batch);
-        self.stalled_ticks = if is_waiting && !has_synced {
-            self.stalled_ticks.saturating_add(1)
-        } else {
-            0
-        };
+        self.idle_ticks = if has_synced { 0 } else { self.idle_ticks % IDLE_TICKS_MAX + 1 };
+        let sent = self.tester.try_send(may_test && self.idle_ticks == IDLE_TICKS_MAX);
+        let is_waiting = matches!(sent, Err(TrySendError::Full(_))) || (batch.is_some() && batch == self.batch);
+        self.stalled_ticks = if is_waiting && !has_synced { self.stalled_ticks.saturating_add(1) } else { 0 };
         (self.syncs, self.batch) = (syncs, batch);
         self.stalled_ticks
     }

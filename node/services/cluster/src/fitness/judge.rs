@@ -55,8 +55,7 @@ impl Peer {
         self.silent_ticks = self.silent_ticks.saturating_add(1);
         self.unheard_ticks = self.unheard_ticks.saturating_add(1);
         self.vitals.take_if(|_| self.unheard_ticks >= SILENT_TICKS);
-        self.clock_offset_ms
-            .take_if(|_| self.silent_ticks >= CLOCK_LIFE_TICKS);
+        self.clock_offset_ms.take_if(|_| self.silent_ticks >= CLOCK_LIFE_TICKS);
     }
 
     pub(super) fn called(&mut self, vitals: Vitals) {
@@ -64,9 +63,7 @@ impl Peer {
     }
 
     pub(super) fn responded(&mut self, vitals: Option<Vitals>, at_ms: i64, has_lost_packet: bool) {
-        self.clock_offset_ms = vitals
-            .as_ref()
-            .map(|vitals| vitals.unix_ms.saturating_sub(at_ms));
+        self.clock_offset_ms = vitals.as_ref().map(|vitals| vitals.unix_ms.saturating_sub(at_ms));
         self.losses = self.losses << 1 | u64::from(has_lost_packet);
         (self.vitals, self.silent_ticks, self.unheard_ticks) = (vitals, 0, 0);
     }
@@ -114,13 +111,7 @@ impl Observed {
     }
 
     fn lacks_majority(&self, group: &Group) -> bool {
-        group
-            .voters
-            .iter()
-            .filter(|voter| self.is_linked(**voter))
-            .count()
-            * 2
-            <= group.voters.len()
+        group.voters.iter().filter(|voter| self.is_linked(**voter)).count() * 2 <= group.voters.len()
     }
 
     fn any_says(&self, test: impl Fn(&Vitals) -> bool) -> bool {
@@ -135,47 +126,27 @@ impl Observed {
     /// A clock with which a majority of three or more members agree, this node's own if possible.
     fn agreed_offset_ms(&self) -> Option<i64> {
         let members = self.peers.len() + 1;
-        let votes = |one: i64| {
-            self.clocks()
-                .filter(|other| one.abs_diff(*other) <= SKEW_MS_MAX)
-                .count()
-        };
-        self.clocks()
-            .find(|one| members >= 3 && votes(*one) * 2 > members)
+        let votes = |one: i64| self.clocks().filter(|other| one.abs_diff(*other) <= SKEW_MS_MAX).count();
+        self.clocks().find(|one| members >= 3 && votes(*one) * 2 > members)
     }
 
     fn sign(&self, fault: Fault) -> Option<String> {
         match fault {
             Fault::Disk => (self.stalled_ticks >= SLOW_SYNC_TICKS)
                 .then(|| "writes to its data disk do not finish; check the disk".to_owned()),
-            Fault::Peers => self
-                .groups
-                .iter()
-                .find_map(|group| self.sign_of_group(group)),
+            Fault::Peers => self.groups.iter().find_map(|group| self.sign_of_group(group)),
             Fault::Clock => {
                 let differs = |other: &i64| other.abs_diff(self.clock_offset_ms) > SKEW_MS_MAX;
-                let other = self
-                    .agreed_offset_ms()
-                    .or_else(|| self.clocks().find(differs))
-                    .filter(differs)?;
+                let other = self.agreed_offset_ms().or_else(|| self.clocks().find(differs)).filter(differs)?;
                 let seconds = (other.abs_diff(self.clock_offset_ms) + 500) / 1000;
-                let side = if other < self.clock_offset_ms {
-                    "ahead of"
-                } else {
-                    "behind"
-                };
+                let side = if other < self.clock_offset_ms { "ahead of" } else { "behind" };
                 Some(format!(
                     "its clock is {seconds} s {side} other nodes; synchronize the clocks, for example with NTP"
                 ))
             }
             Fault::Runtime => {
-                let is_needed = self.reported.needs_runtime
-                    || self.any_says(|it| it.serving && !it.lacks_runtime);
-                let problem = self
-                    .reported
-                    .runtime_problem
-                    .as_ref()
-                    .filter(|_| is_needed)?;
+                let is_needed = self.reported.needs_runtime || self.any_says(|it| it.serving && !it.lacks_runtime);
+                let problem = self.reported.runtime_problem.as_ref().filter(|_| is_needed)?;
                 Some(format!("it cannot run functions: {problem:.300}"))
             }
             Fault::Network => self.sign_of_network(),
@@ -190,7 +161,9 @@ impl Observed {
             ));
         }
         // A leader that cannot confirm reads although it has its majority is only overloaded.
-        (group.reads_fail && group.leader != Some(self.own)).then(|| format!("it does not reach or keep up with a leader of group {id}; check the network if this lasts"))
+        (group.reads_fail && group.leader != Some(self.own)).then(|| {
+            format!("it does not reach or keep up with a leader of group {id}; check the network if this lasts")
+        })
     }
 
     fn sign_of_network(&self) -> Option<String> {
@@ -199,23 +172,15 @@ impl Observed {
             Some(vitals) => !vitals.faults.contains_key(Fault::Peers.as_str()),
             None => self.any_says(|it| it.heard.contains(&node)),
         };
-        if let Some((node, _)) = self
-            .peers
-            .iter()
-            .find(|(node, peer)| !self.is_linked(**node) && is_well(**node, peer))
+        if let Some((node, _)) = self.peers.iter().find(|(node, peer)| !self.is_linked(**node) && is_well(**node, peer))
         {
             return Some(format!(
                 "it has no connection in both directions to node {node}, which is running; check the network and the firewall of the peer port"
             ));
         }
-        let mut responding = self
-            .peers
-            .values()
-            .filter(|peer| !peer.is_silent())
-            .peekable();
-        (responding.peek().is_some() && responding.all(Peer::is_lossy)).then(|| {
-            "its connections to the other nodes lose packets; check the network".to_owned()
-        })
+        let mut responding = self.peers.values().filter(|peer| !peer.is_silent()).peekable();
+        (responding.peek().is_some() && responding.all(Peer::is_lossy))
+            .then(|| "its connections to the other nodes lose packets; check the network".to_owned())
     }
 }
 
@@ -257,10 +222,7 @@ impl Judge {
             let sign = seen.sign(fault);
             has_sign |= sign.is_some() && fault.is_disabling();
             let ticks = self.signs.entry(fault).or_default().count(sign.is_some());
-            faults.extend(
-                sign.filter(|_| ticks >= onset_ticks(fault))
-                    .map(|detail| (fault, detail)),
-            );
+            faults.extend(sign.filter(|_| ticks >= onset_ticks(fault)).map(|detail| (fault, detail)));
         }
         if faults.contains_key(&Fault::Peers) {
             faults.remove(&Fault::Network);
@@ -270,23 +232,11 @@ impl Judge {
         let vitals = Vitals {
             node: seen.own,
             unix_ms: 0,
-            heard: peers()
-                .filter(|(_, peer)| peer.vitals.is_some())
-                .map(|(node, _)| *node)
-                .collect(),
-            silent: peers()
-                .filter(|(_, peer)| peer.is_silent())
-                .map(|(node, _)| *node)
-                .collect(),
-            bad_links: peers()
-                .filter(|(node, peer)| !seen.is_linked(**node) || peer.is_lossy())
-                .count() as u32,
-            faults: faults
-                .into_iter()
-                .map(|(fault, detail)| (fault.as_str().to_owned(), detail))
-                .collect(),
-            sound: seen.reported.is_serving
-                && !(has_sign || withdrawn || seen.reported.is_stopping),
+            heard: peers().filter(|(_, peer)| peer.vitals.is_some()).map(|(node, _)| *node).collect(),
+            silent: peers().filter(|(_, peer)| peer.is_silent()).map(|(node, _)| *node).collect(),
+            bad_links: peers().filter(|(node, peer)| !seen.is_linked(**node) || peer.is_lossy()).count() as u32,
+            faults: faults.into_iter().map(|(fault, detail)| (fault.as_str().to_owned(), detail)).collect(),
+            sound: seen.reported.is_serving && !(has_sign || withdrawn || seen.reported.is_stopping),
             serving: seen.reported.is_serving,
             withdrawn,
             stopping: seen.reported.is_stopping,
@@ -297,8 +247,7 @@ impl Judge {
         for (node, peer) in peers() {
             let mut one = peer.vitals.as_ref().map(verdict).unwrap_or_default();
             one.is_withdrawn |= peer.says(|it| !it.serving);
-            one.is_heard_by_others =
-                peer.vitals.is_none() && seen.any_says(|it| it.heard.contains(node));
+            one.is_heard_by_others = peer.vitals.is_none() && seen.any_says(|it| it.heard.contains(node));
             one.is_silent = peer.is_silent();
             one.takes_relays = one.is_fit() && peer.says(|it| it.serving);
             nodes.insert(*node, one);
@@ -306,40 +255,25 @@ impl Judge {
         Outcome {
             successors: self.successors(seen, &vitals),
             vitals,
-            verdicts: Verdicts {
-                own: seen.own,
-                nodes,
-            },
+            verdicts: Verdicts { own: seen.own, nodes },
             agreed_offset_ms: seen.agreed_offset_ms(),
         }
     }
 
-    fn withdraws(
-        &mut self,
-        seen: &Observed,
-        faults: &BTreeMap<Fault, String>,
-        has_sign: bool,
-    ) -> bool {
+    fn withdraws(&mut self, seen: &Observed, faults: &BTreeMap<Fault, String>, has_sign: bool) -> bool {
         let has_sound_peer = seen.any_says(|it| it.sound);
         let is_worse_off = self.worse_off.count(has_sign && has_sound_peer) >= CONFIRM_TICKS;
-        let is_cut_off = faults.contains_key(&Fault::Peers)
-            && seen.groups.iter().all(|group| seen.lacks_majority(group));
+        let is_cut_off =
+            faults.contains_key(&Fault::Peers) && seen.groups.iter().all(|group| seen.lacks_majority(group));
         let unharmed_ticks = self.unharmed.count(!has_sign);
         // One slow sync of its peers does not bring a node back.
-        let is_replaced = seen.any_says(|it| {
-            it.serving && verdict(it).is_fit() && !has_disabling(&verdict(it).faults)
-        });
+        let is_replaced = seen.any_says(|it| it.serving && verdict(it).is_fit() && !has_disabling(&verdict(it).faults));
         self.relapse_ticks = self.relapse_ticks.saturating_sub(1);
         if is_cut_off || (is_worse_off && has_disabling(faults)) {
-            self.returns_after.get_or_insert(if self.relapse_ticks > 0 {
-                PROBATION_TICKS
-            } else {
-                1
-            });
+            self.returns_after.get_or_insert(if self.relapse_ticks > 0 { PROBATION_TICKS } else { 1 });
             self.relapse_ticks = RELAPSE_TICKS;
         } else {
-            self.returns_after
-                .take_if(|ticks| !is_replaced || unharmed_ticks >= *ticks);
+            self.returns_after.take_if(|ticks| !is_replaced || unharmed_ticks >= *ticks);
         }
         self.returns_after.is_some()
     }
@@ -348,21 +282,12 @@ impl Judge {
     fn successors(&mut self, seen: &Observed, own: &Vitals) -> BTreeSet<NodeId> {
         let is_leaving = own.withdrawn || own.stopping;
         let is_better = |it: &Vitals| {
-            it.serving
-                && !(it.withdrawn || it.stopping || it.disk_full)
-                && (is_leaving || it.bad_links < own.bad_links)
+            it.serving && !(it.withdrawn || it.stopping || it.disk_full) && (is_leaving || it.bad_links < own.bad_links)
         };
-        let better = seen
-            .peers
-            .iter()
-            .filter(|(_, peer)| !peer.is_silent() && peer.says(is_better));
+        let better = seen.peers.iter().filter(|(_, peer)| !peer.is_silent() && peer.says(is_better));
         let better: BTreeSet<NodeId> = better.map(|(node, _)| *node).collect();
         let is_confirmed = self.worse_linked.count(!better.is_empty()) >= CONFIRM_TICKS;
-        if is_leaving || is_confirmed {
-            better
-        } else {
-            BTreeSet::new()
-        }
+        if is_leaving || is_confirmed { better } else { BTreeSet::new() }
     }
 }
 
@@ -373,9 +298,7 @@ fn has_disabling(faults: &BTreeMap<Fault, String>) -> bool {
 fn verdict(vitals: &Vitals) -> Verdict {
     let faults = vitals.faults.iter();
     Verdict {
-        faults: faults
-            .filter_map(|(name, detail)| Some((Fault::parse(name)?, detail.clone())))
-            .collect(),
+        faults: faults.filter_map(|(name, detail)| Some((Fault::parse(name)?, detail.clone()))).collect(),
         is_withdrawn: vitals.withdrawn,
         is_stopping: vitals.stopping,
         lacks_runtime: vitals.lacks_runtime,

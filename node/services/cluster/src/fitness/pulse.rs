@@ -45,21 +45,14 @@ impl Pulses {
     }
 
     fn current(&self) -> Vitals {
-        Vitals {
-            unix_ms: machine_ms(),
-            ..self.own.borrow().clone()
-        }
+        Vitals { unix_ms: machine_ms(), ..self.own.borrow().clone() }
     }
 
     /// Exchanges vitals with `node` until it is dropped.
     pub(super) async fn dial(self: Arc<Self>, node: NodeId, endpoints: EndpointFactory) {
         let (mut ticks, mut connection) = (self.own.subscribe(), None);
         while ticks.changed().await.is_ok() {
-            let connect = || {
-                Some(Retransmissions::channel(
-                    &endpoints(node).ok()?.connect_timeout(EXCHANGE_TIMEOUT),
-                ))
-            };
+            let connect = || Some(Retransmissions::channel(&endpoints(node).ok()?.connect_timeout(EXCHANGE_TIMEOUT)));
             let Some((channel, retransmissions)) = connection.take().or_else(connect) else {
                 continue;
             };
@@ -71,8 +64,7 @@ impl Pulses {
                 _ => continue,
             };
             // A response can have waited for as long as this process was paused.
-            let is_current =
-                u128::from(monotonic_ms().abs_diff(began_ms)) <= EXCHANGE_TIMEOUT.as_millis();
+            let is_current = u128::from(monotonic_ms().abs_diff(began_ms)) <= EXCHANGE_TIMEOUT.as_millis();
             if let Some(peer) = self.peers.lock().get_mut(&node).filter(|_| is_current) {
                 peer.responded(vitals, monotonic_ms(), retransmissions.count() > repeated);
             }

@@ -35,19 +35,14 @@ impl Invitations {
     fn with<T>(&self, secret: &str, now: Instant, then: impl FnOnce(&mut Entry) -> T) -> Option<T> {
         let mut entries = self.entries();
         entries.retain(|entry| now < entry.expires);
-        let matches = |entry: &&mut Entry| {
-            bool::from(entry.invitation.secret.as_bytes().ct_eq(secret.as_bytes()))
-        };
+        let matches = |entry: &&mut Entry| bool::from(entry.invitation.secret.as_bytes().ct_eq(secret.as_bytes()));
         entries.iter_mut().find(matches).map(then)
     }
 
     /// Revokes all earlier invitations.
     pub(super) fn replace(&self, invitations: Vec<Invitation>, now: Instant) {
-        let entries = invitations.into_iter().map(|invitation| Entry {
-            invitation,
-            expires: now + LIFETIME,
-            disk_id: None,
-        });
+        let entries =
+            invitations.into_iter().map(|invitation| Entry { invitation, expires: now + LIFETIME, disk_id: None });
         *self.entries() = entries.take(INVITATIONS_MAX).collect();
     }
 
@@ -56,22 +51,12 @@ impl Invitations {
     }
 
     /// The disk that claimed an invitation can ask again, in case the response was lost.
-    pub(super) fn fetch(
-        &self,
-        request: &FetchRequest,
-        now: Instant,
-    ) -> Result<FetchResponse, Status> {
+    pub(super) fn fetch(&self, request: &FetchRequest, now: Instant) -> Result<FetchResponse, Status> {
         if request.claims && !super::is_disk_id(&request.disk_id) {
-            return Err(Status::invalid_argument(
-                "a joining node must specify its disk",
-            ));
+            return Err(Status::invalid_argument("a joining node must specify its disk"));
         }
         let fetched = self.with(&request.secret, now, |entry| {
-            if entry
-                .disk_id
-                .as_ref()
-                .is_some_and(|id| *id != request.disk_id)
-            {
+            if entry.disk_id.as_ref().is_some_and(|id| *id != request.disk_id) {
                 return None;
             }
             let mut keys = String::new();
@@ -89,9 +74,7 @@ impl Invitations {
 
     /// Whether this disk has claimed the invitation.
     pub(super) fn admits(&self, secret: &str, disk_id: &str, now: Instant) -> bool {
-        self.with(secret, now, |entry| {
-            entry.disk_id.as_deref() == Some(disk_id)
-        }) == Some(true)
+        self.with(secret, now, |entry| entry.disk_id.as_deref() == Some(disk_id)) == Some(true)
     }
 
     /// Call this before the disk's id is stored, because members can read it from then on.
@@ -114,19 +97,14 @@ mod tests {
     }
 
     fn request(secret: &str, disk: &str, claims: bool) -> FetchRequest {
-        FetchRequest {
-            secret: secret.to_owned(),
-            disk_id: disk.repeat(32),
-            claims,
-        }
+        FetchRequest { secret: secret.to_owned(), disk_id: disk.repeat(32), claims }
     }
 
     #[test]
     fn an_invitation_gives_its_keys_to_one_disk_until_that_has_joined() {
         let (all, now) = (Invitations::default(), Instant::now());
         offer(&all, &["one", "two"], now);
-        let keys =
-            |secret, disk, claims| Some(all.fetch(&request(secret, disk, claims), now).ok()?.keys);
+        let keys = |secret, disk, claims| Some(all.fetch(&request(secret, disk, claims), now).ok()?.keys);
         let admits = |disk: &str| all.admits("one", &disk.repeat(32), now);
         for (secret, disk) in [("", "a"), ("another token", "a"), ("one", "")] {
             assert_eq!(keys(secret, disk, true), None);
@@ -136,10 +114,7 @@ mod tests {
         for _ in 0..2 {
             assert_eq!(keys("one", "a", true).unwrap(), "keys");
         }
-        assert_eq!(
-            [keys("one", "b", true), keys("one", "", false)],
-            [None, None]
-        );
+        assert_eq!([keys("one", "b", true), keys("one", "", false)], [None, None]);
         all.discard_keys("one", now);
         assert_eq!(keys("one", "a", true).unwrap(), "");
         assert!(admits("a") && !admits("b"));
@@ -151,10 +126,7 @@ mod tests {
         let (all, now) = (Invitations::default(), Instant::now());
         offer(&all, &["old"], now);
         offer(&all, &["one", "two", "three"], now);
-        assert_eq!(
-            ["old", "two", "three"].map(|secret| all.contains(secret, now)),
-            [false, true, false]
-        );
+        assert_eq!(["old", "two", "three"].map(|secret| all.contains(secret, now)), [false, true, false]);
         let claim = request("one", "a", true);
         assert!(all.fetch(&claim, now + Duration::from_secs(3599)).is_ok());
         let late = now + Duration::from_secs(3600);

@@ -36,9 +36,7 @@ pub fn connect(address: &str, tls: ClientTlsConfig) -> BoxFuture<'_, Result<Chan
             Ok(Ok(channel)) => return Ok(channel),
             Ok(Err(error)) => {
                 let causes = std::iter::successors(error.source(), |&cause| cause.source());
-                causes
-                    .last()
-                    .map_or_else(|| error.to_string(), ToString::to_string)
+                causes.last().map_or_else(|| error.to_string(), ToString::to_string)
             }
             Err(_) => "timed out".to_owned(),
         };
@@ -70,9 +68,7 @@ pub fn check<'a>(
                 Err(status) if status.code() == Code::Unimplemented => return Ok(()),
                 response => response?.into_inner().members,
             };
-            let connections = members
-                .iter()
-                .map(|address| connect(address, token.client()));
+            let connections = members.iter().map(|address| connect(address, token.client()));
             try_join_all(connections).await.map(drop)
         };
         tokio::select! {
@@ -96,10 +92,7 @@ async fn greet(listener: &TcpListener, greeting: &str) -> std::convert::Infallib
 pub(super) async fn dial(address: &str, greeting: &str) -> io::Result<()> {
     let exchange = async {
         let mut received = [0; GREETING_BYTES];
-        TcpStream::connect(address)
-            .await?
-            .read_exact(&mut received)
-            .await?;
+        TcpStream::connect(address).await?.read_exact(&mut received).await?;
         match received == greeting.as_bytes() {
             true => Ok(()),
             false => Err(io::Error::other("another program answers there")),

@@ -36,24 +36,14 @@ pub struct JoiningService {
 
 impl JoiningService {
     /// The service of `node`, whose peer port also serves the sockets that are sent to `listeners`.
-    pub fn new(
-        node: NodeId,
-        membership: MembershipService,
-        listeners: mpsc::Sender<TcpListener>,
-    ) -> Self {
-        Self {
-            node,
-            membership: Arc::new(membership),
-            listeners,
-            added: Mutex::default(),
-        }
+    pub fn new(node: NodeId, membership: MembershipService, listeners: mpsc::Sender<TcpListener>) -> Self {
+        Self { node, membership: Arc::new(membership), listeners, added: Mutex::default() }
     }
 
     /// Moves the only node to other addresses without a restart. It keeps listening on the old ones.
     async fn advertise(&self, peer_address: &str, http_address: &str) -> Result<(), Status> {
-        let cannot_listen = |reason: String| {
-            Status::invalid_argument(format!("cannot listen on {peer_address}: {reason}"))
-        };
+        let cannot_listen =
+            |reason: String| Status::invalid_argument(format!("cannot listen on {peer_address}: {reason}"));
         let address = peer_address.parse::<SocketAddr>();
         let address = address.map_err(|error| cannot_listen(error.to_string()))?;
         let mut added = self.added.lock().await;
@@ -65,8 +55,7 @@ impl JoiningService {
             added.push(address);
             tracing::info!(%address, "listening for peers");
         }
-        let set =
-            bson::doc! { "$set": { "peer_address": peer_address, "http_address": http_address } };
+        let set = bson::doc! { "$set": { "peer_address": peer_address, "http_address": http_address } };
         let store = &self.membership.store;
         let updated = store.update::<bson::Document>(NODES, self.node.cast_signed(), set);
         updated.await.map(drop).map_err(unavailable)
@@ -78,21 +67,10 @@ impl JoiningService {
             request_id: yunbase_base::ids::request_id(),
             ..Origin::default()
         };
-        let act = Act::new("cluster.join_token", "")
-            .with(format!("setup --grow: {count}, with the master key"));
+        let act = Act::new("cluster.join_token", "").with(format!("setup --grow: {count}, with the master key"));
         let mut changes = Changes::default();
-        changes.tell(
-            self.membership
-                .audit
-                .entry(&origin, &act)
-                .map_err(unavailable)?,
-        );
-        self.membership
-            .store
-            .commit(changes)
-            .await
-            .map(drop)
-            .map_err(unavailable)
+        changes.tell(self.membership.audit.entry(&origin, &act).map_err(unavailable)?);
+        self.membership.store.commit(changes).await.map(drop).map_err(unavailable)
     }
 
     async fn dial_here(&self, request: &DialBackRequest) -> Result<(), Status> {
@@ -113,12 +91,7 @@ impl JoiningService {
             return Ok(false);
         };
         let mut client = JoiningClient::new(channel);
-        match tokio::time::timeout(
-            2 * links::CONNECT_TIMEOUT,
-            client.dial_back(request.clone()),
-        )
-        .await
-        {
+        match tokio::time::timeout(2 * links::CONNECT_TIMEOUT, client.dial_back(request.clone())).await {
             Ok(Ok(_)) => Ok(true),
             Ok(Err(status)) if status.code() == Code::FailedPrecondition => {
                 Err(Status::failed_precondition(status.message()))
@@ -130,23 +103,13 @@ impl JoiningService {
 
 #[tonic::async_trait]
 impl Joining for JoiningService {
-    async fn invite(
-        &self,
-        request: Request<InviteRequest>,
-    ) -> Result<Response<InviteResponse>, Status> {
-        let caller = request
-            .peer_certs()
-            .and_then(|chain| node_of(chain.first()?));
+    async fn invite(&self, request: Request<InviteRequest>) -> Result<Response<InviteResponse>, Status> {
+        let caller = request.peer_certs().and_then(|chain| node_of(chain.first()?));
         if caller != Some(self.node) {
-            return Err(Status::unauthenticated(
-                "this node's own certificate is required",
-            ));
+            return Err(Status::unauthenticated("this node's own certificate is required"));
         }
         let (mut request, member) = (request.into_inner(), &self.membership);
-        let (is_alone, level) = (
-            member.map.get().nodes.len() == 1,
-            member.map.lifecycle().level(),
-        );
+        let (is_alone, level) = (member.map.get().nodes.len() == 1, member.map.lifecycle().level());
         if is_alone && level < GROWTH_LEVEL {
             return Err(Status::failed_precondition(format!(
                 "the cluster is at feature level {level}, and growing safely needs level {GROWTH_LEVEL}; run `yunbase cluster upgrade finalize` first"
@@ -158,8 +121,7 @@ impl Joining for JoiningService {
                     "other nodes use this node's address; give that address, or change peer_address and restart the node",
                 ));
             }
-            self.advertise(&request.peer_address, &request.http_address)
-                .await?;
+            self.advertise(&request.peer_address, &request.http_address).await?;
         }
         let reports = member.peers.inspect_all().await;
         let silent = reports.iter().filter(|(_, report)| report.is_none());
@@ -168,31 +130,17 @@ impl Joining for JoiningService {
         request.invitations.truncate(missing.max(1));
         let accepted = request.invitations.len();
         self.audit(accepted).await?;
-        member
-            .invitations
-            .replace(request.invitations, Instant::now());
-        Ok(Response::new(InviteResponse {
-            accepted: accepted as u32,
-            silent,
-        }))
+        member.invitations.replace(request.invitations, Instant::now());
+        Ok(Response::new(InviteResponse { accepted: accepted as u32, silent }))
     }
 
-    async fn fetch(
-        &self,
-        request: Request<FetchRequest>,
-    ) -> Result<Response<FetchResponse>, Status> {
+    async fn fetch(&self, request: Request<FetchRequest>) -> Result<Response<FetchResponse>, Status> {
         let invitations = &self.membership.invitations;
-        invitations
-            .fetch(request.get_ref(), Instant::now())
-            .map(Response::new)
+        invitations.fetch(request.get_ref(), Instant::now()).map(Response::new)
     }
 
-    async fn dial_back(
-        &self,
-        request: Request<DialBackRequest>,
-    ) -> Result<Response<DialBackResponse>, Status> {
-        let ((metadata, extensions, mut request), member) =
-            (request.into_parts(), &self.membership);
+    async fn dial_back(&self, request: Request<DialBackRequest>) -> Result<Response<DialBackResponse>, Status> {
+        let ((metadata, extensions, mut request), member) = (request.into_parts(), &self.membership);
         if member.peer_auth.admit(&extensions).is_ok() {
             self.dial_here(&request).await?;
             return Ok(Response::new(DialBackResponse::default()));

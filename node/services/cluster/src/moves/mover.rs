@@ -92,35 +92,22 @@ impl Mover {
             record = attempt;
             self.copy(source, &record).await
         } else {
-            Err(interrupted(
-                "the leader of the source group changed, or a group was unavailable",
-            ))
+            Err(interrupted("the leader of the source group changed, or a group was unavailable"))
         };
         let mut next = record.clone();
         match copied {
             Err(failure) if self.send(record.to, &record, MoveStep::Cancel).await? != COMMITTED => {
                 self.send(record.from, &record, MoveStep::Resume).await?;
                 tracing::warn!(env = record.env, %failure, "an attempt to move an environment failed");
-                let is_hopeless = failure.code == ErrorCode::ExceedRequestLimit
-                    || record.attempts >= ATTEMPTS_MAX;
-                next.state = if is_hopeless {
-                    MoveState::Failed
-                } else {
-                    MoveState::Waiting
-                };
+                let is_hopeless = failure.code == ErrorCode::ExceedRequestLimit || record.attempts >= ATTEMPTS_MAX;
+                next.state = if is_hopeless { MoveState::Failed } else { MoveState::Waiting };
                 next.error = failure.message;
             }
             fenced => {
                 self.switch_map(&record).await?;
                 next.paused_ms = fenced.map_or(0, |at| at.elapsed().as_millis() as u32);
                 self.send(record.from, &record, MoveStep::Release).await?;
-                tracing::info!(
-                    env = record.env,
-                    record.from,
-                    record.to,
-                    next.paused_ms,
-                    "environment moved"
-                );
+                tracing::info!(env = record.env, record.from, record.to, next.paused_ms, "environment moved");
                 (next.state, next.error) = (MoveState::Done, String::new());
             }
         }
@@ -150,11 +137,7 @@ impl Mover {
     }
 
     /// Sends pages until the target has everything, and returns whether it was activated.
-    async fn catch_up(
-        &self,
-        mut export: Export,
-        record: &MoveRecord,
-    ) -> Result<(Export, bool), Failure> {
+    async fn catch_up(&self, mut export: Export, record: &MoveRecord) -> Result<(Export, bool), Failure> {
         loop {
             let page;
             (page, export) = blocking(move || Ok((export.next_page()?, export))).await?;
@@ -168,26 +151,14 @@ impl Mover {
         }
     }
 
-    async fn send(
-        &self,
-        group: u32,
-        record: &MoveRecord,
-        step: MoveStep,
-    ) -> Result<OpReply, Failure> {
-        let command = Management::Move {
-            epoch: record.epoch,
-            step,
-        };
+    async fn send(&self, group: u32, record: &MoveRecord, step: MoveStep) -> Result<OpReply, Failure> {
+        let command = Management::Move { epoch: record.epoch, step };
         Box::pin(self.router.manage(GroupId(group), &record.env, command)).await
     }
 
     async fn switch_map(&self, record: &MoveRecord) -> Result<(), Failure> {
         let mut changes = Changes::default();
-        if let Some(mut env) = self
-            .store
-            .kept_one::<EnvRecord>(ENVIRONMENTS, &record.env)
-            .await?
-        {
+        if let Some(mut env) = self.store.kept_one::<EnvRecord>(ENVIRONMENTS, &record.env).await? {
             changes.expect_id(ENVIRONMENTS, &record.env, &env);
             env.record.group = record.to.into();
             changes.put(ENVIRONMENTS, &record.env, &env.record)?;
@@ -196,24 +167,13 @@ impl Mover {
     }
 
     /// Commits `changes` and stores `next`, if the stored record is still `expected`.
-    async fn replace(
-        &self,
-        expected: &MoveRecord,
-        next: &MoveRecord,
-        mut changes: Changes,
-    ) -> Result<(), Failure> {
+    async fn replace(&self, expected: &MoveRecord, next: &MoveRecord, mut changes: Changes) -> Result<(), Failure> {
         let conflict = || interrupted("the record of the move was changed concurrently");
         let stored = self.store.kept_one::<MoveRecord>(MOVES, &next.env).await?;
-        let stored = stored
-            .filter(|stored| stored.record == *expected)
-            .ok_or_else(conflict)?;
+        let stored = stored.filter(|stored| stored.record == *expected).ok_or_else(conflict)?;
         changes.expect_id(MOVES, &next.env, &stored);
         changes.put(MOVES, &next.env, next)?;
-        self.store
-            .commit(changes)
-            .await?
-            .then_some(())
-            .ok_or_else(conflict)
+        self.store.commit(changes).await?.then_some(()).ok_or_else(conflict)
     }
 }
 

@@ -8,11 +8,7 @@ use super::{Erasure, Holding};
 
 impl Erasure {
     /// Erases the person from one collection and from its history. Needs the feature level of histories.
-    pub async fn apply_with_history(
-        &self,
-        store: &SystemStore,
-        holding: &Holding,
-    ) -> Result<(), Failure> {
+    pub async fn apply_with_history(&self, store: &SystemStore, holding: &Holding) -> Result<(), Failure> {
         loop {
             self.apply(store, holding).await?;
             // An undo may have restored a document in between, so the last round must find nothing.
@@ -23,21 +19,12 @@ impl Erasure {
     }
 
     /// Whether the collection's history has a document that was the person's. Needs the same level.
-    pub async fn is_in_history(
-        &self,
-        store: &SystemStore,
-        holding: &Holding,
-    ) -> Result<bool, Failure> {
+    pub async fn is_in_history(&self, store: &SystemStore, holding: &Holding) -> Result<bool, Failure> {
         or_empty(self.search(store, holding, false).await)
     }
 
     /// Returns whether there are earlier versions of her documents, and `deletes` them.
-    async fn search(
-        &self,
-        store: &SystemStore,
-        holding: &Holding,
-        deletes: bool,
-    ) -> Result<bool, Failure> {
+    async fn search(&self, store: &SystemStore, holding: &Holding, deletes: bool) -> Result<bool, Failure> {
         if is_system(&holding.name) {
             return Ok(false);
         }
@@ -56,7 +43,7 @@ impl Erasure {
                     return Ok(true);
                 }
                 has_found = true;
-                (store.run(scope, Step::Erase(documents).into_op(name)?)).await?;
+                store.run(scope, Step::Erase(documents).into_op(name)?).await?;
             }
             if next.is_empty() {
                 return Ok(has_found);

@@ -51,10 +51,7 @@ fn picture(count: u64, voters: &[u64]) -> Picture {
         voters: voters.to_vec(),
         learners: (1..=count).filter(|id| !voters.contains(id)).collect(),
     };
-    let statement = || InspectResponse {
-        replicas: vec![replica(0), replica(1)],
-        ..InspectResponse::default()
-    };
+    let statement = || InspectResponse { replicas: vec![replica(0), replica(1)], ..InspectResponse::default() };
     let statements = (1..=count).map(|id| (id, Some(statement()))).collect();
     Picture { map, statements }
 }
@@ -97,18 +94,12 @@ fn a_dead_node_may_go_and_a_living_one_that_its_group_needs_may_not() {
     assert!(one_down().check(2).is_ok());
     for node in [1, 3] {
         let refused = one_down().check(node);
-        assert!(
-            matches!(refused, Err(RemovalError::WouldLoseQuorum { .. })),
-            "{refused:?}"
-        );
+        assert!(matches!(refused, Err(RemovalError::WouldLoseQuorum { .. })), "{refused:?}");
     }
     // Without a majority no change is possible, regardless of which node is to be removed.
     for node in 1..=3 {
         let refused = picture(3, &[1, 2, 3]).without(&[2, 3]).check(node);
-        assert!(
-            matches!(refused, Err(RemovalError::WouldLoseQuorum { .. })),
-            "{refused:?}"
-        );
+        assert!(matches!(refused, Err(RemovalError::WouldLoseQuorum { .. })), "{refused:?}");
     }
 }
 
@@ -125,13 +116,7 @@ fn the_sole_voter_needs_no_learner_to_remove_one() {
 fn a_dead_node_cannot_take_over() {
     // With node 3 gone, three of four stay, and all of them have to vote.
     let refused = picture(4, &[1, 2, 3]).without(&[4]).check(3);
-    assert!(
-        matches!(
-            refused,
-            Err(RemovalError::NoSubstitute { substitute: 4, .. })
-        ),
-        "{refused:?}"
-    );
+    assert!(matches!(refused, Err(RemovalError::NoSubstitute { substitute: 4, .. })), "{refused:?}");
     assert!(picture(4, &[1, 2, 3]).without(&[4]).check(4).is_ok());
 }
 
@@ -139,10 +124,7 @@ fn a_dead_node_cannot_take_over() {
 fn one_leaves_at_a_time_unless_the_other_is_dead() {
     let busy = || picture(5, &[1, 2, 3]).leaving(3);
     let refused = busy().check(5);
-    assert!(
-        matches!(refused, Err(RemovalError::UnderWay { .. })),
-        "{refused:?}"
-    );
+    assert!(matches!(refused, Err(RemovalError::UnderWay { .. })), "{refused:?}");
     let dead = busy().without(&[5]).check(5);
     assert!(dead.is_ok(), "{dead:?}");
 }
@@ -175,16 +157,9 @@ fn it_may_go_when_neither_groups_nor_files_need_it() {
     assert!(may(&picture), "no environments, no files");
     picture.map.environments.insert("a".into(), GroupId(1));
     assert!(!may(&picture), "nobody has looked for them");
-    let looked = GroupFiles {
-        group: 1,
-        without: vec![3],
-        ..GroupFiles::default()
-    };
+    let looked = GroupFiles { group: 1, without: vec![3], ..GroupFiles::default() };
     let leader = picture.statements.get_mut(&1).unwrap().as_mut().unwrap();
-    leader.chunks = Some(ChunksReport {
-        groups: vec![looked],
-        ..ChunksReport::default()
-    });
+    leader.chunks = Some(ChunksReport { groups: vec![looked], ..ChunksReport::default() });
     assert!(may(&picture));
 }
 
@@ -192,17 +167,10 @@ fn it_may_go_when_neither_groups_nor_files_need_it() {
 fn a_living_node_stays_while_its_files_have_no_room_elsewhere() {
     let mut picture = picture(4, &[1, 2, 3]);
     for statement in picture.statements.values_mut().flatten() {
-        statement.chunks = Some(ChunksReport {
-            stored_bytes: 5 << 20,
-            free_bytes: 1 << 20,
-            ..ChunksReport::default()
-        });
+        statement.chunks = Some(ChunksReport { stored_bytes: 5 << 20, free_bytes: 1 << 20, ..ChunksReport::default() });
     }
     let refused = picture.check(4);
-    assert!(
-        matches!(refused, Err(RemovalError::NoRoom { lacking_mib: 2, .. })),
-        "{refused:?}"
-    );
+    assert!(matches!(refused, Err(RemovalError::NoRoom { lacking_mib: 2, .. })), "{refused:?}");
     assert!(picture.without(&[4]).check(4).is_ok(), "dead");
 }
 
@@ -217,9 +185,7 @@ impl Execute for EndsAfterOneRead {
             panic!("only reads are expected");
         };
         let document = match (collection.as_str(), has_ended) {
-            (NODES, false) => Some(bson::serialize_to_raw_document_buf(
-                &picture(3, &[1, 2, 3]).map.nodes[&2],
-            )),
+            (NODES, false) => Some(bson::serialize_to_raw_document_buf(&picture(3, &[1, 2, 3]).map.nodes[&2])),
             (REMOVED_NODES, true) => Some(bson::serialize_to_raw_document_buf(&RemovedNode {
                 id: 2,
                 disk_id: String::new(),

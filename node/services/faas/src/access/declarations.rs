@@ -21,10 +21,7 @@ pub(crate) struct DeployedFunctions {
 
 impl DeployedFunctions {
     async fn check(&self, scope: &Scope, before: &Policy, after: &Policy) -> Result<(), Failure> {
-        let (parts, is_raised) = (
-            self.calls.parts(),
-            before.compatibility() < Compatibility::V0_6,
-        );
+        let (parts, is_raised) = (self.calls.parts(), before.compatibility() < Compatibility::V0_6);
         let mut removed = Vec::from_iter(before.lists().map(|(function, _)| function));
         removed.retain(|function| after.callers(function).is_none());
         if after.compatibility() < Compatibility::V0_6 || (!is_raised && removed.is_empty()) {
@@ -54,10 +51,7 @@ impl DeployedFunctions {
         if lines.len() > LINES_MAX {
             lines.splice(LINES_MAX.., ["…".to_owned()]);
         }
-        let (value, lines) = (
-            after.compatibility().as_str(),
-            format!("\n  {}\n", lines.join(",\n  ")),
-        );
+        let (value, lines) = (after.compatibility().as_str(), format!("\n  {}\n", lines.join(",\n  ")));
         Err(refused(format!(
             "compatibility {value} needs the callers of each function that gets WeChat's events; put these into `functions` of yunbase.json, and deploy:{lines}also list `@users` if pages call the function, and each function of yours that writes its event; `yunbase migrate` offers such lists"
         )))

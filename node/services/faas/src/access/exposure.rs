@@ -59,12 +59,7 @@ impl Parts {
                 ..Exposure::default()
             });
         }
-        let mut guarded = Vec::from_iter(
-            functions
-                .iter()
-                .map(|live| &live.version)
-                .zip(&mut exposures),
-        );
+        let mut guarded = Vec::from_iter(functions.iter().map(|live| &live.version).zip(&mut exposures));
         guarded.retain(|(version, _)| is_guarded_by_source(&policy, &version.function));
         self.expose_by_source(scope, guarded).await?;
         Ok(exposures)

@@ -48,14 +48,8 @@ impl Parts {
         }
     }
 
-    pub(crate) async fn notice_receivers(
-        &self,
-        scope: &Scope,
-    ) -> Result<BTreeSet<String>, Failure> {
-        let records = self
-            .registry
-            .documents(scope, NOTICE_RECEIVERS, FindOp::default())
-            .await?;
+    pub(crate) async fn notice_receivers(&self, scope: &Scope) -> Result<BTreeSet<String>, Failure> {
+        let records = self.registry.documents(scope, NOTICE_RECEIVERS, FindOp::default()).await?;
         let names = records.iter().filter_map(|one| one.get_str("_id").ok());
         Ok(names.map(str::to_owned).collect())
     }

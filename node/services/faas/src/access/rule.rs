@@ -87,28 +87,12 @@ mod tests {
             (Some("@users:any-event,@wechat"), AnyEvent, Trusted),
         ] {
             let verdicts = |is_nested, sender| {
-                [User, Wechat, Owner].map(|initiator| {
-                    Verdict::of(
-                        Link {
-                            initiator,
-                            is_nested,
-                            sender,
-                        },
-                        list.map(Callers),
-                    )
-                })
+                [User, Wechat, Owner]
+                    .map(|initiator| Verdict::of(Link { initiator, is_nested, sender }, list.map(Callers)))
             };
-            assert_eq!(
-                verdicts(false, None),
-                [for_user, Trusted, Trusted],
-                "{list:?}"
-            );
+            assert_eq!(verdicts(false, None), [for_user, Trusted, Trusted], "{list:?}");
             for sender in [None, Some("relay")] {
-                assert_eq!(
-                    verdicts(true, sender),
-                    [for_user, for_wechat, Trusted],
-                    "{list:?}"
-                );
+                assert_eq!(verdicts(true, sender), [for_user, for_wechat, Trusted], "{list:?}");
             }
             let is_trusted = verdicts(true, Some("pay")) == [Trusted; 3];
             assert_eq!(is_trusted, list.is_some_and(|list| list.ends_with("pay")));
@@ -120,19 +104,11 @@ mod tests {
         for (event, expected) in [
             (r#"{"outTradeNo":"1"}"#, [false, false, false]),
             (r#"{"MsgType":"text"}"#, [false, false, true]),
-            (
-                r#"{"outTradeNo":"1","tradeState":"CLOSED"}"#,
-                [false, false, true],
-            ),
+            (r#"{"outTradeNo":"1","tradeState":"CLOSED"}"#, [false, false, true]),
             ("{\"resultCode\":\"SUCCESS\"\r}", [false, true, true]),
         ] {
-            let is_refused =
-                |verdict: Verdict| verdict.forbidden_member(event.as_bytes()).is_some();
-            assert_eq!(
-                [AnyEvent, NoNotice, NoImitation].map(is_refused),
-                expected,
-                "{event}"
-            );
+            let is_refused = |verdict: Verdict| verdict.forbidden_member(event.as_bytes()).is_some();
+            assert_eq!([AnyEvent, NoNotice, NoImitation].map(is_refused), expected, "{event}");
         }
     }
 }

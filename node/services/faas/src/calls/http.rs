@@ -15,9 +15,7 @@ use yunbase_base::functions::paths::{AUTH_PREFIX, bare};
 use yunbase_base::policy::callers::USERS;
 use yunbase_base::system_store::Scope;
 use yunbase_functions::{Ended, Runner};
-use yunbase_proxy::{
-    Forwarded, HttpFunctions, Route, ServerAddress, Upstream, headers, visitor_refused,
-};
+use yunbase_proxy::{Forwarded, HttpFunctions, Route, ServerAddress, Upstream, headers, visitor_refused};
 
 use super::{Calls, completed, ended_call, scope_of};
 use crate::access::refusal;
@@ -33,11 +31,7 @@ const RESULT_BYTES_MAX: usize = 6 << 20;
 const EXCERPT_CHARS_MAX: usize = 200;
 
 fn upstream(runnable: &Runnable) -> Upstream<'_> {
-    Upstream {
-        kind: "function",
-        name: &runnable.version.function,
-        idle_max: runnable.worker.timeout,
-    }
+    Upstream { kind: "function", name: &runnable.version.function, idle_max: runnable.worker.timeout }
 }
 
 impl Calls {
@@ -82,13 +76,11 @@ impl Calls {
         let code = problem.as_ref().map_or(OK, |(code, _)| code);
         let record = completed(begun, ended, code);
         parts.metrics.count(&call.env, &record);
-        (parts.recorder).function_ended(&call.env, &ended_call(&record));
+        parts.recorder.function_ended(&call.env, &ended_call(&record));
         if let Some((_, why)) = problem {
             // Without the query, which may hold a token.
             let message = format!("{method} {:.200}: {why}", uri.path());
-            parts
-                .log
-                .add_for(&call.env, LogRecord { message, ..record }, &call.caller);
+            parts.log.add_for(&call.env, LogRecord { message, ..record }, &call.caller);
         }
         outcome
     }
@@ -127,9 +119,7 @@ impl Calls {
         let result = match serde_json::from_slice::<serde::de::IgnoredAny>(&body) {
             Ok(_) if std::str::from_utf8(&body).is_ok() => well_formed_bytes(body),
             _ if body.is_empty() => "null".into(),
-            _ => serde_json::json!(String::from_utf8_lossy(&body))
-                .to_string()
-                .into(),
+            _ => serde_json::json!(String::from_utf8_lossy(&body)).to_string().into(),
         };
         let version = runnable.version.number;
         Ok(FunctionAnswer { result, version })
@@ -153,11 +143,7 @@ fn needs_credentials(http_paths: &[String], path: &str) -> Option<bool> {
 }
 
 impl HttpFunctions for Calls {
-    fn route<'a>(
-        &'a self,
-        scope: &'a Scope,
-        path: &'a str,
-    ) -> BoxFuture<'a, Result<Option<Route>, Failure>> {
+    fn route<'a>(&'a self, scope: &'a Scope, path: &'a str) -> BoxFuture<'a, Result<Option<Route>, Failure>> {
         Box::pin(async move {
             // A deployment between the two reads can remove the path, and with it the need for credentials.
             for _ in 0..2 {
@@ -166,13 +152,8 @@ impl HttpFunctions for Calls {
                 };
                 let runnable = self.0.registry.find(scope, &record.function, None).await?;
                 let config = &runnable.version.config;
-                if let Some(needs_credentials) = needs_credentials(&config.http_paths, &record.path)
-                {
-                    return Ok(Some(Route {
-                        is_server: config.is_server(),
-                        needs_credentials,
-                        record,
-                    }));
+                if let Some(needs_credentials) = needs_credentials(&config.http_paths, &record.path) {
+                    return Ok(Some(Route { is_server: config.is_server(), needs_credentials, record }));
                 }
             }
             Ok(None)
@@ -183,10 +164,7 @@ impl HttpFunctions for Calls {
         Box::pin(async { self.0.identities.headers(call).await.unwrap_or_default() })
     }
 
-    fn try_identity_headers<'a>(
-        &'a self,
-        call: &'a FunctionCall,
-    ) -> BoxFuture<'a, Result<HeaderMap, Failure>> {
+    fn try_identity_headers<'a>(&'a self, call: &'a FunctionCall) -> BoxFuture<'a, Result<HeaderMap, Failure>> {
         Box::pin(self.0.identities.headers(call))
     }
 
@@ -203,20 +181,15 @@ impl HttpFunctions for Calls {
                 return Ok(());
             };
             let version = &parts.registry.find(&scope, function, None).await?.version;
-            let is_triggered = version.config.has_triggers()
-                || parts.closed_as(&scope, &policy, version).await?.is_some();
+            let is_triggered =
+                version.config.has_triggers() || parts.closed_as(&scope, &policy, version).await?.is_some();
             admission.readmit_call(call, is_triggered).await
         })
     }
 
     fn forward(&self, forwarded: Forwarded) -> BoxFuture<'_, Result<Response<Body>, Failure>> {
         Box::pin(async move {
-            let Forwarded {
-                call,
-                sender,
-                request,
-                slot,
-            } = forwarded;
+            let Forwarded { call, sender, request, slot } = forwarded;
             let resolved = self.admit(&scope_of(&call), &call, sender).await?;
             let (name, runnable) = (&call.function, resolved.runnable);
             if !runnable.version.config.is_server() {
@@ -242,8 +215,7 @@ impl HttpFunctions for Calls {
                 Failure::new(ErrorCode::ResourceUnavailable, message, Retry::Safe)
             })?;
             let runner = runner.at_depth(call.depth.into());
-            self.exchange(&runner, (&call, &runnable), request, slot)
-                .await
+            self.exchange(&runner, (&call, &runnable), request, slot).await
         })
     }
 }

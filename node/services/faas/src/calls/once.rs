@@ -35,12 +35,10 @@ impl Calls {
                 };
                 if may_start {
                     let environment = Incarnation::of(&parts.map, &call.env);
-                    let (outcome, observed) =
-                        self.run_attempt(call, resolved, arrival.at, fence).await;
+                    let (outcome, observed) = self.run_attempt(call, resolved, arrival.at, fence).await;
                     if (!observed.is_repeatable || first.is_awaited()) && environment.is_current() {
                         // The caller still gets the outcome, and repeats the call only if it loses the response too.
-                        if let Err(failure) = Box::pin(parts.runs.keep(scope, call, &outcome)).await
-                        {
+                        if let Err(failure) = Box::pin(parts.runs.keep(scope, call, &outcome)).await {
                             tracing::warn!(request_id = call.request_id, %failure, "failed to store the outcome of a call");
                         }
                         first.recorded();
@@ -52,10 +50,7 @@ impl Calls {
             if let Some(outcome) = Box::pin(parts.runs.outcome(scope, call)).await? {
                 return outcome;
             }
-            let (here, elsewhere) = (
-                parts.first_attempts.close(&key),
-                parts.others.await_first_attempt(&key),
-            );
+            let (here, elsewhere) = (parts.first_attempts.close(&key), parts.others.await_first_attempt(&key));
             has_first_ended = Box::pin(futures::future::join(here, elsewhere)).await.1;
         }
         let run = |claimed: Claimed| async move {
@@ -64,9 +59,7 @@ impl Calls {
             }
             let fence = self.fence(call, claimed.attempt);
             // Its queries must see what an earlier attempt has written since this request arrived.
-            self.run_attempt(call, resolved, Instant::now(), fence)
-                .await
-                .0
+            self.run_attempt(call, resolved, Instant::now(), fence).await.0
         };
         Box::pin(parts.runs.once(scope, call, runs::key_kind(arrival), run)).await
     }
@@ -75,7 +68,7 @@ impl Calls {
     fn fence(&self, call: &FunctionCall, number: i64) -> Option<Arc<CallFence>> {
         (self.0.map.get().nodes.len() > 1).then(|| {
             let (id, node) = (runs::id_of(call), self.0.node);
-            (self.0.fences).open(scope_of(call), Attempt { id, node, number })
+            self.0.fences.open(scope_of(call), Attempt { id, node, number })
         })
     }
 

@@ -22,13 +22,8 @@ impl SlowCall {
         outcome: &Result<Completion, CallError>,
         observed: Observed,
     ) -> Option<Self> {
-        open.is_settled =
-            observed.is_repeatable || matches!(outcome, Err(CallError { ended: None, .. }));
-        let Err(CallError {
-            reason: Reason::TimedOut(limit),
-            ..
-        }) = outcome
-        else {
+        open.is_settled = observed.is_repeatable || matches!(outcome, Err(CallError { ended: None, .. }));
+        let Err(CallError { reason: Reason::TimedOut(limit), .. }) = outcome else {
             return None;
         };
         let advice = open.time_out(*limit)?.text;
@@ -36,9 +31,7 @@ impl SlowCall {
             told: format!(
                 "the function did not finish within its time limit of {limit:?} because of a slow database query; its log names the remedy"
             ),
-            full: format!(
-                "the function did not finish within its time limit of {limit:?} because a query {advice}"
-            ),
+            full: format!("the function did not finish within its time limit of {limit:?} because a query {advice}"),
         })
     }
 

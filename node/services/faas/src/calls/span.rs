@@ -6,20 +6,13 @@ use yunbase_insight::traces::{self, Span};
 
 use super::{Code, Parts};
 
-pub(super) fn record(
-    parts: &Parts,
-    call: &FunctionCall,
-    arrival: Arrival,
-    outcome: &Result<FunctionAnswer, Failure>,
-) {
+pub(super) fn record(parts: &Parts, call: &FunctionCall, arrival: Arrival, outcome: &Result<FunctionAnswer, Failure>) {
     let traces = &parts.recorder.traces;
     if !traces.is_on(&call.env) {
         return;
     }
     let mut span = Span {
-        request_id: arrival
-            .request_id
-            .unwrap_or_else(|| call.request_id.clone()),
+        request_id: arrival.request_id.unwrap_or_else(|| call.request_id.clone()),
         call_id: call.request_id.clone(),
         parent_id: arrival.parent_id.unwrap_or_default(),
         action: traces::FUNCTION.to_owned(),
@@ -36,12 +29,7 @@ pub(super) fn record(
             span.result = traces::payload(&answer.result);
         }
     }
-    traces.add(
-        &call.env,
-        span,
-        arrival.at.elapsed(),
-        parts.clock.now_unix_ms(),
-    );
+    traces.add(&call.env, span, arrival.at.elapsed(), parts.clock.now_unix_ms());
 }
 
 /// Whether the node itself puts cookies, tokens or a sign-in code into the event.

@@ -69,11 +69,7 @@ impl Shop {
 
         let functions = Functions::new(0, move |call, _| {
             let is_timer = call.request_id.starts_with("timer:");
-            let time = if is_timer {
-                Duration::ZERO
-            } else {
-                trigger_time
-            };
+            let time = if is_timer { Duration::ZERO } else { trigger_time };
             (Behaviour::Returns, time)
         });
         let node = Node::new(&bed, &functions, |background, stopping| {
@@ -84,18 +80,12 @@ impl Shop {
         let payments = Arc::<Payments>::default();
         node.wait_for(Box::new(payments.clone()));
         pass(610).await;
-        Self {
-            functions,
-            node,
-            payments,
-        }
+        Self { functions, node, payments }
     }
 
     fn ran(&self) -> String {
         let runs = self.functions.runs();
-        let names = runs
-            .iter()
-            .filter_map(|run| run.event["TriggerName"].as_str());
+        let names = runs.iter().filter_map(|run| run.event["TriggerName"].as_str());
         names.collect::<Vec<_>>().join(" ")
     }
 }
@@ -124,12 +114,7 @@ async fn payments_precede_triggers_which_precede_timers() {
 async fn each_wait_ends_at_its_deadline() {
     let shop = Shop::new(Missed::Once, Duration::from_secs(900)).await;
     shop.node.lead(true);
-    for (seconds, expected) in [
-        (118, ""),
-        (5, "changed"),
-        (115, "changed"),
-        (5, "changed cancel"),
-    ] {
+    for (seconds, expected) in [(118, ""), (5, "changed"), (115, "changed"), (5, "changed cancel")] {
         pass(seconds).await;
         assert_eq!(shop.ran(), expected);
     }

@@ -38,11 +38,7 @@ pub(super) async fn follow(
     ending: CancellationToken,
 ) {
     let scope = Background::scope(&env, &id);
-    let kept = match background
-        .store
-        .get::<ChangeRecord>(&scope, CHANGES, &id)
-        .await
-    {
+    let kept = match background.store.get::<ChangeRecord>(&scope, CHANGES, &id).await {
         Ok(Some(kept)) => kept,
         Ok(None) => return,
         Err(error) => return tracing::warn!(env, trigger = id, %error, "failed to read a trigger"),
@@ -52,15 +48,8 @@ pub(super) async fn follow(
     let (matcher, position) = match (matcher, place::parse(&record.position)) {
         (Ok(matcher), Some(position)) => (matcher, position),
         (matcher, _) => {
-            let reason = matcher
-                .err()
-                .unwrap_or_else(|| "the trigger has no change log position".to_owned());
-            tracing::error!(
-                env,
-                trigger = id,
-                reason,
-                "trigger cannot run; redeploy its function"
-            );
+            let reason = matcher.err().unwrap_or_else(|| "the trigger has no change log position".to_owned());
+            tracing::error!(env, trigger = id, reason, "trigger cannot run; redeploy its function");
             return ending.cancelled().await;
         }
     };
@@ -167,25 +156,18 @@ impl Consumer {
             }
             read => read?,
         };
-        if read
-            .changes
-            .iter()
-            .any(|(_, change)| self.matcher.is_in_collection(change))
-        {
+        if read.changes.iter().any(|(_, change)| self.matcher.is_in_collection(change)) {
             self.has_skipped = true;
             let (matcher, found) = (self.matcher.clone(), read.clone());
             let name = self.kept.record.trigger.name.clone();
             let judge = move || {
                 let new = found.changes.iter().filter(|(at, _)| *at > after);
                 let wanted = new.filter(|(_, change)| matcher.wants(change));
-                let pending = wanted
-                    .map(|(at, change)| PendingChange::new(*at, change, event(&name, change)));
+                let pending = wanted.map(|(at, change)| PendingChange::new(*at, change, event(&name, change)));
                 pending.collect::<Vec<_>>()
             };
             let wanted = tokio::task::spawn_blocking(judge).await;
-            for pending in wanted
-                .map_err(|error| StorageError::io("failed to filter changes", error.into()))?
-            {
+            for pending in wanted.map_err(|error| StorageError::io("failed to filter changes", error.into()))? {
                 if let Some(pending) = self.ledger.add(pending) {
                     self.begin(pending);
                 }
@@ -197,8 +179,7 @@ impl Consumer {
     }
 
     fn begin(&mut self, pending: PendingChange) {
-        self.deliveries
-            .spawn(self.delivery.clone().deliver(pending));
+        self.deliveries.spawn(self.delivery.clone().deliver(pending));
     }
 
     fn end(&mut self, ended: Result<Option<PendingChange>, JoinError>) {
@@ -230,9 +211,7 @@ impl Consumer {
         });
         let message = "the trigger fell too far behind and the change log no longer contains the changes between these positions; check the collection for missed changes";
         let event = event.to_string().into();
-        let buried = self
-            .delivery
-            .write_dead_letter(&event, &up_to, 0, message.to_owned());
+        let buried = self.delivery.write_dead_letter(&event, &up_to, 0, message.to_owned());
         if buried.await.is_some() {
             self.ledger.pass(oldest);
             self.has_ended = true;
@@ -255,10 +234,7 @@ impl Consumer {
 
     async fn save(&mut self) -> Result<(), Failure> {
         let (store, id) = (&self.background.store, &self.kept.record.id);
-        let moved = ChangeRecord {
-            position: place::text(self.ledger.ended()),
-            ..self.kept.record.clone()
-        };
+        let moved = ChangeRecord { position: place::text(self.ledger.ended()), ..self.kept.record.clone() };
         let swapped = store.swap(&self.scope, CHANGES, id, &self.kept, moved);
         match swapped.await? {
             Some(kept) => {

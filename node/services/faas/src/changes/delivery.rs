@@ -88,8 +88,7 @@ impl Delivery {
             self.pause(pause).await?;
         };
         let (attempts, message) = (failed, last.to_string());
-        self.write_dead_letter(&pending.event, &position, attempts, message)
-            .await?;
+        self.write_dead_letter(&pending.event, &position, attempts, message).await?;
         Some(pending)
     }
 
@@ -150,12 +149,7 @@ fn request_prefix((function, trigger, position): (&str, &str, &str)) -> String {
 
 /// The call for a change, given by its function, trigger and position, after `failed` attempts. Each attempt has its own
 /// request id, because reusing one would return its stored failure.
-pub(crate) fn attempt(
-    env: &str,
-    change: (&str, &str, &str),
-    failed: i64,
-    event: Bytes,
-) -> FunctionCall {
+pub(crate) fn attempt(env: &str, change: (&str, &str, &str), failed: i64, event: Bytes) -> FunctionCall {
     FunctionCall {
         env: env.to_owned(),
         function: change.0.to_owned(),

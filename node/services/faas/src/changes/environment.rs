@@ -81,10 +81,7 @@ pub(crate) async fn stored_triggers(
     let scope = Background::scope(env, "changes");
     let (mut triggers, mut after) = (Vec::new(), Vec::new());
     loop {
-        let find = FindOp {
-            after,
-            ..FindOp::default()
-        };
+        let find = FindOp { after, ..FindOp::default() };
         let (documents, next) = store.find(&scope, CHANGES, find, level).await?;
         for document in &documents {
             triggers.push(record(document)?);

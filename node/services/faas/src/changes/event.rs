@@ -87,10 +87,8 @@ mod tests {
     #[test]
     fn events_have_both_documents_in_relaxed_extended_json() {
         let at = bson::DateTime::from_millis(1_700_000_000_000);
-        let event = parsed_event(
-            Some(rawdoc! { "_id": "a", "n": 1 }),
-            Some(rawdoc! { "_id": "a", "n": 2_i64, "at": at }),
-        );
+        let event =
+            parsed_event(Some(rawdoc! { "_id": "a", "n": 1 }), Some(rawdoc! { "_id": "a", "n": 2_i64, "at": at }));
         let expected = serde_json::json!({
             "Type": "Database",
             "TriggerName": "t",
@@ -110,18 +108,12 @@ mod tests {
         let small = parsed_event(of(100), of(100));
         assert_eq!(small.get("Truncated"), None);
         let cut = parsed_event(of(200), of(200));
-        assert_eq!(
-            (&cut["Truncated"], &cut["Before"]),
-            (&true.into(), &Value::Null)
-        );
+        assert_eq!((&cut["Truncated"], &cut["Before"]), (&true.into(), &Value::Null));
         assert_eq!(cut["Document"]["_id"], "a");
         for kib in [300, 5000] {
             let gone = parsed_event(of(kib), None);
             assert_eq!(gone["Truncated"], true);
-            assert_eq!(
-                (&gone["DocumentId"], &gone["Before"]),
-                (&"a".into(), &Value::Null)
-            );
+            assert_eq!((&gone["DocumentId"], &gone["Before"]), (&"a".into(), &Value::Null));
         }
     }
 }

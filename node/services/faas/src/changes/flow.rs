@@ -19,10 +19,7 @@ pub(super) struct RateLimiter {
 
 impl RateLimiter {
     pub(super) fn new(now: Instant) -> Self {
-        Self {
-            full_at: now,
-            warned_at: None,
-        }
+        Self { full_at: now, warned_at: None }
     }
 
     /// Takes a token for a change; returns how long it must wait.
@@ -34,9 +31,7 @@ impl RateLimiter {
 
     /// Whether to log a warning that the trigger is throttled.
     pub(super) fn warns(&mut self, now: Instant) -> bool {
-        let is_due = self
-            .warned_at
-            .is_none_or(|last| now >= last + WARNING_PAUSE);
+        let is_due = self.warned_at.is_none_or(|last| now >= last + WARNING_PAUSE);
         if is_due {
             self.warned_at = Some(now);
         }
@@ -52,14 +47,8 @@ mod tests {
     fn a_burst_passes_and_what_follows_is_spread_over_time() {
         let now = Instant::now();
         let mut flow = RateLimiter::new(now);
-        let waits: Vec<Duration> = (0..CHANGES_BURST + CHANGES_PER_SECOND)
-            .map(|_| flow.take(now))
-            .collect();
-        assert!(
-            waits[..CHANGES_BURST as usize]
-                .iter()
-                .all(Duration::is_zero)
-        );
+        let waits: Vec<Duration> = (0..CHANGES_BURST + CHANGES_PER_SECOND).map(|_| flow.take(now)).collect();
+        assert!(waits[..CHANGES_BURST as usize].iter().all(Duration::is_zero));
         assert_eq!(waits.last(), Some(&Duration::from_secs(1)));
         let later = now + Duration::from_secs(3600);
         assert_eq!(flow.take(later), Duration::ZERO);

@@ -24,11 +24,7 @@ impl PendingChange {
     pub(super) fn new(position: Position, change: &Change, event: Bytes) -> Self {
         let id = change.id().map(bson::RawBson::from);
         let document = id.map(|id| bson::rawdoc! { "": id }.into_bytes());
-        Self {
-            position,
-            document: document.unwrap_or_default(),
-            event,
-        }
+        Self { position, document: document.unwrap_or_default(), event }
     }
 }
 
@@ -45,12 +41,7 @@ pub(super) struct Ledger {
 impl Ledger {
     /// A ledger with every change up to `position` finished.
     pub(super) fn at(position: Position) -> Self {
-        Self {
-            read: position,
-            open: BTreeMap::new(),
-            waiting: HashMap::new(),
-            bytes: 0,
-        }
+        Self { read: position, open: BTreeMap::new(), waiting: HashMap::new(), bytes: 0 }
     }
 
     /// How far the log was read.
@@ -77,8 +68,7 @@ impl Ledger {
             waiting.push_back(pending);
             return None;
         }
-        self.waiting
-            .insert(pending.document.clone(), VecDeque::new());
+        self.waiting.insert(pending.document.clone(), VecDeque::new());
         Some(pending)
     }
 
@@ -104,11 +94,7 @@ mod tests {
     use super::*;
 
     fn pending(log_index: u64, document: u8) -> PendingChange {
-        PendingChange {
-            position: at(log_index),
-            document: vec![document],
-            event: Bytes::from_static(b"{}"),
-        }
+        PendingChange { position: at(log_index), document: vec![document], event: Bytes::from_static(b"{}") }
     }
 
     fn at(log_index: u64) -> Position {
@@ -144,10 +130,7 @@ mod tests {
         ledger.end(&open[0]);
         assert!(ledger.has_room());
         let event = Bytes::from(vec![b'x'; CHANGES_OPEN_BYTES]);
-        let large = PendingChange {
-            event,
-            ..pending(9999, 3)
-        };
+        let large = PendingChange { event, ..pending(9999, 3) };
         ledger.add(large);
         assert!(!ledger.has_room());
     }

@@ -45,10 +45,7 @@ pub(super) struct Read {
 
 impl SharedLog {
     pub(super) fn new(log: Arc<dyn GroupLog>) -> Arc<Self> {
-        Arc::new(Self {
-            log,
-            reads: Mutex::default(),
-        })
+        Arc::new(Self { log, reads: Mutex::default() })
     }
 
     /// Whether this is the log of `log`.
@@ -73,12 +70,7 @@ impl SharedLog {
         }
         let (env, as_of) = (env.to_owned(), *self.log.news().borrow());
         self.load(after, as_of, move |log| {
-            log.database().changes_for_triggers(
-                Some(&env),
-                after,
-                CHANGES_READ_MAX,
-                CHANGES_READ_BYTES,
-            )
+            log.database().changes_for_triggers(Some(&env), after, CHANGES_READ_MAX, CHANGES_READ_BYTES)
         })
         .await
     }
@@ -91,9 +83,7 @@ impl SharedLog {
     ) -> Result<Arc<Read>, ChangesError> {
         let log = self.log.clone();
         let read = tokio::task::spawn_blocking(move || read(&*log));
-        let read = read
-            .await
-            .map_err(|error| StorageError::io("failed to read the change log", error.into()))??;
+        let read = read.await.map_err(|error| StorageError::io("failed to read the change log", error.into()))??;
         let images = read.changes.iter();
         let images = images.flat_map(|(_, change)| [&change.before, &change.after]);
         Ok(Arc::new(Read {
@@ -117,11 +107,7 @@ impl SharedLog {
         if let Some(read) = end.filter(|read| read.after == after && read.as_of == as_of) {
             return Ok(read.clone());
         }
-        let read = self
-            .load(after, as_of, move |log| {
-                log.changes(after, CHANGES_READ_MAX, CHANGES_READ_BYTES)
-            })
-            .await?;
+        let read = self.load(after, as_of, move |log| log.changes(after, CHANGES_READ_MAX, CHANGES_READ_BYTES)).await?;
         if read.changes.is_empty() {
             reads.end = Some(read.clone());
             return Ok(read);

@@ -52,10 +52,7 @@ impl Matcher {
     pub(super) fn new(env: &str, trigger: &ChangeTrigger) -> Result<Self, String> {
         let query = query(&trigger.filter)?;
         let filter = filter(&query, 0)?;
-        let names_time = query
-            .as_bytes()
-            .windows(NOW.len())
-            .any(|window| window == NOW);
+        let names_time = query.as_bytes().windows(NOW.len()).any(|window| window == NOW);
         Ok(Self {
             env: env.to_owned(),
             collection: trigger.collection.clone(),
@@ -67,9 +64,7 @@ impl Matcher {
 
     /// A cheap precheck: whether `change` affects a document in the trigger's collection.
     pub(super) fn is_in_collection(&self, change: &Change) -> bool {
-        change.collection == self.collection
-            && change.env == self.env
-            && !change.kind.is_of_collection()
+        change.collection == self.collection && change.env == self.env && !change.kind.is_of_collection()
     }
 
     /// Whether `change` matches. The filter applies to the document after the change, or before a deletion. An evaluation error
@@ -77,9 +72,7 @@ impl Matcher {
     pub(super) fn wants(&self, change: &Change) -> bool {
         let is_kind = match self.collection == ERASURES {
             true => completes_erasure(change),
-            false => {
-                kind(change).is_some_and(|kind| self.kinds.iter().any(|wanted| wanted == kind))
-            }
+            false => kind(change).is_some_and(|kind| self.kinds.iter().any(|wanted| wanted == kind)),
         };
         if !self.is_in_collection(change) || !is_kind {
             return false;
@@ -87,14 +80,11 @@ impl Matcher {
         let Some(document) = change.after.as_ref().or(change.before.as_ref()) else {
             return false;
         };
-        let matches = |filter: &Filter, document: &RawDocument| {
-            within_write_budget(|| filter.matches(document)).unwrap_or(true)
-        };
+        let matches =
+            |filter: &Filter, document: &RawDocument| within_write_budget(|| filter.matches(document)).unwrap_or(true);
         match &self.filter {
             Some(filter) => matches(filter, document),
-            None => {
-                filter(&self.query, change.now_ms).map_or(true, |filter| matches(&filter, document))
-            }
+            None => filter(&self.query, change.now_ms).map_or(true, |filter| matches(&filter, document)),
         }
     }
 }
@@ -115,15 +105,13 @@ fn query(text: &str) -> Result<RawDocumentBuf, String> {
     if text.len() > FILTER_BYTES_MAX {
         return Err(format!("the filter exceeds {FILTER_BYTES_MAX} bytes"));
     }
-    let value: Value = serde_json::from_str(&well_formed(text))
-        .map_err(|error| format!("the filter is not JSON: {error}"))?;
+    let value: Value =
+        serde_json::from_str(&well_formed(text)).map_err(|error| format!("the filter is not JSON: {error}"))?;
     let Value::Object(members) = value else {
         return Err("the filter is not a JSON object".to_owned());
     };
-    let query = Document::try_from(members)
-        .map_err(|error| format!("the filter is not Extended JSON: {error}"))?;
-    RawDocumentBuf::try_from(&query)
-        .map_err(|error| format!("the filter cannot be stored: {error}"))
+    let query = Document::try_from(members).map_err(|error| format!("the filter is not Extended JSON: {error}"))?;
+    RawDocumentBuf::try_from(&query).map_err(|error| format!("the filter cannot be stored: {error}"))
 }
 
 fn filter(query: &RawDocument, now_ms: i64) -> Result<Filter, String> {
@@ -133,10 +121,7 @@ fn filter(query: &RawDocument, now_ms: i64) -> Result<Filter, String> {
         return Err("the filter must not use `$text`; use a regular expression".to_owned());
     }
     if filter.orders_by_distance() {
-        return Err(
-            "the filter must not sort by distance; use `$geoWithin` with `$centerSphere`"
-                .to_owned(),
-        );
+        return Err("the filter must not sort by distance; use `$geoWithin` with `$centerSphere`".to_owned());
     }
     Ok(filter)
 }
@@ -181,10 +166,7 @@ mod tests {
         let deleted = matcher(&["delete"], "").unwrap();
         assert!(!deleted.wants(&change(ChangeKind::Insert, None, Some(5))));
         assert!(deleted.wants(&change(ChangeKind::Remove, Some(5), None)));
-        let elsewhere = Change {
-            env: "f".into(),
-            ..change(ChangeKind::Remove, Some(5), None)
-        };
+        let elsewhere = Change { env: "f".into(), ..change(ChangeKind::Remove, Some(5), None) };
         assert!(!deleted.wants(&elsewhere));
     }
 

@@ -10,10 +10,7 @@ pub(super) fn text(position: Position) -> String {
 /// Parses a position; `None` if it is invalid.
 pub(super) fn parse(text: &str) -> Option<Position> {
     let (log_index, op) = text.split_once('.')?;
-    Some(Position {
-        log_index: log_index.parse().ok()?,
-        op: op.parse().ok()?,
-    })
+    Some(Position { log_index: log_index.parse().ok()?, op: op.parse().ok()? })
 }
 
 #[cfg(test)]

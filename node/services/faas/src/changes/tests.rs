@@ -34,9 +34,7 @@ async fn deploy(bed: &Arc<Fixture>, trigger: &ChangeTrigger) {
 }
 
 fn node(bed: &Arc<Fixture>, functions: &Arc<Functions>) -> Node {
-    Node::new(bed, functions, |background, stopping| {
-        Box::pin(run(background, stopping))
-    })
+    Node::new(bed, functions, |background, stopping| Box::pin(run(background, stopping)))
 }
 
 async fn write(bed: &Arc<Fixture>, op: Op) {
@@ -71,11 +69,7 @@ async fn put(bed: &Arc<Fixture>, id: &str, n: i32) {
 }
 
 async fn remove(bed: &Arc<Fixture>, id: &str) {
-    let op = Op::Remove {
-        collection: "c".to_owned(),
-        filter: raw(&doc! { "_id": id }),
-        multi: false,
-    };
+    let op = Op::Remove { collection: "c".to_owned(), filter: raw(&doc! { "_id": id }), multi: false };
     write(bed, op).await;
 }
 
@@ -94,12 +88,7 @@ fn summary(run: &Run) -> String {
         document => document,
     };
     let text = |value: &Value| value.as_str().unwrap().to_owned();
-    format!(
-        "{} {} {}",
-        text(&event["Operation"]),
-        text(&event["DocumentId"]),
-        image["n"]
-    )
+    format!("{} {} {}", text(&event["Operation"]), text(&event["DocumentId"]), image["n"])
 }
 
 fn summaries(functions: &Functions) -> Vec<String> {
@@ -117,10 +106,7 @@ async fn no_change_is_missed_or_out_of_order_whoever_leads() {
                 2 => Behaviour::Fails,
                 _ => Behaviour::Returns,
             };
-            (
-                behaviour,
-                Duration::from_millis(random.random_range(0..300)),
-            )
+            (behaviour, Duration::from_millis(random.random_range(0..300)))
         });
         deploy(&bed, &trigger(&KINDS, "", 50)).await;
         let mut nodes = [(); 3].map(|()| node(&bed, &functions));
@@ -129,10 +115,7 @@ async fn no_change_is_missed_or_out_of_order_whoever_leads() {
         let mut present = BTreeMap::new();
         for round in 0..30 {
             for step in 0..20 {
-                let (id, n) = (
-                    format!("d{}", random.random_range(0..6)),
-                    round * 100 + step,
-                );
+                let (id, n) = (format!("d{}", random.random_range(0..6)), round * 100 + step);
                 let what = match present.get(&id) {
                     Some(old) if random.random_bool(0.2) => {
                         let what = format!("delete {id} {old}");
@@ -174,11 +157,7 @@ async fn a_change_that_keeps_failing_becomes_a_dead_letter_and_the_next_one_is_g
     let bed = bed().await;
     let functions = Functions::new(0, |call, _| {
         let fails = String::from_utf8_lossy(&call.event).contains(r#""n":13"#);
-        let behaviour = if fails {
-            Behaviour::Fails
-        } else {
-            Behaviour::Returns
-        };
+        let behaviour = if fails { Behaviour::Fails } else { Behaviour::Returns };
         (behaviour, Duration::from_millis(5))
     });
     deploy(&bed, &trigger(&["insert", "update"], "", 2)).await;
@@ -189,16 +168,7 @@ async fn a_change_that_keeps_failing_becomes_a_dead_letter_and_the_next_one_is_g
     put(&bed, "a", 1).await;
     put(&bed, "b", 2).await;
     sleep(Duration::from_secs(30)).await;
-    assert_eq!(
-        summaries(&functions),
-        [
-            "insert a 13",
-            "insert b 2",
-            "insert a 13",
-            "insert a 13",
-            "insert a 1"
-        ]
-    );
+    assert_eq!(summaries(&functions), ["insert a 13", "insert b 2", "insert a 13", "insert a 13", "insert a 1"]);
     let letters = bed.documents(ENV, DEAD_LETTERS);
     assert_eq!(letters.len(), 1);
     assert_eq!(letters[0].get_i64("attempts").unwrap(), 3);
@@ -237,12 +207,7 @@ async fn a_deploy_changes_a_trigger_without_losing_changes() {
     let before = bed.documents(ENV, CHANGES).remove(0);
     let before: ChangeRecord = bson::deserialize_from_document(before).unwrap();
     let now = place::text(bed.last_change());
-    let after = record(
-        "f",
-        &trigger(&KINDS, r#"{"n":{"$gt":10}}"#, 2),
-        Some(&before),
-        &now,
-    );
+    let after = record("f", &trigger(&KINDS, r#"{"n":{"$gt":10}}"#, 2), Some(&before), &now);
     assert_eq!(after.position, before.position);
     bed.put(ENV, CHANGES, &after.id, &after).await;
     sleep(Duration::from_secs(5)).await;
@@ -274,16 +239,8 @@ async fn a_trigger_that_sets_itself_off_is_held_back() {
     while functions.runs().len() < 4000 {
         sleep(Duration::from_millis(100)).await;
     }
-    assert!(
-        began.elapsed() >= Duration::from_secs(9),
-        "{:?}",
-        began.elapsed()
-    );
-    assert!(
-        began.elapsed() < Duration::from_secs(20),
-        "{:?}",
-        began.elapsed()
-    );
+    assert!(began.elapsed() >= Duration::from_secs(9), "{:?}", began.elapsed());
+    assert!(began.elapsed() < Duration::from_secs(20), "{:?}", began.elapsed());
 }
 
 #[tokio::test(start_paused = true)]
@@ -300,27 +257,17 @@ async fn a_quiet_trigger_hardly_writes() {
     let calls = bed.calls.load(Ordering::Relaxed) - before;
     // One checkpoint every five minutes, each followed by a trigger reload.
     assert!(calls <= 40, "{calls}");
-    let position = bed.documents(ENV, CHANGES)[0]
-        .get_str("position")
-        .unwrap()
-        .to_owned();
+    let position = bed.documents(ENV, CHANGES)[0].get_str("position").unwrap().to_owned();
     assert!(place::parse(&position) > Some(Position::default()));
 }
 
 #[test]
 fn a_trigger_that_can_never_run_is_refused() {
     assert_eq!(check(&trigger(&KINDS, r#"{"n":1}"#, 2)), Ok(()));
-    let system = ChangeTrigger {
-        collection: "_sys.users".into(),
-        ..trigger(&KINDS, "", 2)
-    };
-    for wrong in [
-        trigger(&[], "", 2),
-        trigger(&["write"], "", 2),
-        trigger(&KINDS, "{", 2),
-        trigger(&KINDS, "", -1),
-        system,
-    ] {
+    let system = ChangeTrigger { collection: "_sys.users".into(), ..trigger(&KINDS, "", 2) };
+    for wrong in
+        [trigger(&[], "", 2), trigger(&["write"], "", 2), trigger(&KINDS, "{", 2), trigger(&KINDS, "", -1), system]
+    {
         assert!(check(&wrong).is_err(), "{wrong:?}");
     }
 }

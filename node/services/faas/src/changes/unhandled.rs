@@ -55,12 +55,7 @@ impl RestoredTrigger {
             })
         };
         let is_selected = match is_removed {
-            true => self
-                .record
-                .trigger
-                .kinds
-                .iter()
-                .any(|kind| kind == "delete"),
+            true => self.record.trigger.kinds.iter().any(|kind| kind == "delete"),
             false => selects(ChangeKind::Insert) || selects(ChangeKind::Update),
         };
         let id = Bson::try_from(document.get("_id").ok()??).ok()?;
@@ -75,8 +70,7 @@ impl RestoredTrigger {
 
     /// The letter for the changes up to `position`, which the backup lacks or has too many of.
     pub fn gap(&self, position: Position) -> DeadLetter {
-        let event =
-            json!({ "Lost": { "After": self.record.position, "UpTo": place::text(position) } });
+        let event = json!({ "Lost": { "After": self.record.position, "UpTo": place::text(position) } });
         let message = "the trigger was far behind at the restored moment; check the collection for missed changes";
         self.dead_letter(position, event, message)
     }
@@ -84,10 +78,7 @@ impl RestoredTrigger {
     /// The ids of the stored outcomes of all attempts to deliver the change at `position` begin with this.
     pub fn outcome_prefix(&self, position: Position) -> String {
         let (function, trigger) = (&self.record.function, &self.record.trigger.name);
-        format!(
-            "system/{function}/change:{function}:{trigger}:{}:",
-            place::text(position)
-        )
+        format!("system/{function}/change:{function}:{trigger}:{}:", place::text(position))
     }
 
     fn dead_letter(&self, position: Position, mut event: Value, message: &str) -> DeadLetter {

@@ -6,8 +6,8 @@ use yunbase_base::audit::record::Act;
 use yunbase_base::roles::Action;
 use yunbase_proto::dead_letters_server;
 use yunbase_proto::{
-    DiscardDeadLettersRequest, DiscardDeadLettersResponse, ListDeadLettersRequest,
-    ListDeadLettersResponse, RetryDeadLetterRequest, RetryDeadLetterResponse,
+    DiscardDeadLettersRequest, DiscardDeadLettersResponse, ListDeadLettersRequest, ListDeadLettersResponse,
+    RetryDeadLetterRequest, RetryDeadLetterResponse,
 };
 
 use super::DeadLetters;
@@ -24,9 +24,9 @@ impl dead_letters_server::DeadLetters for DeadLetterService {
         request: Request<ListDeadLettersRequest>,
     ) -> Result<Response<ListDeadLettersResponse>, Status> {
         let (args, method) = (request.get_ref(), "DeadLetters/ListDeadLetters");
-        let begun = (self.authenticator).begin(&request, method, Action::DataRead, &args.env);
+        let begun = self.authenticator.begin(&request, method, Action::DataRead, &args.env);
         let (call, limit) = (begun.await?, args.limit as usize);
-        let listed = (self.letters).list(&call.scope, &args.function, &args.after, limit);
+        let listed = self.letters.list(&call.scope, &args.function, &args.after, limit);
         call.reply(listed.await)
     }
 
@@ -35,7 +35,7 @@ impl dead_letters_server::DeadLetters for DeadLetterService {
         request: Request<RetryDeadLetterRequest>,
     ) -> Result<Response<RetryDeadLetterResponse>, Status> {
         let (args, method) = (request.get_ref(), "DeadLetters/RetryDeadLetter");
-        let begun = (self.authenticator).begin(&request, method, Action::DataWrite, &args.env);
+        let begun = self.authenticator.begin(&request, method, Action::DataWrite, &args.env);
         let call = begun.await?;
         let outcome = self.letters.retry(&call.scope, &args.id).await;
         let detail = match &outcome {
@@ -52,7 +52,7 @@ impl dead_letters_server::DeadLetters for DeadLetterService {
         request: Request<DiscardDeadLettersRequest>,
     ) -> Result<Response<DiscardDeadLettersResponse>, Status> {
         let (args, method) = (request.get_ref(), "DeadLetters/DiscardDeadLetters");
-        let begun = (self.authenticator).begin(&request, method, Action::DataWrite, &args.env);
+        let begun = self.authenticator.begin(&request, method, Action::DataWrite, &args.env);
         let call = begun.await?;
         let outcome = self.letters.discard(&call.scope, &args.ids).await;
         let detail = outcome.as_ref().map(|count| format!("{count} discarded"));

@@ -38,9 +38,7 @@ impl Shop {
         if has_gap {
             *bed.trimmed_to.lock() = bed.last_change();
         }
-        let node = Node::new(&bed, &functions, |background, stopping| {
-            Box::pin(changes::run(background, stopping))
-        });
+        let node = Node::new(&bed, &functions, |background, stopping| Box::pin(changes::run(background, stopping)));
         node.lead(true);
         for id in 0..count {
             sleep(Duration::from_secs(10)).await;
@@ -48,13 +46,7 @@ impl Shop {
             store.insert(&scope, "orders", &order).await.unwrap();
         }
         sleep(Duration::from_secs(10)).await;
-        Self {
-            letters: DeadLetters(node.background()),
-            bed,
-            functions,
-            behaviour,
-            scope,
-        }
+        Self { letters: DeadLetters(node.background()), bed, functions, behaviour, scope }
     }
 
     async fn all(&self) -> Vec<yunbase_proto::DeadLetter> {
@@ -69,19 +61,13 @@ async fn letters_are_listed_in_order_while_earlier_pages_are_discarded() {
     let (letters, scope) = (&shop.letters, &shop.scope);
     for (function, expected) in [("", 12), ("ship", 12), ("other", 0)] {
         let page = letters.list(scope, function, "", 5).await.unwrap();
-        assert_eq!(
-            (page.total, page.letters.len() as u64),
-            (expected, expected.min(5))
-        );
+        assert_eq!((page.total, page.letters.len() as u64), (expected, expected.min(5)));
     }
     let (mut seen, mut after) = (Vec::new(), String::new());
     while seen.is_empty() || !after.is_empty() {
         let page = letters.list(scope, "ship", &after, 5).await.unwrap();
         let ids: Vec<String> = page.letters.iter().map(|one| one.id.clone()).collect();
-        assert_eq!(
-            letters.discard(scope, &ids).await.unwrap(),
-            ids.len() as u64
-        );
+        assert_eq!(letters.discard(scope, &ids).await.unwrap(), ids.len() as u64);
         assert_eq!(letters.discard(scope, &ids).await.unwrap(), 0);
         seen.extend(page.letters.into_iter().map(|one| one.document_id));
         after = page.next;
@@ -100,10 +86,7 @@ async fn a_letter_stays_until_a_retry_succeeds_which_happens_once() {
     assert!(retry().await.unwrap().error.contains("it threw"));
     *shop.behaviour.lock() = Behaviour::NoWorker;
     assert!(retry().await.is_err());
-    assert_eq!(
-        (shop.all().await[0].attempts, shop.functions.runs().len()),
-        (3, 3)
-    );
+    assert_eq!((shop.all().await[0].attempts, shop.functions.runs().len()), (3, 3));
 
     // The function runs, but its response is lost.
     *shop.behaviour.lock() = Behaviour::Silent;
@@ -119,10 +102,7 @@ async fn a_letter_stays_until_a_retry_succeeds_which_happens_once() {
 async fn a_gap_is_listed_but_never_given_to_the_function() {
     let shop = Shop::new(0, true).await;
     let gap = shop.all().await.remove(0);
-    assert_eq!(
-        (&*gap.operation, &*gap.collection, gap.retryable),
-        ("lost", "orders", false)
-    );
+    assert_eq!((&*gap.operation, &*gap.collection, gap.retryable), ("lost", "orders", false));
     let refusal = shop.letters.retry(&shop.scope, &gap.id).await.unwrap_err();
     assert!(refusal.message.contains("discard"), "{refusal}");
     assert!(shop.functions.runs().is_empty());
@@ -131,9 +111,7 @@ async fn a_gap_is_listed_but_never_given_to_the_function() {
 #[tokio::test(start_paused = true)]
 async fn pages_of_the_largest_events_miss_no_letter_of_the_same_millisecond() {
     let shop = Shop::new(0, false).await;
-    let ids: Vec<String> = (100..201)
-        .map(|number| format!("ship/t/{number}.0"))
-        .collect();
+    let ids: Vec<String> = (100..201).map(|number| format!("ship/t/{number}.0")).collect();
     for id in &ids {
         let letter = DeadLetter {
             id: id.clone(),

@@ -45,11 +45,7 @@ impl Upload {
     pub(super) fn take(self, commit: &mut Changes) -> Package {
         commit.expect_id(FILES, &self.path, &self.file);
         commit.remove(FILES, &self.path);
-        Package {
-            bytes: self.file.record.bytes(),
-            content: self.file.record.content,
-            summary: self.summary,
-        }
+        Package { bytes: self.file.record.bytes(), content: self.file.record.content, summary: self.summary }
     }
 }
 
@@ -65,15 +61,10 @@ impl Deployer {
         };
         let found = self.0.store.get::<FileRecord>(scope, FILES, path).await?;
         let file = found.filter(|file| version.is_empty() || file.record.version == *version);
-        let file =
-            file.ok_or_else(|| refused(format!("package not found; upload `{path}` again")))?;
+        let file = file.ok_or_else(|| refused(format!("package not found; upload `{path}` again")))?;
         let (content, bytes) = (&file.record.content, file.record.bytes());
         let (packages, module) = (&self.0.packages, &deployment.config.module);
         let summary = packages.examine(&scope.env, content, bytes, module).await?;
-        Ok(Some(Upload {
-            path: path.clone(),
-            file,
-            summary,
-        }))
+        Ok(Some(Upload { path: path.clone(), file, summary }))
     }
 }

@@ -47,28 +47,14 @@ impl Deployer {
         let scope = scope_of(env);
         for name in names {
             // A linearizable read brings the local replica up to date.
-            let found = self
-                .0
-                .store
-                .get::<FunctionRecord>(&scope, FUNCTIONS, name)
-                .await?;
+            let found = self.0.store.get::<FunctionRecord>(&scope, FUNCTIONS, name).await?;
             let live = match found {
-                Some(_) => Some(
-                    self.0
-                        .registry
-                        .find(&scope, name, None)
-                        .await?
-                        .worker
-                        .id
-                        .clone(),
-                ),
+                Some(_) => Some(self.0.registry.find(&scope, name, None).await?.worker.id.clone()),
                 None => None,
             };
             if let Some(runner) = self.0.engine.started() {
                 let prefix = worker_prefix(env, name);
-                runner.retire(|version| {
-                    version.id.starts_with(&prefix) && Some(&version.id) != live.as_ref()
-                });
+                runner.retire(|version| version.id.starts_with(&prefix) && Some(&version.id) != live.as_ref());
             }
         }
         Ok(())
@@ -81,10 +67,8 @@ impl Deployer {
         lives: &[Live],
         requirement: Requirement,
     ) -> Result<Vec<String>, Failure> {
-        let prepared = lives.iter().map(|live| Prepared {
-            function: live.function.clone(),
-            version: live.version.clone(),
-        });
+        let prepared =
+            lives.iter().map(|live| Prepared { function: live.function.clone(), version: live.version.clone() });
         let prepared: Vec<Prepared> = prepared.collect();
         let here = self.prepare_here(&scope.env, &prepared).await;
         if !here.refusals.is_empty() {
@@ -116,11 +100,7 @@ impl Deployer {
     }
 
     /// Fetches and loads versions on this node.
-    pub(crate) async fn prepare_here(
-        &self,
-        env: &str,
-        functions: &[Prepared],
-    ) -> PrepareFunctionsResponse {
+    pub(crate) async fn prepare_here(&self, env: &str, functions: &[Prepared]) -> PrepareFunctionsResponse {
         let mut report = PrepareFunctionsResponse::default();
         let runner = match self.runner().await {
             Ok(runner) => runner,
@@ -138,9 +118,7 @@ impl Deployer {
             let loaded = match loaded {
                 Ok(loaded) => loaded,
                 Err(failure) => {
-                    report
-                        .warnings
-                        .push(format!("`{name}` is not ready: {failure}"));
+                    report.warnings.push(format!("`{name}` is not ready: {failure}"));
                     continue;
                 }
             };
@@ -152,9 +130,7 @@ impl Deployer {
                     report.refusals.push(format!("function `{name}`: {reason}"));
                 }
                 Err(reason) => {
-                    report
-                        .warnings
-                        .push(format!("`{name}` is not loaded yet: {reason}"));
+                    report.warnings.push(format!("`{name}` is not loaded yet: {reason}"));
                     // The remaining functions would each wait as long.
                     break;
                 }
@@ -188,10 +164,7 @@ impl Deployer {
 }
 
 /// Decides from the responses of all nodes whether versions may go live, and returns the warnings.
-fn verdict(
-    responses: Vec<PrepareFunctionsResponse>,
-    requirement: Requirement,
-) -> Result<Vec<String>, Failure> {
+fn verdict(responses: Vec<PrepareFunctionsResponse>, requirement: Requirement) -> Result<Vec<String>, Failure> {
     let is_loaded = responses.iter().any(|one| one.warnings.is_empty());
     let (mut refusals, mut warnings) = (Vec::new(), Vec::new());
     for response in responses {
@@ -218,11 +191,7 @@ fn verdict(
         "no node has loaded the functions, so they were not activated; check `yunbase status` and try again: {}",
         joined(&warnings)
     );
-    Err(Failure::new(
-        ErrorCode::FunctionStatusAbnormal,
-        message,
-        Retry::Never,
-    ))
+    Err(Failure::new(ErrorCode::FunctionStatusAbnormal, message, Retry::Never))
 }
 
 fn joined(reasons: &[String]) -> String {
@@ -235,10 +204,7 @@ fn joined(reasons: &[String]) -> String {
 }
 
 pub(super) fn scope_of(env: &str) -> Scope {
-    Scope {
-        env: env.to_owned(),
-        request_id: "functions".to_owned(),
-    }
+    Scope { env: env.to_owned(), request_id: "functions".to_owned() }
 }
 
 #[cfg(test)]
@@ -248,16 +214,10 @@ mod tests {
     #[test]
     fn versions_go_live_only_after_a_node_has_loaded_them() {
         let loaded = PrepareFunctionsResponse::default;
-        let warning = |text: &str| PrepareFunctionsResponse {
-            warnings: vec![text.to_owned()],
-            ..loaded()
-        };
+        let warning = |text: &str| PrepareFunctionsResponse { warnings: vec![text.to_owned()], ..loaded() };
         let busy = || warning("`f` is not loaded yet");
         let unable = || warning("a node cannot run functions: no Node.js");
-        let broken = PrepareFunctionsResponse {
-            refusals: vec!["syntax error".to_owned()],
-            ..loaded()
-        };
+        let broken = PrepareFunctionsResponse { refusals: vec!["syntax error".to_owned()], ..loaded() };
         let unconfirmed = Some(ErrorCode::FunctionStatusAbnormal);
         for (responses, expected) in [
             (vec![busy(), unable(), loaded()], None),

@@ -43,33 +43,20 @@ type Items = BTreeMap<(&'static str, String), String>;
 
 impl Deployer {
     /// Makes version `number` live, or with 0 the one that the live version replaced.
-    pub(crate) async fn rollback(
-        &self,
-        scope: &Scope,
-        name: &str,
-        number: i64,
-    ) -> Result<Live, Failure> {
+    pub(crate) async fn rollback(&self, scope: &Scope, name: &str, number: i64) -> Result<Live, Failure> {
         let before = self.before(scope, name).await?;
         let kept = before.function.as_ref().ok_or_else(|| no_function(name))?;
         let version = self.target(scope, &kept.record, number, ErrorCode::InvalidParam);
         let version = version.await?;
-        let function = FunctionRecord {
-            version: version.record.number,
-            ..self.changed(&kept.record)
-        };
-        let live = Live {
-            function,
-            version: version.record.clone(),
-        };
+        let function = FunctionRecord { version: version.record.number, ..self.changed(&kept.record) };
+        let live = Live { function, version: version.record.clone() };
         let mut commit = Changes::default();
         // Guards against concurrent pruning.
         commit.expect_id(VERSIONS, &live.version.id, &version);
         let position = (self.0.position)(scope.env.clone()).await?;
-        self.put_live(scope, &live, &before, &position, &mut commit)
-            .await?;
+        self.put_live(scope, &live, &before, &position, &mut commit).await?;
         let lives = std::slice::from_ref(&live);
-        self.activate(scope, lives, Some(commit), Requirement::NotRefused)
-            .await?;
+        self.activate(scope, lives, Some(commit), Requirement::NotRefused).await?;
         Ok(live)
     }
 
@@ -96,12 +83,8 @@ impl Deployer {
         }
         // A variable may have become a secret, whose earlier value must not be shown.
         let visible = |variables: &BTreeMap<String, String>| -> Items {
-            let plain = variables
-                .iter()
-                .filter(|(name, _)| !function.secrets.contains_key(*name));
-            plain
-                .map(|(name, value)| (("variable", name.clone()), value.clone()))
-                .collect()
+            let plain = variables.iter().filter(|(name, _)| !function.secrets.contains_key(*name));
+            plain.map(|(name, value)| (("variable", name.clone()), value.clone())).collect()
         };
         match self.history(scope, &target.id).await?.last_variables {
             Some(last) => {
@@ -124,9 +107,7 @@ impl Deployer {
             return Ok(());
         };
         let variables = function.variables.iter();
-        let variables: Document = variables
-            .map(|(name, value)| (name.clone(), value.into()))
-            .collect();
+        let variables: Document = variables.map(|(name, value)| (name.clone(), value.into())).collect();
         kept.record.insert(LAST_VARIABLES, variables);
         commit.put(VERSIONS, &id, &kept.record)
     }
@@ -149,15 +130,13 @@ impl Deployer {
             let history = self.history(scope, &version_id(name, live)).await?;
             number = history.replaced.unwrap_or(live - 1);
         }
-        let found = self
-            .0
-            .store
-            .get(scope, VERSIONS, &version_id(name, number))
-            .await?;
+        let found = self.0.store.get(scope, VERSIONS, &version_id(name, number)).await?;
         found.ok_or_else(|| {
             let message = match number {
                 0 => format!("`{name}` has no earlier version"),
-                _ => format!("`{name}` has no version {number}; choose one from `yunbase fn versions {name}` with --to"),
+                _ => {
+                    format!("`{name}` has no version {number}; choose one from `yunbase fn versions {name}` with --to")
+                }
             };
             Failure::new(code, message, Retry::Never)
         })
@@ -189,24 +168,11 @@ fn items(version: &VersionRecord) -> Items {
         ("concurrency", concurrency.to_string()),
         ("allowed_hosts", json!(allowed_hosts).to_string()),
     ];
-    let mut items =
-        Items::from(settings.map(|(name, value)| (("setting", name.to_owned()), value)));
+    let mut items = Items::from(settings.map(|(name, value)| (("setting", name.to_owned()), value)));
     items.insert(("code", String::new()), format!("{:.12}", version.digest));
-    items.extend(
-        timers
-            .iter()
-            .map(|one| (("timer", one.name.clone()), definition(one))),
-    );
-    items.extend(
-        changes
-            .iter()
-            .map(|one| (("trigger", one.name.clone()), definition(one))),
-    );
-    items.extend(
-        http_paths
-            .iter()
-            .map(|path| (("path", path.clone()), String::new())),
-    );
+    items.extend(timers.iter().map(|one| (("timer", one.name.clone()), definition(one))));
+    items.extend(changes.iter().map(|one| (("trigger", one.name.clone()), definition(one))));
+    items.extend(http_paths.iter().map(|path| (("path", path.clone()), String::new())));
     items
 }
 

@@ -34,21 +34,14 @@ pub(crate) struct SourceDeployment {
 
 impl Deployer {
     /// The number and the files of a version; 0 = the live one.
-    pub(crate) async fn source(
-        &self,
-        scope: &Scope,
-        name: &str,
-        number: i64,
-    ) -> Result<(i64, SourceFiles), Failure> {
+    pub(crate) async fn source(&self, scope: &Scope, name: &str, number: i64) -> Result<(i64, SourceFiles), Failure> {
         let live = self.live(scope, name).await?;
         let (_, mut version) = live.ok_or_else(|| no_function(name))?;
         if number != 0 && number != version.number {
             let id = version_id(name, number);
             let found = self.0.store.get::<VersionRecord>(scope, VERSIONS, &id);
             let found = found.await?;
-            version = found
-                .ok_or_else(|| no_version(name, &number.to_string()))?
-                .record;
+            version = found.ok_or_else(|| no_version(name, &number.to_string()))?.record;
         }
         Ok((version.number, self.0.packages.source(&version).await?))
     }
@@ -77,8 +70,7 @@ impl Deployer {
             force: request.force,
         };
         // Fail early; the deploy checks again.
-        self.check_base(scope, &deployment, function.as_ref())
-            .await?;
+        self.check_base(scope, &deployment, function.as_ref()).await?;
         // From here on, check even a forced deployment: it would discard a version activated in the meantime.
         deployment.base = function.map_or(0, |function| function.record.version);
         deployment.force = false;

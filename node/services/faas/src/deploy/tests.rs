@@ -41,22 +41,14 @@ impl Kit {
         let record = files.put(&scope(), file, &package[..]).await.unwrap();
         // The stage may keep its manifests in another database.
         self.store.insert(&scope(), FILES, &record).await.unwrap();
-        Code::File {
-            path: record.path,
-            version: record.version,
-        }
+        Code::File { path: record.path, version: record.version }
     }
 
     async fn deploy(&self, result: &str, dry_run: bool) -> Live {
         self.deploy_with(result, dry_run, |_| {}).await
     }
 
-    async fn deploy_with(
-        &self,
-        result: &str,
-        dry_run: bool,
-        change: impl FnOnce(&mut Deployment),
-    ) -> Live {
+    async fn deploy_with(&self, result: &str, dry_run: bool, change: impl FnOnce(&mut Deployment)) -> Live {
         let mut deployment = Deployment {
             name: NAME.to_owned(),
             code: self.upload(result).await,
@@ -177,21 +169,15 @@ async fn packages_share_files_only_within_an_environment_and_on_read_only_mounts
     let kit = Kit::new().await;
     let first = kit.deploy("first", false).await.version;
     let second = kit.deploy("second", false).await.version;
-    for (env, isolation, links) in [
-        (ENV, Isolation::Namespaces, 2),
-        ("other", Isolation::Namespaces, 1),
-        (ENV, Isolation::Process, 1),
-    ] {
+    for (env, isolation, links) in
+        [(ENV, Isolation::Namespaces, 2), ("other", Isolation::Namespaces, 1), (ENV, Isolation::Process, 1)]
+    {
         let folder = tempfile::tempdir().unwrap();
         let packages = kit.packages(folder.path(), isolation);
         packages.ready(ENV, &first).await.unwrap();
         packages.ready(env, &second).await.unwrap();
         let file = folder.path().join(&second.digest).join(DEPENDENCY);
-        assert_eq!(
-            file.metadata().unwrap().nlink(),
-            links,
-            "{env} {isolation:?}"
-        );
+        assert_eq!(file.metadata().unwrap().nlink(), links, "{env} {isolation:?}");
     }
 }
 
@@ -212,10 +198,7 @@ async fn a_deployed_package_survives_garbage_collection() {
     let chunks = blobs.fetch(&hashes).await.unwrap();
     assert_eq!(chunks.concat().len() as i64, live.version.package_bytes);
 
-    kit.store
-        .remove_all(&scope(), VERSIONS, all())
-        .await
-        .unwrap();
+    kit.store.remove_all(&scope(), VERSIONS, all()).await.unwrap();
     assert_eq!(kit.stage.collect_garbage().await, hashes.len() as u64);
 }
 
@@ -245,16 +228,10 @@ async fn versions_of_earlier_releases_roll_back_to_the_preceding_number() {
     }
     for Live { version, .. } in &lives {
         let filter = doc! { "_id": &version.id };
-        let stored = kit
-            .store
-            .replace(&scope, VERSIONS, &version.id, filter, version, false);
+        let stored = kit.store.replace(&scope, VERSIONS, &version.id, filter, version, false);
         assert!(stored.await.unwrap());
     }
-    let plan = kit
-        .deployer
-        .plan_rollback(&scope, NAME, 0, true)
-        .await
-        .unwrap();
+    let plan = kit.deployer.plan_rollback(&scope, NAME, 0, true).await.unwrap();
     assert_eq!((plan.number, plan.variables_unknown), (2, true));
     assert_eq!(kit.roll_back(0).await, Some(2));
 }
@@ -263,10 +240,7 @@ async fn versions_of_earlier_releases_roll_back_to_the_preceding_number() {
 async fn the_plan_of_a_rollback_names_what_changes_and_the_variables_that_stay() {
     let (kit, scope) = (Kit::new().await, scope());
     let map = |pairs: &[(&str, &str)]| -> BTreeMap<String, String> {
-        pairs
-            .iter()
-            .map(|&(name, value)| (name.into(), value.into()))
-            .collect()
+        pairs.iter().map(|&(name, value)| (name.into(), value.into())).collect()
     };
     kit.deploy_with("one", false, |one| {
         one.config.timers.push(crate::record::Timer {
@@ -278,38 +252,20 @@ async fn the_plan_of_a_rollback_names_what_changes_and_the_variables_that_stay()
         });
     })
     .await;
-    let (variables, none) = (
-        map(&[("DISCOUNT", "0.9"), ("KEY", "k"), ("SAME", "s")]),
-        map(&[]),
-    );
+    let (variables, none) = (map(&[("DISCOUNT", "0.9"), ("KEY", "k"), ("SAME", "s")]), map(&[]));
     let deployer = &kit.deployer;
-    deployer
-        .configure(&scope, NAME, variables, &none, &[])
-        .await
-        .unwrap();
+    deployer.configure(&scope, NAME, variables, &none, &[]).await.unwrap();
     kit.deploy_with("two", false, |two| {
         two.variables = map(&[("DISCOUNT", "0.09"), ("SAME", "s")]);
         (two.config.timeout_s, two.config.http_paths) = (9, vec!["/pay".into()]);
     })
     .await;
     let secrets = map(&[("KEY", "k")]);
-    deployer
-        .configure(&scope, NAME, none, &secrets, &[])
-        .await
-        .unwrap();
+    deployer.configure(&scope, NAME, none, &secrets, &[]).await.unwrap();
 
     let plan = deployer.plan_rollback(&scope, NAME, 0, true).await.unwrap();
     let all = plan.changes.iter().chain(&plan.kept_variables);
-    let all: Vec<_> = all
-        .map(|one| {
-            (
-                &*one.kind,
-                &*one.name,
-                one.live.as_deref(),
-                one.target.as_deref(),
-            )
-        })
-        .collect();
+    let all: Vec<_> = all.map(|one| (&*one.kind, &*one.name, one.live.as_deref(), one.target.as_deref())).collect();
     let timer = r#"{"cron":"0 0 9 * * * *","time_zone":"UTC","missed":"once"}"#;
     let expected = [
         ("path", "/pay", Some(""), None),
@@ -318,9 +274,6 @@ async fn the_plan_of_a_rollback_names_what_changes_and_the_variables_that_stay()
         ("variable", "DISCOUNT", Some("0.09"), Some("0.9")),
     ];
     assert_eq!((all[0].0, &all[1..]), ("code", &expected[..]));
-    let for_viewers = deployer
-        .plan_rollback(&scope, NAME, 0, false)
-        .await
-        .unwrap();
+    let for_viewers = deployer.plan_rollback(&scope, NAME, 0, false).await.unwrap();
     assert!(for_viewers.kept_variables.is_empty());
 }

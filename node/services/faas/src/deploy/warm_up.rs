@@ -127,10 +127,7 @@ impl WarmUp {
                 _ => sleep(PAUSE).await,
             }
         }
-        let prepared = Prepared {
-            function: kept.record,
-            version,
-        };
+        let prepared = Prepared { function: kept.record, version };
         self.loading.fetch_add(1, Ordering::Relaxed);
         let (_, outcome) = deployer.load(env, runner, &prepared).await;
         self.loading.fetch_sub(1, Ordering::Relaxed);

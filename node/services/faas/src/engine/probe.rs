@@ -95,10 +95,5 @@ impl Engine {
 
 /// The status lists what the host lacks after the protections, in the same form.
 fn reported_lack(lack: Lack) -> ProtectionReport {
-    ProtectionReport {
-        name: lack.check.to_owned(),
-        state: "absent".to_owned(),
-        why: lack.why,
-        fix: lack.fix,
-    }
+    ProtectionReport { name: lack.check.to_owned(), state: "absent".to_owned(), why: lack.why, fix: lack.fix }
 }

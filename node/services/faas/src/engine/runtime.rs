@@ -52,8 +52,7 @@ impl Engine {
             if self.started().is_some() {
                 return;
             }
-            let (was_missing, has_failed) =
-                (self.missing_runtime().is_some(), state.failed.is_some());
+            let (was_missing, has_failed) = (self.missing_runtime().is_some(), state.failed.is_some());
             if was_missing {
                 self.check_runtime();
             }

@@ -33,19 +33,14 @@ impl Link {
         let store = store::open(self.database.clone(), STALL_MAX);
         let runs = Runs::new(store, self.database.clone(), node);
         let run = |_| async { Ok(answer("second")) };
-        runs.once(&scope(), &call("r"), KeyKind::Numbered, run)
-            .await
-            .unwrap();
+        runs.once(&scope(), &call("r"), KeyKind::Numbered, run).await.unwrap();
         sleep(TAKEOVER_WAIT).await;
     }
 }
 
 /// A first attempt that has started on node 1, with the key `key`.
 async fn started() -> (Arc<Link>, Arc<Fences>, Arc<CallFence>) {
-    let link = Arc::new(Link {
-        database: Fixture::new(),
-        is_cut: false.into(),
-    });
+    let link = Arc::new(Link { database: Fixture::new(), is_cut: false.into() });
     let (store, seen) = (store::open(link.clone(), STALL_MAX), link.clone());
     let fences = Fences::new(store, Arc::new(move || seen.is_cut.load(Ordering::SeqCst)));
     let (id, node, number) = (id_of(&call("r")), 1, 1);
@@ -65,10 +60,7 @@ async fn an_attempt_that_was_taken_over_neither_continues_nor_starts() {
             link.take_over(node).await;
             (Ok(answer("first")), Observed::default())
         };
-        assert_eq!(
-            fences.run(&fence, Box::pin(attempt)).await.0,
-            Err(taken_over())
-        );
+        assert_eq!(fences.run(&fence, Box::pin(attempt)).await.0, Err(taken_over()));
         fences.cover(&fence, "nested");
         for key in ["key", "nested"] {
             assert_eq!(fences.of_key(key).unwrap().check().await, Err(taken_over()));
@@ -80,17 +72,9 @@ async fn an_attempt_that_was_taken_over_neither_continues_nor_starts() {
 #[tokio::test(start_paused = true)]
 async fn the_keys_of_an_abandoned_attempt_stay_fenced() {
     let (link, fences, fence) = started().await;
-    assert!(
-        fences
-            .run(&fence, std::future::pending())
-            .now_or_never()
-            .is_none()
-    );
+    assert!(fences.run(&fence, std::future::pending()).now_or_never().is_none());
     link.take_over(2).await;
-    assert_eq!(
-        fences.of_key("key").unwrap().check().await,
-        Err(taken_over())
-    );
+    assert_eq!(fences.of_key("key").unwrap().check().await, Err(taken_over()));
     assert!(fences.running.lock().is_empty());
 }
 
@@ -120,18 +104,11 @@ async fn only_an_outcome_that_the_node_may_have_caused_is_retried() {
             let sent_away = timeout(2 * STALL, fences.until_cut_off(&scope())).await;
             assert_eq!(sent_away.is_ok(), fault == "cut");
             link.is_cut.store(false, Ordering::SeqCst);
-            let observed = Observed {
-                is_repeatable,
-                ..Observed::default()
-            };
+            let observed = Observed { is_repeatable, ..Observed::default() };
             (outcome.clone(), observed)
         };
         let (actual, _) = fences.run(&fence, Box::pin(attempt)).await;
-        assert_eq!(
-            actual,
-            if is_retried { Err(cut_off()) } else { outcome },
-            "{fault}"
-        );
+        assert_eq!(actual, if is_retried { Err(cut_off()) } else { outcome }, "{fault}");
         assert_eq!(fences.of_key("key").is_some(), is_retried);
     }
 }

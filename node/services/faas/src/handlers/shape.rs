@@ -11,31 +11,11 @@ use yunbase_base::ejson::well_formed;
 
 const RESULT_CODES: [&str; 2] = ["resultCode", "returnCode"];
 /// Apps use these for their own purposes too, so they count only together with one of [`ORDER_NUMBERS`].
-const STATUSES: [&str; 6] = [
-    "tradeState",
-    "refundStatus",
-    "result_code",
-    "return_code",
-    "trade_state",
-    "refund_status",
-];
-const ORDER_NUMBERS: [&str; 7] = [
-    "outTradeNo",
-    "outRefundNo",
-    "transactionId",
-    "refundId",
-    "attach",
-    "out_trade_no",
-    "out_refund_no",
-];
-const MESSAGE_MEMBERS: [&str; 6] = [
-    "MsgType",
-    "Event",
-    "FromUserName",
-    "OutTradeNo",
-    "GoodsInfo",
-    "WeChatPayInfo",
-];
+const STATUSES: [&str; 6] =
+    ["tradeState", "refundStatus", "result_code", "return_code", "trade_state", "refund_status"];
+const ORDER_NUMBERS: [&str; 7] =
+    ["outTradeNo", "outRefundNo", "transactionId", "refundId", "attach", "out_trade_no", "out_refund_no"];
+const MESSAGE_MEMBERS: [&str; 6] = ["MsgType", "Event", "FromUserName", "OutTradeNo", "GoodsInfo", "WeChatPayInfo"];
 const MEDIA_CHECK_ID: &str = "trace_id";
 /// Members that functions unwrap, as in `event.body ? JSON.parse(event.body) : event`.
 const WRAPPERS: [&str; 4] = ["body", "data", "queryStringParameters", "__proto__"];
@@ -71,8 +51,7 @@ impl Shape {
         }
         match json.trim_start().bytes().next() {
             Some(b'{') => {
-                let members: BTreeMap<String, &RawValue> =
-                    serde_json::from_str(json).unwrap_or_default();
+                let members: BTreeMap<String, &RawValue> = serde_json::from_str(json).unwrap_or_default();
                 self.note(|name| members.get(name).map(|value| Outcome::of(value.get())));
                 let may_be_base64 = members.contains_key("isBase64Encoded");
                 for inner in WRAPPERS.iter().filter_map(|name| members.get(*name)) {
@@ -93,14 +72,7 @@ impl Shape {
     /// Reads `text` as JSON and as a form.
     fn read_body(&mut self, text: &str, depth: u8) {
         self.read_json(&well_formed(text), false, depth + 1);
-        let known = [
-            &RESULT_CODES[..],
-            &STATUSES,
-            &ORDER_NUMBERS,
-            &MESSAGE_MEMBERS,
-            &[MEDIA_CHECK_ID],
-        ]
-        .concat();
+        let known = [&RESULT_CODES[..], &STATUSES, &ORDER_NUMBERS, &MESSAGE_MEMBERS, &[MEDIA_CHECK_ID]].concat();
         let fields = form_urlencoded::parse(text.as_bytes()).filter(|(_, value)| !value.is_empty());
         let mut found = BTreeMap::new();
         for (name, value) in fields.filter(|(name, _)| known.iter().any(|one| name == one)) {
@@ -115,23 +87,14 @@ impl Shape {
         let has = |name: &str| member(name).is_some();
         let first = |names: &[&'static str]| names.iter().copied().find(|name| has(name));
         let has_order = first(&ORDER_NUMBERS).is_some();
-        let success = |names: &[&'static str]| {
-            names
-                .iter()
-                .copied()
-                .find(|name| member(name) == Some(Outcome::Success))
-        };
+        let success =
+            |names: &[&'static str]| names.iter().copied().find(|name| member(name) == Some(Outcome::Success));
         let status = first(&RESULT_CODES).or(first(&STATUSES));
         let code = first(&RESULT_CODES).filter(|_| has_order);
-        let notice = success(&RESULT_CODES)
-            .or(code)
-            .or(success(&STATUSES).filter(|_| has_order));
+        let notice = success(&RESULT_CODES).or(code).or(success(&STATUSES).filter(|_| has_order));
         self.notice = self.notice.or(notice);
         self.status = self.status.or(status.filter(|_| has_order));
-        self.subject = self
-            .subject
-            .or(first(&ORDER_NUMBERS))
-            .or(first(&[MEDIA_CHECK_ID]));
+        self.subject = self.subject.or(first(&ORDER_NUMBERS)).or(first(&[MEDIA_CHECK_ID]));
         self.is_full_notice |= code.is_some() && has("outTradeNo");
         let mut statuses = RESULT_CODES.iter().chain(&STATUSES);
         self.has_outcome |= statuses.any(|name| member(name) > Some(Outcome::Other));
@@ -180,16 +143,8 @@ mod tests {
             json!({ "queryStringParameters": { "resultCode": "SUCCESS" } }),
             json!({ "data": { "resultCode": "SUCCESS" } }),
         ];
-        for event in wrapped
-            .map(|event| event.to_string())
-            .iter()
-            .chain([&notice])
-        {
-            assert_eq!(
-                Shape::of(event.as_bytes()).notice,
-                Some("resultCode"),
-                "{event}"
-            );
+        for event in wrapped.map(|event| event.to_string()).iter().chain([&notice]) {
+            assert_eq!(Shape::of(event.as_bytes()).notice, Some("resultCode"), "{event}");
         }
         let refund = Shape::of(br#"{"refundStatus":"SUCCESS","outRefundNo":"1"}"#);
         assert_eq!(refund.notice, Some("refundStatus"));

@@ -37,11 +37,7 @@ impl Identities {
                 set(&mut headers, "x-wx-source", &source);
                 set(&mut headers, "x-wx-openid", &user.openid);
                 set(&mut headers, "x-wx-appid", known.appid.unwrap_or_default());
-                set(
-                    &mut headers,
-                    "x-wx-unionid",
-                    known.unionid.unwrap_or_default(),
-                );
+                set(&mut headers, "x-wx-unionid", known.unionid.unwrap_or_default());
             }
         }
         let context = STANDARD.encode(context.to_string());

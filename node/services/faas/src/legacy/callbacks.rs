@@ -29,8 +29,7 @@ fn resembles_callback(code: &Mentions) -> bool {
     code.has(Sign::PlacesOrders)
         || Handler::Payment.is_recognized_by(code, false)
         || (code.has(Sign::TestsEventStatus) && !code.has(Sign::UsesPay))
-        || (code.has(Sign::ReadsOrderNumber)
-            && (code.has(Sign::AcceptsNotices) || code.has(Sign::Writes)))
+        || (code.has(Sign::ReadsOrderNumber) && (code.has(Sign::AcceptsNotices) || code.has(Sign::Writes)))
 }
 
 /// Whether `code` changes an order on the word of its event.
@@ -51,9 +50,7 @@ impl Parts {
         if self.is_strict(scope) {
             let code = self.mentions(&scope.env, version).await?;
             if takes_notices(&code)
-                && (!code.has(Sign::ReadsOpenid)
-                    || code.has(Sign::AcceptsNotices)
-                    || code.has(Sign::TestsEventStatus))
+                && (!code.has(Sign::ReadsOpenid) || code.has(Sign::AcceptsNotices) || code.has(Sign::TestsEventStatus))
             {
                 return Ok(self.named_callbacks(scope).await?.callbacks.clone());
             }
@@ -62,26 +59,13 @@ impl Parts {
     }
 
     /// Whether deployed code names `version` as a callback, and it does not test where a notice comes from. No order is needed.
-    pub(crate) async fn awaits_notices(
-        &self,
-        scope: &Scope,
-        version: &VersionRecord,
-    ) -> Result<bool, Failure> {
+    pub(crate) async fn awaits_notices(&self, scope: &Scope, version: &VersionRecord) -> Result<bool, Failure> {
         let code = self.mentions(&scope.env, version).await?;
-        Ok(!code.has(Sign::TestsPaySource)
-            && self
-                .named_callbacks(scope)
-                .await?
-                .callbacks
-                .contains(&version.function))
+        Ok(!code.has(Sign::TestsPaySource) && self.named_callbacks(scope).await?.callbacks.contains(&version.function))
     }
 
     /// Whether deployed code shows that `version` is a payment callback. An order does not: a user may have chosen the name in it.
-    pub(super) async fn is_meant_as_callback(
-        &self,
-        scope: &Scope,
-        version: &VersionRecord,
-    ) -> Result<bool, Failure> {
+    pub(super) async fn is_meant_as_callback(&self, scope: &Scope, version: &VersionRecord) -> Result<bool, Failure> {
         if resembles_callback(&*self.mentions(&scope.env, version).await?) {
             return Ok(true);
         }
@@ -90,17 +74,9 @@ impl Parts {
     }
 
     /// Whether a callback may leave its work to `version`, which does not test where that comes from.
-    pub(super) async fn is_callee_of_callback(
-        &self,
-        scope: &Scope,
-        version: &VersionRecord,
-    ) -> Result<bool, Failure> {
+    pub(super) async fn is_callee_of_callback(&self, scope: &Scope, version: &VersionRecord) -> Result<bool, Failure> {
         let named = self.callbacks_without_orders(scope, version).await?;
-        if !self
-            .callees(scope, named)
-            .await?
-            .contains(&version.function)
-        {
+        if !self.callees(scope, named).await?.contains(&version.function) {
             return Ok(false);
         }
         let code = self.mentions(&scope.env, version).await?;
@@ -135,7 +111,7 @@ impl Parts {
             }
         }
         let names = Arc::new(names);
-        (self.legacy.callees).insert(key, names.clone());
+        self.legacy.callees.insert(key, names.clone());
         Ok(names)
     }
 
@@ -144,7 +120,7 @@ impl Parts {
             return Ok(names);
         }
         let mut names = Named::default();
-        for function in (self.registry.documents(scope, FUNCTIONS, FindOp::default())).await? {
+        for function in self.registry.documents(scope, FUNCTIONS, FindOp::default()).await? {
             let name = record::<FunctionRecord>(&function)?.name;
             let Some(runnable) = self.find_live(scope, &name).await? else {
                 continue;
@@ -157,22 +133,14 @@ impl Parts {
             names.callbacks.extend(code.callbacks.iter().cloned());
         }
         let names = Arc::new(names);
-        (self.legacy.named).insert(scope.env.clone(), names.clone());
+        self.legacy.named.insert(scope.env.clone(), names.clone());
         Ok(names)
     }
 
     async fn find_live(&self, scope: &Scope, name: &str) -> Result<Option<Arc<Runnable>>, Failure> {
         // Most candidates are no function, and `find` would ask the leader about each.
-        let find = FindOp {
-            filter: rawdoc! { "_id": name },
-            ..FindOp::default()
-        };
-        if self
-            .registry
-            .documents(scope, FUNCTIONS, find)
-            .await?
-            .is_empty()
-        {
+        let find = FindOp { filter: rawdoc! { "_id": name }, ..FindOp::default() };
+        if self.registry.documents(scope, FUNCTIONS, find).await?.is_empty() {
             return Ok(None);
         }
         match self.registry.find(scope, name, None).await {
@@ -194,11 +162,7 @@ mod tests {
             ("orders.doc(event.outTradeNo).get()", false),
             ("grant(OPENID); return { errcode: 0 }", false),
         ] {
-            assert_eq!(
-                resembles_callback(&Mentions::of(source)),
-                expected,
-                "{source}"
-            );
+            assert_eq!(resembles_callback(&Mentions::of(source)), expected, "{source}");
         }
     }
 
@@ -209,11 +173,7 @@ mod tests {
             "const NEXT = 'settle'; callFunction({ name: NEXT })",
             "const call = (name, data) => callFunction({ name, data }); collection('orders'); call('settle', event)",
         ] {
-            assert_eq!(
-                Vec::from_iter(Mentions::of(source).callees),
-                ["settle"],
-                "{source}"
-            );
+            assert_eq!(Vec::from_iter(Mentions::of(source).callees), ["settle"], "{source}");
         }
     }
 }

@@ -17,12 +17,7 @@ use crate::calls::Parts;
 use crate::handlers::Shape;
 use crate::record::VersionRecord;
 
-fn refusal_of_member(
-    function: &str,
-    sender: Option<&str>,
-    handler: Handler,
-    member: &str,
-) -> Failure {
+fn refusal_of_member(function: &str, sender: Option<&str>, handler: Handler, member: &str) -> Failure {
     let problem = format!(
         "`{function}` receives {}, so an event from a client must not have the member `{member}`",
         handler.events()
@@ -48,8 +43,7 @@ impl Parts {
         version: &VersionRecord,
     ) -> Result<Option<(Handler, Protection)>, Failure> {
         let policy = self.map.policy(&scope.env);
-        match policy.is_some_and(|policy| policy.invoke_rule(&version.function, true).1 == "false")
-        {
+        match policy.is_some_and(|policy| policy.invoke_rule(&version.function, true).1 == "false") {
             true => self.recent_protection(scope, version).await,
             false => Ok(None),
         }
@@ -63,11 +57,7 @@ impl Parts {
         version: &VersionRecord,
     ) -> Result<bool, Failure> {
         let is_guarded = self.is_clients_event(call) && (call.depth == 0 || self.is_strict(scope));
-        Ok(is_guarded
-            && matches!(
-                self.protection_without_rule(scope, version).await?,
-                Some((_, Protection::Status))
-            ))
+        Ok(is_guarded && matches!(self.protection_without_rule(scope, version).await?, Some((_, Protection::Status))))
     }
 
     /// Refuses an event of a client that the function could take for one of WeChat's.
@@ -84,27 +74,19 @@ impl Parts {
         let (shape, function) = (Shape::of(&call.event), &version.function);
         let (is_strict, is_routed) = (self.is_strict(scope), Origin::of(call) == Origin::Routed);
         if call.depth == 0 || is_routed || is_strict {
-            match (
-                self.protection_without_rule(scope, version).await?,
-                shape.subject,
-            ) {
+            match (self.protection_without_rule(scope, version).await?, shape.subject) {
                 (None | Some((Handler::CodeSender, _)), _) => {}
                 (Some((handler, Protection::Status)), Some(member)) => {
                     return Err(refusal_of_member(function, sender, handler, member));
                 }
                 (Some((handler, protection)), _)
-                    if protection == Protection::Closed
-                        || (protection == Protection::ClosedCallee && is_routed) =>
+                    if protection == Protection::Closed || (protection == Protection::ClosedCallee && is_routed) =>
                 {
                     let problem = format!(
                         "`{function}` cannot tell {} from other events, so a client cannot call it through another function",
                         handler.events()
                     );
-                    return Err(refusal(
-                        &problem,
-                        function,
-                        sender.unwrap_or(USERS_ANY_EVENT),
-                    ));
+                    return Err(refusal(&problem, function, sender.unwrap_or(USERS_ANY_EVENT)));
                 }
                 _ => {}
             }
@@ -140,9 +122,7 @@ impl Parts {
         };
         let code = self.mentions(&scope.env, version).await?;
         // The app can have unpaid orders before the node has seen one.
-        let is_forged = if handlers.contains(&Handler::Payment)
-            || named.callbacks.contains(function)
-        {
+        let is_forged = if handlers.contains(&Handler::Payment) || named.callbacks.contains(function) {
             match code.has(Sign::TestsPaySource) {
                 true => shape.is_full_notice && (shape.has_outcome || self.is_strict(scope)),
                 false => shape.is_full_notice || self.is_meant_as_callback(scope, version).await?,
@@ -153,12 +133,7 @@ impl Parts {
                 && self.is_callee_of_callback(scope, version).await?
         };
         match is_forged {
-            true => Err(refusal_of_member(
-                function,
-                sender,
-                Handler::Payment,
-                member,
-            )),
+            true => Err(refusal_of_member(function, sender, Handler::Payment, member)),
             false => Ok(()),
         }
     }

@@ -67,24 +67,13 @@ static SIGNS: LazyLock<Vec<(Sign, Regex)>> = LazyLock::new(|| {
     };
     let status = "resultCode|returnCode|tradeState";
     let (any, success) = (r"[\w.]+", r#"['"`]?[\w.]*(?:SUCCESS|OK)\b['"`]?"#);
-    let (in_event, in_result) = (
-        both("userInfo", "openId"),
-        both("callFunction", r"\bopenid\b"),
-    );
-    let id_in_event = r"userInfo\??\.openId\b|\bopenId\b[^{};]*\}\s*=\s*[\w.?]*userInfo|userInfo\s*:\s*\{[^{}]*\bopenId\b";
+    let (in_event, in_result) = (both("userInfo", "openId"), both("callFunction", r"\bopenid\b"));
+    let id_in_event =
+        r"userInfo\??\.openId\b|\bopenId\b[^{};]*\}\s*=\s*[\w.?]*userInfo|userInfo\s*:\s*\{[^{}]*\bopenId\b";
     let patterns = [
-        (
-            Sign::ReadsOpenid,
-            format!("OPENID|x-wx-openid|{in_event}|{in_result}"),
-        ),
+        (Sign::ReadsOpenid, format!("OPENID|x-wx-openid|{in_event}|{in_result}")),
         (Sign::ReadsIdInEvent, id_in_event.into()),
-        (
-            Sign::PlacesOrders,
-            format!(
-                r"unifiedOrder|cloudPay\[|{}",
-                both("cloudPay", "functionName")
-            ),
-        ),
+        (Sign::PlacesOrders, format!(r"unifiedOrder|cloudPay\[|{}", both("cloudPay", "functionName"))),
         (
             Sign::ToleratesNoStatus,
             format!(
@@ -98,33 +87,15 @@ static SIGNS: LazyLock<Vec<(Sign, Regex)>> = LazyLock::new(|| {
                 r#"(?:\b(?:resultCode|returnCode|MsgType)['"]?\s*:|\.query(?:Order|Refund)\()"#,
             ),
         ),
-        (
-            Sign::HasOwnTransport,
-            r"functions\.invokeFunction|/v1/functions/".into(),
-        ),
-        (
-            Sign::Writes,
-            r"\.(?:update|set|add|remove)\(|callFunction".into(),
-        ),
-        (
-            Sign::ComputesCallee,
-            r#"callFunction\(\s*(?:\w|\{\s*\.\.\.|\{[^{}]*\bname\s*(?::\s*[^'"\s]|[,}]))"#.into(),
-        ),
+        (Sign::HasOwnTransport, r"functions\.invokeFunction|/v1/functions/".into()),
+        (Sign::Writes, r"\.(?:update|set|add|remove)\(|callFunction".into()),
+        (Sign::ComputesCallee, r#"callFunction\(\s*(?:\w|\{\s*\.\.\.|\{[^{}]*\bname\s*(?::\s*[^'"\s]|[,}]))"#.into()),
         (Sign::UsesPay, "cloudPay".into()),
-        (
-            Sign::ReadsOrderNumber,
-            r"\b(?:outTradeNo|outRefundNo|attach)\b".into(),
-        ),
+        (Sign::ReadsOrderNumber, r"\b(?:outTradeNo|outRefundNo|attach)\b".into()),
         (Sign::AcceptsNotices, r#"\berrcode['"]?\s*:\s*0"#.into()),
-        (
-            Sign::TestsEventStatus,
-            tests("(?:event|evt|e)", status, success),
-        ),
+        (Sign::TestsEventStatus, tests("(?:event|evt|e)", status, success)),
         (Sign::TestsStatus, tests(any, status, success)),
-        (
-            Sign::TestsMessageType,
-            tests(any, "MsgType|Event", r#"['"`]\w+['"`]"#),
-        ),
+        (Sign::TestsMessageType, tests(any, "MsgType|Event", r#"['"`]\w+['"`]"#)),
         (Sign::TestsPaySource, r#"['"`]wx_paycallback"#.into()),
         (Sign::TestsPushSource, r#"['"`]wx_push"#.into()),
     ];
@@ -132,33 +103,25 @@ static SIGNS: LazyLock<Vec<(Sign, Regex)>> = LazyLock::new(|| {
 });
 
 /// A member or variable, and the string that is its value or its default.
-static STRING: LazyLock<Regex> = LazyLock::new(|| {
-    pattern(r#"(\w+)['"]?\s*[:=]\s*(?:[\w.]+\s*(?:\|\||\?\?)\s*)?['"`]([\w-]{1,60})['"`]"#)
-});
+static STRING: LazyLock<Regex> =
+    LazyLock::new(|| pattern(r#"(\w+)['"]?\s*[:=]\s*(?:[\w.]+\s*(?:\|\||\?\?)\s*)?['"`]([\w-]{1,60})['"`]"#));
 /// The variable that holds the name of a callback.
-static CALLBACK_VARIABLE: LazyLock<Regex> =
-    LazyLock::new(|| pattern(r#"functionName['"]?\s*:\s*([\w.]+)"#));
+static CALLBACK_VARIABLE: LazyLock<Regex> = LazyLock::new(|| pattern(r#"functionName['"]?\s*:\s*([\w.]+)"#));
 
 /// The variables that hold the event or its members.
 fn names_from_event(code: &str) -> BTreeSet<&str> {
     static TAKEN: LazyLock<Regex> = LazyLock::new(|| {
-        pattern(
-            r"(\w+|\{[^{}]*\})\s*=\s*event\b|\bmain[\s=]*(?:async\s*)?(?:function\s*)?\(\s*(\w+|\{[^{}]*\})",
-        )
+        pattern(r"(\w+|\{[^{}]*\})\s*=\s*event\b|\bmain[\s=]*(?:async\s*)?(?:function\s*)?\(\s*(\w+|\{[^{}]*\})")
     });
     let lists = groups(&TAKEN, code).flatten();
     let words = lists.flat_map(|list| list.split(|c: char| !c.is_alphanumeric() && c != '_'));
-    words
-        .filter(|word| !word.is_empty())
-        .chain(["event"])
-        .collect()
+    words.filter(|word| !word.is_empty()).chain(["event"]).collect()
 }
 
 /// Whether `code` chooses what to do by a member of its event that WeChat does not send, such as `action`.
 fn dispatches(code: &str) -> bool {
-    static CHOICE: LazyLock<Regex> = LazyLock::new(|| {
-        pattern(r#"(?:switch\s*\(|[\w}]\[)\s*([\w.$?]+)\s*[)\]]|([\w.$?]+)\s*[!=]==?\s*['"`]"#)
-    });
+    static CHOICE: LazyLock<Regex> =
+        LazyLock::new(|| pattern(r#"(?:switch\s*\(|[\w}]\[)\s*([\w.$?]+)\s*[)\]]|([\w.$?]+)\s*[!=]==?\s*['"`]"#));
     static OF_WECHAT: LazyLock<Regex> = LazyLock::new(|| {
         pattern(
             r"^[A-Z]|(?i:(?:code|state|status|id|no|fee|msg|(?:trade|bank|fee|msg)_?type|attach|subscribe|event|content|body|data|result|suggest|isrisky)$)",
@@ -167,9 +130,7 @@ fn dispatches(code: &str) -> bool {
     let taken = names_from_event(code);
     let is_own_member = |path: &str| {
         let (holder, member) = path.split_once('.').unwrap_or((path, path));
-        taken.contains(holder.trim_end_matches('?'))
-            && !member.contains('.')
-            && !OF_WECHAT.is_match(member)
+        taken.contains(holder.trim_end_matches('?')) && !member.contains('.') && !OF_WECHAT.is_match(member)
     };
     code.contains("tcb-router") || groups(&CHOICE, code).flatten().any(is_own_member)
 }
@@ -177,9 +138,7 @@ fn dispatches(code: &str) -> bool {
 /// Whether `code` takes the name of a callback, or the last members of an order, from its event.
 fn takes_callback_from_event(code: &str) -> bool {
     static USED: LazyLock<Regex> = LazyLock::new(|| {
-        pattern(
-            r"functionName\s*:\s*(\w+)|unifiedOrder\(\s*(?:\{[^{}]*\.\.\.)?(\w+)[\w.]*[\s,]*[})]",
-        )
+        pattern(r"functionName\s*:\s*(\w+)|unifiedOrder\(\s*(?:\{[^{}]*\.\.\.)?(\w+)[\w.]*[\s,]*[})]")
     });
     let taken = names_from_event(code);
     let mut used = groups(&USED, code).flatten().chain(["functionName"]);
@@ -214,25 +173,17 @@ impl Mentions {
 
 impl Parts {
     /// What the code of a version mentions.
-    pub(super) async fn mentions(
-        &self,
-        env: &str,
-        version: &VersionRecord,
-    ) -> Result<Arc<Mentions>, Failure> {
+    pub(super) async fn mentions(&self, env: &str, version: &VersionRecord) -> Result<Arc<Mentions>, Failure> {
         if let Some(known) = self.legacy.mentions.get(&version.digest) {
             return Ok(known);
         }
         let found = Arc::new(self.packages.search(env, version, search).await?);
-        (self.legacy.mentions).insert(version.digest.clone(), found.clone());
+        self.legacy.mentions.insert(version.digest.clone(), found.clone());
         Ok(found)
     }
 
     /// Whether the code of a version reads `userInfo.openId`.
-    pub(crate) async fn reads_id_in_event(
-        &self,
-        env: &str,
-        version: &VersionRecord,
-    ) -> Result<bool, Failure> {
+    pub(crate) async fn reads_id_in_event(&self, env: &str, version: &VersionRecord) -> Result<bool, Failure> {
         Ok(self.mentions(env, version).await?.has(Sign::ReadsIdInEvent))
     }
 }
@@ -244,9 +195,7 @@ fn search(package: &Path) -> io::Result<Mentions> {
         let code = code_of(file)?;
         let matching = SIGNS.iter().filter(|(_, pattern)| pattern.is_match(&code));
         found.signs.extend(matching.map(|(sign, _)| *sign));
-        found
-            .signs
-            .extend(dispatches(&code).then_some(Sign::Dispatches));
+        found.signs.extend(dispatches(&code).then_some(Sign::Dispatches));
         for [path, _] in groups(&CALLBACK_VARIABLE, &code).take(NAMES_MAX) {
             if !path.starts_with("event.") {
                 variables.extend(path.rsplit('.').next().map(str::to_owned));
@@ -270,19 +219,14 @@ fn search(package: &Path) -> io::Result<Mentions> {
 
 /// A computed name usually comes from a constant, or from the first argument of a helper.
 fn callees(files: &[PathBuf], is_computed: bool) -> io::Result<BTreeSet<String>> {
-    static ARGUMENT: LazyLock<Regex> =
-        LazyLock::new(|| pattern(r#"(\w+)\(\s*['"`]([\w-]{1,60})['"`]\s*,"#));
+    static ARGUMENT: LazyLock<Regex> = LazyLock::new(|| pattern(r#"(\w+)\(\s*['"`]([\w-]{1,60})['"`]\s*,"#));
     let mut names = BTreeSet::new();
     for file in files {
         let code = code_of(file)?;
         if is_computed || code.contains("callFunction") {
             let strings = groups(&STRING, &code).chain(groups(&ARGUMENT, &code));
             let strings = strings.filter(|[holder, _]| is_computed || *holder == "name");
-            names.extend(
-                strings
-                    .take(NAMES_MAX - names.len())
-                    .map(|[_, name]| name.to_owned()),
-            );
+            names.extend(strings.take(NAMES_MAX - names.len()).map(|[_, name]| name.to_owned()));
         }
     }
     Ok(names)
@@ -298,20 +242,11 @@ mod tests {
             ("event.userInfo?.openId", [true, true]),
             ("const { openId } = event.userInfo || {}", [true, true]),
             ("({ userInfo: { openId } }) => 1", [true, true]),
-            (
-                "add({ openId: OPENID, name: event.userInfo })",
-                [true, false],
-            ),
-            (
-                "(await cloud.callFunction(login)).result.openid",
-                [true, false],
-            ),
+            ("add({ openId: OPENID, name: event.userInfo })", [true, false]),
+            ("(await cloud.callFunction(login)).result.openid", [true, false]),
             ("event.userInfo.nickName", [false, false]),
         ] {
-            let (found, signs) = (
-                Mentions::of(source),
-                [Sign::ReadsOpenid, Sign::ReadsIdInEvent],
-            );
+            let (found, signs) = (Mentions::of(source), [Sign::ReadsOpenid, Sign::ReadsIdInEvent]);
             assert_eq!(signs.map(|sign| found.has(sign)), expected, "{source}");
         }
     }
@@ -319,29 +254,13 @@ mod tests {
     #[test]
     fn only_the_callbacks_that_the_code_chooses_are_named() {
         for (source, expected) in [
-            (
-                "unifiedOrder({ body: 'tea', \"functionName\": 'paid' })",
-                &["paid"][..],
-            ),
-            (
-                "const own = { back: 'paid' }; unifiedOrder({ functionName: own.back })",
-                &["paid"],
-            ),
-            (
-                "const functionName = event.back || 'paid'; unifiedOrder({ functionName })",
-                &["paid"],
-            ),
-            (
-                "callFunction({ name: 'list' }); unifiedOrder({ functionName: event.name })",
-                &[],
-            ),
+            ("unifiedOrder({ body: 'tea', \"functionName\": 'paid' })", &["paid"][..]),
+            ("const own = { back: 'paid' }; unifiedOrder({ functionName: own.back })", &["paid"]),
+            ("const functionName = event.back || 'paid'; unifiedOrder({ functionName })", &["paid"]),
+            ("callFunction({ name: 'list' }); unifiedOrder({ functionName: event.name })", &[]),
             ("log({ functionName: 'list' })", &[]),
         ] {
-            assert_eq!(
-                Vec::from_iter(Mentions::of(source).callbacks),
-                expected,
-                "{source}"
-            );
+            assert_eq!(Vec::from_iter(Mentions::of(source).callbacks), expected, "{source}");
         }
     }
 
@@ -349,30 +268,14 @@ mod tests {
     fn a_caller_chooses_the_callback_only_through_the_event() {
         for (source, expected) in [
             ("unifiedOrder({ functionName: event.back })", true),
-            (
-                "const { back } = event; unifiedOrder({ functionName: back })",
-                true,
-            ),
-            (
-                "main = async ({ functionName }) => unifiedOrder({ functionName })",
-                true,
-            ),
+            ("const { back } = event; unifiedOrder({ functionName: back })", true),
+            ("main = async ({ functionName }) => unifiedOrder({ functionName })", true),
             ("main = (e) => unifiedOrder(e.order)", true),
             ("unifiedOrder({ functionName: 'paid', ...event })", true),
-            (
-                "unifiedOrder({ ...event, functionName: process.env.BACK })",
-                false,
-            ),
-            (
-                "const place = ({ functionName }) => unifiedOrder({ functionName })",
-                false,
-            ),
+            ("unifiedOrder({ ...event, functionName: process.env.BACK })", false),
+            ("const place = ({ functionName }) => unifiedOrder({ functionName })", false),
         ] {
-            assert_eq!(
-                Mentions::of(source).lets_caller_choose,
-                expected,
-                "{source}"
-            );
+            assert_eq!(Mentions::of(source).lets_caller_choose, expected, "{source}");
         }
     }
 }

@@ -31,11 +31,9 @@ mod tests {
 
     #[test]
     fn only_a_function_can_mark_an_event_as_its_own() {
-        for (depth, event, expected) in [
-            (0, "{\r}", Origin::Caller),
-            (1, "{}", Origin::Unmarked),
-            (1, "{\r}", Origin::Authored),
-        ] {
+        for (depth, event, expected) in
+            [(0, "{\r}", Origin::Caller), (1, "{}", Origin::Unmarked), (1, "{\r}", Origin::Authored)]
+        {
             let mut call = crate::runs::tests::call("r1");
             (call.depth, call.event) = (depth, event.into());
             assert_eq!(Origin::of(&call), expected);

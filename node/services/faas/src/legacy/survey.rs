@@ -15,11 +15,7 @@ use crate::record::VersionRecord;
 
 impl Parts {
     /// Whether the code of `version` may need its caller's openid.
-    pub(crate) async fn reads_openid(
-        &self,
-        env: &str,
-        version: &VersionRecord,
-    ) -> Result<bool, Failure> {
+    pub(crate) async fn reads_openid(&self, env: &str, version: &VersionRecord) -> Result<bool, Failure> {
         Ok(self.mentions(env, version).await?.has(Sign::ReadsOpenid))
     }
 
@@ -36,12 +32,9 @@ impl Parts {
                 exposure.is_open_by_mention = self.is_open_by_mention(scope, version).await?;
                 continue;
             };
-            exposure.handler =
-                matches!(how, Protection::Open | Protection::Closed).then_some(handler);
+            exposure.handler = matches!(how, Protection::Open | Protection::Closed).then_some(handler);
             exposure.is_triggered |= how >= Protection::ClosedCallee;
-            if handler != Handler::CodeSender
-                && matches!(how, Protection::Closed | Protection::Status)
-            {
+            if handler != Handler::CodeSender && matches!(how, Protection::Closed | Protection::Status) {
                 reachable.push(version.function.clone());
             }
         }
@@ -52,26 +45,19 @@ impl Parts {
             let code = self.mentions(&scope.env, version).await?;
             let may_call_any = code.has(Sign::ComputesCallee) || code.has(Sign::HasOwnTransport);
             exposure.relays_to.clone_from(&reachable);
-            (exposure.relays_to).retain(|name| may_call_any || code.callees.contains(name));
+            exposure.relays_to.retain(|name| may_call_any || code.callees.contains(name));
         }
         Ok(())
     }
 
     /// Whether `version`, which has no protection, is a handler. Only the text of a `SOURCE` exempts one.
-    async fn is_open_by_mention(
-        &self,
-        scope: &Scope,
-        version: &VersionRecord,
-    ) -> Result<bool, Failure> {
+    async fn is_open_by_mention(&self, scope: &Scope, version: &VersionRecord) -> Result<bool, Failure> {
         let name = &version.function;
         if !self.registry.handlers_of(scope, name).await?.is_empty() {
             return Ok(true);
         }
         Ok(self.is_strict(scope)
-            && self
-                .mentions(&scope.env, version)
-                .await?
-                .has(Sign::TestsPaySource)
+            && self.mentions(&scope.env, version).await?.has(Sign::TestsPaySource)
             && self.named_callbacks(scope).await?.callbacks.contains(name))
     }
 
@@ -90,10 +76,7 @@ impl Parts {
         let routed = self.registry.push_handlers(scope).await?;
         let mut involved = Vec::new();
         for Live { version, .. } in functions {
-            if [&callbacks, &*helpers, &routed]
-                .iter()
-                .any(|names| names.contains(&version.function))
-            {
+            if [&callbacks, &*helpers, &routed].iter().any(|names| names.contains(&version.function)) {
                 involved.push((version, self.mentions(&scope.env, version).await?));
             }
         }
@@ -101,16 +84,12 @@ impl Parts {
         for (version, code) in &involved {
             let (name, mut callers) = (version.function.as_str(), Vec::new());
             let is_named = callbacks.contains(name);
-            if routed.contains(name)
-                || (is_named && self.is_meant_as_callback(scope, version).await?)
-            {
+            if routed.contains(name) || (is_named && self.is_meant_as_callback(scope, version).await?) {
                 callers.push(WECHAT);
             } else if is_named {
                 callers.push(USERS);
             } else if takes_notices(code) && !code.has(Sign::TestsPaySource) {
-                let calling = involved
-                    .iter()
-                    .filter(|(_, other)| other.callees.contains(name));
+                let calling = involved.iter().filter(|(_, other)| other.callees.contains(name));
                 callers.extend(calling.map(|(other, _)| other.function.as_str()));
             } else {
                 continue;

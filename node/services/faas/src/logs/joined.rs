@@ -18,23 +18,13 @@ pub(super) struct Joined {
 
 impl Joined {
     pub(super) fn new(limit: usize) -> Self {
-        Self {
-            calls: Vec::new(),
-            places: HashMap::new(),
-            limit,
-            earliest_ms: i64::MAX,
-        }
+        Self { calls: Vec::new(), places: HashMap::new(), limit, earliest_ms: i64::MAX }
     }
 
     /// Adds a record that was written before those added so far: to its call, or as a new call if it `is_wanted` and there is room.
     pub(super) fn add_earlier(&mut self, is_wanted: bool, mut record: LogRecord) {
-        let key = (
-            record.request_id.clone(),
-            record.function.clone(),
-            record.node,
-            record.started_at_ms,
-            record.took_us,
-        );
+        let key =
+            (record.request_id.clone(), record.function.clone(), record.node, record.started_at_ms, record.took_us);
         let place = self.places.get(&key);
         if let Some(later) = place.and_then(|place| self.calls.get_mut(*place)) {
             record.lines.append(&mut later.lines);

@@ -70,33 +70,24 @@ impl PackageCache {
                 _ => remove(&entry.path()),
             }
         }
-        Ok(Self {
-            folder,
-            kept: Mutex::new(kept),
-            rechecks: Rechecks::default(),
-            synced: Mutex::new(synced),
-        })
+        Ok(Self { folder, kept: Mutex::new(kept), rechecks: Rechecks::default(), synced: Mutex::new(synced) })
     }
 
     /// Syncs the file system and lists the usable packages for the next process, if it has not listed them all yet.
     pub(super) fn sync(&self) -> std::io::Result<()> {
         let mut synced = self.synced.lock();
         // Under the lock, so that a time does not belong to a folder that has replaced the trusted one.
-        let listing: Listing = (self.kept.lock().iter())
+        let listing: Listing = self
+            .kept
+            .lock()
+            .iter()
             .filter(|(_, kept)| kept.trust >= Trust::Synced)
-            .filter_map(|(digest, _)| {
-                Some((digest.clone(), changed_at(&self.folder.join(digest))?))
-            })
+            .filter_map(|(digest, _)| Some((digest.clone(), changed_at(&self.folder.join(digest))?)))
             .collect();
         if listing != *synced {
             #[cfg(target_os = "linux")]
             rustix::fs::syncfs(std::fs::File::open(&self.folder)?)?;
-            durable_file::write(
-                &synced_file(&self.folder),
-                SYNCED_KIND,
-                SYNCED_FORMAT,
-                &listing,
-            )?;
+            durable_file::write(&synced_file(&self.folder), SYNCED_KIND, SYNCED_FORMAT, &listing)?;
             *synced = listing;
         }
         Ok(())
@@ -104,7 +95,10 @@ impl PackageCache {
 
     /// Verifies the packages that are in use only because they were listed, and removes damaged ones.
     pub(super) fn check_synced(&self, limits: &PackageLimits) {
-        let digests: Vec<String> = (self.kept.lock().iter())
+        let digests: Vec<String> = self
+            .kept
+            .lock()
+            .iter()
             .filter(|(_, kept)| kept.trust == Trust::Synced)
             .map(|(digest, _)| digest.clone())
             .collect();
@@ -145,10 +139,7 @@ impl PackageCache {
         let aside = {
             let mut kept = self.kept.lock();
             // The package was fetched again while the old copy was being checked.
-            if kept
-                .get(digest)
-                .is_some_and(|kept| kept.trust == Trust::Verified)
-            {
+            if kept.get(digest).is_some_and(|kept| kept.trust == Trust::Verified) {
                 return true;
             }
             kept.remove(digest).and_then(|_| self.put_aside(digest))
@@ -156,11 +147,7 @@ impl PackageCache {
         let error = found.err().map(tracing::field::display);
         // Windows keeps neither links nor the permission to run a file, so an intact package can have another digest there.
         if cfg!(unix) {
-            tracing::warn!(
-                digest,
-                error,
-                "function package is corrupt on this node's disk; fetching it again"
-            );
+            tracing::warn!(digest, error, "function package is corrupt on this node's disk; fetching it again");
         }
         aside.iter().for_each(|path| remove(path));
         false
@@ -172,10 +159,7 @@ impl PackageCache {
         let mut old = None;
         let put = {
             let mut kept = self.kept.lock();
-            if kept
-                .get(digest)
-                .is_some_and(|kept| kept.trust >= Trust::Synced)
-            {
+            if kept.get(digest).is_some_and(|kept| kept.trust >= Trust::Synced) {
                 Ok(())
             } else {
                 // What an earlier process has left there may be damaged.
@@ -185,10 +169,7 @@ impl PackageCache {
                 rename_folder(unpacked, &place)
             }
             .map(|()| {
-                let whole = Kept {
-                    used: Instant::now(),
-                    trust: Trust::Verified,
-                };
+                let whole = Kept { used: Instant::now(), trust: Trust::Verified };
                 kept.insert(digest.to_owned(), whole);
             })
         };

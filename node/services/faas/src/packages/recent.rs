@@ -53,11 +53,7 @@ impl Recent {
     /// The digests of the packages that most likely have the dependencies of the environment's next one.
     pub(super) fn neighbors(&self, env: &str) -> Vec<String> {
         let entries = self.0.lock();
-        let own = entries
-            .iter()
-            .filter(|one| one.env == env && one.has_dependencies);
-        own.take(NEIGHBORS_MAX)
-            .map(|one| one.summary.digest.clone())
-            .collect()
+        let own = entries.iter().filter(|one| one.env == env && one.has_dependencies);
+        own.take(NEIGHBORS_MAX).map(|one| one.summary.digest.clone()).collect()
     }
 }

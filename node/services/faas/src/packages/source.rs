@@ -51,9 +51,7 @@ impl Packages {
     ) -> Result<Made, Failure> {
         let _turn = self.source_turn().await?;
         let base = match (&code, base) {
-            (NewCode::Edits(_), Some(base)) => {
-                Some(self.receive(&base.content, bytes_of(base)).await?)
-            }
+            (NewCode::Edits(_), Some(base)) => Some(self.receive(&base.content, bytes_of(base)).await?),
             _ => None,
         };
         let package = self.new_file()?;
@@ -77,15 +75,8 @@ impl Packages {
         let missing = missing.await?;
         let content = tokio::fs::File::open(&package.path).await;
         let content = content.map_err(|error| failed(&error))?;
-        let options = WriteOptions {
-            bytes_max: u64::MAX,
-            md5: false,
-        };
-        Ok(Made {
-            summary,
-            missing,
-            stored: self.0.files.blobs().write(content, options).await?,
-        })
+        let options = WriteOptions { bytes_max: u64::MAX, md5: false };
+        Ok(Made { summary, missing, stored: self.0.files.blobs().write(content, options).await? })
     }
 
     async fn source_turn(&self) -> Result<SemaphorePermit<'_>, Failure> {

@@ -40,11 +40,7 @@ impl Packages {
     }
 
     /// A library with which the overlapping calls of `version` can run as each other's users.
-    pub(crate) async fn context_loser(
-        &self,
-        env: &str,
-        version: &VersionRecord,
-    ) -> Result<Option<String>, Failure> {
+    pub(crate) async fn context_loser(&self, env: &str, version: &VersionRecord) -> Result<Option<String>, Failure> {
         // A server gets its user from each request.
         if version.config.concurrency <= 1 || version.config.is_server() {
             return Ok(None);
@@ -70,10 +66,7 @@ pub(crate) fn pattern(text: &str) -> Regex {
 }
 
 /// The first two groups of each match.
-pub(crate) fn groups<'t>(
-    pattern: &'static Regex,
-    text: &'t str,
-) -> impl Iterator<Item = [&'t str; 2]> {
+pub(crate) fn groups<'t>(pattern: &'static Regex, text: &'t str) -> impl Iterator<Item = [&'t str; 2]> {
     let matches = pattern.captures_iter(text);
     matches.map(move |found| [1, 2].map(|at| found.get_group(at).map_or("", |span| &text[span])))
 }
@@ -99,14 +92,11 @@ pub(crate) fn source_files(package: &Path) -> io::Result<Vec<PathBuf>> {
 
 /// The text of a file without the comments that begin a line. A check that is commented out protects nothing.
 pub(crate) fn code_of(file: &Path) -> io::Result<String> {
-    static COMMENT: LazyLock<Regex> =
-        LazyLock::new(|| pattern(r"(?m)^[ \t]*(?://.*|/\*(?s:.*?)\*/)"));
+    static COMMENT: LazyLock<Regex> = LazyLock::new(|| pattern(r"(?m)^[ \t]*(?://.*|/\*(?s:.*?)\*/)"));
     let mut bytes = Vec::new();
-    (File::open(file)?.take(FILE_BYTES_MAX)).read_to_end(&mut bytes)?;
+    File::open(file)?.take(FILE_BYTES_MAX).read_to_end(&mut bytes)?;
     let parts = COMMENT.split(&bytes);
-    Ok(parts
-        .map(|span| String::from_utf8_lossy(&bytes[span.range()]))
-        .collect())
+    Ok(parts.map(|span| String::from_utf8_lossy(&bytes[span.range()])).collect())
 }
 
 #[cfg(test)]
@@ -117,10 +107,7 @@ mod tests {
     fn libraries_that_lose_the_context_are_found() {
         let package = tempfile::tempdir().unwrap();
         for (source, expected) in [
-            (
-                "const rp = require('request-promise')",
-                Some("request-promise"),
-            ),
+            ("const rp = require('request-promise')", Some("request-promise")),
             ("import Q from \"q\"", Some("q")),
             ("require('request-promise-native'); require('qs')", None),
             ("// 旧的 require('q')", None),

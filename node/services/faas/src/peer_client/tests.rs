@@ -49,10 +49,7 @@ async fn outcome(address: SocketAddr) -> Failure {
     };
     let others = PeerClient::new(1, map, Arc::new(endpoint));
     let (call, context) = (call(), Context::default());
-    let ran = timeout(
-        Duration::from_secs(20),
-        others.run(&call, &context, "no Node.js"),
-    );
+    let ran = timeout(Duration::from_secs(20), others.run(&call, &context, "no Node.js"));
     ran.await.expect("no call hangs").unwrap_err()
 }
 
@@ -92,21 +89,13 @@ async fn a_node_that_falls_silent_does_not_hold_a_call() {
 
 #[test]
 fn a_nested_call_keeps_its_key_its_sender_and_its_attempt() {
-    let caller = Caller::Administrator {
-        key_id: "fn-key".into(),
-    };
+    let caller = Caller::Administrator { key_id: "fn-key".into() };
     let (id, node, number) = ("订单".to_owned(), 1, 2);
-    let (call, attempt) = (
-        FunctionCall { caller, ..call() },
-        Attempt { id, node, number },
-    );
+    let (call, attempt) = (FunctionCall { caller, ..call() }, Attempt { id, node, number });
     let context = Context::of(&call, Some(attempt.clone()), Some("pay".into()));
     let (arrived, of) = forwarded(request_of(&call, &context)).unwrap();
     assert_eq!(of.sender, context.sender);
-    assert_eq!(
-        (arrived.caller, of.attempt.unwrap().id),
-        (call.caller, attempt.id)
-    );
+    assert_eq!((arrived.caller, of.attempt.unwrap().id), (call.caller, attempt.id));
 }
 
 #[test]
@@ -115,15 +104,9 @@ fn calls_and_their_outcomes_survive_the_journey() {
     let arrived = call_of(wire_of(&call)).expect("understood");
     assert_eq!(arrived.caller, call.caller);
     assert_eq!((arrived.depth, arrived.address), (2, call.address));
-    assert_eq!(
-        (arrived.source, arrived.qualifier),
-        (Source::Timer, call.qualifier)
-    );
+    assert_eq!((arrived.source, arrived.qualifier), (Source::Timer, call.qualifier));
     for outcome in [
-        Ok(FunctionAnswer {
-            result: Bytes::from_static(b"1"),
-            version: 7,
-        }),
+        Ok(FunctionAnswer { result: Bytes::from_static(b"1"), version: 7 }),
         Err(Failure::new("FULL", "no worker", Retry::Safe)),
         Err(Failure::new("BAD", "threw", Retry::Never)),
     ] {

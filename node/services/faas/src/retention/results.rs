@@ -50,19 +50,12 @@ pub(super) async fn discard(
     now_ms: i64,
     limit: Option<u64>,
 ) -> Result<(), Failure> {
-    let limit = limit
-        .and_then(|limit| i64::try_from(limit).ok())
-        .unwrap_or(i64::MAX);
+    let limit = limit.and_then(|limit| i64::try_from(limit).ok()).unwrap_or(i64::MAX);
     if progress.limit != limit {
-        *progress = Progress {
-            limit,
-            ..Progress::default()
-        };
+        *progress = Progress { limit, ..Progress::default() };
     }
     for (is_old, cursor) in [(true, &mut progress.old), (false, &mut progress.recent)] {
-        Sweep { is_old, limit }
-            .run(store, scope, cursor, now_ms)
-            .await?;
+        Sweep { is_old, limit }.run(store, scope, cursor, now_ms).await?;
     }
     Ok(())
 }
@@ -82,22 +75,15 @@ impl Sweep {
             Some(KeyKind::Numbered) => true,
             // A change trigger retries after an error, so it must keep a success. Only earlier releases stored large ones.
             Some(KeyKind::Explicit) if id.starts_with("system/") => {
-                let has_failed = run
-                    .get_document("outcome")
-                    .is_ok_and(|outcome| outcome.get_document("Failed").is_ok());
+                let has_failed =
+                    run.get_document("outcome").is_ok_and(|outcome| outcome.get_document("Failed").is_ok());
                 self.is_old && (has_failed || !id.contains("/change:"))
             }
             Some(KeyKind::Explicit) => self.limit == 0,
         }
     }
 
-    async fn run(
-        self,
-        store: &SystemStore,
-        scope: &Scope,
-        cursor: &mut Cursor,
-        now_ms: i64,
-    ) -> Result<(), Failure> {
+    async fn run(self, store: &SystemStore, scope: &Scope, cursor: &mut Cursor, now_ms: i64) -> Result<(), Failure> {
         let until = DateTime::from_millis(now_ms - if self.is_old { OLD_MS } else { RECENT_MS });
         while self.is_needed(&describe(store, scope, RUNS).await?) {
             let at = doc! { "$gte": DateTime::from_millis(cursor.at_ms), "$lte": until };
@@ -107,9 +93,7 @@ impl Sweep {
                 limit: Some(STEP_RECORDS),
                 ..FindOp::default()
             };
-            let (runs, _) = store
-                .find(scope, RUNS, find, ReadLevel::Linearizable)
-                .await?;
+            let (runs, _) = store.find(scope, RUNS, find, ReadLevel::Linearizable).await?;
             if runs.is_empty() {
                 break;
             }
@@ -161,24 +145,14 @@ mod tests {
         let fixture = Fixture::new();
         let store = crate::store::open(fixture.clone(), Duration::from_secs(5));
         let (runs, scope) = (Runs::new(store.clone(), fixture.clone(), 1), scope());
-        let of_client = |id: &str| FunctionCall {
-            caller: Caller::Administrator { key_id: "k".into() },
-            ..call(id)
-        };
+        let of_client = |id: &str| FunctionCall { caller: Caller::Administrator { key_id: "k".into() }, ..call(id) };
         let (small, large) = (Ok(answer("1")), Ok(answer(&"1".repeat(10_000))));
         // More records of one millisecond than a step reads.
         for number in 0..2 * STEP_RECORDS {
-            runs.keep(&scope, &of_client(&number.to_string()), &small)
-                .await
-                .unwrap();
+            runs.keep(&scope, &of_client(&number.to_string()), &small).await.unwrap();
         }
-        runs.keep(&scope, &of_client("first"), &large)
-            .await
-            .unwrap();
-        let change = FunctionCall {
-            source: Source::Change,
-            ..call("change:1")
-        };
+        runs.keep(&scope, &of_client("first"), &large).await.unwrap();
+        let change = FunctionCall { source: Source::Change, ..call("change:1") };
         let calls = [
             (of_client("0"), Numbered),
             (of_client("first"), Numbered),
@@ -188,14 +162,10 @@ mod tests {
             (change, Explicit),
         ];
         for (call, kind) in &calls {
-            runs.once(&scope, call, *kind, |_| async { large.clone() })
-                .await
-                .unwrap();
+            runs.once(&scope, call, *kind, |_| async { large.clone() }).await.unwrap();
         }
 
-        let (mut progress, never) = (Progress::default(), |_| async {
-            panic!("it has already run")
-        });
+        let (mut progress, never) = (Progress::default(), |_| async { panic!("it has already run") });
         for (age_ms, limit, expected, explicit_bytes) in [
             (OLD_MS, None, "", 10_000),
             (OLD_MS, Some(100_000), "", 10_000),
@@ -204,9 +174,7 @@ mod tests {
             (RECENT_MS, Some(0), "first second explicit", 0),
             (OLD_MS, Some(0), "first second explicit pay-1", 0),
         ] {
-            discard(&store, &scope, &mut progress, START_MS + age_ms, limit)
-                .await
-                .unwrap();
+            discard(&store, &scope, &mut progress, START_MS + age_ms, limit).await.unwrap();
             let mut lost = Vec::new();
             for (call, kind) in &calls {
                 if let Err(failure) = runs.once(&scope, call, *kind, never).await {
@@ -216,9 +184,7 @@ mod tests {
             }
             assert_eq!(lost.join(" "), expected, "{limit:?}");
             let stored = fixture.documents(ENV, RUNS);
-            let counted = stored
-                .iter()
-                .filter_map(|run| run.get_i64(EXPLICIT_BYTES).ok());
+            let counted = stored.iter().filter_map(|run| run.get_i64(EXPLICIT_BYTES).ok());
             assert_eq!(counted.sum::<i64>(), explicit_bytes);
         }
         assert!(describe(&store, &scope, RUNS).await.unwrap().size < 15_000);

@@ -30,11 +30,7 @@ impl LocalPlatform {
 }
 
 async fn version_of(node: &Path) -> Option<String> {
-    let running = tokio::process::Command::new(node)
-        .arg("--version")
-        .stdin(Stdio::null())
-        .kill_on_drop(true)
-        .output();
+    let running = tokio::process::Command::new(node).arg("--version").stdin(Stdio::null()).kill_on_drop(true).output();
     let output = tokio::time::timeout(VERSION_TIMEOUT, running).await;
     let printed = String::from_utf8(output.ok()?.ok()?.stdout).ok()?;
     Some(printed.trim().strip_prefix('v')?.to_owned())

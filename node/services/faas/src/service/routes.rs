@@ -16,14 +16,9 @@ use crate::deploy::Deployer;
 /// Serves `DeadLetters` and `FunctionRollbacks`.
 pub fn grpc_routes(functions: &NodeFunctions, authenticator: Authenticator) -> axum::Router {
     let authenticator = authenticator.with_status(status_of);
-    let letters = DeadLetterService {
-        letters: DeadLetters(functions.background.clone()),
-        authenticator: authenticator.clone(),
-    };
-    let rollbacks = RollbackService {
-        deployer: functions.deployer.clone(),
-        authenticator,
-    };
+    let letters =
+        DeadLetterService { letters: DeadLetters(functions.background.clone()), authenticator: authenticator.clone() };
+    let rollbacks = RollbackService { deployer: functions.deployer.clone(), authenticator };
     Routes::new(DeadLettersServer::new(letters))
         .add_service(FunctionRollbacksServer::new(rollbacks))
         .into_axum_router()
@@ -42,11 +37,10 @@ impl FunctionRollbacks for RollbackService {
         request: Request<PlanFunctionRollbackRequest>,
     ) -> Result<Response<RollbackPlan>, Status> {
         let (args, method) = (request.get_ref(), "FunctionRollbacks/PlanFunctionRollback");
-        let begun = (self.authenticator).begin(&request, method, Action::SchemaView, &args.env);
+        let begun = self.authenticator.begin(&request, method, Action::SchemaView, &args.env);
         let call = begun.await?;
         let number = i64::try_from(args.number).unwrap_or(i64::MAX);
-        let plan =
-            (self.deployer).plan_rollback(&call.scope, &args.name, number, reads_data(&call));
+        let plan = self.deployer.plan_rollback(&call.scope, &args.name, number, reads_data(&call));
         call.reply(plan.await)
     }
 }

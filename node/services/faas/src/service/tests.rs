@@ -11,11 +11,7 @@ use crate::testing::Kit;
 
 #[test]
 fn source_is_sent_in_one_way_and_whole() {
-    let file = |text: Option<&str>| SourceFile {
-        path: "index.js".to_owned(),
-        bytes: 0,
-        text: text.map(str::to_owned),
-    };
+    let file = |text: Option<&str>| SourceFile { path: "index.js".to_owned(), bytes: 0, text: text.map(str::to_owned) };
     let parsed = |zip: usize, files: Vec<SourceFile>| {
         source_deployment(proto::DeploySourceRequest {
             zip: vec![0; zip].into(),

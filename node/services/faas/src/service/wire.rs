@@ -32,10 +32,7 @@ pub(super) fn deployment(requested: proto::DeployedFunction) -> Result<Deploymen
         config: config_of(&requested.name, config)?,
         code: match requested.package_path.is_empty() {
             true => Code::Live,
-            false => Code::File {
-                path: requested.package_path,
-                version: requested.package_version,
-            },
+            false => Code::File { path: requested.package_path, version: requested.package_version },
         },
         name: requested.name,
         variables: requested.variables.into_iter().collect(),
@@ -46,23 +43,16 @@ pub(super) fn deployment(requested: proto::DeployedFunction) -> Result<Deploymen
 }
 
 /// A deployment from uploaded source.
-pub(super) fn source_deployment(
-    requested: proto::DeploySourceRequest,
-) -> Result<SourceDeployment, Failure> {
+pub(super) fn source_deployment(requested: proto::DeploySourceRequest) -> Result<SourceDeployment, Failure> {
     let is_edited = !requested.files.is_empty() || !requested.removed.is_empty();
     let code = match (requested.zip.len(), is_edited) {
         (0, false) => None,
         (0, true) => Some(NewCode::Edits(Edits {
-            written: requested
-                .files
-                .into_iter()
-                .map(written)
-                .collect::<Result<_, _>>()?,
+            written: requested.files.into_iter().map(written).collect::<Result<_, _>>()?,
             removed: requested.removed,
         })),
         (_, true) => {
-            let message =
-                "a zip file replaces all files; send either a zip file or file changes, not both";
+            let message = "a zip file replaces all files; send either a zip file or file changes, not both";
             return Err(refused(message));
         }
         (bytes, false) if bytes > ZIP_BYTES_MAX => {
@@ -97,11 +87,8 @@ fn written(file: proto::SourceFile) -> Result<(String, Vec<u8>), Failure> {
 /// The files of a version.
 pub(super) fn shown_source(number: i64, source: SourceFiles) -> proto::FunctionSourceResponse {
     let count = |count: u64| u32::try_from(count).unwrap_or(u32::MAX);
-    let files = source.files.into_iter().map(|file| proto::SourceFile {
-        path: file.path,
-        bytes: file.bytes,
-        text: file.text,
-    });
+    let files =
+        source.files.into_iter().map(|file| proto::SourceFile { path: file.path, bytes: file.bytes, text: file.text });
     proto::FunctionSourceResponse {
         number: unsigned(number),
         files: files.collect(),
@@ -148,7 +135,7 @@ pub(super) fn shown_version(version: VersionRecord, now_ms: i64) -> proto::Funct
 
 /// Replaces the times of the schedule with those at which timers that are ahead will really run.
 pub(super) fn show_timers_ahead(function: &mut proto::FunctionInfo, ahead: &[TimerAhead]) {
-    let config = (function.version.as_mut()).and_then(|version| version.config.as_mut());
+    let config = function.version.as_mut().and_then(|version| version.config.as_mut());
     for shown in config.into_iter().flat_map(|config| &mut config.timers) {
         let is_this = |one: &&TimerAhead| one.function == function.name && one.timer == shown.name;
         if let Some(ahead) = ahead.iter().find(is_this) {
@@ -176,16 +163,13 @@ fn shown_config(config: VersionConfig, now_ms: i64) -> proto::FunctionConfig {
         },
         message: timer.message,
     });
-    let changes = config
-        .changes
-        .into_iter()
-        .map(|change| proto::ChangeTrigger {
-            name: change.name,
-            collection: change.collection,
-            kinds: change.kinds,
-            filter: change.filter,
-            retries: small(change.retries),
-        });
+    let changes = config.changes.into_iter().map(|change| proto::ChangeTrigger {
+        name: change.name,
+        collection: change.collection,
+        kinds: change.kinds,
+        filter: change.filter,
+        retries: small(change.retries),
+    });
     let handler = match config.member.as_str() {
         "" => config.module,
         member => format!("{}.{member}", config.module),
@@ -236,11 +220,9 @@ pub(super) fn shown_call(call: LogRecord) -> proto::FunctionLogEntry {
 pub(super) fn status_of(failure: Failure, request_id: &str) -> Status {
     let class = match failure.known_code() {
         Some(ErrorCode::InvalidParam | ErrorCode::FunctionParamInvalid) => Class::InvalidArgument,
-        Some(
-            ErrorCode::InvalidEnv
-            | ErrorCode::FunctionNotFound
-            | ErrorCode::FunctionQualifierNotFound,
-        ) => Class::NotFound,
+        Some(ErrorCode::InvalidEnv | ErrorCode::FunctionNotFound | ErrorCode::FunctionQualifierNotFound) => {
+            Class::NotFound
+        }
         Some(ErrorCode::FunctionConflict) => Class::FailedPrecondition,
         Some(ErrorCode::PermissionDenied) => Class::PermissionDenied,
         Some(
@@ -251,11 +233,9 @@ pub(super) fn status_of(failure: Failure, request_id: &str) -> Status {
             | ErrorCode::FunctionExceedResourceLimit
             | ErrorCode::ResourceInsufficient,
         ) => Class::ResourceExhausted,
-        Some(
-            ErrorCode::ServerTimeout
-            | ErrorCode::ResourceNotInitial
-            | ErrorCode::ResourceUnavailable,
-        ) => Class::Unavailable,
+        Some(ErrorCode::ServerTimeout | ErrorCode::ResourceNotInitial | ErrorCode::ResourceUnavailable) => {
+            Class::Unavailable
+        }
         // The function's own fault, not the service's.
         Some(
             ErrorCode::FunctionInvocationFailed

@@ -37,17 +37,14 @@ pub(super) async fn follow(background: Arc<Background>, led: Led) {
             catch_up = catch_up.again();
         }
         let now_ms = background.clock.now_unix_ms();
-        needs_reload |=
-            news.has_changed().unwrap_or(false) || next_due.is_some_and(|due| due <= now_ms);
+        needs_reload |= news.has_changed().unwrap_or(false) || next_due.is_some_and(|due| due <= now_ms);
         if needs_reload && leads && running.len() < TIMERS_AT_ONCE {
             // Later writes set the changed flag again.
             news.mark_unchanged();
             match due(&background, &led.env, running.len()).await {
                 Ok(timers) => {
                     needs_reload = false;
-                    let waiting = timers
-                        .into_iter()
-                        .filter(|timer| !running.values().any(|id| *id == timer.id));
+                    let waiting = timers.into_iter().filter(|timer| !running.values().any(|id| *id == timer.id));
                     next_due = None;
                     for timer in waiting.collect::<Vec<_>>() {
                         let due = timer.due.timestamp_millis();
@@ -57,8 +54,7 @@ pub(super) async fn follow(background: Arc<Background>, led: Led) {
                         }
                         let (background, env) = (background.clone(), led.env.clone());
                         let id = timer.id.clone();
-                        let task =
-                            turns.spawn(turn::take(background, env, timer.id, catch_up.clone()));
+                        let task = turns.spawn(turn::take(background, env, timer.id, catch_up.clone()));
                         running.insert(task.id(), id);
                     }
                 }
@@ -99,25 +95,11 @@ pub(super) async fn follow(background: Arc<Background>, led: Led) {
 }
 
 /// The earliest due timers: at least one more than can start alongside the `running` ones.
-async fn due(
-    background: &Background,
-    env: &str,
-    running: usize,
-) -> Result<Vec<TimerRecord>, Failure> {
-    let find = FindOp {
-        sort: rawdoc! { "due": 1 },
-        limit: Some((TIMERS_AT_ONCE + running + 1) as u64),
-        ..FindOp::default()
-    };
+async fn due(background: &Background, env: &str, running: usize) -> Result<Vec<TimerRecord>, Failure> {
+    let find =
+        FindOp { sort: rawdoc! { "due": 1 }, limit: Some((TIMERS_AT_ONCE + running + 1) as u64), ..FindOp::default() };
     let scope = Background::scope(env, "timers");
     // This replica is the leader. If it is stale nevertheless, each turn reads its timer again.
-    let found = background
-        .store
-        .find(&scope, TIMERS, find, ReadLevel::Stale)
-        .await?;
-    found
-        .0
-        .iter()
-        .map(record::<TimerRecord>)
-        .collect::<Result<_, _>>()
+    let found = background.store.find(&scope, TIMERS, find, ReadLevel::Stale).await?;
+    found.0.iter().map(record::<TimerRecord>).collect::<Result<_, _>>()
 }

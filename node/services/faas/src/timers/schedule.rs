@@ -22,12 +22,8 @@ use yunbase_base::functions::limits::CRON_BYTES_MAX;
 pub(crate) const DEFAULT_ZONE: &str = "Asia/Shanghai";
 
 static ZONES: LazyLock<TimeZoneDatabase> = LazyLock::new(TimeZoneDatabase::bundled);
-static PARSER: LazyLock<CronParser> = LazyLock::new(|| {
-    CronParser::builder()
-        .seconds(Seconds::Required)
-        .year(Year::Required)
-        .build()
-});
+static PARSER: LazyLock<CronParser> =
+    LazyLock::new(|| CronParser::builder().seconds(Seconds::Required).year(Year::Required).build());
 
 /// A timer's times, in order.
 pub(super) struct Schedule {
@@ -47,12 +43,10 @@ impl Schedule {
                 6 => Some(format!("{} *", cron.trim())),
                 _ => None,
             };
-            let remedy = completed
-                .filter(|completed| Self::parse(completed, "").is_ok())
-                .map_or_else(
-                    || "such as `0 30 9 * * * *`".to_owned(),
-                    |completed| format!("so write `{cron}` as `{completed}`"),
-                );
+            let remedy = completed.filter(|completed| Self::parse(completed, "").is_ok()).map_or_else(
+                || "such as `0 30 9 * * * *`".to_owned(),
+                |completed| format!("so write `{cron}` as `{completed}`"),
+            );
             return Err(format!(
                 "a cron expression requires seven fields (second, minute, hour, day, month, day of the week, year), {remedy}; found {fields}"
             ));
@@ -98,11 +92,7 @@ impl Schedule {
     fn next_on_clock(&self, from: DateTime<Utc>, inclusive: bool) -> Option<DateTime<Utc>> {
         let mut found = self.cron.find_next_occurrence(&from, inclusive).ok()?;
         while self.last_weekday && !is_last_weekday(found.date_naive()) {
-            let next_day = found
-                .date_naive()
-                .succ_opt()?
-                .and_hms_opt(0, 0, 0)?
-                .and_utc();
+            let next_day = found.date_naive().succ_opt()?.and_hms_opt(0, 0, 0)?.and_utc();
             found = self.cron.find_next_occurrence(&next_day, true).ok()?;
         }
         Some(found)
@@ -151,9 +141,7 @@ impl Schedule {
 
 /// Whether `day` is the last of its month from Monday to Friday.
 fn is_last_weekday(day: NaiveDate) -> bool {
-    let rest_of_month = day
-        .iter_days()
-        .take_while(|later| later.month() == day.month());
+    let rest_of_month = day.iter_days().take_while(|later| later.month() == day.month());
     let weekdays = rest_of_month.filter(|later| later.weekday().number_from_monday() <= 5);
     weekdays.last() == Some(day)
 }
@@ -193,15 +181,9 @@ mod tests {
         let after = "2026-01-01T00:00:00Z";
         assert_eq!(due(nine, "", after, 1), ["2026-01-01T01:00:00Z"]);
         assert_eq!(due(nine, "UTC", after, 1), ["2026-01-01T09:00:00Z"]);
-        assert_eq!(
-            due(nine, "Asia/Kolkata", after, 2),
-            ["2026-01-01T03:30:00Z", "2026-01-02T03:30:00Z"]
-        );
+        assert_eq!(due(nine, "Asia/Kolkata", after, 2), ["2026-01-01T03:30:00Z", "2026-01-02T03:30:00Z"]);
         // A time is not due again within its own second.
-        assert_eq!(
-            due(nine, "", "2026-01-01T01:00:00.5Z", 1),
-            ["2026-01-02T01:00:00Z"]
-        );
+        assert_eq!(due(nine, "", "2026-01-01T01:00:00.5Z", 1), ["2026-01-02T01:00:00Z"]);
     }
 
     #[test]
@@ -213,16 +195,9 @@ mod tests {
         }
         assert_eq!(
             due("0 0 0 6 * 1 *", "UTC", after, 3),
-            [
-                "2026-01-05T00:00:00Z",
-                "2026-01-06T00:00:00Z",
-                "2026-01-12T00:00:00Z"
-            ]
+            ["2026-01-05T00:00:00Z", "2026-01-06T00:00:00Z", "2026-01-12T00:00:00Z"]
         );
-        assert_eq!(
-            due("0 0 0 29 2 * 2026-2032", "UTC", after, 9),
-            ["2028-02-29T00:00:00Z", "2032-02-29T00:00:00Z"]
-        );
+        assert_eq!(due("0 0 0 29 2 * 2026-2032", "UTC", after, 9), ["2028-02-29T00:00:00Z", "2032-02-29T00:00:00Z"]);
     }
 
     #[test]
@@ -231,11 +206,7 @@ mod tests {
         let daily = "0 30 2 * * * *";
         assert_eq!(
             due(daily, "Europe/Berlin", "2026-03-28T00:00:00Z", 3),
-            [
-                "2026-03-28T01:30:00Z",
-                "2026-03-29T01:00:00Z",
-                "2026-03-30T00:30:00Z"
-            ]
+            ["2026-03-28T01:30:00Z", "2026-03-29T01:00:00Z", "2026-03-30T00:30:00Z"]
         );
         assert_eq!(
             due(daily, "Europe/Berlin", "2026-10-24T12:00:00Z", 2),
@@ -243,28 +214,10 @@ mod tests {
         );
         // Several skipped times are due together, once; after the repeated hour's first pass nothing is left of it.
         assert_eq!(
-            due(
-                "0 */20 2-3 * * * *",
-                "Europe/Berlin",
-                "2026-03-28T12:00:00Z",
-                4
-            ),
-            [
-                "2026-03-29T01:00:00Z",
-                "2026-03-29T01:20:00Z",
-                "2026-03-29T01:40:00Z",
-                "2026-03-30T00:00:00Z"
-            ]
+            due("0 */20 2-3 * * * *", "Europe/Berlin", "2026-03-28T12:00:00Z", 4),
+            ["2026-03-29T01:00:00Z", "2026-03-29T01:20:00Z", "2026-03-29T01:40:00Z", "2026-03-30T00:00:00Z"]
         );
-        assert_eq!(
-            due(
-                "0 */30 2 * * * *",
-                "Europe/Berlin",
-                "2026-10-25T00:45:00Z",
-                1
-            ),
-            ["2026-10-26T01:00:00Z"]
-        );
+        assert_eq!(due("0 */30 2 * * * *", "Europe/Berlin", "2026-10-25T00:45:00Z", 1), ["2026-10-26T01:00:00Z"]);
     }
 
     #[test]
@@ -272,27 +225,12 @@ mod tests {
         let half_hourly = "0 */30 * * * * *";
         for after in ["2026-03-29T00:00:00Z", "2026-10-24T23:00:00Z"] {
             let times = due(half_hourly, "Europe/Berlin", after, 10);
-            let times: Vec<i64> = times
-                .iter()
-                .map(|time| time.parse::<Timestamp>().unwrap().as_second())
-                .collect();
+            let times: Vec<i64> = times.iter().map(|time| time.parse::<Timestamp>().unwrap().as_second()).collect();
             assert!(times.windows(2).all(|pair| pair[1] - pair[0] == 1800));
         }
         // Lord Howe Island shifts its clocks by half an hour.
-        let times = due(
-            "0 0 * * * * *",
-            "Australia/Lord_Howe",
-            "2026-04-04T13:30:00Z",
-            3,
-        );
-        assert_eq!(
-            times,
-            [
-                "2026-04-04T14:00:00Z",
-                "2026-04-04T15:30:00Z",
-                "2026-04-04T16:30:00Z"
-            ]
-        );
+        let times = due("0 0 * * * * *", "Australia/Lord_Howe", "2026-04-04T13:30:00Z", 3);
+        assert_eq!(times, ["2026-04-04T14:00:00Z", "2026-04-04T15:30:00Z", "2026-04-04T16:30:00Z"]);
     }
 
     #[test]
@@ -329,11 +267,7 @@ mod tests {
         // In 2026, January and February end on a Saturday, and March on a Tuesday.
         assert_eq!(
             due("0 0 12 LW * ? *", "", "2026-01-01T00:00:00Z", 3),
-            [
-                "2026-01-30T04:00:00Z",
-                "2026-02-27T04:00:00Z",
-                "2026-03-31T04:00:00Z"
-            ]
+            ["2026-01-30T04:00:00Z", "2026-02-27T04:00:00Z", "2026-03-31T04:00:00Z"]
         );
         assert!(Schedule::parse("0 0 12 LW * MON *", "").is_err());
     }

@@ -31,17 +31,14 @@ async fn deploy(bed: &Arc<Fixture>, env: &str, timer: &Timer) {
 }
 
 fn node(bed: &Arc<Fixture>, functions: &Arc<Functions>) -> Node {
-    Node::new(bed, functions, |background, stopping| {
-        Box::pin(run(background, stopping))
-    })
+    Node::new(bed, functions, |background, stopping| Box::pin(run(background, stopping)))
 }
 
 /// When the runs of a timer were due, in the order in which they ran.
 fn ran(functions: &Functions, timer: &str) -> Vec<String> {
     let runs = functions.runs().into_iter();
     let runs = runs.filter(|run| run.event["TriggerName"] == timer);
-    runs.map(|run| run.event["Time"].as_str().unwrap().to_owned())
-        .collect()
+    runs.map(|run| run.event["Time"].as_str().unwrap().to_owned()).collect()
 }
 
 fn minutes(range: std::ops::RangeInclusive<i64>) -> Vec<String> {
@@ -60,16 +57,9 @@ async fn no_due_time_runs_twice_or_is_lost_whoever_leads() {
                 2 => Behaviour::Fails,
                 _ => Behaviour::Returns,
             };
-            (
-                behaviour,
-                Duration::from_millis(random.random_range(0..4000)),
-            )
+            (behaviour, Duration::from_millis(random.random_range(0..4000)))
         });
-        let timers = [
-            ("a", "*/10 * * * * * *", 10),
-            ("b", "5 * * * * * *", 60),
-            ("c", "*/7 * * * * * *", 0),
-        ];
+        let timers = [("a", "*/10 * * * * * *", 10), ("b", "5 * * * * * *", 60), ("c", "*/7 * * * * * *", 0)];
         for (name, cron, _) in timers {
             deploy(&bed, ENV, &timer(name, cron, Missed::Once)).await;
         }
@@ -91,10 +81,7 @@ async fn no_due_time_runs_twice_or_is_lost_whoever_leads() {
             let expected = due.into_iter().map(time_text).take(times.len());
             assert_eq!(times, expected.collect::<Vec<_>>(), "seed {seed}");
             let last = times.last().unwrap();
-            assert!(
-                *last >= time_text(START_MS + 1_220_000),
-                "seed {seed}: {name} is only at {last}"
-            );
+            assert!(*last >= time_text(START_MS + 1_220_000), "seed {seed}: {name} is only at {last}");
         }
     }
 }
@@ -110,15 +97,9 @@ async fn times_that_nobody_could_run_are_passed_over_or_have_one_run() {
     node.lead(true);
     sleep(Duration::from_secs(120)).await;
     assert_eq!(ran(&functions, "skip"), minutes(10..=12));
-    assert_eq!(
-        ran(&functions, "once"),
-        [minutes(1..=1), minutes(10..=12)].concat()
-    );
+    assert_eq!(ran(&functions, "once"), [minutes(1..=1), minutes(10..=12)].concat());
     let event = &functions.runs()[0].event;
-    assert_eq!(
-        (&event["Type"], &event["Message"]),
-        (&"Timer".into(), &"hello".into())
-    );
+    assert_eq!((&event["Type"], &event["Message"]), (&"Timer".into(), &"hello".into()));
     node.stop().await;
     sleep(Duration::from_secs(300)).await;
     assert_eq!(ran(&functions, "skip"), minutes(10..=12));
@@ -129,20 +110,14 @@ async fn a_long_run_is_not_overlapped_and_what_it_missed_runs_once() {
     let bed = Fixture::new();
     let functions = Functions::new(0, |call, _| {
         let is_first = call.request_id.ends_with(&(START_MS + 60_000).to_string());
-        (
-            Behaviour::Returns,
-            Duration::from_secs(if is_first { 310 } else { 1 }),
-        )
+        (Behaviour::Returns, Duration::from_secs(if is_first { 310 } else { 1 }))
     });
     deploy(&bed, ENV, &timer("t", "0 * * * * * *", Missed::Once)).await;
     let node = node(&bed, &functions);
     node.lead(true);
     sleep(Duration::from_secs(430)).await;
     // The first one ends at 6:10; what was due at 2 to 5 is late then.
-    assert_eq!(
-        ran(&functions, "t"),
-        [minutes(1..=2), minutes(6..=7)].concat()
-    );
+    assert_eq!(ran(&functions, "t"), [minutes(1..=2), minutes(6..=7)].concat());
 }
 
 #[tokio::test(start_paused = true)]
@@ -165,18 +140,10 @@ async fn an_environment_whose_functions_hang_delays_no_other() {
     let bed = Fixture::new();
     let functions = Functions::new(0, |call, _| {
         let hangs = call.env == ENV;
-        (
-            Behaviour::Returns,
-            Duration::from_secs(if hangs { 100_000 } else { 0 }),
-        )
+        (Behaviour::Returns, Duration::from_secs(if hangs { 100_000 } else { 0 }))
     });
     for number in 0..TIMERS_AT_ONCE + 10 {
-        deploy(
-            &bed,
-            ENV,
-            &timer(&format!("h{number}"), "0 * * * * * *", Missed::Once),
-        )
-        .await;
+        deploy(&bed, ENV, &timer(&format!("h{number}"), "0 * * * * * *", Missed::Once)).await;
     }
     deploy(&bed, OTHER_ENV, &timer("t", "0 * * * * * *", Missed::Once)).await;
     let node = node(&bed, &functions);
@@ -191,12 +158,7 @@ async fn thousands_of_timers_cost_nothing_while_none_is_due() {
     let bed = Fixture::new();
     let functions = Functions::new(0, |_, _| (Behaviour::Returns, Duration::ZERO));
     for number in 0..2000 {
-        deploy(
-            &bed,
-            ENV,
-            &timer(&format!("t{number}"), "0 0 0 1 2 * *", Missed::Once),
-        )
-        .await;
+        deploy(&bed, ENV, &timer(&format!("t{number}"), "0 0 0 1 2 * *", Missed::Once)).await;
     }
     bed.finish_builds();
     let node = node(&bed, &functions);
@@ -229,45 +191,22 @@ async fn a_timer_that_has_run_for_the_last_time_is_removed() {
 #[test]
 fn a_deploy_leaves_timers_alone_whose_times_are_the_same() {
     let old = timer("t", "0 0 * * * * *", Missed::Once);
-    let before = TimerRecord {
-        taken: Some(DateTime::from_millis(5)),
-        ..record("f", &old, None, START_MS).unwrap()
-    };
+    let before = TimerRecord { taken: Some(DateTime::from_millis(5)), ..record("f", &old, None, START_MS).unwrap() };
     let later = START_MS + 86_400_000;
-    let other_message = Timer {
-        message: "other".into(),
-        ..old.clone()
-    };
+    let other_message = Timer { message: "other".into(), ..old.clone() };
     let after = record("f", &other_message, Some(&before), later).unwrap();
     assert_eq!((after.due, after.taken), (before.due, before.taken));
     assert_eq!(after.timer.message, "other");
-    let other_time = Timer {
-        cron: "0 30 * * * * *".into(),
-        ..old
-    };
+    let other_time = Timer { cron: "0 30 * * * * *".into(), ..old };
     let after = record("f", &other_time, Some(&before), later).unwrap();
-    assert_eq!(
-        (after.due.timestamp_millis(), after.taken),
-        (later + 1_800_000, None)
-    );
+    assert_eq!((after.due.timestamp_millis(), after.taken), (later + 1_800_000, None));
 }
 
 #[test]
 fn a_timer_that_can_never_run_is_refused() {
-    assert_eq!(
-        check(&timer("daily", "0 0 9 * * * *", Missed::Once)),
-        Ok(())
-    );
-    for (name, cron) in [
-        ("t", "0 0 0 31 2 * *"),
-        ("9", "0 0 9 * * * *"),
-        ("a b", "0 0 9 * * * *"),
-        ("t", "daily"),
-    ] {
-        assert!(
-            check(&timer(name, cron, Missed::Once)).is_err(),
-            "{name} {cron}"
-        );
+    assert_eq!(check(&timer("daily", "0 0 9 * * * *", Missed::Once)), Ok(()));
+    for (name, cron) in [("t", "0 0 0 31 2 * *"), ("9", "0 0 9 * * * *"), ("a b", "0 0 9 * * * *"), ("t", "daily")] {
+        assert!(check(&timer(name, cron, Missed::Once)).is_err(), "{name} {cron}");
     }
 }
 
@@ -279,8 +218,5 @@ fn a_deployment_resets_only_a_timer_that_is_ahead() {
         let after = record("f", &timer, before.as_ref(), START_MS).unwrap();
         after.due.timestamp_millis() - START_MS
     };
-    assert_eq!(
-        [-60_000, 30_000, 8 * 3_600_000].map(due_after),
-        [-55_000, 35_000, 5000]
-    );
+    assert_eq!([-60_000, 30_000, 8 * 3_600_000].map(due_after), [-55_000, 35_000, 5000]);
 }

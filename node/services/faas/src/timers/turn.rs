@@ -22,17 +22,8 @@ use crate::record::{Missed, TIMERS, TimerRecord};
 
 /// Processes a timer's due time and returns once the timer has advanced. If no leader or worker is available, retries while this
 /// node leads.
-pub(super) async fn take(
-    background: Arc<Background>,
-    env: String,
-    id: String,
-    mut catch_up: Arc<CatchUp>,
-) {
-    let turn = Turn {
-        background: &background,
-        env: &env,
-        id: &id,
-    };
+pub(super) async fn take(background: Arc<Background>, env: String, id: String, mut catch_up: Arc<CatchUp>) {
+    let turn = Turn { background: &background, env: &env, id: &id };
     let mut backoff = Backoff::of(&id);
     loop {
         match turn.attempt(&mut catch_up).await {
@@ -107,11 +98,7 @@ impl Turn<'_> {
                 taken
             }
         };
-        let outcome = self
-            .background
-            .functions
-            .call(self.call(&kept.record))
-            .await;
+        let outcome = self.background.functions.call(self.call(&kept.record)).await;
         if let Err(failure) = outcome
             && failure.retry != Retry::Never
         {
@@ -130,10 +117,7 @@ impl Turn<'_> {
         taken: Option<DateTime>,
     ) -> Result<Option<Kept<TimerRecord>>, Failure> {
         let scope = Background::scope(self.env, self.id);
-        let marked = TimerRecord {
-            taken,
-            ..kept.record.clone()
-        };
+        let marked = TimerRecord { taken, ..kept.record.clone() };
         let store = &self.background.store;
         store.swap(&scope, TIMERS, self.id, kept, marked).await
     }
@@ -167,20 +151,14 @@ impl Turn<'_> {
         let scope = Background::scope(self.env, self.id);
         let timer = &kept.record.timer;
         let after_ms = after_ms.max(kept.record.due.timestamp_millis());
-        let next = Schedule::parse(&timer.cron, &timer.time_zone)
-            .ok()
-            .and_then(|schedule| schedule.next(after_ms));
+        let next = Schedule::parse(&timer.cron, &timer.time_zone).ok().and_then(|schedule| schedule.next(after_ms));
         let Some(next) = next else {
             let mut changes = Changes::default();
             changes.expect_id(TIMERS, self.id, kept);
             changes.remove(TIMERS, self.id);
             return store.commit(&scope, changes).await;
         };
-        let moved = TimerRecord {
-            due: DateTime::from_millis(next),
-            taken: None,
-            ..kept.record.clone()
-        };
+        let moved = TimerRecord { due: DateTime::from_millis(next), taken: None, ..kept.record.clone() };
         let swapped = store.swap(&scope, TIMERS, self.id, kept, moved).await?;
         Ok(swapped.is_some())
     }

@@ -30,10 +30,7 @@ fn under(access: &Document) -> StorageAccess {
 }
 
 fn scope() -> Scope {
-    Scope {
-        env: ENV.to_owned(),
-        request_id: "r".to_owned(),
-    }
+    Scope { env: ENV.to_owned(), request_id: "r".to_owned() }
 }
 
 fn caller(openid: &str) -> Caller {
@@ -76,15 +73,9 @@ async fn without_rules_everyone_reads_and_the_owner_writes() {
         assert!(access.get(&scope()).await.unwrap().is_empty());
         let mine = file(Some("me"));
         assert_eq!(may(&access, &caller("me"), &mine).await, [true; 4]);
-        assert_eq!(
-            may(&access, &caller("you"), &mine).await,
-            [true, true, false, false]
-        );
+        assert_eq!(may(&access, &caller("you"), &mine).await, [true, true, false, false]);
         // What an administrator stored is nobody's.
-        assert_eq!(
-            may(&access, &caller("me"), &file(None)).await,
-            [true, true, false, false]
-        );
+        assert_eq!(may(&access, &caller("me"), &file(None)).await, [true, true, false, false]);
     }
 }
 
@@ -93,12 +84,7 @@ async fn modes_decide() {
     for (mode, public, owner, other) in [
         ("READONLY", true, [true; 4], [true, true, false, false]),
         ("PRIVATE", false, [true; 4], [false, true, false, false]),
-        (
-            "ADMINWRITE",
-            true,
-            [true, false, false, false],
-            [true, false, false, false],
-        ),
+        ("ADMINWRITE", true, [true, false, false, false], [true, false, false, false]),
         ("ADMINONLY", false, [false; 4], [false; 4]),
     ] {
         let access = under(&doc! { "mode": mode });
@@ -107,11 +93,7 @@ async fn modes_decide() {
         assert_eq!(may(&access, &caller("me"), &mine).await, owner, "{mode}");
         assert_eq!(may(&access, &caller("you"), &mine).await, other, "{mode}");
         let administrator = Caller::Administrator { key_id: "k".into() };
-        assert_eq!(
-            may(&access, &administrator, &mine).await,
-            [true; 4],
-            "{mode}"
-        );
+        assert_eq!(may(&access, &administrator, &mine).await, [true; 4], "{mode}");
     }
 }
 
@@ -125,16 +107,10 @@ async fn rules_of_their_own_see_the_file_as_resource() {
     } });
     assert!(!access.is_public(&scope()).await.unwrap());
     let mut mine = file(Some("me"));
-    assert_eq!(
-        may(&access, &caller("me"), &mine).await,
-        [true, true, true, false]
-    );
+    assert_eq!(may(&access, &caller("me"), &mine).await, [true, true, true, false]);
     mine.size = 101;
     mine.metadata.clear();
-    assert_eq!(
-        may(&access, &caller("you"), &mine).await,
-        [false, true, false, true]
-    );
+    assert_eq!(may(&access, &caller("you"), &mine).await, [false, true, false, true]);
 }
 
 #[tokio::test]
@@ -150,11 +126,7 @@ async fn rules_read_documents_of_the_environment() {
     let record = file(Some("me"));
     let read = |who: &'static str| {
         let (access, path, record) = (access.clone(), path.clone(), record.clone());
-        async move {
-            access
-                .check(&scope(), &caller(who), Action::Read, &path, Some(&record))
-                .await
-        }
+        async move { access.check(&scope(), &caller(who), Action::Read, &path, Some(&record)).await }
     };
     assert_eq!(read("chief").await, Ok(()));
     assert!(matches!(read("me").await, Err(StorageError::Denied(_))));

@@ -62,8 +62,7 @@ impl Activity {
         if staged.len() >= STAGED_MAX {
             staged.retain(|_, (_, last)| now < *last + STAGED_IDLE);
         }
-        let has_room =
-            staged.len() < STAGED_MAX || upload == RESTORES || staged.contains_key(&upload);
+        let has_room = staged.len() < STAGED_MAX || upload == RESTORES || staged.contains_key(&upload);
         let key = if has_room { upload } else { SHARED_UPLOAD };
         let (first, last) = staged.entry(key).or_insert((now, now));
         if *last + STAGED_IDLE <= now && [SHARED_UPLOAD, RESTORES].contains(&key) {
@@ -92,9 +91,7 @@ impl Activity {
     fn upload_age_ms(&self, now: Instant) -> u64 {
         // In this order, because an upload that commits is in `naming` before it leaves `staged`.
         let staged = self.staged.lock();
-        let active = staged
-            .values()
-            .filter(|(_, last)| now < *last + STAGED_IDLE);
+        let active = staged.values().filter(|(_, last)| now < *last + STAGED_IDLE);
         let staged_since = active.map(|(first, _)| *first).min();
         drop(staged);
         let naming_since = self.naming.lock().values().min().copied();

@@ -84,13 +84,7 @@ struct CandidateFilter {
 
 impl Collector {
     /// A collector for this node's chunks. Chunks are kept for `grace` even if they are reported as unreferenced.
-    pub fn new(
-        blobs: Blobs,
-        manifests: Manifests,
-        map: SharedMap,
-        clock: Arc<dyn Clock>,
-        grace: Duration,
-    ) -> Self {
+    pub fn new(blobs: Blobs, manifests: Manifests, map: SharedMap, clock: Arc<dyn Clock>, grace: Duration) -> Self {
         let limits = &blobs.inner.limits;
         let unreferenced_for = match grace < GRACE_OF_TESTS {
             true => Duration::ZERO,
@@ -211,9 +205,8 @@ impl Collector {
         known: &Found,
         found: &mut Found,
     ) -> StorageResult<u64> {
-        let (known_ones, new): (Vec<ChunkHash>, Vec<ChunkHash>) = unnamed
-            .into_iter()
-            .partition(|hash| self.was_found(known, hash));
+        let (known_ones, new): (Vec<ChunkHash>, Vec<ChunkHash>) =
+            unnamed.into_iter().partition(|hash| self.was_found(known, hash));
         found.add(new.into_iter());
         // A chunk put since the last pass was referenced in between, possibly until a moment ago.
         let as_of_ms = match self.unreferenced_for.is_zero() {
@@ -226,8 +219,7 @@ impl Collector {
         let mut deleted = 0;
         for part in known_ones.chunks(STEP) {
             let collected = self.blobs.inner.store.collect(part, as_of_ms).await;
-            let collected =
-                collected.map_err(|error| StorageError::Unavailable(error.to_string()))?;
+            let collected = collected.map_err(|error| StorageError::Unavailable(error.to_string()))?;
             deleted += collected.deleted as u64;
         }
         Ok(deleted)
@@ -274,8 +266,7 @@ impl Collector {
     fn is_wanted(&self, listed: &Listed, wanted: &CandidateFilter) -> bool {
         let is_old = |now_ms| self.is_past_grace(listed.info.put_ms, now_ms);
         let is_surplus = |layout: &Arc<Layout>| !layout.holds(self.blobs.inner.node, &listed.hash);
-        wanted.past_grace_at_ms.is_none_or(is_old)
-            && wanted.surplus_in.as_ref().is_none_or(is_surplus)
+        wanted.past_grace_at_ms.is_none_or(is_old) && wanted.surplus_in.as_ref().is_none_or(is_surplus)
     }
 
     /// Some chunks after `after`, and the position to continue from.

@@ -50,11 +50,7 @@ impl Blobs {
     pub fn parts<'a>(&'a self, content: &Content) -> StorageResult<Parts<'a>> {
         let mut pieces = content.pieces()?;
         pieces.reverse();
-        Ok(Parts {
-            blobs: self,
-            pieces,
-            are_lists: content.are_lists,
-        })
+        Ok(Parts { blobs: self, pieces, are_lists: content.are_lists })
     }
 }
 
@@ -127,28 +123,19 @@ impl ContentBuilder {
             bytes: self.bytes,
             // Sixteen bytes are enough to distinguish contents. S3 tools verify anything that looks like an MD5
             // against the content; the multipart suffix tells them that this is not one.
-            digest: format!(
-                "{}-1",
-                hex::encode(&self.hasher.finalize().as_bytes()[..16])
-            ),
+            digest: format!("{}-1", hex::encode(&self.hasher.finalize().as_bytes()[..16])),
         })
     }
 
     async fn close_list(&mut self) -> StorageResult<()> {
         if self.lists.len() >= INLINE_CHUNKS_MAX {
-            return Err(StorageError::Invalid(
-                "the content has more chunks than a manifest can reference".to_owned(),
-            ));
+            return Err(StorageError::Invalid("the content has more chunks than a manifest can reference".to_owned()));
         }
         let pieces = std::mem::take(&mut self.open);
         let mut encoded = Vec::with_capacity(pieces.len() * Piece::BYTES);
         pieces.iter().for_each(|piece| piece.encode(&mut encoded));
-        let chunk =
-            Chunk::new(encoded.into()).map_err(|error| StorageError::Invalid(error.to_string()))?;
-        self.lists.push(Piece {
-            hash: chunk.hash(),
-            bytes: std::mem::take(&mut self.open_bytes),
-        });
+        let chunk = Chunk::new(encoded.into()).map_err(|error| StorageError::Invalid(error.to_string()))?;
+        self.lists.push(Piece { hash: chunk.hash(), bytes: std::mem::take(&mut self.open_bytes) });
         self.blobs.put(self.upload, vec![chunk]).await
     }
 }

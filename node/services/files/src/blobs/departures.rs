@@ -81,19 +81,14 @@ impl Departures {
     /// Records which leaving nodes did not respond.
     pub(super) fn record_responses(&mut self, leaving: &[u64], answers: &Answers, now: Instant) {
         let is_silent = |node: &u64| answers.get(node).is_none_or(Option::is_none);
-        self.silent_since
-            .retain(|node, _| leaving.contains(node) && is_silent(node));
+        self.silent_since.retain(|node, _| leaving.contains(node) && is_silent(node));
         for node in leaving.iter().copied().filter(is_silent) {
             self.silent_since.entry(node).or_insert(now);
         }
     }
 
     /// Whether all these nodes are considered dead.
-    pub(super) fn are_presumed_dead<'a>(
-        &self,
-        mut nodes: impl Iterator<Item = &'a u64>,
-        now: Instant,
-    ) -> bool {
+    pub(super) fn are_presumed_dead<'a>(&self, mut nodes: impl Iterator<Item = &'a u64>, now: Instant) -> bool {
         nodes.all(|node| {
             let since = self.silent_since.get(node);
             since.is_some_and(|since| now.duration_since(*since) >= SILENCE_MAX)
@@ -120,17 +115,8 @@ impl Departures {
                 Some(0) if older_uploads == 0 => leaving.to_vec(),
                 _ => Vec::new(),
             };
-            let files = GroupFiles {
-                group: group.0,
-                without,
-                missing_copies: missing.unwrap_or(0),
-                older_uploads,
-            };
-            let audit = GroupAudit {
-                leaving: leaving.to_vec(),
-                files,
-                retry_at,
-            };
+            let files = GroupFiles { group: group.0, without, missing_copies: missing.unwrap_or(0), older_uploads };
+            let audit = GroupAudit { leaving: leaving.to_vec(), files, retry_at };
             self.audits.insert(*group, audit);
         }
     }
@@ -144,14 +130,10 @@ impl Departures {
             if leaving.iter().any(|node| !audit.leaving.contains(node)) {
                 return Due::Now;
             }
-            let is_done = leaving
-                .iter()
-                .all(|node| audit.files.without.contains(node));
+            let is_done = leaving.iter().all(|node| audit.files.without.contains(node));
             match is_done || now < audit.retry_at {
                 true => Due::No,
-                false if audit.files.older_uploads > 0 && audit.files.missing_copies == 0 => {
-                    Due::AfterUploads
-                }
+                false if audit.files.older_uploads > 0 && audit.files.missing_copies == 0 => Due::AfterUploads,
                 false => Due::Now,
             }
         };
@@ -166,10 +148,7 @@ impl Departures {
 
     /// What is known of each group.
     pub(super) fn files(&self) -> Vec<GroupFiles> {
-        self.audits
-            .values()
-            .map(|audit| audit.files.clone())
-            .collect()
+        self.audits.values().map(|audit| audit.files.clone()).collect()
     }
 }
 
@@ -181,8 +160,7 @@ mod tests {
 
     fn answers(of: &[(u64, Option<&[u64]>)]) -> Answers {
         let of = of.iter();
-        of.map(|(node, answer)| (*node, answer.map(<[u64]>::to_vec)))
-            .collect()
+        of.map(|(node, answer)| (*node, answer.map(<[u64]>::to_vec))).collect()
     }
 
     #[test]
@@ -230,10 +208,7 @@ mod tests {
     #[test]
     fn a_silent_node_is_given_up_after_a_while() {
         let now = Instant::now();
-        let (silent, back) = (
-            answers(&[(1, Some(&[0])), (3, None)]),
-            answers(&[(3, Some(&[0]))]),
-        );
+        let (silent, back) = (answers(&[(1, Some(&[0])), (3, None)]), answers(&[(3, Some(&[0]))]));
         let mut departures = Departures::default();
         let given_up = |departures: &Departures, nodes: &[u64], after: Duration| {
             departures.are_presumed_dead(nodes.iter(), now + after)

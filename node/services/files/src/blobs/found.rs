@@ -50,9 +50,7 @@ mod tests {
 
     #[test]
     fn what_was_found_is_known_again() {
-        let mut names: Vec<ChunkHash> = (0..1000_u32)
-            .map(|number| ChunkHash::of(&number.to_le_bytes()))
-            .collect();
+        let mut names: Vec<ChunkHash> = (0..1000_u32).map(|number| ChunkHash::of(&number.to_le_bytes())).collect();
         names.sort_unstable();
         let mut found = Found::default();
         assert!(!found.has(&names[0]));

@@ -92,28 +92,19 @@ impl Lanes {
     fn give_up(&self, holder: u64) -> VecDeque<Waiting> {
         let mut lanes = self.0.lock();
         let lane = lanes.get_mut(&holder);
-        lane.map(|lane| std::mem::take(&mut lane.waiting))
-            .unwrap_or_default()
+        lane.map(|lane| std::mem::take(&mut lane.waiting)).unwrap_or_default()
     }
 }
 
 impl Blobs {
     /// Stores a small put durably on a replica, batched with concurrent puts. An error fails the whole batch.
-    pub(super) async fn put_batched(
-        &self,
-        holder: u64,
-        puts: Vec<(UploadId, Chunk)>,
-    ) -> Result<(), HolderError> {
+    pub(super) async fn put_batched(&self, holder: u64, puts: Vec<(UploadId, Chunk)>) -> Result<(), HolderError> {
         let (answer, answered) = oneshot::channel();
         if self.inner.lanes.add(holder, Waiting { puts, answer }) {
             let blobs = self.clone();
             tokio::spawn(async move { blobs.serve_lane(holder).await });
         }
-        answered.await.unwrap_or_else(|_| {
-            Err(HolderError::Unreachable(
-                "this node is shutting down".to_owned(),
-            ))
-        })
+        answered.await.unwrap_or_else(|_| Err(HolderError::Unreachable("this node is shutting down".to_owned())))
     }
 
     /// Calls a replica until its queue is empty.
@@ -190,9 +181,6 @@ mod tests {
             }
         }
         let waiting = lanes.0.lock()[&7].waiting.len();
-        assert!(
-            waiting >= callers.len() && waiting < 2 * SWEEP_THRESHOLD,
-            "{waiting}"
-        );
+        assert!(waiting >= callers.len() && waiting < 2 * SWEEP_THRESHOLD, "{waiting}");
     }
 }

@@ -28,10 +28,7 @@ struct Known {
 impl SharedLayout {
     /// Tracks the layout of `map`.
     pub fn new(map: SharedMap) -> Self {
-        Self {
-            map,
-            current: Arc::default(),
-        }
+        Self { map, current: Arc::default() }
     }
 
     /// The layout of the current map.
@@ -51,12 +48,7 @@ impl SharedLayout {
             }))
         };
         // Concurrent callers compute the same layout, unless the map changed in between; the next call corrects that.
-        self.current.store(Arc::new(Known {
-            map,
-            copies,
-            hosts,
-            layout: layout.clone(),
-        }));
+        self.current.store(Arc::new(Known { map, copies, hosts, layout: layout.clone() }));
         layout
     }
 
@@ -68,9 +60,7 @@ impl SharedLayout {
 
 /// The members as hosts. A leaving node is assigned no chunks but is still queried.
 fn hosts_of(map: &ClusterMap) -> (usize, Vec<StorageHost>) {
-    let copies = map.settings.as_ref().map_or(1, |settings| {
-        usize::try_from(settings.replicas).unwrap_or(1).max(1)
-    });
+    let copies = map.settings.as_ref().map_or(1, |settings| usize::try_from(settings.replicas).unwrap_or(1).max(1));
     let all_reported = map.nodes.values().all(|node| node.storage_weight.is_some());
     let hosts = map
         .nodes
@@ -81,10 +71,7 @@ fn hosts_of(map: &ClusterMap) -> (usize, Vec<StorageHost>) {
             weight: match node.leaving_since_ms {
                 Some(_) => 0,
                 None if !all_reported => WEIGHT_UNKNOWN,
-                None => node
-                    .storage_weight
-                    .and_then(|weight| u32::try_from(weight).ok())
-                    .unwrap_or(WEIGHT_UNKNOWN),
+                None => node.storage_weight.and_then(|weight| u32::try_from(weight).ok()).unwrap_or(WEIGHT_UNKNOWN),
             },
         })
         .collect();

@@ -23,10 +23,7 @@ pub(super) async fn pin(
     let here = store.pin(upload, hashes).await.map_err(|e| refused(&e))?;
     let known = hashes.iter().zip(&here);
     let known = known.filter_map(|(hash, is_here)| is_here.then_some(*hash));
-    let infos = store
-        .infos(known.collect())
-        .await
-        .map_err(|e| refused(&e))?;
+    let infos = store.infos(known.collect()).await.map_err(|e| refused(&e))?;
     let mut infos = infos.into_iter();
     let size = |is_here| match is_here {
         true => infos.next().flatten().map(|info| info.plain_bytes),
@@ -44,10 +41,7 @@ pub(super) async fn put(store: &Store, puts: &[(UploadId, Chunk)]) -> Result<(),
 }
 
 /// Stores chunks, durably.
-pub(super) async fn put_unpinned(
-    store: &Store,
-    chunks: impl Iterator<Item = &Chunk>,
-) -> Result<(), HolderError> {
+pub(super) async fn put_unpinned(store: &Store, chunks: impl Iterator<Item = &Chunk>) -> Result<(), HolderError> {
     let puts = chunks.map(|chunk| store.put(chunk));
     let mut outcomes = stream::iter(puts.collect::<Vec<_>>()).buffer_unordered(PUTS_AT_ONCE);
     let mut failure = None;
@@ -103,10 +97,7 @@ pub(super) async fn have(store: &Store, hashes: Vec<ChunkHash>, deep: bool) -> V
                 ChunkRead::Unknown => ChunkState::Unknown,
             }
         });
-        return stream::iter(states.collect::<Vec<_>>())
-            .buffered(PUTS_AT_ONCE)
-            .collect()
-            .await;
+        return stream::iter(states.collect::<Vec<_>>()).buffered(PUTS_AT_ONCE).collect().await;
     }
     let count = hashes.len();
     match store.infos(hashes).await {
@@ -133,10 +124,7 @@ pub(super) struct Throttle {
 
 impl Throttle {
     pub(super) fn new(bytes_per_second: u64) -> Self {
-        Self {
-            bytes_per_second: bytes_per_second.max(1),
-            next: tokio::sync::Mutex::new(tokio::time::Instant::now()),
-        }
+        Self { bytes_per_second: bytes_per_second.max(1), next: tokio::sync::Mutex::new(tokio::time::Instant::now()) }
     }
 
     /// Waits until `bytes` more may be dealt with.

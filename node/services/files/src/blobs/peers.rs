@@ -13,9 +13,8 @@ use yunbase_chunkstore::{Chunk, ChunkHash, UploadId};
 use yunbase_net::peer_proto::chunk_activity_client::ChunkActivityClient;
 use yunbase_net::peer_proto::chunks_client::ChunksClient;
 use yunbase_net::peer_proto::{
-    ChunkActivityReport, ChunkActivityRequest, ChunkBytes, ChunkState, FetchRequest, GetRequest,
-    HaveRequest, OlderUploadsRequest, PinRequest, PutRequest, ReleaseRequest, UnnamedRequest,
-    UnnamedResponse, UploadChunks,
+    ChunkActivityReport, ChunkActivityRequest, ChunkBytes, ChunkState, FetchRequest, GetRequest, HaveRequest,
+    OlderUploadsRequest, PinRequest, PutRequest, ReleaseRequest, UnnamedRequest, UnnamedResponse, UploadChunks,
 };
 use yunbase_net::peers::{EndpointFactory, PeerChannels};
 
@@ -144,12 +143,8 @@ impl ChunkPeers {
             .map_err(|status| HolderError::of(&status))
         };
         let outcome = tokio::time::timeout_at(deadline, attempts).await;
-        let outcome = outcome.unwrap_or_else(|_| {
-            Err(HolderError::Unreachable(format!(
-                "no response within {} s",
-                timeout.as_secs()
-            )))
-        });
+        let outcome = outcome
+            .unwrap_or_else(|_| Err(HolderError::Unreachable(format!("no response within {} s", timeout.as_secs()))));
         match &outcome {
             Ok(_) => {
                 self.suspects.lock().remove(&node);
@@ -170,10 +165,7 @@ impl ChunkPeers {
         upload: UploadId,
         hashes: &[ChunkHash],
     ) -> Result<Vec<Option<u32>>, HolderError> {
-        let request = PinRequest {
-            upload: encode_upload(upload),
-            hashes: encode_hashes(hashes),
-        };
+        let request = PinRequest { upload: encode_upload(upload), hashes: encode_hashes(hashes) };
         let pin = |mut client: ChunksClient<Channel>| {
             let request = request.clone();
             async move { client.pin(request).await }
@@ -184,15 +176,9 @@ impl ChunkPeers {
         Ok(sizes.map(|size| size.checked_sub(1)).collect())
     }
 
-    pub(super) async fn put(
-        &self,
-        node: u64,
-        puts: &[(UploadId, Chunk)],
-    ) -> Result<(), HolderError> {
+    pub(super) async fn put(&self, node: u64, puts: &[(UploadId, Chunk)]) -> Result<(), HolderError> {
         let of_uploads = puts.chunk_by(|(a, _), (b, _)| a == b);
-        let request = PutRequest {
-            uploads: of_uploads.filter_map(encode_puts).collect(),
-        };
+        let request = PutRequest { uploads: of_uploads.filter_map(encode_puts).collect() };
         let put = |mut client: ChunksClient<Channel>| {
             let request = request.clone();
             async move { client.put(request).await }
@@ -202,14 +188,8 @@ impl ChunkPeers {
     }
 
     /// Reads chunks and verifies their hashes.
-    pub(super) async fn get(
-        &self,
-        node: u64,
-        hashes: &[ChunkHash],
-    ) -> Result<Vec<ChunkRead>, HolderError> {
-        let request = GetRequest {
-            hashes: encode_hashes(hashes),
-        };
+    pub(super) async fn get(&self, node: u64, hashes: &[ChunkHash]) -> Result<Vec<ChunkRead>, HolderError> {
+        let request = GetRequest { hashes: encode_hashes(hashes) };
         let read = |mut client: ChunksClient<Channel>| {
             let request = request.clone();
             async move {
@@ -232,17 +212,14 @@ impl ChunkPeers {
             match state {
                 // Catches corruption in transit or at the sender.
                 ChunkState::Intact => Chunk::verified(hash, part.bytes)
-                    .map_or(ChunkRead::Damaged, |chunk| {
-                        ChunkRead::Bytes(chunk.into_bytes())
-                    }),
+                    .map_or(ChunkRead::Damaged, |chunk| ChunkRead::Bytes(chunk.into_bytes())),
                 ChunkState::Absent => ChunkRead::Absent,
                 ChunkState::Damaged => ChunkRead::Damaged,
                 ChunkState::Unknown => ChunkRead::Unknown,
             }
         };
         let named: Vec<_> = named.collect();
-        let verified =
-            tokio::task::spawn_blocking(move || named.into_iter().map(verify).collect()).await;
+        let verified = tokio::task::spawn_blocking(move || named.into_iter().map(verify).collect()).await;
         verified.map_err(|error| HolderError::Refused(error.to_string()))
     }
 
@@ -252,10 +229,7 @@ impl ChunkPeers {
         hashes: &[ChunkHash],
         deep: bool,
     ) -> Result<Vec<ChunkState>, HolderError> {
-        let request = HaveRequest {
-            hashes: encode_hashes(hashes),
-            deep,
-        };
+        let request = HaveRequest { hashes: encode_hashes(hashes), deep };
         let timeout = if deep { DEEP_TIMEOUT } else { self.timeout };
         let have = |mut client: ChunksClient<Channel>| {
             let request = request.clone();
@@ -272,10 +246,7 @@ impl ChunkPeers {
         hashes: &[ChunkHash],
         sources: &[u64],
     ) -> Result<Vec<ChunkState>, HolderError> {
-        let request = FetchRequest {
-            hashes: encode_hashes(hashes),
-            sources: sources.to_vec(),
-        };
+        let request = FetchRequest { hashes: encode_hashes(hashes), sources: sources.to_vec() };
         // The repair rate limit applies.
         let fetch = |mut client: ChunksClient<Channel>| {
             let request = request.clone();
@@ -286,13 +257,8 @@ impl ChunkPeers {
     }
 
     pub(super) async fn release(&self, node: u64, uploads: &[UploadId]) -> Result<(), HolderError> {
-        let encoded: Vec<u8> = uploads
-            .iter()
-            .flat_map(|upload| upload.0.to_be_bytes())
-            .collect();
-        let request = ReleaseRequest {
-            uploads: encoded.into(),
-        };
+        let encoded: Vec<u8> = uploads.iter().flat_map(|upload| upload.0.to_be_bytes()).collect();
+        let request = ReleaseRequest { uploads: encoded.into() };
         let release = |mut client: ChunksClient<Channel>| {
             let request = request.clone();
             async move { client.release(request).await }
@@ -302,14 +268,8 @@ impl ChunkPeers {
     }
 
     /// Counts a node's uploads that may still reference chunks on each `leaving` node.
-    pub(super) async fn older_uploads(
-        &self,
-        node: u64,
-        leaving: &[u64],
-    ) -> Result<Vec<u64>, HolderError> {
-        let request = OlderUploadsRequest {
-            leaving: leaving.to_vec(),
-        };
+    pub(super) async fn older_uploads(&self, node: u64, leaving: &[u64]) -> Result<Vec<u64>, HolderError> {
+        let request = OlderUploadsRequest { leaving: leaving.to_vec() };
         let ask = |mut client: ChunksClient<Channel>| {
             let request = request.clone();
             async move { client.older_uploads(request).await }
@@ -320,11 +280,7 @@ impl ChunkPeers {
     }
 
     /// Asks a node what it is doing with chunks; with `purge`, also to collect early.
-    pub(super) async fn activity(
-        &self,
-        node: u64,
-        purge: bool,
-    ) -> Result<ChunkActivityReport, HolderError> {
+    pub(super) async fn activity(&self, node: u64, purge: bool) -> Result<ChunkActivityReport, HolderError> {
         let ask = |_: ChunksClient<Channel>| async move {
             let channel = self.channels.get(node).map_err(Status::unavailable)?;
             let mut client = ChunkActivityClient::new(channel);
@@ -335,9 +291,7 @@ impl ChunkPeers {
 
     /// Counts a node's unreferenced chunks.
     pub(super) async fn unnamed(&self, node: u64) -> Result<UnnamedResponse, HolderError> {
-        let unnamed = |mut client: ChunksClient<Channel>| async move {
-            client.unnamed(UnnamedRequest {}).await
-        };
+        let unnamed = |mut client: ChunksClient<Channel>| async move { client.unnamed(UnnamedRequest {}).await };
         let answer = self.call(node, UNNAMED_TIMEOUT, unnamed).await?;
         Ok(answer.into_inner())
     }
@@ -357,9 +311,7 @@ fn check_count(count: usize, expected: usize) -> Result<(), HolderError> {
     if count == expected {
         return Ok(());
     }
-    Err(HolderError::Refused(format!(
-        "the response has {count} entries, expected {expected}"
-    )))
+    Err(HolderError::Refused(format!("the response has {count} entries, expected {expected}")))
 }
 
 /// Chunks of one upload.
@@ -368,10 +320,7 @@ fn encode_puts(puts: &[(UploadId, Chunk)]) -> Option<UploadChunks> {
         hash: Bytes::copy_from_slice(chunk.hash().as_bytes()),
         bytes: chunk.bytes().clone(),
     });
-    Some(UploadChunks {
-        upload: encode_upload(puts.first()?.0),
-        chunks: chunks.collect(),
-    })
+    Some(UploadChunks { upload: encode_upload(puts.first()?.0), chunks: chunks.collect() })
 }
 
 /// Decodes received chunks and verifies their hashes.
@@ -424,9 +373,8 @@ pub(super) fn encode_states(states: &[ChunkState]) -> Bytes {
 fn decode_states(bytes: &[u8], expected: usize) -> Result<Vec<ChunkState>, HolderError> {
     check_count(bytes.len(), expected)?;
     let state = |byte: &u8| {
-        ChunkState::try_from(i32::from(*byte)).map_err(|_| {
-            HolderError::Refused("the response contains an unknown chunk state".to_owned())
-        })
+        ChunkState::try_from(i32::from(*byte))
+            .map_err(|_| HolderError::Refused("the response contains an unknown chunk state".to_owned()))
     };
     bytes.iter().map(state).collect()
 }
@@ -442,11 +390,7 @@ mod tests {
         assert_eq!(decode_upload(&[0; 15]), None);
         let chunk = |bytes: &'static [u8]| Chunk::new(bytes.into()).unwrap();
         let other = UploadId(8);
-        let puts = vec![
-            (upload, chunk(b"a")),
-            (upload, chunk(b"")),
-            (other, chunk(b"a")),
-        ];
+        let puts = vec![(upload, chunk(b"a")), (upload, chunk(b"")), (other, chunk(b"a"))];
         let of_uploads = puts.chunk_by(|(a, _), (b, _)| a == b);
         let mut sent: Vec<UploadChunks> = of_uploads.filter_map(encode_puts).collect();
         assert_eq!(sent.len(), 2);
@@ -459,10 +403,7 @@ mod tests {
         assert_eq!(decode_hashes(&encoded, 1), None, "more than allowed");
         assert_eq!(decode_hashes(&encoded[1..], 2), None);
         let states = [ChunkState::Intact, ChunkState::Unknown, ChunkState::Absent];
-        assert_eq!(
-            decode_states(&encode_states(&states), 3),
-            Ok(states.to_vec())
-        );
+        assert_eq!(decode_states(&encode_states(&states), 3), Ok(states.to_vec()));
         assert!(decode_states(&[9], 1).is_err());
         assert!(decode_states(&[1], 2).is_err());
     }

@@ -19,19 +19,14 @@ type Pinned = (Vec<(usize, u32)>, Option<(u64, HolderError)>);
 
 impl Blobs {
     /// Pins existing chunks for an upload; returns the sizes of those that are durable on a write quorum.
-    pub async fn pin(
-        &self,
-        upload: UploadId,
-        hashes: &[ChunkHash],
-    ) -> StorageResult<Vec<Option<u32>>> {
+    pub async fn pin(&self, upload: UploadId, hashes: &[ChunkHash]) -> StorageResult<Vec<Option<u32>>> {
         let layout = self.inner.layout.get();
         let mut needed = WRITE_QUORUM.min(layout.copies());
         let mut copies: Vec<(usize, u32)> = vec![(0, 0); hashes.len()];
         let mut failures = Vec::new();
         let nodes = layout.hosts().len() - layout.idle().count();
         let own = self.inner.node;
-        let works_alone =
-            needed > 1 && self.sole_voter() == Some(own) && layout.idle().all(|node| node != own);
+        let works_alone = needed > 1 && self.sole_voter() == Some(own) && layout.idle().all(|node| node != own);
         let silent_max = nodes.saturating_sub(1) / if works_alone { 1 } else { 2 };
         // Ask the assigned replicas first, then the nodes that may hold chunks in their place.
         for is_first in [true, false] {
@@ -48,12 +43,8 @@ impl Blobs {
                     places.entry(holder).or_default().push(index);
                 }
             }
-            let asks_itself = places
-                .get(&own)
-                .is_some_and(|all| all.len() == hashes.len());
-            let answers = self
-                .pin_at_responsive(upload, hashes, places, silent_max)
-                .await;
+            let asks_itself = places.get(&own).is_some_and(|all| all.len() == hashes.len());
+            let answers = self.pin_at_responsive(upload, hashes, places, silent_max).await;
             let failed = || answers.iter().filter_map(|(_, failure)| failure.as_ref());
             // As for a write, the copy of the sole voter is enough while no other node answers.
             if works_alone
@@ -88,16 +79,11 @@ impl Blobs {
     ) -> Vec<Pinned> {
         let inner = &self.inner;
         let mut pending: BTreeSet<u64> = places.keys().copied().collect();
-        let ask = |(holder, indexes)| async move {
-            (holder, self.pin_at(holder, upload, hashes, indexes).await)
-        };
+        let ask = |(holder, indexes)| async move { (holder, self.pin_at(holder, upload, hashes, indexes).await) };
         let mut requests: FuturesUnordered<_> = places.into_iter().map(ask).collect();
         let mut answers: Vec<Pinned> = Vec::new();
         loop {
-            let failed = answers
-                .iter()
-                .filter(|(_, failure)| failure.is_some())
-                .count();
+            let failed = answers.iter().filter(|(_, failure)| failure.is_some()).count();
             let next = if pending.len() + failed > silent_max || pending.contains(&inner.node) {
                 requests.next().await
             } else if pending.iter().all(|node| self.is_suspect(*node)) {
@@ -122,15 +108,11 @@ impl Blobs {
     pub async fn pin_all(&self, upload: UploadId, hashes: &[ChunkHash]) -> StorageResult<Vec<u32>> {
         let known = self.pin(upload, hashes).await?;
         let lacking = hashes.iter().zip(&known);
-        let lacking: Vec<ChunkHash> = lacking
-            .filter_map(|(hash, size)| size.is_none().then_some(*hash))
-            .collect();
+        let lacking: Vec<ChunkHash> = lacking.filter_map(|(hash, size)| size.is_none().then_some(*hash)).collect();
         // No second check: an acknowledgement stands even if the replica then fails or finds corruption.
         let mut completed = self.complete(upload, &lacking).await?.into_iter();
         let sizes = known.into_iter();
-        Ok(sizes
-            .filter_map(|size| size.or_else(|| completed.next()))
-            .collect())
+        Ok(sizes.filter_map(|size| size.or_else(|| completed.next())).collect())
     }
 
     /// Makes chunks durable on a write quorum, copying from any node that has them; returns their sizes.

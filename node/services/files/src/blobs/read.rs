@@ -72,9 +72,7 @@ impl Blobs {
         content: &Content,
         range: Range<u64>,
     ) -> impl Stream<Item = StorageResult<Vec<Slice>>> + Send + 'static + use<> {
-        let first = content
-            .pieces()
-            .and_then(|pieces| within(&pieces, range.clone()));
+        let first = content.pieces().and_then(|pieces| within(&pieces, range.clone()));
         let are_lists = content.are_lists;
         stream::iter(match first {
             Ok(slices) if are_lists => slices.into_iter().map(Entry::List).map(Ok).collect(),
@@ -88,10 +86,7 @@ impl Blobs {
                     Entry::Chunks(slices) => Ok(slices),
                     Entry::List(list) => {
                         let named = blobs.list(&list.piece).await?;
-                        within(
-                            &named,
-                            u64::from(list.range.start)..u64::from(list.range.end),
-                        )
+                        within(&named, u64::from(list.range.start)..u64::from(list.range.end))
                     }
                 }
             }
@@ -112,9 +107,7 @@ impl Blobs {
             .zip(chunks)
             .map(|(slice, bytes)| {
                 if bytes.len() != slice.piece.bytes as usize {
-                    return Err(StorageError::Damaged(
-                        "a chunk's size does not match the manifest".to_owned(),
-                    ));
+                    return Err(StorageError::Damaged("a chunk's size does not match the manifest".to_owned()));
                 }
                 Ok(bytes.slice(slice.range.start as usize..slice.range.end as usize))
             })
@@ -125,10 +118,7 @@ impl Blobs {
     pub async fn fetch(&self, hashes: &[ChunkHash]) -> StorageResult<Vec<Bytes>> {
         let mut found = HashMap::new();
         self.find(hashes, &mut found).await?;
-        Ok(hashes
-            .iter()
-            .filter_map(|hash| found.get(hash).cloned())
-            .collect())
+        Ok(hashes.iter().filter_map(|hash| found.get(hash).cloned()).collect())
     }
 
     /// Those of the chunks that can be read at this moment.
@@ -141,17 +131,10 @@ impl Blobs {
     }
 
     /// Reads chunks into `found`; fails unless all could be read.
-    async fn find(
-        &self,
-        hashes: &[ChunkHash],
-        found: &mut HashMap<ChunkHash, Bytes>,
-    ) -> StorageResult<()> {
+    async fn find(&self, hashes: &[ChunkHash], found: &mut HashMap<ChunkHash, Bytes>) -> StorageResult<()> {
         let mut missing = Vec::new();
         let mut failures = Vec::new();
-        for (hash, got) in hashes
-            .iter()
-            .zip(local::get(&self.inner.store, hashes).await)
-        {
+        for (hash, got) in hashes.iter().zip(local::get(&self.inner.store, hashes).await) {
             match got {
                 ChunkRead::Bytes(bytes) => {
                     found.insert(*hash, bytes);
@@ -183,10 +166,8 @@ impl Blobs {
         found: &mut HashMap<ChunkHash, Bytes>,
     ) -> StorageResult<()> {
         let inner = &self.inner;
-        let mut wanted: HashMap<ChunkHash, VecDeque<u64>> = missing
-            .into_iter()
-            .map(|hash| (hash, self.sources(&hash)))
-            .collect();
+        let mut wanted: HashMap<ChunkHash, VecDeque<u64>> =
+            missing.into_iter().map(|hash| (hash, self.sources(&hash))).collect();
         let mut requests: FuturesUnordered<BoxFuture<'_, Answer>> = FuturesUnordered::new();
         let mut is_damaged = false;
         loop {
@@ -260,8 +241,7 @@ impl Blobs {
     pub(super) fn sources(&self, hash: &ChunkHash) -> VecDeque<u64> {
         let layout = self.inner.layout.get();
         let others = layout.ranked(hash).filter(|node| *node != self.inner.node);
-        let (suspects, good): (Vec<u64>, Vec<u64>) =
-            others.partition(|node| self.is_suspect(*node));
+        let (suspects, good): (Vec<u64>, Vec<u64>) = others.partition(|node| self.is_suspect(*node));
         good.into_iter().chain(suspects).collect()
     }
 
@@ -300,14 +280,9 @@ fn lost(count: usize, failures: &[(u64, HolderError)], is_damaged: bool) -> Stor
     if failures.is_empty() {
         let what = if is_damaged { "an intact" } else { "a" };
         let chunks = if count == 1 { "chunk" } else { "chunks" };
-        return StorageError::Damaged(format!(
-            "no node has {what} copy of {count} {chunks} of the file"
-        ));
+        return StorageError::Damaged(format!("no node has {what} copy of {count} {chunks} of the file"));
     }
-    let reasons: Vec<String> = failures
-        .iter()
-        .map(|(node, error)| format!("node {node}: {error}"))
-        .collect();
+    let reasons: Vec<String> = failures.iter().map(|(node, error)| format!("node {node}: {error}")).collect();
     StorageError::Unavailable(format!(
         "the nodes that store this part of the file are unreachable: {}",
         reasons.join("; ")
@@ -324,17 +299,12 @@ fn within(pieces: &[Piece], range: Range<u64>) -> StorageResult<Vec<Slice>> {
             // Both lie within the piece, whose size fits.
             let from = range.start.saturating_sub(at) as u32;
             let to = (range.end.min(end) - at) as u32;
-            slices.push(Slice {
-                piece: *piece,
-                range: from..to,
-            });
+            slices.push(Slice { piece: *piece, range: from..to });
         }
         at = end;
     }
     if range.end > at {
-        return Err(StorageError::Damaged(
-            "the chunks in the manifest total less than its declared size".to_owned(),
-        ));
+        return Err(StorageError::Damaged("the chunks in the manifest total less than its declared size".to_owned()));
     }
     Ok(slices)
 }
@@ -371,10 +341,7 @@ mod tests {
         sizes
             .iter()
             .enumerate()
-            .map(|(number, bytes)| Piece {
-                hash: ChunkHash::of(&[number as u8]),
-                bytes: *bytes,
-            })
+            .map(|(number, bytes)| Piece { hash: ChunkHash::of(&[number as u8]), bytes: *bytes })
             .collect()
     }
 
@@ -382,17 +349,11 @@ mod tests {
     async fn an_unfit_node_is_asked_last() {
         let cluster = Fixture::new(3).await;
         for (unfit, order) in [(2, [3, 2]), (3, [2, 3])] {
-            let verdict = Verdict {
-                is_withdrawn: true,
-                ..Verdict::default()
-            };
+            let verdict = Verdict { is_withdrawn: true, ..Verdict::default() };
             let mut verdicts = Verdicts::default();
             verdicts.nodes.insert(unfit, verdict);
             cluster.documents.map().fitness().publish(verdicts);
-            assert_eq!(
-                cluster.nodes[0].files.blobs().sources(&ChunkHash::of(b"x")),
-                order
-            );
+            assert_eq!(cluster.nodes[0].files.blobs().sources(&ChunkHash::of(b"x")), order);
         }
     }
 
@@ -402,10 +363,7 @@ mod tests {
         for start in 0..=31_u64 {
             for end in start..=31 {
                 let slices = within(&pieces, start..end).expect("within");
-                let bytes: u64 = slices
-                    .iter()
-                    .map(|slice| u64::from(slice.range.end - slice.range.start))
-                    .sum();
+                let bytes: u64 = slices.iter().map(|slice| u64::from(slice.range.end - slice.range.start)).sum();
                 assert_eq!(bytes, end - start, "{start}..{end}");
                 assert!(slices.iter().all(|s| s.range.end <= s.piece.bytes));
             }

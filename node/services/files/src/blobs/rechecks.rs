@@ -53,8 +53,7 @@ impl Rechecks {
 
     /// Takes note of the present view, and returns whether a node or a disk has joined.
     pub(super) fn observe(&mut self, view: View, now: Instant) -> bool {
-        let has_joined =
-            !self.last.members.is_empty() && !view.members.is_subset(&self.last.members);
+        let has_joined = !self.last.members.is_empty() && !view.members.is_subset(&self.last.members);
         if has_joined {
             (self.joined_at, self.checked_chunks) = (Some(now), 0);
         }

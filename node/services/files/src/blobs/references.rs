@@ -23,11 +23,7 @@ impl References {
         let words = words.max(WORDS_MIN).min(bytes_max as u64 / 8).max(1);
         // The best number is the bits per chunk times ln 2.
         let probes = (words * 64 * 7 / 10 / chunks.max(1)).clamp(1, PROBES_MAX);
-        Self {
-            words: vec![0; words as usize],
-            probes,
-            salt: rand::random::<u64>() | 1,
-        }
+        Self { words: vec![0; words as usize], probes, salt: rand::random::<u64>() | 1 }
     }
 
     pub(super) fn add(&mut self, hash: &ChunkHash) {

@@ -56,8 +56,7 @@ impl Blobs {
         let layout = self.inner.layout.get();
         let requests = layout.hosts().iter().map(|host| async move {
             // An unfit node that responds still stores chunks, so it must hear of their release.
-            let is_silent = self.inner.layout.map.fitness().is_silent(host.id)
-                || self.inner.peers.is_suspect(host.id);
+            let is_silent = self.inner.layout.map.fitness().is_silent(host.id) || self.inner.peers.is_suspect(host.id);
             if host.id != self.inner.node && !is_silent {
                 let _ = self.inner.peers.release(host.id, ended).await;
             }

@@ -219,11 +219,7 @@ impl Blobs {
     }
 
     /// Asks `holder` to fetch chunks from any node that has them; returns their resulting state on `holder`.
-    pub(super) async fn fetch_at(
-        &self,
-        holder: u64,
-        hashes: &[ChunkHash],
-    ) -> Result<Vec<ChunkState>, HolderError> {
+    pub(super) async fn fetch_at(&self, holder: u64, hashes: &[ChunkHash]) -> Result<Vec<ChunkState>, HolderError> {
         let layout = self.inner.layout.get();
         let sources: Vec<u64> = layout.hosts().iter().map(|host| host.id).collect();
         if holder != self.inner.node {
@@ -244,8 +240,7 @@ impl Blobs {
         for part in lacking.chunks(FETCHES_AT_ONCE) {
             let mut wanted = part.to_vec();
             // A dead source would add a timeout to each part.
-            let (silent, answering): (Vec<u64>, Vec<u64>) =
-                sources.iter().partition(|id| self.is_suspect(**id));
+            let (silent, answering): (Vec<u64>, Vec<u64>) = sources.iter().partition(|id| self.is_suspect(**id));
             for source in answering.iter().chain(&silent) {
                 if wanted.is_empty() {
                     break;

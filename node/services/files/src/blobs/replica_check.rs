@@ -149,11 +149,7 @@ impl Auditor {
     }
 
     /// Audits until the node stops.
-    pub fn run(
-        self: Arc<Self>,
-        lead: Arc<dyn Lead>,
-        mut stopping: watch::Receiver<bool>,
-    ) -> BoxFuture<'static, ()> {
+    pub fn run(self: Arc<Self>, lead: Arc<dyn Lead>, mut stopping: watch::Receiver<bool>) -> BoxFuture<'static, ()> {
         Box::pin(async move {
             let work = async {
                 self.rechecks.lock().schedule(Instant::now());
@@ -199,10 +195,7 @@ impl Auditor {
         envs.retain(|(_, group)| lead.leads_group(*group));
         let reports = self.blobs.reports(&self.map, false).await.into_iter();
         let incidents = reports.map(|(node, report)| (node, report.map(|one| one.incidents)));
-        (
-            envs.into_iter().map(|(env, _)| env).collect(),
-            incidents.collect(),
-        )
+        (envs.into_iter().map(|(env, _)| env).collect(), incidents.collect())
     }
 
     /// Waits for the next periodic audit. `clean` is what held before the last one, if that found no problem.
@@ -220,11 +213,7 @@ impl Auditor {
         let (map, fitness) = (self.map.get(), self.map.fitness());
         let is_unfit = |node: &u64| *node != self.blobs.inner.node && !fitness.is_fit(*node);
         View {
-            members: map
-                .nodes
-                .iter()
-                .map(|(id, node)| (*id, node.chunk_disks.clone()))
-                .collect(),
+            members: map.nodes.iter().map(|(id, node)| (*id, node.chunk_disks.clone())).collect(),
             leaving: self.blobs.leaving(),
             unfit: map.nodes.keys().copied().filter(is_unfit).collect(),
             led: self.led(lead),
@@ -256,10 +245,7 @@ impl Auditor {
         };
         let age_ms = joined_at.elapsed().as_millis() as u64;
         let reports = self.blobs.reports(&self.map, false).await;
-        reports
-            .values()
-            .flatten()
-            .any(|report| report.upload_age_ms > age_ms)
+        reports.values().flatten().any(|report| report.upload_age_ms > age_ms)
     }
 
     /// Waits until an audit could show that files no longer need a leaving node.
@@ -291,15 +277,9 @@ impl Auditor {
             if host.id == inner.node {
                 return (host.id, Some(self.blobs.older_uploads_here(leaving)));
             }
-            (
-                host.id,
-                inner.peers.older_uploads(host.id, leaving).await.ok(),
-            )
+            (host.id, inner.peers.older_uploads(host.id, leaving).await.ok())
         });
-        let answers: Answers = futures::future::join_all(requests)
-            .await
-            .into_iter()
-            .collect();
+        let answers: Answers = futures::future::join_all(requests).await.into_iter().collect();
         let mut departures = self.departures.lock();
         departures.record_responses(leaving, &answers, Instant::now());
         older_uploads(leaving, &answers)
@@ -322,21 +302,17 @@ impl Auditor {
         groups.extend(&self.rechecks.lock().groups);
         let mut total = VerifyReport::default();
         // Copies that could not be made, per group; `None` if its check was incomplete.
-        let mut unmade: BTreeMap<GroupId, Option<u64>> =
-            groups.into_iter().map(|group| (group, Some(0))).collect();
+        let mut unmade: BTreeMap<GroupId, Option<u64>> = groups.into_iter().map(|group| (group, Some(0))).collect();
         // An environment that is about to arrive is not checked here. No move begins while a node is leaving.
         for open in self.map.lifecycle().layout.open_moves() {
-            unmade
-                .entry(GroupId(open.to))
-                .and_modify(|unmade| *unmade = None);
+            unmade.entry(GroupId(open.to)).and_modify(|unmade| *unmade = None);
         }
         for (env, group) in self.audited() {
             let Some(unmade) = unmade.get_mut(&group) else {
                 continue;
             };
             let progress = |report: &VerifyReport| {
-                self.files
-                    .store(total.files + report.files, Ordering::Relaxed);
+                self.files.store(total.files + report.files, Ordering::Relaxed);
                 let mut rechecks = self.rechecks.lock();
                 rechecks.checked_chunks = total.chunks + report.chunks;
                 rechecks.found_missing = total.missing_copies + report.missing_copies;
@@ -417,8 +393,7 @@ impl Auditor {
                             report.lost_chunks += 1;
                             add_name(&mut report.lost_files, &name);
                             let list: Vec<ChunkHash> = list.into_iter().collect();
-                            report.unmade_copies +=
-                                (list.len() - self.gone(&list).await.len()) as u64;
+                            report.unmade_copies += (list.len() - self.gone(&list).await.len()) as u64;
                         }
                     }
                     if waiting.len() >= STEP {
@@ -446,9 +421,7 @@ impl Auditor {
         for hash in &hashes {
             let of_chunk = states.get(hash);
             let copies = of_chunk.map_or(0, |states| {
-                let intact = states
-                    .values()
-                    .filter(|state| **state == ChunkState::Intact);
+                let intact = states.values().filter(|state| **state == ChunkState::Intact);
                 intact.count()
             });
             let layout = self.blobs.inner.layout.get();
@@ -521,9 +494,7 @@ impl Auditor {
         }
         let is_gone = |hash: &&ChunkHash| {
             let states = states.get(*hash).into_iter().flat_map(HashMap::values);
-            states
-                .copied()
-                .all(|state| matches!(state, ChunkState::Absent | ChunkState::Damaged))
+            states.copied().all(|state| matches!(state, ChunkState::Absent | ChunkState::Damaged))
         };
         hashes.iter().filter(is_gone).copied().collect()
     }
@@ -610,9 +581,8 @@ impl Blobs {
         states
             .into_iter()
             .map(|(hash, states)| {
-                let intact = states
-                    .into_iter()
-                    .filter_map(|(holder, state)| (state == ChunkState::Intact).then_some(holder));
+                let intact =
+                    states.into_iter().filter_map(|(holder, state)| (state == ChunkState::Intact).then_some(holder));
                 (hash, intact.collect())
             })
             .collect()

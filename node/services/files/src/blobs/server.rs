@@ -13,9 +13,9 @@ use yunbase_chunkstore::{ChunkHash, UploadId};
 use yunbase_net::peer_proto::chunk_activity_server::{ChunkActivity, ChunkActivityServer};
 use yunbase_net::peer_proto::chunks_server::Chunks;
 use yunbase_net::peer_proto::{
-    ChunkActivityReport, ChunkActivityRequest, ChunkState, FetchRequest, GetRequest, GetResponse,
-    HaveRequest, HaveResponse, OlderUploadsRequest, OlderUploadsResponse, PinRequest, PinResponse,
-    PutRequest, PutResponse, ReleaseRequest, ReleaseResponse, UnnamedRequest, UnnamedResponse,
+    ChunkActivityReport, ChunkActivityRequest, ChunkState, FetchRequest, GetRequest, GetResponse, HaveRequest,
+    HaveResponse, OlderUploadsRequest, OlderUploadsResponse, PinRequest, PinResponse, PutRequest, PutResponse,
+    ReleaseRequest, ReleaseResponse, UnnamedRequest, UnnamedResponse,
 };
 
 use super::local::{self, ChunkRead};
@@ -39,12 +39,7 @@ pub struct ChunkService {
 impl ChunkService {
     /// Answers with the chunks of this node.
     pub fn new(blobs: Blobs, collector: Arc<collect::Collector>) -> Self {
-        Self {
-            blobs,
-            collector,
-            deep: Semaphore::new(DEEP_CALLS_MAX),
-            unnamed: Semaphore::new(1),
-        }
+        Self { blobs, collector, deep: Semaphore::new(DEEP_CALLS_MAX), unnamed: Semaphore::new(1) }
     }
 
     /// The service that reports this node's activity.
@@ -57,9 +52,7 @@ impl ChunkService {
     fn hashes(&self, bytes: &[u8]) -> Result<Vec<ChunkHash>, Status> {
         let count_max = self.blobs.inner.limits.hashes_per_call_max;
         decode_hashes(bytes, count_max).ok_or_else(|| {
-            Status::invalid_argument(format!(
-                "`hashes` must be a list of at most {count_max} hashes of 32 bytes"
-            ))
+            Status::invalid_argument(format!("`hashes` must be a list of at most {count_max} hashes of 32 bytes"))
         })
     }
 }
@@ -70,10 +63,7 @@ pub struct ActivityService(Arc<collect::Collector>);
 
 #[tonic::async_trait]
 impl ChunkActivity for ActivityService {
-    async fn report(
-        &self,
-        request: Request<ChunkActivityRequest>,
-    ) -> Result<Response<ChunkActivityReport>, Status> {
+    async fn report(&self, request: Request<ChunkActivityRequest>) -> Result<Response<ChunkActivityReport>, Status> {
         let collector = &self.0;
         let purge = request.into_inner().purge;
         Ok(Response::new(collector.blobs.report(&collector.map, purge)))
@@ -103,9 +93,7 @@ impl Chunks for ChunkService {
         let pinned = local::pin(&self.blobs.inner.store, upload(&request.upload)?, &hashes).await;
         let size = |size: Option<u32>| size.map_or(0, |size| size.saturating_add(1));
         let sizes = pinned.map_err(refused)?.into_iter().map(size);
-        Ok(Response::new(PinResponse {
-            sizes: sizes.collect(),
-        }))
+        Ok(Response::new(PinResponse { sizes: sizes.collect() }))
     }
 
     async fn put(&self, request: Request<PutRequest>) -> Result<Response<PutResponse>, Status> {
@@ -118,9 +106,7 @@ impl Chunks for ChunkService {
             .await
             .map_err(|error| Status::internal(error.to_string()))?
             .map_err(Status::data_loss)?;
-        local::put(&self.blobs.inner.store, &puts)
-            .await
-            .map_err(refused)?;
+        local::put(&self.blobs.inner.store, &puts).await.map_err(refused)?;
         Ok(Response::new(PutResponse {}))
     }
 
@@ -141,10 +127,7 @@ impl Chunks for ChunkService {
                         ChunkRead::Damaged => (ChunkState::Damaged, Bytes::new()),
                         ChunkRead::Unknown => (ChunkState::Unknown, Bytes::new()),
                     };
-                    Ok(GetResponse {
-                        state: state.into(),
-                        bytes,
-                    })
+                    Ok(GetResponse { state: state.into(), bytes })
                 }
             })
             .buffered(READ_AHEAD);
@@ -159,33 +142,21 @@ impl Chunks for ChunkService {
             false => None,
         };
         let states = self.blobs.states_here(hashes, request.deep).await;
-        Ok(Response::new(HaveResponse {
-            states: encode_states(&states),
-        }))
+        Ok(Response::new(HaveResponse { states: encode_states(&states) }))
     }
 
-    async fn fetch(
-        &self,
-        request: Request<FetchRequest>,
-    ) -> Result<Response<HaveResponse>, Status> {
+    async fn fetch(&self, request: Request<FetchRequest>) -> Result<Response<HaveResponse>, Status> {
         let request = request.into_inner();
         let hashes = self.hashes(&request.hashes)?;
         self.blobs.fetch_here(&hashes, &request.sources).await;
         let states = local::have(&self.blobs.inner.store, hashes, false).await;
-        Ok(Response::new(HaveResponse {
-            states: encode_states(&states),
-        }))
+        Ok(Response::new(HaveResponse { states: encode_states(&states) }))
     }
 
-    async fn release(
-        &self,
-        request: Request<ReleaseRequest>,
-    ) -> Result<Response<ReleaseResponse>, Status> {
+    async fn release(&self, request: Request<ReleaseRequest>) -> Result<Response<ReleaseResponse>, Status> {
         let uploads = request.into_inner().uploads;
         let (uploads, []) = uploads.as_chunks::<16>() else {
-            return Err(Status::invalid_argument(
-                "each entry of `uploads` must be 16 bytes",
-            ));
+            return Err(Status::invalid_argument("each entry of `uploads` must be 16 bytes"));
         };
         if uploads.len() > MESSAGE_UPLOADS_MAX {
             return Err(Status::invalid_argument("too many uploads in one call"));
@@ -204,24 +175,16 @@ impl Chunks for ChunkService {
     ) -> Result<Response<OlderUploadsResponse>, Status> {
         let leaving = request.into_inner().leaving;
         if leaving.len() > HOSTS_MAX {
-            return Err(Status::invalid_argument(
-                "more nodes than a cluster can have",
-            ));
+            return Err(Status::invalid_argument("more nodes than a cluster can have"));
         }
         let uploads = self.blobs.older_uploads_here(&leaving);
         Ok(Response::new(OlderUploadsResponse { uploads }))
     }
 
-    async fn unnamed(
-        &self,
-        _request: Request<UnnamedRequest>,
-    ) -> Result<Response<UnnamedResponse>, Status> {
+    async fn unnamed(&self, _request: Request<UnnamedRequest>) -> Result<Response<UnnamedResponse>, Status> {
         let _alone = self.unnamed.acquire().await;
         let found = self.collector.count().await;
         let found = found.map_err(|error| Status::unavailable(error.to_string()))?;
-        Ok(Response::new(UnnamedResponse {
-            past_grace: found.past_grace,
-            within_grace: found.within_grace,
-        }))
+        Ok(Response::new(UnnamedResponse { past_grace: found.past_grace, within_grace: found.within_grace }))
     }
 }

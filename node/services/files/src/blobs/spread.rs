@@ -36,17 +36,11 @@ impl Blobs {
     /// Whether this node should hold some chunks of a large batch and has none of them. Asking the other holders what they
     /// have would then almost always waste a call to each.
     async fn look_new(&self, chunks: &[Chunk]) -> bool {
-        if chunks
-            .iter()
-            .map(|chunk| chunk.bytes().len())
-            .sum::<usize>()
-            <= SMALL_BATCH_BYTES_MAX
-        {
+        if chunks.iter().map(|chunk| chunk.bytes().len()).sum::<usize>() <= SMALL_BATCH_BYTES_MAX {
             return false;
         }
         let layout = self.inner.layout.get();
-        let is_own =
-            |hash: &ChunkHash| layout.holders(hash).any(|holder| holder == self.inner.node);
+        let is_own = |hash: &ChunkHash| layout.holders(hash).any(|holder| holder == self.inner.node);
         let own = chunks.iter().map(Chunk::hash).filter(is_own).collect();
         let states = local::have(&self.inner.store, own, false).await;
         !states.is_empty() && states.iter().all(|state| *state == ChunkState::Absent)
@@ -57,12 +51,7 @@ impl Blobs {
         self.spread(upload, chunks, true).await
     }
 
-    async fn spread(
-        &self,
-        upload: UploadId,
-        chunks: Vec<Chunk>,
-        are_missing: bool,
-    ) -> StorageResult<()> {
+    async fn spread(&self, upload: UploadId, chunks: Vec<Chunk>, are_missing: bool) -> StorageResult<()> {
         let layout = self.inner.layout.get();
         let is_mutant = mutant::has("acknowledge-one-copy");
         let needed = match is_mutant {
@@ -168,8 +157,7 @@ impl Blobs {
                 None => Duration::ZERO,
             };
             let deadline = tokio::time::Instant::now() + timeout;
-            while let Ok(Some((id, outcome))) = tokio::time::timeout_at(deadline, sent.next()).await
-            {
+            while let Ok(Some((id, outcome))) = tokio::time::timeout_at(deadline, sent.next()).await {
                 if outcome.is_ok() {
                     batch.arrived(id);
                 }
@@ -210,9 +198,7 @@ impl Blobs {
         let hashes: Vec<ChunkHash> = puts.iter().map(|(_, chunk)| chunk.hash()).collect();
         let present = inner.peers.pin(holder, parcel.upload, &hashes).await?;
         let missing = puts.into_iter().zip(present);
-        let missing: Vec<_> = missing
-            .filter_map(|(put, size)| size.is_none().then_some(put))
-            .collect();
+        let missing: Vec<_> = missing.filter_map(|(put, size)| size.is_none().then_some(put)).collect();
         if missing.is_empty() {
             return Ok(());
         }
@@ -274,8 +260,7 @@ impl Batch {
             puts: chunks.map(|chunk| (self.upload, chunk.clone())).collect(),
         };
         self.last_write_id += 1;
-        self.pending
-            .insert(self.last_write_id, Part { holder, indexes });
+        self.pending.insert(self.last_write_id, Part { holder, indexes });
         (self.last_write_id, parcel)
     }
 
@@ -291,9 +276,7 @@ impl Batch {
     }
 
     fn lacking(&self) -> Vec<usize> {
-        (0..self.chunks.len())
-            .filter(|index| self.copies[*index] < self.needed)
-            .collect()
+        (0..self.chunks.len()).filter(|index| self.copies[*index] < self.needed).collect()
     }
 
     fn is_done(&self) -> bool {
@@ -302,18 +285,9 @@ impl Batch {
 }
 
 pub(super) fn unavailable(failures: &[(u64, HolderError)], needed: usize) -> StorageError {
-    let reasons: Vec<String> = failures
-        .iter()
-        .map(|(node, error)| format!("node {node}: {error}"))
-        .collect();
-    let text = format!(
-        "too few storage nodes stored the content; {needed} required: {}",
-        reasons.join("; ")
-    );
-    if failures
-        .iter()
-        .any(|(_, error)| *error == HolderError::Full)
-    {
+    let reasons: Vec<String> = failures.iter().map(|(node, error)| format!("node {node}: {error}")).collect();
+    let text = format!("too few storage nodes stored the content; {needed} required: {}", reasons.join("; "));
+    if failures.iter().any(|(_, error)| *error == HolderError::Full) {
         StorageError::Full(text)
     } else {
         StorageError::Unavailable(text)

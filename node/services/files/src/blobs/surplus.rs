@@ -32,10 +32,7 @@ pub(super) struct Surplus {
 
 impl Surplus {
     pub(super) fn new(bytes_per_second: u64) -> Self {
-        Self {
-            seen: Mutex::default(),
-            pace: Throttle::new(bytes_per_second),
-        }
+        Self { seen: Mutex::default(), pace: Throttle::new(bytes_per_second) }
     }
 
     /// The layout, if it has been stable for long enough and no node is leaving: a leaving node's chunks are copied first.
@@ -79,9 +76,7 @@ impl Surplus {
                 }
             }
             let upload = UploadId(rand::random());
-            let requests = places
-                .into_iter()
-                .map(|(holder, numbers)| blobs.pin_at(holder, upload, part, numbers));
+            let requests = places.into_iter().map(|(holder, numbers)| blobs.pin_at(holder, upload, part, numbers));
             let mut copies = vec![0; part.len()];
             let mut bytes = 0;
             for (found, failure) in join_all(requests).await {
@@ -94,15 +89,13 @@ impl Surplus {
                 silent.extend(failure.map(|(holder, _)| holder));
             }
             let known = part.iter().zip(copies);
-            let surplus: Vec<ChunkHash> = known
-                .filter_map(|(hash, copies)| (copies == layout.copies()).then_some(*hash))
-                .collect();
+            let surplus: Vec<ChunkHash> =
+                known.filter_map(|(hash, copies)| (copies == layout.copies()).then_some(*hash)).collect();
             // The refreshed put time is enough protection.
             blobs.end(upload);
             if !surplus.is_empty() {
                 let collected = blobs.inner.store.collect(&surplus, as_of_ms).await;
-                let collected =
-                    collected.map_err(|error| StorageError::Unavailable(error.to_string()))?;
+                let collected = collected.map_err(|error| StorageError::Unavailable(error.to_string()))?;
                 removed += collected.deleted as u64;
             }
             // Each holder has reported the sizes.

@@ -18,12 +18,8 @@ const LARGE_AFTER_BYTES: usize = 4 << 20;
 
 /// Fewer records to index, pin and verify. Clients that split files themselves keep [`SPLIT`] throughout, because small
 /// chunks reduce what they send after an edit.
-const LARGE_SPLIT: SplitParameters = SplitParameters {
-    chunk_bytes_min: 32 << 10,
-    chunk_bytes_average: 128 << 10,
-    chunk_bytes_max: 512 << 10,
-    ..SPLIT
-};
+const LARGE_SPLIT: SplitParameters =
+    SplitParameters { chunk_bytes_min: 32 << 10, chunk_bytes_average: 128 << 10, chunk_bytes_max: 512 << 10, ..SPLIT };
 
 /// Batches of large chunks that are sent as one, with one call and one sync per replica.
 const MERGED_BATCHES: usize = 2;
@@ -82,19 +78,11 @@ impl std::fmt::Debug for Blobs {
 impl Blobs {
     /// Begins a local upload and returns its pin guard.
     pub fn begin(&self) -> PinnedContent {
-        PinnedContent {
-            blobs: self.clone(),
-            upload: UploadId(rand::random()),
-            _under_way: self.begin_naming(),
-        }
+        PinnedContent { blobs: self.clone(), upload: UploadId(rand::random()), _under_way: self.begin_naming() }
     }
 
     /// Stores a content.
-    pub async fn write(
-        &self,
-        body: impl AsyncRead + Send + Unpin,
-        options: WriteOptions,
-    ) -> StorageResult<Written> {
+    pub async fn write(&self, body: impl AsyncRead + Send + Unpin, options: WriteOptions) -> StorageResult<Written> {
         let pinned = self.begin();
         let upload = pinned.upload;
         let limits = &self.inner.limits;
@@ -132,9 +120,7 @@ impl Blobs {
                 content.push(piece).await?;
             }
             if content.bytes() > options.bytes_max {
-                return Err(StorageError::TooLarge {
-                    bytes_max: options.bytes_max,
-                });
+                return Err(StorageError::TooLarge { bytes_max: options.bytes_max });
             }
             if let Some(state) = digest.take() {
                 digest = Some(digest_on(state, &chunks).await?);
@@ -149,18 +135,8 @@ impl Blobs {
         while let Some(stored) = in_flight.next().await {
             stored?;
         }
-        let Built {
-            content,
-            bytes,
-            digest: etag,
-        } = content.finish().await?;
-        Ok(Written {
-            content,
-            bytes,
-            digest: etag,
-            md5: digest.map(|state| state.finalize().into()),
-            pinned,
-        })
+        let Built { content, bytes, digest: etag } = content.finish().await?;
+        Ok(Written { content, bytes, digest: etag, md5: digest.map(|state| state.finalize().into()), pinned })
     }
 }
 
@@ -179,9 +155,7 @@ async fn digest_on(mut state: Md5, chunks: &[Chunk]) -> StorageResult<Md5> {
         }
         state
     });
-    updated
-        .await
-        .map_err(|error| StorageError::Aborted(format!("failed to read the content: {error}")))
+    updated.await.map_err(|error| StorageError::Aborted(format!("failed to read the content: {error}")))
 }
 
 fn to_storage_error(error: &std::io::Error) -> StorageError {
@@ -204,10 +178,7 @@ mod tests {
         let cluster = Fixture::new(4).await;
         let (writer, reader) = (&cluster.nodes[0].files, &cluster.nodes[3].files);
         let mut bytes = noise(3 * LARGE_AFTER_BYTES, 1);
-        let record = writer
-            .put(&scope(), new_file("a"), &bytes[..])
-            .await
-            .unwrap();
+        let record = writer.put(&scope(), new_file("a"), &bytes[..]).await.unwrap();
         assert!(read(reader, &record).await.unwrap() == bytes);
         let range = read_range(reader, &record, 4_000_000..5_000_000).await;
         assert!(range.unwrap() == bytes[4_000_000..5_000_000]);
@@ -215,18 +186,13 @@ mod tests {
         let pieces = record.content.pieces().unwrap();
         let small = split_bytes(bytes.clone().into(), SPLIT).unwrap();
         let pairs = pieces.iter().zip(&small);
-        let shared = pairs
-            .take_while(|(piece, chunk)| piece.hash == chunk.hash())
-            .count();
+        let shared = pairs.take_while(|(piece, chunk)| piece.hash == chunk.hash()).count();
         let shared_bytes: u32 = pieces[..shared].iter().map(|piece| piece.bytes).sum();
         assert!(shared_bytes as usize >= LARGE_AFTER_BYTES);
         assert!(3 * (pieces.len() - shared) < small.len() - shared);
 
         bytes.splice(..0, noise(100_000, 2));
-        let edited = writer
-            .put(&scope(), new_file("a"), &bytes[..])
-            .await
-            .unwrap();
+        let edited = writer.put(&scope(), new_file("a"), &bytes[..]).await.unwrap();
         let mut added = edited.content.pieces().unwrap();
         added.retain(|piece| !pieces.contains(piece));
         let added_bytes: u32 = added.iter().map(|piece| piece.bytes).sum();
@@ -237,10 +203,7 @@ mod tests {
     async fn a_list_of_large_chunks_ends_before_its_size_overflows() {
         let cluster = Fixture::new(1).await;
         let blobs = cluster.nodes[0].files.blobs();
-        let piece = Piece {
-            hash: Chunk::new(vec![0].into()).unwrap().hash(),
-            bytes: LARGE_SPLIT.chunk_bytes_max,
-        };
+        let piece = Piece { hash: Chunk::new(vec![0].into()).unwrap().hash(), bytes: LARGE_SPLIT.chunk_bytes_max };
         let mut content = blobs.build(UploadId(1));
         for _ in 0..20_000 {
             content.push(piece).await.unwrap();

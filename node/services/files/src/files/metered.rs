@@ -16,11 +16,7 @@ pub(super) struct Metered<R> {
 }
 
 impl<R: AsyncRead + Unpin> AsyncRead for Metered<R> {
-    fn poll_read(
-        self: Pin<&mut Self>,
-        cx: &mut Context<'_>,
-        into: &mut ReadBuf<'_>,
-    ) -> Poll<io::Result<()>> {
+    fn poll_read(self: Pin<&mut Self>, cx: &mut Context<'_>, into: &mut ReadBuf<'_>) -> Poll<io::Result<()>> {
         let (this, before) = (self.get_mut(), into.filled().len());
         ready!(Pin::new(&mut this.body).poll_read(cx, into))?;
         if let Err(refusal) = (this.meter)((into.filled().len() - before) as u64) {

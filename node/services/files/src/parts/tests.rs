@@ -41,10 +41,7 @@ fn parts_are_in_the_order_of_their_numbers() {
 #[test]
 fn the_etag_of_parts_is_that_of_s3() {
     // Of parts `a` and `b`: printf a | md5sum, printf b | md5sum, and the md5sum of both in binary.
-    let etags = [
-        "0cc175b9c0f1b6a831c399e269772661",
-        "92eb5ffee6ae2fec3ad71c777531578f",
-    ];
+    let etags = ["0cc175b9c0f1b6a831c399e269772661", "92eb5ffee6ae2fec3ad71c777531578f"];
     let parts = [(1, etags[0].to_owned()), (2, etags[1].to_owned())];
     assert_eq!(etag_of_parts(&parts), "96e024ba2074fe77e8e965ba43a704be-2");
 }
@@ -59,10 +56,7 @@ async fn parts_are_joined_whatever_their_number() {
     let (upload, mut named) = begun(files, "f", &parts).await;
     // Not every part need be used.
     named.remove(PAGE);
-    let file = files
-        .complete_upload(&scope(), &upload, &named, Condition::None)
-        .await
-        .expect("completed");
+    let file = files.complete_upload(&scope(), &upload, &named, Condition::None).await.expect("completed");
     let mut wanted = texts.clone();
     wanted.remove(PAGE);
     let path = file.file_path().expect("good");
@@ -96,19 +90,14 @@ async fn an_upload_ends_in_the_instant_in_which_its_file_comes_to_be() {
     );
     let path = FilePath::parse("f").expect("good");
     let (upload, named) = begun(&files, "f", &[(1, "old")]).await;
-    let made = files
-        .complete_upload(&scope(), &upload, &named, Condition::Absent)
-        .await
-        .expect("completed");
+    let made = files.complete_upload(&scope(), &upload, &named, Condition::Absent).await.expect("completed");
     // A caller that lost the response learns that the upload was completed.
     let told = files.completed(&scope(), &path, &upload).await;
     assert_eq!(told, Ok(Some(made)));
     // It is not done again over what came after it.
     let newer = files.put(&scope(), new_file("f"), &b"new"[..]).await;
     newer.expect("stored");
-    let again = files
-        .complete_upload(&scope(), &upload, &named, Condition::None)
-        .await;
+    let again = files.complete_upload(&scope(), &upload, &named, Condition::None).await;
     assert_eq!(again, Err(StorageError::NoSuchUpload(upload.clone())));
     assert_eq!(content(&files, &path).await.as_deref(), Some("new"));
     let told = files.completed(&scope(), &path, &upload).await;

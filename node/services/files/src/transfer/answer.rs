@@ -23,34 +23,21 @@ pub(super) fn refusal(error: &StorageError, request_id: &str) -> Response<Body> 
 /// The answer to a method that files do not have.
 pub(super) fn wrong_method(request_id: &str) -> Response<Body> {
     let message = "files support only the methods GET, HEAD, PUT and POST";
-    let mut response = xml(
-        StatusCode::METHOD_NOT_ALLOWED,
-        "MethodNotAllowed",
-        message,
-        request_id,
-    );
+    let mut response = xml(StatusCode::METHOD_NOT_ALLOWED, "MethodNotAllowed", message, request_id);
     let allowed = HeaderValue::from_static("GET, HEAD, PUT, POST");
     response.headers_mut().insert(header::ALLOW, allowed);
     response
 }
 
 /// An answer with an error.
-pub(super) fn xml(
-    status: StatusCode,
-    code: &str,
-    message: &str,
-    request_id: &str,
-) -> Response<Body> {
+pub(super) fn xml(status: StatusCode, code: &str, message: &str, request_id: &str) -> Response<Body> {
     let mut out = String::with_capacity(256);
     out.push_str("<?xml version=\"1.0\" encoding=\"UTF-8\"?>\n<Error><Code>");
     out.push_str(code);
     out.push_str("</Code><Message>");
     escape(&mut out, message);
     // One request has one id here; it is its trace as well.
-    for (open, close) in [
-        ("</Message><RequestId>", "</RequestId>"),
-        ("<TraceId>", "</TraceId>"),
-    ] {
+    for (open, close) in [("</Message><RequestId>", "</RequestId>"), ("<TraceId>", "</TraceId>")] {
         out.push_str(open);
         escape(&mut out, request_id);
         out.push_str(close);
@@ -58,10 +45,7 @@ pub(super) fn xml(
     out.push_str("</Error>");
     let mut response = Response::new(Body::from(out));
     *response.status_mut() = status;
-    response.headers_mut().insert(
-        header::CONTENT_TYPE,
-        HeaderValue::from_static("application/xml; charset=utf-8"),
-    );
+    response.headers_mut().insert(header::CONTENT_TYPE, HeaderValue::from_static("application/xml; charset=utf-8"));
     response
 }
 
@@ -87,9 +71,7 @@ fn shape(error: &StorageError) -> (StatusCode, &'static str) {
         StorageError::Exists(_) | StorageError::ConditionFailed(_) => {
             (StatusCode::PRECONDITION_FAILED, "PreconditionFailed")
         }
-        StorageError::Denied(_) | StorageError::Unproven(_) => {
-            (StatusCode::FORBIDDEN, "AccessDenied")
-        }
+        StorageError::Denied(_) | StorageError::Unproven(_) => (StatusCode::FORBIDDEN, "AccessDenied"),
         StorageError::Invalid(_) => (StatusCode::BAD_REQUEST, "InvalidArgument"),
         StorageError::TooLarge { .. } => (StatusCode::PAYLOAD_TOO_LARGE, "EntityTooLarge"),
         StorageError::BadContent(_) => (StatusCode::BAD_REQUEST, "BadDigest"),
@@ -106,12 +88,8 @@ fn shape(error: &StorageError) -> (StatusCode, &'static str) {
             }
             Some(ErrorCode::ExceedRequestLimit) => (StatusCode::TOO_MANY_REQUESTS, "QuotaExceeded"),
             Some(ErrorCode::ExceedRatelimit) => (StatusCode::TOO_MANY_REQUESTS, "SlowDown"),
-            Some(ErrorCode::ExceedRequestSizeLimit) => {
-                (StatusCode::PAYLOAD_TOO_LARGE, "EntityTooLarge")
-            }
-            Some(ErrorCode::ResourceInsufficient) => {
-                (StatusCode::INSUFFICIENT_STORAGE, "InsufficientStorage")
-            }
+            Some(ErrorCode::ExceedRequestSizeLimit) => (StatusCode::PAYLOAD_TOO_LARGE, "EntityTooLarge"),
+            Some(ErrorCode::ResourceInsufficient) => (StatusCode::INSUFFICIENT_STORAGE, "InsufficientStorage"),
             _ => (StatusCode::INTERNAL_SERVER_ERROR, "InternalError"),
         },
     }

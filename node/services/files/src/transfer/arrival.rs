@@ -80,14 +80,10 @@ where
             Poll::Pending => ready!(this.timer.poll_expired(cx)),
         };
         aborted(match expired {
-            Expired::Idle => format!(
-                "no upload data was received for {} s",
-                this.idle_timeout.as_secs_f32()
-            ),
-            Expired::Total => format!(
-                "the upload took longer than {} s; upload large files in parts",
-                this.upload_timeout.as_secs()
-            ),
+            Expired::Idle => format!("no upload data was received for {} s", this.idle_timeout.as_secs_f32()),
+            Expired::Total => {
+                format!("the upload took longer than {} s; upload large files in parts", this.upload_timeout.as_secs())
+            }
         })
     }
 }
@@ -104,10 +100,7 @@ where
 {
     /// A reader of all pieces.
     pub(super) fn new(pieces: S) -> Self {
-        Self {
-            pieces,
-            rest: Bytes::new(),
-        }
+        Self { pieces, rest: Bytes::new() }
     }
 }
 
@@ -115,11 +108,7 @@ impl<S> AsyncRead for PieceReader<S>
 where
     S: Stream<Item = StorageResult<Bytes>> + Unpin,
 {
-    fn poll_read(
-        self: Pin<&mut Self>,
-        cx: &mut Context<'_>,
-        into: &mut ReadBuf<'_>,
-    ) -> Poll<io::Result<()>> {
+    fn poll_read(self: Pin<&mut Self>, cx: &mut Context<'_>, into: &mut ReadBuf<'_>) -> Poll<io::Result<()>> {
         let this = self.get_mut();
         while this.rest.is_empty() {
             match this.pieces.poll_next_unpin(cx) {

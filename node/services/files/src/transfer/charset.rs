@@ -34,16 +34,10 @@ impl Charsets {
     }
 
     /// The `Content-Type` of a download. A type that differs from that of the extension is the uploader's choice, and stays.
-    pub(super) async fn content_type<'a>(
-        &self,
-        files: &Files,
-        record: &'a FileRecord,
-    ) -> Cow<'a, str> {
+    pub(super) async fn content_type<'a>(&self, files: &Files, record: &'a FileRecord) -> Cow<'a, str> {
         let stored = record.content_type.as_str();
-        let is_default_text = stored.starts_with("text/")
-            && mime_guess::from_path(&record.path)
-                .iter_raw()
-                .any(|guess| guess == stored);
+        let is_default_text =
+            stored.starts_with("text/") && mime_guess::from_path(&record.path).iter_raw().any(|guess| guess == stored);
         if is_default_text && self.of(files, record).await == Charset::Utf8 {
             return format!("{stored}; charset=utf-8").into();
         }
@@ -77,12 +71,8 @@ fn detect(sample: &[u8], is_cut: bool) -> Charset {
     };
     if is_valid {
         // Some pairs are also common characters of GBK: 茅 has the bytes of é. They count only within a Latin word.
-        let is_evidence = |pair: &[u8]| {
-            matches!(
-                pair,
-                [0xE0..=0xFF, _] | [_, 0x80..=0xA0] | [b'a'..=b'z', 0xC2..=0xDF]
-            )
-        };
+        let is_evidence =
+            |pair: &[u8]| matches!(pair, [0xE0..=0xFF, _] | [_, 0x80..=0xA0] | [b'a'..=b'z', 0xC2..=0xDF]);
         return match sample.windows(2).any(is_evidence) {
             true => Charset::Utf8,
             false => Charset::Unknown,
@@ -93,11 +83,7 @@ fn detect(sample: &[u8], is_cut: bool) -> Charset {
         characters += chunk.valid().chars().filter(|one| !one.is_ascii()).count();
         errors += usize::from(!chunk.invalid().is_empty());
     }
-    if errors >= characters {
-        Charset::Other
-    } else {
-        Charset::Unknown
-    }
+    if errors >= characters { Charset::Other } else { Charset::Unknown }
 }
 
 #[cfg(test)]

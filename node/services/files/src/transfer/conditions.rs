@@ -31,10 +31,7 @@ impl Validators {
     /// Those of a file.
     pub(super) fn of(record: &FileRecord) -> Self {
         let modified_s = u64::try_from(record.modified_at_ms.div_euclid(1000)).unwrap_or(0);
-        Self {
-            etag: format!("\"{}\"", record.etag),
-            modified: UNIX_EPOCH + Duration::from_secs(modified_s),
-        }
+        Self { etag: format!("\"{}\"", record.etag), modified: UNIX_EPOCH + Duration::from_secs(modified_s) }
     }
 
     /// The date as a header has it.
@@ -60,11 +57,7 @@ impl Validators {
             Some(list) => self.is_among(list, true),
             None => date(header::IF_MODIFIED_SINCE).is_some_and(|since| self.modified <= since),
         };
-        if known {
-            Verdict::NotModified
-        } else {
-            Verdict::Go
-        }
+        if known { Verdict::NotModified } else { Verdict::Go }
     }
 
     /// Whether a range is wanted of this content: of any other the reader wants all.
@@ -109,12 +102,7 @@ mod tests {
     fn headers(pairs: &[(&'static str, &'static str)]) -> HeaderMap {
         pairs
             .iter()
-            .map(|(name, value)| {
-                (
-                    header::HeaderName::from_static(name),
-                    header::HeaderValue::from_static(value),
-                )
-            })
+            .map(|(name, value)| (header::HeaderName::from_static(name), header::HeaderValue::from_static(value)))
             .collect()
     }
 

@@ -47,11 +47,7 @@ const HOSTED_CACHE_CONTROL: &str = "public, max-age=3600";
 const SANDBOX: &str = "sandbox";
 
 /// Serves a file.
-pub(super) async fn serve(
-    state: &TransferState,
-    place: &Place,
-    parts: &Parts,
-) -> StorageResult<Response<Body>> {
+pub(super) async fn serve(state: &TransferState, place: &Place, parts: &Parts) -> StorageResult<Response<Body>> {
     let permit = permit(&state.downloads, "downloads")?;
     let query = Query::of(parts.uri.query().unwrap_or_default());
     let (scope, service) = (&place.scope, &state.door);
@@ -93,15 +89,8 @@ pub(super) async fn serve(
     } else if state.allows_all_origins {
         allow_all_origins(&mut response);
     }
-    let has_own_policy = || {
-        record
-            .stored_headers()
-            .any(|(name, _)| name == header::CACHE_CONTROL)
-    };
-    if matches!(reader, Reader::LastingLink(..))
-        && !response.status().is_client_error()
-        && !has_own_policy()
-    {
+    let has_own_policy = || record.stored_headers().any(|(name, _)| name == header::CACHE_CONTROL);
+    if matches!(reader, Reader::LastingLink(..)) && !response.status().is_client_error() && !has_own_policy() {
         let is_current = query.version == Some(lasting::version_of(&record));
         let policy = match sharing::files_url(service, &scope.env) {
             Some(_) => HOSTED_CACHE_CONTROL,
@@ -138,10 +127,7 @@ async fn redirect_to_host(
 /// The parameters of `query` that neither grant access nor name a version, each with a leading `&`.
 fn options_of(query: &str) -> String {
     let is_option = |parameter: &&str| {
-        let read = Query {
-            download: None,
-            ..Query::of(parameter)
-        };
+        let read = Query { download: None, ..Query::of(parameter) };
         !parameter.is_empty() && read == Query::default()
     };
     let options = query.split(['&', '?']).filter(is_option);
@@ -173,12 +159,7 @@ async fn respond(
     permit: OwnedSemaphorePermit,
 ) -> StorageResult<Response<Body>> {
     let path = record.file_path()?;
-    let Selected {
-        validators,
-        verdict,
-        is_original,
-        thumbnail,
-    } = select(state, parts, record, audience).await?;
+    let Selected { validators, verdict, is_original, thumbnail } = select(state, parts, record, audience).await?;
     let mut response = match (verdict, thumbnail) {
         (Verdict::Go, None) => content(state, request_id, parts, record, permit).await?,
         (Verdict::Go, Some(thumbnail)) => send_thumbnail(state, thumbnail, permit),
@@ -195,10 +176,7 @@ async fn respond(
     headers.insert(header::CACHE_CONTROL, HeaderValue::from_static(caching));
     if !status.is_client_error() {
         // The others describe the original.
-        for (name, value) in record
-            .stored_headers()
-            .filter(|(name, _)| is_original || name == header::CACHE_CONTROL)
-        {
+        for (name, value) in record.stored_headers().filter(|(name, _)| is_original || name == header::CACHE_CONTROL) {
             headers.insert(name, value);
         }
     }
@@ -209,21 +187,14 @@ async fn respond(
     };
     set(header::ETAG, &validators.etag);
     set(header::LAST_MODIFIED, &validators.last_modified());
-    set(
-        header::ACCEPT_RANGES,
-        if is_original { "bytes" } else { "none" },
-    );
+    set(header::ACCEPT_RANGES, if is_original { "bytes" } else { "none" });
     set(header::X_CONTENT_TYPE_OPTIONS, "nosniff");
     // Browsers show no PDF within a sandbox, and let it do nothing without. Of a list of types they take the last.
     if record.content_type != "application/pdf" {
         set(header::CONTENT_SECURITY_POLICY, SANDBOX);
     }
     if let Some(name) = &query.download {
-        let name = if name.is_empty() {
-            path.name()
-        } else {
-            name.as_str()
-        };
+        let name = if name.is_empty() { path.name() } else { name.as_str() };
         set(header::CONTENT_DISPOSITION, &attachment(name));
     }
     Ok(response)
@@ -254,9 +225,7 @@ impl Query {
                 VIEWER => &mut read.viewer,
                 lasting::SIGNATURE => &mut read.link,
                 // Apps may append a parameter of this name to a plain URL.
-                sharing::VIEW_SIGNATURE if value.len() == sharing::SIGNATURE_DIGITS => {
-                    &mut read.view
-                }
+                sharing::VIEW_SIGNATURE if value.len() == sharing::SIGNATURE_DIGITS => &mut read.view,
                 lasting::VERSION => &mut read.version,
                 _ => continue,
             };
@@ -273,19 +242,14 @@ async fn viewer(state: &TransferState, place: &Place, token: &str) -> StorageRes
     let env = &place.scope.env;
     let viewer = state.door.links.open_viewer(token);
     let viewer = viewer.filter(|viewer| viewer.env == *env && viewer.until_s >= state.now_s());
-    let viewer = viewer.ok_or_else(|| {
-        StorageError::Denied("the view token is invalid or expired; request a new one".to_owned())
-    })?;
+    let viewer = viewer
+        .ok_or_else(|| StorageError::Denied("the view token is invalid or expired; request a new one".to_owned()))?;
     issuers::check(&state.door, env, Issuer::Viewer(&viewer.user)).await?;
     Ok(viewer.user)
 }
 
 /// A lasting link or a view link, and its path.
-async fn linked(
-    state: &TransferState,
-    place: &Place,
-    query: &Query,
-) -> StorageResult<(VerifiedLink, FilePath)> {
+async fn linked(state: &TransferState, place: &Place, query: &Query) -> StorageResult<(VerifiedLink, FilePath)> {
     let scope = &place.scope;
     state.check_env(scope, false).await?;
     let links = LastingLinks::read(&state.door, scope).await?;
@@ -307,12 +271,7 @@ async fn linked(
 }
 
 /// The path of a signed URL that has not expired.
-async fn signed(
-    state: &TransferState,
-    place: &Place,
-    signature: &str,
-    until: Option<&str>,
-) -> StorageResult<FilePath> {
+async fn signed(state: &TransferState, place: &Place, signature: &str, until: Option<&str>) -> StorageResult<FilePath> {
     let denied = |why: &str| Err(StorageError::Denied(why.to_owned()));
     let scope = &place.scope;
     let Some(until) = until else {
@@ -324,9 +283,7 @@ async fn signed(
     let links = &state.door.links;
     let signed = place.readings.iter().find_map(|reading| {
         let path = FilePath::parse(reading).ok()?;
-        links
-            .check_download(&scope.env, &path, until_s, signature)
-            .then_some(path)
+        links.check_download(&scope.env, &path, until_s, signature).then_some(path)
     });
     let Some(path) = signed else {
         return denied("the URL signature does not match");
@@ -350,16 +307,10 @@ fn send_thumbnail(
     let mut response = Response::new(if length <= PIECE_BYTES {
         bytes.into()
     } else {
-        let mut next =
-            move || Bytes::copy_from_slice(&bytes.split_to(PIECE_BYTES.min(bytes.len())));
+        let mut next = move || Bytes::copy_from_slice(&bytes.split_to(PIECE_BYTES.min(bytes.len())));
         let first = next();
         let rest = std::iter::repeat_with(next).take_while(|piece| !piece.is_empty());
-        send(
-            Box::pin(futures::stream::iter(rest.map(Ok))),
-            first,
-            files.limits().idle_timeout,
-            permit,
-        )
+        send(Box::pin(futures::stream::iter(rest.map(Ok))), first, files.limits().idle_timeout, permit)
     });
     let headers = response.headers_mut();
     headers.insert(header::CONTENT_TYPE, HeaderValue::from_static(media_type));
@@ -385,11 +336,7 @@ async fn content(
         Wanted::Nothing => return Ok(out_of_range(size, request_id)),
     };
     let length = range.end - range.start;
-    let content_range = format!(
-        "bytes {}-{}/{size}",
-        range.start,
-        range.end.saturating_sub(1)
-    );
+    let content_range = format!("bytes {}-{}/{size}", range.start, range.end.saturating_sub(1));
     let media_type = state.charsets.content_type(&state.door.files, record).await;
     let body = if is_head || length == 0 {
         Body::empty()
@@ -405,8 +352,7 @@ async fn content(
     let mut response = Response::new(body);
     *response.status_mut() = code;
     let headers = response.headers_mut();
-    let media_type = HeaderValue::from_str(&media_type)
-        .unwrap_or(HeaderValue::from_static("application/octet-stream"));
+    let media_type = HeaderValue::from_str(&media_type).unwrap_or(HeaderValue::from_static("application/octet-stream"));
     headers.insert(header::CONTENT_TYPE, media_type);
     headers.insert(header::CONTENT_LENGTH, HeaderValue::from(length));
     if code == StatusCode::PARTIAL_CONTENT
@@ -418,12 +364,7 @@ async fn content(
 }
 
 /// Sends the pieces of a file as fast as the client takes them, but not for ever.
-fn send(
-    mut pieces: FileBody,
-    first: Bytes,
-    idle_timeout: Duration,
-    permit: OwnedSemaphorePermit,
-) -> Body {
+fn send(mut pieces: FileBody, first: Bytes, idle_timeout: Duration, permit: OwnedSemaphorePermit) -> Body {
     let (sender, receiver) = mpsc::channel(PIECES_AHEAD);
     // On its own, because nobody asks a body for anything while its client takes nothing. When it ends early, the
     // announced length is not reached, and the connection breaks.
@@ -480,10 +421,7 @@ mod tests {
         assert_eq!(query.until.as_deref(), Some("5"));
         assert_eq!(query.download.as_deref(), Some("a b.png"));
         assert_eq!(Query::of("sign=ab&t=5?t=1"), Query::of("sign=ab&t=5"));
-        assert_eq!(
-            Query::of("link=ab&v=c?imageMogr2/thumbnail/200x"),
-            Query::of("link=ab&v=c")
-        );
+        assert_eq!(Query::of("link=ab&v=c?imageMogr2/thumbnail/200x"), Query::of("link=ab&v=c"));
         assert_eq!(Query::of("download").download.as_deref(), Some(""));
     }
 
@@ -492,10 +430,7 @@ mod tests {
         for (query, kept) in [
             ("viewer=t", ""),
             ("viewer=t?imageView2/1/w/9", "&imageView2/1/w/9"),
-            (
-                "download=a%20b&%76iewer=t&sign=s&v=1&x",
-                "&download=a%20b&x",
-            ),
+            ("download=a%20b&%76iewer=t&sign=s&v=1&x", "&download=a%20b&x"),
         ] {
             assert_eq!(options_of(query), kept);
         }
@@ -503,10 +438,7 @@ mod tests {
 
     #[test]
     fn names_to_save_under_are_escaped() {
-        assert_eq!(
-            attachment("图\"\r\n.png"),
-            "attachment; filename*=UTF-8''%E5%9B%BE%22%0D%0A%2Epng"
-        );
+        assert_eq!(attachment("图\"\r\n.png"), "attachment; filename*=UTF-8''%E5%9B%BE%22%0D%0A%2Epng");
     }
 
     fn permits() -> (std::sync::Arc<tokio::sync::Semaphore>, OwnedSemaphorePermit) {
@@ -531,12 +463,7 @@ mod tests {
     #[tokio::test(start_paused = true)]
     async fn a_reader_that_takes_nothing_is_let_go() {
         let (places, permit) = permits();
-        let body = send(
-            pieces(9),
-            Bytes::from("ab"),
-            Duration::from_millis(20),
-            permit,
-        );
+        let body = send(pieces(9), Bytes::from("ab"), Duration::from_millis(20), permit);
         let _free = places.acquire().await.unwrap();
         // What was read ahead, and no more.
         assert_eq!(body.collect().await.unwrap().to_bytes().len(), 4);

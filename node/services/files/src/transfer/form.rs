@@ -129,9 +129,7 @@ where
                 Ok(())
             }
             Some(Err(error)) => Err(error),
-            None => Err(StorageError::Aborted(
-                "the form ends before its closing boundary".to_owned(),
-            )),
+            None => Err(StorageError::Aborted("the form ends before its closing boundary".to_owned())),
         })
     }
 }
@@ -159,15 +157,9 @@ mod tests {
     use super::*;
 
     /// A form that arrives in pieces of `size` bytes.
-    fn form(
-        text: &str,
-        size: usize,
-    ) -> Form<stream::Iter<std::vec::IntoIter<StorageResult<Bytes>>>> {
-        let pieces: Vec<StorageResult<Bytes>> = text
-            .as_bytes()
-            .chunks(size)
-            .map(|piece| Ok(Bytes::copy_from_slice(piece)))
-            .collect();
+    fn form(text: &str, size: usize) -> Form<stream::Iter<std::vec::IntoIter<StorageResult<Bytes>>>> {
+        let pieces: Vec<StorageResult<Bytes>> =
+            text.as_bytes().chunks(size).map(|piece| Ok(Bytes::copy_from_slice(piece))).collect();
         Form::new(stream::iter(pieces), "XX")
     }
 
@@ -229,21 +221,14 @@ mod tests {
         let text = format!("{}--XX--", part("file", "content"));
         for cut in 0..text.len() {
             let refused = parts(&text[..cut], 4).await.unwrap_err();
-            assert!(
-                matches!(refused, StorageError::Aborted(_)),
-                "{cut}: {refused}"
-            );
+            assert!(matches!(refused, StorageError::Aborted(_)), "{cut}: {refused}");
         }
     }
 
     #[tokio::test]
     async fn nothing_grows_without_bound() {
         let long = "x".repeat(2 * FIELD_BYTES_MAX);
-        for text in [
-            part("a", &long),
-            format!("{long}{}", part("a", "b")),
-            format!("--XX\r\nA: {long}\r\n\r\n"),
-        ] {
+        for text in [part("a", &long), format!("{long}{}", part("a", "b")), format!("--XX\r\nA: {long}\r\n\r\n")] {
             for size in [100, text.len()] {
                 let refused = parts(&text, size).await.unwrap_err();
                 assert!(matches!(refused, StorageError::Invalid(_)), "{refused}");

@@ -72,12 +72,7 @@ impl TransferState {
     }
 
     /// The ticket that `text` is, which must be for `path`.
-    pub async fn ticket(
-        &self,
-        scope: &Scope,
-        text: &str,
-        path: &FilePath,
-    ) -> StorageResult<UploadTicket> {
+    pub async fn ticket(&self, scope: &Scope, text: &str, path: &FilePath) -> StorageResult<UploadTicket> {
         Ok(self.ticket_with_issuer(scope, text, path).await?.0)
     }
 
@@ -91,41 +86,23 @@ impl TransferState {
     ) -> StorageResult<(UploadTicket, Option<Value>)> {
         let IssuedTicket { ticket, issuer } = upload::open_ticket(self, scope, &[text]).await?;
         if ticket.path != path.as_str() {
-            return Err(StorageError::Denied(
-                "the `token` of the upload is for another path".to_owned(),
-            ));
+            return Err(StorageError::Denied("the `token` of the upload is for another path".to_owned()));
         }
         Ok((ticket, issuer))
     }
 
     /// Sends a file that the caller may read, as its headers and its query ask for.
-    pub async fn send(
-        &self,
-        scope: &Scope,
-        record: &FileRecord,
-        parts: &Parts,
-    ) -> StorageResult<Response<Body>> {
+    pub async fn send(&self, scope: &Scope, record: &FileRecord, parts: &Parts) -> StorageResult<Response<Body>> {
         download::serve_known(self, parts, &scope.request_id, record).await
     }
 
     /// Sends a file to somebody unknown, as the plain address of the file would.
-    pub async fn send_to_anyone(
-        &self,
-        scope: Scope,
-        path: &FilePath,
-        parts: &Parts,
-    ) -> StorageResult<Response<Body>> {
+    pub async fn send_to_anyone(&self, scope: Scope, path: &FilePath, parts: &Parts) -> StorageResult<Response<Body>> {
         let readings = vec![path.to_string()];
         download::serve(self, &Place { scope, readings }, parts).await
     }
 
-    async fn take<S>(
-        &self,
-        scope: &Scope,
-        issued: IssuedTicket,
-        parts: &Parts,
-        body: S,
-    ) -> StorageResult<FileRecord>
+    async fn take<S>(&self, scope: &Scope, issued: IssuedTicket, parts: &Parts, body: S) -> StorageResult<FileRecord>
     where
         S: Stream<Item = StorageResult<Bytes>> + Send + Unpin,
     {
@@ -137,10 +114,7 @@ impl TransferState {
             let said = Said {
                 content_type,
                 metadata: metadata_of(
-                    header("x-metadata")
-                        .map(from_base64)
-                        .transpose()?
-                        .as_deref(),
+                    header("x-metadata").map(from_base64).transpose()?.as_deref(),
                     header(header::CACHE_CONTROL.as_str()),
                 )?,
                 ..Said::default()
@@ -161,16 +135,11 @@ impl TransferState {
 }
 
 /// What a client says about a file: an object of texts as JSON, and how long others may keep the content.
-fn metadata_of(
-    json: Option<&str>,
-    cache_control: Option<&str>,
-) -> StorageResult<BTreeMap<String, String>> {
+fn metadata_of(json: Option<&str>, cache_control: Option<&str>) -> StorageResult<BTreeMap<String, String>> {
     let mut metadata = json.map(user_metadata).transpose()?.unwrap_or_default();
     if let Some(value) = cache_control {
         if HeaderValue::from_str(value).is_err() {
-            return Err(StorageError::Invalid(
-                "`cacheControl` must be a number of seconds".to_owned(),
-            ));
+            return Err(StorageError::Invalid("`cacheControl` must be a number of seconds".to_owned()));
         }
         metadata.insert(CACHE_CONTROL.to_owned(), value.to_owned());
     }
@@ -179,10 +148,9 @@ fn metadata_of(
 
 /// Metadata as users set it.
 pub fn user_metadata(json: &str) -> StorageResult<BTreeMap<String, String>> {
-    let needs =
-        "`metadata` must be an object with string values and keys that do not begin with `:`";
-    let metadata: BTreeMap<String, String> = serde_json::from_str(json)
-        .map_err(|error| StorageError::Invalid(format!("{needs}: {error}")))?;
+    let needs = "`metadata` must be an object with string values and keys that do not begin with `:`";
+    let metadata: BTreeMap<String, String> =
+        serde_json::from_str(json).map_err(|error| StorageError::Invalid(format!("{needs}: {error}")))?;
     if metadata.keys().any(|name| name.starts_with(':')) {
         return Err(StorageError::Invalid(needs.to_owned()));
     }
@@ -192,9 +160,7 @@ pub fn user_metadata(json: &str) -> StorageResult<BTreeMap<String, String>> {
 fn from_base64(text: &str) -> StorageResult<String> {
     let bytes = STANDARD.decode(text.trim()).ok();
     let text = bytes.and_then(|bytes| String::from_utf8(bytes).ok());
-    text.ok_or_else(|| {
-        StorageError::Invalid("`x-metadata` must be Base64-encoded UTF-8 JSON".to_owned())
-    })
+    text.ok_or_else(|| StorageError::Invalid("`x-metadata` must be Base64-encoded UTF-8 JSON".to_owned()))
 }
 
 #[cfg(test)]

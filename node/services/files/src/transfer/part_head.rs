@@ -42,8 +42,7 @@ impl PartHead {
 pub fn boundary_of(content_type: &str) -> Option<String> {
     /// Longest boundary that is looked at; the standard allows 70 characters.
     const BOUNDARY_BYTES_MAX: usize = 200;
-    boundary_of_any_length(content_type)
-        .filter(|boundary| (1..=BOUNDARY_BYTES_MAX).contains(&boundary.len()))
+    boundary_of_any_length(content_type).filter(|boundary| (1..=BOUNDARY_BYTES_MAX).contains(&boundary.len()))
 }
 
 /// Like [`boundary_of`], for a body that is searched once in memory and not as a stream.
@@ -51,8 +50,7 @@ pub fn boundary_of(content_type: &str) -> Option<String> {
 pub fn boundary_of_any_length(content_type: &str) -> Option<String> {
     const FORM: &str = "multipart/form-data";
     let (kind, rest) = content_type.trim_start().split_at_checked(FORM.len())?;
-    kind.eq_ignore_ascii_case(FORM)
-        .then(|| parameter(rest, "boundary"))?
+    kind.eq_ignore_ascii_case(FORM).then(|| parameter(rest, "boundary"))?
 }
 
 /// A parameter of a header, as in `form-data; name="a b"; filename=c`.
@@ -114,10 +112,7 @@ mod tests {
         let plain = PartHead::parse(b"Content-Disposition: form-data; name=key").unwrap();
         assert_eq!((plain.name.as_str(), plain.content_type), ("key", None));
         assert_eq!(PartHead::parse(b"").unwrap(), PartHead::default());
-        assert_eq!(
-            PartHead::parse(b"\xff: \xff\r\n").unwrap(),
-            PartHead::default()
-        );
+        assert_eq!(PartHead::parse(b"\xff: \xff\r\n").unwrap(), PartHead::default());
     }
 
     #[test]
@@ -132,11 +127,7 @@ mod tests {
             (r#"filename="b; name=a""#, ""),
         ] {
             let head = format!("Content-Disposition: form-data; {rest}");
-            assert_eq!(
-                PartHead::parse(head.as_bytes()).unwrap().name,
-                name,
-                "{rest}"
-            );
+            assert_eq!(PartHead::parse(head.as_bytes()).unwrap().name, name, "{rest}");
         }
     }
 
@@ -144,20 +135,13 @@ mod tests {
     fn boundaries_are_found() {
         for (content_type, boundary) in [
             ("multipart/form-data; boundary=abc", Some("abc")),
-            (
-                "Multipart/Form-Data; charset=utf-8; Boundary=\"a b\"",
-                Some("a b"),
-            ),
+            ("Multipart/Form-Data; charset=utf-8; Boundary=\"a b\"", Some("a b")),
             ("multipart/form-data; boundary=", None),
             ("multipart/form-data", None),
             ("multipart/mixed; boundary=abc", None),
             ("application/json", None),
         ] {
-            assert_eq!(
-                boundary_of(content_type).as_deref(),
-                boundary,
-                "{content_type}"
-            );
+            assert_eq!(boundary_of(content_type).as_deref(), boundary, "{content_type}");
         }
     }
 }

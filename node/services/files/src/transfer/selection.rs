@@ -45,23 +45,12 @@ pub(super) async fn select(
     let mut thumbnail = None;
     if verdict == Verdict::Go {
         let files = &state.door.files;
-        match Box::pin(
-            state
-                .thumbnails
-                .get(files, record, (&recipe, key), audience),
-        )
-        .await
-        {
+        match Box::pin(state.thumbnails.get(files, record, (&recipe, key), audience)).await {
             Err(StorageError::Invalid(_)) if recipe.ignores_errors() => {
                 return Ok(original(Validators::of(record)));
             }
             made => thumbnail = Some(made?),
         }
     }
-    Ok(Selected {
-        validators,
-        verdict,
-        is_original: false,
-        thumbnail,
-    })
+    Ok(Selected { validators, verdict, is_original: false, thumbnail })
 }

@@ -47,12 +47,7 @@ fn on_disk(length: u64) -> u64 {
 
 impl Folder {
     pub(super) fn new(path: PathBuf, bytes_max: u64, has_room: HasRoom) -> Arc<Self> {
-        Arc::new(Self {
-            path,
-            bytes_max,
-            has_room,
-            bytes: Mutex::new(None),
-        })
+        Arc::new(Self { path, bytes_max, has_room, bytes: Mutex::new(None) })
     }
 
     /// Sweeps now, every hour, and when the disk is below its reserve, until the folder is dropped.
@@ -213,11 +208,7 @@ mod tests {
             let folder = open(&dir);
             for number in [2 * number, 2 * number + 1] {
                 folder.write(&key(number), &thumbnail());
-                make_old(
-                    &folder,
-                    number,
-                    Duration::from_secs(1000 - u64::from(number)),
-                );
+                make_old(&folder, number, Duration::from_secs(1000 - u64::from(number)));
                 assert!(folder.read(&key(0)).is_some());
                 assert!(fs::read_dir(&folder.path).unwrap().count() <= 10);
             }

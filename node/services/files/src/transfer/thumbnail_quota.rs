@@ -45,10 +45,7 @@ impl Quota {
                 .eviction_policy(EvictionPolicy::lru())
                 .time_to_live(PERIOD)
                 .build(),
-            uses: Cache::builder()
-                .max_capacity(RECIPES_MAX)
-                .eviction_policy(EvictionPolicy::lru())
-                .build(),
+            uses: Cache::builder().max_capacity(RECIPES_MAX).eviction_policy(EvictionPolicy::lru()).build(),
         }
     }
 
@@ -63,13 +60,8 @@ impl Quota {
 
     /// Fails if the limit has been reached. Only [`Allowance::spend`] counts.
     pub(super) fn check(&self, picture: Picture, recipe: &Recipe) -> StorageResult<Allowance> {
-        let others = self.uses.get(recipe).map_or(0, |pictures| {
-            pictures
-                .lock()
-                .iter()
-                .filter(|one| **one != picture)
-                .count()
-        });
+        let others =
+            self.uses.get(recipe).map_or(0, |pictures| pictures.lock().iter().filter(|one| **one != picture).count());
         let limit = BASE_LIMIT + EXTRA_PER_PICTURE * others;
         let made = self.made.get_with(picture, Arc::default);
         if made.load(Relaxed) >= limit {

@@ -66,9 +66,7 @@ pub struct Thumbnails {
 
 /// The recipe in a query. Apps append it with `&` or with a second `?`.
 pub(super) fn recipe_of(query: &str) -> StorageResult<Option<Recipe>> {
-    let parameters = query
-        .split(['&', '?'])
-        .map(|text| percent_decode_str(text).decode_utf8_lossy());
+    let parameters = query.split(['&', '?']).map(|text| percent_decode_str(text).decode_utf8_lossy());
     Recipe::find(parameters).map_err(|error| StorageError::Invalid(error.to_string()))
 }
 
@@ -100,15 +98,9 @@ impl Thumbnails {
         let cache_mib = (budget_mib / CACHE_BUDGET_DIVISOR).min(CACHE_BYTES_MAX >> 20);
         let decoders = (budget_mib / BUDGET_MIB_PER_DECODE).clamp(1, DECODES_MAX);
         // The constant stands for the key and the cache's own memory.
-        let weight = |_: &blake3::Hash, (_, bytes): &Thumbnail| {
-            u32::try_from(bytes.len() + 256).unwrap_or(u32::MAX)
-        };
+        let weight = |_: &blake3::Hash, (_, bytes): &Thumbnail| u32::try_from(bytes.len() + 256).unwrap_or(u32::MAX);
         Self {
-            cache: Cache::builder()
-                .max_capacity(cache_mib << 20)
-                .weigher(weight)
-                .time_to_live(MEMORY_LIFE)
-                .build(),
+            cache: Cache::builder().max_capacity(cache_mib << 20).weigher(weight).time_to_live(MEMORY_LIFE).build(),
             refusals: Cache::builder()
                 .max_capacity(REFUSALS_MAX)
                 .eviction_policy(EvictionPolicy::lru())
@@ -203,11 +195,7 @@ impl Thumbnails {
     }
 
     /// The same for a picture that is not stored. The result is not cached.
-    pub async fn of_content(
-        &self,
-        content: Bytes,
-        steps: &str,
-    ) -> StorageResult<(&'static str, Bytes)> {
+    pub async fn of_content(&self, content: Bytes, steps: &str) -> StorageResult<(&'static str, Bytes)> {
         let recipe = required_recipe(steps)?;
         check_size(content.len() as u64)?;
         let decoder = self.decoder().await?;
@@ -235,9 +223,7 @@ fn check_size(size: u64) -> StorageResult<()> {
 }
 
 fn render(recipe: &Recipe, source: &[u8]) -> StorageResult<Thumbnail> {
-    let picture = recipe
-        .render(source)
-        .map_err(|error| StorageError::Invalid(error.to_string()))?;
+    let picture = recipe.render(source).map_err(|error| StorageError::Invalid(error.to_string()))?;
     Ok((picture.media_type, picture.bytes.into_boxed_slice().into()))
 }
 
@@ -253,11 +239,6 @@ async fn on_idle_thread(
         drop(decoder);
         let _ = sender.send(rendered);
     };
-    std::thread::Builder::new()
-        .name("yunbase-image".to_owned())
-        .spawn(run)
-        .map_err(|_| busy())?;
-    receiver
-        .await
-        .map_err(|_| StorageError::Invalid("cannot decode the picture".to_owned()))?
+    std::thread::Builder::new().name("yunbase-image".to_owned()).spawn(run).map_err(|_| busy())?;
+    receiver.await.map_err(|_| StorageError::Invalid("cannot decode the picture".to_owned()))?
 }

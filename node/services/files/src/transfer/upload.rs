@@ -44,11 +44,8 @@ const TICKET_NAMES: [&str; 3] = ["authorization", "signature", "x-cos-security-t
 /// Most fields in front of the file.
 const FIELDS_MAX: usize = 64;
 /// What senders say that do not know the type of what they send.
-const UNKNOWN_TYPES: [&str; 3] = [
-    "application/octet-stream",
-    "application/x-www-form-urlencoded",
-    "binary/octet-stream",
-];
+const UNKNOWN_TYPES: [&str; 3] =
+    ["application/octet-stream", "application/x-www-form-urlencoded", "binary/octet-stream"];
 
 /// Takes an upload.
 pub(super) async fn serve(
@@ -78,11 +75,7 @@ pub(super) async fn serve(
 }
 
 /// Lets a client whose upload was refused send the rest of it, so that it gets to read why.
-pub(super) fn turn_away(
-    mut arrival: Arrival<BodyDataStream>,
-    permit: OwnedSemaphorePermit,
-    headers: &HeaderMap,
-) {
+pub(super) fn turn_away(mut arrival: Arrival<BodyDataStream>, permit: OwnedSemaphorePermit, headers: &HeaderMap) {
     // A client that waits for permission to send has sent nothing, and now it need not.
     if headers.contains_key(header::EXPECT) {
         return;
@@ -127,8 +120,7 @@ impl UploadRequest<'_> {
         let said = text(self.headers, header::CONTENT_TYPE.as_str()).unwrap_or_default();
         let boundary = boundary_of(said).ok_or_else(|| {
             StorageError::Invalid(
-                "a file POST requires a form (`multipart/form-data`); use PUT to send raw content"
-                    .to_owned(),
+                "a file POST requires a form (`multipart/form-data`); use PUT to send raw content".to_owned(),
             )
         })?;
         let mut form = Form::new(body, &boundary);
@@ -148,13 +140,8 @@ impl UploadRequest<'_> {
     /// The ticket that comes with the upload, which must still be good.
     async fn ticket(&self, fields: &Fields) -> StorageResult<IssuedTicket> {
         let among_fields = TICKET_NAMES.iter().filter_map(|name| fields.get(name));
-        let among_headers = TICKET_NAMES
-            .iter()
-            .filter_map(|name| text(self.headers, name));
-        let offered: Vec<&str> = among_fields
-            .chain(among_headers)
-            .chain(self.in_query)
-            .collect();
+        let among_headers = TICKET_NAMES.iter().filter_map(|name| text(self.headers, name));
+        let offered: Vec<&str> = among_fields.chain(among_headers).chain(self.in_query).collect();
         if offered.is_empty() {
             return Err(StorageError::Denied(
                 "the upload has no `authorization`; call uploadFile to get one".to_owned(),
@@ -170,32 +157,21 @@ impl UploadRequest<'_> {
             None => self.place.readings.contains(&ticket.path),
         };
         if !names_it {
-            return Err(StorageError::Denied(
-                "the `authorization` of the upload is for another path".to_owned(),
-            ));
+            return Err(StorageError::Denied("the `authorization` of the upload is for another path".to_owned()));
         }
         FilePath::parse(&ticket.path)
     }
 }
 
 /// The first of the texts that is a ticket of this cluster, which must still be good.
-pub(super) async fn open_ticket(
-    state: &TransferState,
-    scope: &Scope,
-    offered: &[&str],
-) -> StorageResult<IssuedTicket> {
-    let IssuedTicket { ticket, issuer } = offered
-        .iter()
-        .find_map(|text| state.door.links.open_issued(&scope.env, text))
-        .ok_or_else(|| {
-            StorageError::Denied(
-                "the `authorization` of the upload was not issued by this cluster".to_owned(),
-            )
+pub(super) async fn open_ticket(state: &TransferState, scope: &Scope, offered: &[&str]) -> StorageResult<IssuedTicket> {
+    let IssuedTicket { ticket, issuer } =
+        offered.iter().find_map(|text| state.door.links.open_issued(&scope.env, text)).ok_or_else(|| {
+            StorageError::Denied("the `authorization` of the upload was not issued by this cluster".to_owned())
         })?;
     if ticket.until_s < state.now_s() {
         return Err(StorageError::Denied(
-            "the `authorization` of the upload has expired; call uploadFile to get a new one"
-                .to_owned(),
+            "the `authorization` of the upload has expired; call uploadFile to get a new one".to_owned(),
         ));
     }
     state.check_env(scope, true).await?;
@@ -204,11 +180,7 @@ pub(super) async fn open_ticket(
 }
 
 /// Refuses an upload whose credential has ended.
-async fn check_issuer(
-    state: &TransferState,
-    scope: &Scope,
-    issuer: Option<&Value>,
-) -> StorageResult<()> {
+async fn check_issuer(state: &TransferState, scope: &Scope, issuer: Option<&Value>) -> StorageResult<()> {
     let Some(issuer) = issuer else {
         return Ok(());
     };
@@ -232,7 +204,7 @@ async fn check_rules(
         },
     };
     let rules = service.access.rules(scope).await?;
-    let judged = (service.access).judge(scope, &rules, user, action, path, record.as_ref());
+    let judged = service.access.judge(scope, &rules, user, action, path, record.as_ref());
     judged.await
 }
 
@@ -286,9 +258,7 @@ where
             None => Ok(()),
         }
     });
-    files
-        .put_confirmed(scope, new, PieceReader::new(content), |_, _| {}, confirm)
-        .await
+    files.put_confirmed(scope, new, PieceReader::new(content), |_, _| {}, confirm).await
 }
 
 /// The fields of a form, their names in lower case.
@@ -297,19 +267,14 @@ pub(super) struct Fields(Vec<(String, String)>);
 
 impl Fields {
     /// Those in front of the part named `file`, and the media type that this part says it has.
-    pub(super) async fn before<S>(
-        form: &mut Form<S>,
-        file: &str,
-    ) -> StorageResult<(Self, Option<String>)>
+    pub(super) async fn before<S>(form: &mut Form<S>, file: &str) -> StorageResult<(Self, Option<String>)>
     where
         S: Stream<Item = StorageResult<Bytes>> + Unpin,
     {
         let mut fields = Self::default();
         loop {
             let Some(part) = form.next_part().await? else {
-                return Err(StorageError::Invalid(format!(
-                    "the form has no part named `{file}`"
-                )));
+                return Err(StorageError::Invalid(format!("the form has no part named `{file}`")));
             };
             if part.name == file {
                 return Ok((fields, part.content_type));
@@ -325,10 +290,7 @@ impl Fields {
     }
 
     pub(super) fn get(&self, name: &str) -> Option<&str> {
-        self.0
-            .iter()
-            .find(|(own, _)| own == name)
-            .map(|(_, value)| value.as_str())
+        self.0.iter().find(|(own, _)| own == name).map(|(_, value)| value.as_str())
     }
 }
 
@@ -336,10 +298,7 @@ impl Fields {
 fn known_type(content_type: Option<&str>) -> Option<String> {
     let content_type = content_type?.trim();
     let kind = content_type.split(';').next().unwrap_or_default().trim();
-    let unknown = kind.is_empty()
-        || UNKNOWN_TYPES
-            .iter()
-            .any(|unknown| kind.eq_ignore_ascii_case(unknown));
+    let unknown = kind.is_empty() || UNKNOWN_TYPES.iter().any(|unknown| kind.eq_ignore_ascii_case(unknown));
     let sendable = HeaderValue::from_str(content_type).is_ok();
     (sendable && !unknown).then(|| content_type.to_owned())
 }
@@ -352,9 +311,7 @@ fn digest(base64: Option<&str>) -> StorageResult<Option<[u8; 16]>> {
     let digest = STANDARD.decode(base64.trim()).ok();
     match digest.and_then(|digest| <[u8; 16]>::try_from(digest).ok()) {
         Some(digest) => Ok(Some(digest)),
-        None => Err(StorageError::Invalid(
-            "`Content-MD5` must be 16 bytes, Base64-encoded".to_owned(),
-        )),
+        None => Err(StorageError::Invalid("`Content-MD5` must be 16 bytes, Base64-encoded".to_owned())),
     }
 }
 

@@ -23,10 +23,7 @@ pub struct ExternalAccount {
 impl ExternalAccount {
     /// `None` unless `hmac_key` is in base64url or base64.
     pub fn new(key_id: String, hmac_key: &str) -> Option<Self> {
-        let text = hmac_key
-            .trim_end_matches('=')
-            .replace('+', "-")
-            .replace('/', "_");
+        let text = hmac_key.trim_end_matches('=').replace('+', "-").replace('/', "_");
         let hmac_key = URL_SAFE_NO_PAD.decode(text).ok()?;
         (!hmac_key.is_empty()).then_some(Self { key_id, hmac_key })
     }
@@ -59,35 +56,26 @@ impl Acme {
             && (external.is_none() || stored.external_key_id == external_key_id)
         {
             let encrypted = &stored.encrypted_credentials;
-            let credentials = self
-                .secrets
-                .decrypt(CLUSTER_ENV, ACCOUNT_PLACE, encrypted)?;
+            let credentials = self.secrets.decrypt(CLUSTER_ENV, ACCOUNT_PLACE, encrypted)?;
             let credentials = serde_json::from_str(&credentials)?;
             return Ok(builder.from_credentials(credentials).await?);
         }
         let contact = self.options.email.as_ref();
         let contact = contact.map(|email| format!("mailto:{email}"));
         let contact = contact.as_deref();
-        let new = NewAccount {
-            contact: contact.as_slice(),
-            terms_of_service_agreed: true,
-            only_return_existing: false,
-        };
+        let new =
+            NewAccount { contact: contact.as_slice(), terms_of_service_agreed: true, only_return_existing: false };
         let key = external.map(|one| ExternalAccountKey::new(one.key_id.clone(), &one.hmac_key));
         let created = builder.create(&new, self.options.directory.clone(), key.as_ref());
         let (account, credentials) = match created.await.map_err(anyhow::Error::new) {
-            Err(error) if is_problem(&error, "externalAccountRequired") => anyhow::bail!(
-                "{error}; set acme_eab_key_id and acme_eab_hmac_key to the values from the authority"
-            ),
+            Err(error) if is_problem(&error, "externalAccountRequired") => {
+                anyhow::bail!("{error}; set acme_eab_key_id and acme_eab_hmac_key to the values from the authority")
+            }
             created => created?,
         };
         let credentials = serde_json::to_string(&credentials)?;
         let stored = StoredAccount {
-            encrypted_credentials: self.secrets.encrypt(
-                CLUSTER_ENV,
-                ACCOUNT_PLACE,
-                &credentials,
-            )?,
+            encrypted_credentials: self.secrets.encrypt(CLUSTER_ENV, ACCOUNT_PLACE, &credentials)?,
             external_key_id,
         };
         self.records.put(&id, &stored).await?;

@@ -33,8 +33,7 @@ impl Client {
         let config = match ca_file {
             None => public_client_config()?,
             Some(path) => client_config(
-                roots_in(path)
-                    .with_context(|| format!("failed to load acme_ca_file {}", path.display()))?,
+                roots_in(path).with_context(|| format!("failed to load acme_ca_file {}", path.display()))?,
             )?,
         };
         let mut client = ClientBuilder::new(config);
@@ -46,9 +45,7 @@ impl Client {
 
     /// Fetches a resource that needs no account. Also returns the time in its `Retry-After` header.
     pub(super) async fn get_json(&self, url: &str) -> anyhow::Result<(Value, Option<i64>)> {
-        let response = self
-            .send(Request::get(url).body(BodyWrapper::default())?)
-            .await?;
+        let response = self.send(Request::get(url).body(BodyWrapper::default())?).await?;
         let status = response.status();
         anyhow::ensure!(status.is_success(), "{url} answered {status}");
         let retry_after_ms = parse_retry_after(response.headers(), now_ms());
@@ -56,10 +53,7 @@ impl Client {
     }
 
     /// Returns a response only if it is a success or the authority's refusal of this request.
-    async fn send(
-        &self,
-        mut request: Request<BodyWrapper<Bytes>>,
-    ) -> Result<Response<Bytes>, Error> {
+    async fn send(&self, mut request: Request<BodyWrapper<Bytes>>) -> Result<Response<Bytes>, Error> {
         let agent = HeaderValue::from_static(USER_AGENT);
         request.headers_mut().insert(header::USER_AGENT, agent);
         let exchange = tokio::time::timeout(REQUEST_TIMEOUT, async {
@@ -78,23 +72,15 @@ impl Client {
         let problem = serde_json::from_slice::<Problem>(&body).ok();
         let is_refusal = status.is_client_error()
             && status != StatusCode::TOO_MANY_REQUESTS
-            && problem
-                .as_ref()
-                .is_some_and(|one| !has_type(one, "rateLimited"));
+            && problem.as_ref().is_some_and(|one| !has_type(one, "rateLimited"));
         if !status.is_success() && !is_refusal {
             let detail = problem.map_or_else(String::new, |problem| format!(": {problem}"));
             let message = format!("the authority answered {status}{detail}");
-            return Err(Unavailable {
-                message,
-                status: Some(status),
-                retry_after_ms,
-            }
-            .into());
+            return Err(Unavailable { message, status: Some(status), retry_after_ms }.into());
         }
         if let Some(time) = retry_after_ms {
             // The library panics on a delay that overflows its clock.
-            head.headers
-                .insert(header::RETRY_AFTER, ((time - now_ms) / 1000).into());
+            head.headers.insert(header::RETRY_AFTER, ((time - now_ms) / 1000).into());
         }
         Ok(Response::from_parts(head, body))
     }
@@ -110,10 +96,7 @@ fn roots_in(path: &Path) -> anyhow::Result<RootCertStore> {
 }
 
 impl HttpClient for Client {
-    fn request(
-        &self,
-        request: Request<BodyWrapper<Bytes>>,
-    ) -> BoxFuture<'static, Result<BytesResponse, Error>> {
+    fn request(&self, request: Request<BodyWrapper<Bytes>>) -> BoxFuture<'static, Result<BytesResponse, Error>> {
         let client = self.clone();
         Box::pin(async move { Ok(client.send(request).await?.map(Full::new).into()) })
     }
@@ -165,9 +148,8 @@ pub(super) fn retry_after_of(error: &anyhow::Error) -> Option<i64> {
 
 /// Whether a different request would fail as well. Status 500 can be the result of what was sent.
 pub(super) fn is_busy(error: &anyhow::Error) -> bool {
-    unavailable(error).is_some_and(|error| {
-        error.retry_after_ms.is_some() || error.status != Some(StatusCode::INTERNAL_SERVER_ERROR)
-    })
+    unavailable(error)
+        .is_some_and(|error| error.retry_after_ms.is_some() || error.status != Some(StatusCode::INTERNAL_SERVER_ERROR))
 }
 
 /// The authority's reason, if it has refused the request.
@@ -202,8 +184,7 @@ mod tests {
             ("-1", None),
             ("", None),
         ] {
-            let headers =
-                HeaderMap::from_iter([(header::RETRY_AFTER, HeaderValue::from_static(text))]);
+            let headers = HeaderMap::from_iter([(header::RETRY_AFTER, HeaderValue::from_static(text))]);
             assert_eq!(parse_retry_after(&headers, 5000), expected, "{text}");
         }
     }

@@ -61,9 +61,7 @@ impl Acme {
         let mut order = match create(account, state, names).await {
             Err(error) if is_problem(&error, "accountDoesNotExist") => {
                 self.records.remove(&self.account_id()).await?;
-                anyhow::bail!(
-                    "the authority does not know the account; the next attempt creates one"
-                )
+                anyhow::bail!("the authority does not know the account; the next attempt creates one")
             }
             order => order.context("failed to create the order")?,
         };
@@ -113,11 +111,7 @@ impl Acme {
         }
     }
 
-    async fn complete(
-        &self,
-        account: &Account,
-        stored: &StoredOrder,
-    ) -> anyhow::Result<StoredCertificate> {
+    async fn complete(&self, account: &Account, stored: &StoredOrder) -> anyhow::Result<StoredCertificate> {
         let mut waits = 0;
         loop {
             let error = match self.finalize_and_download(account, stored).await {
@@ -142,19 +136,13 @@ impl Acme {
         account: &Account,
         stored: &StoredOrder,
     ) -> anyhow::Result<StoredCertificate> {
-        let key = (self.secrets).decrypt(CLUSTER_ENV, ORDER_PLACE, &stored.encrypted_key)?;
-        let mut order = account
-            .order(stored.url.clone())
-            .await
-            .map_err(unusable_if_refused)?;
+        let key = self.secrets.decrypt(CLUSTER_ENV, ORDER_PLACE, &stored.encrypted_key)?;
+        let mut order = account.order(stored.url.clone()).await.map_err(unusable_if_refused)?;
         if order.state().status == OrderStatus::Ready {
             let mut params = CertificateParams::new(stored.names.clone())?;
             params.distinguished_name = DistinguishedName::new();
             let request = params.serialize_request(&KeyPair::from_pem(&key)?)?;
-            order
-                .finalize_csr(request.der())
-                .await
-                .map_err(unusable_if_refused)?;
+            order.finalize_csr(request.der()).await.map_err(unusable_if_refused)?;
         }
         let chain = order.poll_certificate(&POLLING).await;
         let chain = match order.state().status {
@@ -186,9 +174,7 @@ impl Acme {
 /// Creates an order that names the certificate which it replaces, since that can exempt it from rate limits.
 async fn create(account: &Account, state: &State, names: &[String]) -> anyhow::Result<Order> {
     let identifiers: Vec<Identifier> = names.iter().cloned().map(Identifier::Dns).collect();
-    let replaced = state
-        .renewable()
-        .filter(|one| one.names.iter().any(|name| names.contains(name)));
+    let replaced = state.renewable().filter(|one| one.names.iter().any(|name| names.contains(name)));
     if let Some(id) = replaced.and_then(|one| one.renewal_id.clone()) {
         let order = NewOrder::new(&identifiers).replaces(id);
         match account.new_order(&order).await.map_err(anyhow::Error::new) {

@@ -109,19 +109,15 @@ impl Records {
         stored: Option<StoredCertificate>,
         schedule: Option<Schedule>,
     ) -> State {
-        let certificate =
-            (stored.as_ref()).and_then(|one| Details::of_chain(one.chain.as_bytes()).ok());
-        let serial = (certificate.as_ref()).map_or_else(String::new, |one| one.serial.clone());
+        let certificate = stored.as_ref().and_then(|one| Details::of_chain(one.chain.as_bytes()).ok());
+        let serial = certificate.as_ref().map_or_else(String::new, |one| one.serial.clone());
         let schedule = schedule.filter(|schedule| schedule.serial == serial);
         State {
             domains: self.options.domains.clone(),
             certificate,
             is_requested: request.is_some_and(|request| request.serial == serial),
             is_same_authority: stored.is_some_and(|one| one.directory == self.options.directory),
-            schedule: schedule.unwrap_or_else(|| Schedule {
-                serial,
-                ..Schedule::default()
-            }),
+            schedule: schedule.unwrap_or_else(|| Schedule { serial, ..Schedule::default() }),
         }
     }
 
@@ -130,11 +126,7 @@ impl Records {
         Ok(kept.map(|kept| kept.record))
     }
 
-    pub(super) async fn put(
-        &self,
-        id: &str,
-        record: &(impl Serialize + Sync),
-    ) -> anyhow::Result<()> {
+    pub(super) async fn put(&self, id: &str, record: &(impl Serialize + Sync)) -> anyhow::Result<()> {
         let mut changes = Changes::default();
         put_in(&mut changes, id, record)?;
         self.commit(changes).await
@@ -152,11 +144,7 @@ impl Records {
 }
 
 /// Adds a write of `record` with the `_id` `id` to `changes`.
-pub(super) fn put_in(
-    changes: &mut Changes,
-    id: &str,
-    record: &impl Serialize,
-) -> Result<(), Failure> {
+pub(super) fn put_in(changes: &mut Changes, id: &str, record: &impl Serialize) -> Result<(), Failure> {
     #[derive(Serialize)]
     struct Document<'a, T> {
         #[serde(rename = "_id")]

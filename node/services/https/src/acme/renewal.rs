@@ -11,9 +11,7 @@ use yunbase_base::system_store::Changes;
 use yunbase_consensus_types::GroupId;
 
 use super::client::retry_after_of;
-use super::records::{
-    CERTIFICATE_ID, COLLECTION, ORDER_ID, REQUEST_ID, SCHEDULE_ID, StoredCertificate, put_in,
-};
+use super::records::{CERTIFICATE_ID, COLLECTION, ORDER_ID, REQUEST_ID, SCHEDULE_ID, StoredCertificate, put_in};
 use super::schedule::{PAUSE_MS_MIN, Schedule};
 use super::validation::FailedNames;
 use super::{Acme, AcmeOptions, KEY_PLACE, POLL_INTERVAL, State};
@@ -29,9 +27,7 @@ impl Acme {
         let settings = self.settings_hash();
         let has_work = |state: State| {
             let now_ms = now_ms();
-            state.schedule.is_void(&settings, now_ms)
-                || state.is_check_due(now_ms)
-                || state.next_attempt_ms() <= now_ms
+            state.schedule.is_void(&settings, now_ms) || state.is_check_due(now_ms) || state.next_attempt_ms() <= now_ms
         };
         loop {
             tokio::time::sleep(POLL_INTERVAL).await;
@@ -55,26 +51,18 @@ impl Acme {
 
     /// Changes with each setting whose correction may let a failed order succeed.
     fn settings_hash(&self) -> String {
-        let AcmeOptions {
-            domains,
-            directory,
-            email,
-            ca_file,
-        } = &self.options;
+        let AcmeOptions { domains, directory, email, ca_file } = &self.options;
         let mut domains = domains.clone();
         domains.sort();
-        let external = (self.external_account.as_ref()).map(|one| (&one.key_id, &one.hmac_key));
+        let external = self.external_account.as_ref().map(|one| (&one.key_id, &one.hmac_key));
         let settings = serde_json::json!([domains, directory, email, ca_file.is_some(), external]);
         blake3::hash(settings.to_string().as_bytes()).to_string()
     }
 
     async fn step(&self, mut state: State, settings: &str) -> anyhow::Result<()> {
         if state.schedule.is_void(settings, now_ms()) {
-            state.schedule = Schedule {
-                serial: state.schedule.serial,
-                settings: settings.to_owned(),
-                ..Schedule::default()
-            };
+            state.schedule =
+                Schedule { serial: state.schedule.serial, settings: settings.to_owned(), ..Schedule::default() };
         }
         if state.next_attempt_ms() <= now_ms() {
             return self.attempt(state).await;
@@ -100,8 +88,7 @@ impl Acme {
     async fn attempt(&self, mut state: State) -> anyhow::Result<()> {
         state.schedule.begin_attempt(now_ms());
         self.records.put(SCHEDULE_ID, &state.schedule).await?;
-        let outcome =
-            tokio::time::timeout(ATTEMPT_TIMEOUT, Box::pin(self.obtain(&mut state))).await;
+        let outcome = tokio::time::timeout(ATTEMPT_TIMEOUT, Box::pin(self.obtain(&mut state))).await;
         let late = || format!("the order took more than {} s", ATTEMPT_TIMEOUT.as_secs());
         let mut changes = Changes::default();
         match outcome.with_context(late).flatten() {
@@ -148,8 +135,7 @@ impl Acme {
                 error = failed.clone().into();
             }
             state.schedule.error = describe(&error);
-            let must_wait =
-                retry_after_of(&error).is_some() || self.stored_order(state).await?.is_some();
+            let must_wait = retry_after_of(&error).is_some() || self.stored_order(state).await?.is_some();
             // The failed names of an earlier attempt count too: an authority may refuse every order that has one.
             match state.fallback_names(now_ms()) {
                 Some(fewer) if fewer.len() < names.len() && !must_wait => names = fewer,

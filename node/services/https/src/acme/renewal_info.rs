@@ -8,10 +8,7 @@ use super::{Acme, State};
 
 impl Acme {
     /// The window for the certificate if the authority offers one, and when it wants to be asked again.
-    pub(super) async fn renewal_info(
-        &self,
-        state: &State,
-    ) -> anyhow::Result<(Option<Window>, Option<i64>)> {
+    pub(super) async fn renewal_info(&self, state: &State) -> anyhow::Result<(Option<Window>, Option<i64>)> {
         let (directory, _) = self.client.get_json(&self.options.directory).await?;
         let id = state.renewable().and_then(|one| one.renewal_id.as_ref());
         let Some((base, id)) = directory["renewalInfo"].as_str().zip(id) else {
@@ -49,13 +46,9 @@ mod tests {
     #[test]
     fn a_window_must_end_after_its_start() {
         let start = "1970-01-01T00:00:01Z";
-        let until =
-            |end: &str| window_of(&json!({ "suggestedWindow": { "start": start, "end": end } }));
+        let until = |end: &str| window_of(&json!({ "suggestedWindow": { "start": start, "end": end } }));
         let window = until("1970-01-01T08:00:02.500000001+08:00").unwrap();
         assert_eq!((window.start_ms, window.end_ms), (1000, 2500));
-        assert_eq!(
-            [until(start), until("soon"), window_of(&json!([]))],
-            [None; 3]
-        );
+        assert_eq!([until(start), until("soon"), window_of(&json!([]))], [None; 3]);
     }
 }

@@ -95,9 +95,7 @@ impl Schedule {
         now_ms: i64,
     ) {
         if window != self.window {
-            let choose = |Window { start_ms, end_ms }| {
-                start_ms + ((end_ms - start_ms) as f64 * random) as i64
-            };
+            let choose = |Window { start_ms, end_ms }| start_ms + ((end_ms - start_ms) as f64 * random) as i64;
             (self.window, self.suggested_at_ms) = (window, window.map(choose));
         }
         let wanted_ms = retry_after_ms.unwrap_or(i64::MAX);
@@ -158,18 +156,13 @@ impl State {
     /// Starts the schedule of a new certificate. The pause keeps growing while it lacks a name that has failed.
     pub(super) fn record_certificate(&mut self, certificate: Details, now_ms: i64) {
         let previous = std::mem::take(&mut self.schedule);
-        let is_early =
-            !self.is_requested && now_ms - previous.obtained_at_ms < 2 * self.pause_ms_max();
+        let is_early = !self.is_requested && now_ms - previous.obtained_at_ms < 2 * self.pause_ms_max();
         self.schedule = Schedule {
             serial: certificate.serial.clone(),
             settings: previous.settings,
             obtained_at_ms: now_ms,
             attempted_at_ms: now_ms,
-            early_renewals: if is_early {
-                previous.early_renewals.saturating_add(1)
-            } else {
-                0
-            },
+            early_renewals: if is_early { previous.early_renewals.saturating_add(1) } else { 0 },
             failed_names: certificate.missing(&previous.failed_names),
             ..Schedule::default()
         };
@@ -198,24 +191,19 @@ impl State {
         };
         match self.schedule.window {
             // An early window announces a revocation.
-            Some(window) if window.end_ms < validity.time_with_left_ms(RENEWAL_DIVISOR) => {
-                window.end_ms
-            }
+            Some(window) if window.end_ms < validity.time_with_left_ms(RENEWAL_DIVISOR) => window.end_ms,
             _ => validity.time_with_left_ms(DEADLINE_DIVISOR),
         }
     }
 
     fn pause_ms(&self, attempts: u32) -> i64 {
         let grown = |steps| PAUSE_MS_MIN.saturating_mul(4_i64.saturating_pow(steps));
-        attempts
-            .checked_sub(1)
-            .map_or(0, grown)
-            .min(self.pause_ms_max())
+        attempts.checked_sub(1).map_or(0, grown).min(self.pause_ms_max())
     }
 
     fn pause_ms_max(&self) -> i64 {
-        self.certificate.as_ref().map_or(PAUSE_MS_MAX, |one| {
-            (one.validity.lifetime_ms() / PAUSE_DIVISOR).clamp(PAUSE_MS_MIN, PAUSE_MS_MAX)
-        })
+        self.certificate
+            .as_ref()
+            .map_or(PAUSE_MS_MAX, |one| (one.validity.lifetime_ms() / PAUSE_DIVISOR).clamp(PAUSE_MS_MIN, PAUSE_MS_MAX))
     }
 }

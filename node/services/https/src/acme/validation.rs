@@ -4,9 +4,7 @@ use std::collections::BTreeMap;
 use std::fmt;
 
 use anyhow::Context as _;
-use instant_acme::{
-    AuthorizationStatus, ChallengeStatus, ChallengeType, Error, Identifier, Order, OrderStatus,
-};
+use instant_acme::{AuthorizationStatus, ChallengeStatus, ChallengeType, Error, Identifier, Order, OrderStatus};
 
 use super::client::{is_problem, problem_of};
 use super::order::POLLING;
@@ -26,16 +24,10 @@ impl FailedNames {
         let is_refusal = is_problem(error, "rejectedIdentifier") || is_problem(error, "caa");
         let refused = names.iter().filter_map(|name| {
             let identifier = Some(Identifier::Dns(name.clone()));
-            let reason = match problem
-                .subproblems
-                .iter()
-                .find(|one| one.identifier == identifier)
-            {
+            let reason = match problem.subproblems.iter().find(|one| one.identifier == identifier) {
                 Some(subproblem) => subproblem.to_string(),
                 // A single refused name appears only in the text.
-                None => {
-                    (problem.detail.clone()).filter(|text| is_refusal && mentions(text, name))?
-                }
+                None => problem.detail.clone().filter(|text| is_refusal && mentions(text, name))?,
             };
             Some((name.clone(), format!("was refused: {reason}")))
         });
@@ -49,10 +41,7 @@ fn mentions(text: &str, name: &str) -> bool {
 
 impl fmt::Display for FailedNames {
     fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let reasons = self
-            .0
-            .iter()
-            .map(|(name, reason)| format!("{name} {reason}"));
+        let reasons = self.0.iter().map(|(name, reason)| format!("{name} {reason}"));
         formatter.write_str(&reasons.collect::<Vec<_>>().join("; "))
     }
 }
@@ -66,8 +55,7 @@ impl Acme {
             self.answer_challenges(order).await?;
             anyhow::Ok(order.poll_ready(&POLLING).await?)
         };
-        let is_timeout =
-            |error: &anyhow::Error| matches!(error.downcast_ref(), Some(Error::Timeout(None)));
+        let is_timeout = |error: &anyhow::Error| matches!(error.downcast_ref(), Some(Error::Timeout(None)));
         let error = match validation.await {
             Ok(OrderStatus::Ready) => return Ok(()),
             Ok(_) => anyhow::anyhow!("the authority declared the order invalid"),
@@ -75,11 +63,7 @@ impl Acme {
             Err(error) => return Err(error),
         };
         let failed = failed_names(order, is_timeout(&error)).await?;
-        Err(if failed.0.is_empty() {
-            error
-        } else {
-            failed.into()
-        })
+        Err(if failed.0.is_empty() { error } else { failed.into() })
     }
 
     async fn answer_challenges(&self, order: &mut Order) -> anyhow::Result<()> {
@@ -142,10 +126,7 @@ mod tests {
             failed.map(|failed| failed.0.into_keys().collect::<Vec<_>>())
         };
         let text = r#"Cannot issue for "www.a.test": forbidden"#;
-        assert_eq!(
-            failed("rejectedIdentifier", text, json!([])).unwrap(),
-            ["www.a.test"]
-        );
+        assert_eq!(failed("rejectedIdentifier", text, json!([])).unwrap(), ["www.a.test"]);
         assert_eq!(failed("malformed", text, json!([])), None);
         let subproblems = json!([{ "identifier": { "type": "dns", "value": "a.test" } }]);
         assert_eq!(failed("compound", "", subproblems).unwrap(), ["a.test"]);

@@ -42,7 +42,7 @@ impl Inputs {
         };
         let mut affected = Vec::new();
         if change.kind.is_of_collection() {
-            let new_name = (change.after.as_ref()).and_then(|after| after.get_str("to").ok());
+            let new_name = change.after.as_ref().and_then(|after| after.get_str("to").ok());
             for name in new_name.into_iter().chain([change.collection.as_str()]) {
                 affected.extend(collections.remove(name).unwrap_or_default().into_values());
             }

@@ -44,21 +44,11 @@ struct Cache {
 
 impl Review {
     pub(crate) fn new(source: Arc<dyn ChangeSource>, limits: Arc<Limits>, now_ms: i64) -> Self {
-        Self {
-            source,
-            limits,
-            now_ms,
-            deadline: OnceLock::new(),
-            cache: Mutex::default(),
-        }
+        Self { source, limits, now_ms, deadline: OnceLock::new(), cache: Mutex::default() }
     }
 
     /// Decides again about the watch of `query`.
-    pub(super) fn renew(
-        &self,
-        decision: &Decision,
-        query: &WatchQuery,
-    ) -> Result<Decision, Failure> {
+    pub(super) fn renew(&self, decision: &Decision, query: &WatchQuery) -> Result<Decision, Failure> {
         self.deadline()?;
         let documents = Environment(self, query);
         let renewed = decision.renew(self.now_ms, &documents).now_or_never();
@@ -72,31 +62,15 @@ impl Review {
         Ok(documents)
     }
 
-    fn document(
-        &self,
-        watched: &WatchQuery,
-        collection: &str,
-        id: &Bson,
-    ) -> Result<Option<RawDocumentBuf>, Failure> {
+    fn document(&self, watched: &WatchQuery, collection: &str, id: &Bson) -> Result<Option<RawDocumentBuf>, Failure> {
         let filter = RawDocumentBuf::try_from(&doc! { "_id": id }).map_err(malformed)?;
-        let key = (
-            watched.env.clone(),
-            collection.to_owned(),
-            filter.as_bytes().to_vec(),
-        );
+        let key = (watched.env.clone(), collection.to_owned(), filter.as_bytes().to_vec());
         let mut cache = self.cache.lock();
         if let Some(document) = cache.documents.get(&key) {
             return Ok(document.clone());
         }
-        let query = WatchQuery {
-            collection: collection.to_owned(),
-            ..watched.clone()
-        };
-        let find = FindOp {
-            filter,
-            limit: Some(1),
-            ..FindOp::default()
-        };
+        let query = WatchQuery { collection: collection.to_owned(), ..watched.clone() };
+        let find = FindOp { filter, limit: Some(1), ..FindOp::default() };
         let document = match self.find(&query, find) {
             Err(failure) if failure.code == ErrorCode::DatabaseCollectionNotExist => None,
             found => found?.pop(),

@@ -49,11 +49,7 @@ impl Shop {
         let mut follower = Follower::new(bed.clone(), Arc::default());
         follower.clock = || NOW_MS.get();
         let outbox = Outbox::new(Arc::default(), Arc::default(), Arc::default());
-        Self {
-            bed,
-            follower,
-            outbox,
-        }
+        Self { bed, follower, outbox }
     }
 
     /// Admits Ann and reads her first result, as the hub does.
@@ -89,10 +85,7 @@ impl Shop {
         subscriber.permit = (!decision.is_constant()).then(|| Permit::new(decision, expiry_ms));
         let compiled = Arc::new(Compiled::new(query).unwrap());
         let evaluation = Evaluation::new(compiled, began, documents, &limits).unwrap();
-        Join {
-            evaluation,
-            subscriber,
-        }
+        Join { evaluation, subscriber }
     }
 
     fn watch(&mut self, rule: &str, filter: &Document) {
@@ -100,8 +93,7 @@ impl Shop {
     }
 
     fn set(&self, collection: &str, fields: &Document) {
-        self.bed
-            .run(update_all(collection, doc! {}, doc! { "$set": fields }));
+        self.bed.run(update_all(collection, doc! {}, doc! { "$set": fields }));
     }
 
     /// Follows the log at `now_ms`, and summarizes what the client gets.
@@ -135,10 +127,7 @@ fn a_dismissed_clerk_gets_no_later_order() {
     let collection = "staff".into();
     for (rule, dismissal) in [
         (IS_ACTIVE, remove("staff", doc! {}, true)),
-        (
-            IS_ACTIVE,
-            update_all("staff", doc! {}, doc! { "$set": { "active": false } }),
-        ),
+        (IS_ACTIVE, update_all("staff", doc! {}, doc! { "$set": { "active": false } })),
         (IS_ACTIVE, Op::DropCollection { collection }),
         (IS_ACTIVE, rename("staff", "former")),
         (is_not_banned, rename("staff", "banned")),
@@ -162,11 +151,7 @@ fn a_dismissed_clerk_gets_no_later_order() {
 
 #[test]
 fn a_watch_ends_at_the_time_that_its_rule_names() {
-    for rule in [
-        "get(`database.staff.${auth.openid}`).until > now",
-        "now <= 199",
-        "!(now > 199.5)",
-    ] {
+    for rule in ["get(`database.staff.${auth.openid}`).until > now", "now <= 199", "!(now > 199.5)"] {
         for has_order in [false, true] {
             let mut shop = Shop::new();
             shop.watch(rule, &doc! {});
@@ -199,8 +184,7 @@ fn a_watch_resumes_only_when_one_of_its_documents_has_expired() {
     for filter in [doc! { "_id": 1 }, doc! { "valid.until": { "$gt": 5 } }] {
         for is_changed in [false, true] {
             let mut shop = Shop::new();
-            shop.bed
-                .insert(&[doc! { "_id": 1, "valid": { "until": 50 } }]);
+            shop.bed.insert(&[doc! { "_id": 1, "valid": { "until": 50 } }]);
             shop.watch("doc.valid.until > now && now != 30", &filter);
             shop.set("c", &doc! { "valid.until": 80 });
             assert_eq!(shop.sent_at(40), "update");
@@ -217,10 +201,7 @@ fn a_watch_resumes_only_when_one_of_its_documents_has_expired() {
 fn the_removal_of_a_document_that_names_an_input_is_delivered() {
     let mut shop = Shop::new();
     shop.bed.insert(&[doc! { "_id": 1, "clerk": "ann" }]);
-    shop.watch(
-        "get(`database.staff.${doc.clerk}`).until > now",
-        &doc! { "_id": 1 },
-    );
+    shop.watch("get(`database.staff.${doc.clerk}`).until > now", &doc! { "_id": 1 });
     shop.bed.remove(&doc! {});
     shop.set("staff", &doc! { "until": 200 });
     assert_eq!(shop.sent_at(150), "remove");
@@ -230,12 +211,8 @@ fn the_removal_of_a_document_that_names_an_input_is_delivered() {
 #[test]
 fn a_document_that_becomes_unreadable_leaves_without_its_new_content() {
     let mut shop = Shop::new();
-    shop.bed
-        .insert(&[doc! { "_id": 1, "clerk": "ann", "open": true }]);
-    let (rule, filter) = (
-        "doc.clerk == auth.openid",
-        doc! { "clerk": "ann", "open": true },
-    );
+    shop.bed.insert(&[doc! { "_id": 1, "clerk": "ann", "open": true }]);
+    let (rule, filter) = ("doc.clerk == auth.openid", doc! { "clerk": "ann", "open": true });
     shop.watch(rule, &filter);
     shop.set("c", &doc! { "open": false });
     shop.set("c", &doc! { "open": true });

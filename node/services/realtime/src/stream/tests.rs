@@ -31,23 +31,13 @@ fn realtime(bed: &Arc<Fixture>, limits: Limits) -> Realtime {
 }
 
 fn query(filter: &Document, limit: Option<usize>) -> StreamQuery {
-    StreamQuery {
-        env: ENV.into(),
-        collection: "c".into(),
-        filter: raw(filter),
-        sort: raw(&doc! { "n": -1 }),
-        limit,
-    }
+    StreamQuery { env: ENV.into(), collection: "c".into(), filter: raw(filter), sort: raw(&doc! { "n": -1 }), limit }
 }
 
 async fn opened(realtime: &Realtime, query: StreamQuery) -> Result<Watcher, Failure> {
     let caller = Caller::Administrator { key_id: "k".into() };
     let ResultStream { first, steps } = realtime.stream(&caller, query).await?;
-    let mut watcher = Watcher {
-        documents: BTreeMap::new(),
-        steps,
-        read: VecDeque::new(),
-    };
+    let mut watcher = Watcher { documents: BTreeMap::new(), steps, read: VecDeque::new() };
     watcher.take(first.documents.clone());
     Ok(watcher)
 }
@@ -122,26 +112,14 @@ fn write(bed: &Fixture, rng: &mut SmallRng) {
 #[tokio::test]
 async fn whoever_applies_the_steps_has_the_result() {
     let (all, some) = (doc! {}, doc! { "n": { "$gte": 3 } });
-    let queries = [
-        query(&all, None),
-        query(&some, None),
-        query(&all, Some(3)),
-        query(&some, Some(1)),
-    ];
+    let queries = [query(&all, None), query(&some, None), query(&all, Some(3)), query(&some, Some(1))];
     for (seed, query) in (0..).zip(queries) {
         let (bed, mut rng) = (Fixture::new(), SmallRng::seed_from_u64(seed));
         for _ in 0..10 {
             write(&bed, &mut rng);
         }
         // Small, so that results run out and reads stop half-way.
-        let realtime = realtime(
-            &bed,
-            Limits {
-                spare_documents: 2,
-                changes_max: 3,
-                ..Limits::default()
-            },
-        );
+        let realtime = realtime(&bed, Limits { spare_documents: 2, changes_max: 3, ..Limits::default() });
         let mut watcher = opened(&realtime, query.clone()).await.expect("opened");
         for _ in 0..20 {
             for _ in 0..rng.random_range(1..10) {
@@ -159,13 +137,7 @@ async fn whoever_applies_the_steps_has_the_result() {
 #[tokio::test]
 async fn what_a_commit_has_changed_is_told_together() {
     let bed = Fixture::new();
-    let realtime = realtime(
-        &bed,
-        Limits {
-            changes_max: 2,
-            ..Limits::default()
-        },
-    );
+    let realtime = realtime(&bed, Limits { changes_max: 2, ..Limits::default() });
     let mut watcher = opened(&realtime, query(&doc! {}, None)).await.unwrap();
     let documents: Vec<Document> = (0..5).map(|id| doc! { "_id": id }).collect();
     bed.insert(&documents);
@@ -182,11 +154,7 @@ async fn what_a_commit_has_changed_is_told_together() {
 
 #[tokio::test]
 async fn whoever_falls_behind_the_log_is_told_to_open_anew() {
-    let bed = Fixture::keeping(Retention {
-        bytes_max: 2000,
-        age_ms_max: i64::MAX,
-        segment_bytes: 500,
-    });
+    let bed = Fixture::keeping(Retention { bytes_max: 2000, age_ms_max: i64::MAX, segment_bytes: 500 });
     let realtime = realtime(&bed, Limits::default());
     let mut watcher = opened(&realtime, query(&doc! {}, None)).await.unwrap();
     for id in 0..300 {
@@ -197,10 +165,7 @@ async fn whoever_falls_behind_the_log_is_told_to_open_anew() {
             break failure;
         }
     };
-    assert_eq!(
-        (failure.code.as_ref(), failure.retry),
-        ("WATCH_INTERRUPTED", Retry::Safe)
-    );
+    assert_eq!((failure.code.as_ref(), failure.retry), ("WATCH_INTERRUPTED", Retry::Safe));
 }
 
 #[tokio::test]
@@ -209,9 +174,7 @@ async fn a_dropped_collection_ends_the_watch_behind_what_came_before() {
     let realtime = realtime(&bed, Limits::default());
     let mut watcher = opened(&realtime, query(&doc! {}, None)).await.unwrap();
     bed.insert(&[doc! { "_id": 1 }]);
-    bed.run(Op::DropCollection {
-        collection: "c".into(),
-    });
+    bed.run(Op::DropCollection { collection: "c".into() });
     assert_eq!(watcher.next().await.unwrap().len(), 1);
     let failure = watcher.next().await.unwrap_err();
     assert_eq!(failure.code, "DATABASE_COLLECTION_NOT_EXIST");
@@ -224,10 +187,7 @@ fn refused(opened: Result<Watcher, Failure>) -> String {
 #[tokio::test]
 async fn there_are_few_of_them() {
     let bed = Fixture::new();
-    let limits = Limits {
-        streams_max: 1,
-        ..Limits::default()
-    };
+    let limits = Limits { streams_max: 1, ..Limits::default() };
     let realtime = realtime(&bed, limits);
     let asked = query(&doc! {}, None);
     let first = opened(&realtime, asked.clone()).await.unwrap();
@@ -243,19 +203,10 @@ async fn there_are_few_of_them() {
 #[tokio::test]
 async fn what_cannot_be_watched_is_refused() {
     let bed = Fixture::new();
-    let limits = Limits {
-        queued_bytes_max: 100,
-        ..Limits::default()
-    };
+    let limits = Limits { queued_bytes_max: 100, ..Limits::default() };
     let realtime = realtime(&bed, limits);
-    bed.insert(&[
-        doc! { "_id": 1, "text": "x".repeat(100) },
-        doc! { "_id": 2 },
-    ]);
-    let of = |collection: &str| StreamQuery {
-        collection: collection.into(),
-        ..query(&doc! {}, None)
-    };
+    bed.insert(&[doc! { "_id": 1, "text": "x".repeat(100) }, doc! { "_id": 2 }]);
+    let of = |collection: &str| StreamQuery { collection: collection.into(), ..query(&doc! {}, None) };
     let too_long = doc! { "n": "x".repeat(40_000) };
     for (asked, code) in [
         (of("c"), "EXCEED_CONCURRENT_REQUEST_LIMIT"),

@@ -38,12 +38,7 @@ pub(crate) struct Deployed {
 
 impl Sites {
     /// Deploys the files of `request` on behalf of `by`.
-    pub(crate) async fn deploy(
-        &self,
-        scope: &Scope,
-        request: DeploySiteRequest,
-        by: &str,
-    ) -> StorageResult<Deployed> {
+    pub(crate) async fn deploy(&self, scope: &Scope, request: DeploySiteRequest, by: &str) -> StorageResult<Deployed> {
         check_host_label(&scope.env)?;
         let _permit = self.deploys.try_acquire().map_err(|_| {
             let message = "too many concurrent site deploys on this node; retry later";
@@ -67,11 +62,7 @@ impl Sites {
                 self.index(version).await.unwrap_or_default(),
             ));
         }
-        let previous = kept
-            .iter()
-            .find(|(is_live, _)| *is_live)
-            .map(|(_, index)| index.clone())
-            .unwrap_or_default();
+        let previous = kept.iter().find(|(is_live, _)| *is_live).map(|(_, index)| index.clone()).unwrap_or_default();
         let (Plan { index, warnings }, encoded) = blocking(move || {
             let settings = request.settings.unwrap_or_default();
             let mut plan = Plan::of(request.files, &settings, (!dry_run).then_some(&tickets))?;
@@ -98,10 +89,7 @@ impl Sites {
         }
 
         // The guard in `written` also keeps a leaving node in the cluster until the commit.
-        let options = WriteOptions {
-            bytes_max: u64::MAX,
-            md5: false,
-        };
+        let options = WriteOptions { bytes_max: u64::MAX, md5: false };
         let written = self.blobs.write(&encoded[..], options).await?;
         let content = self.retain(upload, &index, &written.content).await?;
         let version = Version {
@@ -125,12 +113,7 @@ impl Sites {
     }
 
     /// Pins the chunks of the files and of the stored index, and returns one content that references each of them once.
-    async fn retain(
-        &self,
-        upload: UploadId,
-        index: &Index,
-        stored_index: &Content,
-    ) -> StorageResult<Content> {
+    async fn retain(&self, upload: UploadId, index: &Index, stored_index: &Content) -> StorageResult<Content> {
         let mut pieces: Vec<Piece> = index.pieces()?;
         let mut parts = self.blobs.parts(stored_index)?;
         // The limits on a site keep its index far below the size at which a content has chunk lists.
@@ -157,12 +140,7 @@ impl Sites {
     }
 
     /// Numbers `version` and makes it live. Returns the site, and `false` if an identical version was already live.
-    async fn commit(
-        &self,
-        scope: &Scope,
-        mut version: Version,
-        content: &Content,
-    ) -> StorageResult<(Site, bool)> {
+    async fn commit(&self, scope: &Scope, mut version: Version, content: &Content) -> StorageResult<(Site, bool)> {
         for _ in 0..ATTEMPTS_MAX {
             let mut changes = Changes::default();
             let mut versions = match self.site(scope).await? {
@@ -184,20 +162,14 @@ impl Sites {
             version.number = versions.first().map_or(1, |newest| newest.number + 1);
             versions.insert(0, version.clone());
             while versions.len() > VERSIONS_MAX
-                && let Some(oldest) = versions
-                    .iter()
-                    .rposition(|one| Some(one.number) != version.replaced)
+                && let Some(oldest) = versions.iter().rposition(|one| Some(one.number) != version.replaced)
             {
                 let dropped = versions.remove(oldest);
                 changes.remove(SITE_VERSIONS, &references_id(dropped.number));
             }
             let id = references_id(version.number);
             changes.put(SITE_VERSIONS, &id, &References { id: &id, content })?;
-            let site = Site {
-                id: SITE_ID.to_owned(),
-                live: version.number,
-                versions,
-            };
+            let site = Site { id: SITE_ID.to_owned(), live: version.number, versions };
             changes.put(SITES, SITE_ID, &site)?;
             if self.store.commit(scope, changes).await? {
                 return Ok((site, true));
@@ -210,9 +182,9 @@ impl Sites {
 /// Repeating the request cannot bring back a chunk that no node has, so the error must not invite a retry.
 fn expired(error: StorageError) -> StorageError {
     match error {
-        StorageError::Damaged(why) => StorageError::BadContent(format!(
-            "an uploaded chunk is no longer stored; deploy again ({why})"
-        )),
+        StorageError::Damaged(why) => {
+            StorageError::BadContent(format!("an uploaded chunk is no longer stored; deploy again ({why})"))
+        }
         other => other,
     }
 }

@@ -46,15 +46,8 @@ pub(super) fn checked<B>(
 where
     B: axum::body::HttpBody<Data = Bytes> + Unpin,
 {
-    let events = Events {
-        body,
-        source,
-        charge,
-        unread: BytesMut::new(),
-        is_finished: false,
-        is_in_ping: false,
-        wants_usage,
-    };
+    let events =
+        Events { body, source, charge, unread: BytesMut::new(), is_finished: false, is_in_ping: false, wants_usage };
     futures::stream::unfold(Some(events), |events| async move {
         let (mut events, mut out) = (events?, Vec::new());
         let is_open = events.fill(&mut out).await.unwrap_or_else(|failure| {
@@ -80,11 +73,8 @@ impl<B: axum::body::HttpBody<Data = Bytes> + Unpin> Events<B> {
             if !self.charge.is_current() {
                 return Err(upstream.failed("is no longer available: its environment was deleted"));
             }
-            let piece = frame
-                .and_then(Result::ok)
-                .map(|frame| frame.into_data().unwrap_or_default());
-            self.unread
-                .extend_from_slice(piece.as_deref().unwrap_or(b"\n"));
+            let piece = frame.and_then(Result::ok).map(|frame| frame.into_data().unwrap_or_default());
+            self.unread.extend_from_slice(piece.as_deref().unwrap_or(b"\n"));
             while let Some(end) = memchr::memchr(b'\n', &self.unread) {
                 let line = self.unread.split_to(end + 1);
                 match self.take(line.trim_ascii(), out) {
@@ -98,14 +88,10 @@ impl<B: axum::body::HttpBody<Data = Bytes> + Unpin> Events<B> {
             match piece {
                 None if self.is_finished => return self.take(DONE.trim().as_bytes(), out),
                 None => {
-                    return Err(
-                        upstream.failed("closed the connection before the end of its answer")
-                    );
+                    return Err(upstream.failed("closed the connection before the end of its answer"));
                 }
                 Some(_) if self.unread.len() > LINE_BYTES_MAX => {
-                    return Err(upstream.failed(&format!(
-                        "sent an event of more than {LINE_BYTES_MAX} bytes"
-                    )));
+                    return Err(upstream.failed(&format!("sent an event of more than {LINE_BYTES_MAX} bytes")));
                 }
                 Some(_) => {}
             }
@@ -123,9 +109,7 @@ impl<B: axum::body::HttpBody<Data = Bytes> + Unpin> Events<B> {
             self.is_in_ping = names_ping(name.trim_ascii());
         }
         // llama.cpp has also sent its errors in a field of that name.
-        let data = line
-            .strip_prefix(b"data:")
-            .or_else(|| line.strip_prefix(b"error:"));
+        let data = line.strip_prefix(b"data:").or_else(|| line.strip_prefix(b"error:"));
         let data = data.unwrap_or_default().trim_ascii();
         if data == b"[DONE]" {
             out.extend_from_slice(DONE.as_bytes());
@@ -143,11 +127,7 @@ impl<B: axum::body::HttpBody<Data = Bytes> + Unpin> Events<B> {
             }
             Some(choices) if choices.is_empty() && has_usage && !self.wants_usage => {}
             Some(choices) => {
-                let has_reason = |choice: &Value| {
-                    choice["finish_reason"]
-                        .as_str()
-                        .is_some_and(|why| !why.is_empty())
-                };
+                let has_reason = |choice: &Value| choice["finish_reason"].as_str().is_some_and(|why| !why.is_empty());
                 self.is_finished |= choices.iter().any(has_reason);
                 out.extend_from_slice(&[b"data: ", data, b"\n\n"].concat());
             }
@@ -162,17 +142,10 @@ impl<B: axum::body::HttpBody<Data = Bytes> + Unpin> Events<B> {
 }
 
 fn names_ping(name: &[u8]) -> bool {
-    PINGS
-        .iter()
-        .any(|ping| name.eq_ignore_ascii_case(ping.as_bytes()))
+    PINGS.iter().any(|ping| name.eq_ignore_ascii_case(ping.as_bytes()))
 }
 
 fn is_ping(event: &Value) -> bool {
     let names = ["type", "event", "object"].map(|member| event[member].as_str());
-    *event == json!({})
-        || names
-            .into_iter()
-            .flatten()
-            .map(str::as_bytes)
-            .any(names_ping)
+    *event == json!({}) || names.into_iter().flatten().map(str::as_bytes).any(names_ping)
 }

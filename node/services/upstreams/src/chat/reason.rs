@@ -33,8 +33,7 @@ pub(super) fn parse(body: &[u8]) -> Value {
 pub(super) fn find(body: &Value) -> Option<String> {
     let body = body.get(0).unwrap_or(body);
     let status = (body["base_resp"]["status_code"] != 0).then_some("/base_resp/status_msg");
-    let mut texts =
-        (PLACES.into_iter().chain(status)).filter_map(|place| body.pointer(place)?.as_str());
+    let mut texts = PLACES.into_iter().chain(status).filter_map(|place| body.pointer(place)?.as_str());
     if let Some(text) = texts.find(|text| !text.is_empty()) {
         return Some(text.to_owned());
     }

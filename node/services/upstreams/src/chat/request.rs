@@ -31,11 +31,8 @@ type Members = BTreeMap<String, Box<RawValue>>;
 pub(super) fn prepare(body: &[u8], provider: &Provider) -> Result<Prepared, Failure> {
     // An app that shortens a conversation may cut an emoji in half.
     let text = String::from_utf8_lossy(body);
-    let mut members: Members = serde_json::from_str(&well_formed(&text)).map_err(|error| {
-        invalid(format!(
-            "the body must be a JSON object with `model` and `messages`: {error}"
-        ))
-    })?;
+    let mut members: Members = serde_json::from_str(&well_formed(&text))
+        .map_err(|error| invalid(format!("the body must be a JSON object with `model` and `messages`: {error}")))?;
     // Servers that are written in Go would read `Model` as `model`.
     members.retain(|name, _| {
         let is_variant = |own: &&str| name != own && name.eq_ignore_ascii_case(own);
@@ -45,10 +42,7 @@ pub(super) fn prepare(body: &[u8], provider: &Provider) -> Result<Prepared, Fail
         members.retain(|other, _| !other.eq_ignore_ascii_case(&name));
         set(&mut members, &name, &value);
     }
-    if !members
-        .get("messages")
-        .is_some_and(|list| list.get().starts_with('['))
-    {
+    if !members.get("messages").is_some_and(|list| list.get().starts_with('[')) {
         return Err(invalid("`messages` must be a list"));
     }
     let asked = member::<String>(&members, "model", "a string")?.unwrap_or_default();
@@ -94,15 +88,10 @@ fn limit_length(members: &mut Members, provider: &Provider) -> Result<u64, Failu
     let most = u64::from(provider.max_tokens);
     let mut longest = None;
     for name in LENGTHS {
-        let Some(asked) = member::<std::num::NonZeroU64>(members, name, "a positive integer")?
-        else {
+        let Some(asked) = member::<std::num::NonZeroU64>(members, name, "a positive integer")? else {
             continue;
         };
-        let length = if most > 0 {
-            asked.get().min(most)
-        } else {
-            asked.get()
-        };
+        let length = if most > 0 { asked.get().min(most) } else { asked.get() };
         set(members, name, &length);
         longest = longest.max(Some(length));
     }
@@ -124,11 +113,7 @@ fn limit_length(members: &mut Members, provider: &Provider) -> Result<u64, Failu
     Ok(longest.unwrap_or(u64::MAX))
 }
 
-fn member<T: serde::de::DeserializeOwned>(
-    members: &Members,
-    name: &str,
-    form: &str,
-) -> Result<Option<T>, Failure> {
+fn member<T: serde::de::DeserializeOwned>(members: &Members, name: &str, form: &str) -> Result<Option<T>, Failure> {
     let raw = members.get(name).map_or("null", |raw| raw.get());
     serde_json::from_str(raw).map_err(|_| invalid(format!("`{name}` must be {form}")))
 }
@@ -149,10 +134,7 @@ mod tests {
         AiProvider {
             name: "p".into(),
             base_url: "http://a".into(),
-            models: vec![AiModel {
-                name: "small".into(),
-                upstream: "s-1".into(),
-            }],
+            models: vec![AiModel { name: "small".into(), upstream: "s-1".into() }],
             max_tokens: 100,
             ..AiProvider::default()
         }
@@ -172,11 +154,7 @@ mod tests {
             ("http://a", MAX_COMPLETION_TOKENS, MAX_COMPLETION_TOKENS),
             ("https://api.openai.com/v1", "auto", MAX_COMPLETION_TOKENS),
         ] {
-            let given = AiProvider {
-                base_url: base_url.into(),
-                max_tokens_member: Some(setting.into()),
-                ..settings()
-            };
+            let given = AiProvider { base_url: base_url.into(), max_tokens_member: Some(setting.into()), ..settings() };
             for asked_as in [MAX_TOKENS, MAX_COMPLETION_TOKENS] {
                 for (asked, length) in [(None, 100), (Some(7), 7), (Some(9000), 100)] {
                     let body = json!({ "model": "small", "messages": [], asked_as: asked });
@@ -198,19 +176,12 @@ mod tests {
             "max_completion_tokens": 100, "max_tokens": 100, "stream_options": { "include_usage": true, "other": 1 },
         });
         assert_eq!(sent(&settings(), &body).unwrap(), expected);
-        for (name, value) in [
-            ("model", json!("large")),
-            ("max_tokens", json!(-1)),
-            ("n", json!(50)),
-            ("messages", json!("hi")),
-        ] {
+        for (name, value) in
+            [("model", json!("large")), ("max_tokens", json!(-1)), ("n", json!(50)), ("messages", json!("hi"))]
+        {
             let mut body = json!({ "model": "small", "messages": [] });
             body[name] = value;
-            assert_eq!(
-                sent(&settings(), &body).unwrap_err().code,
-                ErrorCode::InvalidParam,
-                "{name}"
-            );
+            assert_eq!(sent(&settings(), &body).unwrap_err().code, ErrorCode::InvalidParam, "{name}");
         }
     }
 }

@@ -18,13 +18,7 @@ pub(super) struct Tally {
 
 impl Tally {
     pub(super) fn new(prompt_estimate: u32) -> Self {
-        Self {
-            counted: Tokens {
-                prompt: prompt_estimate,
-                completion: 0,
-            },
-            uncounted_bytes: 0,
-        }
+        Self { counted: Tokens { prompt: prompt_estimate, completion: 0 }, uncounted_bytes: 0 }
     }
 
     /// Takes in an answer or an event, whose choices have their text in `member`.
@@ -33,11 +27,7 @@ impl Tally {
         for choice in choices {
             let bytes = |name: &str| text_bytes(&choice[member][name]);
             let reasoning = REASONING_MEMBERS.map(bytes).into_iter().max();
-            self.uncounted_bytes += TEXT_MEMBERS
-                .map(bytes)
-                .into_iter()
-                .chain(reasoning)
-                .sum::<usize>();
+            self.uncounted_bytes += TEXT_MEMBERS.map(bytes).into_iter().chain(reasoning).sum::<usize>();
         }
         let mut places = [answer].into_iter().chain(choices);
         if let Some(tokens) = places.find_map(|place| self.reported(&place["usage"])) {
@@ -63,10 +53,7 @@ impl Tally {
 
     pub(super) fn tokens(&self) -> Tokens {
         let uncounted = estimate(self.uncounted_bytes);
-        Tokens {
-            completion: self.counted.completion.saturating_add(uncounted),
-            ..self.counted
-        }
+        Tokens { completion: self.counted.completion.saturating_add(uncounted), ..self.counted }
     }
 }
 
@@ -110,10 +97,7 @@ mod tests {
                 assert_eq!(count(events), (10, 3005), "{events:?}");
             }
         }
-        assert_eq!(
-            count(&[json!({ "usage": { "total_tokens": 100 } })]),
-            (7, 93)
-        );
+        assert_eq!(count(&[json!({ "usage": { "total_tokens": 100 } })]), (7, 93));
     }
 
     #[test]

@@ -84,8 +84,7 @@ fn query_value(argument: &Argument) -> Result<String> {
 fn respelled(name: &str, case: Case) -> String {
     let mut converted = String::with_capacity(name.len());
     for c in name.chars() {
-        let starts_word =
-            converted.ends_with('_') || (case == Case::Pascal && converted.is_empty());
+        let starts_word = converted.ends_with('_') || (case == Case::Pascal && converted.is_empty());
         if c.is_ascii_lowercase() && starts_word {
             converted.pop();
             converted.push(c.to_ascii_uppercase());
@@ -160,11 +159,7 @@ mod tests {
     use super::*;
 
     fn argument(name: &str, value: &'static str, filename: &str) -> Argument {
-        Argument {
-            name: name.into(),
-            value: value.into(),
-            filename: filename.into(),
-        }
+        Argument { name: name.into(), value: value.into(), filename: filename.into() }
     }
 
     fn encoded(name: &str, arguments: &[Argument]) -> Result<Outgoing> {
@@ -201,19 +196,12 @@ mod tests {
 
     #[test]
     fn pascal_case_is_restored_or_kept() {
-        let arguments = [
-            argument("env_id", r#""a_b""#, ""),
-            argument("PageSize", "20", ""),
-        ];
+        let arguments = [argument("env_id", r#""a_b""#, ""), argument("PageSize", "20", "")];
         assert_eq!(
             request("cloudbase.describeSmsRecords", &arguments),
             r#"POST /tcb/describesmsrecords {"EnvId":"a_b","PageSize":20}"#
         );
-        let files = [argument(
-            "post_data",
-            r#"{"extension_files":[{"file_name":"a"}]}"#,
-            "",
-        )];
+        let files = [argument("post_data", r#"{"extension_files":[{"file_name":"a"}]}"#, "")];
         assert_eq!(
             request("cloudbase.describeExtensionUploadInfo", &files),
             r#"POST /tcb/describeextensionuploadinfo {"PostData":{"ExtensionFiles":[{"FileName":"a"}]}}"#
@@ -224,34 +212,22 @@ mod tests {
     fn camel_case_is_restored_in_names_at_every_depth_and_in_no_value() {
         let goods = r#"{"cover_img_url":"a_b\":\\","price2" :1.10,"a_b" :["c_d",{"goods_id":90071992547409931}],"priceType":"名_a"}"#;
         assert_eq!(
-            request(
-                "liveBroadcast.goodsAdd",
-                &[argument("goods_info", goods, "")]
-            ),
+            request("liveBroadcast.goodsAdd", &[argument("goods_info", goods, "")]),
             r#"POST /wxaapi/broadcast/goods/add {"goodsInfo":{"coverImgUrl":"a_b\":\\","price2" :1.10,"aB" :["c_d",{"goodsId":90071992547409931}],"priceType":"名_a"}}"#
         );
         assert_eq!(
-            request(
-                "operation.getJsErrDetail",
-                &[argument("error_msg_md5", "\"a_b\"", "")]
-            ),
+            request("operation.getJsErrDetail", &[argument("error_msg_md5", "\"a_b\"", "")]),
             r#"POST /wxaapi/log/jserr_detail {"errorMsgMd5":"a_b"}"#
         );
         assert_eq!(
-            request(
-                "operation.realtimelogSearch",
-                &[argument("trace_id", "\"a_b\"", "")]
-            ),
+            request("operation.realtimelogSearch", &[argument("trace_id", "\"a_b\"", "")]),
             "GET /wxaapi/userlog/userlog_search traceId=a_b"
         );
     }
 
     #[test]
     fn a_json_method_can_have_arguments_in_the_query() {
-        let arguments = [
-            argument("openid", "\"o\"", ""),
-            argument("cloudid_list", "[]", ""),
-        ];
+        let arguments = [argument("openid", "\"o\"", ""), argument("cloudid_list", "[]", "")];
         assert_eq!(
             request("cloudbase.getOpenData", &arguments),
             r#"POST /wxa/getopendata openid=o {"cloudid_list":[]}"#
@@ -262,16 +238,9 @@ mod tests {
     fn a_file_goes_into_a_form_and_its_type_into_the_query() {
         for (name, path, field) in [
             ("ocr.idcard", "/cv/ocr/idcard", "img"),
-            (
-                "officialAccount.media.upload",
-                "/cgi-bin/media/upload",
-                "media",
-            ),
+            ("officialAccount.media.upload", "/cgi-bin/media/upload", "media"),
         ] {
-            let arguments = [
-                argument("type", "\"t\"", ""),
-                argument(field, "PNG", "a.png"),
-            ];
+            let arguments = [argument("type", "\"t\"", ""), argument(field, "PNG", "a.png")];
             let expected = format!(
                 "POST {path} type=t --B\r\nContent-Disposition: form-data; name=\"{field}\"; filename=\"a.png\"\r\n\
                 Content-Type: image/png\r\n\r\nPNG\r\n--B--\r\n"
@@ -282,10 +251,7 @@ mod tests {
 
     #[test]
     fn an_image_url_needs_no_form_and_may_be_encoded_already() {
-        for url in [
-            r#""https://a.test/%20?b=1""#,
-            r#""https%3A%2F%2Fa.test%2F%2520%3Fb%3D1""#,
-        ] {
+        for url in [r#""https://a.test/%20?b=1""#, r#""https%3A%2F%2Fa.test%2F%2520%3Fb%3D1""#] {
             assert_eq!(
                 request("ocr.idcard", &[argument("img_url", url, "")]),
                 "POST /cv/ocr/idcard img_url=https://a.test/%20?b=1 {}"

@@ -47,9 +47,7 @@ impl Encoding {
         let mut all = [Json, Get, Multipart].into_iter();
         all.find(|one| one.as_str() == name).ok_or_else(|| {
             let name = excerpt(name);
-            Error::Argument(format!(
-                "unknown encoding `{name}`; use json, get or multipart"
-            ))
+            Error::Argument(format!("unknown encoding `{name}`; use json, get or multipart"))
         })
     }
 }
@@ -79,17 +77,10 @@ pub(super) fn leads_up(target: &str) -> bool {
 }
 
 /// The starts of the paths at which WeChat names arguments in camelCase. The SDK converts all names to snake_case.
-const CAMEL_CASE_PATHS: [&str; 4] = [
-    "/wxaapi/broadcast/",
-    "/wxaapi/log/jserr_",
-    "/wxaapi/newtmpl/",
-    "/wxaapi/userlog/",
-];
+const CAMEL_CASE_PATHS: [&str; 4] =
+    ["/wxaapi/broadcast/", "/wxaapi/log/jserr_", "/wxaapi/newtmpl/", "/wxaapi/userlog/"];
 /// The same for PascalCase.
-const PASCAL_CASE_PATHS: [&str; 2] = [
-    "/tcb/describeextensionuploadinfo",
-    "/tcb/describesmsrecords",
-];
+const PASCAL_CASE_PATHS: [&str; 2] = ["/tcb/describeextensionuploadinfo", "/tcb/describesmsrecords"];
 
 /// A spelling of names other than snake_case.
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -99,7 +90,7 @@ pub(super) enum Case {
 }
 
 fn rows() -> impl Iterator<Item = &'static str> {
-    (TABLE.lines()).filter(|line| !line.is_empty() && !line.starts_with('#'))
+    TABLE.lines().filter(|line| !line.is_empty() && !line.starts_with('#'))
 }
 
 fn parse_row(row: &str) -> Option<Method> {
@@ -130,27 +121,20 @@ impl Method {
     fn check(&self) -> Result<()> {
         let fits = |text: &str, others: &str| {
             (1..=TEXT_BYTES_MAX).contains(&text.len())
-                && (text.chars()).all(|c| c.is_ascii_alphanumeric() || others.contains(c))
+                && text.chars().all(|c| c.is_ascii_alphanumeric() || others.contains(c))
         };
         let problem = if !fits(&self.name, "._") {
             format!(
                 "invalid method name `{}`: use up to {TEXT_BYTES_MAX} letters, digits, `.` and `_`, as in `shortlink.generate`",
                 excerpt(&self.name)
             )
-        } else if !self.path.starts_with('/')
-            || !fits(&self.path, "/._-?=&")
-            || leads_up(&self.path)
-        {
+        } else if !self.path.starts_with('/') || !fits(&self.path, "/._-?=&") || leads_up(&self.path) {
             format!(
                 "invalid path `{}`: give a path of up to {TEXT_BYTES_MAX} characters without a host or `..`, as in `/wxa/genwxashortlink`",
                 excerpt(&self.path)
             )
-        } else if self.query.len() > QUERY_ARGUMENTS_MAX
-            || !self.query.iter().all(|name| fits(name, "_"))
-        {
-            format!(
-                "invalid query arguments: give up to {QUERY_ARGUMENTS_MAX} names of letters, digits and `_`"
-            )
+        } else if self.query.len() > QUERY_ARGUMENTS_MAX || !self.query.iter().all(|name| fits(name, "_")) {
+            format!("invalid query arguments: give up to {QUERY_ARGUMENTS_MAX} names of letters, digits and `_`")
         } else {
             return Ok(());
         };
@@ -173,9 +157,7 @@ impl Wechat {
                 true => format!(
                     "WeChat has discontinued `{name}`; send a subscription message with `subscribeMessage.send`"
                 ),
-                false => format!(
-                    "unknown method `{name}`; add it with `yunbase wechat api set {name} --path PATH`"
-                ),
+                false => format!("unknown method `{name}`; add it with `yunbase wechat api set {name} --path PATH`"),
             })
         })
     }
@@ -225,10 +207,7 @@ mod tests {
         for row in rows() {
             let method = parse_row(row).expect(row);
             assert!(method.check().is_ok(), "{row}");
-            assert!(
-                !row.contains("  ") && !row.contains("access_token"),
-                "{row}"
-            );
+            assert!(!row.contains("  ") && !row.contains("access_token"), "{row}");
             assert!(method.encoding != Get || method.query.is_empty(), "{row}");
         }
     }
@@ -255,10 +234,7 @@ mod tests {
             ("subscribeMessage.getTemplateList", "officialAccount.newtmpl.getTemplate"),
         ];
         for (earlier, present) in names {
-            let renamed = Method {
-                name: present.to_owned(),
-                ..built_in(earlier).unwrap().clone()
-            };
+            let renamed = Method { name: present.to_owned(), ..built_in(earlier).unwrap().clone() };
             assert_eq!(Some(&renamed), built_in(present));
         }
         // Any other shared path is a mistake, such as a deletion that creates.
@@ -268,27 +244,13 @@ mod tests {
 
     #[test]
     fn dots_lead_up_only_in_the_path() {
-        assert_eq!(
-            ["/%2e%2E/x", "/a/..", "/a.b?c=.."].map(leads_up),
-            [true, true, false]
-        );
+        assert_eq!(["/%2e%2E/x", "/a/..", "/a.b?c=.."].map(leads_up), [true, true, false]);
     }
 
     #[test]
     fn a_path_cannot_lead_to_another_host() {
-        for path in [
-            "",
-            "wxa/x",
-            ".other.test/",
-            "@other.test/",
-            "/a b",
-            "/a#",
-            "/../x",
-        ] {
-            let method = Method {
-                path: path.to_owned(),
-                ..BUILT_IN[0].clone()
-            };
+        for path in ["", "wxa/x", ".other.test/", "@other.test/", "/a b", "/a#", "/../x"] {
+            let method = Method { path: path.to_owned(), ..BUILT_IN[0].clone() };
             assert!(method.check().is_err(), "{path}");
         }
     }

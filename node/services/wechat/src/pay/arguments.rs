@@ -31,9 +31,9 @@ fn is_own_id(id: &str) -> bool {
 
 impl Arguments {
     pub(super) fn parse(json: &[u8]) -> Result<Self> {
-        serde_json::from_slice(json).map(Self).map_err(|_| {
-            Error::Argument("the argument of a `cloudPay` method must be an object".to_owned())
-        })
+        serde_json::from_slice(json)
+            .map(Self)
+            .map_err(|_| Error::Argument("the argument of a `cloudPay` method must be an object".to_owned()))
     }
 
     fn raw(&self, name: &str) -> &str {
@@ -64,10 +64,7 @@ impl Arguments {
         let amount = text.parse().ok().filter(|amount| *amount > 0);
         amount.ok_or_else(|| {
             let given = excerpt(&text);
-            wrong(
-                name,
-                &format!("a positive whole number of fen, not `{given}`"),
-            )
+            wrong(name, &format!("a positive whole number of fen, not `{given}`"))
         })
     }
 
@@ -142,13 +139,7 @@ impl Arguments {
     }
 
     /// The body of `POST /v3/pay/transactions/jsapi`. The payer is `caller` unless the arguments name one.
-    pub(super) fn order(
-        &self,
-        appid: &str,
-        mch_id: &str,
-        caller: Option<&str>,
-        notify_url: &str,
-    ) -> Result<Value> {
+    pub(super) fn order(&self, appid: &str, mch_id: &str, caller: Option<&str>, notify_url: &str) -> Result<Value> {
         if self.text("trade_type")?.is_some_and(|kind| kind != "JSAPI") {
             return Err(wrong("trade_type", "`JSAPI`; no other type is supported"));
         }
@@ -156,11 +147,10 @@ impl Arguments {
             return Err(wrong("limit_pay", "left out; API v3 does not have it"));
         }
         let named = self.text("sub_openid")?.or(self.text("openid")?);
-        let payer = (named.as_deref().or(caller))
-            .ok_or_else(|| wrong("openid", "given when the caller is not a WeChat user"))?;
+        let payer =
+            named.as_deref().or(caller).ok_or_else(|| wrong("openid", "given when the caller is not a WeChat user"))?;
         if is_own_id(payer) {
-            let expected =
-                "an openid at WeChat, not the id of a user who has not signed in with WeChat";
+            let expected = "an openid at WeChat, not the id of a user who has not signed in with WeChat";
             return Err(wrong("openid", expected));
         }
         let description = self.text("body")?;
@@ -258,14 +248,8 @@ mod tests {
             (json!({ "time_expire": "20261301000000" }), "timeExpire"),
             (json!({ "profit_sharing": "Y" }), "profitSharing"),
             (json!({ "attach": {} }), "attach"),
-            (
-                json!({ "openid": yunbase_base::ids::document_id(1) }),
-                "openid",
-            ),
-            (
-                json!({ "sub_openid": "visitor:0011223344556677" }),
-                "openid",
-            ),
+            (json!({ "openid": yunbase_base::ids::document_id(1) }), "openid"),
+            (json!({ "sub_openid": "visitor:0011223344556677" }), "openid"),
         ] {
             let message = order(&changes).unwrap_err().to_string();
             assert!(message.starts_with(&format!("`{name}`")), "{message}");

@@ -28,9 +28,7 @@ pub(crate) struct Batches(Mutex<Vec<(BatchKey, i64, Weak<Batch>)>>);
 impl Batches {
     pub(super) fn join(&self, key: BatchKey, now_ms: i64) -> Arc<Batch> {
         let mut open = self.0.lock().unwrap_or_else(PoisonError::into_inner);
-        open.retain(|(_, started_ms, batch)| {
-            (now_ms - started_ms).abs() <= JOIN_MS_MAX && batch.strong_count() > 0
-        });
+        open.retain(|(_, started_ms, batch)| (now_ms - started_ms).abs() <= JOIN_MS_MAX && batch.strong_count() > 0);
         let mut same = open.iter().filter(|(other, ..)| *other == key);
         if let Some(batch) = same.find_map(|(.., batch)| batch.upgrade()) {
             return batch;

@@ -39,9 +39,7 @@ impl Wechat {
         };
         let permit = tokio::time::timeout_at(context.deadline.into(), self.downloads.acquire());
         let _permit = permit.await.map_err(|_| {
-            Error::Unavailable(format!(
-                "{DOWNLOADS_MAX} other bills are being downloaded; try again later"
-            ))
+            Error::Unavailable(format!("{DOWNLOADS_MAX} other bills are being downloaded; try again later"))
         })?;
         let bill = match client.get(&target).await? {
             Ok(bill) => bill,
@@ -53,11 +51,7 @@ impl Wechat {
         let target = url.as_ref().and_then(http::Uri::path_and_query);
         let target = target
             .filter(|target| target.as_str().starts_with('/'))
-            .ok_or_else(|| {
-                Error::Unavailable(
-                    "the response from WeChat Pay has no valid download_url".to_owned(),
-                )
-            })?;
+            .ok_or_else(|| Error::Unavailable("the response from WeChat Pay has no valid download_url".to_owned()))?;
         let file = match client.download(target.as_str(), FILE_BYTES_MAX).await? {
             Ok(file) => file,
             Err(refusal) => return Ok(refused(&refusal)),
@@ -69,7 +63,9 @@ impl Wechat {
         });
         match digest.await {
             Ok(Ok(digest)) if digest.eq_ignore_ascii_case(text("hash_value")) => Ok(file),
-            _ => Err(Error::Unavailable("the bill does not have the SHA-1 digest that WeChat Pay has signed; download it again".to_owned())),
+            _ => Err(Error::Unavailable(
+                "the bill does not have the SHA-1 digest that WeChat Pay has signed; download it again".to_owned(),
+            )),
         }
     }
 }
@@ -108,9 +104,7 @@ fn refused(refusal: &Refusal) -> Bytes {
         "NO_STATEMENT_EXIST" => failure("20002", "No Bill Exist"),
         "STATEMENT_CREATING" => failure("20002", "Bill Creating"),
         "NO_AUTH" => failure("20007", &refusal.message),
-        "PARAM_ERROR" | "INVALID_REQUEST" | "SIGN_ERROR" => {
-            failure(INVALID_REQUEST, &refusal.message)
-        }
+        "PARAM_ERROR" | "INVALID_REQUEST" | "SIGN_ERROR" => failure(INVALID_REQUEST, &refusal.message),
         _ => failure("20003", &refusal.message),
     }
 }

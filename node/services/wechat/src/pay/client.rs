@@ -31,19 +31,8 @@ pub(super) struct Client<'a> {
 }
 
 impl<'a> Client<'a> {
-    pub(super) fn new(
-        wechat: &'a Wechat,
-        context: &'a Context,
-        app: App,
-        merchant: MerchantRecord,
-    ) -> Result<Self> {
-        Ok(Self {
-            key: wechat.signing_key(&context.env, &merchant)?,
-            wechat,
-            context,
-            app,
-            merchant,
-        })
+    pub(super) fn new(wechat: &'a Wechat, context: &'a Context, app: App, merchant: MerchantRecord) -> Result<Self> {
+        Ok(Self { key: wechat.signing_key(&context.env, &merchant)?, wechat, context, app, merchant })
     }
 
     /// A Mini Program's own base URL applies to all its calls, so a test setup cannot reach WeChat Pay by accident.
@@ -73,13 +62,7 @@ impl<'a> Client<'a> {
     }
 
     pub(super) fn order_key(&self, kind: Kind, number: String, fen: i64) -> OrderKey {
-        OrderKey {
-            kind,
-            mch_id: self.merchant.mch_id.clone(),
-            appid: self.app.appid.clone(),
-            number,
-            fen,
-        }
+        OrderKey { kind, mch_id: self.merchant.mch_id.clone(), appid: self.app.appid.clone(), number, fen }
     }
 
     /// Queries an order `by` its `transaction_id` or its `out_trade_no`.
@@ -154,7 +137,7 @@ impl<'a> Client<'a> {
     ) -> Result<Reply<Response<Bytes>>> {
         self.wechat.check_outside_call(self.context, "WeChat Pay")?;
         let (timestamp, nonce) = (self.timestamp(), nonce());
-        let signature = (self.key).sign(&[method.as_str(), target, &timestamp, &nonce, &body])?;
+        let signature = self.key.sign(&[method.as_str(), target, &timestamp, &nonce, &body])?;
         let (mch_id, serial) = (&self.merchant.mch_id, &self.merchant.certificate_serial);
         let authorization = format!(
             r#"WECHATPAY2-SHA256-RSA2048 mchid="{mch_id}",nonce_str="{nonce}",signature="{signature}",timestamp="{timestamp}",serial_no="{serial}""#
@@ -168,9 +151,7 @@ impl<'a> Client<'a> {
             // Asks for a response signed with the public key rather than with a platform certificate.
             .header("wechatpay-serial", &self.merchant.public_key_id);
         let (transport, deadline) = (&self.wechat.transport, self.context.deadline);
-        let response = transport
-            .send_limited(request, body.into(), deadline, bytes_max)
-            .await?;
+        let response = transport.send_limited(request, body.into(), deadline, bytes_max).await?;
         // WeChat Pay does not sign every error.
         if !response.status().is_success() {
             let value: Value = serde_json::from_slice(response.body()).unwrap_or_default();
@@ -186,8 +167,7 @@ impl<'a> Client<'a> {
                 code,
                 message,
                 // WeChat Pay may have carried out a request that it answers with 429.
-                is_definite: response.status().is_client_error()
-                    && response.status() != StatusCode::TOO_MANY_REQUESTS,
+                is_definite: response.status().is_client_error() && response.status() != StatusCode::TOO_MANY_REQUESTS,
             }));
         }
         Ok(Ok(response))

@@ -73,15 +73,10 @@ impl Wechat {
             None => {
                 // Before the notice is finished, so that its next attempt repeats this if the node dies.
                 if !notice.out_refund_no.is_empty() {
-                    self.mark_answered(&context(), &notice.mch_id, &[&notice.out_refund_no], None)
-                        .await;
+                    self.mark_answered(&context(), &notice.mch_id, &[&notice.out_refund_no], None).await;
                 }
-                let answer = result
-                    .as_ref()
-                    .filter(|result| notice.is_push() && is_answer(result));
-                let answer = answer
-                    .map(Value::to_string)
-                    .filter(|text| text.len() <= ANSWER_BYTES_MAX);
+                let answer = result.as_ref().filter(|result| notice.is_push() && is_answer(result));
+                let answer = answer.map(Value::to_string).filter(|text| text.len() <= ANSWER_BYTES_MAX);
                 finish(now_ms, doc! { "function": function, "answer": answer })
             }
             Some(error) => {
@@ -105,11 +100,7 @@ impl Wechat {
         let Some(traces) = traces.filter(|traces| traces.is_on(env)) else {
             return;
         };
-        let member = if notice.is_push() {
-            "ErrCode"
-        } else {
-            "errcode"
-        };
+        let member = if notice.is_push() { "ErrCode" } else { "errcode" };
         let span = Span {
             request_id: request_id(notice),
             action: "wechat.notice".to_owned(),
@@ -124,12 +115,7 @@ impl Wechat {
         traces.add(env, span, Duration::ZERO, self.clock.now_unix_ms());
     }
 
-    async fn call_function(
-        &self,
-        env: &str,
-        function: &str,
-        notice: &Notice,
-    ) -> std::result::Result<Value, Failure> {
+    async fn call_function(&self, env: &str, function: &str, notice: &Notice) -> std::result::Result<Value, Failure> {
         let call = FunctionCall {
             env: env.to_owned(),
             function: function.to_owned(),
@@ -167,8 +153,7 @@ fn no_route(kind: &str) -> String {
 
 /// Why `result` does not accept `notice`; `None` if it does.
 fn refusal_in(env: &str, notice: &Notice, result: &Value) -> Option<String> {
-    let refusal =
-        |member: &str| format!("the function did not return {{{member}: 0}} but {result}");
+    let refusal = |member: &str| format!("the function did not return {{{member}: 0}} but {result}");
     if !notice.is_push() {
         return (result["errcode"] != 0).then(|| refusal("errcode"));
     }

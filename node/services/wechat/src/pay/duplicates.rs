@@ -68,12 +68,9 @@ impl Wechat {
         let out_trade_no = arguments.text("out_trade_no")?;
         let transaction_id = arguments.text("transaction_id")?;
         let numbers = (out_trade_no.as_deref(), transaction_id.as_deref());
-        let mut others = (self.find_refunds(context, numbers, filter).await?).into_iter();
+        let mut others = self.find_refunds(context, numbers, filter).await?.into_iter();
         let other = others.find(|other| other.out_refund_no != key.number);
-        Ok(other.map(|other| Unanswered {
-            number: other.out_refund_no,
-            is_made: true,
-        }))
+        Ok(other.map(|other| Unanswered { number: other.out_refund_no, is_made: true }))
     }
 
     /// The unanswered refunds of the same order and amount, of which the refund `key` could be a duplicate.
@@ -104,15 +101,10 @@ impl Wechat {
     }
 
     /// The first of `others` that was or may have been made.
-    pub(super) async fn find_possibly_made(
-        &self,
-        client: &Client<'_>,
-        others: &[RefundNumbers],
-    ) -> Option<Unanswered> {
+    pub(super) async fn find_possibly_made(&self, client: &Client<'_>, others: &[RefundNumbers]) -> Option<Unanswered> {
         let now_ms = self.clock.now_unix_ms();
         for other in others {
-            let may_arrive =
-                (other.unanswered_at_ms).is_some_and(|ms| now_ms - ms < ARRIVAL_MS_MAX);
+            let may_arrive = other.unanswered_at_ms.is_some_and(|ms| now_ms - ms < ARRIVAL_MS_MAX);
             let is_made = match client.refund(&other.out_refund_no).await {
                 // An abnormal refund is not closed: it can still succeed.
                 Ok(Ok(refund)) if state(&refund) == "CLOSED" => continue,
@@ -139,8 +131,7 @@ impl Wechat {
     ) -> Result<Option<Unanswered>> {
         let mut others = self.unanswered_like(context, key, arguments).await?;
         others.retain(|other| {
-            !(known.iter())
-                .any(|one| one.id == other.id && one.unanswered_at_ms == other.unanswered_at_ms)
+            !known.iter().any(|one| one.id == other.id && one.unanswered_at_ms == other.unanswered_at_ms)
         });
         let (refunds, mut polls) = (self.collection(context, REFUNDS), 0);
         // In ascending order, so a request that must withdraw does not wait first.
@@ -160,16 +151,8 @@ impl Wechat {
 
     /// Records that the app has the outcome of the refunds `numbers`. A failure is only logged, because the app must still
     /// get that outcome. `made_by` is the call whose request has just succeeded.
-    pub(super) async fn mark_answered(
-        &self,
-        context: &Context,
-        mch_id: &str,
-        numbers: &[&str],
-        made_by: Option<&Tap>,
-    ) {
-        let ids: Vec<String> = (numbers.iter())
-            .map(|number| RefundNumbers::id(mch_id, number))
-            .collect();
+    pub(super) async fn mark_answered(&self, context: &Context, mch_id: &str, numbers: &[&str], made_by: Option<&Tap>) {
+        let ids: Vec<String> = numbers.iter().map(|number| RefundNumbers::id(mch_id, number)).collect();
         let filter = doc! { "_id": { "$in": ids }, "unanswered_at_ms": { "$exists": true } };
         let mut update = doc! { "$unset": { "unanswered_at_ms": "" } };
         if let Some(Tap { function, call, .. }) = made_by {

@@ -46,14 +46,8 @@ impl Wechat {
             number: notice.out_trade_no.clone(),
             fen: notice.amount,
         };
-        let order: Option<Order> = self
-            .collection(&context(), ORDERS)
-            .get(&payment.id())
-            .await?;
-        if self
-            .hold_if_lost(&context(), notice, order.as_ref())
-            .await?
-        {
+        let order: Option<Order> = self.collection(&context(), ORDERS).get(&payment.id()).await?;
+        if self.hold_if_lost(&context(), notice, order.as_ref()).await? {
             return Ok(true);
         }
         // Only WeChat Pay knows of refunds on the merchant platform.
@@ -61,12 +55,10 @@ impl Wechat {
             true => Ok(None),
             false => Box::pin(self.query(&context(), &payment)).await,
         };
-        let is_reported = event["tradeState"] == "REFUND"
-            || matches!(&lookup, Ok(Some(order)) if state(order) == "REFUND");
+        let is_reported =
+            event["tradeState"] == "REFUND" || matches!(&lookup, Ok(Some(order)) if state(order) == "REFUND");
         let transaction_id = event["transactionId"].as_str();
-        let refunds = self
-            .refunds_of(&context(), &payment, transaction_id, is_reported)
-            .await?;
+        let refunds = self.refunds_of(&context(), &payment, transaction_id, is_reported).await?;
 
         let now_ms = self.clock.now_unix_ms();
         let since_ms = notice.postponed_at_ms.unwrap_or(now_ms);
@@ -83,15 +75,11 @@ impl Wechat {
         let (update, must_wait) = match (refunds, lookup) {
             (Refunds::MaybeFull, _) => (hold(REFUNDED), true),
             // The request may still be in progress, and be refused.
-            (Refunds::Unconfirmed, _) if may_wait => (
-                postpone("a refund of the order has an unknown outcome"),
-                true,
-            ),
+            (Refunds::Unconfirmed, _) if may_wait => (postpone("a refund of the order has an unknown outcome"), true),
             (Refunds::Unconfirmed, _) => (hold(UNCONFIRMED), true),
-            (Refunds::BelowTotal, Err(error)) if may_wait => (
-                postpone(&format!("the check for refunds failed: {error}")),
-                true,
-            ),
+            (Refunds::BelowTotal, Err(error)) if may_wait => {
+                (postpone(&format!("the check for refunds failed: {error}")), true)
+            }
             (Refunds::BelowTotal, Ok(_)) if notice.postponed_at_ms.is_some() => {
                 (doc! { "$unset": { "postponed_at_ms": "" } }, false)
             }
@@ -103,25 +91,14 @@ impl Wechat {
     }
 
     /// Holds the payment of an order that a restore has marked, once. Its function might find no order and still accept it.
-    async fn hold_if_lost(
-        &self,
-        context: &Context,
-        notice: &Notice,
-        order: Option<&Order>,
-    ) -> Result<bool> {
+    async fn hold_if_lost(&self, context: &Context, notice: &Notice, order: Option<&Order>) -> Result<bool> {
         let was_held = notice.ignores_loss || notice.undone_finish.is_some();
         if was_held || !order.is_some_and(|order| order.may_be_lost) {
             return Ok(false);
         }
-        tracing::warn!(
-            env = context.env,
-            notice = notice.id,
-            reason = LOST,
-            "holding a payment notice"
-        );
+        tracing::warn!(env = context.env, notice = notice.id, reason = LOST, "holding a payment notice");
         let filter = doc! { "_id": &notice.id, "ignores_loss": { "$ne": true } };
-        let update =
-            doc! { "$set": { "due_ms": ABANDONED_MS, "last_error": LOST, "ignores_loss": true } };
+        let update = doc! { "$set": { "due_ms": ABANDONED_MS, "last_error": LOST, "ignores_loss": true } };
         self.update_notice(context, filter, update).await?;
         Ok(true)
     }
@@ -129,8 +106,8 @@ impl Wechat {
     /// Postpones an undone refund while an earlier notice of its order is being delivered, which could mark the order as paid
     /// again. Returns whether it did.
     pub(super) async fn postpone_if_early(&self, env: &str, notice: &Notice) -> Result<bool> {
-        let is_refund = !notice.out_refund_no.is_empty()
-            || (notice.is_push() && notice.out_trade_no == "xpay_refund_notify");
+        let is_refund =
+            !notice.out_refund_no.is_empty() || (notice.is_push() && notice.out_trade_no == "xpay_refund_notify");
         let Some(finished_at) = notice.undone_finish.filter(|_| is_refund) else {
             return Ok(false);
         };
@@ -150,15 +127,10 @@ impl Wechat {
             return Ok(false);
         };
         let now_ms = self.clock.now_unix_ms();
-        let due_ms = first
-            .due_ms
-            .unwrap_or(now_ms)
-            .clamp(now_ms, now_ms + PAUSE_MAX_MS)
-            + PAUSE_MIN_MS;
+        let due_ms = first.due_ms.unwrap_or(now_ms).clamp(now_ms, now_ms + PAUSE_MAX_MS) + PAUSE_MIN_MS;
         let reason = format!("postponed until the notice {} is delivered", first.id);
         let update = doc! { "$set": { "due_ms": due_ms, "last_error": reason } };
-        self.update_notice(&context, doc! { "_id": &notice.id }, update)
-            .await?;
+        self.update_notice(&context, doc! { "_id": &notice.id }, update).await?;
         Ok(true)
     }
 
@@ -166,7 +138,6 @@ impl Wechat {
     fn is_fresh(&self, notice: &Notice, order: Option<&Order>) -> bool {
         let now_ms = self.clock.now_unix_ms();
         now_ms - notice.received_at_ms < FRESH_MS
-            && order
-                .is_some_and(|order| now_ms - order.placed_at.timestamp_millis() < RECENT_ORDER_MS)
+            && order.is_some_and(|order| now_ms - order.placed_at.timestamp_millis() < RECENT_ORDER_MS)
     }
 }

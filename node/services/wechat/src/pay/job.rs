@@ -81,9 +81,7 @@ impl Task for Notice {
     fn run<'a>(&'a self, wechat: &'a Wechat, env: &'a str) -> BoxFuture<'a, Result<()>> {
         Box::pin(async move {
             match wechat.attempt(env, self).await {
-                Err(Error::Database(failure))
-                    if failure.code == ErrorCode::ResourceInsufficient =>
-                {
+                Err(Error::Database(failure)) if failure.code == ErrorCode::ResourceInsufficient => {
                     tokio::time::sleep(FULL_DISK_PAUSE).await;
                     Ok(())
                 }
@@ -146,10 +144,7 @@ impl Scheduler {
                 let now_ms = wechat.clock.now_unix_ms();
                 let scan = match previous.remove(&led.env) {
                     Some(scan) if scan.news == news && now_ms < scan.next_due_ms => scan,
-                    _ => Scan {
-                        news,
-                        next_due_ms: self.scan::<T>(wechat, &led.env, now_ms).await,
-                    },
+                    _ => Scan { news, next_due_ms: self.scan::<T>(wechat, &led.env, now_ms).await },
                 };
                 self.scans.insert(led.env, scan);
             }

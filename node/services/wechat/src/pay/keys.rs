@@ -5,9 +5,7 @@ use base64::engine::general_purpose::STANDARD;
 use http::HeaderMap;
 use ring::aead::{AES_256_GCM, Aad, LessSafeKey, Nonce, UnboundKey};
 use ring::rand::SystemRandom;
-use ring::signature::{
-    RSA_PKCS1_2048_8192_SHA256, RSA_PKCS1_SHA256, RsaKeyPair, UnparsedPublicKey,
-};
+use ring::signature::{RSA_PKCS1_2048_8192_SHA256, RSA_PKCS1_SHA256, RsaKeyPair, UnparsedPublicKey};
 use rustls_pki_types::pem::PemObject as _;
 use rustls_pki_types::{PrivateKeyDer, SubjectPublicKeyInfoDer};
 use serde_json::Value;
@@ -43,7 +41,7 @@ impl SigningKey {
         let message = joined(lines.iter().map(|line| line.as_bytes()));
         let mut signature = vec![0; self.0.public().modulus_len()];
         let random = SystemRandom::new();
-        let signed = (self.0).sign(&RSA_PKCS1_SHA256, &random, &message, &mut signature);
+        let signed = self.0.sign(&RSA_PKCS1_SHA256, &random, &message, &mut signature);
         signed.map_err(|_| {
             let message = "cannot sign with the merchant's private key; set it again";
             Error::NotConfigured(message.to_owned())
@@ -71,10 +69,7 @@ impl VerifyingKey {
             let message = "the public key must be an RSA key of at least 2048 bits in PEM (`BEGIN PUBLIC KEY`); use pub_key.pem from the merchant platform";
             Error::Argument(message.to_owned())
         })?;
-        Ok(Self {
-            id: id.to_owned(),
-            key: UnparsedPublicKey::new(&RSA_PKCS1_2048_8192_SHA256, key),
-        })
+        Ok(Self { id: id.to_owned(), key: UnparsedPublicKey::new(&RSA_PKCS1_2048_8192_SHA256, key) })
     }
 
     /// Checks that WeChat Pay has recently signed a response or a notice. The error says what is wrong with it.
@@ -84,12 +79,7 @@ impl VerifyingKey {
         body: &[u8],
         now_ms: i64,
     ) -> std::result::Result<(), String> {
-        let Signature {
-            serial,
-            timestamp,
-            nonce,
-            value,
-        } = *signature;
+        let Signature { serial, timestamp, nonce, value } = *signature;
         if serial != self.id {
             return Err(format!(
                 "it is signed with key `{}`, but the configured public key is `{}`",
@@ -98,10 +88,7 @@ impl VerifyingKey {
             ));
         }
         let message = joined([timestamp.as_bytes(), nonce.as_bytes(), body]);
-        if !STANDARD
-            .decode(value)
-            .is_ok_and(|value| self.key.verify(&message, &value).is_ok())
-        {
+        if !STANDARD.decode(value).is_ok_and(|value| self.key.verify(&message, &value).is_ok()) {
             return Err("its signature does not match the configured public key".to_owned());
         }
         signature.check_age(now_ms)
@@ -135,9 +122,7 @@ impl<'a> Signature<'a> {
     pub(crate) fn check_age(&self, now_ms: i64) -> std::result::Result<(), String> {
         match self.timestamp.parse::<i64>() {
             Ok(signed_s) if signed_s.abs_diff(now_ms / 1000) <= CLOCK_SKEW_S_MAX => Ok(()),
-            _ => Err(format!(
-                "its timestamp differs from this node's clock by more than {CLOCK_SKEW_S_MAX} seconds"
-            )),
+            _ => Err(format!("its timestamp differs from this node's clock by more than {CLOCK_SKEW_S_MAX} seconds")),
         }
     }
 }

@@ -31,12 +31,7 @@ const TIMEOUT: Duration = Duration::from_secs(30);
 
 impl Wechat {
     /// Stores an order that is about to be placed, and schedules its first lookup.
-    pub(super) async fn record_order(
-        &self,
-        context: &Context,
-        key: &OrderKey,
-        function: String,
-    ) -> Result<()> {
+    pub(super) async fn record_order(&self, context: &Context, key: &OrderKey, function: String) -> Result<()> {
         let (id, now_ms) = (key.id(), self.clock.now_unix_ms());
         let placed_at = bson::DateTime::from_millis(now_ms);
         let update = doc! {
@@ -54,9 +49,7 @@ impl Wechat {
                 payer: None,
                 may_be_lost: false,
             };
-            self.collection(context, ORDERS)
-                .upsert(&id, &order, update.clone())
-                .await?;
+            self.collection(context, ORDERS).upsert(&id, &order, update.clone()).await?;
         }
         self.schedule_lookup(context, key).await
     }
@@ -75,9 +68,7 @@ impl Wechat {
             failures: 0,
             last_error: String::new(),
         };
-        self.collection(context, LOOKUPS)
-            .upsert(&id, &lookup, update)
-            .await
+        self.collection(context, LOOKUPS).upsert(&id, &lookup, update).await
     }
 
     /// Whether a function is waiting for the outcome. A refund need not name one.
@@ -88,17 +79,10 @@ impl Wechat {
 
     /// Takes back a request that WeChat Pay has refused. Its number may belong to an order that was paid long ago or
     /// elsewhere, which a lookup would deliver as a new payment.
-    pub(super) async fn withdraw_if_refused(
-        &self,
-        context: &Context,
-        key: &OrderKey,
-        reply: &Reply,
-    ) -> Result<()> {
+    pub(super) async fn withdraw_if_refused(&self, context: &Context, key: &OrderKey, reply: &Reply) -> Result<()> {
         if reply.as_ref().is_err_and(|refusal| refusal.is_definite) {
             let (lookups, id) = (self.collection(context, LOOKUPS), key.id());
-            lookups
-                .update(doc! { "_id": &id }, doc! { "$inc": { "requests": -1 } })
-                .await?;
+            lookups.update(doc! { "_id": &id }, doc! { "$inc": { "requests": -1 } }).await?;
             lookups.remove(doc! { "_id": &id, "requests": 0 }).await?;
         }
         Ok(())
@@ -132,8 +116,7 @@ impl Wechat {
         let context = || Context::of_node(env, Instant::now() + TIMEOUT);
         let age_ms = self.clock.now_unix_ms() - lookup.placed_at.timestamp_millis();
         let is_open = self.follow(&context(), lookup, age_ms).await;
-        let due_ms =
-            |pause_max_ms| self.clock.now_unix_ms() + age_ms.clamp(PAUSE_MIN_MS, pause_max_ms);
+        let due_ms = |pause_max_ms| self.clock.now_unix_ms() + age_ms.clamp(PAUSE_MIN_MS, pause_max_ms);
         let lookups = self.collection(&context(), LOOKUPS);
         // An order that was placed again meanwhile keeps its new schedule.
         let unchanged = doc! { "_id": &lookup.id, "due_ms": lookup.due_ms };
@@ -174,19 +157,12 @@ impl Wechat {
                 "CLOSED" | "REVOKED" => Ok(false),
                 "NOTPAY" | "PAYERROR" => Ok(age_ms < UNPAID_MS_MAX),
                 "USERPAYING" | "PROCESSING" => Ok(true),
-                state => Err(Error::Unavailable(format!(
-                    "WeChat Pay reports the unknown state `{state}`"
-                ))),
+                state => Err(Error::Unavailable(format!("WeChat Pay reports the unknown state `{state}`"))),
             };
         };
         let (env, order, found) = (&context.env, &lookup.id, report.key.id());
         if found != *order {
-            tracing::warn!(
-                env,
-                order,
-                found,
-                "an order's number belongs to another order at WeChat Pay"
-            );
+            tracing::warn!(env, order, found, "an order's number belongs to another order at WeChat Pay");
             return Ok(false);
         }
         self.store_report(context, &report).await?;
@@ -197,18 +173,14 @@ impl Wechat {
     /// Makes the lookup of an order due now. Returns whether the order was open.
     pub(crate) async fn retry_lookup(&self, context: &Context, id: &str) -> Result<bool> {
         let update = doc! { "$set": { "due_ms": self.clock.now_unix_ms() } };
-        self.collection(context, LOOKUPS)
-            .update(doc! { "_id": id }, update)
-            .await
+        self.collection(context, LOOKUPS).update(doc! { "_id": id }, update).await
     }
 
     /// Makes the lookups due whose orders were still payable at their last one. Its pause was the order's age at that time.
     pub(crate) async fn hasten_lookups(&self, context: &Context) -> Result<()> {
         let now_ms = self.clock.now_unix_ms();
-        let [from, until] = [2 * PAYABLE_MS, PAUSE_MIN_MS]
-            .map(|age_ms| bson::DateTime::from_millis(now_ms - age_ms));
-        let filter =
-            doc! { "placed_at": { "$gte": from, "$lte": until }, "due_ms": { "$gt": now_ms } };
+        let [from, until] = [2 * PAYABLE_MS, PAUSE_MIN_MS].map(|age_ms| bson::DateTime::from_millis(now_ms - age_ms));
+        let filter = doc! { "placed_at": { "$gte": from, "$lte": until }, "due_ms": { "$gt": now_ms } };
         let lookups = self.collection(context, LOOKUPS);
         let update = doc! { "$set": { "due_ms": now_ms } };
         lookups.update_all(filter, update).await.map(drop)
@@ -216,8 +188,6 @@ impl Wechat {
 
     /// Ends the lookups of an order. Returns whether the order was open.
     pub(crate) async fn discard_lookup(&self, context: &Context, id: &str) -> Result<bool> {
-        self.collection(context, LOOKUPS)
-            .remove(doc! { "_id": id })
-            .await
+        self.collection(context, LOOKUPS).remove(doc! { "_id": id }).await
     }
 }

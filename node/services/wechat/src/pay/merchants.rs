@@ -40,9 +40,7 @@ fn check(request: &SetPayMerchantRequest) -> Result<()> {
         ("public key id", &request.public_key_id),
     ];
     if let Some((name, _)) = ids.iter().find(|(_, id)| !is_id(id)) {
-        return Err(Error::Argument(format!(
-            "the {name} must be 1 to {ID_BYTES_MAX} letters, digits and `_`"
-        )));
+        return Err(Error::Argument(format!("the {name} must be 1 to {ID_BYTES_MAX} letters, digits and `_`")));
     }
     if request.api_v3_key.len() != API_V3_KEY_BYTES {
         return Err(Error::Argument(format!(
@@ -64,11 +62,7 @@ impl MerchantRecord {
 }
 
 impl Wechat {
-    pub(crate) async fn set_merchant(
-        &self,
-        context: &Context,
-        request: SetPayMerchantRequest,
-    ) -> Result<()> {
+    pub(crate) async fn set_merchant(&self, context: &Context, request: SetPayMerchantRequest) -> Result<()> {
         check(&request)?;
         let mch_id = request.mch_id;
         let merchants = self.merchants(context).await?;
@@ -106,11 +100,7 @@ impl Wechat {
     }
 
     /// The merchant `requested`, or the only one.
-    pub(super) async fn merchant(
-        &self,
-        context: &Context,
-        requested: Option<&str>,
-    ) -> Result<MerchantRecord> {
+    pub(super) async fn merchant(&self, context: &Context, requested: Option<&str>) -> Result<MerchantRecord> {
         let mut merchants = self.merchants(context).await?;
         merchants.retain(|one| requested.is_none_or(|mch_id| one.mch_id == mch_id));
         let env = &context.env;
@@ -123,19 +113,17 @@ impl Wechat {
                     "environment `{env}` has no WeChat Pay merchant{which}; run `yunbase wechat pay set {mch_id}`"
                 )))
             }
-            count => Err(Error::Argument(format!(
-                "environment `{env}` has {count} merchants; name one in `subMchId`"
-            ))),
+            count => Err(Error::Argument(format!("environment `{env}` has {count} merchants; name one in `subMchId`"))),
         }
     }
 
     pub(super) fn signing_key(&self, env: &str, merchant: &MerchantRecord) -> Result<SigningKey> {
         let place = private_key_place(&merchant.mch_id);
-        SigningKey::parse(&(self.secrets).decrypt(env, &place, &merchant.encrypted_private_key)?)
+        SigningKey::parse(&self.secrets.decrypt(env, &place, &merchant.encrypted_private_key)?)
     }
 
     pub(super) fn api_v3_key(&self, env: &str, merchant: &MerchantRecord) -> Result<String> {
         let place = api_v3_key_place(&merchant.mch_id);
-        Ok((self.secrets).decrypt(env, &place, &merchant.encrypted_api_v3_key)?)
+        Ok(self.secrets.decrypt(env, &place, &merchant.encrypted_api_v3_key)?)
     }
 }

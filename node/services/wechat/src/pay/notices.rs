@@ -50,21 +50,14 @@ impl Receiver {
 pub fn notice_routes(wechat: Arc<Wechat>) -> Router {
     let receiver = Receiver {
         wechat,
-        limits: Limits {
-            body_bytes_max: BODY_BYTES_MAX,
-            body_drain_bytes_max: BODY_BYTES_MAX,
-            ..Limits::default()
-        },
+        limits: Limits { body_bytes_max: BODY_BYTES_MAX, body_drain_bytes_max: BODY_BYTES_MAX, ..Limits::default() },
         memory: Arc::new(Semaphore::new(BODY_BYTES_IN_FLIGHT_MAX)),
         requests: Semaphore::new(REQUESTS_MAX),
         push_requests: Arc::new(Semaphore::new(REQUESTS_MAX)),
     };
     Router::new()
         .route("/wechat/pay/{env}", post(receive))
-        .route(
-            "/wechat/push/{env}",
-            get(confirm_push_url).post(receive_push),
-        )
+        .route("/wechat/push/{env}", get(confirm_push_url).post(receive_push))
         .with_state(Arc::new(receiver))
 }
 
@@ -97,10 +90,7 @@ async fn confirm_push_url(
         return refusal(StatusCode::SERVICE_UNAVAILABLE, "too many notices");
     };
     let context = receiver.context(env);
-    push_response(
-        &context,
-        receiver.wechat.confirm_push_url(&context, query).await,
-    )
+    push_response(&context, receiver.wechat.confirm_push_url(&context, query).await)
 }
 
 async fn receive_push(
@@ -117,15 +107,7 @@ async fn receive_push(
         return refusal(StatusCode::SERVICE_UNAVAILABLE, "too many messages");
     };
     let context = receiver.context(env);
-    push_response(
-        &context,
-        Box::pin(
-            receiver
-                .wechat
-                .accept_push(&context, &query, &body.bytes, permit),
-        )
-        .await,
-    )
+    push_response(&context, Box::pin(receiver.wechat.accept_push(&context, &query, &body.bytes, permit)).await)
 }
 
 fn push_response(context: &Context, answer: Result<String>) -> Response {
@@ -153,8 +135,7 @@ fn refusal(status: StatusCode, message: &str) -> Response {
 /// Why WeChat Pay cannot send notices to `public_url`, as far as the URL shows.
 pub(super) fn url_warning(public_url: Option<&str>) -> Option<String> {
     let Some(url) = public_url else {
-        let warning =
-            "orders are refused until `public_url` is set in the configuration of every node";
+        let warning = "orders are refused until `public_url` is set in the configuration of every node";
         return Some(warning.to_owned());
     };
     let uri: http::Uri = url.parse().unwrap_or_default();
@@ -184,12 +165,7 @@ mod tests {
     fn only_a_public_https_address_has_no_warning() {
         assert_eq!(url_warning(Some("https://api.example.com")), None);
         assert!(url_warning(None).is_some());
-        for url in [
-            "http://api.example.com",
-            "https://localhost",
-            "https://10.0.0.1:7600",
-            "https://[::1]",
-        ] {
+        for url in ["http://api.example.com", "https://localhost", "https://10.0.0.1:7600", "https://[::1]"] {
             assert!(url_warning(Some(url)).unwrap().contains(url));
         }
     }

@@ -30,7 +30,8 @@ const QUERIES_MAX: usize = 4;
 /// Short, because a function has three seconds by default.
 const REPEAT_PAUSE: Duration = Duration::from_millis(200);
 /// Part of the description, because the SDK hides WeChat Pay's code.
-const UNKNOWN_OUTCOME: &str = "the refund may have been made; repeat it with the same `outRefundNo`, because a new number could refund twice";
+const UNKNOWN_OUTCOME: &str =
+    "the refund may have been made; repeat it with the same `outRefundNo`, because a new number could refund twice";
 
 /// How much of an order has been refunded, as far as the environment knows.
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -51,24 +52,15 @@ impl Wechat {
         arguments: &Arguments,
     ) -> Outcome {
         let function = arguments.text("function_name")?;
-        let notify_url = function
-            .map(|_| self.require_notify_url(context))
-            .transpose()?;
+        let notify_url = function.map(|_| self.require_notify_url(context)).transpose()?;
         let body = arguments.refund(notify_url.as_deref())?;
-        let key = client.order_key(
-            Kind::Refund,
-            arguments.name("out_refund_no")?,
-            arguments.fen("refund_fee")?,
-        );
-        let receiver = notify_url
-            .map(|_| self.receiver(context, arguments))
-            .transpose()?;
+        let key = client.order_key(Kind::Refund, arguments.name("out_refund_no")?, arguments.fen("refund_fee")?);
+        let receiver = notify_url.map(|_| self.receiver(context, arguments)).transpose()?;
         let order = arguments.name(arguments.order_key()?)?;
         let batch = call.map_or_else(Arc::default, |call| {
             let (call, fen) = (call.to_owned(), key.fen);
             let now_ms = self.clock.now_unix_ms();
-            self.refund_batches
-                .join(BatchKey { call, order, fen }, now_ms)
+            self.refund_batches.join(BatchKey { call, order, fen }, now_ms)
         });
         let mut blocker = batch.lock().await;
         if let Some(earlier) = blocker.as_ref().filter(|one| one.number != key.number) {
@@ -105,13 +97,12 @@ impl Wechat {
             Ok(refund) => Box::pin(self.record_acceptance(context, &key, refund)).await,
             Err(_) if blocker.is_some() && created_ms.is_some() => {
                 // A simultaneous request with the same number may have been sent.
-                let unrepeated = doc! { "_id": RefundNumbers::id_of(&key), "refund_id": "", "unanswered_at_ms": created_ms };
+                let unrepeated =
+                    doc! { "_id": RefundNumbers::id_of(&key), "refund_id": "", "unanswered_at_ms": created_ms };
                 let refunds = self.collection(context, REFUNDS);
                 refunds.remove(unrepeated).await.map(drop)
             }
-            Err(refusal) if refusal.is_definite && created_ms.is_some() => {
-                self.forget_refund(context, &key).await
-            }
+            Err(refusal) if refusal.is_definite && created_ms.is_some() => self.forget_refund(context, &key).await,
             Err(_) => Ok(()),
         };
         // The function must still learn that the money has been returned.
@@ -119,8 +110,7 @@ impl Wechat {
             tracing::warn!(env = context.env, refund = RefundNumbers::id_of(&key), %error, "failed to record the numbers of a refund");
         }
         if reply.is_ok() {
-            self.mark_answered(context, &key.mch_id, &[&key.number], tap.as_ref())
-                .await;
+            self.mark_answered(context, &key.mch_id, &[&key.number], tap.as_ref()).await;
         }
         Ok(reply.map(|refund| results::refund(&refund)))
     }
@@ -145,21 +135,13 @@ impl Wechat {
         }
         let unanswered = doc! { "_id": &requested.id, "unanswered_at_ms": { "$exists": true } };
         // The time changes even within a millisecond, so that concurrent requests notice the repetition.
-        for update in [
-            doc! { "$inc": { "unanswered_at_ms": 1 } },
-            doc! { "$max": { "unanswered_at_ms": now_ms } },
-        ] {
+        for update in [doc! { "$inc": { "unanswered_at_ms": 1 } }, doc! { "$max": { "unanswered_at_ms": now_ms } }] {
             refunds.update(unanswered.clone(), update).await?;
         }
         Ok(None)
     }
 
-    async fn record_acceptance(
-        &self,
-        context: &Context,
-        key: &OrderKey,
-        refund: &Value,
-    ) -> crate::Result<()> {
+    async fn record_acceptance(&self, context: &Context, key: &OrderKey, refund: &Value) -> crate::Result<()> {
         self.confirm_refund(context, key, refund).await?;
         if !self.expects_notice(context, key).await? {
             self.discard_lookup(context, &key.id()).await?;
@@ -168,12 +150,7 @@ impl Wechat {
     }
 
     /// Stores the numbers and the amount of a refund that WeChat Pay has reported.
-    pub(super) async fn confirm_refund(
-        &self,
-        context: &Context,
-        key: &OrderKey,
-        refund: &Value,
-    ) -> crate::Result<()> {
+    pub(super) async fn confirm_refund(&self, context: &Context, key: &OrderKey, refund: &Value) -> crate::Result<()> {
         let confirmed = RefundNumbers::of(key, refund, self.clock.now_unix_ms());
         let refunds = self.collection(context, REFUNDS);
         let known: Option<RefundNumbers> = refunds.get(&confirmed.id).await?;
@@ -191,16 +168,9 @@ impl Wechat {
     }
 
     /// Removes the record of a request that has had no effect.
-    pub(super) async fn forget_refund(
-        &self,
-        context: &Context,
-        key: &OrderKey,
-    ) -> crate::Result<()> {
+    pub(super) async fn forget_refund(&self, context: &Context, key: &OrderKey) -> crate::Result<()> {
         let unconfirmed = doc! { "_id": RefundNumbers::id_of(key), "refund_id": "" };
-        self.collection(context, REFUNDS)
-            .remove(unconfirmed)
-            .await
-            .map(drop)
+        self.collection(context, REFUNDS).remove(unconfirmed).await.map(drop)
     }
 
     /// The refunds of an order that match `filter`. An unconfirmed request has only the number by which the function named
@@ -212,20 +182,13 @@ impl Wechat {
         filter: Document,
     ) -> crate::Result<Vec<RefundNumbers>> {
         let mut known = BTreeMap::new();
-        for (by, number) in [
-            ("out_trade_no", out_trade_no),
-            ("transaction_id", transaction_id),
-        ] {
+        for (by, number) in [("out_trade_no", out_trade_no), ("transaction_id", transaction_id)] {
             let Some(number) = number else { continue };
             let mut filter = filter.clone();
             filter.insert(by, number);
-            let refunds: Vec<RefundNumbers> = (self.collection(context, REFUNDS))
-                .find(
-                    filter,
-                    "requested_at",
-                    ORDER_REFUNDS_MAX,
-                    ReadLevel::Linearizable,
-                )
+            let refunds: Vec<RefundNumbers> = self
+                .collection(context, REFUNDS)
+                .find(filter, "requested_at", ORDER_REFUNDS_MAX, ReadLevel::Linearizable)
                 .await?;
             known.extend(refunds.into_iter().map(|one| (one.id.clone(), one)));
         }
@@ -250,23 +213,16 @@ impl Wechat {
                 accepted_fen = accepted_fen.saturating_add(fen);
             }
         }
-        Ok(
-            if accepted_fen >= payment.fen || (is_reported && requested_fen == 0) {
-                Refunds::MaybeFull
-            } else if requested_fen >= payment.fen || (is_reported && accepted_fen == 0) {
-                Refunds::Unconfirmed
-            } else {
-                Refunds::BelowTotal
-            },
-        )
+        Ok(if accepted_fen >= payment.fen || (is_reported && requested_fen == 0) {
+            Refunds::MaybeFull
+        } else if requested_fen >= payment.fen || (is_reported && accepted_fen == 0) {
+            Refunds::Unconfirmed
+        } else {
+            Refunds::BelowTotal
+        })
     }
 
-    pub(super) async fn query_refund(
-        &self,
-        context: &Context,
-        client: &Client<'_>,
-        arguments: &Arguments,
-    ) -> Outcome {
+    pub(super) async fn query_refund(&self, context: &Context, client: &Client<'_>, arguments: &Arguments) -> Outcome {
         if arguments.text("out_refund_no")?.is_some() {
             return match client.refund(&arguments.name("out_refund_no")?).await? {
                 Ok(refund) => Ok(Ok(self.answer_query(context, client, &[refund], 1).await)),
@@ -279,21 +235,16 @@ impl Wechat {
         };
         let (number, offset) = (arguments.name(by)?, arguments.offset()?);
         let filter = doc! { by: &number, "mch_id": &client.merchant.mch_id };
-        let known: Vec<RefundNumbers> = (self.collection(context, REFUNDS))
-            .find(
-                filter,
-                "requested_at",
-                ORDER_REFUNDS_MAX + 1,
-                ReadLevel::Linearizable,
-            )
+        let known: Vec<RefundNumbers> = self
+            .collection(context, REFUNDS)
+            .find(filter, "requested_at", ORDER_REFUNDS_MAX + 1, ReadLevel::Linearizable)
             .await?;
         if known.len() > ORDER_REFUNDS_MAX {
             return Err(Error::Argument(format!(
                 "`outRefundNo` is required: more than {ORDER_REFUNDS_MAX} refunds were requested for the order"
             )));
         }
-        let queries = futures::stream::iter(known)
-            .map(|one| async move { client.refund(&one.out_refund_no).await });
+        let queries = futures::stream::iter(known).map(|one| async move { client.refund(&one.out_refund_no).await });
         let replies: Vec<_> = queries.buffered(QUERIES_MAX).try_collect().await?;
         let mut refunds = Vec::new();
         for reply in replies {
@@ -305,9 +256,9 @@ impl Wechat {
         }
         match refunds.len() {
             0 => no_known_refund(client, by, &number).await,
-            total if offset > total => Err(Error::Argument(format!(
-                "`offset` is {offset}, but the order has {total} refunds"
-            ))),
+            total if offset > total => {
+                Err(Error::Argument(format!("`offset` is {offset}, but the order has {total} refunds")))
+            }
             total => {
                 let page = &refunds[offset..total.min(offset + PAGE)];
                 Ok(Ok(self.answer_query(context, client, page, total).await))
@@ -316,18 +267,9 @@ impl Wechat {
     }
 
     /// The result of `queryRefund`, from which the app learns the outcome of the refunds in `page`.
-    async fn answer_query(
-        &self,
-        context: &Context,
-        client: &Client<'_>,
-        page: &[Value],
-        total: usize,
-    ) -> Value {
-        let numbers: Vec<&str> = (page.iter())
-            .filter_map(|refund| refund["out_refund_no"].as_str())
-            .collect();
-        self.mark_answered(context, &client.merchant.mch_id, &numbers, None)
-            .await;
+    async fn answer_query(&self, context: &Context, client: &Client<'_>, page: &[Value], total: usize) -> Value {
+        let numbers: Vec<&str> = page.iter().filter_map(|refund| refund["out_refund_no"].as_str()).collect();
+        self.mark_answered(context, &client.merchant.mch_id, &numbers, None).await;
         results::refund_list(page, total)
     }
 }
@@ -336,13 +278,10 @@ impl Wechat {
 async fn request_refund(client: &Client<'_>, body: &Value, deadline: Instant) -> Outcome {
     let send = || client.post("/v3/refund/domestic/refunds", body);
     let unknown = match send().await {
-        Ok(Err(refusal)) if !refusal.is_definite => Ok(Err(Refusal {
-            message: format!("{}; {UNKNOWN_OUTCOME}", refusal.message),
-            ..refusal
-        })),
-        Err(Error::Unavailable(message)) => {
-            Err(Error::Unavailable(format!("{message}; {UNKNOWN_OUTCOME}")))
+        Ok(Err(refusal)) if !refusal.is_definite => {
+            Ok(Err(Refusal { message: format!("{}; {UNKNOWN_OUTCOME}", refusal.message), ..refusal }))
         }
+        Err(Error::Unavailable(message)) => Err(Error::Unavailable(format!("{message}; {UNKNOWN_OUTCOME}"))),
         known => return known,
     };
     if Instant::now() + REPEAT_PAUSE >= deadline {

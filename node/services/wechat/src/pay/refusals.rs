@@ -50,14 +50,10 @@ impl Wechat {
         for (key, (count, reason)) in counts {
             let env = key.as_ref().map(|(env, _)| env);
             tracing::warn!(env, count, reason, "refused unverified payment notices");
-            let Some((env, _)) = key.filter(|(env, then)| self.map.incarnation(env) == *then)
-            else {
+            let Some((env, _)) = key.filter(|(env, then)| self.map.incarnation(env) == *then) else {
                 continue;
             };
-            let entry = RefusedNotice {
-                count,
-                ..self.refusal(UNVERIFIED, "", &reason)
-            };
+            let entry = RefusedNotice { count, ..self.refusal(UNVERIFIED, "", &reason) };
             let update = doc! {
                 "$set": { "reason": &entry.reason, "refused_at": entry.refused_at },
                 "$inc": { "count": count },
@@ -71,20 +67,11 @@ impl Wechat {
     }
 
     /// Records the first refusal of a notice from WeChat Pay.
-    pub(crate) async fn record_refusal(
-        &self,
-        context: &Context,
-        id: &str,
-        order: &str,
-        reason: &str,
-    ) -> Result<()> {
+    pub(crate) async fn record_refusal(&self, context: &Context, id: &str, order: &str, reason: &str) -> Result<()> {
         // The notice may have been refused because its own deadline had passed.
         let env = &context.env;
         let context = Context::of_node(env, Instant::now() + STORE_TIMEOUT);
-        let (refusals, entry) = (
-            self.collection(&context, REFUSALS),
-            self.refusal(id, order, reason),
-        );
+        let (refusals, entry) = (self.collection(&context, REFUSALS), self.refusal(id, order, reason));
         if refusals.get::<RefusedNotice>(&entry.id).await?.is_some() {
             return Ok(());
         }
@@ -92,12 +79,7 @@ impl Wechat {
         refusals.insert(&entry).await?;
         let excess = refusals.count(doc! {}).await?.saturating_sub(REFUSALS_MAX) as usize;
         if excess > 0 {
-            let oldest = refusals.find::<RefusedNotice>(
-                doc! {},
-                "refused_at",
-                excess,
-                ReadLevel::Linearizable,
-            );
+            let oldest = refusals.find::<RefusedNotice>(doc! {}, "refused_at", excess, ReadLevel::Linearizable);
             for old in oldest.await? {
                 refusals.remove(doc! { "_id": old.id }).await?;
             }

@@ -10,9 +10,7 @@ use super::holds::REFUNDED;
 use super::refunds::Refunds;
 use super::results;
 use crate::error::{Error, Result, excerpt};
-use crate::records::{
-    ABANDONED_MS, Kind, LOOKUPS, NOTICES, Notice, ORDERS, Order, OrderKey, REFUSALS,
-};
+use crate::records::{ABANDONED_MS, Kind, LOOKUPS, NOTICES, Notice, ORDERS, Order, OrderKey, REFUSALS};
 use crate::{Context, Wechat};
 
 /// A payment, or the outcome of a refund.
@@ -28,9 +26,7 @@ pub(super) struct Report {
 /// The state of an order or a refund. Responses and notices name it differently.
 pub(super) fn state(resource: &Value) -> &str {
     let mut names = ["refund_status", "status", "trade_state"].into_iter();
-    names
-        .find_map(|name| resource[name].as_str())
-        .unwrap_or_default()
+    names.find_map(|name| resource[name].as_str()).unwrap_or_default()
 }
 
 impl Report {
@@ -71,10 +67,7 @@ impl Report {
     }
 
     fn out_trade_no(&self) -> String {
-        self.resource["out_trade_no"]
-            .as_str()
-            .unwrap_or_default()
-            .to_owned()
+        self.resource["out_trade_no"].as_str().unwrap_or_default().to_owned()
     }
 }
 
@@ -100,8 +93,7 @@ impl Wechat {
         let order = self.order_of(context, report).await?;
         let by_id = || doc! { "_id": &order.id };
         if matches!(report.key.kind, Kind::Refund) {
-            self.confirm_refund(context, &report.key, &report.resource)
-                .await?;
+            self.confirm_refund(context, &report.key, &report.resource).await?;
         }
         if !report.is_known_to(&order) {
             let notice = self.notice(context, report, &order).await?;
@@ -110,14 +102,10 @@ impl Wechat {
                 "$addToSet": { "reported": &report.status },
                 "$set": { "payer": payer(&report.resource) },
             };
-            self.collection(context, ORDERS)
-                .update(by_id(), mark)
-                .await?;
+            self.collection(context, ORDERS).update(by_id(), mark).await?;
         }
         let refusals = self.collection(context, REFUSALS);
-        refusals
-            .remove(doc! { "_id": &report.id, "order": &order.id })
-            .await?;
+        refusals.remove(doc! { "_id": &report.id, "order": &order.id }).await?;
         if report.is_final() {
             self.collection(context, LOOKUPS).remove(by_id()).await?;
         }
@@ -128,25 +116,16 @@ impl Wechat {
         let Report { key, resource, .. } = report;
         let (appid, mch_id) = (&order.appid, &key.mch_id);
         let (event, out_refund_no) = match key.kind {
-            Kind::Payment => (
-                results::payment_event(appid, mch_id, resource),
-                String::new(),
-            ),
+            Kind::Payment => (results::payment_event(appid, mch_id, resource), String::new()),
             Kind::Refund => {
                 let payer = self.refunded_payer(context, report, appid).await?;
                 let event = results::refund_event(appid, mch_id, resource, payer.as_deref());
                 (event, key.number.clone())
             }
         };
-        let (transaction_id, is_reported) = (
-            resource["transaction_id"].as_str(),
-            state(resource) == "REFUND",
-        );
+        let (transaction_id, is_reported) = (resource["transaction_id"].as_str(), state(resource) == "REFUND");
         let is_held = matches!(key.kind, Kind::Payment)
-            && self
-                .refunds_of(context, key, transaction_id, is_reported)
-                .await?
-                == Refunds::MaybeFull;
+            && self.refunds_of(context, key, transaction_id, is_reported).await? == Refunds::MaybeFull;
         if is_held {
             let (env, notice) = (&context.env, &report.id);
             tracing::warn!(env, notice, "held the payment notice of a refunded order");
@@ -176,28 +155,17 @@ impl Wechat {
     }
 
     /// WeChat Pay does not name the payer in a refund, and the record of the payment may have expired.
-    async fn refunded_payer(
-        &self,
-        context: &Context,
-        refund: &Report,
-        appid: &str,
-    ) -> Result<Option<String>> {
+    async fn refunded_payer(&self, context: &Context, refund: &Report, appid: &str) -> Result<Option<String>> {
         let payment = OrderKey {
             kind: Kind::Payment,
             mch_id: refund.key.mch_id.clone(),
             appid: appid.to_owned(),
             number: refund.out_trade_no(),
-            fen: refund.resource["amount"]["total"]
-                .as_i64()
-                .unwrap_or_default(),
+            fen: refund.resource["amount"]["total"].as_i64().unwrap_or_default(),
         };
         let order: Option<Order> = self.collection(context, ORDERS).get(&payment.id()).await?;
         match order.and_then(|order| order.payer) {
-            None => Ok(self
-                .query(context, &payment)
-                .await?
-                .as_ref()
-                .and_then(payer)),
+            None => Ok(self.query(context, &payment).await?.as_ref().and_then(payer)),
             known => Ok(known),
         }
     }

@@ -22,10 +22,7 @@ pub(super) struct Refusal {
 
 impl Refusal {
     pub(super) fn is_not_found(&self) -> bool {
-        matches!(
-            &*self.code,
-            "ORDER_NOT_EXIST" | "ORDERNOTEXIST" | "RESOURCE_NOT_EXISTS"
-        )
+        matches!(&*self.code, "ORDER_NOT_EXIST" | "ORDERNOTEXIST" | "RESOURCE_NOT_EXISTS")
     }
 }
 
@@ -62,8 +59,7 @@ pub(super) fn refused(appid: &str, mch_id: &str, refusal: &Refusal, missing: &st
         "NO_AUTH" => "NOAUTH",
         same => same,
     };
-    let members =
-        json!({ "result_code": "FAIL", "err_code": code, "err_code_des": refusal.message });
+    let members = json!({ "result_code": "FAIL", "err_code": code, "err_code_des": refusal.message });
     success(appid, mch_id, members)
 }
 
@@ -146,12 +142,7 @@ pub(super) fn refund_list(v3: &[Value], total: usize) -> Value {
 
 /// The event of a function that receives the notice of a payment.
 pub(super) fn payment_event(appid: &str, mch_id: &str, v3: &Value) -> Value {
-    event(
-        appid,
-        mch_id,
-        transaction(v3),
-        v3["payer"]["openid"].as_str(),
-    )
+    event(appid, mch_id, transaction(v3), v3["payer"]["openid"].as_str())
 }
 
 /// The same for a refund. As in API v2 it has no `resultCode`, by which functions recognize a payment.
@@ -188,7 +179,7 @@ pub(super) fn without_nulls(value: Value) -> Value {
     match value {
         Value::Object(members) => {
             let present = members.into_iter().filter(|(_, value)| !value.is_null());
-            Value::Object((present.map(|(name, value)| (name, without_nulls(value)))).collect())
+            Value::Object(present.map(|(name, value)| (name, without_nulls(value))).collect())
         }
         Value::Array(items) => items.into_iter().map(without_nulls).collect(),
         other => other,
@@ -220,10 +211,7 @@ mod tests {
             "amount": { "total": 990, "payer_total": 900, "currency": "CNY" },
         });
         let mut event = into_members(payment_event("wx1", "19", &v3));
-        assert_eq!(
-            event.remove("nonceStr").unwrap().as_str().unwrap().len(),
-            32
-        );
+        assert_eq!(event.remove("nonceStr").unwrap().as_str().unwrap().len(), 32);
         let expected = json!({
             "returnCode": "SUCCESS", "returnMsg": "OK", "resultCode": "SUCCESS", "appid": "wx1", "mchId": "19",
             "subAppid": "wx1", "subMchId": "19", "outTradeNo": "n1", "transactionId": "42", "tradeType": "JSAPI",
@@ -235,10 +223,7 @@ mod tests {
 
     #[test]
     fn refund_states_and_error_codes_get_their_v2_names() {
-        let listed = refund_list(
-            &[json!({ "status": "ABNORMAL", "amount": { "refund": 5 } })],
-            1,
-        );
+        let listed = refund_list(&[json!({ "status": "ABNORMAL", "amount": { "refund": 5 } })], 1);
         assert_eq!(listed["refund_status_0"], "CHANGE");
         assert_eq!(listed["refund_fee_0"], 5);
         let notified = refund(&json!({ "refund_status": "CLOSED" }));
@@ -246,16 +231,7 @@ mod tests {
 
         let result = |code: &str| {
             let (code, message) = (code.to_owned(), "why".to_owned());
-            refused(
-                "wx1",
-                "19",
-                &Refusal {
-                    code,
-                    message,
-                    is_definite: true,
-                },
-                "REFUNDNOTEXIST",
-            )
+            refused("wx1", "19", &Refusal { code, message, is_definite: true }, "REFUNDNOTEXIST")
         };
         assert_eq!(result("SIGN_ERROR"), malformed("why"));
         let missing = result("RESOURCE_NOT_EXISTS");

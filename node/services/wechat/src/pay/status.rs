@@ -13,9 +13,7 @@ use yunbase_proto::PayStatus;
 use super::refusals::UNVERIFIED;
 use super::undelivered::{is_set, is_undone};
 use crate::error::Result;
-use crate::records::{
-    ABANDONED_MS, LOOKUPS, MERCHANTS, NOTICES, ORDERS, PUSH_APPS, REFUSALS, RefusedNotice,
-};
+use crate::records::{ABANDONED_MS, LOOKUPS, MERCHANTS, NOTICES, ORDERS, PUSH_APPS, REFUSALS, RefusedNotice};
 use crate::{Context, Wechat};
 
 /// Longer than an election or a deployment delays a notice or a lookup.
@@ -39,12 +37,7 @@ impl Wechat {
             let status = self.status_if_used(&Context::of_node(&env, deadline)).await;
             Some((env, status.transpose()?))
         });
-        Box::pin(
-            reads
-                .buffered(READS_MAX)
-                .filter_map(std::future::ready)
-                .collect(),
-        )
+        Box::pin(reads.buffered(READS_MAX).filter_map(std::future::ready).collect())
     }
 
     async fn status_if_used(&self, context: &Context) -> Result<Option<PayStatus>> {
@@ -59,8 +52,7 @@ impl Wechat {
     }
 
     pub(crate) async fn status(&self, context: &Context) -> Result<PayStatus> {
-        let [notices, refusals, lookups] =
-            [NOTICES, REFUSALS, LOOKUPS].map(|name| self.collection(context, name));
+        let [notices, refusals, lookups] = [NOTICES, REFUSALS, LOOKUPS].map(|name| self.collection(context, name));
         let now_ms = self.clock.now_unix_ms();
         let long_ago = doc! { "$lt": now_ms - LATE_MS };
         // Waiting does not help a message without a route.
@@ -82,8 +74,7 @@ impl Wechat {
             unverified_requests: unverified.map_or(0, |entry| entry.count.unsigned_abs()),
             overdue_lookups: lookups.count(doc! { "due_ms": long_ago }).await?,
             failing_lookups: lookups.count(failing).await?,
-            notify_url_warning: super::notices::url_warning(self.public_url.as_deref())
-                .unwrap_or_default(),
+            notify_url_warning: super::notices::url_warning(self.public_url.as_deref()).unwrap_or_default(),
         })
     }
 

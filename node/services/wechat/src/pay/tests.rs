@@ -46,21 +46,11 @@ struct Function {
 }
 
 impl CallFunctions for Function {
-    fn call(
-        &self,
-        call: FunctionCall,
-    ) -> BoxFuture<'_, std::result::Result<FunctionAnswer, Failure>> {
+    fn call(&self, call: FunctionCall) -> BoxFuture<'_, std::result::Result<FunctionAnswer, Failure>> {
         self.calls.lock().push(call);
         let outcome = match *self.result.lock() {
-            THROW => Err(Failure::new(
-                "FUNCTION_INVOCATION_FAILED",
-                "thrown",
-                Retry::Never,
-            )),
-            result => Ok(FunctionAnswer {
-                result: result.into(),
-                version: 1,
-            }),
+            THROW => Err(Failure::new("FUNCTION_INVOCATION_FAILED", "thrown", Retry::Never)),
+            result => Ok(FunctionAnswer { result: result.into(), version: 1 }),
         };
         Box::pin(async move { outcome })
     }
@@ -140,13 +130,7 @@ fn context(env: &str) -> Context {
 }
 
 fn order() -> OrderKey {
-    OrderKey {
-        kind: Kind::Payment,
-        mch_id: "19".into(),
-        appid: "wx1".into(),
-        number: "n1".into(),
-        fen: 990,
-    }
+    OrderKey { kind: Kind::Payment, mch_id: "19".into(), appid: "wx1".into(), number: "n1".into(), fen: 990 }
 }
 
 fn paid() -> Value {
@@ -161,13 +145,7 @@ impl Shop {
         let (database, function) = (Fixture::new(), Arc::<Function>::default());
         let (execute, clock) = (database.clone(), database.clone());
         let (random, limits) = (Arc::new(SystemRandom), AuthLimits::default());
-        let auth = Auth::new(
-            execute.clone(),
-            database.map(),
-            clock.clone(),
-            random,
-            limits,
-        );
+        let auth = Auth::new(execute.clone(), database.map(), clock.clone(), random, limits);
         let dependencies = Dependencies {
             execute,
             auth: Arc::new(auth.unwrap()),
@@ -185,42 +163,24 @@ impl Shop {
             private_key: key.to_pkcs8_pem(LineEnding::LF).unwrap().to_string(),
             certificate_serial: "AB12".into(),
             api_v3_key: API_V3_KEY.into(),
-            public_key: key
-                .to_public_key()
-                .to_public_key_pem(LineEnding::LF)
-                .unwrap(),
+            public_key: key.to_public_key().to_public_key_pem(LineEnding::LF).unwrap(),
             public_key_id: "PUB_KEY_ID_1".into(),
             ..SetPayMerchantRequest::default()
         };
         let context = context(ENV);
-        (wechat.set_merchant(&context, credentials.clone()).await).unwrap();
+        wechat.set_merchant(&context, credentials.clone()).await.unwrap();
         let upstream = Arc::<Mutex<Upstream>>::default();
-        let url = serve(
-            upstream.clone(),
-            credentials.private_key.clone(),
-            database.clone(),
-        )
-        .await;
-        let app =
-            bson::doc! { "_id": "wx1", "secret": "s", "base_url": url, "updated_at_ms": 0_i64 };
+        let url = serve(upstream.clone(), credentials.private_key.clone(), database.clone()).await;
+        let app = bson::doc! { "_id": "wx1", "secret": "s", "base_url": url, "updated_at_ms": 0_i64 };
         let apps = wechat.collection(&context, yunbase_auth::records::PROVIDERS);
         apps.insert(&app).await.unwrap();
-        let shop = Self {
-            database,
-            function,
-            wechat,
-            upstream,
-            credentials,
-        };
+        let shop = Self { database, function, wechat, upstream, credentials };
         shop.record(&order()).await;
         shop
     }
 
     async fn record(&self, key: &OrderKey) {
-        self.wechat
-            .record_order(&context(ENV), key, "paid".into())
-            .await
-            .unwrap();
+        self.wechat.record_order(&context(ENV), key, "paid".into()).await.unwrap();
     }
 
     fn respond(&self, status: u16, body: Value) {
@@ -244,27 +204,20 @@ impl Shop {
     /// The notice of the order, naming a platform certificate.
     fn certificate_notice(&self, api_v3_key: &str) -> (HeaderMap, String) {
         let mut notice = self.notice(&paid(), api_v3_key);
-        notice
-            .0
-            .insert("wechatpay-serial", "5157F0".parse().unwrap());
+        notice.0.insert("wechatpay-serial", "5157F0".parse().unwrap());
         notice
     }
 
     /// A notice as WeChat Pay sends it.
     fn notice(&self, resource: &Value, api_v3_key: &str) -> (HeaderMap, String) {
         let key = LessSafeKey::new(UnboundKey::new(&AES_256_GCM, api_v3_key.as_bytes()).unwrap());
-        let (nonce, associated) = (
-            Nonce::assume_unique_for_key(*b"twelve bytes"),
-            Aad::from("t"),
-        );
+        let (nonce, associated) = (Nonce::assume_unique_for_key(*b"twelve bytes"), Aad::from("t"));
         let mut sealed = resource.to_string().into_bytes();
-        (key.seal_in_place_append_tag(nonce, associated, &mut sealed)).unwrap();
-        let resource = json!({ "nonce": "twelve bytes", "associated_data": "t", "ciphertext": STANDARD.encode(sealed) });
+        key.seal_in_place_append_tag(nonce, associated, &mut sealed).unwrap();
+        let resource =
+            json!({ "nonce": "twelve bytes", "associated_data": "t", "ciphertext": STANDARD.encode(sealed) });
         let body = json!({ "resource": resource }).to_string();
-        (
-            signed(&self.credentials.private_key, &self.database, &body),
-            body,
-        )
+        (signed(&self.credentials.private_key, &self.database, &body), body)
     }
 
     async fn send(&self, env: &str, (headers, body): &(HeaderMap, String)) -> Result<()> {
@@ -343,13 +296,7 @@ async fn a_notice_is_delivered_until_it_is_accepted_and_then_never_again() {
     assert_eq!(shop.attempt(r#"{"errCode":0}"#).await, Some(4000));
     assert_eq!(shop.attempt(r#"{"errcode":0}"#).await, None);
     shop.send(ENV, &notice).await.unwrap();
-    assert!(
-        shop.wechat
-            .earliest::<Notice>(ENV)
-            .await
-            .unwrap()
-            .is_empty()
-    );
+    assert!(shop.wechat.earliest::<Notice>(ENV).await.unwrap().is_empty());
 
     let calls = shop.function.calls.lock().clone();
     let ids = std::collections::BTreeSet::from_iter(calls.iter().map(|call| &call.request_id));
@@ -364,14 +311,9 @@ async fn a_notice_is_delivered_until_it_is_accepted_and_then_never_again() {
 async fn a_notice_is_abandoned_after_two_days_of_results_or_thirty_of_failures_and_kept() {
     for (result, days) in [(r#"{"errCode":0}"#, 2), (THROW, 30)] {
         let shop = Shop::new().await;
-        shop.send(ENV, &shop.notice(&paid(), API_V3_KEY))
-            .await
-            .unwrap();
+        shop.send(ENV, &shop.notice(&paid(), API_V3_KEY)).await.unwrap();
         for attempt in 0..14 {
-            assert_eq!(
-                shop.attempt(result).await,
-                Some((1000 << attempt).min(3_600_000))
-            );
+            assert_eq!(shop.attempt(result).await, Some((1000 << attempt).min(3_600_000)));
         }
         shop.database.pass(days * DAY_MS - 3_600_000);
         assert_eq!(shop.attempt(result).await, Some(3_600_000));
@@ -379,19 +321,10 @@ async fn a_notice_is_abandoned_after_two_days_of_results_or_thirty_of_failures_a
         shop.database.pass(1);
         assert_eq!(shop.attempt(result).await, None);
         assert!(!shop.has_expired_records_after(50));
-        let expected = PayStatus {
-            undelivered_notices: 1,
-            abandoned_notices: 1,
-            ..PayStatus::default()
-        };
+        let expected = PayStatus { undelivered_notices: 1, abandoned_notices: 1, ..PayStatus::default() };
         assert_eq!(shop.status().await, expected);
 
-        assert!(
-            shop.wechat
-                .retry_notice(&context(ENV), "payment/19/n1")
-                .await
-                .unwrap()
-        );
+        assert!(shop.wechat.retry_notice(&context(ENV), "payment/19/n1").await.unwrap());
         assert_eq!(shop.status().await.abandoned_notices, 0);
         shop.attempt(r#"{"errcode":0}"#).await;
         assert_eq!(shop.status().await, PayStatus::default());
@@ -420,8 +353,5 @@ async fn credentials_are_validated_and_stored_encrypted() {
         let error = outcome.unwrap_err().to_string();
         assert!(error.contains(expected), "{error}");
     }
-    assert_eq!(
-        shop.database.documents(ENV, MERCHANTS)[0].to_string(),
-        stored
-    );
+    assert_eq!(shop.database.documents(ENV, MERCHANTS)[0].to_string(), stored);
 }

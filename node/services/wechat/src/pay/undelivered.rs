@@ -65,9 +65,7 @@ impl Wechat {
             "$unset": { "finished_at": "", "postponed_at_ms": "", "discarded": "" },
             "$inc": { "attempts": 1 },
         };
-        self.collection(context, NOTICES)
-            .update_all(filter, update)
-            .await
+        self.collection(context, NOTICES).update_all(filter, update).await
     }
 
     /// Makes the selected notices due now. Returns whether there were any.
@@ -100,8 +98,7 @@ impl Wechat {
             return Ok(true);
         }
         let update = finish(self.clock.now_unix_ms(), doc! { "discarded": true });
-        self.update_notice(context, doc! { "_id": id }, update)
-            .await
+        self.update_notice(context, doc! { "_id": id }, update).await
     }
 
     /// Updates the undelivered notice that matches `filter`, and returns whether there was one.
@@ -112,8 +109,6 @@ impl Wechat {
         update: Document,
     ) -> Result<bool> {
         filter.insert("due_ms", is_set());
-        self.collection(context, NOTICES)
-            .update(filter, update)
-            .await
+        self.collection(context, NOTICES).update(filter, update).await
     }
 }

@@ -29,8 +29,7 @@ impl Wechat {
         if method == Method::UnifiedOrder || !(refusal.is_not_found() || is_mismatch) {
             return false;
         }
-        let (Ok(number), Ok(fen)) = (arguments.name("out_trade_no"), arguments.fen("total_fee"))
-        else {
+        let (Ok(number), Ok(fen)) = (arguments.name("out_trade_no"), arguments.fen("total_fee")) else {
             return true;
         };
         // The refund of an unpaid order of this environment is refused in the same way.

@@ -23,22 +23,14 @@ fn invalid(why: impl Into<String>) -> Error {
 
 impl Wechat {
     /// Verifies and stores a notice. A repeated one is accepted and changes nothing.
-    pub(super) async fn accept(
-        &self,
-        context: &Context,
-        headers: &HeaderMap,
-        body: &[u8],
-    ) -> Result<()> {
+    pub(super) async fn accept(&self, context: &Context, headers: &HeaderMap, body: &[u8]) -> Result<()> {
         let env = &*context.env;
         let merchants = match env != CLUSTER_ENV && self.keys.has_env(env) {
             true => self.merchants(context).await?,
             false => Vec::new(),
         };
         if merchants.is_empty() {
-            let why = format!(
-                "environment `{}` does not exist or has no merchant",
-                excerpt(env)
-            );
+            let why = format!("environment `{}` does not exist or has no merchant", excerpt(env));
             return Err(self.refuse_unverified(None, why));
         }
         let unverified = |why| self.refuse_unverified(Some(env), why);
@@ -47,11 +39,8 @@ impl Wechat {
         let (merchant, report) = match self.read_report(env, &merchants, &envelope) {
             Ok(read) => read,
             Err(why) => {
-                let signer = merchants
-                    .iter()
-                    .find(|one| one.public_key_id == signature.serial);
-                let Some(signer) = signer.filter(|one| self.verify(one, &signature, body).is_ok())
-                else {
+                let signer = merchants.iter().find(|one| one.public_key_id == signature.serial);
+                let Some(signer) = signer.filter(|one| self.verify(one, &signature, body).is_ok()) else {
                     return Err(unverified(why));
                 };
                 let notice_id = envelope["id"].as_str().unwrap_or_default();
@@ -65,9 +54,7 @@ impl Wechat {
                 self.verify(merchant, &signature, body)?;
                 return self.store_report(context, &report).await;
             }
-            signature
-                .check_age(self.clock.now_unix_ms())
-                .map_err(invalid)?;
+            signature.check_age(self.clock.now_unix_ms()).map_err(invalid)?;
             self.confirm(context, &report).await
         };
         let Err(error) = stored.await else {
@@ -76,21 +63,14 @@ impl Wechat {
         let order = self.order_of(context, &report).await;
         // Nothing is lost if the event is known, as when someone replays an old notice.
         if !order.is_ok_and(|order| report.is_known_to(&order)) {
-            self.record_refusal(context, &report.id, &report.key.id(), &error.to_string())
-                .await?;
+            self.record_refusal(context, &report.id, &report.key.id(), &error.to_string()).await?;
         }
         Err(error)
     }
 
-    fn verify(
-        &self,
-        merchant: &MerchantRecord,
-        signature: &Signature<'_>,
-        body: &[u8],
-    ) -> Result<()> {
+    fn verify(&self, merchant: &MerchantRecord, signature: &Signature<'_>, body: &[u8]) -> Result<()> {
         let key = merchant.verifying_key()?;
-        key.verify(signature, body, self.clock.now_unix_ms())
-            .map_err(invalid)
+        key.verify(signature, body, self.clock.now_unix_ms()).map_err(invalid)
     }
 
     /// Tries the key of each merchant, because a notice names its merchant only in the encrypted part.
@@ -100,20 +80,13 @@ impl Wechat {
         merchants: &'a [MerchantRecord],
         envelope: &Value,
     ) -> std::result::Result<(&'a MerchantRecord, Report), String> {
-        let encrypted =
-            Encrypted::of(&envelope["resource"]).ok_or("it has no encrypted resource")?;
+        let encrypted = Encrypted::of(&envelope["resource"]).ok_or("it has no encrypted resource")?;
         let mut why = "it does not decrypt with the configured APIv3 key".to_owned();
         for merchant in merchants {
-            match self
-                .api_v3_key(env, merchant)
-                .map(|key| encrypted.decrypt(&key))
-            {
+            match self.api_v3_key(env, merchant).map(|key| encrypted.decrypt(&key)) {
                 Ok(Some(resource)) if resource["mchid"] == merchant.mch_id => {
                     let report = Report::of(&merchant.mch_id, &resource);
-                    return Ok((
-                        merchant,
-                        report.ok_or("it reports neither a payment nor a refund")?,
-                    ));
+                    return Ok((merchant, report.ok_or("it reports neither a payment nor a refund")?));
                 }
                 Ok(Some(_)) => why = "it is for another merchant".to_owned(),
                 Ok(None) => {}
@@ -129,15 +102,11 @@ impl Wechat {
         if claim.is_known_to(&order) {
             return Ok(());
         }
-        let _permit = self.confirmations.try_acquire().map_err(|_| {
-            Error::Unavailable(format!(
-                "{CONFIRMATIONS_MAX} other notices are being confirmed"
-            ))
-        })?;
-        let key = OrderKey {
-            appid: order.appid,
-            ..claim.key.clone()
-        };
+        let _permit = self
+            .confirmations
+            .try_acquire()
+            .map_err(|_| Error::Unavailable(format!("{CONFIRMATIONS_MAX} other notices are being confirmed")))?;
+        let key = OrderKey { appid: order.appid, ..claim.key.clone() };
         let resource = self.query(context, &key).await?;
         let report = resource.and_then(|resource| Report::of(&key.mch_id, &resource));
         let report = report.filter(|report| report.key.id() == order.id).ok_or_else(|| {

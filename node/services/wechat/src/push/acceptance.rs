@@ -42,17 +42,13 @@ pub(crate) fn is_answer(result: &Value) -> bool {
 
 impl Acceptance {
     pub(crate) fn of(kind: &str, is_strict: bool, result: &Value) -> Self {
-        let suggests_success = result.is_null()
-            || result == "success"
-            || result["errcode"] == 0
-            || result["errCode"] == 0;
+        let suggests_success =
+            result.is_null() || result == "success" || result["errcode"] == 0 || result["errCode"] == 0;
         match result.get("ErrCode") {
             Some(code) if code == 0 => Self::Accepted,
             Some(_) => Self::Refused,
             None if !is_virtual_payment(kind) => Self::Accepted,
-            None if kind == REFUND_QUERY && has_any(result, &RECOMMENDATION_MEMBERS) => {
-                Self::Accepted
-            }
+            None if kind == REFUND_QUERY && has_any(result, &RECOMMENDATION_MEMBERS) => Self::Accepted,
             None if suggests_success && !is_strict => Self::Assumed,
             None => Self::Refused,
         }

@@ -45,18 +45,15 @@ impl PushApp {
     pub(super) fn route_for(&self, kind: &str) -> Option<Route<'_>> {
         let own = self.routes.get_key_value(kind);
         let (key, function) = own.or_else(|| self.routes.get_key_value(OTHER_KINDS))?;
-        Some(Route {
-            function,
-            is_strict: self.strict_routes.contains(key),
-        })
+        Some(Route { function, is_strict: self.strict_routes.contains(key) })
     }
 
     /// Replaces the routes. One that is new or has another function is strict.
     pub(crate) fn set_routes(&mut self, listed: Vec<PushRoute>) -> Result<()> {
         let routes = routes_of(listed)?;
-        let strict = routes.iter().filter(|&(kind, function)| {
-            self.strict_routes.contains(kind) || self.routes.get(kind) != Some(function)
-        });
+        let strict = routes
+            .iter()
+            .filter(|&(kind, function)| self.strict_routes.contains(kind) || self.routes.get(kind) != Some(function));
         self.strict_routes = strict.map(|(kind, _)| kind.clone()).collect();
         self.routes = routes;
         Ok(())
@@ -77,9 +74,7 @@ fn check_name(what: &str, name: &str) -> Result<()> {
 fn routes_of(listed: Vec<PushRoute>) -> Result<BTreeMap<String, String>> {
     if !(1..=ROUTES_MAX).contains(&listed.len()) {
         let count = listed.len();
-        return Err(Error::Argument(format!(
-            "{count} routes were given; give 1 to {ROUTES_MAX}"
-        )));
+        return Err(Error::Argument(format!("{count} routes were given; give 1 to {ROUTES_MAX}")));
     }
     let mut routes = BTreeMap::new();
     for PushRoute { kind, function } in listed {
@@ -88,9 +83,7 @@ fn routes_of(listed: Vec<PushRoute>) -> Result<BTreeMap<String, String>> {
         }
         check_name("function", &function)?;
         if routes.insert(kind.clone(), function).is_some() {
-            return Err(Error::Argument(format!(
-                "`{kind}` has two routes; keep one"
-            )));
+            return Err(Error::Argument(format!("`{kind}` has two routes; keep one")));
         }
     }
     Ok(routes)
@@ -101,27 +94,15 @@ fn place(appid: &str, secret: &str) -> String {
 }
 
 impl Wechat {
-    pub(crate) async fn set_push_app(
-        &self,
-        context: &Context,
-        request: SetPushAppRequest,
-    ) -> Result<()> {
-        let SetPushAppRequest {
-            appid,
-            token,
-            aes_key,
-            routes,
-            ..
-        } = request;
+    pub(crate) async fn set_push_app(&self, context: &Context, request: SetPushAppRequest) -> Result<()> {
+        let SetPushAppRequest { appid, token, aes_key, routes, .. } = request;
         let refuse = |message: &str| Err(Error::Argument(message.to_owned()));
         if self.map.lifecycle().level() < FEATURE_LEVEL {
             return refuse("message push needs feature level 2; finalize the upgrade first");
         }
         check_name("appid", &appid)?;
         if !aes_key.is_empty() && decode_key(&aes_key).is_none() {
-            return refuse(
-                "the EncodingAESKey must be the 43 letters and digits that WeChat shows",
-            );
+            return refuse("the EncodingAESKey must be the 43 letters and digits that WeChat shows");
         }
         if token.len() > NAME_BYTES_MAX || token.contains(char::is_whitespace) {
             return refuse("the token must have at most 64 characters, and no spaces");
@@ -129,31 +110,21 @@ impl Wechat {
         let apps = self.push_apps(context).await?;
         let stored = apps.iter().find(|app| app.appid == appid);
         if stored.is_none() && apps.len() >= APPS_MAX {
-            return refuse(&format!(
-                "message push is limited to {APPS_MAX} Mini Programs; remove one first"
-            ));
+            return refuse(&format!("message push is limited to {APPS_MAX} Mini Programs; remove one first"));
         }
         let encrypted = |name: &str, given: &str, stored: Option<&String>| match (given, stored) {
             ("", Some(stored)) => Ok(stored.clone()),
             ("", None) => Err(Error::Argument(format!(
                 "no settings of `{appid}` are stored; give its token and its EncodingAESKey"
             ))),
-            _ => Ok(self
-                .secrets
-                .encrypt(&context.env, &place(&appid, name), given)?),
+            _ => Ok(self.secrets.encrypt(&context.env, &place(&appid, name), given)?),
         };
         let mut record = PushApp {
             encrypted_token: encrypted("token", &token, stored.map(|app| &app.encrypted_token))?,
-            encrypted_aes_key: encrypted(
-                "aes_key",
-                &aes_key,
-                stored.map(|app| &app.encrypted_aes_key),
-            )?,
+            encrypted_aes_key: encrypted("aes_key", &aes_key, stored.map(|app| &app.encrypted_aes_key))?,
             appid,
             routes: stored.map(|app| app.routes.clone()).unwrap_or_default(),
-            strict_routes: stored
-                .map(|app| app.strict_routes.clone())
-                .unwrap_or_default(),
+            strict_routes: stored.map(|app| app.strict_routes.clone()).unwrap_or_default(),
             updated_at_ms: self.clock.now_unix_ms(),
         };
         record.set_routes(routes)?;
@@ -165,21 +136,13 @@ impl Wechat {
 
     pub(crate) async fn push_apps(&self, context: &Context) -> Result<Vec<PushApp>> {
         let apps = self.collection(context, PUSH_APPS);
-        apps.find(doc! {}, "_id", 2 * APPS_MAX, ReadLevel::Linearizable)
-            .await
+        apps.find(doc! {}, "_id", 2 * APPS_MAX, ReadLevel::Linearizable).await
     }
 
     pub(super) fn envelope_of(&self, env: &str, app: &PushApp) -> Result<Envelope> {
-        let decrypt = |name, encrypted| {
-            self.secrets
-                .decrypt(env, &place(&app.appid, name), encrypted)
-        };
-        let (token, key) = (
-            decrypt("token", &app.encrypted_token)?,
-            decrypt("aes_key", &app.encrypted_aes_key)?,
-        );
-        Envelope::new(&app.appid, token, &key).ok_or_else(|| {
-            Error::NotConfigured("the stored EncodingAESKey is invalid; set it again".to_owned())
-        })
+        let decrypt = |name, encrypted| self.secrets.decrypt(env, &place(&app.appid, name), encrypted);
+        let (token, key) = (decrypt("token", &app.encrypted_token)?, decrypt("aes_key", &app.encrypted_aes_key)?);
+        Envelope::new(&app.appid, token, &key)
+            .ok_or_else(|| Error::NotConfigured("the stored EncodingAESKey is invalid; set it again".to_owned()))
     }
 }

@@ -23,10 +23,7 @@ const POLL_INTERVAL: Duration = Duration::from_millis(100);
 /// The same for all repetitions of a message. Events have no id, and several may share their sender and their second.
 fn notice_id(appid: &str, message: &Message) -> String {
     if let Some(id) = message.get("MsgId") {
-        return format!(
-            "{PUSH_ID_PREFIX}{appid}/{}",
-            excerpt(id.to_string().trim_matches('"'))
-        );
+        return format!("{PUSH_ID_PREFIX}{appid}/{}", excerpt(id.to_string().trim_matches('"')));
     }
     let mut lasting = message.clone();
     // Counts the repetitions of a virtual payment's event.
@@ -44,9 +41,7 @@ impl Wechat {
         message: &Message,
         permit: OwnedSemaphorePermit,
     ) -> Result<Value> {
-        let kind = text(message, "Event")
-            .or_else(|| text(message, "MsgType"))
-            .unwrap_or_default();
+        let kind = text(message, "Event").or_else(|| text(message, "MsgType")).unwrap_or_default();
         let route = app.route_for(kind);
         if route.is_none() {
             let (env, appid) = (&context.env, &app.appid);
@@ -138,16 +133,10 @@ impl Wechat {
     }
 
     /// The function that the present routes give to a message that arrived without one.
-    pub(crate) async fn late_route(
-        &self,
-        context: &Context,
-        notice: &Notice,
-    ) -> Result<Option<String>> {
+    pub(crate) async fn late_route(&self, context: &Context, notice: &Notice) -> Result<Option<String>> {
         let appid = notice.id.split('/').nth(1).unwrap_or_default();
         let app: Option<PushApp> = self.collection(context, PUSH_APPS).get(appid).await?;
-        let route = app
-            .as_ref()
-            .and_then(|app| app.route_for(&notice.out_trade_no));
+        let route = app.as_ref().and_then(|app| app.route_for(&notice.out_trade_no));
         Ok(route.map(|route| route.function.to_owned()))
     }
 }

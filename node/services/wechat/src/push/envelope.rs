@@ -8,10 +8,8 @@ use ring::digest::{SHA1_FOR_LEGACY_USE_ONLY, digest};
 use subtle::ConstantTimeEq as _;
 
 /// WeChat generates keys whose last character has spare bits set.
-const KEY_BASE64: GeneralPurpose = GeneralPurpose::new(
-    &base64::alphabet::STANDARD,
-    NO_PAD.with_decode_allow_trailing_bits(true),
-);
+const KEY_BASE64: GeneralPurpose =
+    GeneralPurpose::new(&base64::alphabet::STANDARD, NO_PAD.with_decode_allow_trailing_bits(true));
 /// PKCS #7 padding, to twice the block size of AES.
 const PADDED_TO: usize = 32;
 const RANDOM_BYTES: usize = 16;
@@ -30,11 +28,7 @@ pub(super) fn decode_key(text: &str) -> Option<[u8; 32]> {
 
 impl Envelope {
     pub(super) fn new(appid: &str, token: String, aes_key: &str) -> Option<Self> {
-        Some(Self {
-            token,
-            key: decode_key(aes_key)?,
-            appid: appid.to_owned(),
-        })
+        Some(Self { token, key: decode_key(aes_key)?, appid: appid.to_owned() })
     }
 
     /// The signature of `parts` and the token.
@@ -45,10 +39,7 @@ impl Envelope {
     }
 
     pub(super) fn verifies(&self, parts: &[&str], signature: &str) -> bool {
-        self.sign(parts)
-            .as_bytes()
-            .ct_eq(signature.as_bytes())
-            .into()
+        self.sign(parts).as_bytes().ct_eq(signature.as_bytes()).into()
     }
 
     fn iv(&self) -> [u8; 16] {
@@ -86,8 +77,7 @@ mod tests {
 
     const KEY: &str = "abcdefghijklmnopqrstuvwxyz0123456789ABCDEFG";
     /// What `@wecom/crypto` gives for these inputs.
-    const ENCRYPTED: &str =
-        "Q3stYC6hdFzMh9T8HCvyDDGSKaEMTcuPlyASmYSpb7plPYqaEYET9PWxEgXykqxRk58iYY1ZGcA/QsxI1iyHHQ==";
+    const ENCRYPTED: &str = "Q3stYC6hdFzMh9T8HCvyDDGSKaEMTcuPlyASmYSpb7plPYqaEYET9PWxEgXykqxRk58iYY1ZGcA/QsxI1iyHHQ==";
     const SIGNATURE: &str = "463eff8e221fdf2820fd063a48061b215f2b57ff";
 
     fn envelope(appid: &str, key: &str) -> Envelope {
@@ -97,10 +87,7 @@ mod tests {
     #[test]
     fn results_equal_those_of_an_independent_library() {
         let envelope = envelope("wx0123456789abcdef", KEY);
-        assert_eq!(
-            envelope.encrypt(br#"{"a":1}"#, *b"0123456789abcdef"),
-            ENCRYPTED
-        );
+        assert_eq!(envelope.encrypt(br#"{"a":1}"#, *b"0123456789abcdef"), ENCRYPTED);
         assert_eq!(envelope.decrypt(ENCRYPTED).unwrap(), br#"{"a":1}"#);
         assert!(envelope.verifies(&["1700000000", "42", ENCRYPTED], SIGNATURE));
         assert!(!envelope.verifies(&["1700000001", "42", ENCRYPTED], SIGNATURE));

@@ -25,10 +25,7 @@ impl From<RefusedNotice> for proto::RefusedPayNotice {
 impl From<Notice> for proto::FinishedPayNotice {
     fn from(notice: Notice) -> Self {
         Self {
-            finished_at_ms: notice
-                .finished_at
-                .or(notice.undone_finish)
-                .map_or(0, |at| at.timestamp_millis()),
+            finished_at_ms: notice.finished_at.or(notice.undone_finish).map_or(0, |at| at.timestamp_millis()),
             notice: Some(notice.into()),
         }
     }
@@ -56,10 +53,7 @@ impl From<Lookup> for proto::PayOrder {
 
 #[tonic::async_trait]
 impl Payments for Service {
-    async fn get_pay_status(
-        &self,
-        request: Request<proto::GetPayStatusRequest>,
-    ) -> Reply<proto::PayStatus> {
+    async fn get_pay_status(&self, request: Request<proto::GetPayStatusRequest>) -> Reply<proto::PayStatus> {
         let env = &request.get_ref().env;
         let admitted = self.admit(&request, "GetPayStatus", Action::DataRead, env);
         let (context, _) = admitted.await?;
@@ -75,10 +69,7 @@ impl Payments for Service {
         let (context, _) = admitted.await?;
         let page = self.page::<RefusedNotice, _>(&context, REFUSALS, doc! {}, after, *limit);
         let (notices, more) = page.await?;
-        Ok(Response::new(proto::ListRefusedPayNoticesResponse {
-            notices,
-            more,
-        }))
+        Ok(Response::new(proto::ListRefusedPayNoticesResponse { notices, more }))
     }
 
     async fn list_finished_pay_notices(
@@ -90,16 +81,10 @@ impl Payments for Service {
         let (context, _) = admitted.await?;
         let page = self.page::<Notice, _>(&context, NOTICES, is_finished(), after, *limit);
         let (notices, more) = page.await?;
-        Ok(Response::new(proto::ListFinishedPayNoticesResponse {
-            notices,
-            more,
-        }))
+        Ok(Response::new(proto::ListFinishedPayNoticesResponse { notices, more }))
     }
 
-    async fn list_pay_orders(
-        &self,
-        request: Request<PayPageRequest>,
-    ) -> Reply<proto::ListPayOrdersResponse> {
+    async fn list_pay_orders(&self, request: Request<PayPageRequest>) -> Reply<proto::ListPayOrdersResponse> {
         let PayPageRequest { env, after, limit } = request.get_ref();
         let admitted = self.admit(&request, "ListPayOrders", Action::DataRead, env);
         let (context, _) = admitted.await?;
@@ -108,10 +93,7 @@ impl Payments for Service {
         Ok(Response::new(proto::ListPayOrdersResponse { orders, more }))
     }
 
-    async fn redeliver_pay_notice(
-        &self,
-        request: Request<PayItemRequest>,
-    ) -> Reply<PayItemResponse> {
+    async fn redeliver_pay_notice(&self, request: Request<PayItemRequest>) -> Reply<PayItemResponse> {
         let PayItemRequest { env, id } = request.get_ref();
         let admitted = self.admit(&request, "RedeliverPayNotice", Action::DataWrite, env);
         let (context, call) = admitted.await?;
@@ -131,18 +113,11 @@ impl Payments for Service {
         Ok(Response::new(PayItemResponse { found }))
     }
 
-    async fn acknowledge_pay_refusal(
-        &self,
-        request: Request<PayItemRequest>,
-    ) -> Reply<PayItemResponse> {
+    async fn acknowledge_pay_refusal(&self, request: Request<PayItemRequest>) -> Reply<PayItemResponse> {
         let PayItemRequest { env, id } = request.get_ref();
         let admitted = self.admit(&request, "AcknowledgePayRefusal", Action::DataWrite, env);
         let (context, call) = admitted.await?;
-        let outcome = self
-            .wechat
-            .collection(&context, REFUSALS)
-            .remove(doc! { "_id": id })
-            .await;
+        let outcome = self.wechat.collection(&context, REFUSALS).remove(doc! { "_id": id }).await;
         let act = Act::new("wechat.acknowledge_refusal", id);
         let found = call.finish(act, outcome).await?;
         Ok(Response::new(PayItemResponse { found }))

@@ -16,9 +16,7 @@ impl From<PushApp> for proto::PushApp {
         let routes = app.routes.into_iter();
         Self {
             appid: app.appid,
-            routes: routes
-                .map(|(kind, function)| PushRoute { kind, function })
-                .collect(),
+            routes: routes.map(|(kind, function)| PushRoute { kind, function }).collect(),
             updated_at_ms: app.updated_at_ms,
         }
     }
@@ -26,10 +24,7 @@ impl From<PushApp> for proto::PushApp {
 
 #[tonic::async_trait]
 impl MessagePush for Service {
-    async fn set_push_app(
-        &self,
-        request: Request<proto::SetPushAppRequest>,
-    ) -> Reply<proto::SetPushAppResponse> {
+    async fn set_push_app(&self, request: Request<proto::SetPushAppRequest>) -> Reply<proto::SetPushAppResponse> {
         let env = &request.get_ref().env;
         let admitted = self.admit(&request, "SetPushApp", Action::LoginChange, env);
         let (context, call) = admitted.await?;
@@ -40,10 +35,7 @@ impl MessagePush for Service {
         Ok(Response::new(proto::SetPushAppResponse {}))
     }
 
-    async fn list_push_apps(
-        &self,
-        request: Request<proto::ListPushAppsRequest>,
-    ) -> Reply<proto::ListPushAppsResponse> {
+    async fn list_push_apps(&self, request: Request<proto::ListPushAppsRequest>) -> Reply<proto::ListPushAppsResponse> {
         let env = &request.get_ref().env;
         let admitted = self.admit(&request, "ListPushApps", Action::UserView, env);
         let (context, _) = admitted.await?;

@@ -56,35 +56,11 @@ fn good_histories_have_no_anomalies() {
 fn what_single_reads_show() {
     check(&[t(&[a(1, 1)]), t(&[r(1, &[1, 1])])], &[Anomaly::Duplicate]);
     check(&[t(&[r(1, &[5])])], &[Anomaly::Garbage]);
-    check(
-        &[
-            t(&[a(1, 1)]),
-            t(&[a(1, 2)]),
-            t(&[r(1, &[1, 2])]),
-            t(&[r(1, &[2])]),
-        ],
-        &[Anomaly::IncompatibleOrder],
-    );
-    check(
-        &[with(Outcome::Failed, (0, 1), &[a(1, 1)]), t(&[r(1, &[1])])],
-        &[Anomaly::G1a],
-    );
-    check(
-        &[
-            t(&[a(1, 1), a(1, 2)]),
-            t(&[r(1, &[1])]),
-            t(&[r(1, &[1, 2])]),
-        ],
-        &[Anomaly::G1b, Anomaly::GSingle],
-    );
-    check(
-        &[t(&[a(1, 1), r(1, &[])]), t(&[r(1, &[1])])],
-        &[Anomaly::Internal],
-    );
-    check(
-        &[t(&[a(1, 1)]), t(&[r(1, &[1]), r(1, &[])])],
-        &[Anomaly::Internal],
-    );
+    check(&[t(&[a(1, 1)]), t(&[a(1, 2)]), t(&[r(1, &[1, 2])]), t(&[r(1, &[2])])], &[Anomaly::IncompatibleOrder]);
+    check(&[with(Outcome::Failed, (0, 1), &[a(1, 1)]), t(&[r(1, &[1])])], &[Anomaly::G1a]);
+    check(&[t(&[a(1, 1), a(1, 2)]), t(&[r(1, &[1])]), t(&[r(1, &[1, 2])])], &[Anomaly::G1b, Anomaly::GSingle]);
+    check(&[t(&[a(1, 1), r(1, &[])]), t(&[r(1, &[1])])], &[Anomaly::Internal]);
+    check(&[t(&[a(1, 1)]), t(&[r(1, &[1]), r(1, &[])])], &[Anomaly::Internal]);
 }
 
 #[test]
@@ -92,47 +68,19 @@ fn what_writes_show() {
     check(&[t(&[a(1, 1)]), t(&[r(1, &[])])], &[Anomaly::LostWrite]);
     // Both read the empty list and appended to it: one of them did not see the other.
     check(
-        &[
-            t(&[r(1, &[]), a(1, 1)]),
-            t(&[r(1, &[]), a(1, 2)]),
-            t(&[r(1, &[1, 2])]),
-        ],
+        &[t(&[r(1, &[]), a(1, 1)]), t(&[r(1, &[]), a(1, 2)]), t(&[r(1, &[1, 2])])],
         &[Anomaly::LostUpdate, Anomaly::GSingle],
     );
 }
 
 #[test]
 fn cycles_have_their_names() {
-    check(
-        &[
-            t(&[a(1, 1), a(2, 1)]),
-            t(&[a(1, 2), a(2, 2)]),
-            t(&[r(1, &[1, 2]), r(2, &[2, 1])]),
-        ],
-        &[Anomaly::G0],
-    );
-    check(
-        &[t(&[a(1, 1), r(2, &[1])]), t(&[a(2, 1), r(1, &[1])])],
-        &[Anomaly::G1c],
-    );
+    check(&[t(&[a(1, 1), a(2, 1)]), t(&[a(1, 2), a(2, 2)]), t(&[r(1, &[1, 2]), r(2, &[2, 1])])], &[Anomaly::G0]);
+    check(&[t(&[a(1, 1), r(2, &[1])]), t(&[a(2, 1), r(1, &[1])])], &[Anomaly::G1c]);
     // Read skew: the first sees half of the second.
-    check(
-        &[
-            t(&[r(1, &[]), r(2, &[1])]),
-            t(&[a(1, 1), a(2, 1)]),
-            t(&[r(1, &[1])]),
-        ],
-        &[Anomaly::GSingle],
-    );
+    check(&[t(&[r(1, &[]), r(2, &[1])]), t(&[a(1, 1), a(2, 1)]), t(&[r(1, &[1])])], &[Anomaly::GSingle]);
     // Write skew: each read what the other wrote, as it was before.
-    check(
-        &[
-            t(&[r(1, &[]), a(2, 1)]),
-            t(&[r(2, &[]), a(1, 1)]),
-            t(&[r(1, &[1]), r(2, &[1])]),
-        ],
-        &[Anomaly::G2],
-    );
+    check(&[t(&[r(1, &[]), a(2, 1)]), t(&[r(2, &[]), a(1, 1)]), t(&[r(1, &[1]), r(2, &[1])])], &[Anomaly::G2]);
 }
 
 #[test]

@@ -48,8 +48,7 @@ pub(in crate::backup) struct SetArgs {
 
 fn seconds(flag: &str, length: Option<Duration>) -> Result<Option<u32>, CliError> {
     let seconds = length.map(|length| u32::try_from(length.as_secs()));
-    (seconds.transpose())
-        .map_err(|_| CliError::usage(format!("{flag} exceeds the limit of {} s", u32::MAX)))
+    seconds.transpose().map_err(|_| CliError::usage(format!("{flag} exceeds the limit of {} s", u32::MAX)))
 }
 
 /// Checked here too, so that a wrong value does not leave a schedule without drills.
@@ -58,9 +57,7 @@ fn parse_drill_interval(text: &str) -> Result<u32, String> {
         return Ok(0);
     }
     let seconds = u32::try_from(parse_length(text)?.as_secs()).ok();
-    seconds
-        .filter(|seconds| *seconds >= 60)
-        .ok_or_else(|| format!("expected 60s to {}s, or {NO_DRILLS}", u32::MAX))
+    seconds.filter(|seconds| *seconds >= 60).ok_or_else(|| format!("expected 60s to {}s, or {NO_DRILLS}", u32::MAX))
 }
 
 fn parse_time_of_day(text: &str) -> Result<String, String> {
@@ -77,9 +74,7 @@ fn checked<T: FromStr<Err = String>>(text: &str) -> Result<String, String> {
 /// A duration in the largest unit that divides it.
 fn length(seconds: u32) -> String {
     let units = [(DAY_S, "d"), (3600, "h"), (60, "m")];
-    let unit = units
-        .into_iter()
-        .find(|(size, _)| seconds.is_multiple_of(*size));
+    let unit = units.into_iter().find(|(size, _)| seconds.is_multiple_of(*size));
     let (size, unit) = unit.unwrap_or((1, "s"));
     format!("{}{unit}", seconds / size)
 }
@@ -94,19 +89,9 @@ struct Settings {
 impl Settings {
     /// Each option with its value. The patterns are exhaustive, so that a new setting cannot be left out.
     fn options(&self) -> [(&'static str, String); 8] {
-        let BackupSchedule {
-            repository,
-            environments,
-            every_s,
-            keep_s,
-            continuous,
-        } = &self.schedule;
-        let TransferSettings {
-            rate_limit,
-            full_at,
-        } = &self.transfer;
-        let or =
-            |text: &str, default: &str| if text.is_empty() { default } else { text }.to_owned();
+        let BackupSchedule { repository, environments, every_s, keep_s, continuous } = &self.schedule;
+        let TransferSettings { rate_limit, full_at } = &self.transfer;
+        let or = |text: &str, default: &str| if text.is_empty() { default } else { text }.to_owned();
         let drills = Some(self.drill_every_s).filter(|seconds| *seconds > 0);
         [
             ("--repo", repository.clone()),
@@ -114,10 +99,7 @@ impl Settings {
             ("--every", length(*every_s)),
             ("--keep", length(*keep_s)),
             ("--full-only", (!continuous).to_string()),
-            (
-                "--drill-every",
-                drills.map_or_else(|| NO_DRILLS.to_owned(), length),
-            ),
+            ("--drill-every", drills.map_or_else(|| NO_DRILLS.to_owned(), length)),
             ("--rate-limit", or(rate_limit, "auto")),
             ("--full-at", or(full_at, ANY_TIME)),
         ]
@@ -150,10 +132,7 @@ impl SetArgs {
         if self.full_at.as_ref().is_some_and(|at| !at.is_empty()) && schedule.every_s < DAY_S {
             return Err(CliError::usage("--full-at needs an --every of at least 1d"));
         }
-        let TransferSettings {
-            rate_limit,
-            full_at,
-        } = present.transfer.clone();
+        let TransferSettings { rate_limit, full_at } = present.transfer.clone();
         Ok(Settings {
             schedule,
             drill_every_s: self.drill_every.unwrap_or(present.drill_every_s),
@@ -164,11 +143,7 @@ impl SetArgs {
         })
     }
 
-    pub(super) async fn run(
-        self,
-        shared: &Shared,
-        management: &Management,
-    ) -> Result<Printed, CliError> {
+    pub(super) async fn run(self, shared: &Shared, management: &Management) -> Result<Printed, CliError> {
         let key = self.repository.location().s3_key;
         if key.as_ref().is_some_and(|key| key.token.is_some()) {
             return Err(CliError::usage(
@@ -189,13 +164,9 @@ impl SetArgs {
                 present.print_differences(&wanted);
             }
             let what = env.as_deref().unwrap_or("all environments");
-            return Ok(would(format!(
-                "schedule backups of {what} to {}",
-                self.repository.repo
-            )));
+            return Ok(would(format!("schedule backups of {what} to {}", self.repository.repo)));
         }
-        let (s3_access_key_id, s3_secret_access_key) =
-            key.map(|key| (key.id, key.secret)).unwrap_or_default();
+        let (s3_access_key_id, s3_secret_access_key) = key.map(|key| (key.id, key.secret)).unwrap_or_default();
         let request = SetBackupScheduleRequest {
             schedule: Some(wanted.schedule.clone()),
             password,
@@ -203,27 +174,19 @@ impl SetArgs {
             s3_secret_access_key,
         };
         let request = management.signed("Backups/SetBackupSchedule", request)?;
-        BackupsClient::new(management.channel())
-            .set_backup_schedule(request)
-            .await?;
+        BackupsClient::new(management.channel()).set_backup_schedule(request).await?;
         if exists {
             present.print_differences(&wanted);
         }
         let mut restores = RestoresClient::new(management.channel());
         if wanted.drill_every_s != present.drill_every_s {
             let every_s = wanted.drill_every_s;
-            let request = management.signed(
-                "Restores/SetDrillInterval",
-                SetDrillIntervalRequest { every_s },
-            )?;
+            let request = management.signed("Restores/SetDrillInterval", SetDrillIntervalRequest { every_s })?;
             restores.set_drill_interval(request).await?;
         }
         if wanted.transfer != present.transfer {
             let settings = Some(wanted.transfer);
-            let request = management.signed(
-                "Restores/SetTransferSettings",
-                SetTransferSettingsRequest { settings },
-            )?;
+            let request = management.signed("Restores/SetTransferSettings", SetTransferSettingsRequest { settings })?;
             restores.set_transfer_settings(request).await?;
         }
         show(management).await

@@ -9,7 +9,8 @@ use super::*;
 /// Blocks of `(collection, documents)`; the checksum of a collection is given with its end.
 fn archive(blocks: &[(&str, &[Document])], ends: &[(&str, u64)]) -> Vec<u8> {
     let mut bytes = MAGIC.to_vec();
-    let header = doc! {"concurrent_collections": 4, "version": "0.1", "server_version": "7.0.0", "tool_version": "100.9"};
+    let header =
+        doc! {"concurrent_collections": 4, "version": "0.1", "server_version": "7.0.0", "tool_version": "100.9"};
     header.to_writer(&mut bytes).unwrap();
     for name in ["a", "b"] {
         let described = doc! {"db": "shop", "collection": name, "metadata": "{}", "size": 10, "type": "collection"};
@@ -33,10 +34,7 @@ fn archive(blocks: &[(&str, &[Document])], ends: &[(&str, u64)]) -> Vec<u8> {
 }
 
 fn checksum(documents: &[Document]) -> u64 {
-    let bytes: Vec<u8> = documents
-        .iter()
-        .flat_map(|document| document.to_vec().unwrap())
-        .collect();
+    let bytes: Vec<u8> = documents.iter().flat_map(|document| document.to_vec().unwrap()).collect();
     CHECKSUM.checksum(&bytes)
 }
 
@@ -59,15 +57,8 @@ fn read(bytes: &[u8], wanted: &[&str]) -> io::Result<Vec<(String, Document)>> {
 
 fn whole() -> Vec<u8> {
     archive(
-        &[
-            ("a", &numbered(0..2)),
-            ("b", &numbered(10..11)),
-            ("a", &numbered(2..3)),
-        ],
-        &[
-            ("b", checksum(&numbered(10..11))),
-            ("a", checksum(&numbered(0..3))),
-        ],
+        &[("a", &numbered(0..2)), ("b", &numbered(10..11)), ("a", &numbered(2..3))],
+        &[("b", checksum(&numbered(10..11))), ("a", checksum(&numbered(0..3)))],
     )
 }
 
@@ -77,18 +68,11 @@ fn blocks_of_several_collections_alternate() {
     let described = read_prelude(&mut reader).unwrap();
     let names: Vec<&str> = described.iter().map(|one| &*one.collection).collect();
     assert_eq!(names, ["a", "b"]);
-    assert_eq!(
-        (&*described[0].db, &*described[0].kind),
-        ("shop", "collection")
-    );
+    assert_eq!((&*described[0].db, &*described[0].kind), ("shop", "collection"));
     let found = read(&whole(), &["a", "b"]).unwrap();
     let names: Vec<&str> = found.iter().map(|(name, _)| &**name).collect();
     assert_eq!(names, ["a", "a", "b", "a"]);
-    let found: Vec<Document> = read(&whole(), &["a"])
-        .unwrap()
-        .into_iter()
-        .map(|(_, document)| document)
-        .collect();
+    let found: Vec<Document> = read(&whole(), &["a"]).unwrap().into_iter().map(|(_, document)| document).collect();
     assert_eq!(found, numbered(0..3));
 }
 
@@ -102,19 +86,9 @@ fn the_checksum_is_the_known_one() {
 fn damage_is_noticed() {
     let blocks: [(&str, &[Document]); 1] = [("a", &numbered(0..2))];
     let wrong = archive(&blocks, &[("a", 7)]);
-    assert!(
-        read(&wrong, &["a"])
-            .unwrap_err()
-            .to_string()
-            .contains("checksum")
-    );
+    assert!(read(&wrong, &["a"]).unwrap_err().to_string().contains("checksum"));
     let without_end = archive(&blocks, &[]);
-    assert!(
-        read(&without_end, &["a"])
-            .unwrap_err()
-            .to_string()
-            .contains("before the last document of a")
-    );
+    assert!(read(&without_end, &["a"]).unwrap_err().to_string().contains("before the last document of a"));
     assert!(read_prelude(&mut Cursor::new(b"nonsense")).is_err());
     assert!(read_prelude(&mut Cursor::new(&MAGIC)).is_err());
 }

@@ -7,18 +7,12 @@ use bson::doc;
 use super::*;
 
 fn all() -> Selection<'static> {
-    Selection {
-        db: None,
-        collections: &[],
-    }
+    Selection { db: None, collections: &[] }
 }
 
 fn write(path: &Path, documents: &[bson::Document]) {
     fs::create_dir_all(path.parent().unwrap()).unwrap();
-    let bytes: Vec<u8> = documents
-        .iter()
-        .flat_map(|document| document.to_vec().unwrap())
-        .collect();
+    let bytes: Vec<u8> = documents.iter().flat_map(|document| document.to_vec().unwrap()).collect();
     fs::write(path, bytes).unwrap();
 }
 
@@ -46,10 +40,7 @@ fn the_one_database_is_found_and_its_collections_in_order() {
         assert_eq!(left_out.len(), 2, "{left_out:?}");
     }
     let chosen = ["b".to_owned()];
-    let selection = Selection {
-        db: Some("shop"),
-        collections: &chosen,
-    };
+    let selection = Selection { db: Some("shop"), collections: &chosen };
     let (parts, left_out) = parts(dump, &selection).unwrap();
     assert_eq!(names(&parts), ["b"]);
     assert!(left_out.is_empty());
@@ -66,16 +57,9 @@ fn what_is_not_there_or_not_clear_is_said() {
     let several = error(&all());
     assert!(several.message.contains("--db: one, two"), "{several}");
     let missing = ["b".to_owned()];
-    for selection in [
-        Selection {
-            db: Some("three"),
-            collections: &[],
-        },
-        Selection {
-            db: Some("one"),
-            collections: &missing,
-        },
-    ] {
+    for selection in
+        [Selection { db: Some("three"), collections: &[] }, Selection { db: Some("one"), collections: &missing }]
+    {
         assert_eq!(error(&selection).exit, Exit::NotFound);
     }
     let file = dump.join("file");

@@ -5,8 +5,7 @@ use std::path::PathBuf;
 use clap::{Args, Subcommand};
 use serde_json::{Value, json};
 use yunbase_proto::{
-    CodeSender, ListCodeSendersRequest, RemoveCodeSenderRequest, SetCodeSenderRequest,
-    TestCodeSenderRequest,
+    CodeSender, ListCodeSendersRequest, RemoveCodeSenderRequest, SetCodeSenderRequest, TestCodeSenderRequest,
 };
 
 use crate::connection::Connection;
@@ -89,9 +88,7 @@ impl SetArgs {
             (None, "email") => "smtp",
             _ if self.provider.is_some() => "",
             _ => {
-                return Err(CliError::usage(
-                    "an SMS sender needs --provider or --function",
-                ));
+                return Err(CliError::usage("an SMS sender needs --provider or --function"));
             }
         };
         let sender = CodeSender {
@@ -110,18 +107,8 @@ impl SetArgs {
             daily_limit: self.daily_limit,
             ..CodeSender::default()
         };
-        let secret = self
-            .secret_file
-            .as_deref()
-            .map(secret::read)
-            .transpose()?
-            .unwrap_or_default();
-        Ok(SetCodeSenderRequest {
-            env,
-            sender: Some(sender),
-            secret,
-            dry_run,
-        })
+        let secret = self.secret_file.as_deref().map(secret::read).transpose()?.unwrap_or_default();
+        Ok(SetCodeSenderRequest { env, sender: Some(sender), secret, dry_run })
     }
 }
 
@@ -143,53 +130,31 @@ pub(super) async fn run(
     let env = target.env.clone();
     let printed = match verb {
         Verb::Set(args) => {
-            let sender = connection
-                .set_code_sender(args.request(env, shared.dry_run)?)
-                .await?;
+            let sender = connection.set_code_sender(args.request(env, shared.dry_run)?).await?;
             if shared.only_say(target, &format!("set the {} sender", sender.channel)) {
                 return Ok(());
             }
             crate::doctor::warn_of_open_functions(connection, &target.env).await;
             if sender.notice.is_empty() {
-                print_note(format_args!(
-                    "without --notice, a phone is not told when an address of its user changes"
-                ));
+                print_note(format_args!("without --notice, a phone is not told when an address of its user changes"));
             }
             Printed::Value(shown(&sender))
         }
         Verb::List => Printed::Rows(
-            connection
-                .list_code_senders(ListCodeSendersRequest { env })
-                .await?
-                .senders
-                .iter()
-                .map(shown)
-                .collect(),
+            connection.list_code_senders(ListCodeSendersRequest { env }).await?.senders.iter().map(shown).collect(),
         ),
-        Verb::Remove { channel }
-            if shared.only_say(target, &format!("remove the {channel} sender")) =>
-        {
+        Verb::Remove { channel } if shared.only_say(target, &format!("remove the {channel} sender")) => {
             return Ok(());
         }
         Verb::Remove { channel } => {
-            connection
-                .remove_code_sender(RemoveCodeSenderRequest {
-                    env,
-                    channel: channel.clone(),
-                })
-                .await?;
+            connection.remove_code_sender(RemoveCodeSenderRequest { env, channel: channel.clone() }).await?;
             Printed::Value(json!({ "removed": channel }))
         }
         Verb::Test { to } if shared.only_say(target, &format!("send a code to {to}")) => {
             return Ok(());
         }
         Verb::Test { to } => {
-            connection
-                .test_code_sender(TestCodeSenderRequest {
-                    env,
-                    to: to.clone(),
-                })
-                .await?;
+            connection.test_code_sender(TestCodeSenderRequest { env, to: to.clone() }).await?;
             Printed::Value(json!({ "sent": to }))
         }
     };

@@ -93,11 +93,7 @@ pub(super) async fn run(
             if shared.only_say(target, &format!("remove the Mini Program {appid}")) {
                 return Ok(());
             }
-            let request = SetWechatRequest {
-                env,
-                appid: appid.clone(),
-                ..SetWechatRequest::default()
-            };
+            let request = SetWechatRequest { env, appid: appid.clone(), ..SetWechatRequest::default() };
             connection.set_wechat(request).await?;
             shared.output.value(&json!({ "appid": appid }))
         }
@@ -139,12 +135,7 @@ async fn verify(target: &Environment, appid: &str) {
         appid: appid.to_owned(),
         ..VerifyAppSecretRequest::default()
     };
-    let outcome = async {
-        Connection::of(&target.cluster)
-            .await?
-            .verify_app_secret(request)
-            .await
-    };
+    let outcome = async { Connection::of(&target.cluster).await?.verify_app_secret(request).await };
     let (verdict, message) = match outcome.await {
         Ok(response) => (response.verdict, response.message),
         Err(error) => (String::new(), error.message),
@@ -152,20 +143,14 @@ async fn verify(target: &Environment, appid: &str) {
     match &*verdict {
         "valid" => eprintln!("{message}"),
         "invalid" | "blocked" => print_warning(format_args!("the secret is saved, but {message}")),
-        _ => print_warning(format_args!(
-            "the secret is saved, but could not be verified: {message}"
-        )),
+        _ => print_warning(format_args!("the secret is saved, but could not be verified: {message}")),
     }
 }
 
 /// The request for the page after `rows`, each of which has an `id`.
 fn next_page(env: &str, rows: &[Document]) -> PayPageRequest {
     let last = rows.last().and_then(|row| row.get_str("id").ok());
-    PayPageRequest {
-        env: env.to_owned(),
-        after: last.unwrap_or_default().to_owned(),
-        limit: 0,
-    }
+    PayPageRequest { env: env.to_owned(), after: last.unwrap_or_default().to_owned(), limit: 0 }
 }
 
 #[cfg(test)]

@@ -72,12 +72,8 @@ impl Lowering<'_> {
             return (self.expression(it), NOTHING, false);
         };
         match self.place(member) {
-            (object, key) if member.object().is_super() => {
-                (self.load(object, key), self.context.this, false)
-            }
-            (object, Key::Fixed(_)) if member.static_property_name().is_some() => {
-                (self.flow.node(), object, true)
-            }
+            (object, key) if member.object().is_super() => (self.load(object, key), self.context.this, false),
+            (object, Key::Fixed(_)) if member.static_property_name().is_some() => (self.flow.node(), object, true),
             (object, key) => (self.load(object, key), object, false),
         }
     }
@@ -117,12 +113,7 @@ impl Lowering<'_> {
         name.unwrap_or_default()
     }
 
-    fn built_in(
-        &mut self,
-        global: (&str, &str),
-        callee: &Expression<'_>,
-        arguments: &Arguments,
-    ) -> Option<Node> {
+    fn built_in(&mut self, global: (&str, &str), callee: &Expression<'_>, arguments: &Arguments) -> Option<Node> {
         let (flow, first) = (&mut *self.flow, arguments.get(0));
         let variable = callee.get_identifier_reference();
         Some(match (global, variable.map(|it| it.name.as_str())) {

@@ -1,9 +1,8 @@
 //! Gives each expression the node that holds its values.
 
 use oxc_ast::ast::{
-    ArrayExpression, ArrayExpressionElement, AssignmentExpression, AssignmentOperator,
-    BinaryOperator, ChainElement, Expression, IdentifierReference, LogicalOperator,
-    MemberExpression, TemplateLiteral, UnaryOperator,
+    ArrayExpression, ArrayExpressionElement, AssignmentExpression, AssignmentOperator, BinaryOperator, ChainElement,
+    Expression, IdentifierReference, LogicalOperator, MemberExpression, TemplateLiteral, UnaryOperator,
 };
 use oxc_ast_visit::walk;
 
@@ -48,16 +47,11 @@ impl Lowering<'_> {
             Expression::ChainExpression(it) => match &it.expression {
                 ChainElement::CallExpression(it) => self.call(it),
                 ChainElement::TSNonNullExpression(it) => self.expression(&it.expression),
-                other => other
-                    .as_member_expression()
-                    .map_or(UNKNOWN, |it| self.member(it)),
+                other => other.as_member_expression().map_or(UNKNOWN, |it| self.member(it)),
             },
             Expression::ConditionalExpression(it) => {
                 self.expression(&it.test);
-                let results = [
-                    self.conditional(&it.consequent),
-                    self.conditional(&it.alternate),
-                ];
+                let results = [self.conditional(&it.consequent), self.conditional(&it.alternate)];
                 self.flow.union(&results)
             }
             Expression::LogicalExpression(it) => {
@@ -123,10 +117,7 @@ impl Lowering<'_> {
         let mut result = None;
         for (index, quasi) in it.quasis.iter().enumerate() {
             let text = quasi.value.cooked.map(|text| self.flow.literal(&text));
-            let value = it
-                .expressions
-                .get(index)
-                .map(|value| self.expression(value));
+            let value = it.expressions.get(index).map(|value| self.expression(value));
             for part in [Some(text.unwrap_or(UNKNOWN)), value].into_iter().flatten() {
                 result = Some(result.map_or(part, |start| self.flow.concat(start, part)));
             }
@@ -144,9 +135,7 @@ impl Lowering<'_> {
                     let list = self.expression(&spread.argument);
                     self.flow.items(list)
                 }
-                other => other
-                    .as_expression()
-                    .map_or(NOTHING, |it| self.expression(it)),
+                other => other.as_expression().map_or(NOTHING, |it| self.expression(it)),
             };
             let name = match has_spread {
                 true => ANY,

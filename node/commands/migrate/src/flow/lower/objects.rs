@@ -3,9 +3,8 @@
 //! All instances of a class are one object, which is also its prototype. A subclass copies the members of its base.
 
 use oxc_ast::ast::{
-    ArrowFunctionExpression, Class, ClassElement, Expression, FormalParameters, Function,
-    FunctionBody, MethodDefinitionKind, ObjectExpression, ObjectProperty, ObjectPropertyKind,
-    PropertyKind,
+    ArrowFunctionExpression, Class, ClassElement, Expression, FormalParameters, Function, FunctionBody,
+    MethodDefinitionKind, ObjectExpression, ObjectProperty, ObjectPropertyKind, PropertyKind,
 };
 use oxc_ast_visit::Visit;
 
@@ -16,14 +15,7 @@ use crate::flow::{Node, ObjectId, Rule, Value};
 use crate::script::range;
 
 /// The options of a component whose functions get the component as `this`.
-const SECTIONS: [&str; 6] = [
-    "computed",
-    "lifetimes",
-    "methods",
-    "observers",
-    "pageLifetimes",
-    "watch",
-];
+const SECTIONS: [&str; 6] = ["computed", "lifetimes", "methods", "observers", "pageLifetimes", "watch"];
 
 impl Lowering<'_> {
     /// `component` is given if the object is one of its sections.
@@ -58,9 +50,7 @@ impl Lowering<'_> {
     fn property(&mut self, it: &ObjectProperty<'_>, key: Key<'_>, this: Node) -> Node {
         let value = match (it.value.get_inner_expression(), key) {
             (Expression::FunctionExpression(function), _) => self.function(function, this),
-            (Expression::ObjectExpression(section), Key::Fixed(name))
-                if SECTIONS.contains(&name) =>
-            {
+            (Expression::ObjectExpression(section), Key::Fixed(name)) if SECTIONS.contains(&name) => {
                 self.object(section, Some(this))
             }
             (other, _) => self.expression(other),
@@ -125,12 +115,7 @@ impl Lowering<'_> {
             return;
         };
         let (outer, branch) = (self.context, std::mem::take(&mut self.flow.branch));
-        self.context = Context {
-            this,
-            result: function.result,
-            block_end: function.span.end,
-            ..outer
-        };
+        self.context = Context { this, result: function.result, block_end: function.span.end, ..outer };
         for parameter in &parameters.items {
             let node = self.flow.node();
             function.parameters.push(node);
@@ -181,17 +166,14 @@ impl Lowering<'_> {
             let owner = if element.r#static() { node } else { instances };
             self.context.this = if element.r#static() { node } else { this };
             match element {
-                ClassElement::MethodDefinition(it)
-                    if it.kind == MethodDefinitionKind::Constructor =>
-                {
+                ClassElement::MethodDefinition(it) if it.kind == MethodDefinitionKind::Constructor => {
                     if let Some(body) = &it.value.body {
                         self.body(class, this, &it.value.params, Some(body), None);
                         forwards_to = None;
                     }
                 }
                 ClassElement::MethodDefinition(it) => {
-                    let (key, method) =
-                        (self.property_key(&it.key), self.function(&it.value, owner));
+                    let (key, method) = (self.property_key(&it.key), self.function(&it.value, owner));
                     let value = match it.kind {
                         MethodDefinitionKind::Get => self.flow.result_of(method, &[]),
                         MethodDefinitionKind::Set => self.setter(method),

@@ -1,8 +1,8 @@
 //! Passes a value to the variables and members on the left of a declaration or an assignment.
 
 use oxc_ast::ast::{
-    AssignmentTarget, AssignmentTargetMaybeDefault, AssignmentTargetProperty, BindingPattern,
-    Expression, ForStatementLeft, IdentifierReference, PropertyKey,
+    AssignmentTarget, AssignmentTargetMaybeDefault, AssignmentTargetProperty, BindingPattern, Expression,
+    ForStatementLeft, IdentifierReference, PropertyKey,
 };
 
 use super::Lowering;

@@ -61,11 +61,7 @@ impl Tracer<'_> {
     /// The chains with one more caller; `None` if only code outside the project calls.
     fn extend(&self, chain: &Chain) -> Option<Vec<Chain>> {
         let flow = self.flow;
-        let mut around = self
-            .index
-            .functions
-            .get(&flow.calls[self.outermost].file)?
-            .clone();
+        let mut around = self.index.functions.get(&flow.calls[self.outermost].file)?.clone();
         around.retain(|it| self.encloses(*it, self.outermost));
         around.retain(|it| chain.iter().all(|(known, _)| known != it));
         around.sort_by_key(|it| flow.objects[*it].function.as_ref().map(|it| it.span.len()));
@@ -75,13 +71,8 @@ impl Tracer<'_> {
                 entered.any(|it| self.encloses(it, call))
             };
             let callers = self.index.callers.get(&function);
-            let calls = callers
-                .into_iter()
-                .flatten()
-                .filter(|it| !is_recursive(**it));
-            let longer: Vec<Chain> = calls
-                .map(|call| [&chain[..], &[(function, *call)]].concat())
-                .collect();
+            let calls = callers.into_iter().flatten().filter(|it| !is_recursive(**it));
+            let longer: Vec<Chain> = calls.map(|call| [&chain[..], &[(function, *call)]].concat()).collect();
             if !longer.is_empty() || (callers.is_none() && !flow.objects[function].has_escaped) {
                 return Some(longer);
             }
@@ -97,12 +88,7 @@ impl Tracer<'_> {
                 let mut entered = self.enter(call, caller);
                 entered.retain(|(callee, _)| *callee == function);
                 if entered.is_empty() || inner.len() + entered.len() > SCOPES_MAX {
-                    inner.push(self.scope(Frame {
-                        function,
-                        call,
-                        caller,
-                        closure: None,
-                    }));
+                    inner.push(self.scope(Frame { function, call, caller, closure: None }));
                 } else {
                     inner.extend(entered.into_iter().map(|(_, scope)| scope));
                 }
@@ -142,15 +128,7 @@ impl Tracer<'_> {
         let entered = callees.into_iter().filter_map(|callee| {
             let (function, closure) = (callee.object()?, callee.scope);
             flow.objects[function].function.as_ref()?;
-            Some((
-                function,
-                self.scope(Frame {
-                    function,
-                    call,
-                    caller,
-                    closure,
-                }),
-            ))
+            Some((function, self.scope(Frame { function, call, caller, closure })))
         });
         entered.collect()
     }
@@ -164,29 +142,22 @@ impl Tracer<'_> {
     fn calls_within(&self, function: ObjectId, scope: Scope) -> Vec<(CallId, Scope)> {
         let callers = self.index.callers.get(&function).into_iter().flatten();
         let calls = callers.filter_map(|&call| {
-            self.visible(scope)
-                .find_map(|(inner, frame)| match frame.call == call {
-                    true => Some((call, frame.caller)),
-                    false => self.encloses(frame.function, call).then_some((call, inner)),
-                })
+            self.visible(scope).find_map(|(inner, frame)| match frame.call == call {
+                true => Some((call, frame.caller)),
+                false => self.encloses(frame.function, call).then_some((call, inner)),
+            })
         });
         calls.collect()
     }
 
-    pub(super) fn parameter(
-        &mut self,
-        node: Node,
-        function: ObjectId,
-        position: usize,
-        scope: Scope,
-    ) -> Vec<Term> {
+    pub(super) fn parameter(&mut self, node: Node, function: ObjectId, position: usize, scope: Scope) -> Vec<Term> {
         let bound = self.visible(scope).find(|(_, it)| it.function == function);
         if let Some((_, frame)) = bound {
             return self.argument(frame.call, position, frame.caller);
         }
         let callers = self.index.callers.get(&function);
-        self.needs_caller |= self.encloses(function, self.outermost)
-            && (callers.is_some() || !self.flow.objects[function].has_escaped);
+        self.needs_caller |=
+            self.encloses(function, self.outermost) && (callers.is_some() || !self.flow.objects[function].has_escaped);
         let Some(callers) = callers else {
             return self.solved(node, None);
         };
@@ -196,9 +167,7 @@ impl Tracer<'_> {
         }
         self.has_merged |= calls.len() > 1;
         let calls = calls.into_iter();
-        calls
-            .flat_map(|(call, scope)| self.argument(call, position, scope))
-            .collect()
+        calls.flat_map(|(call, scope)| self.argument(call, position, scope)).collect()
     }
 
     pub(super) fn this(&mut self, node: Node, function: ObjectId, scope: Scope) -> Vec<Term> {
@@ -217,8 +186,7 @@ impl Tracer<'_> {
         let has_several = objects(flow, node).count() > 1;
         let is_instance = objects(flow, node).any(|it| self.index.instances.contains(&it));
         self.has_merged |= has_several;
-        self.needs_caller |=
-            (has_several || is_instance) && self.encloses(function, self.outermost);
+        self.needs_caller |= (has_several || is_instance) && self.encloses(function, self.outermost);
         self.solved(node, scope)
     }
 }

@@ -65,11 +65,7 @@ impl Index {
             Rule::Load { name, to } => note(to, Origin::Load(node, name)),
             Rule::Members(Members::Values(to)) => note(to, Origin::Items(node)),
             Rule::Members(Members::Keys(to)) => note(to, Origin::Keys),
-            Rule::Concat {
-                other,
-                is_left: true,
-                to,
-            } => note(to, Origin::Concat(node, other)),
+            Rule::Concat { other, is_left: true, to } => note(to, Origin::Concat(node, other)),
             Rule::LoadAt { object, to } => {
                 self.origins.insert(to, Origin::LoadAt(object, node));
             }

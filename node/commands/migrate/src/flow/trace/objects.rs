@@ -103,9 +103,8 @@ impl<'f> Tracer<'f> {
             self.has_merged |= had_merged;
             // A query is reported where its fields are chosen, not at each caller that passes a value for one.
             let needed_caller = self.needs_caller;
-            let part = name.map_or(Part::Computed, |name| {
-                Part::Field(flow.text(name), self.evaluate(write.value, term.scope))
-            });
+            let part = name
+                .map_or(Part::Computed, |name| Part::Field(flow.text(name), self.evaluate(write.value, term.scope)));
             self.needs_caller = needed_caller;
             parts.push((part, is_optional(write.branch)));
         }

@@ -19,24 +19,10 @@ fn the_client_has_the_marks() {
 #[test]
 fn only_the_views_of_a_build_change() {
     let setup = format!("\"use strict\";require(\"./wx-cloud.js\").install({{url:\"{URL}\"}});");
-    let inlined = format!(
-        "!function(exports){{{}}}(n);var r=n.install;r({{url:\"{URL}\"}})",
-        client()
-    );
-    let page = (
-        "p/a.js",
-        "wx.cloud.init();wx.cloud.callFunction({name:'a'})",
-    );
-    let rewritten = [
-        (CLIENT, client()),
-        (SETUP, &setup),
-        ("app.js", "require('./wx-cloud-install.js')"),
-    ];
-    for files in [
-        &rewritten[..],
-        &[("common/vendor.js", &inlined)],
-        &[("app.js", &inlined)],
-    ] {
+    let inlined = format!("!function(exports){{{}}}(n);var r=n.install;r({{url:\"{URL}\"}})", client());
+    let page = ("p/a.js", "wx.cloud.init();wx.cloud.callFunction({name:'a'})");
+    let rewritten = [(CLIENT, client()), (SETUP, &setup), ("app.js", "require('./wx-cloud-install.js')")];
+    for files in [&rewritten[..], &[("common/vendor.js", &inlined)], &[("app.js", &inlined)]] {
         let project = Project::with(&[files, &[VIEW, page]].concat());
         let report = project.migrate();
         let changed: Vec<&str> = report.changes.iter().map(|it| &*it.file).collect();
@@ -54,10 +40,7 @@ fn an_independent_subpackage_of_a_build_gets_a_client_for_the_same_environment()
     let app = format!("{};\ninstall({{url:'{URL}',env:'prod'}})", client());
     let project = Project::with(&[
         ("app.js", &app),
-        (
-            "app.json",
-            r#"{"subPackages": [{"root": "p", "independent": true}]}"#,
-        ),
+        ("app.json", r#"{"subPackages": [{"root": "p", "independent": true}]}"#),
         ("p/a.js", ""),
         VIEW,
     ]);

@@ -7,9 +7,7 @@ use crate::testing::Project;
 
 fn section<'t>(text: &'t str, heading: &str) -> Vec<&'t str> {
     let start = format!("{heading}:\n");
-    let found = text
-        .split("\n\n")
-        .find_map(|section| section.strip_prefix(&start));
+    let found = text.split("\n\n").find_map(|section| section.strip_prefix(&start));
     found.unwrap_or_default().lines().map(str::trim).collect()
 }
 
@@ -19,10 +17,7 @@ fn the_tasks_are_numbered_by_urgency_and_have_each_sentence_once() {
     let views: Vec<String> = (0..5).map(|n| format!("v{n}.wxml")).collect();
     let mut files = vec![
         ("app.js", "wx.cloud.init()"),
-        (
-            "a.js",
-            "db.collection('goods').get()\nwx.cloud.getVoIPSign()\nwx.cloud.callFunction({ name: 'lost' })",
-        ),
+        ("a.js", "db.collection('goods').get()\nwx.cloud.getVoIPSign()\nwx.cloud.callFunction({ name: 'lost' })"),
         ("a.wxml", &rich_text),
         ("cloudfunctions/f/index.js", "process.env.JWT_SECRET"),
     ];
@@ -38,25 +33,10 @@ fn the_tasks_are_numbered_by_urgency_and_have_each_sentence_once() {
     }
     let text = report.to_string();
     let headings = text.lines().filter_map(|line| line.strip_suffix(':'));
-    let expected = [
-        "Money and access",
-        "To write",
-        "Code and settings",
-        "Not copied",
-        "Check",
-        "Set up",
-        "Done",
-    ];
+    let expected = ["Money and access", "To write", "Code and settings", "Not copied", "Check", "Set up", "Done"];
     assert_eq!(headings.clone().count(), expected.len(), "{text}");
-    assert!(
-        headings
-            .zip(expected)
-            .all(|(found, start)| found.starts_with(start)),
-        "{text}"
-    );
-    let numbers = text
-        .lines()
-        .filter_map(|line| line.trim().split_once(". ")?.0.parse::<u8>().ok());
+    assert!(headings.zip(expected).all(|(found, start)| found.starts_with(start)), "{text}");
+    let numbers = text.lines().filter_map(|line| line.trim().split_once(". ")?.0.parse::<u8>().ok());
     assert!(numbers.eq(1..=13), "{text}");
     let rules = &section(&text, "Money and access")[2..];
     assert!(rules[1].starts_with("READONLY    所有用户可读，仅创建者可读写 / "));
@@ -68,10 +48,7 @@ fn the_tasks_are_numbered_by_urgency_and_have_each_sentence_once() {
     assert_eq!([code[2], code[4]], ["lost: a.js:3", "a.js:2"]);
     assert!(text.contains("secrets with `yunbase fn config FUNCTION --secret NAME`"));
     assert!(section(&text, "Not copied from the old environment")[1].ends_with("collection c4"));
-    assert_eq!(
-        section(&text, "Check if you use it")[1..],
-        ["a.wxml:1, 2, 3 and 7 more"]
-    );
+    assert_eq!(section(&text, "Check if you use it")[1..], ["a.wxml:1, 2, 3 and 7 more"]);
 
     let chinese = report.text(Language::Chinese).to_string();
     assert_eq!(chinese.lines().count(), text.lines().count());
@@ -91,39 +68,19 @@ fn the_tasks_are_numbered_by_urgency_and_have_each_sentence_once() {
 
 #[test]
 fn money_comes_first_and_finished_work_is_a_count() {
-    let calls: String = (0..46)
-        .map(|n| format!("wx.cloud.callFunction({{ name: 'f{n}' }});"))
-        .collect();
-    let paths: Vec<String> = (0..45)
-        .map(|n| format!("cloudfunctions/f{n}/index.js"))
-        .collect();
+    let calls: String = (0..46).map(|n| format!("wx.cloud.callFunction({{ name: 'f{n}' }});")).collect();
+    let paths: Vec<String> = (0..45).map(|n| format!("cloudfunctions/f{n}/index.js")).collect();
     let mut files = vec![
-        (
-            "app.js",
-            "wx.cloud.init({ env: 'old' }); db.collection('goods').get()",
-        ),
+        ("app.js", "wx.cloud.init({ env: 'old' }); db.collection('goods').get()"),
         ("a.js", &calls),
-        (
-            "cloudfunctions/f45/index.js",
-            "\nexports.main = (event) => cloud.cloudPay.refund(event)",
-        ),
+        ("cloudfunctions/f45/index.js", "\nexports.main = (event) => cloud.cloudPay.refund(event)"),
     ];
-    files.extend(
-        paths
-            .iter()
-            .map(|path| (&**path, "cloud.getWXContext().OPENID")),
-    );
+    files.extend(paths.iter().map(|path| (&**path, "cloud.getWXContext().OPENID")));
     let text = Project::with(&files).migrate().to_string();
     let lines: Vec<&str> = text.lines().map(str::trim).collect();
-    assert!(
-        lines[3].starts_with("1. Users can call this function, which refunds"),
-        "{text}"
-    );
+    assert!(lines[3].starts_with("1. Users can call this function, which refunds"), "{text}");
     assert_eq!(lines[4], "f45: cloudfunctions/f45/index.js:2");
-    assert!(
-        lines.len() < 40 && text.contains("Invoke rules: 0."),
-        "{text}"
-    );
+    assert!(lines.len() < 40 && text.contains("Invoke rules: 0."), "{text}");
 }
 
 #[test]
@@ -145,9 +102,6 @@ fn findings_in_files_that_no_page_reaches_are_only_counted() {
     assert!(unused.map(|it| &*it.file).eq(["unused.wxml"]));
     assert!(report.without_rules.is_empty());
     let text = report.to_string();
-    assert_eq!(
-        section(&text, "Code and settings")[1],
-        "c/index.js:1, sub/b.js:1, util.js:1"
-    );
+    assert_eq!(section(&text, "Code and settings")[1], "c/index.js:1, sub/b.js:1, util.js:1");
     assert_eq!(section(&text, "Check if you use it")[1..], ["unused.wxml"]);
 }

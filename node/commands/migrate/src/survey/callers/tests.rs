@@ -6,10 +6,7 @@ use crate::report::Task;
 use crate::testing::{Project, places};
 
 const INIT: (&str, &str) = ("app.js", "wx.cloud.init({ env: 'old' })");
-const API: (&str, &str) = (
-    "api.js",
-    "exports.callFunction = (name, data) => wx.cloud.callFunction({ name, data })",
-);
+const API: (&str, &str) = ("api.js", "exports.callFunction = (name, data) => wx.cloud.callFunction({ name, data })");
 
 #[test]
 fn each_called_function_that_the_project_lacks_is_reported() {
@@ -21,34 +18,17 @@ fn each_called_function_that_the_project_lacks_is_reported() {
         API,
         ("a.js", page),
         ("project.config.json", r#"{"cloudfunctionRoot": "cloud/"}"#),
-        (
-            "cloudbaserc.json",
-            r#"{"functionRoot": "./functions", "functions": [{"name": "renamed", "dir": "b"}]}"#,
-        ),
+        ("cloudbaserc.json", r#"{"functionRoot": "./functions", "functions": [{"name": "renamed", "dir": "b"}]}"#),
         ("b/index.js", ""),
-        (
-            "cloud/hello/index.js",
-            "\ncloud.callFunction({ name: 'elsewhere' })",
-        ),
+        ("cloud/hello/index.js", "\ncloud.callFunction({ name: 'elsewhere' })"),
         ("cloudfunctions/elsewhere/index.js", ""),
     ])
     .migrate();
-    let expected = [
-        "a.js:1 function",
-        "a.js:3 function",
-        "cloud/hello/index.js:2 function",
-    ];
+    let expected = ["a.js:1 function", "a.js:3 function", "cloud/hello/index.js:2 function"];
     assert_eq!(places(&report), expected);
-    let found: Vec<_> = report
-        .findings
-        .iter()
-        .map(|it| (it.name.as_deref(), it.task))
-        .collect();
+    let found: Vec<_> = report.findings.iter().map(|it| (it.name.as_deref(), it.task)).collect();
     let missing = |name| (Some(name), Task::EditCode);
-    assert_eq!(
-        found,
-        [missing("lost"), (None, Task::Check), missing("elsewhere")]
-    );
+    assert_eq!(found, [missing("lost"), (None, Task::Check), missing("elsewhere")]);
 }
 
 #[test]
@@ -56,10 +36,7 @@ fn a_mere_string_opens_a_timer_only_if_some_name_is_unknown() {
     let timer = r#"{"triggers": [{"type": "timer"}]}"#;
     let users = "auth.loginType == 'WECHAT'";
     for (argument, expected) in [
-        (
-            "'both'",
-            json!({"compatibility": "0.6", "invoke.both": users, "invoke_default": users}),
-        ),
+        ("'both'", json!({"compatibility": "0.6", "invoke.both": users, "invoke_default": users})),
         (
             "chosen || 'both'",
             json!({"compatibility": "0.6", "invoke.both": users, "invoke.nightly": users, "invoke_default": users}),
@@ -87,10 +64,7 @@ fn shared_code_is_reported_and_a_trigger_without_a_path_opens_nothing() {
         ("cloudfunctions/add/config.json", trigger),
         ("cloudfunctions/common/index.js", "exports.domain = 1"),
         ("cloudfunctions/own/index.js", "exports.run = () => 1"),
-        (
-            "cloudfunctions/own/config.json",
-            r#"{"handler": "index.run"}"#,
-        ),
+        ("cloudfunctions/own/config.json", r#"{"handler": "index.run"}"#),
     ]);
     let report = project.migrate();
     assert_eq!(places(&report), ["cloudfunctions/common:0 function"]);

@@ -24,26 +24,14 @@ fn collections_that_pages_use_without_rules_are_listed() {
         const todos = db.collection('todos'); todos.add({}); todos.doc(id).get()
         db.collection('orders').get(); db.collection('ruled').get()
         db.collection('ruled').aggregate().lookup({ from: 'shops' }).end()";
-    let function =
-        "db.collection('orders').add({ data: { _openid } }); db.collection('logs').get()";
+    let function = "db.collection('orders').add({ data: { _openid } }); db.collection('logs').get()";
     let file = r#"{"collections": {"ruled": {"rules": "READONLY"}}}"#;
-    let project = Project::with(&[
-        INIT,
-        ("a.js", page),
-        (FUNCTION, function),
-        ("yunbase.json", file),
-    ]);
+    let project = Project::with(&[INIT, ("a.js", page), (FUNCTION, function), ("yunbase.json", file)]);
     let report = project.migrate();
     let lines = report.without_rules.iter();
-    let lines: Vec<_> = lines
-        .map(|it| format!("{}:{} {}", it.file, it.line, it.add))
-        .collect();
-    let expected = [
-        r#"a.js:1 "goods": {}"#,
-        r#"a.js:3 "orders": {}"#,
-        r#"a.js:4 "shops": {}"#,
-        r#"a.js:2 "todos": {}"#,
-    ];
+    let lines: Vec<_> = lines.map(|it| format!("{}:{} {}", it.file, it.line, it.add)).collect();
+    let expected =
+        [r#"a.js:1 "goods": {}"#, r#"a.js:3 "orders": {}"#, r#"a.js:4 "shops": {}"#, r#"a.js:2 "todos": {}"#];
     assert_eq!(lines, expected);
 }
 
@@ -57,11 +45,7 @@ fn a_collection_that_is_filled_only_on_creation_is_left_to_its_function() {
     ] {
         let code = format!("{code}; db.collection('b')");
         let project = Project::with(&[(FUNCTION, &code)]);
-        assert_eq!(
-            places(&project.migrate()),
-            [format!("{FUNCTION}:1 seed")],
-            "{code}"
-        );
+        assert_eq!(places(&project.migrate()), [format!("{FUNCTION}:1 seed")], "{code}");
         assert_eq!(declared(&project), ["b"]);
 
         project.write("yunbase.json", r#"{"collections": {"a": {}, "b": {}}}"#);
@@ -83,10 +67,7 @@ fn names_that_pages_send_to_a_function_are_declared_and_the_place_is_still_repor
     let page = "wx.cloud.callFunction({ name: 'f', data: { collection: 'a', action: 'other' } })";
     let function = "exports.main = ({ collection }) => db.collection(collection)";
     let project = Project::with(&[INIT, ("a.js", page), (FUNCTION, function)]);
-    assert_eq!(
-        places(&project.migrate()),
-        [format!("{FUNCTION}:1 collection")]
-    );
+    assert_eq!(places(&project.migrate()), [format!("{FUNCTION}:1 collection")]);
     assert_eq!(declared(&project), ["a"]);
 }
 
@@ -108,27 +89,17 @@ fn the_rules_of_cloudbaserc_are_taken_over() {
         { "collectionName": "c", "aclTag": "CUSTOM", "aclRule": { "read": "doc.(" } },
         { "collectionName": "d", "aclTag": "READONLY" },
     ]);
-    let plugin =
-        json!({ "use": "@cloudbase/framework-plugin-database", "inputs": { "collections": list } });
-    for cloudbaserc in [
-        json!({ "databases": list }),
-        json!({ "framework": { "plugins": { "db": plugin } } }),
-    ] {
+    let plugin = json!({ "use": "@cloudbase/framework-plugin-database", "inputs": { "collections": list } });
+    for cloudbaserc in [json!({ "databases": list }), json!({ "framework": { "plugins": { "db": plugin } } })] {
         let project = Project::with(&[
             INIT,
             ("a.js", "db.collection('a').get()"),
             ("cloudbaserc.json", &cloudbaserc.to_string()),
-            (
-                "yunbase.json",
-                r#"{"collections": {"a": {}, "d": {"rules": "PRIVATE"}}}"#,
-            ),
+            ("yunbase.json", r#"{"collections": {"a": {}, "d": {"rules": "PRIVATE"}}}"#),
         ]);
         let report = project.migrate();
         assert!(report.without_rules.is_empty());
-        assert_eq!(
-            places(&report),
-            ["a.js:1 query", "cloudbaserc.json:0 collection"]
-        );
+        assert_eq!(places(&report), ["a.js:1 query", "cloudbaserc.json:0 collection"]);
         let closed = json!({ "rules": "ADMINONLY" });
         let expected = json!({ "a": closed, "b": { "rules": rule }, "c": closed, "d": { "rules": "PRIVATE" } });
         assert_eq!(collections(&project), expected);
@@ -148,24 +119,11 @@ fn a_collection_that_only_functions_use_is_closed_only_on_request() {
 
 #[test]
 fn a_collection_of_functions_that_stays_open_is_named_until_it_has_rules() {
-    let project = Project::with(&[
-        INIT,
-        ("a.js", "show('basket')"),
-        (FUNCTION, "db.collection('basket').get()"),
-    ]);
+    let project = Project::with(&[INIT, ("a.js", "show('basket')"), (FUNCTION, "db.collection('basket').get()")]);
     let line = r#"close them in `collections`: "basket": {"rules": "ADMINONLY"}"#;
-    let is_named = || {
-        project
-            .migrate()
-            .configure
-            .iter()
-            .any(|it| it.message.contains(line))
-    };
+    let is_named = || project.migrate().configure.iter().any(|it| it.message.contains(line));
     assert!(is_named());
     assert!(is_named());
-    project.write(
-        "yunbase.json",
-        r#"{"collections": {"basket": {"rules": "PRIVATE"}}}"#,
-    );
+    project.write("yunbase.json", r#"{"collections": {"basket": {"rules": "PRIVATE"}}}"#);
     assert!(!is_named());
 }

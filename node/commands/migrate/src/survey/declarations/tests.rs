@@ -22,15 +22,9 @@ fn shop(called: &str, functions: &[(&str, &str)]) -> Project {
 /// The written lists and the offered declarations, by function. Applying the offers must leave none.
 fn declarations(project: &Project) -> Value {
     let report = project.migrate();
-    let entries = report.settings["functions"]
-        .as_object()
-        .into_iter()
-        .flatten();
+    let entries = report.settings["functions"].as_object().into_iter().flatten();
     let written = entries.map(|(name, entry)| (name, entry["callers"].clone()));
-    let offers = report
-        .edits
-        .iter()
-        .filter(|it| it.edit.path[0] == "functions");
+    let offers = report.edits.iter().filter(|it| it.edit.path[0] == "functions");
     assert!(offers.clone().all(|it| !it.recommended));
     let ids = Vec::from_iter(offers.clone().map(|it| it.edit.id()));
     for count in [ids.len(), 0] {
@@ -57,8 +51,7 @@ fn only_the_list_of_a_callback_is_written_and_it_admits_no_user() {
         ],
     );
     let written = json!({ "paid": ["@wechat"] });
-    let offered =
-        json!({ "paid": ["@wechat", "balance"], "grant": ["paid"], "mail": ["@users", "grant"] });
+    let offered = json!({ "paid": ["@wechat", "balance"], "grant": ["paid"], "mail": ["@users", "grant"] });
     assert_eq!(declarations(&project), json!([written, offered]));
     assert!(project.migrate().to_string().contains("relay -> paid"));
 }
@@ -69,10 +62,7 @@ fn a_checkout_that_is_its_own_callback_is_the_first_task_whatever_it_mentions() 
         let code = format!("{ORDER}; {CALLS_GRANT}; {test}");
         let project = shop("['paid']", &[("paid", &code), ("grant", "")]);
         let text = project.migrate().to_string();
-        assert!(
-            text.contains(" 1. At `compatibility` 0.6, NO ORDER"),
-            "{text}"
-        );
+        assert!(text.contains(" 1. At `compatibility` 0.6, NO ORDER"), "{text}");
         let offered = json!({ "paid": ["@users", "@wechat"], "grant": ["paid"] });
         assert_eq!(declarations(&project), json!([{}, offered]));
     }
@@ -85,12 +75,7 @@ fn a_callback_that_pages_call_to_query_an_order_stays_open_to_them() {
     let project = shop("['buy', 'settle']", &[("buy", &buy), ("settle", settle)]);
     let report = project.migrate();
     assert!(report.settings["policy"]["invoke.settle"].is_null());
-    assert!(
-        report
-            .findings
-            .iter()
-            .any(|it| it.message.contains("`queryOrder`"))
-    );
+    assert!(report.findings.iter().any(|it| it.message.contains("`queryOrder`")));
     assert_eq!(report.edits.len(), 1);
     let offered = json!({ "settle": ["@users", "@wechat"] });
     assert_eq!(declarations(&project), json!([{}, offered]));
@@ -108,16 +93,8 @@ fn notices_reach_the_helper_of_a_callback_that_computes_a_name() {
 fn the_owners_list_stays_and_an_offer_only_adds_to_it() {
     for (called, own, offered) in [
         ("['buy']", json!(["@wechat", "other"]), json!({})),
-        (
-            "['paid']",
-            json!(["@wechat", "@users:any-event"]),
-            json!({}),
-        ),
-        (
-            "['buy']",
-            json!(["other"]),
-            json!({ "paid": ["@wechat", "other"] }),
-        ),
+        ("['paid']", json!(["@wechat", "@users:any-event"]), json!({})),
+        ("['buy']", json!(["other"]), json!({ "paid": ["@wechat", "other"] })),
     ] {
         let project = shop(called, &[("buy", ORDER), ("paid", "")]);
         let config = json!({ "callers": own }).to_string();
@@ -134,16 +111,10 @@ fn optional_filters_get_an_offer_if_callers_without_an_openid_reach_them() {
         "['app']",
         &[
             ("app", &optional),
-            (
-                "front",
-                "for (const name of ['list', 'fixed', 'mine']) cloud.callFunction({ name })",
-            ),
+            ("front", "for (const name of ['list', 'fixed', 'mine']) cloud.callFunction({ name })"),
             ("list", &optional),
             ("fixed", &query("onSale: true, until: _.gt(Date.now())")),
-            (
-                "mine",
-                &query("kind: event.kind, owner: cloud.getWXContext().OPENID"),
-            ),
+            ("mine", &query("kind: event.kind, owner: cloud.getWXContext().OPENID")),
         ],
     );
     project.write("cloudfunctions/front/config.json", r#"{"path": "/shop"}"#);

@@ -13,18 +13,9 @@ fn each_init_that_names_no_environment_is_the_first_step() {
     for (call, problem) in [
         ("wx.cloud.init({ traceUser: true })", "names no environment"),
         ("wx.cloud.init()", "names no environment"),
-        (
-            "const { cloud } = wx; cloud.init({ env: '' })",
-            "names no environment",
-        ),
-        (
-            "Taro.cloud.init({ env: config.cloudEnv[stage] })",
-            "computes the name",
-        ),
-        (
-            "wx.cloud.init({ env: wx.getExtConfigSync().id || 'a' })",
-            "computes the name",
-        ),
+        ("const { cloud } = wx; cloud.init({ env: '' })", "names no environment"),
+        ("Taro.cloud.init({ env: config.cloudEnv[stage] })", "computes the name"),
+        ("wx.cloud.init({ env: wx.getExtConfigSync().id || 'a' })", "computes the name"),
         ("wx.cloud.init({ env: '环境 ID' })", "names `环境 ID`"),
     ] {
         let other = "wx.cloud.init({ env: 'named' }); id = 'cloud://other.b/a.png'";
@@ -33,10 +24,7 @@ fn each_init_that_names_no_environment_is_the_first_step() {
         assert_eq!(places(&report), ["b.js:2 environment"], "{call}");
         assert!(report.findings[0].message.contains("--env"));
         let step = first_step(&report).unwrap();
-        assert!(
-            step.contains("`--env NAME`") && step.contains(problem),
-            "{step}"
-        );
+        assert!(step.contains("`--env NAME`") && step.contains(problem), "{step}");
         assert!(step.contains("b.js:2"), "{step}");
     }
 }
@@ -56,26 +44,16 @@ fn the_option_or_an_earlier_install_call_settles_it() {
 #[test]
 fn an_app_that_uses_the_cloud_without_init_is_asked_too() {
     let report = Project::with(&[("a.js", "db.collection('a'); chart.init({})")]).migrate();
-    assert!(
-        first_step(&report)
-            .unwrap()
-            .contains("no call of wx.cloud.init")
-    );
+    assert!(first_step(&report).unwrap().contains("no call of wx.cloud.init"));
 }
 
 #[test]
 fn all_names_of_a_nested_configuration_become_aliases() {
-    let config =
-        "module.exports = { cloudEnv: { develop: 'shop-dev-1a2b', release: 'shop-prod-3c4d' } };";
+    let config = "module.exports = { cloudEnv: { develop: 'shop-dev-1a2b', release: 'shop-prod-3c4d' } };";
     let app = "const config = require('./config');
         App({ onLaunch() { wx.cloud.init({ env: config.cloudEnv.release }) } });";
     let report = Project::with(&[("config.js", config), ("app.js", app)]).migrate();
-    assert!(
-        report
-            .aliases
-            .iter()
-            .eq(["shop-dev-1a2b", "shop-prod-3c4d"])
-    );
+    assert!(report.aliases.iter().eq(["shop-dev-1a2b", "shop-prod-3c4d"]));
     assert!(report.findings.is_empty() && first_step(&report).is_none());
 }
 

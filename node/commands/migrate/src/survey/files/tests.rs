@@ -16,17 +16,11 @@ fn outcome(project: &Project) -> (Value, Vec<usize>) {
     let report = project.migrate();
     let file: Value = serde_json::from_str(&project.read("yunbase.json")).unwrap();
     let uploads = report.findings.iter().filter(|it| it.kind == "files");
-    (
-        file["files"]["rules"].clone(),
-        uploads.filter_map(|it| it.line).collect(),
-    )
+    (file["files"]["rules"].clone(), uploads.filter_map(|it| it.line).collect())
 }
 
 fn site(code: &str) -> Project {
-    Project(folder(&[
-        ("package.json", "{}"),
-        ("a.js", &[RECEIPTS, code].concat()),
-    ]))
+    Project(folder(&[("package.json", "{}"), ("a.js", &[RECEIPTS, code].concat())]))
 }
 
 #[test]
@@ -43,10 +37,7 @@ fn only_the_url_of_a_stored_file_can_become_an_id() {
 fn the_rules_of_files_are_one_task_until_they_are_set() {
     let project = Project::with(&[
         ("a.js", &format!("wx.uploadFile({{ url }})\n{UPLOAD}")),
-        (
-            "cloudfunctions/qr/index.js",
-            "cloud.uploadFile({ cloudPath })\ncloud.getTempFileURL({ fileList })",
-        ),
+        ("cloudfunctions/qr/index.js", "cloud.uploadFile({ cloudPath })\ncloud.getTempFileURL({ fileList })"),
     ]);
     assert_eq!(outcome(&project), (Value::Null, vec![2, 1, 2]));
     let text = project.migrate().to_string();
@@ -59,10 +50,7 @@ fn the_rules_of_files_are_one_task_until_they_are_set() {
 
 #[test]
 fn a_declared_mode_is_taken_unless_declarations_disagree() {
-    let script = (
-        "package.json",
-        r#"{"scripts": {"acl": "tcb storage rules update --acl PRIVATE"}}"#,
-    );
+    let script = ("package.json", r#"{"scripts": {"acl": "tcb storage rules update --acl PRIVATE"}}"#);
     let settings = ("cloudbaserc.json", r#"{"storage": {"acl": "ADMINWRITE"}}"#);
     let with = |files: &[_]| outcome(&Project::with(&[files, &[("a.js", UPLOAD)]].concat()));
     assert_eq!(with(&[script]), ("PRIVATE".into(), vec![]));

@@ -45,22 +45,18 @@ impl Imports {
                 self.try_end = self.try_end.max(range(&*it.block).end);
                 None
             }
-            AstKind::CallExpression(it) if it.callee.is_specific_id("require") => it
-                .arguments
-                .first()
-                .and_then(|it| script::string(it.as_expression()?)),
-            AstKind::ImportExpression(it) => script::string(&it.source),
-            AstKind::ImportDeclaration(it) if it.import_kind.is_value() => {
-                Some(it.source.value.as_str())
+            AstKind::CallExpression(it) if it.callee.is_specific_id("require") => {
+                it.arguments.first().and_then(|it| script::string(it.as_expression()?))
             }
+            AstKind::ImportExpression(it) => script::string(&it.source),
+            AstKind::ImportDeclaration(it) if it.import_kind.is_value() => Some(it.source.value.as_str()),
             AstKind::ExportAllDeclaration(it) => Some(it.source.value.as_str()),
             AstKind::ExportNamedDeclaration(it) => it.source.as_ref().map(|it| it.value.as_str()),
             _ => None,
         };
         if let Some(specifier) = specifier.filter(|it| package(it).is_some()) {
             let offset = range(&node).start;
-            self.packages
-                .push((specifier.to_owned(), offset, offset < self.try_end));
+            self.packages.push((specifier.to_owned(), offset, offset < self.try_end));
         }
     }
 }
@@ -68,15 +64,10 @@ impl Imports {
 /// The package that must be installed for an import, if any.
 fn package(specifier: &str) -> Option<String> {
     let unscoped = specifier.strip_prefix('@').unwrap_or(specifier);
-    let parts = specifier
-        .split('/')
-        .take(1 + usize::from(unscoped != specifier));
+    let parts = specifier.split('/').take(1 + usize::from(unscoped != specifier));
     let name = Vec::from_iter(parts).join("/");
     // manager-node has a finding of its own.
-    let mut known = BUILT_IN
-        .split(' ')
-        .chain(IN_RUNTIME.split(' '))
-        .chain([MANAGER_SDK]);
+    let mut known = BUILT_IN.split(' ').chain(IN_RUNTIME.split(' ')).chain([MANAGER_SDK]);
     let is_needed = unscoped.starts_with(|c: char| c.is_ascii_alphanumeric())
         && !name.contains(':')
         && known.all(|known| known != name);
@@ -95,36 +86,22 @@ pub(crate) fn missing_package(tree: &Tree, folder: &str, specifier: &str) -> Opt
             .iter()
             .any(|entry| entry.is_object() && entry["dev"] != true)
     };
-    let is_brought = ["dependencies", "optionalDependencies"]
-        .iter()
-        .any(|group| manifest[group].get(&name).is_some())
+    let is_brought = ["dependencies", "optionalDependencies"].iter().any(|group| manifest[group].get(&name).is_some())
         || tree.folder().join(child(folder, &installed)).exists()
         || is_locked();
     (!is_brought).then_some(name)
 }
 
 /// The scripts that the function's entry leads to. Others, such as those of build tools, never run on a node.
-fn loaded(
-    tree: &Tree,
-    sources: &Sources<'_>,
-    folder: &str,
-    handler: &str,
-    main: &str,
-) -> BTreeSet<FileId> {
+fn loaded(tree: &Tree, sources: &Sources<'_>, folder: &str, handler: &str, main: &str) -> BTreeSet<FileId> {
     let bootstrap = tree.read_lossy(&child(folder, BOOTSTRAP));
-    let module = handler
-        .rsplit_once('.')
-        .map_or("index", |(module, _)| module);
+    let module = handler.rsplit_once('.').map_or("index", |(module, _)| module);
     let names = bootstrap.split_whitespace().chain([module, main]);
     let entries: Vec<String> = names
         .filter_map(|name| resolve(folder, name))
         .flat_map(|path| ["", ".js", ".mjs", ".cjs"].map(|ending| format!("{path}{ending}")))
         .collect();
-    let is_entry = |file: &FileId| {
-        entries
-            .iter()
-            .any(|entry| entry == sources.flow.path(*file))
-    };
+    let is_entry = |file: &FileId| entries.iter().any(|entry| entry == sources.flow.path(*file));
     let mut pending: Vec<FileId> = sources.files().filter(is_entry).collect();
     let mut files = BTreeSet::new();
     while let Some(file) = pending.pop() {
@@ -157,17 +134,8 @@ pub(super) fn report(tree: &Tree, sources: &Sources<'_>, findings: &mut Vec<Find
                     true => (specifier, NO_FILE),
                     false => (&name, UNDECLARED),
                 };
-                let task = if *is_tried {
-                    Task::Check
-                } else {
-                    Task::EditCode
-                };
-                findings.push(
-                    sources
-                        .finding_at(file, *offset, "package", message)
-                        .about(name)
-                        .to(task),
-                );
+                let task = if *is_tried { Task::Check } else { Task::EditCode };
+                findings.push(sources.finding_at(file, *offset, "package", message).about(name).to(task));
             }
         }
     }

@@ -24,10 +24,7 @@ fn migrate(files: &[(&str, &str)]) -> (Value, Report) {
 fn callbacks_that_no_page_calls_are_closed_and_the_report_says_so() {
     let refund = "const back = 'refunded'; exports.main = () => cloud.cloudPay.refund({ functionName: back })";
     let (policy, report) = migrate(&[
-        (
-            "a.js",
-            "wx.cloud.callFunction({ name: chosen }); order.state === 'paid'",
-        ),
+        ("a.js", "wx.cloud.callFunction({ name: chosen }); order.state === 'paid'"),
         ("cloudfunctions/order/index.js", ORDER),
         ("cloudfunctions/paid/index.js", READS),
         ("cloudfunctions/refund/index.js", refund),
@@ -35,93 +32,55 @@ fn callbacks_that_no_page_calls_are_closed_and_the_report_says_so() {
     ]);
     assert_eq!(policy, json!({}));
     let closed = json!({ "callers": ["@wechat"] });
-    assert_eq!(
-        report.settings["functions"],
-        json!({ "paid": closed, "refunded": closed })
-    );
+    assert_eq!(report.settings["functions"], json!({ "paid": closed, "refunded": closed }));
     assert!(json!(report.access).to_string().contains("payment notices"));
-    assert!(
-        report
-            .to_string()
-            .contains(r#"Callers of paid: ["@wechat"]"#),
-        "{report}"
-    );
+    assert!(report.to_string().contains(r#"Callers of paid: ["@wechat"]"#), "{report}");
 }
 
 #[test]
 fn a_callback_that_the_owner_opens_or_whose_name_is_computed_is_reported() {
     let path = "cloudfunctions/paid/index.js";
-    let (policy, report) = migrate(&[
-        (path, ORDER),
-        ("yunbase.json", r#"{"policy": {"invoke.paid": true}}"#),
-    ]);
+    let (policy, report) = migrate(&[(path, ORDER), ("yunbase.json", r#"{"policy": {"invoke.paid": true}}"#)]);
     assert_eq!(policy, json!({ "invoke.paid": true }));
     assert_eq!(places(&report), ["cloudfunctions/paid:0 callers"]);
 
     let computed = ORDER.replace("'paid'", "process.env.CALLBACK");
-    assert_eq!(
-        places(&migrate(&[(path, &computed)]).1),
-        [format!("{path}:1 access")]
-    );
+    assert_eq!(places(&migrate(&[(path, &computed)]).1), [format!("{path}:1 access")]);
 }
 
 #[test]
 fn push_handlers_are_closed_and_their_routes_are_named() {
-    let deliver = "exports.main = ({ Event }) => ({ xpay_refund_notify: a }[Event] || Event === 'xpay_goods_deliver_notify')";
+    let deliver =
+        "exports.main = ({ Event }) => ({ xpay_refund_notify: a }[Event] || Event === 'xpay_goods_deliver_notify')";
     let buy = ("a.js", "wx.requestVirtualPayment({})");
     let (policy, report) = migrate(&[
         buy,
         ("cloudfunctions/deliver/index.js", deliver),
-        (
-            "cloudfunctions/support/index.js",
-            "exports.main = (event) => event.MsgType",
-        ),
+        ("cloudfunctions/support/index.js", "exports.main = (event) => event.MsgType"),
     ]);
     assert_eq!(policy, json!({}));
     let closed = json!({ "callers": ["@wechat"] });
-    assert_eq!(
-        report.settings["functions"],
-        json!({ "deliver": closed, "support": closed })
-    );
+    assert_eq!(report.settings["functions"], json!({ "deliver": closed, "support": closed }));
     let routes = "--route '*=support' --route xpay_goods_deliver_notify=deliver --route xpay_refund_notify=deliver`";
     assert!(report.to_string().contains(routes), "{report}");
 
     let text = migrate(&[buy]).1.to_string();
-    assert!(
-        text.contains("--route xpay_goods_deliver_notify=FUNCTION`")
-            && text.contains("{ErrCode: 0}"),
-        "{text}"
-    );
+    assert!(text.contains("--route xpay_goods_deliver_notify=FUNCTION`") && text.contains("{ErrCode: 0}"), "{text}");
 }
 
 #[test]
 fn functions_that_read_the_openid_get_an_offer_if_other_users_can_call_them() {
     let timer = r#"{"triggers": [{"type": "timer"}]}"#;
     let (policy, report) = migrate(&[
-        (
-            "a.js",
-            "for (const name of ['event', 'shared', 'front', 'plain']) wx.cloud.callFunction({ name })",
-        ),
+        ("a.js", "for (const name of ['event', 'shared', 'front', 'plain']) wx.cloud.callFunction({ name })"),
         ("yunbase.json", r#"{"policy": {"invoke_default": true}}"#),
         ("cloudfunctions/nightly/index.js", READS),
         ("cloudfunctions/nightly/config.json", timer),
-        (
-            "cloudfunctions/event/index.js",
-            "exports.main = ({ userInfo: { openId } }) => openId",
-        ),
+        ("cloudfunctions/event/index.js", "exports.main = ({ userInfo: { openId } }) => openId"),
         ("cloudfunctions/shared/index.js", "require('../lib/user')"),
-        (
-            "cloudfunctions/lib/user.js",
-            "const { OPENID: id } = cloud.getWXContext()",
-        ),
-        (
-            "cloudfunctions/front/index.js",
-            "cloud.callFunction({ name: 'shared' })",
-        ),
-        (
-            "cloudfunctions/plain/index.js",
-            "exports.main = () => ({ OPENID: 1 })",
-        ),
+        ("cloudfunctions/lib/user.js", "const { OPENID: id } = cloud.getWXContext()"),
+        ("cloudfunctions/front/index.js", "cloud.callFunction({ name: 'shared' })"),
+        ("cloudfunctions/plain/index.js", "exports.main = () => ({ OPENID: 1 })"),
     ]);
     assert_eq!(policy, json!({}));
     let offers = report.edits.iter().map(|it| &it.edit);
@@ -137,14 +96,8 @@ fn functions_for_the_web_and_http_paths_keep_their_callers() {
     let either = format!("{READS} || app.auth().getUserInfo().uid");
     let (policy, report) = migrate(&[
         ("app.json", r#"{"pages": ["a"]}"#),
-        (
-            "a.js",
-            "wx.cloud.callFunction({ name: a ? 'own' : 'either' })",
-        ),
-        (
-            "admin/api.js",
-            "import cloudbase from '@cloudbase/js-sdk'; call(\"site\")",
-        ),
+        ("a.js", "wx.cloud.callFunction({ name: a ? 'own' : 'either' })"),
+        ("admin/api.js", "import cloudbase from '@cloudbase/js-sdk'; call(\"site\")"),
         ("cloudbaserc.json", cloudbaserc),
         ("cloudfunctions/either/index.js", &either),
         ("cloudfunctions/hook/index.js", READS),
@@ -186,11 +139,7 @@ fn the_default_admits_only_wechat_users_unless_the_owner_has_chosen() {
         (json!({}), json!([WECHAT_USERS, SIGNED_IN_USERS]), false),
         (json!({ "preset": "open" }), json!([null, null]), false),
         (with_default("true"), json!(["true", null]), false),
-        (
-            with_default(WECHAT_USERS),
-            json!([WECHAT_USERS, null]),
-            true,
-        ),
+        (with_default(WECHAT_USERS), json!([WECHAT_USERS, null]), true),
     ] {
         let project = Project::with(&[
             ("app.json", r#"{"pages": ["a"]}"#),
@@ -201,10 +150,7 @@ fn the_default_admits_only_wechat_users_unless_the_owner_has_chosen() {
         let report = project.migrate().to_string();
         let file: Value = serde_json::from_str(&project.read("yunbase.json")).unwrap();
         let policy = &file["policy"];
-        assert_eq!(
-            json!([policy["invoke_default"], policy["invoke.desk"]]),
-            expected
-        );
+        assert_eq!(json!([policy["invoke_default"], policy["invoke.desk"]]), expected);
         assert_eq!(report.contains("refuse web users"), is_refused, "{report}");
     }
 }
@@ -225,41 +171,26 @@ fn a_function_that_no_page_calls_is_closed_only_on_request_and_a_later_call_is_r
     assert_eq!(closed.settings["policy"]["invoke.setup"], false);
 
     project.write("b.js", "wx.cloud.callFunction({ name: 'setup' })");
-    assert_eq!(
-        places(&project.migrate()),
-        ["cloudfunctions/setup:0 access"]
-    );
+    assert_eq!(places(&project.migrate()), ["cloudfunctions/setup:0 access"]);
 }
 
 #[test]
 fn a_relay_that_users_reach_is_a_task_and_no_function_is_said_to_be_out_of_reach() {
-    let gate =
-        "exports.main = (event) => cloud.callFunction({ name: event.name, data: event.data })";
-    for (called, rule, is_named) in [
-        ("gate", "true", true),
-        ("front", "false", true),
-        ("wipe", "false", false),
-    ] {
+    let gate = "exports.main = (event) => cloud.callFunction({ name: event.name, data: event.data })";
+    for (called, rule, is_named) in [("gate", "true", true), ("front", "false", true), ("wipe", "false", false)] {
         let front = called == "front";
         let file = json!({ "policy": { "invoke.wipe": false, "invoke.gate": rule, "invoke.front": front } });
         let page = format!("wx.cloud.callFunction({{ name: '{called}' }})");
         let (_, report) = migrate(&[
             ("a.js", &page),
             ("yunbase.json", &file.to_string()),
-            (
-                "cloudfunctions/front/index.js",
-                "cloud.callFunction({ name: 'gate' })",
-            ),
+            ("cloudfunctions/front/index.js", "cloud.callFunction({ name: 'gate' })"),
             ("cloudfunctions/gate/index.js", gate),
             ("cloudfunctions/wipe/index.js", ""),
         ]);
         let task = "cloudfunctions/gate:0 access".to_owned();
         assert_eq!(places(&report).contains(&task), is_named, "{report}");
-        assert!(
-            report
-                .to_string()
-                .contains("Users cannot call directly: wipe")
-        );
+        assert!(report.to_string().contains("Users cannot call directly: wipe"));
     }
 }
 

@@ -7,36 +7,20 @@ const START: &str = "import sdk from '@cloudbase/js-sdk'; const app = sdk.init({
 
 fn shop(page: &str, admin: &str, function: &str) -> Project {
     Project(folder(&[
-        (
-            "project.config.json",
-            r#"{"miniprogramRoot": "mini", "cloudfunctionRoot": "functions"}"#,
-        ),
+        ("project.config.json", r#"{"miniprogramRoot": "mini", "cloudfunctionRoot": "functions"}"#),
         ("mini/app.json", "{}"),
-        (
-            "mini/app.js",
-            &format!("wx.cloud.init({{ env: 'old' }}); {page}"),
-        ),
+        ("mini/app.js", &format!("wx.cloud.init({{ env: 'old' }}); {page}")),
         ("src/admin.js", &[START, admin].concat()),
-        (
-            "functions/desk/index.js",
-            &format!("exports.main = (event) => {{ {function} }}"),
-        ),
+        ("functions/desk/index.js", &format!("exports.main = (event) => {{ {function} }}")),
     ]))
 }
 
 fn found<'r>(report: &'r Report, kind: &str) -> Vec<&'r Finding> {
-    report
-        .findings
-        .iter()
-        .filter(|it| it.kind == kind)
-        .collect()
+    report.findings.iter().filter(|it| it.kind == kind).collect()
 }
 
 fn lines(project: &Project, kind: &str) -> Vec<usize> {
-    found(&project.migrate(), kind)
-        .iter()
-        .filter_map(|it| it.line)
-        .collect()
+    found(&project.migrate(), kind).iter().filter_map(|it| it.line).collect()
 }
 
 #[test]
@@ -49,24 +33,14 @@ fn queries_that_a_rule_for_an_admin_refuses_are_named() {
         loans.doc(id).get()
         const mine = db.collection('loans').where({ _openid: me }); mine.get()
         db.collection('books').get()";
-    let project = shop(
-        page,
-        "db.collection('loans').get(); db.collection('books').add({})",
-        "",
-    );
+    let project = shop(page, "db.collection('loans').get(); db.collection('books').add({})", "");
     for (rules, count) in [
-        (
-            r#"{"read": "auth.uid in ['a'] || doc._openid == auth.openid", "create": true}"#,
-            2,
-        ),
+        (r#"{"read": "auth.uid in ['a'] || doc._openid == auth.openid", "create": true}"#, 2),
         (r#"{"read": true}"#, 1),
         // The list of the admin is empty.
         (r#""PRIVATE""#, 1),
     ] {
-        project.write(
-            "yunbase.json",
-            format!(r#"{{"collections": {{"loans": {{"rules": {rules}}}}}}}"#),
-        );
+        project.write("yunbase.json", format!(r#"{{"collections": {{"loans": {{"rules": {rules}}}}}}}"#));
         assert_eq!(lines(&project, "query").len(), count, "{rules}");
     }
 }
@@ -80,10 +54,7 @@ fn the_writes_of_an_admin_are_named_once_the_collection_has_rules() {
         (r#""PRIVATE""#, &[1]),
         (r#"{"read": true, "write": "auth.uid in ['a']"}"#, &[]),
     ] {
-        project.write(
-            "yunbase.json",
-            format!(r#"{{"collections": {{"books": {{"rules": {rules}}}}}}}"#),
-        );
+        project.write("yunbase.json", format!(r#"{{"collections": {{"books": {{"rules": {rules}}}}}}}"#));
         assert_eq!(lines(&project, "query"), expected, "{rules}");
     }
 }
@@ -96,12 +67,7 @@ fn the_code_of_a_server_is_no_page() {
     let express = "import express from 'express'; import './store.js'";
     for (page, server, store, is_for_servers) in [
         ("", "require('./store.js')", &*mongo, true),
-        (
-            "",
-            "require('./store').db.collection('config')",
-            &mongo,
-            true,
-        ),
+        ("", "require('./store').db.collection('config')", &mongo, true),
         ("", express, read, true),
         ("import '../server/store.js'", "", &mongo, true),
         ("import '../server/store.js'", express, read, false),
@@ -112,21 +78,10 @@ fn the_code_of_a_server_is_no_page() {
             ("site/main.js", &[&site, page].concat()),
             ("server/server.js", server),
             ("server/store.js", store),
-            (
-                "cloudfunctions/desk/index.js",
-                "exports.main = () => db.collection('config').get()",
-            ),
+            ("cloudfunctions/desk/index.js", "exports.main = () => db.collection('config').get()"),
         ]));
-        assert_eq!(
-            lines(&project, "collection").is_empty(),
-            is_for_servers,
-            "{page} {server}"
-        );
-        assert_eq!(
-            project.migrate().without_rules.is_empty(),
-            is_for_servers,
-            "{page} {server}"
-        );
+        assert_eq!(lines(&project, "collection").is_empty(), is_for_servers, "{page} {server}");
+        assert_eq!(project.migrate().without_rules.is_empty(), is_for_servers, "{page} {server}");
     }
 }
 
@@ -137,10 +92,7 @@ fn the_advised_invoke_rule_admits_phones_only_if_they_call() {
         for page in ["", "wx.cloud.callFunction({ name: 'desk' })"] {
             let report = shop(page, &admin, "").migrate();
             let rule = "auth.loginType == 'WECHAT' || auth.uid in ['UID']";
-            assert_eq!(
-                found(&report, "invoke")[0].message.contains(rule),
-                !page.is_empty()
-            );
+            assert_eq!(found(&report, "invoke")[0].message.contains(rule), !page.is_empty());
         }
     }
 }
@@ -149,10 +101,7 @@ fn the_advised_invoke_rule_admits_phones_only_if_they_call() {
 fn a_handler_of_requests_is_reported_until_it_has_a_path() {
     let project = shop("", "", "const { httpMethod } = event");
     assert_eq!(found(&project.migrate(), "route")[0].file, "functions/desk");
-    project.write(
-        "yunbase.json",
-        r#"{"functions": {"desk": {"path": "/desk"}}}"#,
-    );
+    project.write("yunbase.json", r#"{"functions": {"desk": {"path": "/desk"}}}"#);
     assert!(found(&project.migrate(), "route").is_empty());
 }
 
@@ -161,11 +110,7 @@ fn variables_are_followed_through_helpers() {
     let code = "const read = (name) => process.env[name], must = (name) => read(name);
         must('MAIL_HOST'); read('TCB_ENV'); ['A_KEY', 'B_KEY'].forEach(must)";
     let report = shop("", "const name = 'WEB'; process.env[name]", code).migrate();
-    assert!(
-        report
-            .to_string()
-            .contains("variables A_KEY, B_KEY, MAIL_HOST.")
-    );
+    assert!(report.to_string().contains("variables A_KEY, B_KEY, MAIL_HOST."));
 }
 
 #[test]
@@ -174,12 +119,7 @@ fn a_site_can_share_the_top_folder_with_the_mini_program() {
     project.write("package.json", r#"{"devDependencies": {"vite": "6"}}"#);
     assert!(!project.migrate().to_string().contains("site deploy"));
     project.write("index.html", "");
-    assert!(
-        project
-            .migrate()
-            .to_string()
-            .contains("`yunbase site deploy dist`")
-    );
+    assert!(project.migrate().to_string().contains("`yunbase site deploy dist`"));
 }
 
 #[test]
@@ -207,10 +147,7 @@ fn an_admin_that_reaches_the_vendor_without_js_sdk_is_named() {
         ("project.config.json", r#"{"miniprogramRoot": "mini"}"#),
         ("mini/app.json", "{}"),
         ("mini/app.js", "wx.cloud.init({ env: 'old' })"),
-        (
-            "admin/api.js",
-            "\naxios.post(`https://${ENV}.api.tcloudbasegateway.com/v1/functions/desk`)",
-        ),
+        ("admin/api.js", "\naxios.post(`https://${ENV}.api.tcloudbasegateway.com/v1/functions/desk`)"),
     ]));
     assert_eq!(lines(&project, "vendor-url"), [2]);
 }

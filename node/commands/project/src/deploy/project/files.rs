@@ -42,11 +42,7 @@ pub(super) struct Files {
 impl Files {
     /// No files: the functions are in `root`.
     pub(super) fn none(root: &Path) -> Self {
-        Self {
-            folder: root.to_owned(),
-            root: root.to_owned(),
-            ..Self::default()
-        }
+        Self { folder: root.to_owned(), root: root.to_owned(), ..Self::default() }
     }
 
     /// Those of `folder`, or of the project whose functions it holds.
@@ -86,9 +82,7 @@ impl Files {
 
     /// Reads those of `folder`; `None` when it has none.
     fn of(folder: &Path, env: &str) -> Result<Option<Self>, CliError> {
-        Self::read(folder, env, ProjectFile::read(folder))
-            .map(Self::checked)
-            .transpose()
+        Self::read(folder, env, ProjectFile::read(folder)).map(Self::checked).transpose()
     }
 
     /// Fails for the first file that is invalid.
@@ -100,20 +94,12 @@ impl Files {
     }
 
     fn valid<T: Default>(&mut self, file: &'static str, read: Result<T, CliError>) -> T {
-        read.map_err(|error| self.errors.push((file, error)))
-            .unwrap_or_default()
+        read.map_err(|error| self.errors.push((file, error))).unwrap_or_default()
     }
 
     /// Reads what is valid in the vendor's files in `folder`, and adds the project file `file`.
-    pub(super) fn read(
-        folder: &Path,
-        env: &str,
-        file: Result<Option<ProjectFile>, CliError>,
-    ) -> Option<Self> {
-        let mut files = Self {
-            env: env.to_owned(),
-            ..Self::none(folder)
-        };
+    pub(super) fn read(folder: &Path, env: &str, file: Result<Option<ProjectFile>, CliError>) -> Option<Self> {
+        let mut files = Self { env: env.to_owned(), ..Self::none(folder) };
         files.file = files.valid(PROJECT_FILE, file);
         let wechat = files.valid(WECHAT_FILE, read(&folder.join(WECHAT_FILE)));
         let cloudbase = files.valid(cloudbaserc::FILE, read(&folder.join(cloudbaserc::FILE)));
@@ -123,8 +109,7 @@ impl Files {
             return None;
         }
         let wechat_root = wechat.and_then(|wechat| {
-            let named = Members::of(&wechat, WECHAT_FILE)
-                .and_then(|members| members.text("cloudfunctionRoot"));
+            let named = Members::of(&wechat, WECHAT_FILE).and_then(|members| members.text("cloudfunctionRoot"));
             files.valid(WECHAT_FILE, named)
         });
         if let Some(cloudbase) = &cloudbase {
@@ -132,35 +117,17 @@ impl Files {
             let read = Cloudbaserc::of(cloudbase, folder, &files.placeholders, &mut files.notes);
             files.cloudbase = files.valid(cloudbaserc::FILE, read);
             let errors = files.cloudbase.errors.drain(..);
-            files
-                .errors
-                .extend(errors.map(|error| (cloudbaserc::FILE, error)));
+            files.errors.extend(errors.map(|error| (cloudbaserc::FILE, error)));
         }
         for (name, entry) in files.file.iter().flat_map(|file| &file.functions.0) {
             if let Some(dir) = entry.dir() {
-                files
-                    .cloudbase
-                    .folders
-                    .insert(name.clone(), folder.join(dir.replace('\\', "/")));
+                files.cloudbase.folders.insert(name.clone(), folder.join(dir.replace('\\', "/")));
             }
         }
-        let own_root = files
-            .file
-            .as_ref()
-            .and_then(|file| file.function_root.clone());
-        let [own_root, wechat_root] = [own_root, wechat_root].map(|named| {
-            named
-                .filter(|named| !named.is_empty())
-                .map(|named| roots::resolve(folder, &named))
-        });
-        let named = [
-            own_root,
-            files.cloudbase.root.clone(),
-            wechat_root,
-            uni_app_root,
-        ]
-        .into_iter()
-        .flatten();
+        let own_root = files.file.as_ref().and_then(|file| file.function_root.clone());
+        let [own_root, wechat_root] = [own_root, wechat_root]
+            .map(|named| named.filter(|named| !named.is_empty()).map(|named| roots::resolve(folder, &named)));
+        let named = [own_root, files.cloudbase.root.clone(), wechat_root, uni_app_root].into_iter().flatten();
         // They may not be there yet.
         let mut named: Vec<_> = named.map(|root| canonical(&root).unwrap_or(root)).collect();
         let first = named.iter().position(|root| roots::has_functions(root));
@@ -201,37 +168,27 @@ impl Files {
             CliError::new(exit, message)
         };
         let has_others = !self.other_roots.is_empty();
-        let own = Some(&self.root)
-            .filter(|root| !is_app && (root.exists() || !(self.file.is_some() || has_others)));
+        let own = Some(&self.root).filter(|root| !is_app && (root.exists() || !(self.file.is_some() || has_others)));
         if own.is_none() && !has_others {
             let note = say!(
                 "the project has no directory of functions; `cloudfunctionRoot` in {WECHAT_FILE} names it",
                 "项目没有云函数目录；该目录由 {WECHAT_FILE} 的 `cloudfunctionRoot` 指定"
             );
-            let is_named = self
-                .file
-                .as_ref()
-                .is_some_and(|file| file.function_root.is_some());
+            let is_named = self.file.as_ref().is_some_and(|file| file.function_root.is_some());
             self.notes.extend((!is_named).then_some(note));
         } else {
             // Of two functions with one name, that of the first folder is deployed.
             for root in self.other_roots.iter().rev().chain(own) {
                 for entry in std::fs::read_dir(root).map_err(failed)? {
                     let path = entry.map_err(failed)?.path();
-                    let is_app = self.file.is_some()
-                        && *root == self.folder
-                        && path.join("app.json").is_file();
+                    let is_app = self.file.is_some() && *root == self.folder && path.join("app.json").is_file();
                     if let Some(name) = roots::function_name(&path).filter(|_| !is_app) {
                         places.insert(name, canonical(&path).map_err(failed)?);
                     }
                 }
             }
         }
-        let listed = self
-            .cloudbase
-            .entries
-            .keys()
-            .chain(self.cloudbase.folders.keys());
+        let listed = self.cloudbase.entries.keys().chain(self.cloudbase.folders.keys());
         let listed: BTreeSet<&String> = listed.collect();
         for &name in &listed {
             if let Ok(folder) = existing(&self.folder_of(name)) {
@@ -246,28 +203,16 @@ impl Files {
     /// The functions that the project file lists and that are not among `places`.
     pub(super) fn missing(&self, places: &BTreeMap<String, PathBuf>) -> Vec<Broken> {
         // The file of an enclosing project may list functions of other folders.
-        let file = self
-            .file
-            .iter()
-            .filter(|file| file.path.parent() == Some(self.folder.as_path()));
-        let names = file
-            .flat_map(|file| &file.functions.0)
-            .map(|(name, _)| name);
+        let file = self.file.iter().filter(|file| file.path.parent() == Some(self.folder.as_path()));
+        let names = file.flat_map(|file| &file.functions.0).map(|(name, _)| name);
         let broken = |name: &String| {
             let message = say!(
                 "{PROJECT_FILE} lists it in `functions`, but the project has no code for it; add the code, or remove the entry",
                 "{PROJECT_FILE} 的 `functions` 列出了它，但项目中没有它的代码；请添加代码，或删除该项"
             );
-            Broken::new(
-                name,
-                &self.folder_of(name),
-                CliError::new(Exit::NotFound, message),
-            )
+            Broken::new(name, &self.folder_of(name), CliError::new(Exit::NotFound, message))
         };
-        names
-            .filter(|name| !places.contains_key(*name))
-            .map(broken)
-            .collect()
+        names.filter(|name| !places.contains_key(*name)).map(broken).collect()
     }
 
     fn folder_of(&self, name: &str) -> PathBuf {
@@ -279,19 +224,15 @@ impl Files {
     pub(super) fn settings(&mut self, name: &str, folder: &Path) -> (Settings, Vec<CliError>) {
         let mut errors = Vec::new();
         let mut check = |result: Result<(), CliError>| errors.extend(result.err());
-        check(check_name(name).map_err(|error| {
-            CliError::usage(say!(
-                "{error}; rename the directory",
-                "{error}；请重命名该目录"
-            ))
-        }));
+        check(
+            check_name(name)
+                .map_err(|error| CliError::usage(say!("{error}; rename the directory", "{error}；请重命名该目录"))),
+        );
         let mut settings = Settings::default();
         if let Some(own) = read(&folder.join(FUNCTION_FILE)).transpose() {
             let place = format!("{name}/{FUNCTION_FILE}");
             // The nodes read `permissions` from the package.
-            check(
-                own.and_then(|own| settings.add(&own, &place, &["permissions"], &mut self.notes)),
-            );
+            check(own.and_then(|own| settings.add(&own, &place, &["permissions"], &mut self.notes)));
         }
         if let Some(mut given) = self.cloudbase.entries.get(name).cloned() {
             check(self.placeholders.fill(&mut given, &mut self.notes));
@@ -308,19 +249,10 @@ impl Files {
                 *path = format!("{}/*", path.trim_end_matches("/*").trim_end_matches('/'));
             }
         }
-        let routes = self
-            .cloudbase
-            .routes
-            .iter()
-            .filter(|(function, _)| function == name);
+        let routes = self.cloudbase.routes.iter().filter(|(function, _)| function == name);
         let paths = &mut settings.config.http_paths;
         for (_, path) in routes {
-            let key = |path: &str| {
-                bare(path)
-                    .trim_end_matches("/*")
-                    .trim_matches('/')
-                    .to_owned()
-            };
+            let key = |path: &str| bare(path).trim_end_matches("/*").trim_matches('/').to_owned();
             paths.retain(|other| key(other) != key(path));
             paths.push(path.clone());
         }
@@ -332,11 +264,7 @@ impl Files {
         for (name, folder) in places {
             let (settings, errors) = self.settings(&name, &folder);
             match errors.into_iter().next() {
-                None => functions.push(LocalFunction {
-                    name,
-                    folder,
-                    settings,
-                }),
+                None => functions.push(LocalFunction { name, folder, settings }),
                 Some(error) => broken.push(Broken::new(&name, &folder, error)),
             }
         }

@@ -66,19 +66,10 @@ impl Outline {
         let mut functions = BTreeMap::new();
         for (name, folder) in places {
             let (settings, errors) = files.settings(&name, &folder);
-            let local = LocalFunction {
-                name: name.clone(),
-                folder,
-                settings,
-            };
+            let local = LocalFunction { name: name.clone(), folder, settings };
             functions.insert(name, Function { local, errors });
         }
-        Ok(Self {
-            folder,
-            roots: [vec![files.root], files.other_roots].concat(),
-            functions,
-            errors: files.errors,
-        })
+        Ok(Self { folder, roots: [vec![files.root], files.other_roots].concat(), functions, errors: files.errors })
     }
 }
 
@@ -112,16 +103,12 @@ impl Function {
     /// Whether it has a timer or a change trigger, or an invalid trigger that may be one.
     pub fn is_triggered(&self) -> bool {
         let config = self.config();
-        self.local.settings.has_invalid_trigger
-            || !config.timers.is_empty()
-            || !config.changes.is_empty()
+        self.local.settings.has_invalid_trigger || !config.timers.is_empty() || !config.changes.is_empty()
     }
 
     /// Whether its settings or its code show that it is a function, and not just a folder with scripts.
     pub fn has_entry(&self) -> bool {
-        let manifest = lenient_json::read(&self.folder().join("package.json"))
-            .ok()
-            .flatten();
+        let manifest = lenient_json::read(&self.folder().join("package.json")).ok().flatten();
         let has_sdk = manifest.is_some_and(|it| it["dependencies"].get("wx-server-sdk").is_some());
         has_sdk || !self.config().handler.is_empty() || entry_module::exports_main(self.folder())
     }
@@ -129,17 +116,11 @@ impl Function {
     /// The reasons for which the CLI refuses it, as far as they are known without npm.
     pub fn refusals(&self) -> Vec<String> {
         let of_code = self.check_code().err();
-        self.errors
-            .iter()
-            .chain(&of_code)
-            .map(ToString::to_string)
-            .collect()
+        self.errors.iter().chain(&of_code).map(ToString::to_string).collect()
     }
 
     fn check_code(&self) -> Result<(), CliError> {
-        let LocalFunction {
-            folder, settings, ..
-        } = &self.local;
+        let LocalFunction { folder, settings, .. } = &self.local;
         check_main(&self.local)?;
         if settings.installs && !folder.join(MODULES).is_dir() {
             let manifest = lenient_json::read(&folder.join("package.json"))?;
@@ -148,14 +129,7 @@ impl Function {
             }
         }
         let ignored = [settings.ignored.clone(), vec![MODULES.to_owned()]].concat();
-        let packed = Part::pack(
-            folder,
-            &ignored,
-            &PackageLimits::default(),
-            &mut std::io::sink(),
-        );
-        packed
-            .map(drop)
-            .map_err(|error| CliError::usage(error.to_string()))
+        let packed = Part::pack(folder, &ignored, &PackageLimits::default(), &mut std::io::sink());
+        packed.map(drop).map_err(|error| CliError::usage(error.to_string()))
     }
 }

@@ -7,22 +7,12 @@ use super::name_of;
 use crate::deploy::lenient_json::read;
 
 /// A folder with one of these is a function.
-const SIGNS: [&str; 6] = [
-    "scf_bootstrap",
-    "index.js",
-    "index.mjs",
-    "index.cjs",
-    "package.json",
-    "config.json",
-];
+const SIGNS: [&str; 6] = ["scf_bootstrap", "index.js", "index.mjs", "index.cjs", "package.json", "config.json"];
 
 /// The name of the function in `path`, if it is one.
 pub(super) fn function_name(path: &Path) -> Option<String> {
     let name = name_of(path).filter(|name| !name.starts_with('.') && name != "node_modules")?;
-    SIGNS
-        .iter()
-        .any(|file| path.join(file).is_file())
-        .then_some(name)
+    SIGNS.iter().any(|file| path.join(file).is_file()).then_some(name)
 }
 
 pub(super) fn has_functions(root: &Path) -> bool {
@@ -34,19 +24,16 @@ pub(super) fn has_functions(root: &Path) -> bool {
 pub(super) fn resolve(project: &Path, named: &str) -> PathBuf {
     let named = named.replace('\\', "/");
     // The developer tools take `/cloud` as relative to the project.
-    let candidates =
-        [project, &project.join("src")].map(|base| base.join(named.trim_start_matches('/')));
+    let candidates = [project, &project.join("src")].map(|base| base.join(named.trim_start_matches('/')));
     let found = candidates.into_iter().find(|folder| folder.is_dir());
     found.unwrap_or_else(|| project.join(named))
 }
 
 /// The `cloudfunctionRoot` of a uni-app project. Other tools have a `manifest.json` too, so an invalid one is no error.
 pub(super) fn of_uni_app(project: &Path) -> Option<PathBuf> {
-    ["manifest.json", "src/manifest.json"]
-        .iter()
-        .find_map(|file| {
-            let manifest = read(&project.join(file)).ok()??;
-            let named = manifest["mp-weixin"]["cloudfunctionRoot"].as_str()?;
-            (!named.is_empty()).then(|| resolve(project, named))
-        })
+    ["manifest.json", "src/manifest.json"].iter().find_map(|file| {
+        let manifest = read(&project.join(file)).ok()??;
+        let named = manifest["mp-weixin"]["cloudfunctionRoot"].as_str()?;
+        (!named.is_empty()).then(|| resolve(project, named))
+    })
 }

@@ -15,12 +15,7 @@ use crate::dev::process::Lifetime;
 const KERNEL_THREAD: u32 = 0x0020_0000;
 
 /// Starts `command` as node `k`, whose standard output also goes to its log.
-pub(in crate::dev) fn spawn(
-    command: &mut Command,
-    layout: &Layout,
-    k: u16,
-    lifetime: Lifetime,
-) -> io::Result<Child> {
+pub(in crate::dev) fn spawn(command: &mut Command, layout: &Layout, k: u16, lifetime: Lifetime) -> io::Result<Child> {
     if lifetime == Lifetime::WithParent {
         command.arg("--exit-with-parent");
     }
@@ -36,11 +31,7 @@ pub(in crate::dev) fn is_running(layout: &Layout, k: u16, pid: u32) -> bool {
     let (Ok(command_line), Ok(stat)) = (read("cmdline"), read("stat")) else {
         return false;
     };
-    is_node(
-        &String::from_utf8_lossy(&stat),
-        &command_line,
-        &layout.node_config(k),
-    )
+    is_node(&String::from_utf8_lossy(&stat), &command_line, &layout.node_config(k))
 }
 
 /// Whether a process with these `stat` and `cmdline` files is the live node that `config` configures.
@@ -50,11 +41,7 @@ fn is_node(stat: &str, command_line: &[u8], config: &Path) -> bool {
     let [state, parent, _, _, _, _, flags, ..] = fields[..] else {
         return false;
     };
-    if state == "Z"
-        || flags
-            .parse()
-            .is_ok_and(|flags: u32| flags & KERNEL_THREAD != 0)
-    {
+    if state == "Z" || flags.parse().is_ok_and(|flags: u32| flags & KERNEL_THREAD != 0) {
         return false;
     }
     // `spawn` can return while the child still has the command line of this process.
@@ -88,11 +75,7 @@ mod tests {
     #[test]
     fn a_child_runs_before_it_has_its_own_command_line() {
         let (config, parent) = (Path::new("/dev-folder/node.toml"), std::process::id());
-        assert!(is_node(
-            &stat('R', parent, USER_FLAGS),
-            b"yunbase\0dev\0",
-            config
-        ));
+        assert!(is_node(&stat('R', parent, USER_FLAGS), b"yunbase\0dev\0", config));
         assert!(is_node(&stat('R', parent, USER_FLAGS), b"", config));
         assert!(!is_node(&stat('Z', parent, USER_FLAGS), b"", config));
     }
@@ -100,11 +83,7 @@ mod tests {
     #[test]
     fn a_reused_process_id_is_not_the_node() {
         let config = Path::new("/dev-folder/node.toml");
-        assert!(!is_node(
-            &stat('S', 0, USER_FLAGS),
-            b"yunbase\0dev\0",
-            config
-        ));
+        assert!(!is_node(&stat('S', 0, USER_FLAGS), b"yunbase\0dev\0", config));
         assert!(!is_node(&stat('S', 0, 2_129_984), b"", config));
         assert!(is_node(&stat('R', 0, USER_FLAGS), b"", config));
     }

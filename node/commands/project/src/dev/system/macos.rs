@@ -11,12 +11,7 @@ use super::{running_file, spawn_with_pipe};
 use crate::dev::process::Lifetime;
 
 /// Starts `command` as node `k`.
-pub(in crate::dev) fn spawn(
-    command: &mut Command,
-    layout: &Layout,
-    k: u16,
-    lifetime: Lifetime,
-) -> io::Result<Child> {
+pub(in crate::dev) fn spawn(command: &mut Command, layout: &Layout, k: u16, lifetime: Lifetime) -> io::Result<Child> {
     let running = File::create(running_file(layout, k))?;
     running.try_lock()?;
     // Ctrl-C in a terminal goes to the whole process group; the node is stopped by us.

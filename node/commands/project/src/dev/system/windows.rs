@@ -10,13 +10,9 @@ use std::process::{Child, Command};
 use std::time::Duration;
 
 use tokio::signal::windows::{ctrl_break, ctrl_c};
-use windows_sys::Win32::Foundation::{
-    CloseHandle, ERROR_SHARING_VIOLATION, HANDLE_FLAG_INHERIT, SetHandleInformation,
-};
+use windows_sys::Win32::Foundation::{CloseHandle, ERROR_SHARING_VIOLATION, HANDLE_FLAG_INHERIT, SetHandleInformation};
 use windows_sys::Win32::Storage::FileSystem::FILE_SHARE_READ;
-use windows_sys::Win32::System::Console::{
-    GetStdHandle, STD_ERROR_HANDLE, STD_INPUT_HANDLE, STD_OUTPUT_HANDLE,
-};
+use windows_sys::Win32::System::Console::{GetStdHandle, STD_ERROR_HANDLE, STD_INPUT_HANDLE, STD_OUTPUT_HANDLE};
 use windows_sys::Win32::System::Threading::{
     CREATE_NEW_PROCESS_GROUP, CREATE_NO_WINDOW, OpenProcess, PROCESS_TERMINATE, TerminateProcess,
 };
@@ -32,18 +28,10 @@ fn stop_file(config: &Path) -> PathBuf {
 }
 
 /// Starts `command` as node `k`.
-pub(in crate::dev) fn spawn(
-    command: &mut Command,
-    layout: &Layout,
-    k: u16,
-    lifetime: Lifetime,
-) -> io::Result<Child> {
+pub(in crate::dev) fn spawn(command: &mut Command, layout: &Layout, k: u16, lifetime: Lifetime) -> io::Result<Child> {
     let _ = fs::remove_file(stop_file(&layout.node_config(k)));
     let mut options = File::options();
-    options
-        .append(true)
-        .create(true)
-        .share_mode(FILE_SHARE_READ);
+    options.append(true).create(true).share_mode(FILE_SHARE_READ);
     let running = options.open(running_file(layout, k))?;
     keep_standard_handles();
     // With a hidden console of its own, the node outlives this one and its workers open no windows.

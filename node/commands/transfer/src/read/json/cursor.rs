@@ -36,10 +36,9 @@ impl From<Fault> for io::Error {
             Fault::Io(error) => error,
             Fault::TooLong(_) => messages::too_long(),
             // The first pass has accepted the structure.
-            Fault::Truncated | Fault::Malformed(_) => Self::new(
-                io::ErrorKind::InvalidData,
-                "the file changed while it was being read",
-            ),
+            Fault::Truncated | Fault::Malformed(_) => {
+                Self::new(io::ErrorKind::InvalidData, "the file changed while it was being read")
+            }
         }
     }
 }
@@ -58,11 +57,7 @@ pub(super) struct Cursor<R> {
 
 impl<R: BufRead> Cursor<R> {
     pub(super) fn new(reader: R) -> Self {
-        Self {
-            reader,
-            offset: 0,
-            line: 1,
-        }
+        Self { reader, offset: 0, line: 1 }
     }
 
     pub(super) fn offset(&self) -> u64 {
@@ -120,9 +115,8 @@ impl<R: BufRead> Cursor<R> {
         }
         let mut text = Vec::new();
         self.value(KEY_BYTES_MAX, |part| text.extend_from_slice(part))?;
-        let key = std::str::from_utf8(&text)
-            .ok()
-            .and_then(|text| serde_json::from_str::<String>(&well_formed(text)).ok());
+        let key =
+            std::str::from_utf8(&text).ok().and_then(|text| serde_json::from_str::<String>(&well_formed(text)).ok());
         if self.peek()?.ok_or(Fault::Truncated)? != b':' || key.is_none() {
             return Err(Fault::Malformed(self.line));
         }
@@ -188,9 +182,7 @@ impl State {
             (Self::Quoted, b'\\') => Self::Escaped,
             (Self::Slash, b'/') => Self::LineComment,
             (Self::BlockComment | Self::BlockCommentStar, b'*') => Self::BlockCommentStar,
-            (Self::Quoted, b'"') | (Self::LineComment, b'\n') | (Self::BlockCommentStar, b'/') => {
-                Self::Plain
-            }
+            (Self::Quoted, b'"') | (Self::LineComment, b'\n') | (Self::BlockCommentStar, b'/') => Self::Plain,
             (Self::Slash, b'*') | (Self::BlockCommentStar, _) => Self::BlockComment,
             (Self::Slash, _) => Self::Plain,
             _ => self,
@@ -214,9 +206,7 @@ impl Scan {
             }
             if matches!(self.state, State::Plain | State::Slash) {
                 match byte {
-                    b',' | b':' | b']' | b'}' | b' ' | b'\t' | b'\r' | b'\n'
-                        if self.closers.is_empty() =>
-                    {
+                    b',' | b':' | b']' | b'}' | b' ' | b'\t' | b'\r' | b'\n' if self.closers.is_empty() => {
                         return Ok(Some(at));
                     }
                     b'{' | b'[' if self.closers.len() == DEPTH_MAX => {

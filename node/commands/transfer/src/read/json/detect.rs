@@ -34,11 +34,7 @@ pub(in crate::read) fn inspect<R: BufRead>(
     options: &JsonOptions,
     target: Option<&str>,
 ) -> Result<JsonPlan, Message> {
-    let mut inspection = Inspection {
-        open,
-        options,
-        target,
-    };
+    let mut inspection = Inspection { open, options, target };
     let mut plan = inspection.locate()?;
     let sample = inspection.sample(&plan)?;
     plan.product = options
@@ -96,10 +92,7 @@ impl<R: BufRead> Inspection<'_, R> {
             Kind::Object => Layout::Keyed,
             _ => Layout::Wrapped,
         };
-        JsonPlan {
-            source: Some(source.to_owned()),
-            ..self.plan(layout, node.start)
-        }
+        JsonPlan { source: Some(source.to_owned()), ..self.plan(layout, node.start) }
     }
 
     fn allows(&self, product: Product) -> bool {
@@ -109,15 +102,9 @@ impl<R: BufRead> Inspection<'_, R> {
     fn sample(&mut self, plan: &JsonPlan) -> Result<Vec<Value>, Message> {
         let mut rows = plan.rows(self.open(plan.start)?);
         let (mut sample, mut text) = (Vec::new(), Vec::new());
-        while sample.len() < SAMPLE_ROWS_MAX
-            && rows.count() < SAMPLE_BYTES_MAX
-            && rows.read_text(&mut text)?.is_some()
+        while sample.len() < SAMPLE_ROWS_MAX && rows.count() < SAMPLE_BYTES_MAX && rows.read_text(&mut text)?.is_some()
         {
-            sample.extend(
-                rewrite::parse(&text, rows.dialect)
-                    .ok()
-                    .filter(Value::is_object),
-            );
+            sample.extend(rewrite::parse(&text, rows.dialect).ok().filter(Value::is_object));
         }
         Ok(sample)
     }
@@ -181,17 +168,10 @@ impl<R: BufRead> Inspection<'_, R> {
             }
             return Ok(plan);
         };
-        if self
-            .options
-            .layout
-            .is_some_and(|layout| layout != plan.layout)
-        {
+        if self.options.layout.is_some_and(|layout| layout != plan.layout) {
             return Err(messages::layout_mismatch());
         }
-        match std::iter::once(root)
-            .chain(&root.members)
-            .find_map(Node::duplicate_name)
-        {
+        match std::iter::once(root).chain(&root.members).find_map(Node::duplicate_name) {
             Some(name) => Err(messages::duplicate_member(name)),
             None => Ok(plan),
         }
@@ -232,10 +212,7 @@ impl<R: BufRead> Inspection<'_, R> {
         }
         if *layout == Some(Layout::Wrapped) {
             let names = containers(root);
-            return match (
-                names.as_slice(),
-                names.first().and_then(|path| find(root, path)),
-            ) {
+            return match (names.as_slice(), names.first().and_then(|path| find(root, path))) {
                 ([path], Some(node)) => Ok(Some(self.unwrap(root, path, node))),
                 ([], _) => Err(messages::layout_mismatch()),
                 _ => Err(messages::several_collections(&names)),
@@ -244,12 +221,8 @@ impl<R: BufRead> Inspection<'_, R> {
         if layout.is_some() {
             return Err(messages::layout_mismatch());
         }
-        let is_keyed = may_be_firestore
-            && (self.options.product.is_some() || self.has_firestore_values(root)?);
-        Ok(is_keyed.then(|| JsonPlan {
-            product: Some(Product::Firestore),
-            ..self.plan(Layout::Keyed, root.start)
-        }))
+        let is_keyed = may_be_firestore && (self.options.product.is_some() || self.has_firestore_values(root)?);
+        Ok(is_keyed.then(|| JsonPlan { product: Some(Product::Firestore), ..self.plan(Layout::Keyed, root.start) }))
     }
 
     fn has_firestore_values(&mut self, node: &Node) -> Result<bool, Message> {
@@ -269,42 +242,30 @@ impl<R: BufRead> Inspection<'_, R> {
     /// Selects the collection named by `--from`, the only one, or the one named like the target.
     fn choose(&self, all: &[Collection<'_>], product: Product) -> Result<JsonPlan, Message> {
         let named = |name: &str| all.iter().find(|collection| collection.name == name);
-        let filled: Vec<&Collection<'_>> =
-            all.iter().filter(|one| one.documents.is_some()).collect();
+        let filled: Vec<&Collection<'_>> = all.iter().filter(|one| one.documents.is_some()).collect();
         let names: Vec<String> = filled.iter().map(|one| one.name.to_owned()).collect();
         let chosen = match (&self.options.from, filled.as_slice()) {
             (Some(from), _) => named(from).ok_or_else(|| messages::source_not_found(from, &names)),
             (None, []) => Err(messages::no_documents()),
             (None, [only]) => Ok(self.target.and_then(named).unwrap_or(only)),
-            (None, _) => {
-                (self.target.and_then(named)).ok_or_else(|| messages::several_collections(&names))
-            }
+            (None, _) => self.target.and_then(named).ok_or_else(|| messages::several_collections(&names)),
         }?;
         let documents = chosen.documents.ok_or_else(messages::no_documents)?;
         let mut plan = self.plan_of(documents, chosen.name);
         plan.product = Some(product);
-        let others: Vec<String> = names
-            .into_iter()
-            .filter(|name| name != chosen.name)
-            .collect();
+        let others: Vec<String> = names.into_iter().filter(|name| name != chosen.name).collect();
         if !others.is_empty() {
-            plan.notes
-                .push(messages::other_collections(chosen.name, &others));
+            plan.notes.push(messages::other_collections(chosen.name, &others));
         }
         Ok(plan)
     }
 
     fn choose_in_db_init(&self, root: &Node) -> Result<JsonPlan, Message> {
-        let collections = root.members.iter().map(|node| Collection {
-            name: &node.name,
-            documents: node.member("data"),
-        });
+        let collections =
+            root.members.iter().map(|node| Collection { name: &node.name, documents: node.member("data") });
         let mut plan = self.choose(&collections.collect::<Vec<_>>(), Product::Unicloud)?;
         if let Some(chosen) = plan.source.as_deref().and_then(|name| root.member(name)) {
-            if chosen
-                .member("index")
-                .is_some_and(|index| index.objects > 0)
-            {
+            if chosen.member("index").is_some_and(|index| index.objects > 0) {
                 plan.notes.push(messages::indexes_not_created());
             }
             if chosen.member("schema").is_some() {
@@ -322,8 +283,7 @@ fn is_one_of(names: &str, name: &str) -> bool {
 
 /// The array of documents in a wrapper, and its path. An object with any member that could be data is not a wrapper.
 fn wrapped(node: &Node) -> Option<(String, &Node)> {
-    let is_envelope =
-        |member: &&Node| member.kind != Kind::Array && is_one_of(ENVELOPE_NAMES, &member.name);
+    let is_envelope = |member: &&Node| member.kind != Kind::Array && is_one_of(ENVELOPE_NAMES, &member.name);
     let mut rest = node.members.iter().filter(|member| !is_envelope(member));
     let inner = rest.next().filter(|_| node.is_fully_recorded())?;
     if rest.any(|other| other.name != inner.name) {
@@ -331,15 +291,9 @@ fn wrapped(node: &Node) -> Option<(String, &Node)> {
     }
     let is_usual = is_one_of(WRAPPER_NAMES, &inner.name);
     match inner.kind {
-        Kind::Array if is_usual && (inner.objects > 0 || inner.others == 0) => {
-            Some((inner.name.clone(), inner))
-        }
-        Kind::Array if node.members.len() == 1 && inner.holds_objects(Kind::Array) => {
-            Some((inner.name.clone(), inner))
-        }
-        Kind::Object if is_usual => {
-            wrapped(inner).map(|(path, array)| (format!("{}.{path}", inner.name), array))
-        }
+        Kind::Array if is_usual && (inner.objects > 0 || inner.others == 0) => Some((inner.name.clone(), inner)),
+        Kind::Array if node.members.len() == 1 && inner.holds_objects(Kind::Array) => Some((inner.name.clone(), inner)),
+        Kind::Object if is_usual => wrapped(inner).map(|(path, array)| (format!("{}.{path}", inner.name), array)),
         _ => None,
     }
 }
@@ -349,11 +303,8 @@ fn encloses(root: &Node, beginning: &[u8]) -> bool {
     let mut lines = beginning.split(|byte| *byte == b'\n').skip(1);
     let is_lines = lines
         .find(|line| !line.trim_ascii().is_empty())
-        .is_some_and(|line| {
-            line.starts_with(b"{") && serde_json::from_slice::<IgnoredAny>(line).is_ok()
-        });
-    let is_wrapper = wrapped(root)
-        .is_some_and(|(_, array)| array.objects > 2 || is_one_of(WRAPPER_NAMES, &array.name));
+        .is_some_and(|line| line.starts_with(b"{") && serde_json::from_slice::<IgnoredAny>(line).is_ok());
+    let is_wrapper = wrapped(root).is_some_and(|(_, array)| array.objects > 2 || is_one_of(WRAPPER_NAMES, &array.name));
     let is_keyed = root.holds_objects(Kind::Object) && root.member("_id").is_none();
     !is_lines && (is_wrapper || is_keyed)
 }
@@ -369,8 +320,7 @@ fn is_db_init(root: &Node) -> bool {
     let is_collection = |node: &Node| node.is_fully_recorded() && node.members.iter().all(is_part);
     root.is_fully_recorded()
         && root.members.iter().all(is_collection)
-        && (root.members.iter())
-            .any(|node| node.member("data").is_some() || node.member("index").is_some())
+        && root.members.iter().any(|node| node.member("data").is_some() || node.member("index").is_some())
         && wrapped(root).is_none()
 }
 
@@ -388,10 +338,7 @@ fn is_map_of_collections(root: &Node) -> bool {
 }
 
 fn keyed(list: &Node) -> Vec<Collection<'_>> {
-    let collections = list.members.iter().map(|node| Collection {
-        name: &node.name,
-        documents: Some(node),
-    });
+    let collections = list.members.iter().map(|node| Collection { name: &node.name, documents: Some(node) });
     collections.collect()
 }
 
@@ -405,8 +352,7 @@ fn find<'a>(root: &'a Node, path: &str) -> Option<&'a Node> {
 
 /// The paths of the members that could hold documents.
 fn containers(root: &Node) -> Vec<String> {
-    let is_container =
-        |node: &&Node| node.holds_objects(Kind::Array) || node.holds_objects(Kind::Object);
+    let is_container = |node: &&Node| node.holds_objects(Kind::Array) || node.holds_objects(Kind::Object);
     let mut paths = Vec::new();
     for outer in &root.members {
         if is_container(&outer) {

@@ -25,12 +25,8 @@ fn upgrade(value: &mut Value, dialect: Dialect) {
         return;
     }
     match value {
-        Value::Array(elements) => elements
-            .iter_mut()
-            .for_each(|inner| upgrade(inner, dialect)),
-        Value::Object(members) => members
-            .values_mut()
-            .for_each(|inner| upgrade(inner, dialect)),
+        Value::Array(elements) => elements.iter_mut().for_each(|inner| upgrade(inner, dialect)),
+        Value::Object(members) => members.values_mut().for_each(|inner| upgrade(inner, dialect)),
         _ => {}
     }
 }
@@ -44,22 +40,18 @@ fn upgraded(value: &Value, dialect: Dialect) -> Option<Value> {
             Some(json!({"$date": date(time)?.timestamp_millis()}))
         }
         (("$date", Value::Number(time)), 1) if time.is_f64() => {
-            let time = time
-                .as_f64()
-                .filter(|time| time.fract() == 0.0 && time.abs() < 9e15)?;
+            let time = time.as_f64().filter(|time| time.fract() == 0.0 && time.abs() < 9e15)?;
             Some(json!({"$date": time as i64}))
         }
-        (("$numberLong", Value::Number(number)), 1) => {
-            Some(json!({"$numberLong": number.as_i64()?.to_string()}))
-        }
+        (("$numberLong", Value::Number(number)), 1) => Some(json!({"$numberLong": number.as_i64()?.to_string()})),
         (("$binary" | "$type", _), 2) => {
             let subtype = format!("{:0>2}", text("$type")?);
             Some(json!({"$binary": {"base64": text("$binary")?, "subType": subtype}}))
         }
         // A stored query has the same form, so this applies only to files from mongoexport.
-        (("$regex" | "$options", _), 2) if dialect.legacy_regex => Some(
-            json!({"$regularExpression": {"pattern": text("$regex")?, "options": text("$options")?}}),
-        ),
+        (("$regex" | "$options", _), 2) if dialect.legacy_regex => {
+            Some(json!({"$regularExpression": {"pattern": text("$regex")?, "options": text("$options")?}}))
+        }
         _ => None,
     }
 }

@@ -8,10 +8,7 @@ use crate::read::products::Product;
 pub(super) use crate::read::{ROW_BYTES_MAX, too_long};
 
 fn listed(names: &[String]) -> String {
-    let quoted: Vec<String> = excerpts(names)
-        .iter()
-        .map(|name| format!("{name:?}"))
-        .collect();
+    let quoted: Vec<String> = excerpts(names).iter().map(|name| format!("{name:?}")).collect();
     quoted.join(", ")
 }
 
@@ -124,11 +121,7 @@ pub(super) fn not_json(error: &dyn Display) -> Message {
 
 pub(super) fn not_extended_json(error: &dyn Display) -> Message {
     let reason = error.to_string();
-    message!(
-        "not_extended_json",
-        "is not Extended JSON: {reason}",
-        reason
-    )
+    message!("not_extended_json", "is not Extended JSON: {reason}", reason)
 }
 
 pub(super) fn not_an_object() -> Message {
@@ -167,10 +160,7 @@ pub(super) fn not_finite(name: &str) -> Message {
 }
 
 pub(super) fn not_data() -> Message {
-    Message::new(
-        "json_not_data",
-        "is a comment or a Markdown code fence, not a document; remove the line",
-    )
+    Message::new("json_not_data", "is a comment or a Markdown code fence, not a document; remove the line")
 }
 
 pub(super) fn shell_syntax(name: &str) -> Message {
@@ -184,11 +174,7 @@ pub(super) fn shell_syntax(name: &str) -> Message {
 
 pub(in crate::read) fn two_ids(id: &str) -> Message {
     let id = excerpt(id);
-    message!(
-        "two_ids",
-        "has the id {id:?} and a different _id field; rename that field",
-        id
-    )
+    message!("two_ids", "has the id {id:?} and a different _id field; rename that field", id)
 }
 
 pub(in crate::read) fn invalid_value(field: &str, kind: &str) -> Message {
@@ -206,10 +192,9 @@ pub(in crate::read) fn invalid_value(field: &str, kind: &str) -> Message {
 pub(super) fn product(product: Product) -> Message {
     match product {
         Product::None => Message::new("product_none", "no values are converted"),
-        Product::WxCloud => Message::new(
-            "product_wx_cloud",
-            "wx.cloud export: _id, _openid, dates and geographic values are preserved",
-        ),
+        Product::WxCloud => {
+            Message::new("product_wx_cloud", "wx.cloud export: _id, _openid, dates and geographic values are preserved")
+        }
         Product::Leancloud => Message::new(
             "product_leancloud",
             "LeanCloud or Parse export: objectId becomes _id, timestamps become dates, pointers become the id of their target, geographic values become GeoJSON, and bytes become binary data; use --product none to convert nothing",

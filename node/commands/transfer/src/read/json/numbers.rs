@@ -53,8 +53,7 @@ pub(in crate::read) fn loses_digits(number: &str) -> bool {
     }
     // No double has more than 767 significant digits.
     let precision = digits.len().saturating_sub(1).min(800);
-    digits != significant(&format!("{value:e}"))
-        && digits != significant(&format!("{value:.precision$e}"))
+    digits != significant(&format!("{value:e}")) && digits != significant(&format!("{value:.precision$e}"))
 }
 
 /// The digits of the mantissa without leading and trailing zeros.

@@ -38,11 +38,7 @@ pub(super) struct Node {
 
 impl Node {
     /// Outlines the value at `cursor`. After a fault, `self` describes the text before it.
-    pub(super) fn read(
-        &mut self,
-        cursor: &mut Cursor<impl BufRead>,
-        depth: usize,
-    ) -> Result<(), Fault> {
+    pub(super) fn read(&mut self, cursor: &mut Cursor<impl BufRead>, depth: usize) -> Result<(), Fault> {
         let (kind, closer) = match cursor.peek()? {
             Some(b'{') => (Kind::Object, b'}'),
             Some(b'[') => (Kind::Array, b']'),
@@ -64,10 +60,7 @@ impl Node {
             }
             match key {
                 Some(name) if self.members.len() < capacity && name.len() <= NAME_BYTES_MAX => {
-                    let mut member = Self {
-                        name,
-                        ..Self::default()
-                    };
+                    let mut member = Self { name, ..Self::default() };
                     let outcome = member.read(cursor, depth + 1);
                     self.members.push(member);
                     outcome?;
@@ -95,9 +88,6 @@ impl Node {
     /// A name that two recorded members share.
     pub(super) fn duplicate_name(&self) -> Option<&str> {
         let mut names = std::collections::HashSet::new();
-        self.members
-            .iter()
-            .map(|member| member.name.as_str())
-            .find(|name| !names.insert(*name))
+        self.members.iter().map(|member| member.name.as_str()).find(|name| !names.insert(*name))
     }
 }

@@ -28,12 +28,10 @@ pub(super) fn parse(text: &[u8], dialect: Dialect) -> Result<Value, Message> {
     let duplicate = Cell::new(None);
     let mut json = serde_json::Deserializer::from_str(&text);
     let value = Strict((!dialect.keep_last_key).then_some(&duplicate)).deserialize(&mut json);
-    value
-        .and_then(|value| json.end().map(|()| value))
-        .map_err(|error| match duplicate.take() {
-            Some(key) => messages::duplicate_key(&key),
-            None => messages::not_json(&error),
-        })
+    value.and_then(|value| json.end().map(|()| value)).map_err(|error| match duplicate.take() {
+        Some(key) => messages::duplicate_key(&key),
+        None => messages::not_json(&error),
+    })
 }
 
 /// `text` as Extended JSON; borrowed if it needs no change.
@@ -80,9 +78,7 @@ fn token(text: &str, long_numbers: LongNumbers) -> Result<(usize, Option<String>
                 LongNumbers::Reject if numbers::loses_digits(number) => {
                     return Err(messages::number_loses_digits(number));
                 }
-                LongNumbers::Text
-                    if numbers::is_long_integer(number) || numbers::loses_digits(number) =>
-                {
+                LongNumbers::Text if numbers::is_long_integer(number) || numbers::loses_digits(number) => {
                     Some(format!("\"{number}\""))
                 }
                 _ => None,

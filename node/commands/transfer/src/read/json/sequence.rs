@@ -22,12 +22,7 @@ pub(super) struct Sequence<R> {
 
 impl<R: BufRead> Sequence<R> {
     pub(super) fn new(reader: R) -> Self {
-        Self {
-            reader,
-            window: Vec::new(),
-            start: 0,
-            count: 0,
-        }
+        Self { reader, window: Vec::new(), start: 0, count: 0 }
     }
 
     /// Bytes that belong to the rows read so far.
@@ -73,8 +68,7 @@ impl<R: BufRead> Sequence<R> {
             let window = &self.window[self.start..];
             loop {
                 if quoted && !escaped {
-                    at += memchr::memchr3(b'"', b'\\', b'\n', &window[at..])
-                        .unwrap_or(window.len() - at);
+                    at += memchr::memchr3(b'"', b'\\', b'\n', &window[at..]).unwrap_or(window.len() - at);
                 }
                 let Some(&byte) = window.get(at) else { break };
                 at += 1;

@@ -36,12 +36,7 @@ pub(in crate::read) struct Transcoded {
 
 impl Transcoded {
     pub(super) fn of(document: &Document) -> Result<Self, Message> {
-        Ok(Self {
-            bytes: document
-                .to_vec()
-                .map_err(|error| messages::not_storable(&error))?,
-            is_plain: false,
-        })
+        Ok(Self { bytes: document.to_vec().map_err(|error| messages::not_storable(&error))?, is_plain: false })
     }
 }
 
@@ -59,24 +54,16 @@ pub(super) fn to_bson(text: &[u8], dialect: Dialect) -> Result<Transcoded, Messa
     let element = ValueSeed(&mut output).deserialize(&mut json);
     let element = element.and_then(|element| json.end().map(|()| element));
     let is_document = element.is_ok_and(|element| element == ElementType::EmbeddedDocument as u8);
-    let may_be_rounded =
-        output.has_suspect_number || (output.has_double && numbers::has_long_run(text));
+    let may_be_rounded = output.has_suspect_number || (output.has_double && numbers::has_long_run(text));
     if !is_document || (may_be_rounded && !needs_no_rewrite(text, dialect)) {
         return slow_path(text, dialect);
     }
-    Ok(Transcoded {
-        bytes: output.bytes,
-        is_plain: output.is_plain,
-    })
+    Ok(Transcoded { bytes: output.bytes, is_plain: output.is_plain })
 }
 
 fn needs_no_rewrite(text: &[u8], dialect: Dialect) -> bool {
-    std::str::from_utf8(text).is_ok_and(|text| {
-        matches!(
-            rewrite::rewrite(text, dialect.long_numbers),
-            Ok(Cow::Borrowed(_))
-        )
-    })
+    std::str::from_utf8(text)
+        .is_ok_and(|text| matches!(rewrite::rewrite(text, dialect.long_numbers), Ok(Cow::Borrowed(_))))
 }
 
 fn slow_path(text: &[u8], dialect: Dialect) -> Result<Transcoded, Message> {
@@ -122,10 +109,7 @@ impl Output {
 
     /// A value that was read as Extended JSON.
     fn value<E: serde::de::Error>(&mut self, value: Bson) -> Result<u8, E> {
-        self.is_plain &= matches!(
-            value,
-            Bson::DateTime(_) | Bson::ObjectId(_) | Bson::Int32(_) | Bson::Int64(_)
-        );
+        self.is_plain &= matches!(value, Bson::DateTime(_) | Bson::ObjectId(_) | Bson::Int32(_) | Bson::Int64(_));
         // The numbers inside it did not pass through `visit_f64`.
         self.has_suspect_number |= matches!(value, Bson::Document(_));
         let wrapped = doc! {"": value}.to_vec().map_err(E::custom)?;
@@ -243,11 +227,7 @@ fn name_at(bytes: &[u8], start: usize) -> &str {
 }
 
 /// An object whose first name begins with `$`.
-fn dollar_object<'de, A: MapAccess<'de>>(
-    output: &mut Output,
-    name: String,
-    mut members: A,
-) -> Result<u8, A::Error> {
+fn dollar_object<'de, A: MapAccess<'de>>(output: &mut Output, name: String, mut members: A) -> Result<u8, A::Error> {
     let duplicate = Cell::new(None);
     let strict = Strict(Some(&duplicate));
     let mut object = serde_json::Map::new();
@@ -282,9 +262,7 @@ impl Visitor<'_> for NameSeed<'_> {
     fn visit_str<E: serde::de::Error>(self, name: &str) -> Result<usize, E> {
         let Output { bytes, names, .. } = self.output;
         let name = name.as_bytes();
-        let is_known = names[self.first..]
-            .iter()
-            .any(|(start, end)| &bytes[*start..*end] == name);
+        let is_known = names[self.first..].iter().any(|(start, end)| &bytes[*start..*end] == name);
         if is_known || name.contains(&0) || names.len() - self.first >= NAMES_MAX {
             return Err(E::custom("an unusual name"));
         }
@@ -310,9 +288,7 @@ mod tests {
     }
 
     fn bytes(outcome: Result<Transcoded, Message>) -> Result<Vec<u8>, String> {
-        outcome
-            .map(|row| row.bytes)
-            .map_err(|error| format!("{error:?}"))
+        outcome.map(|row| row.bytes).map_err(|error| format!("{error:?}"))
     }
 
     fn same(text: &str) {
@@ -352,14 +328,8 @@ mod tests {
 
     #[test]
     fn it_tells_which_documents_need_no_further_check() {
-        let is_plain = |text: &str| {
-            to_bson(text.as_bytes(), Dialect::default())
-                .unwrap()
-                .is_plain
-        };
-        assert!(is_plain(
-            r#"{"a":[1,"x",{"b":null}],"at":{"$date":"2020-01-02T03:04:05Z"}}"#
-        ));
+        let is_plain = |text: &str| to_bson(text.as_bytes(), Dialect::default()).unwrap().is_plain;
+        assert!(is_plain(r#"{"a":[1,"x",{"b":null}],"at":{"$date":"2020-01-02T03:04:05Z"}}"#));
         assert!(!is_plain(r#"{"a":{"$numberDecimal":"1"}}"#));
         assert!(!is_plain(r#"{"a":{"$symbol":"s"}}"#));
     }
@@ -390,9 +360,7 @@ mod tests {
             match rng.random_range(0..if depth == 0 { 2 } else { 5 }) {
                 0 | 1 => LEAVES[rng.random_range(0..LEAVES.len())].to_owned(),
                 2 => {
-                    let elements: Vec<String> = (0..rng.random_range(0..4))
-                        .map(|_| value(rng, depth - 1))
-                        .collect();
+                    let elements: Vec<String> = (0..rng.random_range(0..4)).map(|_| value(rng, depth - 1)).collect();
                     format!("[{}]", elements.join(","))
                 }
                 _ => {

@@ -21,11 +21,7 @@ pub(in crate::read) fn refuse_managed_export(beginning: &[u8]) -> Result<(), Mes
     const MASK_DELTA: u32 = 0xa282_ead8;
     if let &[a, b, c, d, low, high, 1 | 2, ..] = beginning
         && let Some(record) = beginning.get(6..7 + usize::from(u16::from_le_bytes([low, high])))
-        && CRC
-            .checksum(record)
-            .rotate_right(15)
-            .wrapping_add(MASK_DELTA)
-            == u32::from_le_bytes([a, b, c, d])
+        && CRC.checksum(record).rotate_right(15).wrapping_add(MASK_DELTA) == u32::from_le_bytes([a, b, c, d])
     {
         return Err(messages::managed_export());
     }
@@ -35,9 +31,7 @@ pub(in crate::read) fn refuse_managed_export(beginning: &[u8]) -> Result<(), Mes
 pub(super) fn recognize(sample: &[Value]) -> bool {
     let is_typed = |value: &Value| {
         let is_pair = |keys: [&str; 2]| keys.iter().all(|key| value[*key].is_number());
-        let has_datatype = value["__datatype__"]
-            .as_str()
-            .is_some_and(|name| DATATYPES.contains(&name));
+        let has_datatype = value["__datatype__"].as_str().is_some_and(|name| DATATYPES.contains(&name));
         value.as_object().is_some_and(|object| object.len() == 2)
             && (is_pair(TIMESTAMP) || is_pair(GEO_POINT) || has_datatype)
     };
@@ -56,12 +50,7 @@ pub(super) fn convert(document: Document, seen: &mut Seen) -> Result<Document, M
         Ok(inner) if document.contains_key("readTime") => inner,
         _ => &document,
     };
-    let is_resource_field = |name: &String| {
-        matches!(
-            name.as_str(),
-            "name" | "fields" | "createTime" | "updateTime"
-        )
-    };
+    let is_resource_field = |name: &String| matches!(name.as_str(), "name" | "fields" | "createTime" | "updateTime");
     match resource.get_str("name").ok().and_then(document_path) {
         Some(path) if resource.keys().all(is_resource_field) => rest_document(path, resource, seen),
         _ => sdk_fields(document, seen),
@@ -77,15 +66,10 @@ fn document_path(name: &str) -> Option<&str> {
 }
 
 fn sdk_fields(mut fields: Document, seen: &mut Seen) -> Result<Document, Message> {
-    if fields
-        .get_document("__collections__")
-        .is_ok_and(Document::is_empty)
-    {
+    if fields.get_document("__collections__").is_ok_and(Document::is_empty) {
         fields.remove("__collections__");
     }
-    seen.subcollections |= SUBCOLLECTIONS
-        .iter()
-        .any(|name| fields.get_document(name).is_ok());
+    seen.subcollections |= SUBCOLLECTIONS.iter().any(|name| fields.get_document(name).is_ok());
     map_fields(fields, &mut |name, value| sdk_value(name, value, seen))
 }
 
@@ -93,22 +77,14 @@ fn sdk_value(field: &str, value: Bson, seen: &mut Seen) -> Result<Bson, Message>
     let object = match value {
         Bson::Document(object) => object,
         Bson::Array(elements) => {
-            let elements = elements
-                .into_iter()
-                .map(|inner| sdk_value(field, inner, seen));
+            let elements = elements.into_iter().map(|inner| sdk_value(field, inner, seen));
             return elements.collect::<Result<_, _>>().map(Bson::Array);
         }
         other => return Ok(other),
     };
-    let pair = |[first, second]: [&str; 2]| {
-        object
-            .get(first)
-            .zip(object.get(second))
-            .filter(|_| object.len() == 2)
-    };
+    let pair = |[first, second]: [&str; 2]| object.get(first).zip(object.get(second)).filter(|_| object.len() == 2);
     if let Some((seconds, nanoseconds)) = pair(TIMESTAMP) {
-        timestamp(seconds, nanoseconds, seen)
-            .ok_or_else(|| messages::invalid_value(field, "timestamp"))
+        timestamp(seconds, nanoseconds, seen).ok_or_else(|| messages::invalid_value(field, "timestamp"))
     } else if let Some((latitude, longitude)) = pair(GEO_POINT) {
         point(longitude, latitude).ok_or_else(|| messages::invalid_value(field, "geopoint"))
     } else if let Some((Bson::String(name), inner)) = pair(["__datatype__", "value"])
@@ -123,9 +99,7 @@ fn sdk_value(field: &str, value: Bson, seen: &mut Seen) -> Result<Bson, Message>
 fn timestamp(seconds: &Bson, nanoseconds: &Bson, seen: &mut Seen) -> Option<Bson> {
     let nanoseconds = integer(nanoseconds).filter(|count| (0..1_000_000_000).contains(count))?;
     seen.nanoseconds |= nanoseconds % 1_000_000 != 0;
-    let milliseconds = integer(seconds)?
-        .checked_mul(1000)?
-        .checked_add(nanoseconds / 1_000_000)?;
+    let milliseconds = integer(seconds)?.checked_mul(1000)?.checked_add(nanoseconds / 1_000_000)?;
     Some(Bson::DateTime(DateTime::from_millis(milliseconds)))
 }
 
@@ -140,9 +114,7 @@ fn rest_document(path: &str, resource: &Document, seen: &mut Seen) -> Result<Doc
     let mut document = rest_fields("fields", resource, seen)?;
     for (source, name) in [("createTime", "_createTime"), ("updateTime", "_updateTime")] {
         if let Some(time) = resource.get_str(source).ok().and_then(date) {
-            document
-                .entry(name.to_owned())
-                .or_insert(Bson::DateTime(time));
+            document.entry(name.to_owned()).or_insert(Bson::DateTime(time));
         }
     }
     // The last segment is unique only within its parent, so a document of a subcollection keeps the whole path.
@@ -160,23 +132,22 @@ fn rest_fields(field: &str, parent: &Document, seen: &mut Seen) -> Result<Docume
         Some(Bson::Document(fields)) => fields,
         Some(_) => return Err(messages::invalid_value(field, "mapValue")),
     };
-    let fields = fields
-        .iter()
-        .map(|(name, value)| Ok((name.clone(), rest_value(name, value, seen)?)));
+    let fields = fields.iter().map(|(name, value)| Ok((name.clone(), rest_value(name, value, seen)?)));
     fields.collect()
 }
 
 fn rest_value(field: &str, value: &Bson, seen: &mut Seen) -> Result<Bson, Message> {
-    let (name, inner) = (value.as_document().filter(|typed| typed.len() == 1))
+    let (name, inner) = value
+        .as_document()
+        .filter(|typed| typed.len() == 1)
         .and_then(|typed| typed.iter().next())
         .ok_or_else(|| messages::invalid_value(field, "Value"))?;
     let converted = match (name.as_str(), inner) {
         ("nullValue", _) => Some(Bson::Null),
-        ("stringValue", Bson::String(_)) | ("booleanValue", Bson::Boolean(_)) => {
-            Some(inner.clone())
+        ("stringValue", Bson::String(_)) | ("booleanValue", Bson::Boolean(_)) => Some(inner.clone()),
+        ("integerValue", _) => {
+            integer(inner).map(|number| i32::try_from(number).map_or(Bson::Int64(number), Bson::Int32))
         }
-        ("integerValue", _) => integer(inner)
-            .map(|number| i32::try_from(number).map_or(Bson::Int64(number), Bson::Int32)),
         ("doubleValue", Bson::String(text)) => text.parse().ok().map(Bson::Double),
         ("doubleValue", _) => super::number(inner).map(Bson::Double),
         ("timestampValue", Bson::String(text)) => {

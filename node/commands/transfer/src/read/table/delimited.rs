@@ -37,13 +37,7 @@ pub(super) struct Delimited<R> {
 impl<R: Read> Delimited<R> {
     /// The records of `source`, which is positioned at the start of the dialect.
     pub(super) fn new(source: R, dialect: Dialect) -> Self {
-        let recorder = Recorder {
-            source,
-            bytes: Vec::new(),
-            used: 0,
-            dialect,
-            state: State::CellStart,
-        };
+        let recorder = Recorder { source, bytes: Vec::new(), used: 0, dialect, state: State::CellStart };
         Self {
             reader: csv::ReaderBuilder::new()
                 .has_headers(false)
@@ -54,10 +48,7 @@ impl<R: Read> Delimited<R> {
                 .from_reader(recorder),
             fields: csv::ByteRecord::new(),
             dialect,
-            lines: Lines {
-                current: dialect.first_line,
-                follows_return: false,
-            },
+            lines: Lines { current: dialect.first_line, follows_return: false },
         }
     }
 
@@ -165,8 +156,7 @@ fn quoted<'a>(raw: &[u8], field: &'a str, line: u64) -> Result<(usize, &'a str),
 }
 
 pub(super) fn is_guarded(text: &str) -> bool {
-    text.starts_with('\'')
-        && (text.trim_start_matches('\'')).starts_with(['=', '+', '-', '@', '\t', '\r'])
+    text.starts_with('\'') && text.trim_start_matches('\'').starts_with(['=', '+', '-', '@', '\t', '\r'])
 }
 
 fn is_break(byte: &u8) -> bool {
@@ -219,9 +209,7 @@ impl<R: Read> Recorder<R> {
             let byte = buffer[at];
             self.state = match (self.state, byte) {
                 (State::CellStart, b' ') => continue,
-                (State::CellStart | State::AfterQuote, b'"') if self.dialect.has_quotes => {
-                    State::Quoted
-                }
+                (State::CellStart | State::AfterQuote, b'"') if self.dialect.has_quotes => State::Quoted,
                 (State::Quoted, b'"') => State::AfterQuote,
                 (State::Quoted, _) => State::Quoted,
                 _ if byte == self.dialect.separator || is_break(&byte) => State::CellStart,
@@ -242,11 +230,7 @@ impl<R: Read> Read for Recorder<R> {
         }
         loop {
             let read = self.source.read(buffer)?;
-            let count = if self.dialect.skips_spaces {
-                self.drop_spaces(&mut buffer[..read])
-            } else {
-                read
-            };
+            let count = if self.dialect.skips_spaces { self.drop_spaces(&mut buffer[..read]) } else { read };
             if count > 0 || read == 0 {
                 self.bytes.extend_from_slice(&buffer[..count]);
                 return Ok(count);

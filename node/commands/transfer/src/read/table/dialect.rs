@@ -14,11 +14,7 @@ const SEPARATORS: [u8; 4] = *b",\t;|";
 const SAMPLE_BYTES: usize = 256 << 10;
 const BYTE_ORDER_MARK: &[u8] = b"\xef\xbb\xbf";
 
-pub(super) fn detect(
-    text: &Text,
-    options: &Options,
-    findings: &mut Findings,
-) -> Result<Dialect, Refusal> {
+pub(super) fn detect(text: &Text, options: &Options, findings: &mut Findings) -> Result<Dialect, Refusal> {
     let beginning = text.beginning(SAMPLE_BYTES)?;
     let mut content = without_marks(&beginning);
     let has_mark = content.len() < beginning.len() && text.encoding == UTF_8;
@@ -40,13 +36,15 @@ pub(super) fn detect(
     let given = options.separator.map(|separator| separator.0);
     let best = match given.or(declared.map(|(separator, _)| separator)) {
         Some(separator) => trial(separator),
-        None => (SEPARATORS[1..].iter().copied().map(trial)).fold(trial(b','), |best, next| {
-            if next.score > best.score { next } else { best }
-        }),
+        None => SEPARATORS[1..]
+            .iter()
+            .copied()
+            .map(trial)
+            .fold(trial(b','), |best, next| if next.score > best.score { next } else { best }),
     };
     let mut dialect = best.dialect;
     if given.is_none() && dialect.separator != b',' {
-        (findings.notes).push(messages::separator_detected(dialect.separator));
+        findings.notes.push(messages::separator_detected(dialect.separator));
     } else if given.is_none()
         && let Some(other) = best.unused_separator()
     {
@@ -89,10 +87,7 @@ struct Trial {
 impl Trial {
     fn new(content: &[u8], is_whole: bool, dialect: Dialect, options: &Options) -> Self {
         // Quotes after a space are recognized only if spaces are dropped, so this reading gives the score.
-        let skipping = Dialect {
-            skips_spaces: options.spaces != Some(Spaces::Keep),
-            ..dialect
-        };
+        let skipping = Dialect { skips_spaces: options.spaces != Some(Spaces::Keep), ..dialect };
         let read = sample(content, is_whole, skipping);
         let first = match header::find(&read, Some(dialect.separator), options) {
             Ok(Header::At(index)) => index,
@@ -124,7 +119,7 @@ impl Trial {
     fn unused_separator(&self) -> Option<u8> {
         let is_frequent = |separator: &u8| {
             let rows = self.sample.iter();
-            let count = (rows.filter(|row| row.text.as_bytes().contains(separator))).count();
+            let count = rows.filter(|row| row.text.as_bytes().contains(separator)).count();
             self.score.is_none() && count * 2 > self.sample.len()
         };
         SEPARATORS[1..].iter().copied().find(is_frequent)
@@ -150,10 +145,7 @@ fn has_spaces(table: &[Record]) -> bool {
 fn sample(content: &[u8], is_whole: bool, dialect: Dialect) -> Vec<Record> {
     let mut reader = Delimited::new(content, dialect);
     let (mut sample, mut record) = (Vec::new(), Record::default());
-    while sample.len() < SAMPLE_ROWS
-        && reader.read(&mut record) == Ok(true)
-        && (is_whole || !record.is_unterminated)
-    {
+    while sample.len() < SAMPLE_ROWS && reader.read(&mut record) == Ok(true) && (is_whole || !record.is_unterminated) {
         sample.push(record.clone());
     }
     sample

@@ -9,12 +9,7 @@ use crate::read::finish::invalid_document;
 use crate::read::{Change, Existing, Message};
 
 /// `row` is the document that the cells of `pair` give. `None` if the row is new.
-pub(super) fn change(
-    root: &Field,
-    pair: &Pair,
-    row: &[u8],
-    existing: Existing,
-) -> Result<Option<Change>, Message> {
+pub(super) fn change(root: &Field, pair: &Pair, row: &[u8], existing: Existing) -> Result<Option<Change>, Message> {
     let Some(base) = pair.stored.clone()?.filter(|_| existing != Existing::Keep) else {
         return Ok(None);
     };
@@ -40,8 +35,7 @@ fn overlaid(parent: &Field, record: &Record, mut row: Document, mut base: Docume
         };
         let columns = field.columns.iter().copied();
         let filled = columns.filter(|column| record.cell(*column).is_filled());
-        let is_whole =
-            field.children.is_empty() || (field.column.is_some() && filled.eq(field.column));
+        let is_whole = field.children.is_empty() || (field.column.is_some() && filled.eq(field.column));
         let value = match value {
             Bson::Document(nested) if !is_whole => {
                 let old = base.get_document(&field.name).cloned().unwrap_or_default();

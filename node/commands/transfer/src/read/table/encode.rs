@@ -24,28 +24,20 @@ fn has_value(cell: Cell<&str>, reading: &Reading) -> bool {
 
 /// The value of a cell, if it has one.
 pub(super) fn value(cell: Cell<&str>, reading: &Reading) -> Result<Option<Bson>, Message> {
-    let Reading {
-        wanted,
-        style,
-        name,
-    } = reading;
+    let Reading { wanted, style, name } = reading;
     let value = match (cell, *wanted) {
         _ if !has_value(cell, reading) => return Ok(None),
-        (Cell::Empty | Cell::Text(_) | Cell::Guarded(_), None) | (_, Some(Type::String)) => {
-            Ok(cell.to_text().into())
-        }
+        (Cell::Empty | Cell::Text(_) | Cell::Guarded(_), None) | (_, Some(Type::String)) => Ok(cell.to_text().into()),
         (Cell::Error(error), _) => return Err(messages::error_cell(name, error)),
         (Cell::Text(text) | Cell::Guarded(text), Some(wanted)) => style.parse(text, wanted),
-        (Cell::Number(number), None | Some(Type::Number | Type::Json)) => {
-            Ok(numbers::of_cell(number))
-        }
+        (Cell::Number(number), None | Some(Type::Number | Type::Json)) => Ok(numbers::of_cell(number)),
         (Cell::Number(number), Some(Type::Double)) => Ok(Bson::Double(number)),
         (Cell::Number(number), Some(Type::Int)) => {
-            (numbers::exact_integer(number).map(numbers::narrowed)).ok_or(Fault::Invalid)
+            numbers::exact_integer(number).map(numbers::narrowed).ok_or(Fault::Invalid)
         }
         (Cell::Bool(truth), None) => Ok(Bson::Boolean(truth)),
         (Cell::Date(local), None | Some(Type::Date | Type::Json)) => {
-            (style.zone.instant(local).map(Bson::DateTime)).ok_or(Fault::AmbiguousTime)
+            style.zone.instant(local).map(Bson::DateTime).ok_or(Fault::AmbiguousTime)
         }
         (_, Some(wanted)) => style.parse(&cell.to_text(), wanted),
     };
@@ -70,7 +62,7 @@ impl Encoder<'_> {
             children.sort_by_key(|child| child.columns.iter().find(|column| self.has(**column)));
             children.iter().try_for_each(|child| self.field(child))?;
         } else {
-            (parent.children.iter()).try_for_each(|child| self.field(child))?;
+            parent.children.iter().try_for_each(|child| self.field(child))?;
         }
         self.bytes.push(0);
         let length = i32::try_from(self.bytes.len() - start).map_err(invalid_document)?;
@@ -99,9 +91,7 @@ impl Encoder<'_> {
     fn cell(&mut self, name: &str, column: usize) -> Result<(), Message> {
         let (cell, reading) = (self.record.cell(column), &self.readings[column]);
         match (cell, reading.wanted) {
-            (Cell::Text(text) | Cell::Guarded(text), None | Some(Type::String)) => {
-                self.text(name, text)
-            }
+            (Cell::Text(text) | Cell::Guarded(text), None | Some(Type::String)) => self.text(name, text),
             _ => value(cell, reading)?.map_or(Ok(()), |value| self.value(name, value)),
         }
     }

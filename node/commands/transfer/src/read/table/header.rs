@@ -22,11 +22,7 @@ pub(super) enum Header {
 }
 
 /// `separator` is `None` for a sheet.
-pub(super) fn find(
-    sample: &[Record],
-    separator: Option<u8>,
-    options: &Options,
-) -> Result<Header, Refusal> {
+pub(super) fn find(sample: &[Record], separator: Option<u8>, options: &Options) -> Result<Header, Refusal> {
     let position = match options.header_row {
         Some(line) => sample.iter().position(|row| row.line == line),
         None if !options.fields.is_empty() => None,
@@ -55,8 +51,7 @@ fn detect(sample: &[Record], separator: Option<u8>) -> Result<Option<usize>, Ref
                 }
             } else if widest_above <= (width / 2).max(2) && !names_most(&sample[first], below) {
                 // A single column whose values contain semicolons looks like a title above a table.
-                let is_marked =
-                    matches!(separator, None | Some(b',')) || sample[first].cells.len() > 1;
+                let is_marked = matches!(separator, None | Some(b',')) || sample[first].cells.len() > 1;
                 let is_narrow = widest_above * 2 < width && is_marked;
                 if follows_gap || has_contrast || is_narrow {
                     if names_most(row, below) {
@@ -84,9 +79,7 @@ pub(super) fn alternative(sample: &[Record], header: usize) -> Option<u64> {
 
 /// Whether there are empty lines between the last of `above` and `row`.
 fn starts_after_gap(above: &[Record], row: &Record) -> bool {
-    above.last().is_some_and(|previous| {
-        row.line > previous.line + 1 + previous.text.matches('\n').count() as u64
-    })
+    above.last().is_some_and(|previous| row.line > previous.line + 1 + previous.text.matches('\n').count() as u64)
 }
 
 /// Whether the rows could be a few labels with their values.
@@ -100,9 +93,7 @@ fn names_most(header: &Record, rows: &[Record]) -> bool {
     for row in rows.iter().filter(|row| !row.is_blank) {
         let mut cells = row.iter().enumerate();
         total += 1;
-        named += usize::from(
-            cells.all(|(column, cell)| !cell.is_filled() || header.cell(column).is_filled()),
-        );
+        named += usize::from(cells.all(|(column, cell)| !cell.is_filled() || header.cell(column).is_filled()));
     }
     named * 2 > total || (total == 0 && header.cells.len() == 1)
 }

@@ -25,12 +25,7 @@ impl Filler {
     pub(super) fn new(mut regions: Vec<Dimensions>, named: Vec<usize>) -> Self {
         regions.sort_unstable_by_key(|region| (region.start, region.end));
         regions.dedup();
-        Self {
-            regions: Arc::new(regions),
-            reached: 0,
-            named,
-            open: BTreeMap::new(),
-        }
+        Self { regions: Arc::new(regions), reached: 0, named, open: BTreeMap::new() }
     }
 
     /// Records must arrive in the order of their rows.
@@ -41,8 +36,8 @@ impl Filler {
         self.advance(record)?;
         let mut bytes = record.text.len();
         for (region, value) in self.open.values() {
-            let first = (self.named).partition_point(|column| *column < region.start.1 as usize);
-            let end = (self.named).partition_point(|column| *column <= region.end.1 as usize);
+            let first = self.named.partition_point(|column| *column < region.start.1 as usize);
+            let end = self.named.partition_point(|column| *column <= region.end.1 as usize);
             // A value that fills no cell counts once, which bounds the memory of the open regions.
             bytes += value.text.len() * (end - first).max(1);
             if bytes > ROW_BYTES_MAX {
@@ -60,7 +55,7 @@ impl Filler {
     /// Closes the regions that end above `record`, and opens those that start in it with a value.
     fn advance(&mut self, record: &Record) -> Result<(), Refusal> {
         let row = record.line - 1;
-        (self.open).retain(|_, (region, _)| u64::from(region.end.0) >= row);
+        self.open.retain(|_, (region, _)| u64::from(region.end.0) >= row);
         while let Some(&region) = self.regions.get(self.reached)
             && u64::from(region.start.0) <= row
         {

@@ -84,11 +84,7 @@ pub(super) fn header_ambiguous(first: u64, second: u64) -> Message {
 }
 
 pub(super) fn header_missing(line: u64) -> Message {
-    message!(
-        "header_missing",
-        "no row with content starts on line {line}; correct --header-row",
-        line
-    )
+    message!("header_missing", "no row with content starts on line {line}; correct --header-row", line)
 }
 
 pub(super) fn name_missing(column: usize, line: u64, value: &str) -> Message {
@@ -146,11 +142,7 @@ pub(super) fn digits_lost(line: u64, field: &str, value: &str) -> Message {
 
 pub(super) fn workbook_damaged(error: impl Display) -> Message {
     let reason = error.to_string();
-    message!(
-        "workbook_damaged",
-        "the workbook is truncated or damaged ({reason:?}); copy or save it again",
-        reason
-    )
+    message!("workbook_damaged", "the workbook is truncated or damaged ({reason:?}); copy or save it again", reason)
 }
 
 pub(super) fn workbook_too_large(limit_mib: u64) -> Message {
@@ -179,21 +171,12 @@ pub(super) fn workbook_strings_too_large(limit_mib: u64) -> Message {
 
 pub(super) fn sheet_required(sheets: &[String]) -> Message {
     let sheets = excerpts(sheets);
-    message!(
-        "sheet_required",
-        "the workbook has data in the sheets {sheets:?}; choose one with --sheet",
-        sheets
-    )
+    message!("sheet_required", "the workbook has data in the sheets {sheets:?}; choose one with --sheet", sheets)
 }
 
 pub(super) fn sheet_unknown(sheet: &str, sheets: &[String]) -> Message {
     let (sheet, sheets) = (excerpt(sheet), excerpts(sheets));
-    message!(
-        "sheet_unknown",
-        "the workbook has no sheet {sheet:?}; it has {sheets:?}",
-        sheet,
-        sheets
-    )
+    message!("sheet_unknown", "the workbook has no sheet {sheet:?}; it has {sheets:?}", sheet, sheets)
 }
 
 pub(super) fn formula_without_value(position: (u32, u32)) -> Message {
@@ -227,21 +210,12 @@ pub(super) fn merged_too_long(line: u64) -> Message {
 // Errors of one row.
 
 pub(super) fn too_many_cells(cells: usize, columns: usize) -> Message {
-    message!(
-        "too_many_cells",
-        "has {cells} cells, but {columns} field names are defined",
-        cells,
-        columns
-    )
+    message!("too_many_cells", "has {cells} cells, but {columns} field names are defined", cells, columns)
 }
 
 pub(super) fn value_and_document(field: &str) -> Message {
     let field = excerpt(field);
-    message!(
-        "value_and_document",
-        "field {field:?} is both a value and a nested document",
-        field
-    )
+    message!("value_and_document", "field {field:?} is both a value and a nested document", field)
 }
 
 pub(super) fn error_cell(field: &str, value: &str) -> Message {
@@ -258,11 +232,7 @@ pub(super) fn error_cell(field: &str, value: &str) -> Message {
 
 pub(super) fn separator_detected(separator: u8) -> Message {
     let separator = separator_name(separator);
-    message!(
-        "separator_detected",
-        "the separator is {separator:?}; use --separator to override",
-        separator
-    )
+    message!("separator_detected", "the separator is {separator:?}; use --separator to override", separator)
 }
 
 pub(super) fn single_column(separator: u8) -> Message {
@@ -275,10 +245,7 @@ pub(super) fn single_column(separator: u8) -> Message {
 }
 
 pub(super) fn spaces_skipped() -> Message {
-    Message::new(
-        "spaces_skipped",
-        "the spaces after separators are skipped; use --spaces keep to keep them",
-    )
+    Message::new("spaces_skipped", "the spaces after separators are skipped; use --spaces keep to keep them")
 }
 
 pub(super) fn title_skipped(line: u64) -> Message {
@@ -307,11 +274,7 @@ pub(super) fn no_rows() -> Message {
 }
 
 pub(super) fn rows_blank(count: u64) -> Message {
-    message!(
-        "rows_blank",
-        "rows without content are skipped: {count}",
-        count
-    )
+    message!("rows_blank", "rows without content are skipped: {count}", count)
 }
 
 pub(super) fn rows_short(count: u64, line: u64) -> Message {
@@ -359,11 +322,7 @@ pub(super) fn name_has_dot(name: &str) -> Message {
 
 pub(super) fn sheets_hidden(sheets: &[String]) -> Message {
     let sheets = excerpts(sheets);
-    message!(
-        "sheets_hidden",
-        "the hidden sheets {sheets:?} are not imported; use --sheet to import one",
-        sheets
-    )
+    message!("sheets_hidden", "the hidden sheets {sheets:?} are not imported; use --sheet to import one", sheets)
 }
 
 pub(super) fn cells_merged(position: (u32, u32)) -> Message {
@@ -460,11 +419,7 @@ pub(super) fn marks_unclear(field: &str) -> Message {
 
 pub(super) fn decimal_comma(field: &str) -> Message {
     let field = excerpt(field);
-    message!(
-        "decimal_comma",
-        "column {field:?} is read with a decimal comma; use --decimal to override",
-        field
-    )
+    message!("decimal_comma", "column {field:?} is read with a decimal comma; use --decimal to override", field)
 }
 
 pub(super) fn date_order(field: &str, order: DateOrder) -> Message {

@@ -41,9 +41,7 @@ pub(super) fn path(name: &str, is_flat: bool) -> Vec<String> {
     }
     let is_name = |part: &String| {
         let count = |brackets: [char; 3]| part.matches(brackets).count();
-        !part.is_empty()
-            && part.trim() == part
-            && count(['(', '（', '[']) == count([')', '）', ']'])
+        !part.is_empty() && part.trim() == part && count(['(', '（', '[']) == count([')', '）', ']'])
     };
     if is_flat || !parts.iter().all(is_name) {
         return vec![parts.join(".")];
@@ -54,9 +52,7 @@ pub(super) fn path(name: &str, is_flat: bool) -> Vec<String> {
 /// The root of the fields of `names`. An empty name has no field.
 pub(super) fn tree(names: &[String], is_flat: bool) -> Result<Field, Refusal> {
     let paths: Vec<Vec<String>> = names.iter().map(|name| path(name, is_flat)).collect();
-    let named: Vec<usize> = (0..names.len())
-        .filter(|column| !names[*column].is_empty())
-        .collect();
+    let named: Vec<usize> = (0..names.len()).filter(|column| !names[*column].is_empty()).collect();
     let mut seen = HashMap::new();
     for &column in &named {
         let name = &names[column];
@@ -91,9 +87,7 @@ fn field(name: String, columns: Vec<usize>, paths: &[Vec<String>], depth: usize)
     Field {
         name,
         column: own,
-        children: children
-            .map(|(name, columns)| field(name.clone(), columns, paths, depth + 1))
-            .collect(),
+        children: children.map(|(name, columns)| field(name.clone(), columns, paths, depth + 1)).collect(),
         columns,
         is_interleaved,
     }
@@ -108,8 +102,5 @@ pub(super) fn is_first_element(name: &str) -> bool {
 pub(super) fn is_code_name(name: &str) -> bool {
     let last = name.rsplit('.').next().unwrap_or(name).to_lowercase();
     let letters: String = last.chars().filter(|next| next.is_alphabetic()).collect();
-    CODE_NAMES.split(' ').any(|known| letters == known)
-        || CODE_ENDINGS
-            .split(' ')
-            .any(|known| letters.ends_with(known))
+    CODE_NAMES.split(' ').any(|known| letters == known) || CODE_ENDINGS.split(' ').any(|known| letters.ends_with(known))
 }

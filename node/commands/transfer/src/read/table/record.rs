@@ -52,9 +52,7 @@ impl Cell<&str> {
             Self::Text(text) | Self::Guarded(text) | Self::Error(text) => text.to_owned(),
             Self::Number(number) => number.to_string(),
             Self::Bool(truth) => truth.to_string(),
-            Self::Date(date) if date.time() == jiff::civil::Time::midnight() => {
-                date.date().to_string()
-            }
+            Self::Date(date) if date.time() == jiff::civil::Time::midnight() => date.date().to_string(),
             Self::Date(date) => date.to_string(),
         }
     }

@@ -26,11 +26,7 @@ pub(super) struct Repeats {
 
 impl Repeats {
     pub(super) fn new(options: &Options) -> Self {
-        Self {
-            hasher: RandomState::new(),
-            entries: BufWriter::new(options.temporary_file()),
-            count: 0,
-        }
+        Self { hasher: RandomState::new(), entries: BufWriter::new(options.temporary_file()), count: 0 }
     }
 
     pub(super) fn add(&mut self, id: &Bson, line: u64) -> io::Result<()> {

@@ -5,17 +5,7 @@ use super::record::{Cell, Record};
 use crate::read::{Findings, Refusal};
 
 /// What the first cell of a row of totals says, in lower case.
-const TOTALS: [&str; 9] = [
-    "total",
-    "totals",
-    "grand total",
-    "sum",
-    "合计",
-    "总计",
-    "小计",
-    "合計",
-    "總計",
-];
+const TOTALS: [&str; 9] = ["total", "totals", "grand total", "sum", "合计", "总计", "小计", "合計", "總計"];
 
 /// What the first pass has seen of the widths of the rows.
 #[derive(Default)]
@@ -44,9 +34,7 @@ impl Shape {
         Self {
             is_sheet,
             columns: names.len(),
-            unnamed: (0..names.len())
-                .filter(|column| names[*column].is_empty())
-                .collect(),
+            unnamed: (0..names.len()).filter(|column| names[*column].is_empty()).collect(),
             ..Self::default()
         }
     }
@@ -54,7 +42,7 @@ impl Shape {
     pub(super) fn add(&mut self, record: &Record) -> Result<(), Refusal> {
         let missing = |column: usize| {
             let cell = record.cell(column);
-            (cell.is_filled()).then(|| messages::name_missing(column, record.line, &cell.to_text()))
+            cell.is_filled().then(|| messages::name_missing(column, record.line, &cell.to_text()))
         };
         if let Some(refusal) = self.unnamed.iter().copied().find_map(missing) {
             return Err(refusal);
@@ -78,11 +66,7 @@ impl Shape {
             self.has_gaps |= values.count() < self.columns - self.unnamed.len();
         } else if cells < self.columns - self.trailing_unnamed() {
             if record.is_unterminated && self.short_rows == 0 && self.rows > 1 {
-                return Err(messages::last_row_truncated(
-                    record.line,
-                    cells,
-                    self.columns,
-                ));
+                return Err(messages::last_row_truncated(record.line, cells, self.columns));
             }
             if self.short_rows == 0 {
                 self.first_short_line = record.line;
@@ -95,9 +79,7 @@ impl Shape {
     /// The columns after the last name, which a separator at the end of the header produces.
     fn trailing_unnamed(&self) -> usize {
         let pairs = self.unnamed.iter().rev().zip((0..self.columns).rev());
-        pairs
-            .take_while(|(unnamed, last)| **unnamed == *last)
-            .count()
+        pairs.take_while(|(unnamed, last)| **unnamed == *last).count()
     }
 
     /// `last` is the last row of data.
@@ -114,8 +96,7 @@ impl Shape {
         let notes = [
             (self.rows == 0).then(messages::no_rows),
             (self.blank_rows > 0).then(|| messages::rows_blank(self.blank_rows)),
-            (self.short_rows > 0)
-                .then(|| messages::rows_short(self.short_rows, self.first_short_line)),
+            (self.short_rows > 0).then(|| messages::rows_short(self.short_rows, self.first_short_line)),
             // If only some rows have extra cells, those rows may contain an unquoted separator.
             (1..self.rows - self.overflowing_rows)
                 .contains(&self.padded_rows)

@@ -39,11 +39,7 @@ impl Sheet {
             // The receiver is gone if the reading has been abandoned.
             let _ = sender.send(outcome.map(|()| None));
         })?;
-        Ok(Self {
-            batches: Some(batches),
-            current: Vec::new().into_iter(),
-            filler: None,
-        })
+        Ok(Self { batches: Some(batches), current: Vec::new().into_iter(), filler: None })
     }
 
     /// Fills the merged cells of the rows that are read from now on.
@@ -73,15 +69,17 @@ impl Sheet {
 fn send_records(input: &Input, name: &str, sender: &SyncSender<Batch>) -> Result<(), Refusal> {
     let mut workbook = workbook::open(input)?;
     let is_1904 = workbook.has_1904_epoch();
-    let mut cells = (workbook.worksheet_cells_reader(name)).map_err(messages::workbook_damaged)?;
-    let widths: Vec<usize> = (cells.styles().iter())
-        .map(|style| (style.number_format.as_ref()).map_or(0, |format| width(&format.format_code)))
+    let mut cells = workbook.worksheet_cells_reader(name).map_err(messages::workbook_damaged)?;
+    let widths: Vec<usize> = cells
+        .styles()
+        .iter()
+        .map(|style| style.number_format.as_ref().map_or(0, |format| width(&format.format_code)))
         .collect();
     let (mut batch, mut batch_bytes) = (Vec::new(), 0);
     let mut record = Record::default();
     loop {
-        let next = (cells.next_cell_with_style_id()).map_err(messages::workbook_damaged)?;
-        let line = (next.as_ref()).map(|(cell, _)| u64::from(cell.get_position().0) + 1);
+        let next = cells.next_cell_with_style_id().map_err(messages::workbook_damaged)?;
+        let line = next.as_ref().map(|(cell, _)| u64::from(cell.get_position().0) + 1);
         if line != Some(record.line) {
             if line.is_some_and(|line| line < record.line) {
                 return Err(messages::workbook_damaged("its rows are out of order"));
@@ -146,9 +144,7 @@ fn put(record: &mut Record, column: usize, value: &DataRef<'_>, width: usize, is
             text = clock(serial.as_f64());
             Cell::Text(text.as_str())
         }
-        DataRef::DateTime(serial) => {
-            date(serial.as_f64(), is_1904).map_or(Cell::Error(INVALID_DATE), Cell::Date)
-        }
+        DataRef::DateTime(serial) => date(serial.as_f64(), is_1904).map_or(Cell::Error(INVALID_DATE), Cell::Date),
         DataRef::Error(error) => {
             text = error.to_string();
             Cell::Error(text.as_str())

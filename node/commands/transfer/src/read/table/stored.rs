@@ -143,8 +143,7 @@ impl Column {
     }
 
     fn leads_into_array(&self, document: &Document) -> bool {
-        (1..self.path.len())
-            .any(|end| matches!(value_at(document, &self.path[..end]), Some(Bson::Array(_))))
+        (1..self.path.len()).any(|end| matches!(value_at(document, &self.path[..end]), Some(Bson::Array(_))))
     }
 }
 
@@ -164,8 +163,7 @@ impl Matcher {
         let mut values = Vec::with_capacity(self.columns.len());
         for (index, column) in self.columns.iter().enumerate() {
             let meaning = self.meaning(index, record, stored.as_deref())?;
-            values
-                .push(meaning.into_value(record.cell(column.index), &plan.readings[column.index])?);
+            values.push(meaning.into_value(record.cell(column.index), &plan.readings[column.index])?);
         }
         let id = self.id.and_then(|index| values[index].clone());
         let mut document = assemble::row(&plan.root, &mut values, stored.as_deref())?;
@@ -176,20 +174,14 @@ impl Matcher {
         Ok((document.to_vec().map_err(invalid_document)?, has_id))
     }
 
-    fn meaning<'a>(
-        &self,
-        index: usize,
-        record: &Record,
-        stored: Option<&'a Document>,
-    ) -> Result<Meaning<'a>, Refusal> {
+    fn meaning<'a>(&self, index: usize, record: &Record, stored: Option<&'a Document>) -> Result<Meaning<'a>, Refusal> {
         let column = &self.columns[index];
         if column.declared.is_some() {
             return Ok(Meaning::Plain);
         }
         let cell = record.cell(column.index);
         let mut meaning = self.read(column, cell, record.line, stored);
-        let is_kept = self.reformatted == Some(Reformatted::Keep)
-            && matches!(meaning, Ok(Meaning::Restored(_)));
+        let is_kept = self.reformatted == Some(Reformatted::Keep) && matches!(meaning, Ok(Meaning::Restored(_)));
         if !is_kept
             && Some(index) != self.id
             && let Some(reading) = column.conversion(cell, stored)
@@ -230,12 +222,7 @@ impl Matcher {
             && !column.is_zone_certain
             && compare::is_in_other_zone(&cell.to_text(), *old, column)
         {
-            return Err(messages::zone_unknown(
-                line,
-                &column.name,
-                &cell.to_text(),
-                &column.style.zone.name(),
-            ));
+            return Err(messages::zone_unknown(line, &column.name, &cell.to_text(), &column.style.zone.name()));
         }
         match (likeness, self.reformatted) {
             (Likeness::Exact | Likeness::Same, _) => return Ok(Meaning::Unchanged(old)),
@@ -245,12 +232,7 @@ impl Matcher {
             }
             (Likeness::Reformatted, None) => {
                 let old = compare::exported(old.unwrap_or(&Bson::Null));
-                return Err(messages::cell_reformatted(
-                    line,
-                    &column.name,
-                    &cell.to_text(),
-                    &old,
-                ));
+                return Err(messages::cell_reformatted(line, &column.name, &cell.to_text(), &old));
             }
         }
         if is_blank {
@@ -268,11 +250,7 @@ impl Matcher {
         if let (Cell::Date(local), Some(given)) = (cell, &self.given_zone)
             && given.instant(local) != column.style.zone.instant(local)
         {
-            return Err(messages::zone_differs(
-                line,
-                &column.name,
-                &column.style.zone.name(),
-            ));
+            return Err(messages::zone_differs(line, &column.name, &column.style.zone.name()));
         }
         let value = kinds::convert(cell, line, old, column)?;
         let fit = match (value.as_str(), column.kinds.pattern()) {

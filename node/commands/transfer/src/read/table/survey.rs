@@ -110,19 +110,12 @@ pub(super) struct Context<'a> {
 
 impl Survey {
     pub(super) fn new(name: String, declared: Option<Type>) -> Self {
-        Self {
-            name,
-            declared,
-            ..Self::default()
-        }
+        Self { name, declared, ..Self::default() }
     }
 
     /// Drops what the cells say about the type of a column whose type is decided elsewhere.
     pub(super) fn forget_types(&mut self) {
-        *self = Self {
-            has_pictures: self.has_pictures,
-            ..Self::new(std::mem::take(&mut self.name), None)
-        };
+        *self = Self { has_pictures: self.has_pictures, ..Self::new(std::mem::take(&mut self.name), None) };
     }
 
     pub(super) fn add(&mut self, cell: Cell<&str>, line: u64, context: &Context<'_>) {
@@ -199,20 +192,20 @@ impl Survey {
             return false;
         };
         self.has_local_time |= written.offset.is_none();
-        (self.dates).add([written.day_first, written.month_first], line, text);
+        self.dates.add([written.day_first, written.month_first], line, text);
         true
     }
 
     /// The decimal mark of a column that is read as numbers.
     pub(super) fn decimal(&self) -> Option<Decimal> {
         let is_numeric = self.numbers.valid == self.texts && !self.has_code;
-        (self.numbers.winner(Decimal::Point, Decimal::Comma)).filter(|_| is_numeric)
+        self.numbers.winner(Decimal::Point, Decimal::Comma).filter(|_| is_numeric)
     }
 
     /// The order of a column that is read as dates.
     pub(super) fn order(&self) -> Option<DateOrder> {
         let is_dates = self.dates.valid == self.texts;
-        (self.dates.winner(DateOrder::Dmy, DateOrder::Mdy)).filter(|_| is_dates)
+        self.dates.winner(DateOrder::Dmy, DateOrder::Mdy).filter(|_| is_dates)
     }
 
     /// Whether any cell is a date without an offset.
@@ -241,27 +234,18 @@ impl Survey {
             _ => return "mixed",
         };
         match kind {
-            Type::Number if !self.has_fraction && reading.style.decimal != Some(Decimal::Comma) => {
-                Type::Int.name()
-            }
+            Type::Number if !self.has_fraction && reading.style.decimal != Some(Decimal::Comma) => Type::Int.name(),
             kind => kind.name(),
         }
     }
 
-    pub(super) fn conclude(
-        &self,
-        context: &Context<'_>,
-        notes: &mut Vec<Message>,
-    ) -> Result<Reading, Refusal> {
+    pub(super) fn conclude(&self, context: &Context<'_>, notes: &mut Vec<Message>) -> Result<Reading, Refusal> {
         let notes_before = notes.len();
         let mut wanted = self.declared.or_else(|| self.infer(context, notes));
         if wanted.is_none() && notes.len() == notes_before && self.is_mixed() {
             notes.push(messages::types_mixed(&self.name));
         }
-        notes.extend(
-            self.has_pictures
-                .then(|| messages::pictures_in_cells(&self.name)),
-        );
+        notes.extend(self.has_pictures.then(|| messages::pictures_in_cells(&self.name)));
         if let Some((line, value)) = &self.rounded.0 {
             let is_exact = numbers::exact_integer(self.largest_rounded).is_some();
             match (self.declared, context.options.json.long_numbers) {
@@ -281,28 +265,17 @@ impl Survey {
             }
             Some(Type::Date) if style.order.is_none() => {
                 style.order = self.choose_order(context)?;
-                notes.extend(
-                    style
-                        .order
-                        .map(|order| messages::date_order(&self.name, order)),
-                );
+                notes.extend(style.order.map(|order| messages::date_order(&self.name, order)));
             }
             _ => {}
         }
-        Ok(Reading {
-            name: self.name.clone(),
-            wanted,
-            style,
-        })
+        Ok(Reading { name: self.name.clone(), wanted, style })
     }
 
     fn infer(&self, context: &Context<'_>, notes: &mut Vec<Message>) -> Option<Type> {
         let options = context.options;
-        let (numbers, bools, dates) = (
-            self.numbers.valid + self.number_cells,
-            self.bools + self.bool_cells,
-            self.dates.valid + self.date_cells,
-        );
+        let (numbers, bools, dates) =
+            (self.numbers.valid + self.number_cells, self.bools + self.bool_cells, self.dates.valid + self.date_cells);
         let total = self.texts + self.number_cells + self.bool_cells + self.date_cells;
         let is_converted = self.number_cells > 0 || (options.infer_types && numbers == total);
         if is_converted && numbers > 0 && self.is_codes() {
@@ -348,12 +321,7 @@ impl Survey {
 
     /// Whether the cells have more than one type of their own.
     fn is_mixed(&self) -> bool {
-        let counts = [
-            self.texts,
-            self.number_cells,
-            self.bool_cells,
-            self.date_cells,
-        ];
+        let counts = [self.texts, self.number_cells, self.bool_cells, self.date_cells];
         counts.iter().filter(|count| **count > 0).count() > 1
     }
 
@@ -373,11 +341,7 @@ impl Survey {
         }
         let Some((line, value)) = &votes.ambiguous.0 else {
             let has_commas = votes.only_second > votes.only_first;
-            return Ok(if has_commas {
-                Decimal::Comma
-            } else {
-                Decimal::Point
-            });
+            return Ok(if has_commas { Decimal::Comma } else { Decimal::Point });
         };
         // Spreadsheets that write decimal commas never separate cells with commas.
         let is_comma_separated = context.separator == Some(b',');

@@ -14,22 +14,15 @@ fn date(text: &str) -> DateTime {
 fn column(cells: &[&str], flags: &str) -> Vec<Bson> {
     let rows: Vec<String> = cells.iter().map(|cell| format!("x,\"{cell}\"\n")).collect();
     let documents = import(format!("k,v\n{}", rows.concat()), flags).documents();
-    documents
-        .iter()
-        .map(|one| one.get("v").cloned().unwrap().clone())
-        .collect()
+    documents.iter().map(|one| one.get("v").cloned().unwrap().clone()).collect()
 }
 
 #[test]
 fn layouts_of_one_table_give_the_same_documents() {
-    let expected = [
-        doc! {"sku": "T1", "name": "Oolong, dark", "stock": "12"},
-        doc! {"sku": "T2", "name": "Pu'er", "stock": "7"},
-    ];
+    let expected =
+        [doc! {"sku": "T1", "name": "Oolong, dark", "stock": "12"}, doc! {"sku": "T2", "name": "Pu'er", "stock": "7"}];
     let plain = "sku,name,stock\nT1,\"Oolong, dark\",12\nT2,Pu'er,7\n";
-    let with = |separator: &str| {
-        "sku#name#stock\nT1#Oolong, dark#12\nT2#Pu'er#7\n".replace('#', separator)
-    };
+    let with = |separator: &str| "sku#name#stock\nT1#Oolong, dark#12\nT2#Pu'er#7\n".replace('#', separator);
     for (text, notes) in [
         (plain.to_owned(), ""),
         (plain.trim_end().to_owned(), ""),
@@ -40,10 +33,7 @@ fn layouts_of_one_table_give_the_same_documents() {
         (format!("\n\n{plain}\n"), ""),
         (format!("{plain},,\n  \n"), "rows_blank"),
         (plain.replace("12\n", "12\n,,\n"), "rows_blank"),
-        (
-            with(", ").replace(" Oolong, dark", "\"Oolong, dark\""),
-            "spaces_skipped",
-        ),
+        (with(", ").replace(" Oolong, dark", "\"Oolong, dark\""), "spaces_skipped"),
         (with(";"), "separator_detected"),
         (with("\t"), "separator_detected"),
         (with("|"), "separator_detected"),
@@ -51,14 +41,8 @@ fn layouts_of_one_table_give_the_same_documents() {
         (format!("Stock list,,\n{plain}"), "title_skipped"),
         (format!("Stock list\n\n{plain}"), "title_skipped"),
         (format!("By,Ann\nOn,2025-01-09\n{plain}"), "title_skipped"),
-        (
-            format!("Stock, March\n{}", with(";")),
-            "separator_detected title_skipped",
-        ),
-        (
-            "sku, name, stock\nT1, \"Oolong, dark\", 12\nT2, Pu'er, 7\n".to_owned(),
-            "spaces_skipped",
-        ),
+        (format!("Stock, March\n{}", with(";")), "separator_detected title_skipped"),
+        ("sku, name, stock\nT1, \"Oolong, dark\", 12\nT2, Pu'er, 7\n".to_owned(), "spaces_skipped"),
     ] {
         let imported = import(&text, "");
         assert_eq!(imported.documents(), expected, "{text}");
@@ -85,30 +69,12 @@ fn plain_files_are_not_reinterpreted() {
 fn each_guess_can_be_overridden() {
     let first = |text, flags| import(text, flags).documents().remove(0);
     assert_eq!(first("a;b\n1;2\n", "--separator ,"), doc! {"a;b": "1;2"});
-    assert_eq!(
-        first("a, b\n1, 2\n", "--spaces keep")
-            .get("b")
-            .cloned()
-            .unwrap(),
-        " 2".into()
-    );
-    assert_eq!(
-        first("a\tb\n\"x\t2\n", "--no-quotes")
-            .get("a")
-            .cloned()
-            .unwrap(),
-        "\"x".into()
-    );
+    assert_eq!(first("a, b\n1, 2\n", "--spaces keep").get("b").cloned().unwrap(), " 2".into());
+    assert_eq!(first("a\tb\n\"x\t2\n", "--no-quotes").get("a").cloned().unwrap(), "\"x".into());
     let text = "x,y\na,b\n1,2\n";
     assert_eq!(first(text, "--header-row 2"), doc! {"a": "1", "b": "2"});
     assert_eq!(first(text, "--fields p,q"), doc! {"p": "x", "q": "y"});
-    assert_eq!(
-        first(text, "--fields p,q --header-row 2")
-            .get("p")
-            .cloned()
-            .unwrap(),
-        "1".into()
-    );
+    assert_eq!(first(text, "--fields p,q --header-row 2").get("p").cloned().unwrap(), "1".into());
     assert_refused(text, "--header-row 9", "header_missing", "line 9");
     let totals = "a,n\nx,1\n合计,1\n";
     assert_eq!(import(totals, "").notes(), ["totals_row"]);
@@ -157,10 +123,7 @@ fn empty_cells_after_the_last_column_never_reject_a_row() {
 
 #[test]
 fn white_space_after_a_closing_quote_is_dropped() {
-    let expected = [
-        doc! {"id": "42 ", "note": "a\"\nb", "sum": ""},
-        doc! {"id": "43", "note": "c", "sum": "8"},
-    ];
+    let expected = [doc! {"id": "42 ", "note": "a\"\nb", "sum": ""}, doc! {"id": "43", "note": "c", "sum": "8"}];
     for space in ["\t", "  ", "\u{3000}"] {
         let text = "id,\"note\"#,sum\n\"42 \"#,\"a\"\"\nb\"#,\"\"#\r\n\"43\"#,c,\"8\"#";
         assert_eq!(import(text.replace('#', space), "").documents(), expected);
@@ -195,10 +158,7 @@ fn a_dot_is_a_path_only_between_names() {
 fn guards_are_removed_after_a_byte_order_mark() {
     let text = "\u{feff}'=a,b,c,d\n'=1,''+2,'x,'-3\n";
     let documents = import(text, "--infer-types").documents();
-    assert_eq!(
-        documents,
-        [doc! {"=a": "=1", "b": "'+2", "c": "'x", "d": "-3"}]
-    );
+    assert_eq!(documents, [doc! {"=a": "=1", "b": "'+2", "c": "'x", "d": "-3"}]);
     let kept = import(text, "--keep-apostrophes").documents();
     assert_eq!(kept[0].get("d").cloned().unwrap(), "'-3".into());
 }
@@ -207,48 +167,25 @@ fn guards_are_removed_after_a_byte_order_mark() {
 fn inference_keeps_a_whole_column_as_text_if_one_cell_would_be_damaged() {
     let codes = "13912345678 +4930123456 007 1234567890123456 12E345 3E5 1e999 0.12345678901234567891 n/a 1-2 nan";
     for code in codes.split(' ') {
-        assert_eq!(
-            column(&["5", code], "--infer-types"),
-            ["5".into(), code.into()]
-        );
+        assert_eq!(column(&["5", code], "--infer-types"), ["5".into(), code.into()]);
     }
     let named = import("邮编,zip,phone_count\n200000,94107,2\n", "--infer-types");
     let expected = doc! {"邮编": "200000", "zip": "94107", "phone_count": 2};
     assert_eq!(named.documents(), [expected]);
-    assert_eq!(
-        import("v\n¥12\n3\n", "--infer-types").notes(),
-        ["amounts_kept"]
-    );
+    assert_eq!(import("v\n¥12\n3\n", "--infer-types").notes(), ["amounts_kept"]);
     let mixed = import("k,v\na,1\nb,about 2\n", "--infer-types");
     assert!(mixed.findings.notes[0].message.contains("line 3"));
 }
 
 #[test]
 fn numbers_and_booleans_are_inferred_as_spreadsheets_write_them() {
-    let cells = [
-        "12",
-        "-3.5",
-        "9000000000",
-        "1.5E+03",
-        "1,234.5",
-        "115.05615130591927",
-    ];
-    let values = bson::bson!([
-        12,
-        -3.5,
-        9_000_000_000_i64,
-        1500.0,
-        1234.5,
-        115.056_151_305_919_27
-    ]);
+    let cells = ["12", "-3.5", "9000000000", "1.5E+03", "1,234.5", "115.05615130591927"];
+    let values = bson::bson!([12, -3.5, 9_000_000_000_i64, 1500.0, 1234.5, 115.056_151_305_919_27]);
     assert_eq!(Bson::from(column(&cells, "--infer-types")), values);
     let truths = column(&["TRUE", "False", "是", "否"], "--infer-types");
     assert_eq!(truths, [true, false, true, false].map(Bson::from));
     let german = import("a;b\n1.234,5;12.000\n0,25;7\n", "--infer-types").documents();
-    assert_eq!(
-        german,
-        [doc! {"a": 1234.5, "b": 12000}, doc! {"a": 0.25, "b": 7}]
-    );
+    assert_eq!(german, [doc! {"a": 1234.5, "b": 12000}, doc! {"a": 0.25, "b": 7}]);
     assert_eq!(column(&["1,2"], "--infer-types"), ["1,2".into()]);
     assert_eq!(column(&["1,2"], "--types v:double"), [1.2.into()]);
     assert_eq!(column(&["1.234"], "--infer-types"), [1.234.into()]);
@@ -256,38 +193,17 @@ fn numbers_and_booleans_are_inferred_as_spreadsheets_write_them() {
 
 #[test]
 fn ambiguous_values_are_refused_unless_the_file_or_a_flag_decides() {
-    assert_refused(
-        "k,v\nx,\"1,234\"\n",
-        "--infer-types",
-        "number_ambiguous",
-        "line 2",
-    );
-    assert_refused(
-        "k;v\nx;1.234\n",
-        "--types v:double",
-        "number_ambiguous",
-        "\"1.234\"",
-    );
-    assert_eq!(
-        column(&["1,234"], "--infer-types --decimal point"),
-        [1234.into()]
-    );
+    assert_refused("k,v\nx,\"1,234\"\n", "--infer-types", "number_ambiguous", "line 2");
+    assert_refused("k;v\nx;1.234\n", "--types v:double", "number_ambiguous", "\"1.234\"");
+    assert_eq!(column(&["1,234"], "--infer-types --decimal point"), [1234.into()]);
     assert_eq!(column(&["1,234", "0.5"], "--infer-types")[0], 1234.into());
-    assert_refused(
-        "k,v\nx,03/04/2025\n",
-        "--infer-dates",
-        "date_ambiguous",
-        "--date-order",
-    );
+    assert_refused("k,v\nx,03/04/2025\n", "--infer-dates", "date_ambiguous", "--date-order");
     let split = "k,v\nx,13/01/2025\nx,01/13/2025\nx,03/04/2025\n";
     assert_refused(split, "--types v:date", "date_ambiguous", "line 4");
     let april = Bson::from(date("2025-04-03T00:00:00Z"));
     let flags = "--types v:date --timezone UTC";
     assert_eq!(column(&["03/04/2025", "25/04/2025"], flags)[0], april);
-    assert_eq!(
-        column(&["04/03/2025"], &format!("{flags} --date-order mdy")),
-        [april]
-    );
+    assert_eq!(column(&["04/03/2025"], &format!("{flags} --date-order mdy")), [april]);
 }
 
 #[test]
@@ -296,10 +212,7 @@ fn dates_are_converted_on_request_and_the_zone_is_reported() {
     assert_eq!(import(text, "--infer-types").notes(), ["dates_kept"]);
     assert_eq!(import(text, "--infer-dates").notes(), ["timezone_assumed"]);
     let documents = import(text, "--infer-dates --timezone +08:00").documents();
-    assert_eq!(
-        documents,
-        vec![doc! {"day": date("2025-06-30T16:00:00Z")}; 2]
-    );
+    assert_eq!(documents, vec![doc! {"day": date("2025-06-30T16:00:00Z")}; 2]);
     let zoned = import("day\n2025-07-01T00:00:00Z\n", "--infer-dates");
     assert_eq!(zoned.findings.timezone, None);
 }
@@ -307,17 +220,9 @@ fn dates_are_converted_on_request_and_the_zone_is_reported() {
 #[test]
 fn declared_types_override_inference_and_must_match_a_column() {
     let text = "stock.left,code,Since,ok\n5,12,x,Y\nmany,13,y,N\n";
-    let imported = import(
-        text,
-        "--infer-types --types stock.left:int,code:string,ok:bool",
-    );
+    let imported = import(text, "--infer-types --types stock.left:int,code:string,ok:bool");
     let first = doc! {"stock": {"left": 5}, "code": "12", "Since": "x", "ok": true};
     assert_eq!(imported.rows[0], Ok(first));
     assert_eq!(imported.errors(), ["value_invalid"]);
-    assert_refused(
-        text,
-        "--types since:date",
-        "type_field_unknown",
-        "\"Since\"",
-    );
+    assert_refused(text, "--types since:date", "type_field_unknown", "\"Since\"");
 }

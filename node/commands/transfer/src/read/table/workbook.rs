@@ -28,10 +28,7 @@ pub(super) fn open(input: &Input) -> Result<Workbook, Refusal> {
 /// The time zone that an export has recorded in the workbook.
 pub(super) fn exported_zone(input: &Input) -> Result<Option<Zone>, Refusal> {
     let workbook = open(input)?;
-    let defined = workbook
-        .defined_names()
-        .iter()
-        .find(|(name, _)| name == ZONE_NAME);
+    let defined = workbook.defined_names().iter().find(|(name, _)| name == ZONE_NAME);
     Ok(defined.and_then(|(_, formula)| formula.trim_matches('"').parse().ok()))
 }
 
@@ -42,14 +39,10 @@ pub(super) fn has_base(input: &Input) -> Result<bool, Refusal> {
 }
 
 /// The name of the sheet to read.
-pub(super) fn choose_sheet(
-    input: &Input,
-    options: &Options,
-    findings: &mut Findings,
-) -> Result<String, Refusal> {
+pub(super) fn choose_sheet(input: &Input, options: &Options, findings: &mut Findings) -> Result<String, Refusal> {
     let parts = check_archive(input)?;
-    let has_pictures = (parts.iter()).any(|name| name.contains("/media/") && !name.ends_with('/'));
-    (findings.notes).extend(has_pictures.then(messages::pictures_skipped));
+    let has_pictures = parts.iter().any(|name| name.contains("/media/") && !name.ends_with('/'));
+    findings.notes.extend(has_pictures.then(messages::pictures_skipped));
     let mut workbook = open(input)?;
     let mut sheets = workbook.sheets_metadata().to_vec();
     sheets.retain(|sheet| sheet.typ == SheetType::WorkSheet && sheet.name != SHEET_NAME);
@@ -68,15 +61,15 @@ pub(super) fn choose_sheet(
         (Some(wanted), _) => {
             let numbered = || names.get(wanted.parse::<usize>().ok()?.checked_sub(1)?);
             let named = names.iter().find(|name| *name == wanted);
-            (named.or_else(numbered)).ok_or_else(|| messages::sheet_unknown(wanted, &names))?
+            named.or_else(numbered).ok_or_else(|| messages::sheet_unknown(wanted, &names))?
         }
         (None, [only]) => {
-            (findings.notes).extend((!hidden.is_empty()).then(|| messages::sheets_hidden(&hidden)));
+            findings.notes.extend((!hidden.is_empty()).then(|| messages::sheets_hidden(&hidden)));
             only
         }
-        (None, []) if hidden.is_empty() => names
-            .first()
-            .ok_or_else(|| messages::workbook_damaged("it has no worksheet"))?,
+        (None, []) if hidden.is_empty() => {
+            names.first().ok_or_else(|| messages::workbook_damaged("it has no worksheet"))?
+        }
         (None, _) => return Err(messages::sheet_required(&findings.sheets)),
     };
     findings.sheet = Some(name.clone());
@@ -84,7 +77,7 @@ pub(super) fn choose_sheet(
 }
 
 fn has_data(workbook: &mut Workbook, sheet: &str) -> Result<bool, Refusal> {
-    let mut cells = (workbook.worksheet_cells_reader(sheet)).map_err(messages::workbook_damaged)?;
+    let mut cells = workbook.worksheet_cells_reader(sheet).map_err(messages::workbook_damaged)?;
     while let Some(cell) = cells.next_cell().map_err(messages::workbook_damaged)? {
         if *cell.get_value() != DataRef::Empty {
             return Ok(true);
@@ -94,11 +87,7 @@ fn has_data(workbook: &mut Workbook, sheet: &str) -> Result<bool, Refusal> {
 }
 
 /// The merged regions that start below the header.
-pub(super) fn merged_regions(
-    input: &Input,
-    sheet: &str,
-    header_row: u64,
-) -> Result<Vec<Dimensions>, Refusal> {
+pub(super) fn merged_regions(input: &Input, sheet: &str, header_row: u64) -> Result<Vec<Dimensions>, Refusal> {
     let regions = open(input)?.merge_cells_by_sheet_name(sheet);
     let mut regions = regions.map_err(messages::workbook_damaged)?;
     regions.retain(|region| u64::from(region.start.0) >= header_row);
@@ -121,10 +110,8 @@ pub(super) fn check_gaps(
     }
     let mut workbook = open(input)?;
     let is_data = |row: u32| u64::from(row) >= header_row;
-    let mut cells = (workbook.worksheet_cells_reader(sheet)).map_err(messages::workbook_damaged)?;
-    while let Some(cell) =
-        (cells.next_cell_with_formula_metadata()).map_err(messages::workbook_damaged)?
-    {
+    let mut cells = workbook.worksheet_cells_reader(sheet).map_err(messages::workbook_damaged)?;
+    while let Some(cell) = cells.next_cell_with_formula_metadata().map_err(messages::workbook_damaged)? {
         if cell.formula.is_some() && cell.value == DataRef::Empty && is_data(cell.pos.0) {
             return Err(messages::formula_without_value(cell.pos));
         }
@@ -141,9 +128,7 @@ fn check_archive(input: &Input) -> Result<Vec<String>, Refusal> {
     let mut archive = archive.map_err(messages::workbook_damaged)?;
     let names = archive.file_names();
     let names = names.map(|name| name.map(|name| name.to_ascii_lowercase()));
-    let names: Vec<String> = names
-        .collect::<Result<_, _>>()
-        .map_err(messages::workbook_damaged)?;
+    let names: Vec<String> = names.collect::<Result<_, _>>().map_err(messages::workbook_damaged)?;
     let has = |ending: &str| names.iter().any(|name| name.ends_with(ending));
     if has("workbook.bin") {
         return Err(unsupported("Excel binary (.xlsb)"));
@@ -169,13 +154,11 @@ fn check_archive(input: &Input) -> Result<Vec<String>, Refusal> {
     }
     // The stated sizes may be wrong. Reading each part to its end also verifies its checksum.
     for index in 0..names.len() {
-        let part = (archive.by_index(index)).map_err(messages::workbook_damaged)?;
+        let part = archive.by_index(index).map_err(messages::workbook_damaged)?;
         let size = part.size();
         let read = io::copy(&mut part.take(size + 1), &mut io::sink());
         if read.map_err(messages::workbook_damaged)? != size {
-            return Err(messages::workbook_damaged(
-                "a part does not have its stated size",
-            ));
+            return Err(messages::workbook_damaged("a part does not have its stated size"));
         }
     }
     Ok(names)

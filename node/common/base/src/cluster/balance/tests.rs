@@ -9,23 +9,11 @@ use crate::cluster::placement::{place, place_preferring};
 
 /// Idle environments in the first `used` of `group_count` groups, which are placed by their hashes.
 fn cluster(nodes: u64, zones: u64, (used, group_count): (u32, u32), environments: u32) -> Cluster {
-    let nodes: Vec<_> = (1..=nodes)
-        .map(|id| Candidate {
-            id,
-            zone: (id % zones).to_string(),
-        })
-        .collect();
-    let environment = |n| Environment {
-        name: format!("e{n}"),
-        group: 1 + n % used,
-        bytes: 0,
-        rate: 0.0,
-        is_fixed: false,
-    };
+    let nodes: Vec<_> = (1..=nodes).map(|id| Candidate { id, zone: (id % zones).to_string() }).collect();
+    let environment =
+        |n| Environment { name: format!("e{n}"), group: 1 + n % used, bytes: 0, rate: 0.0, is_fixed: false };
     Cluster {
-        groups: (1..=group_count)
-            .map(|group| (group, place(GroupId(group), &nodes, 3).nodes()))
-            .collect(),
+        groups: (1..=group_count).map(|group| (group, place(GroupId(group), &nodes, 3).nodes())).collect(),
         environments: (0..environments).map(environment).collect(),
         nodes,
         group_count,
@@ -36,10 +24,8 @@ fn cluster(nodes: u64, zones: u64, (used, group_count): (u32, u32), environments
 fn peaks(cluster: &Cluster) -> [f64; 3] {
     let of_nodes = |count| totals(cluster.node_ids(), &cluster.replica_items(count).1);
     let of_groups = totals(1..=cluster.group_count.into(), &cluster.environment_items());
-    [of_groups, of_nodes(usize::MAX), of_nodes(1)].map(|loads| {
-        loads.values().copied().fold(0.0, f64::max) * loads.len() as f64
-            / loads.values().sum::<f64>()
-    })
+    [of_groups, of_nodes(usize::MAX), of_nodes(1)]
+        .map(|loads| loads.values().copied().fold(0.0, f64::max) * loads.len() as f64 / loads.values().sum::<f64>())
 }
 
 #[test]
@@ -47,30 +33,17 @@ fn simulation_of_100_nodes_and_10000_environments() {
     let mut cluster = cluster(100, 5, (200, 400), 10_000);
     // Pareto-distributed with shape 1.2, up to 200 times the least.
     let pareto = |seed: String| {
-        let hash = u32::from_le_bytes(
-            *blake3::hash(seed.as_bytes())
-                .as_bytes()
-                .first_chunk()
-                .unwrap(),
-        );
-        (f64::from(u32::MAX) / f64::from(hash))
-            .powf(1.0 / 1.2)
-            .min(200.0)
+        let hash = u32::from_le_bytes(*blake3::hash(seed.as_bytes()).as_bytes().first_chunk().unwrap());
+        (f64::from(u32::MAX) / f64::from(hash)).powf(1.0 / 1.2).min(200.0)
     };
     for env in &mut cluster.environments {
         env.bytes = (50e6 * pareto(format!("size {}", env.name))) as u64;
         env.rate = 5.0 * pareto(format!("rate {}", env.name));
     }
     let (before, steps) = (peaks(&cluster), cluster.balance());
-    let kinds = steps
-        .chunk_by(|a, b| std::mem::discriminant(&a.subject) == std::mem::discriminant(&b.subject));
-    let (after, counts) = (
-        peaks(&cluster),
-        kinds.map(<[Step]>::len).collect::<Vec<_>>(),
-    );
-    println!(
-        "environments, replicas, leaders: before {before:.2?}, after {after:.2?}, steps {counts:?}"
-    );
+    let kinds = steps.chunk_by(|a, b| std::mem::discriminant(&a.subject) == std::mem::discriminant(&b.subject));
+    let (after, counts) = (peaks(&cluster), kinds.map(<[Step]>::len).collect::<Vec<_>>());
+    println!("environments, replicas, leaders: before {before:.2?}, after {after:.2?}, steps {counts:?}");
     assert!(after[0] <= 1.15 && after[1] <= 1.15 && after[2] < 1.4);
     assert!(counts[0] < 5000);
     assert_eq!(cluster.balance(), []);
@@ -83,10 +56,7 @@ fn the_chosen_nodes_keep_the_zones_and_are_what_placement_gives() {
         cluster.balance();
         for (group, chosen) in &cluster.groups {
             let placed = place_preferring(GroupId(*group), &cluster.nodes, 3, chosen);
-            assert_eq!(
-                BTreeSet::from_iter(placed.nodes()),
-                chosen.iter().copied().collect()
-            );
+            assert_eq!(BTreeSet::from_iter(placed.nodes()), chosen.iter().copied().collect());
             assert_eq!(placed.preferred_leader, Some(chosen[0]));
             let used: BTreeSet<_> = chosen.iter().map(|node| node % zones).collect();
             assert_eq!(used.len() as u64, zones.min(3));
@@ -103,14 +73,7 @@ fn a_busy_or_large_environment_gets_a_group_to_itself() {
     cluster.balance();
     for heavy in [0, 4] {
         let group = cluster.environments[heavy].group;
-        assert_eq!(
-            cluster
-                .environments
-                .iter()
-                .filter(|env| env.group == group)
-                .count(),
-            1
-        );
+        assert_eq!(cluster.environments.iter().filter(|env| env.group == group).count(), 1);
     }
 }
 
@@ -121,10 +84,7 @@ fn surplus_groups_are_emptied_except_for_fixed_environments() {
     cluster.environments[3].is_fixed = true;
     cluster.balance();
     let left = cluster.environments.iter().filter(|env| env.group > 2);
-    assert_eq!(
-        left.map(|env| env.name.as_str()).collect::<Vec<_>>(),
-        ["e3"]
-    );
+    assert_eq!(left.map(|env| env.name.as_str()).collect::<Vec<_>>(), ["e3"]);
 }
 
 #[test]

@@ -46,11 +46,7 @@ pub(in crate::aggregate) struct Selector {
 
 impl Order {
     /// The key of `value`, which was computed from `document`. `None` if the value is ignored.
-    pub(in crate::aggregate) fn key(
-        &self,
-        value: RawBsonRef<'_>,
-        document: &RawDocument,
-    ) -> Result<Option<Vec<u8>>> {
+    pub(in crate::aggregate) fn key(&self, value: RawBsonRef<'_>, document: &RawDocument) -> Result<Option<Vec<u8>>> {
         let mut key = Vec::new();
         match self {
             Self::First | Self::Last => {}
@@ -143,14 +139,7 @@ pub(in crate::aggregate) struct Selection<'p> {
 
 impl<'p> Selection<'p> {
     pub(super) fn new(selector: &'p Selector, id: RawBsonRef<'_>) -> Result<Self> {
-        Ok(Self {
-            selector,
-            limit: selector.limit(id)?,
-            entries: BinaryHeap::new(),
-            seen: 0,
-            bytes: 0,
-            peak_bytes: 0,
-        })
+        Ok(Self { selector, limit: selector.limit(id)?, entries: BinaryHeap::new(), seen: 0, bytes: 0, peak_bytes: 0 })
     }
 
     pub(super) fn peak_bytes(&self) -> usize {
@@ -227,8 +216,7 @@ impl<'p> Selection<'p> {
     pub(super) fn merge(&mut self, bytes: &[u8]) -> Result<()> {
         let mut written = RawDocument::from_bytes(bytes).map_err(malformed)?.iter();
         while let Some(key) = written.next() {
-            let (Ok((_, RawBsonRef::Binary(key))), Some(Ok((_, value)))) = (key, written.next())
-            else {
+            let (Ok((_, RawBsonRef::Binary(key))), Some(Ok((_, value)))) = (key, written.next()) else {
                 return Err(broken());
             };
             self.insert(key.bytes.to_vec(), value);

@@ -18,10 +18,7 @@ pub(in crate::aggregate) struct States<'p>(Vec<State<'p>>);
 
 impl<'p> States<'p> {
     /// The states of an empty group with the key `id`.
-    pub(in crate::aggregate) fn new(
-        fields: &'p [Accumulation],
-        id: RawBsonRef<'_>,
-    ) -> Result<Self> {
+    pub(in crate::aggregate) fn new(fields: &'p [Accumulation], id: RawBsonRef<'_>) -> Result<Self> {
         let mut states = Vec::with_capacity(fields.len());
         for field in fields {
             states.push(State::new(&field.operator, id)?);
@@ -30,11 +27,7 @@ impl<'p> States<'p> {
     }
 
     /// Adds one document. Returns by how many bytes the states have grown.
-    pub(in crate::aggregate) fn add(
-        &mut self,
-        fields: &[Accumulation],
-        document: &RawDocument,
-    ) -> Result<usize> {
+    pub(in crate::aggregate) fn add(&mut self, fields: &[Accumulation], document: &RawDocument) -> Result<usize> {
         let mut grown = 0;
         for (state, field) in self.0.iter_mut().zip(fields) {
             grown += state.add(&field.argument, document)?;
@@ -61,11 +54,7 @@ impl<'p> States<'p> {
     }
 
     /// Appends the results.
-    pub(in crate::aggregate) fn write(
-        &mut self,
-        fields: &[Accumulation],
-        out: &mut Writer,
-    ) -> Result<()> {
+    pub(in crate::aggregate) fn write(&mut self, fields: &[Accumulation], out: &mut Writer) -> Result<()> {
         for (state, field) in self.0.iter_mut().zip(fields) {
             state.write(field.name.as_bytes(), out)?;
         }
@@ -73,11 +62,7 @@ impl<'p> States<'p> {
     }
 
     /// Serializes the group as a document of `id` and the states. `out` is scratch space.
-    pub(in crate::aggregate) fn record(
-        &mut self,
-        id: RawBsonRef<'_>,
-        out: &mut Writer,
-    ) -> Result<Vec<u8>> {
+    pub(in crate::aggregate) fn record(&mut self, id: RawBsonRef<'_>, out: &mut Writer) -> Result<Vec<u8>> {
         out.begin();
         out.value(b"", id)?;
         for state in &mut self.0 {

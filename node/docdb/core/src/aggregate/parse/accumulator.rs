@@ -30,9 +30,7 @@ impl<'v> Arguments<'v> {
         for member in spec.iter_elements() {
             let name = member.map_err(malformed)?.key().as_str();
             if !known.contains(&name) {
-                return Err(Error::invalid(format!(
-                    "'{operator}' does not support the argument '{name}'; remove it"
-                )));
+                return Err(Error::invalid(format!("'{operator}' does not support the argument '{name}'; remove it")));
             }
         }
         Ok(Self { operator, spec })
@@ -43,8 +41,7 @@ impl<'v> Arguments<'v> {
     }
 
     pub(super) fn required(&self, name: &str) -> Result<RawBsonRef<'v>> {
-        self.optional(name)?
-            .ok_or_else(|| Error::invalid(format!("'{}' needs '{name}'", self.operator)))
+        self.optional(name)?.ok_or_else(|| Error::invalid(format!("'{}' needs '{name}'", self.operator)))
     }
 }
 
@@ -78,8 +75,9 @@ impl Parser<'_> {
             "$count" => {
                 return Err(Error::invalid(format!("{} takes an empty object", place())));
             }
-            "$firstN" | "$lastN" | "$minN" | "$maxN" | "$top" | "$topN" | "$bottom"
-            | "$bottomN" => return self.selector(stage, name, argument),
+            "$firstN" | "$lastN" | "$minN" | "$maxN" | "$top" | "$topN" | "$bottom" | "$bottomN" => {
+                return self.selector(stage, name, argument);
+            }
             "$median" | "$percentile" => return self.percentile(name, argument),
             "$accumulator" | "$function" => {
                 return Err(Error::operator(format!(
@@ -88,27 +86,16 @@ impl Parser<'_> {
                 )));
             }
             _ => {
-                return Err(Error::operator(format!(
-                    "{} is not an accumulator; check its spelling",
-                    place()
-                )));
+                return Err(Error::operator(format!("{} is not an accumulator; check its spelling", place())));
             }
         };
         if matches!(argument, RawBsonRef::Array(_)) && stage != "$setWindowFields" {
-            return Err(Error::invalid(format!(
-                "{} takes one expression here, not a list",
-                place()
-            )));
+            return Err(Error::invalid(format!("{} takes one expression here, not a list", place())));
         }
         Ok((operator, self.expression(argument)?))
     }
 
-    fn selector(
-        &self,
-        stage: &str,
-        name: &str,
-        argument: RawBsonRef<'_>,
-    ) -> Result<(Accumulator, Expression)> {
+    fn selector(&self, stage: &str, name: &str, argument: RawBsonRef<'_>) -> Result<(Accumulator, Expression)> {
         let known: &[&str] = match name {
             "$top" | "$bottom" => &["output", "sortBy"],
             "$topN" | "$bottomN" => &["output", "sortBy", "n"],
@@ -133,28 +120,17 @@ impl Parser<'_> {
             let n = self.expression(arguments.required("n")?)?;
             match n.fold()? {
                 None if matches!(stage, "$group" | "$bucket") => Count::ByGroup(n),
-                n => Count::Constant(Count::check(
-                    name,
-                    n.as_ref().map(RawBson::as_raw_bson_ref),
-                )?),
+                n => Count::Constant(Count::check(name, n.as_ref().map(RawBson::as_raw_bson_ref))?),
             }
         } else {
             Count::Single
         };
-        let selector = Selector {
-            name: name.into(),
-            order,
-            count,
-        };
+        let selector = Selector { name: name.into(), order, count };
         let value = self.expression(arguments.required(known[0])?)?;
         Ok((Accumulator::Select(Arc::new(selector)), value))
     }
 
-    fn percentile(
-        &self,
-        name: &str,
-        argument: RawBsonRef<'_>,
-    ) -> Result<(Accumulator, Expression)> {
+    fn percentile(&self, name: &str, argument: RawBsonRef<'_>) -> Result<(Accumulator, Expression)> {
         let known: &[&str] = match name {
             "$median" => &["input", "method"],
             _ => &["input", "p", "method"],

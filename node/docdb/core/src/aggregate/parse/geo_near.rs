@@ -13,12 +13,7 @@ use crate::value::type_name;
 const STAGE: &str = "$geoNear";
 
 impl Parser<'_> {
-    pub(super) fn geo_near(
-        &mut self,
-        position: usize,
-        spec: &RawDocument,
-        out: &mut Vec<Stage>,
-    ) -> Result<()> {
+    pub(super) fn geo_near(&mut self, position: usize, spec: &RawDocument, out: &mut Vec<Stage>) -> Result<()> {
         if position > 0 || self.in_facet {
             return Err(Error::invalid(
                 "stage '$geoNear' uses an index, so it must be the first stage of a pipeline and is not allowed inside '$facet'",
@@ -44,35 +39,25 @@ impl Parser<'_> {
         match optional(spec, "spherical")? {
             None | Some(RawBsonRef::Boolean(_)) => {}
             Some(_) => {
-                return Err(Error::invalid(
-                    "'spherical' of stage '$geoNear' must be true or false",
-                ));
+                return Err(Error::invalid("'spherical' of stage '$geoNear' must be true or false"));
             }
         }
         let text = |member| match optional(spec, member)? {
             None | Some(RawBsonRef::Null) => Ok(None),
             Some(value) => text_of(STAGE, member, value).map(Some),
         };
-        let distance_field = text_of(
-            STAGE,
-            "distanceField",
-            required(STAGE, spec, "distanceField")?,
-        )?;
+        let distance_field = text_of(STAGE, "distanceField", required(STAGE, spec, "distanceField")?)?;
         let query = match optional(spec, "query")? {
             None | Some(RawBsonRef::Null) => Filter::everything(),
             Some(query) => self.filter("'query' of stage '$geoNear'", object(STAGE, query)?)?,
         };
         out.push(Stage::GeoNear(Box::new(GeoNear {
-            near: near(spec).map_err(|error| {
-                Error::new(error.code, format!("stage '{STAGE}': {}", error.message))
-            })?,
+            near: near(spec).map_err(|error| Error::new(error.code, format!("stage '{STAGE}': {}", error.message)))?,
             key: text("key")?.map(|key| field(STAGE, key)).transpose()?,
             query,
             distance_field: path(STAGE, distance_field)?,
             distance_multiplier: multiplier(spec)?,
-            place_field: text("includeLocs")?
-                .map(|name| path(STAGE, name))
-                .transpose()?,
+            place_field: text("includeLocs")?.map(|name| path(STAGE, name)).transpose()?,
         })));
         match optional(spec, "limit")? {
             None | Some(RawBsonRef::Null) => {}
@@ -86,10 +71,7 @@ fn near(spec: &RawDocument) -> Result<Near> {
     let center = match required(STAGE, spec, "near")? {
         RawBsonRef::Document(point) => only_point(&Geometry::parse(point)?)?,
         other => {
-            return Err(Error::invalid(format!(
-                "'near' takes a GeoJSON Point, not a {}",
-                type_name(other)
-            )));
+            return Err(Error::invalid(format!("'near' takes a GeoJSON Point, not a {}", type_name(other))));
         }
     };
     Ok(Near {
@@ -105,10 +87,6 @@ fn multiplier(spec: &RawDocument) -> Result<f64> {
         Some(value) => Number::of(value)
             .map(Number::as_f64)
             .filter(|factor| *factor >= 0.0)
-            .ok_or_else(|| {
-                Error::invalid(
-                    "'distanceMultiplier' of stage '$geoNear' must be a non-negative number",
-                )
-            }),
+            .ok_or_else(|| Error::invalid("'distanceMultiplier' of stage '$geoNear' must be a non-negative number")),
     }
 }

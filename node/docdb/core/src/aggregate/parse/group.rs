@@ -15,10 +15,7 @@ use crate::value::{compare, malformed, type_name};
 impl Parser<'_> {
     pub(super) fn group(&self, spec: &RawDocument) -> Result<Group> {
         let id = required("$group", spec, "_id")?;
-        Ok(Group {
-            key: GroupKey::Value(self.expression(id)?),
-            fields: self.accumulations("$group", spec)?,
-        })
+        Ok(Group { key: GroupKey::Value(self.expression(id)?), fields: self.accumulations("$group", spec)? })
     }
 
     /// All members but `_id`.
@@ -36,9 +33,7 @@ impl Parser<'_> {
                 )));
             }
             if fields.iter().any(|field| *field.name == *name) {
-                return Err(Error::invalid(format!(
-                    "stage '{stage}' has the field '{name}' twice; keep one"
-                )));
+                return Err(Error::invalid(format!("stage '{stage}' has the field '{name}' twice; keep one")));
             }
             if fields.len() >= GROUP_FIELDS_MAX {
                 return Err(Error::invalid(format!(
@@ -46,11 +41,7 @@ impl Parser<'_> {
                 )));
             }
             let (operator, argument) = self.group_field(stage, name, value)?;
-            fields.push(Accumulation {
-                name: name.into(),
-                operator,
-                argument,
-            });
+            fields.push(Accumulation { name: name.into(), operator, argument });
         }
         Ok(fields)
     }
@@ -93,9 +84,7 @@ impl Parser<'_> {
         check_members(stage, spec, &["groupBy", "boundaries", "default", "output"])?;
         let by = self.group_by(stage, required(stage, spec, "groupBy")?)?;
         let RawBsonRef::Array(list) = required(stage, spec, "boundaries")? else {
-            return Err(Error::invalid(
-                "'boundaries' of stage '$bucket' must be an array",
-            ));
+            return Err(Error::invalid("'boundaries' of stage '$bucket' must be an array"));
         };
         let mut boundaries: Vec<RawBson> = Vec::new();
         for boundary in list {
@@ -115,34 +104,22 @@ impl Parser<'_> {
             }
             boundaries.push(boundary);
         }
-        let (Some(least), Some(most), true) =
-            (boundaries.first(), boundaries.last(), boundaries.len() >= 2)
-        else {
-            return Err(Error::invalid(
-                "'boundaries' of stage '$bucket' needs at least two values",
-            ));
+        let (Some(least), Some(most), true) = (boundaries.first(), boundaries.last(), boundaries.len() >= 2) else {
+            return Err(Error::invalid("'boundaries' of stage '$bucket' needs at least two values"));
         };
         let default = match optional(spec, "default")? {
             None => None,
             Some(default) => {
                 let default = self.constant(stage, "default", default)?;
                 let value = default.as_raw_bson_ref();
-                if compare(value, least.as_raw_bson_ref()).is_ge()
-                    && compare(value, most.as_raw_bson_ref()).is_lt()
-                {
-                    return Err(Error::invalid(
-                        "'default' of stage '$bucket' must be outside the boundaries",
-                    ));
+                if compare(value, least.as_raw_bson_ref()).is_ge() && compare(value, most.as_raw_bson_ref()).is_lt() {
+                    return Err(Error::invalid("'default' of stage '$bucket' must be outside the boundaries"));
                 }
                 Some(default)
             }
         };
         out.push(Stage::Group(Group {
-            key: GroupKey::Bucket {
-                by,
-                boundaries,
-                default,
-            },
+            key: GroupKey::Bucket { by, boundaries, default },
             fields: self.output(stage, spec)?,
         }));
         out.push(Stage::Sort(Sort::parse(&bson::rawdoc! { "_id": 1 })?, None));
@@ -151,11 +128,7 @@ impl Parser<'_> {
 
     pub(super) fn bucket_auto(&self, spec: &RawDocument) -> Result<BucketAuto> {
         let stage = "$bucketAuto";
-        check_members(
-            stage,
-            spec,
-            &["groupBy", "buckets", "output", "granularity"],
-        )?;
+        check_members(stage, spec, &["groupBy", "buckets", "output", "granularity"])?;
         let granularity = match optional(spec, "granularity")? {
             Some(name) => Some(Granularity::named(text_of(stage, "granularity", name)?)?),
             None => None,
@@ -190,12 +163,7 @@ impl Parser<'_> {
     }
 
     /// A value that is the same for all documents.
-    pub(super) fn constant(
-        &self,
-        owner: &str,
-        member: &str,
-        value: RawBsonRef<'_>,
-    ) -> Result<RawBson> {
+    pub(super) fn constant(&self, owner: &str, member: &str, value: RawBsonRef<'_>) -> Result<RawBson> {
         let expression = self.expression(value)?;
         let constant = expression.fold()?;
         constant.ok_or_else(|| {

@@ -14,57 +14,32 @@ use crate::value::{Path, malformed};
 impl Parser<'_> {
     pub(super) fn lookup(&mut self, spec: &RawDocument) -> Result<Lookup> {
         let stage = "$lookup";
-        check_members(
-            stage,
-            spec,
-            &[
-                "from",
-                "as",
-                "localField",
-                "foreignField",
-                "let",
-                "pipeline",
-            ],
-        )?;
+        check_members(stage, spec, &["from", "as", "localField", "foreignField", "let", "pipeline"])?;
         let from = text_of(stage, "from", required(stage, spec, "from")?)?;
         let target = text_of(stage, "as", required(stage, spec, "as")?)?;
-        let join = match (
-            optional(spec, "localField")?,
-            optional(spec, "foreignField")?,
-        ) {
+        let join = match (optional(spec, "localField")?, optional(spec, "foreignField")?) {
             (None, None) => None,
             (Some(local), Some(foreign)) => Some((
                 field(stage, text_of(stage, "localField", local)?)?,
                 field(stage, text_of(stage, "foreignField", foreign)?)?,
             )),
             _ => {
-                return Err(Error::invalid(
-                    "stage '$lookup' needs both 'localField' and 'foreignField', or neither",
-                ));
+                return Err(Error::invalid("stage '$lookup' needs both 'localField' and 'foreignField', or neither"));
             }
         };
         let pipeline = match optional(spec, "pipeline")? {
-            Some(pipeline) => {
-                Some(self.lookup_pipeline(optional(spec, "let")?, pipeline_of(stage, pipeline)?)?)
-            }
+            Some(pipeline) => Some(self.lookup_pipeline(optional(spec, "let")?, pipeline_of(stage, pipeline)?)?),
             None if optional(spec, "let")?.is_some() => {
                 return Err(Error::invalid(
                     "'let' of stage '$lookup' defines variables for a 'pipeline', which is missing",
                 ));
             }
             None if join.is_none() => {
-                return Err(Error::invalid(
-                    "stage '$lookup' needs 'localField' and 'foreignField', or a 'pipeline'",
-                ));
+                return Err(Error::invalid("stage '$lookup' needs 'localField' and 'foreignField', or a 'pipeline'"));
             }
             None => None,
         };
-        Ok(Lookup {
-            from: from.to_owned(),
-            join,
-            pipeline,
-            target: path(stage, target)?,
-        })
+        Ok(Lookup { from: from.to_owned(), join, pipeline, target: path(stage, target)? })
     }
 
     fn lookup_pipeline(
@@ -77,18 +52,15 @@ impl Parser<'_> {
             Some(definitions) => self.definitions(object("$lookup", definitions)?)?,
         };
         let names: Vec<&str> = definitions.iter().map(|(name, _)| name.as_str()).collect();
-        let is_constant = !text.iter().try_fold(false, |found, stage| {
-            Ok::<_, Error>(found || mentions(RawBsonRef::Document(stage), &names)?)
-        })?;
+        let is_constant = !text
+            .iter()
+            .try_fold(false, |found, stage| Ok::<_, Error>(found || mentions(RawBsonRef::Document(stage), &names)?))?;
         // The values come with each document; here it only matters that the names are known.
         let outer: Vec<(String, Computed)> = self.bindings.variables.to_vec();
         let mut variables = outer.clone();
         variables.extend(definitions.iter().map(|(name, _)| (name.clone(), None)));
         let mut inner = Parser {
-            bindings: Bindings {
-                variables: &variables,
-                ..self.bindings
-            },
+            bindings: Bindings { variables: &variables, ..self.bindings },
             stages: self.stages,
             depth: self.depth,
             in_facet: false,
@@ -96,12 +68,7 @@ impl Parser<'_> {
         };
         let stages = inner.pipeline(&text)?;
         self.stages = inner.stages;
-        Ok(LookupPipeline {
-            definitions,
-            outer,
-            text,
-            constant: is_constant.then_some(stages),
-        })
+        Ok(LookupPipeline { definitions, outer, text, constant: is_constant.then_some(stages) })
     }
 
     fn definitions(&self, spec: &RawDocument) -> Result<Vec<(String, Expression)>> {
@@ -110,9 +77,7 @@ impl Parser<'_> {
             let (name, value) = member.map_err(malformed)?;
             let name = name.as_str();
             let mut chars = name.chars();
-            let begins = chars
-                .next()
-                .is_some_and(|first| first.is_ascii_lowercase() || !first.is_ascii());
+            let begins = chars.next().is_some_and(|first| first.is_ascii_lowercase() || !first.is_ascii());
             if !begins || !chars.all(|c| c.is_ascii_alphanumeric() || c == '_' || !c.is_ascii()) {
                 return Err(Error::invalid(format!(
                     "'let' of stage '$lookup': '{name}' is not a valid variable name; begin with a lower-case letter"
@@ -141,10 +106,7 @@ impl Parser<'_> {
         )?;
         let text = |member: &str| text_of(stage, member, required(stage, spec, member)?);
         let restrict = match optional(spec, "restrictSearchWithMatch")? {
-            Some(filter) => self.filter(
-                "'restrictSearchWithMatch' of stage '$graphLookup'",
-                object(stage, filter)?,
-            )?,
+            Some(filter) => self.filter("'restrictSearchWithMatch' of stage '$graphLookup'", object(stage, filter)?)?,
             None => Filter::everything(),
         };
         let depth_field = match optional(spec, "depthField")? {

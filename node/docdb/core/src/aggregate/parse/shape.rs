@@ -23,26 +23,18 @@ struct Seen {
 impl Parser<'_> {
     pub(super) fn project(&self, spec: &RawDocument) -> Result<Shape> {
         if spec.is_empty() {
-            return Err(Error::invalid(
-                "stage '$project' needs at least one field, such as {name: 1}",
-            ));
+            return Err(Error::invalid("stage '$project' needs at least one field, such as {name: 1}"));
         }
         let (mut root, mut seen) = (Level::default(), Seen::default());
         self.project_level("", spec, 1, &mut root, &mut seen)?;
-        if let (Some(excluded), Some(other)) = (
-            &seen.excluded,
-            seen.included.as_ref().or(seen.computed.as_ref()),
-        ) {
+        if let (Some(excluded), Some(other)) = (&seen.excluded, seen.included.as_ref().or(seen.computed.as_ref())) {
             return Err(Error::invalid(format!(
                 "stage '$project' excludes '{excluded}' and includes or computes '{other}'; use either inclusion or exclusion (only '_id' may differ)"
             )));
         }
         let only_id = seen.included.is_none() && seen.computed.is_none();
-        let kind = if seen.excluded.is_some() || only_id && seen.id == Some(false) {
-            Kind::Exclude
-        } else {
-            Kind::Include
-        };
+        let kind =
+            if seen.excluded.is_some() || only_id && seen.id == Some(false) { Kind::Exclude } else { Kind::Include };
         let id = match (kind, seen.id) {
             (_, Some(false)) => Some(Field::Drop),
             (Kind::Include, _) if !root.has("_id") => Some(Field::Keep),
@@ -151,12 +143,9 @@ pub(super) fn unset(value: RawBsonRef<'_>) -> Result<Shape> {
     let mut add = |value: RawBsonRef<'_>| {
         fields += 1;
         check_count("$unset", fields)?;
-        let text = value.as_str().ok_or_else(|| {
-            Error::invalid(format!(
-                "stage '$unset' takes field paths, not a {}",
-                type_name(value)
-            ))
-        })?;
+        let text = value
+            .as_str()
+            .ok_or_else(|| Error::invalid(format!("stage '$unset' takes field paths, not a {}", type_name(value))))?;
         insert("$unset", &mut root, text, Field::Drop)
     };
     match value {
@@ -188,15 +177,9 @@ fn check_count(stage: &str, fields: usize) -> Result<()> {
 pub(super) fn insert(stage: &str, root: &mut Level, text: &str, field: Field) -> Result<()> {
     let parts = path(stage, text)?;
     let parts: Vec<&str> = parts.iter().map(|part| &**part).collect();
-    if root.insert(&parts, field) {
-        Ok(())
-    } else {
-        Err(collision(stage, text))
-    }
+    if root.insert(&parts, field) { Ok(()) } else { Err(collision(stage, text)) }
 }
 
 fn collision(stage: &str, text: &str) -> Error {
-    Error::invalid(format!(
-        "field '{text}' of stage '{stage}' collides with another on the same path; keep one"
-    ))
+    Error::invalid(format!("field '{text}' of stage '{stage}' collides with another on the same path; keep one"))
 }

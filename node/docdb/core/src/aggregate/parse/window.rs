@@ -69,12 +69,7 @@ impl Parser<'_> {
 }
 
 impl<'a> Output<'a> {
-    fn new(
-        parser: &'a Parser<'a>,
-        sort: &'a Sort,
-        field: &'a str,
-        value: RawBsonRef<'a>,
-    ) -> Result<Self> {
+    fn new(parser: &'a Parser<'a>, sort: &'a Sort, field: &'a str, value: RawBsonRef<'a>) -> Result<Self> {
         let invalid = || {
             Error::invalid(format!(
                 "field '{field}' of stage '{STAGE}' must be an object with one window operator and an optional 'window', such as {{$sum: '$amount'}}"
@@ -90,21 +85,11 @@ impl<'a> Output<'a> {
             }
         }
         let (operator, argument) = call.ok_or_else(invalid)?;
-        Ok(Self {
-            parser,
-            sort,
-            field,
-            operator,
-            argument,
-            window,
-        })
+        Ok(Self { parser, sort, field, operator, argument, window })
     }
 
     fn invalid(&self, problem: &str) -> Error {
-        Error::invalid(format!(
-            "field '{}' of stage '{STAGE}': '{}' {problem}",
-            self.field, self.operator
-        ))
+        Error::invalid(format!("field '{}' of stage '{STAGE}': '{}' {problem}", self.field, self.operator))
     }
 
     fn function(&self) -> Result<Function> {
@@ -137,9 +122,7 @@ impl<'a> Output<'a> {
                 "window operator '$minMaxScaler' is not supported; compute it from '$min' and '$max'",
             )),
             name => {
-                let (operator, input) =
-                    self.parser
-                        .accumulator(STAGE, self.field, name, self.argument)?;
+                let (operator, input) = self.parser.accumulator(STAGE, self.field, name, self.argument)?;
                 let frame = self.frame()?;
                 if matches!(operator, Accumulator::MergeObjects) && frame.slides() {
                     return Err(self.invalid("needs a window whose lower bound is \"unbounded\""));
@@ -162,18 +145,11 @@ impl<'a> Output<'a> {
             return Err(self.invalid("needs 'sortBy' with exactly one field"));
         };
         let path = format!("${}", field.path);
-        Ok(Axis {
-            value: self.parser.expression(RawBsonRef::String(&path))?,
-            path,
-        })
+        Ok(Axis { value: self.parser.expression(RawBsonRef::String(&path))?, path })
     }
 
     fn rank(&self, ranking: Ranking) -> Result<Function> {
-        if !self
-            .argument
-            .as_document()
-            .is_some_and(RawDocument::is_empty)
-        {
+        if !self.argument.as_document().is_some_and(RawDocument::is_empty) {
             return Err(self.invalid("takes an empty object"));
         }
         self.axis()?;
@@ -208,9 +184,7 @@ impl<'a> Output<'a> {
                 .and_then(Number::as_exact_i64)
                 .filter(|count| *count > 0)
                 .map(|count| 2.0 / (count as f64 + 1.0)),
-            (None, Some(alpha)) => Number::of(alpha)
-                .map(Number::as_f64)
-                .filter(|alpha| *alpha > 0.0 && *alpha < 1.0),
+            (None, Some(alpha)) => Number::of(alpha).map(Number::as_f64).filter(|alpha| *alpha > 0.0 && *alpha < 1.0),
             _ => None,
         };
         let alpha = alpha.ok_or_else(|| {
@@ -223,9 +197,8 @@ impl<'a> Output<'a> {
     fn calculus(&self) -> Result<Function> {
         let arguments = Arguments::new(self.operator, self.argument, &["input", "unit"])?;
         let unit_ms = arguments.optional("unit")?.map(|unit| {
-            fixed_unit(unit).ok_or_else(|| {
-                self.invalid("takes week, day, hour, minute, second or millisecond as 'unit'")
-            })
+            fixed_unit(unit)
+                .ok_or_else(|| self.invalid("takes week, day, hour, minute, second or millisecond as 'unit'"))
         });
         let curve = Curve {
             input: self.parser.expression(arguments.required("input")?)?,
@@ -234,9 +207,7 @@ impl<'a> Output<'a> {
         };
         match self.operator {
             "$integral" => Ok(Function::Integral(curve, self.frame()?)),
-            _ if self.window.is_none() => {
-                Err(self.invalid("needs a 'window', such as {documents: [-1, 0]}"))
-            }
+            _ if self.window.is_none() => Err(self.invalid("needs a 'window', such as {documents: [-1, 0]}")),
             _ => Ok(Function::Derivative(curve, self.frame()?)),
         }
     }
@@ -247,17 +218,11 @@ impl<'a> Output<'a> {
         };
         let window = Arguments::new("window", window, &["documents", "range", "unit"])?;
         let documents = window.optional("documents")?;
-        match (
-            documents,
-            window.optional("range")?,
-            window.optional("unit")?,
-        ) {
+        match (documents, window.optional("range")?, window.optional("unit")?) {
             (None, None, None) => Ok(Frame::default()),
             (Some(bounds), None, None) => self.document_frame(bounds),
             (None, Some(bounds), unit) => self.range_frame(bounds, unit),
-            _ => Err(self.invalid(
-                "takes a window with either 'documents', or 'range' and an optional 'unit'",
-            )),
+            _ => Err(self.invalid("takes a window with either 'documents', or 'range' and an optional 'unit'")),
         }
     }
 
@@ -269,18 +234,12 @@ impl<'a> Output<'a> {
         if !matches!((&lower, &upper), (Bound::Unbounded, Bound::Unbounded)) {
             self.require_sort()?;
         }
-        Ok(Frame {
-            lower,
-            upper,
-            axis: None,
-        })
+        Ok(Frame { lower, upper, axis: None })
     }
 
     fn range_frame(&self, bounds: RawBsonRef<'_>, unit: Option<RawBsonRef<'_>>) -> Result<Frame> {
         if !matches!(self.sort.fields(), [field] if !field.descending) {
-            return Err(
-                self.invalid("has a 'range' window, which needs 'sortBy' with one ascending field")
-            );
+            return Err(self.invalid("has a 'range' window, which needs 'sortBy' with one ascending field"));
         }
         let axis = self.axis()?;
         let is_unit = |unit: RawBsonRef<'_>| {
@@ -301,27 +260,17 @@ impl<'a> Output<'a> {
                     rawdoc! { "$dateAdd": { "startDate": path, "unit": unit, "amount": amount } }
                 }
                 (Some(_), None) => {
-                    return Err(
-                        self.invalid("takes integers as the bounds of a 'range' with a 'unit'")
-                    );
+                    return Err(self.invalid("takes integers as the bounds of a 'range' with a 'unit'"));
                 }
             };
             let limit = self.parser.expression(RawBsonRef::Document(&limit))?;
             Ok(Bound::Value(limit))
         })?;
-        Ok(Frame {
-            lower,
-            upper,
-            axis: Some((axis, unit.is_some())),
-        })
+        Ok(Frame { lower, upper, axis: Some((axis, unit.is_some())) })
     }
 
     /// Parses `[lower, upper]`. `numeric` converts a bound that is a number.
-    fn bounds(
-        &self,
-        bounds: RawBsonRef<'_>,
-        numeric: impl Fn(Number) -> Result<Bound>,
-    ) -> Result<[Bound; 2]> {
+    fn bounds(&self, bounds: RawBsonRef<'_>, numeric: impl Fn(Number) -> Result<Bound>) -> Result<[Bound; 2]> {
         let invalid = || {
             self.invalid(
                 "takes two window bounds, each \"unbounded\", \"current\" or a number, such as [-1, \"current\"]",
@@ -343,13 +292,8 @@ impl<'a> Output<'a> {
         };
         let (lower, from) = parse(lower.map_err(malformed)?)?;
         let (upper, to) = parse(upper.map_err(malformed)?)?;
-        if from
-            .zip(to)
-            .is_some_and(|(from, to)| from.compare(to).is_gt())
-        {
-            return Err(
-                self.invalid("has a window whose lower bound exceeds its upper bound; swap them")
-            );
+        if from.zip(to).is_some_and(|(from, to)| from.compare(to).is_gt()) {
+            return Err(self.invalid("has a window whose lower bound exceeds its upper bound; swap them"));
         }
         Ok([lower, upper])
     }

@@ -38,11 +38,8 @@ pub(super) fn accumulate<'a>(
     rows: &'a Partition<'a>,
 ) -> Result<Column<'a>> {
     let source = Source { input, frame, rows };
-    let first = |count: usize| {
-        move |window: Range<usize>| window.start..window.start + window.len().min(count)
-    };
-    let last =
-        |count: usize| move |window: Range<usize>| window.end - window.len().min(count)..window.end;
+    let first = |count: usize| move |window: Range<usize>| window.start..window.start + window.len().min(count);
+    let last = |count: usize| move |window: Range<usize>| window.end - window.len().min(count)..window.end;
     let add_to_sum = |sum: &mut Sum, value: RawBsonRef<'_>| {
         sum.add(value);
     };
@@ -223,9 +220,7 @@ impl Covariance {
     fn set(&mut self, pair: RawBsonRef<'_>) {
         let elements = pair.as_array().into_iter().flatten();
         let mut numbers = elements.map(|element| element.ok().and_then(Number::of));
-        if let (Some(Some(x)), Some(Some(y)), None) =
-            (numbers.next(), numbers.next(), numbers.next())
-        {
+        if let (Some(Some(x)), Some(Some(y)), None) = (numbers.next(), numbers.next(), numbers.next()) {
             (self.count, self.mean_x, self.mean_y) = (1.0, x.as_f64(), y.as_f64());
         }
     }

@@ -75,11 +75,7 @@ impl Curve {
 }
 
 /// The slope between the first and the last row of each window.
-pub(super) fn derivative<'a>(
-    curve: &'a Curve,
-    frame: &'a Frame,
-    rows: &'a Partition<'a>,
-) -> Column<'a> {
+pub(super) fn derivative<'a>(curve: &'a Curve, frame: &'a Frame, rows: &'a Partition<'a>) -> Column<'a> {
     let mut windows = frame.windows(rows);
     column(move |row| {
         let window = windows(row)?;
@@ -93,11 +89,7 @@ pub(super) fn derivative<'a>(
 }
 
 /// The area under the curve in each window, by the trapezoidal rule.
-pub(super) fn integral<'a>(
-    curve: &'a Curve,
-    frame: &'a Frame,
-    rows: &'a Partition<'a>,
-) -> Column<'a> {
+pub(super) fn integral<'a>(curve: &'a Curve, frame: &'a Frame, rows: &'a Partition<'a>) -> Column<'a> {
     let mut windows = frame.windows(rows);
     let mut queue = Queue::default();
     column(move |row| {
@@ -112,9 +104,7 @@ pub(super) fn integral<'a>(
             let (left, right) = (point(left)?, point(left + 1)?);
             let heights = left.y.as_f64() + right.y.as_f64();
             let mut area = Sum::default();
-            area.add(RawBsonRef::Double(
-                heights * distance(left.x, right.x) / 2.0,
-            ));
+            area.add(RawBsonRef::Double(heights * distance(left.x, right.x) / 2.0));
             Ok(area)
         })?;
         Ok(match area.total() {
@@ -126,11 +116,7 @@ pub(super) fn integral<'a>(
 }
 
 /// Replaces null and missing values by linear interpolation between the nearest numbers.
-pub(super) fn linear_fill<'a>(
-    input: &'a Expression,
-    axis: &'a Axis,
-    rows: &'a Partition<'a>,
-) -> Column<'a> {
+pub(super) fn linear_fill<'a>(input: &'a Expression, axis: &'a Axis, rows: &'a Partition<'a>) -> Column<'a> {
     // Returns the sort value, whether that is a date, and the input unless it is null.
     let read = move |row: usize| -> Result<(Number, bool, Option<Number>)> {
         let document = rows.document(row)?;
@@ -171,8 +157,6 @@ pub(super) fn linear_fill<'a>(
             searched += 1;
         }
         let slope = after.and_then(|after| slope(before, after));
-        Ok(double_or_null(slope.map(|slope| {
-            before.y.as_f64() + distance(before.x, x) * slope
-        })))
+        Ok(double_or_null(slope.map(|slope| before.y.as_f64() + distance(before.x, x) * slope)))
     })
 }

@@ -26,9 +26,7 @@ impl Axis {
     pub(super) fn position(&self, document: &RawDocument, is_time: bool) -> Result<Number> {
         let value = self.value.value(document)?;
         match (value.get(), is_time) {
-            (Some(RawBsonRef::DateTime(date)), true) => {
-                Ok(Number::Integer(date.timestamp_millis()))
-            }
+            (Some(RawBsonRef::DateTime(date)), true) => Ok(Number::Integer(date.timestamp_millis())),
             (value, true) => Err(self.wrong_type(value, "a date when 'unit' is specified")),
             (value, false) => value
                 .and_then(Number::of)
@@ -71,10 +69,7 @@ impl Frame {
     }
 
     /// Returns a function from each row, in order, to its window. Neither end of the window ever moves backward.
-    pub(super) fn windows<'a>(
-        &'a self,
-        rows: &'a Partition<'a>,
-    ) -> impl FnMut(usize) -> Result<Range<usize>> + 'a {
+    pub(super) fn windows<'a>(&'a self, rows: &'a Partition<'a>) -> impl FnMut(usize) -> Result<Range<usize>> + 'a {
         let (mut start, mut end) = (0, 0);
         move |row| {
             if let Some((axis, is_time)) = &self.axis {

@@ -73,9 +73,7 @@ impl<'p> Partition<'p> {
         let limit = self.resources.budget.aggregate_memory_bytes_max;
         if self.reserved.get() > limit {
             return Err(exceeded(
-                &format!(
-                    "the limit of {limit} bytes of memory for one partition of '$setWindowFields'"
-                ),
+                &format!("the limit of {limit} bytes of memory for one partition of '$setWindowFields'"),
                 "use a 'partitionBy' with smaller partitions, or filter and project earlier",
             ));
         }

@@ -34,12 +34,7 @@ pub(super) fn rank<'a>(ranking: Ranking, sort: &'a Sort, rows: &'a Partition<'a>
     })
 }
 
-pub(super) fn shift<'a>(
-    output: &'a Expression,
-    by: i64,
-    default: &'a RawBson,
-    rows: &'a Partition<'a>,
-) -> Column<'a> {
+pub(super) fn shift<'a>(output: &'a Expression, by: i64, default: &'a RawBson, rows: &'a Partition<'a>) -> Column<'a> {
     column(move |row| {
         let value = match usize::try_from((row as i64).saturating_add(by)) {
             Ok(other) if other < rows.len() => output.value(rows.document(other)?)?.into_computed(),
@@ -60,11 +55,7 @@ pub(super) fn carry_forward<'a>(input: &'a Expression, rows: &'a Partition<'a>) 
     })
 }
 
-pub(super) fn moving_average<'a>(
-    input: &'a Expression,
-    alpha: f64,
-    rows: &'a Partition<'a>,
-) -> Column<'a> {
+pub(super) fn moving_average<'a>(input: &'a Expression, alpha: f64, rows: &'a Partition<'a>) -> Column<'a> {
     let mut average: Option<f64> = None;
     column(move |row| {
         let value = input.value(rows.document(row)?)?;

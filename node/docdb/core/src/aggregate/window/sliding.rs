@@ -80,10 +80,7 @@ impl<S: Summary> Queue<S> {
 
 /// The rows that leave and the rows that enter when the window moves from `old` to `new`.
 pub(super) fn difference(old: &Range<usize>, new: &Range<usize>) -> (Range<usize>, Range<usize>) {
-    (
-        old.start..new.start.min(old.end),
-        old.end.max(new.start)..new.end,
-    )
+    (old.start..new.start.min(old.end), old.end.max(new.start)..new.end)
 }
 
 /// A multiset of numbers with selection by rank in logarithmic time: a Fenwick tree over all possible members.
@@ -102,11 +99,7 @@ impl RankedSet {
     /// An empty set that can hold `values`.
     pub(super) fn new(mut values: Vec<f64>) -> Self {
         values.sort_unstable_by(f64::total_cmp);
-        Self {
-            counts: vec![0; values.len()],
-            values,
-            len: 0,
-        }
+        Self { counts: vec![0; values.len()], values, len: 0 }
     }
 
     pub(super) fn len(&self) -> usize {
@@ -115,9 +108,7 @@ impl RankedSet {
 
     /// Inserts one of the possible members if `change` is 1, and removes a member if it is -1.
     pub(super) fn update(&mut self, value: f64, change: isize) {
-        let mut at = 1 + self
-            .values
-            .partition_point(|known| known.total_cmp(&value).is_lt());
+        let mut at = 1 + self.values.partition_point(|known| known.total_cmp(&value).is_lt());
         while let Some(count) = self.counts.get_mut(at - 1) {
             *count = count.saturating_add_signed(change);
             at += 1 << at.trailing_zeros();

@@ -39,20 +39,14 @@ pub(super) fn exact(expr: &Expr) -> Expr {
     replace(&mut expr, &|assertion| match assertion {
         STRICT_END => Some(end()),
         LOOSE_END => {
-            let newline = Expr::Literal {
-                val: "\n".to_owned(),
-                casei: false,
-            };
+            let newline = Expr::Literal { val: "\n".to_owned(), casei: false };
             let rest = Expr::Alt(vec![end(), Expr::Concat(vec![newline, end()])]);
             Some(ahead(rest, LookAround::LookAhead))
         }
         LINE_START => {
             let start = Expr::Assertion(Assertion::StartText);
             let last = Expr::Concat(vec![end(), ahead(start, LookAround::LookAheadNeg)]);
-            Some(Expr::Concat(vec![
-                Expr::Assertion(LINE_START),
-                ahead(last, LookAround::LookAheadNeg),
-            ]))
+            Some(Expr::Concat(vec![Expr::Assertion(LINE_START), ahead(last, LookAround::LookAheadNeg)]))
         }
         _ => None,
     });
@@ -93,8 +87,6 @@ fn depends_on_rest(expr: &Expr, mut min: usize, mut max: usize) -> bool {
             depends
         }),
         Expr::Repeat { child, hi, .. } if *hi > 1 => depends_on_rest(child, min, usize::MAX),
-        _ => expr
-            .children_iter()
-            .any(|child| depends_on_rest(child, min, max)),
+        _ => expr.children_iter().any(|child| depends_on_rest(child, min, max)),
     }
 }

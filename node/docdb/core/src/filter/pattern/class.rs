@@ -12,11 +12,7 @@ pub(super) fn folded(each: char) -> ClassUnicode {
 
 /// The class as it is written; `None` when it is none.
 pub(super) fn class_of(written: &str, ignore_case: bool) -> Option<ClassUnicode> {
-    let hir = ParserBuilder::new()
-        .case_insensitive(ignore_case)
-        .build()
-        .parse(written)
-        .ok()?;
+    let hir = ParserBuilder::new().case_insensitive(ignore_case).build().parse(written).ok()?;
     match hir.into_kind() {
         HirKind::Class(Class::Unicode(class)) => Some(class),
         HirKind::Class(Class::Bytes(class)) => class.to_unicode_class(),
@@ -44,23 +40,12 @@ pub(super) struct Chars {
 
 impl From<ClassUnicode> for Chars {
     fn from(class: ClassUnicode) -> Self {
-        let ranges: Box<[_]> = class
-            .ranges()
-            .iter()
-            .map(|range| (range.start(), range.end()))
-            .collect();
+        let ranges: Box<[_]> = class.ranges().iter().map(|range| (range.start(), range.end())).collect();
         let has = |at: u8| {
             let at = char::from(at);
-            ranges
-                .iter()
-                .any(|(first, last)| (*first..=*last).contains(&at))
+            ranges.iter().any(|(first, last)| (*first..=*last).contains(&at))
         };
-        Self {
-            ascii: (0..128)
-                .filter(|at| has(*at))
-                .fold(0, |all, at| all | 1 << at),
-            ranges,
-        }
+        Self { ascii: (0..128).filter(|at| has(*at)).fold(0, |all, at| all | 1 << at), ranges }
     }
 }
 

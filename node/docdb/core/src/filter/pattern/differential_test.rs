@@ -11,13 +11,9 @@ use super::{Matcher, Pattern};
 const PATTERNS: usize = 6000;
 const TEXTS_PER_PATTERN: usize = 12;
 
-const ATOMS: [&str; 16] = [
-    "a", "b", "ab", "é", ".", "[ab]", "[^a]", "^", "$", r"\b", r"\B", r"\w", "A", r"\z", "(?i:é)",
-    "(?i:b)",
-];
-const QUANTIFIERS: [&str; 12] = [
-    "*", "+", "?", "{2}", "{1,2}", "{0,1}", "{1,}", "*?", "+?", "??", "*+", "{2,3}?",
-];
+const ATOMS: [&str; 16] =
+    ["a", "b", "ab", "é", ".", "[ab]", "[^a]", "^", "$", r"\b", r"\B", r"\w", "A", r"\z", "(?i:é)", "(?i:b)"];
+const QUANTIFIERS: [&str; 12] = ["*", "+", "?", "{2}", "{1,2}", "{0,1}", "{1,}", "*?", "+?", "??", "*+", "{2,3}?"];
 const OPENINGS: [&str; 9] = ["(", "(", "(?:", "(?:", "(?=", "(?!", "(?<=", "(?<!", "(?>"];
 
 struct Generator {
@@ -66,23 +62,13 @@ impl Generator {
 
     fn text(&mut self) -> String {
         let length = self.random.random_range(0..9);
-        (0..length)
-            .map(|_| {
-                *['a', 'b', 'A', 'a', 'b', '\n', ' ']
-                    .choose(&mut self.random)
-                    .unwrap()
-            })
-            .collect()
+        (0..length).map(|_| *['a', 'b', 'A', 'a', 'b', '\n', ' '].choose(&mut self.random).unwrap()).collect()
     }
 }
 
 #[test]
 fn matches_what_another_engine_matches() {
-    let mut generator = Generator {
-        random: StdRng::seed_from_u64(7),
-        groups: 0,
-        open: 0,
-    };
+    let mut generator = Generator { random: StdRng::seed_from_u64(7), groups: 0, open: 0 };
     let (mut linear, mut backtracking, mut matched, mut compared) = (0, 0, 0, 0);
     for _ in 0..PATTERNS {
         generator.groups = 0;
@@ -112,8 +98,5 @@ fn matches_what_another_engine_matches() {
     }
     assert!(linear > 1000, "{linear}");
     assert!(backtracking > 1000, "{backtracking}");
-    assert!(
-        (compared / 5..compared / 5 * 4).contains(&matched),
-        "{matched} of {compared}"
-    );
+    assert!((compared / 5..compared / 5 * 4).contains(&matched), "{matched} of {compared}");
 }

@@ -40,9 +40,6 @@ impl<'a> Finder<'a> {
         let range = machine.find(from);
         work::spend(left - machine.steps_left());
         let range = range.map_err(|_| exceeded(self.pattern))?;
-        Ok(range.map(|range| Found {
-            range,
-            groups: machine.groups(),
-        }))
+        Ok(range.map(|range| Found { range, groups: machine.groups() }))
     }
 }

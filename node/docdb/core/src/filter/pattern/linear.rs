@@ -34,10 +34,8 @@ impl Linear {
             .which_captures(WhichCaptures::None)
             .nfa_size_limit(Some(REGEX_COMPILED_BYTES_MAX))
             .hybrid_cache_capacity(REGEX_COMPILED_BYTES_MAX);
-        let regex = Regex::builder()
-            .configure(config)
-            .build_from_hir(hir)
-            .map_err(|error| match error.size_limit() {
+        let regex =
+            Regex::builder().configure(config).build_from_hir(hir).map_err(|error| match error.size_limit() {
                 Some(_) => Refusal::TooLarge,
                 None => Refusal::Unsupported(error.to_string()),
             })?;
@@ -45,11 +43,7 @@ impl Linear {
             HirKind::Literal(_) => 1,
             _ => states(hir),
         };
-        Ok(Self {
-            regex,
-            steps_per_byte,
-            size: size(hir),
-        })
+        Ok(Self { regex, steps_per_byte, size: size(hir) })
     }
 
     /// About how many states were made.
@@ -59,10 +53,7 @@ impl Linear {
 
     /// The steps of one search at worst.
     pub(super) fn cost(&self, text: &str) -> u64 {
-        (text.len() as u64)
-            .saturating_add(1)
-            .saturating_mul(self.steps_per_byte)
-            .saturating_add(START_STEPS)
+        (text.len() as u64).saturating_add(1).saturating_mul(self.steps_per_byte).saturating_add(START_STEPS)
     }
 
     pub(super) fn is_match(&self, text: &str) -> bool {
@@ -73,9 +64,7 @@ impl Linear {
 /// How many states can be alive at once, a class counted by what a look into it costs: of the states of one class
 /// only those of one character are alive at once.
 fn states(hir: &Hir) -> u64 {
-    count(hir, &|ranges| {
-        1 + (ranges.min(RANGES_PER_BYTE_MAX) / RANGES_PER_STEP) as u64
-    })
+    count(hir, &|ranges| 1 + (ranges.min(RANGES_PER_BYTE_MAX) / RANGES_PER_STEP) as u64)
 }
 
 /// About how many states there are.
@@ -85,11 +74,7 @@ fn size(hir: &Hir) -> u64 {
 
 /// What is counted for each class of so many ranges, and one for anything else, repetitions written out.
 fn count(hir: &Hir, class: &dyn Fn(usize) -> u64) -> u64 {
-    let sum = |parts: &[Hir]| {
-        parts
-            .iter()
-            .fold(0, |sum: u64, part| sum.saturating_add(count(part, class)))
-    };
+    let sum = |parts: &[Hir]| parts.iter().fold(0, |sum: u64, part| sum.saturating_add(count(part, class)));
     match hir.kind() {
         HirKind::Empty | HirKind::Look(_) => 1,
         HirKind::Literal(literal) => literal.0.len() as u64,
@@ -116,22 +101,15 @@ pub(super) fn hir_of(expr: &Expr) -> Option<Hir> {
             (false, true) => Dot::AnyCharExceptCRLF,
         }),
         Expr::Literal { val, casei: false } => Hir::literal(val.as_bytes()),
-        Expr::Literal { val, casei: true } => Hir::concat(
-            val.chars()
-                .map(|each| Hir::class(Class::Unicode(folded(each))))
-                .collect(),
-        ),
+        Expr::Literal { val, casei: true } => {
+            Hir::concat(val.chars().map(|each| Hir::class(Class::Unicode(folded(each)))).collect())
+        }
         Expr::Delegate { inner, casei } => Hir::class(Class::Unicode(class_of(inner, *casei)?)),
         Expr::Assertion(assertion) => Hir::look(look(*assertion)?),
         Expr::Concat(parts) => Hir::concat(all(parts)?),
         Expr::Alt(parts) => Hir::alternation(all(parts)?),
         Expr::Group(inner) => hir_of(inner)?,
-        Expr::Repeat {
-            child,
-            lo,
-            hi,
-            greedy,
-        } => Hir::repetition(Repetition {
+        Expr::Repeat { child, lo, hi, greedy } => Hir::repetition(Repetition {
             min: u32::try_from(*lo).ok()?,
             max: match hi {
                 &usize::MAX => None,

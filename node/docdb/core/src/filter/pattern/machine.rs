@@ -55,19 +55,13 @@ impl<'a> Machine<'a> {
     /// The text of each group after a successful search with a capturing program.
     pub(super) fn groups(&self) -> Vec<Option<Range<usize>>> {
         let pairs = self.slots.chunks_exact(2).take(self.program.groups);
-        pairs
-            .map(|pair| (pair[0] <= pair[1] && pair[1] != UNSET).then_some(pair[0]..pair[1]))
-            .collect()
+        pairs.map(|pair| (pair[0] <= pair[1] && pair[1] != UNSET).then_some(pair[0]..pair[1])).collect()
     }
 
     /// The first match that starts at or after the character boundary `from`.
     pub(super) fn find(&mut self, from: usize) -> Result<Option<Range<usize>>, Exhausted> {
         self.search_start = from;
-        let first = self
-            .program
-            .instructions
-            .iter()
-            .find(|inst| !matches!(inst, Inst::Save(_)));
+        let first = self.program.instructions.iter().find(|inst| !matches!(inst, Inst::Save(_)));
         let mut at = from;
         loop {
             self.step(1)?;
@@ -144,12 +138,7 @@ impl<'a> Machine<'a> {
     /// Runs up to the next `Done`, which must be reached at `end` if one is given, and returns where that is.
     /// Nothing stays to be tried; what was remembered stays, with what restores it. Recurses as deep as the
     /// pattern nests.
-    fn run(
-        &mut self,
-        mut pc: usize,
-        mut at: usize,
-        end: usize,
-    ) -> Result<Option<usize>, Exhausted> {
+    fn run(&mut self, mut pc: usize, mut at: usize, end: usize) -> Result<Option<usize>, Exhausted> {
         let base = self.frames.len();
         let program = self.program;
         loop {
@@ -161,14 +150,9 @@ impl<'a> Machine<'a> {
                 }
                 Inst::Done => None,
                 Inst::One(one) => self.after(one, at).map(|after| (pc + 1, after)),
-                Inst::Repeat {
-                    one,
-                    min,
-                    max,
-                    greedy,
-                } => self
-                    .repeat(pc, one, at, (*min, *max), *greedy)?
-                    .map(|after| (pc + 1, after)),
+                Inst::Repeat { one, min, max, greedy } => {
+                    self.repeat(pc, one, at, (*min, *max), *greedy)?.map(|after| (pc + 1, after))
+                }
                 Inst::Split(first, other) => {
                     self.push(Frame::Resume { pc: *other, at })?;
                     Some((*first, at))
@@ -180,9 +164,9 @@ impl<'a> Machine<'a> {
                 }
                 Inst::IfEmpty(slot, to) if self.slots[*slot] == at => Some((*to, at)),
                 Inst::IfEmpty(..) => Some((pc + 1, at)),
-                Inst::Reference { group, ignore_case } => self
-                    .reference(*group, *ignore_case, at)?
-                    .map(|after| (pc + 1, after)),
+                Inst::Reference { group, ignore_case } => {
+                    self.reference(*group, *ignore_case, at)?.map(|after| (pc + 1, after))
+                }
                 Inst::Assert(assertion) => self.holds(*assertion, at)?.then_some((pc + 1, at)),
                 Inst::SearchStart => (at == self.search_start).then_some((pc + 1, at)),
                 Inst::Atomic { next } => self.run(pc + 1, at, UNSET)?.map(|after| (*next, after)),
@@ -191,12 +175,7 @@ impl<'a> Machine<'a> {
                     let found = self.run(pc + 1, at, UNSET)?.is_some();
                     self.judge(before, found, *negated).then_some((*next, at))
                 }
-                Inst::Behind {
-                    negated,
-                    next,
-                    min,
-                    max,
-                } => {
+                Inst::Behind { negated, next, min, max } => {
                     let before = self.frames.len();
                     let found = self.behind(pc + 1, at, (*min, *max))?;
                     self.judge(before, found, *negated).then_some((*next, at))
@@ -319,12 +298,7 @@ impl<'a> Machine<'a> {
     }
 
     /// The position after the text of a group; nothing follows a group that has not matched.
-    fn reference(
-        &mut self,
-        group: usize,
-        ignore_case: bool,
-        at: usize,
-    ) -> Result<Option<usize>, Exhausted> {
+    fn reference(&mut self, group: usize, ignore_case: bool, at: usize) -> Result<Option<usize>, Exhausted> {
         let (start, end) = (self.slots[2 * group], self.slots[2 * group + 1]);
         if start == UNSET || end == UNSET || start > end {
             return Ok(None);
@@ -345,12 +319,7 @@ impl<'a> Machine<'a> {
     }
 
     /// Whether the instructions at `pc` match something that ends at `at`.
-    fn behind(
-        &mut self,
-        pc: usize,
-        at: usize,
-        (min, max): (usize, usize),
-    ) -> Result<bool, Exhausted> {
+    fn behind(&mut self, pc: usize, at: usize, (min, max): (usize, usize)) -> Result<bool, Exhausted> {
         let mut start = at;
         let mut chars = 0;
         loop {
@@ -370,28 +339,22 @@ impl<'a> Machine<'a> {
         let bytes = self.text.as_bytes();
         let before = at.checked_sub(1).map(|before| bytes[before]);
         let next = bytes.get(at).copied();
-        let is_word = |byte: Option<u8>| {
-            byte.is_some_and(|byte| byte.is_ascii_alphanumeric() || byte == b'_')
-        };
+        let is_word = |byte: Option<u8>| byte.is_some_and(|byte| byte.is_ascii_alphanumeric() || byte == b'_');
         let (left, right) = (is_word(before), is_word(next));
         Ok(match assertion {
             Assertion::StartText => before.is_none(),
             Assertion::EndText => next.is_none(),
             Assertion::EndTextIgnoreTrailingNewlines { crlf } => {
-                let newlines = bytes[at..]
-                    .iter()
-                    .take_while(|byte| **byte == b'\n' || (crlf && **byte == b'\r'))
-                    .count();
+                let newlines =
+                    bytes[at..].iter().take_while(|byte| **byte == b'\n' || (crlf && **byte == b'\r')).count();
                 self.step(newlines as u64)?;
                 at + newlines == bytes.len()
             }
-            Assertion::StartLine { crlf } | Assertion::StartLineOniguruma { crlf } => {
-                match before {
-                    None | Some(b'\n') => true,
-                    Some(b'\r') => crlf && next != Some(b'\n'),
-                    Some(_) => false,
-                }
-            }
+            Assertion::StartLine { crlf } | Assertion::StartLineOniguruma { crlf } => match before {
+                None | Some(b'\n') => true,
+                Some(b'\r') => crlf && next != Some(b'\n'),
+                Some(_) => false,
+            },
             Assertion::EndLine { crlf } => match next {
                 None => true,
                 Some(b'\n') => !crlf || before != Some(b'\r'),

@@ -31,18 +31,10 @@ impl Matcher {
         let expr = parse(pattern, flags, dialect)?;
         let is_pcre = dialect == Dialect::Pcre;
         let program = || {
-            let program = if is_pcre {
-                Program::new(&anchor::exact(&expr))
-            } else {
-                Program::new(&expr)
-            };
+            let program = if is_pcre { Program::new(&anchor::exact(&expr)) } else { Program::new(&expr) };
             program.map(Arc::new).map_err(refused)
         };
-        let hir = if is_pcre {
-            linear::hir_of(&anchor::simplified(&expr))
-        } else {
-            linear::hir_of(&expr)
-        };
+        let hir = if is_pcre { linear::hir_of(&anchor::simplified(&expr)) } else { linear::hir_of(&expr) };
         let Some(hir) = hir else {
             return program().map(Self::Backtracking);
         };
@@ -60,9 +52,9 @@ impl Matcher {
     /// The approximate number of states and instructions.
     pub(super) fn size(&self) -> u64 {
         match self {
-            Self::Linear(linear, FinalNewline::Exact(program)) => linear
-                .size()
-                .saturating_add(program.instructions.len() as u64),
+            Self::Linear(linear, FinalNewline::Exact(program)) => {
+                linear.size().saturating_add(program.instructions.len() as u64)
+            }
             Self::Linear(linear, _) => linear.size(),
             Self::Backtracking(program) => program.instructions.len() as u64,
         }
@@ -70,8 +62,9 @@ impl Matcher {
 
     pub(super) fn is_match(&self, text: &str) -> Result<bool, Exhausted> {
         match (self, text.strip_suffix('\n')) {
-            (Self::Backtracking(program), _)
-            | (Self::Linear(_, FinalNewline::Exact(program)), Some(_)) => backtrack(program, text),
+            (Self::Backtracking(program), _) | (Self::Linear(_, FinalNewline::Exact(program)), Some(_)) => {
+                backtrack(program, text)
+            }
             (Self::Linear(linear, FinalNewline::Optional), Some(body)) => {
                 Ok(search(linear, body)? || search(linear, text)?)
             }
@@ -81,11 +74,7 @@ impl Matcher {
 }
 
 fn search(linear: &Linear, text: &str) -> Result<bool, Exhausted> {
-    if work::spend(linear.cost(text)) {
-        Ok(linear.is_match(text))
-    } else {
-        Err(Exhausted)
-    }
+    if work::spend(linear.cost(text)) { Ok(linear.is_match(text)) } else { Err(Exhausted) }
 }
 
 fn backtrack(program: &Program, text: &str) -> Result<bool, Exhausted> {

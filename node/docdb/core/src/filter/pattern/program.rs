@@ -78,9 +78,7 @@ pub(super) enum Inst {
 /// Why there is no program.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub(super) enum Refusal {
-    #[error(
-        "it expands to more than {INSTRUCTIONS_MAX} instructions; use smaller repetition counts"
-    )]
+    #[error("it expands to more than {INSTRUCTIONS_MAX} instructions; use smaller repetition counts")]
     TooLarge,
     #[error("{0} is not supported")]
     Unsupported(String),
@@ -116,12 +114,8 @@ impl Program {
 
     fn compile(expr: &Expr, captures: bool) -> Result<Self, Refusal> {
         let groups = groups_in(expr);
-        let refers = expr.has_descendant_or_self(|part| {
-            matches!(
-                part,
-                Expr::Backref { .. } | Expr::BackrefExistsCondition { .. }
-            )
-        });
+        let refers = expr
+            .has_descendant_or_self(|part| matches!(part, Expr::Backref { .. } | Expr::BackrefExistsCondition { .. }));
         let mut compiler = Compiler {
             instructions: Vec::new(),
             slots: 2 * groups + 1,
@@ -134,11 +128,7 @@ impl Program {
         };
         compiler.expr(expr)?;
         compiler.emit(Inst::Done)?;
-        Ok(Self {
-            instructions: compiler.instructions,
-            slots: compiler.slots,
-            groups,
-        })
+        Ok(Self { instructions: compiler.instructions, slots: compiler.slots, groups })
     }
 }
 
@@ -224,28 +214,18 @@ impl Compiler {
                 self.expr(inner)?;
                 self.emit(Inst::Save(slot + 1))?;
             }
-            Expr::Repeat {
-                child,
-                lo,
-                hi,
-                greedy,
-            } => self.repeat(child, *lo, *hi, *greedy)?,
+            Expr::Repeat { child, lo, hi, greedy } => self.repeat(child, *lo, *hi, *greedy)?,
             Expr::Backref { group, casei } => {
                 let group = self.group(*group)?;
-                self.emit(Inst::Reference {
-                    group,
-                    ignore_case: *casei,
-                })?;
+                self.emit(Inst::Reference { group, ignore_case: *casei })?;
             }
             Expr::AtomicGroup(inner) => {
                 self.inside(inner, |next| Inst::Atomic { next })?;
             }
             Expr::LookAround(inner, kind) => self.look_around(inner, *kind)?,
-            Expr::Conditional {
-                condition,
-                true_branch,
-                false_branch,
-            } => self.conditional(condition, true_branch, false_branch)?,
+            Expr::Conditional { condition, true_branch, false_branch } => {
+                self.conditional(condition, true_branch, false_branch)?
+            }
             Expr::BackrefExistsCondition { .. } => {
                 return Err(unsupported("a condition on a recursion level"));
             }
@@ -268,10 +248,7 @@ impl Compiler {
 
     /// The position of a group among all, which patterns number from one.
     fn group(&self, number: usize) -> Result<usize, Refusal> {
-        number
-            .checked_sub(1)
-            .filter(|group| *group < self.groups)
-            .ok_or(Refusal::Group(number))
+        number.checked_sub(1).filter(|group| *group < self.groups).ok_or(Refusal::Group(number))
     }
 
     fn literal(&mut self, each: char, ignore_case: bool) -> One {
@@ -279,9 +256,7 @@ impl Compiler {
             return One::Char(each);
         }
         let class = self.classes.entry((each.to_string(), true));
-        One::Class(Arc::clone(
-            class.or_insert_with(|| Arc::new(Chars::from(folded(each)))),
-        ))
+        One::Class(Arc::clone(class.or_insert_with(|| Arc::new(Chars::from(folded(each))))))
     }
 
     /// The expression as one character; `None` when it may be more or less.
@@ -308,8 +283,7 @@ impl Compiler {
         if let Some(class) = self.classes.get(&key) {
             return Ok(One::Class(Arc::clone(class)));
         }
-        let class = class_of(written, ignore_case)
-            .ok_or_else(|| Refusal::Class(written.chars().take(60).collect()))?;
+        let class = class_of(written, ignore_case).ok_or_else(|| Refusal::Class(written.chars().take(60).collect()))?;
         let class = Arc::new(Chars::from(class));
         self.classes.insert(key, Arc::clone(&class));
         Ok(One::Class(class))
@@ -337,12 +311,7 @@ impl Compiler {
     fn repeat(&mut self, child: &Expr, lo: usize, hi: usize, greedy: bool) -> Result<(), Refusal> {
         let first_group = self.next_group;
         if let Some(one) = self.one(child)? {
-            self.emit(Inst::Repeat {
-                one,
-                min: lo,
-                max: hi,
-                greedy,
-            })?;
+            self.emit(Inst::Repeat { one, min: lo, max: hi, greedy })?;
             return Ok(());
         }
         let split = |first: usize, other: usize| match greedy {
@@ -398,22 +367,16 @@ impl Compiler {
         let (min, max) = lengths(inner);
         self.inside(inner, |next| match kind {
             LookAround::LookAhead | LookAround::LookAheadNeg => Inst::Ahead { negated, next },
-            LookAround::LookBehind | LookAround::LookBehindNeg => Inst::Behind {
-                negated,
-                next,
-                min,
-                max,
-            },
+            LookAround::LookBehind | LookAround::LookBehindNeg => Inst::Behind { negated, next, min, max },
         })?;
         Ok(())
     }
 
     fn conditional(&mut self, condition: &Expr, yes: &Expr, no: &Expr) -> Result<(), Refusal> {
         let (at, group) = match condition {
-            Expr::BackrefExistsCondition {
-                group,
-                relative_recursion_level: None,
-            } => (self.reserve()?, Some(self.group(*group)?)),
+            Expr::BackrefExistsCondition { group, relative_recursion_level: None } => {
+                (self.reserve()?, Some(self.group(*group)?))
+            }
             condition => {
                 let at = self.inside(condition, |next| Inst::If { next, otherwise: 0 })?;
                 (at, None)
@@ -424,10 +387,7 @@ impl Compiler {
         let otherwise = self.here();
         self.instructions[at] = match (group, &self.instructions[at]) {
             (Some(group), _) => Inst::IfGroup(group, otherwise),
-            (None, Inst::If { next, .. }) => Inst::If {
-                next: *next,
-                otherwise,
-            },
+            (None, Inst::If { next, .. }) => Inst::If { next: *next, otherwise },
             (None, other) => other.clone(),
         };
         self.expr(no)?;
@@ -437,14 +397,8 @@ impl Compiler {
 
     /// `\R`: a line's end, both its characters if there are two.
     fn general_newline(&mut self) -> Result<(), Refusal> {
-        let two = Expr::Literal {
-            val: "\r\n".to_owned(),
-            casei: false,
-        };
-        let one = Expr::Delegate {
-            inner: r"[\n\x0b\x0c\r\x{85}\x{2028}\x{2029}]".to_owned(),
-            casei: false,
-        };
+        let two = Expr::Literal { val: "\r\n".to_owned(), casei: false };
+        let one = Expr::Delegate { inner: r"[\n\x0b\x0c\r\x{85}\x{2028}\x{2029}]".to_owned(), casei: false };
         self.expr(&Expr::AtomicGroup(Box::new(Expr::Alt(vec![two, one]))))
     }
 }

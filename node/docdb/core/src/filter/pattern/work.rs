@@ -51,10 +51,7 @@ impl WorkScope {
         if is_outermost {
             OPEN.set(Some(Steps { left: max, max }));
         }
-        Self {
-            is_outermost,
-            thread: PhantomData,
-        }
+        Self { is_outermost, thread: PhantomData }
     }
 }
 
@@ -67,10 +64,7 @@ impl Drop for WorkScope {
 }
 
 fn now() -> Steps {
-    OPEN.get().unwrap_or(Steps {
-        left: REGEX_WORK_MAX,
-        max: REGEX_WORK_MAX,
-    })
+    OPEN.get().unwrap_or(Steps { left: REGEX_WORK_MAX, max: REGEX_WORK_MAX })
 }
 
 /// Steps that may be taken now.

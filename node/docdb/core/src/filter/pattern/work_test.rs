@@ -67,9 +67,7 @@ fn work_on_one_text_is_bounded() {
 
 #[test]
 fn work_without_a_scope_is_bounded() {
-    let error = compile("[ab]*a[ab]{4000}c")
-        .matches_text(&noise(1 << 16))
-        .unwrap_err();
+    let error = compile("[ab]*a[ab]{4000}c").matches_text(&noise(1 << 16)).unwrap_err();
     assert_eq!(error.code, ErrorCode::ExceedBudget);
 }
 
@@ -83,11 +81,7 @@ fn open_alternatives_are_bounded() {
 
 #[test]
 fn the_same_work_is_counted_each_time() {
-    for (pattern, text) in [
-        ("a[ab]{5}c", noise(1000)),
-        (r"(a|b)+\1{3}c", noise(20)),
-        ("^(?=.*x)", noise(1000)),
-    ] {
+    for (pattern, text) in [("a[ab]{5}c", noise(1000)), (r"(a|b)+\1{3}c", noise(20)), ("^(?=.*x)", noise(1000))] {
         let first = steps(pattern, &text);
         for _ in 0..3 {
             assert_eq!(steps(pattern, &text), first, "{pattern}");
@@ -122,11 +116,7 @@ fn usual_patterns_stay_far_below_the_bounds() {
         (r"^[\u4e00-\u9fa5，。]+$", &chinese, true),
         (r"\p{Han}+。$", &chinese, true),
         ("(?<!很)多字", &chinese, false),
-        (
-            r"^[\w.+-]+@[\w-]+\.[\w.-]+$",
-            "some.body+tag@mail.example.com",
-            true,
-        ),
+        (r"^[\w.+-]+@[\w-]+\.[\w.-]+$", "some.body+tag@mail.example.com", true),
         (r"^1[3-9]\d{9}$", "13812345678", true),
     ] {
         let (steps, found) = steps(pattern, text);
@@ -135,15 +125,7 @@ fn usual_patterns_stay_far_below_the_bounds() {
     }
     // Also on long texts.
     let long = words.repeat(1000);
-    for pattern in [
-        "^the",
-        "cat",
-        "fox.*cat",
-        "(?i)CAT",
-        r"\bcat\b",
-        "cat(?!s)",
-        "^(?=.*fox)the",
-    ] {
+    for pattern in ["^the", "cat", "fox.*cat", "(?i)CAT", r"\bcat\b", "cat(?!s)", "^(?=.*fox)the"] {
         let (steps, found) = steps(pattern, &long);
         assert!(found.is_some(), "{pattern}: {steps}");
     }
@@ -160,11 +142,7 @@ fn all_texts_of_a_document_share_the_work() {
     let document = RawDocumentBuf::try_from(&doc! { "s": texts }).unwrap();
     for pattern in [r"^(a|aa)+\1$", "(?=[ab]*a[ab]{200}c)x|^(?:a|a(?!c))*$"] {
         // One of them is no matter.
-        assert!(
-            compile(pattern)
-                .matches_text(&format!("{}!", "a".repeat(18)))
-                .is_ok()
-        );
+        assert!(compile(pattern).matches_text(&format!("{}!", "a".repeat(18))).is_ok());
         for condition in [
             doc! { "s": { "$regex": pattern } },
             doc! { "s": { "$not": { "$regex": pattern } } },
@@ -243,11 +221,7 @@ fn engines_are_chosen_by_need() {
         ("^abc$", true),
     ] {
         let matcher = compile(pattern).matcher;
-        assert_eq!(
-            matches!(matcher, Matcher::Linear(..)),
-            is_linear,
-            "{pattern}"
-        );
+        assert_eq!(matches!(matcher, Matcher::Linear(..)), is_linear, "{pattern}");
     }
 }
 
@@ -269,10 +243,7 @@ fn what_the_machine_does_not_run_is_refused_by_name() {
         (r"(?=a)\2", "group 2"),
         (r"(?=[\p{Nonsense}])", "class ["),
         ("(?:(?:ab(?=c)){1000}){1000}", "expands to more than"),
-        (
-            "(?:(?:(?:a(?=b)){0}){99999}){99999}",
-            "expands to more than",
-        ),
+        ("(?:(?:(?:a(?=b)){0}){99999}){99999}", "expands to more than"),
     ] {
         let error = Pattern::compile(pattern, "").unwrap_err();
         assert!(error.message.contains(why), "{pattern}: {error}");
@@ -305,10 +276,6 @@ fn rarer_syntax_of_the_machine() {
         (r"(?:(?:)|(?=a))*b", "ab", true),
         (r"(?P<q>['x]).*?\k<q>", "a 'b' c", true),
     ] {
-        assert_eq!(
-            compile(pattern).matches_text(text).unwrap(),
-            expected,
-            "{pattern} on {text}"
-        );
+        assert_eq!(compile(pattern).matches_text(text).unwrap(), expected, "{pattern} on {text}");
     }
 }

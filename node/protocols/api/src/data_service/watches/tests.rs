@@ -62,22 +62,13 @@ impl Stage {
             realtime: Realtime::over(&data, keys.clone(), limits, stopping.clone()),
             stopping,
         };
-        Self {
-            data,
-            cluster,
-            operators,
-            keys,
-            stop,
-            watches,
-        }
+        Self { data, cluster, operators, keys, stop, watches }
     }
 
     async fn open(&self, token: &str, args: WatchRequest) -> Result<Events, Status> {
         let mut request = Request::new(args);
         let authorization = format!("Bearer {token}").parse().unwrap();
-        request
-            .metadata_mut()
-            .insert("authorization", authorization);
+        request.metadata_mut().insert("authorization", authorization);
         self.watches.open(request).await.map(Response::into_inner)
     }
 
@@ -91,11 +82,7 @@ impl Stage {
 }
 
 fn all() -> WatchRequest {
-    WatchRequest {
-        env: ENV.into(),
-        collection: "c".into(),
-        ..WatchRequest::default()
-    }
+    WatchRequest { env: ENV.into(), collection: "c".into(), ..WatchRequest::default() }
 }
 
 async fn next(events: &mut Events) -> Result<WatchEvent, Status> {
@@ -117,19 +104,12 @@ async fn the_result_comes_first_and_in_parts_and_then_what_becomes_of_it() {
     let text = "x".repeat(EVENT_BYTES_MAX / 3);
     let documents: Vec<_> = (0..4).map(|id| doc! { "_id": id, "text": &text }).collect();
     stage.data.insert(&documents);
-    let args = WatchRequest {
-        sort: raw(&doc! { "_id": -1 }).into_bytes().into(),
-        limit: 4,
-        ..all()
-    };
+    let args = WatchRequest { sort: raw(&doc! { "_id": -1 }).into_bytes().into(), limit: 4, ..all() };
     let mut events = stage.open("AK.s", args).await.unwrap_or_else(|_| panic!());
     let mut ids = Vec::new();
     for (count, more) in [(2, true), (2, false)] {
         let event = next(&mut events).await.unwrap();
-        assert_eq!(
-            (event.first, event.changes.len(), event.more),
-            (true, count, more)
-        );
+        assert_eq!((event.first, event.changes.len(), event.more), (true, count, more));
         ids.extend(event.changes.into_iter().map(|change| change.id));
     }
     let id = |id: i32| Bytes::from(rawdoc! { "": id }.into_bytes());
@@ -141,15 +121,10 @@ async fn the_result_comes_first_and_in_parts_and_then_what_becomes_of_it() {
     let change = &event.changes[0];
     assert_eq!((change.kind(), &change.id), (Kind::Left, &id(2)));
     assert!(change.document.is_empty());
-    stage
-        .data
-        .update(&doc! { "_id": 1 }, &doc! { "$unset": { "text": "" } });
+    stage.data.update(&doc! { "_id": 1 }, &doc! { "$unset": { "text": "" } });
     let event = next(&mut events).await.unwrap();
     assert_eq!(event.changes[0].kind(), Kind::Changed);
-    assert_eq!(
-        event.changes[0].document,
-        raw(&doc! { "_id": 1 }).as_bytes()
-    );
+    assert_eq!(event.changes[0].document, raw(&doc! { "_id": 1 }).as_bytes());
 }
 
 #[tokio::test]

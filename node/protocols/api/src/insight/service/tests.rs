@@ -69,15 +69,9 @@ fn busy(bed: &Fixture, map: &SharedMap, node: u64, at_ms: i64) -> Arc<Recorder> 
         let meter = recorder.meter(ENV);
         meter.request_ended(Duration::from_millis(2), false);
     }
-    let levels = Levels {
-        watches: node,
-        ..Levels::default()
-    };
+    let levels = Levels { watches: node, ..Levels::default() };
     recorder.keep(at_ms, at_ms + 5_000, levels);
-    let op = Op::Find {
-        collection: "c".into(),
-        find: FindOp::default(),
-    };
+    let op = Op::Find { collection: "c".into(), find: FindOp::default() };
     let ran = Ran {
         database: bed.database(),
         env: ENV,
@@ -127,15 +121,8 @@ async fn what_the_nodes_remember_that_answer_is_told_as_one() {
     let service = InsightService::new(first, others, map, authenticator, now_ms);
 
     for env in ["", ENV] {
-        let question = proto::SeriesRequest {
-            env: env.to_owned(),
-            ..proto::SeriesRequest::default()
-        };
-        let answer = service
-            .series(authorized(question))
-            .await
-            .unwrap()
-            .into_inner();
+        let question = proto::SeriesRequest { env: env.to_owned(), ..proto::SeriesRequest::default() };
+        let answer = service.series(authorized(question)).await.unwrap().into_inner();
         let most = |name: &str| {
             let series = answer.series.iter().find(|series| series.name == name);
             series.map(|series| series.values.iter().copied().fold(f64::NAN, f64::max))
@@ -150,14 +137,8 @@ async fn what_the_nodes_remember_that_answer_is_told_as_one() {
     assert_eq!(queries.len(), 1);
     assert_eq!((queries[0].count, queries[0].total_us), (2, 200_000));
 
-    let question = proto::FunctionFiguresRequest {
-        env: ENV.to_owned(),
-        since_ms: 0,
-    };
-    let answer = service
-        .function_figures(authorized(question))
-        .await
-        .unwrap();
+    let question = proto::FunctionFiguresRequest { env: ENV.to_owned(), since_ms: 0 };
+    let answer = service.function_figures(authorized(question)).await.unwrap();
     let functions = answer.into_inner().functions;
     assert_eq!((functions.len(), functions[0].calls), (1, 2));
 
@@ -168,10 +149,7 @@ async fn what_the_nodes_remember_that_answer_is_told_as_one() {
     reported.sort();
     let joined = (1..=3).map(|node| ("node_joined".to_owned(), node));
     let deploys = [1, 2].map(|node| ("deploy".to_owned(), node));
-    assert_eq!(
-        reported,
-        deploys.into_iter().chain(joined).collect::<Vec<_>>()
-    );
+    assert_eq!(reported, deploys.into_iter().chain(joined).collect::<Vec<_>>());
 }
 
 #[tokio::test(start_paused = true)]
@@ -195,27 +173,15 @@ async fn a_stranger_learns_nothing_and_of_no_environment_there_is_nothing_to_lea
     let map = map(&bed);
     let others = InsightPeers::new(1, SharedMap::default(), Arc::new(|_| Err(String::new())));
     let authenticator = Authenticator::new(Arc::new(map.clone()), testing::node(&bed));
-    let service = InsightService::new(
-        Arc::new(Recorder::new(1)),
-        others,
-        map,
-        authenticator,
-        now_ms,
-    );
+    let service = InsightService::new(Arc::new(Recorder::new(1)), others, map, authenticator, now_ms);
     let stranger = Request::new(proto::EventsRequest::default());
     let refused = service.events(stranger).await.unwrap_err();
     assert_eq!(refused.code(), tonic::Code::Unauthenticated);
-    let nowhere = proto::SlowQueriesRequest {
-        env: "nowhere".to_owned(),
-        limit: 0,
-    };
+    let nowhere = proto::SlowQueriesRequest { env: "nowhere".to_owned(), limit: 0 };
     let refused = service.slow_queries(authorized(nowhere)).await.unwrap_err();
     assert_eq!(refused.code(), tonic::Code::NotFound);
     let unnamed = proto::FunctionFiguresRequest::default();
-    let refused = service
-        .function_figures(authorized(unnamed))
-        .await
-        .unwrap_err();
+    let refused = service.function_figures(authorized(unnamed)).await.unwrap_err();
     assert_eq!(refused.code(), tonic::Code::InvalidArgument);
 }
 
@@ -244,10 +210,7 @@ async fn an_environment_that_another_node_just_created_is_found() {
     let others = InsightPeers::new(1, SharedMap::default(), Arc::new(|_| Err(String::new())));
     let recorder = Arc::new(Recorder::new(1));
     let service = InsightService::new(recorder, others, map(&bed), authenticator, now_ms);
-    let request = authorized(proto::SlowQueriesRequest {
-        env: ENV.to_owned(),
-        limit: 0,
-    });
+    let request = authorized(proto::SlowQueriesRequest { env: ENV.to_owned(), limit: 0 });
     let response = service.slow_queries(request).await.unwrap();
     assert_eq!(response.into_inner().queries, []);
 }

@@ -27,13 +27,7 @@ struct Load {
 }
 
 fn load(calls_per_second: u64, seconds: Range<u64>, users: u64) -> Load {
-    Load {
-        calls_per_second,
-        seconds,
-        users,
-        queue: 0,
-        has_priority: false,
-    }
+    Load { calls_per_second, seconds, users, queue: 0, has_priority: false }
 }
 
 #[derive(Clone, Copy)]
@@ -66,25 +60,12 @@ impl Phones {
             let seconds = one.seconds.end - one.seconds.start;
             for number in 0..one.calls_per_second * seconds / 4 {
                 let user = hash((load, number % one.users, "user"));
-                let sender = Sender {
-                    queue: one.queue,
-                    user,
-                    has_priority: one.has_priority,
-                };
+                let sender = Sender { queue: one.queue, user, has_priority: one.has_priority };
                 let due_ms = one.seconds.start * 1000 + hash((load, number)) % (seconds * 1000);
-                due.entry(due_ms).or_default().push(Call {
-                    load,
-                    sender,
-                    due_ms,
-                    step: 1,
-                    retries: 0,
-                });
+                due.entry(due_ms).or_default().push(Call { load, sender, due_ms, step: 1, retries: 0 });
             }
         }
-        Self {
-            due,
-            tallies: vec![Tally::default(); loads.len()],
-        }
+        Self { due, tallies: vec![Tally::default(); loads.len()] }
     }
 
     fn refuse(&mut self, mut call: Call, ms: u64) {
@@ -125,17 +106,13 @@ fn simulate([thread_ms, function_ms]: [f64; 2], stall: Range<u64>, loads: &[Load
         for call in phones.due.remove(&ms).unwrap_or_default() {
             let request = (call.sender, entrance.allowance(call.sender, ms));
             let own = |forecast: Forecast| forecast.judge(&mut function, queued.len(), now);
-            if entrance.overflows(call.sender, 0, now)
-                || entrance.judge(request, 0, now, own).is_some()
-            {
+            if entrance.overflows(call.sender, 0, now) || entrance.judge(request, 0, now, own).is_some() {
                 thread_time -= REFUSAL_MS;
                 phones.refuse(call, ms);
                 continue;
             }
             let mut unqueued = Some(call);
-            entrance.enter(call.sender, now, || {
-                (unqueued.take().unwrap(), request, now)
-            });
+            entrance.enter(call.sender, now, || (unqueued.take().unwrap(), request, now));
             running.extend(unqueued);
         }
         while thread_time > 0.0 && running.len() + entrance.waiting() > 0 {
@@ -153,8 +130,7 @@ fn simulate([thread_ms, function_ms]: [f64; 2], stall: Range<u64>, loads: &[Load
             }
             for (call, request, since) in entrance.next_batch(now - round_began) {
                 let own = |forecast: Forecast| forecast.judge(&mut function, queued.len(), now);
-                if now - since > JUDGE_AGAIN_AFTER && entrance.judge(request, 0, now, own).is_some()
-                {
+                if now - since > JUDGE_AGAIN_AFTER && entrance.judge(request, 0, now, own).is_some() {
                     thread_time -= REFUSAL_MS;
                     entrance.leave(call.sender);
                     phones.refuse(call, ms);
@@ -186,10 +162,7 @@ fn at_three_times_the_capacity_answers_are_fresh_and_purchases_finish() {
         for (users, percent) in [(20, 70), (u64::MAX, 90)] {
             let tally = &simulate(node, 0..0, &[load(1500, 0..30, users)])[0];
             let calls = tally.answers_within_3_s.min(4 * tally.purchases);
-            assert!(
-                calls >= 500 * 20 * percent / 100,
-                "{node:?} {users} {tally:?}"
-            );
+            assert!(calls >= 500 * 20 * percent / 100, "{node:?} {users} {tally:?}");
         }
     }
 }
@@ -199,10 +172,7 @@ fn a_sale_and_a_cold_start_are_queued_also_after_an_overload() {
     for node in NODES {
         let loads = [load(3000, 0..20, 400), load(1000, 40..45, u64::MAX)];
         let tallies = simulate(node, 40..43, &loads);
-        assert!(
-            tallies[0].refusals > 0 && tallies[1].refusals == 0,
-            "{node:?} {tallies:?}"
-        );
+        assert!(tallies[0].refusals > 0 && tallies[1].refusals == 0, "{node:?} {tallies:?}");
     }
 }
 
@@ -210,62 +180,34 @@ fn a_sale_and_a_cold_start_are_queued_also_after_an_overload() {
 fn a_backlog_that_shrinks_by_itself_refuses_nothing() {
     let (mut queue, now) = (Shedder::default(), Instant::now());
     queue.overflowed(now);
-    assert!(
-        Forecast::new(0.2)
-            .behind(&mut queue, 1000, now)
-            .is_refused()
-    );
+    assert!(Forecast::new(0.2).behind(&mut queue, 1000, now).is_refused());
     (0..2).for_each(|_| queue.served(now));
-    assert!(
-        !Forecast::new(0.2)
-            .behind(&mut queue, 1000, now)
-            .is_refused()
-    );
+    assert!(!Forecast::new(0.2).behind(&mut queue, 1000, now).is_refused());
 }
 
 #[test]
 fn a_flooding_user_does_not_shut_out_others() {
     for node in NODES {
         let tallies = simulate(node, 0..0, &[load(3000, 0..30, 1), load(100, 10..30, 400)]);
-        assert!(
-            tallies[1].refusals == 0 && tallies[1].purchases > 450,
-            "{node:?} {tallies:?}"
-        );
+        assert!(tallies[1].refusals == 0 && tallies[1].purchases > 450, "{node:?} {tallies:?}");
     }
 }
 
 #[test]
 fn the_owner_and_other_environments_are_served_in_an_overload() {
-    let other = Load {
-        queue: 1,
-        ..load(100, 0..30, 400)
-    };
+    let other = Load { queue: 1, ..load(100, 0..30, 400) };
     let tallies = simulate(NODES[0], 0..0, &[load(3000, 0..30, 4000), other]);
-    assert!(
-        tallies[1].refusals == 0 && tallies[1].purchases > 450,
-        "{tallies:?}"
-    );
+    assert!(tallies[1].refusals == 0 && tallies[1].purchases > 450, "{tallies:?}");
     for node in NODES {
-        let owner = Load {
-            queue: 1,
-            has_priority: true,
-            ..load(4, 10..30, 1)
-        };
-        assert_eq!(
-            simulate(node, 0..0, &[load(3000, 0..30, 4000), owner])[1].refusals,
-            0
-        );
+        let owner = Load { queue: 1, has_priority: true, ..load(4, 10..30, 1) };
+        assert_eq!(simulate(node, 0..0, &[load(3000, 0..30, 4000), owner])[1].refusals, 0);
     }
 }
 
 #[test]
 fn a_pause_of_the_process_does_not_count_as_waiting() {
     let (mut entrance, now) = (Entrance::new(1, 4096), Instant::now());
-    let sender = Sender {
-        queue: 0,
-        user: 0,
-        has_priority: false,
-    };
+    let sender = Sender { queue: 0, user: 0, has_priority: false };
     (0..1000).for_each(|_| entrance.enter(sender, now, || ()));
     entrance.next_batch(10 * WAIT_MAX);
     assert!(!entrance.overflows(sender, 0, now));

@@ -43,13 +43,7 @@ async fn call(stage: &Stage, token: &str, method: &str, path: &str, body: Value)
     outcome(stage, request.body(Body::from(text)).unwrap()).await
 }
 
-async fn upload(
-    stage: &Stage,
-    token: &str,
-    method: &str,
-    path: &str,
-    content: &str,
-) -> (u16, Value) {
+async fn upload(stage: &Stage, token: &str, method: &str, path: &str, content: &str) -> (u16, Value) {
     let request = request(method, token, &format!("object/{ENV}/{path}"))
         .header("content-type", "text/plain")
         .header("cache-control", "max-age=3600");
@@ -64,10 +58,7 @@ async fn read(stage: &Stage, token: &str, path: &str) -> (u16, Value) {
 /// The status and the code of a refusal.
 fn refusal((status, answer): (u16, Value)) -> (u16, String) {
     let code = answer["code"].as_str();
-    (
-        status,
-        code.unwrap_or_else(|| panic!("{answer}")).to_owned(),
-    )
+    (status, code.unwrap_or_else(|| panic!("{answer}")).to_owned())
 }
 
 fn refused(status: u16, code: &str) -> (u16, String) {
@@ -76,9 +67,7 @@ fn refused(status: u16, code: &str) -> (u16, String) {
 
 fn paths(rows: &Value) -> Vec<&str> {
     let rows = rows.as_array().unwrap_or_else(|| panic!("{rows}"));
-    rows.iter()
-        .map(|row| row["name"].as_str().unwrap())
-        .collect()
+    rows.iter().map(|row| row["name"].as_str().unwrap()).collect()
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -86,10 +75,7 @@ async fn content_goes_in_and_comes_out() {
     let stage = Stage::new().await;
     let (ann, bob) = (user("ann"), user("bob"));
     let stored = upload(&stage, &ann, "POST", "a/%E5%9B%BE%20%25.txt", "hers").await;
-    let (id, key) = (
-        format!("cloud://{ENV}.{ENV}/a/图 %.txt"),
-        format!("{ENV}/a/图 %.txt"),
-    );
+    let (id, key) = (format!("cloud://{ENV}.{ENV}/a/图 %.txt"), format!("{ENV}/a/图 %.txt"));
     assert_eq!(stored, (200, json!({ "Id": id, "Key": key })));
     let here = format!("{ENV}/a/%E5%9B%BE%20%25.txt");
     assert_eq!(read(&stage, &bob, &here).await, (200, json!("hers")));
@@ -104,12 +90,8 @@ async fn content_goes_in_and_comes_out() {
     let upserted = outcome(&stage, upserted.body(Body::from("newest")).unwrap()).await;
     assert_eq!(upserted.0, 200);
     assert_eq!(read(&stage, &bob, &here).await, (200, json!("newest")));
-    let part =
-        request("GET", &bob, &format!("object/{here}?download=")).header("range", "bytes=0-2");
-    assert_eq!(
-        outcome(&stage, part.body(Body::empty()).unwrap()).await,
-        (206, json!("new"))
-    );
+    let part = request("GET", &bob, &format!("object/{here}?download=")).header("range", "bytes=0-2");
+    assert_eq!(outcome(&stage, part.body(Body::empty()).unwrap()).await, (206, json!("new")));
     let nobody = read(&stage, "", &here).await;
     assert_eq!(refusal(nobody), refused(401, "MISSING_CREDENTIALS"));
     let none = read(&stage, &ann, &format!("{ENV}/none")).await;
@@ -137,14 +119,7 @@ async fn forms_say_more_about_the_file() {
     let bad = outcome(&stage, form(r#"{"n":1}"#)).await;
     assert_eq!(refusal(bad), refused(400, "INVALID_PARAM"));
     assert_eq!(outcome(&stage, form(r#"{"n":"1"}"#)).await.0, 200);
-    let (status, info) = call(
-        &stage,
-        &ann,
-        "GET",
-        &format!("object/info/{ENV}/a"),
-        json!(null),
-    )
-    .await;
+    let (status, info) = call(&stage, &ann, "GET", &format!("object/info/{ENV}/a"), json!(null)).await;
     assert_eq!(status, 200);
     for (member, value) in [
         ("id", json!(format!("cloud://{ENV}.{ENV}/a"))),
@@ -173,34 +148,13 @@ async fn forms_say_more_about_the_file() {
     let copied = call(&stage, &ann, "POST", "object/copy", copy(other)).await;
     assert_eq!(copied.0, 200);
     for (path, metadata) in [("b", json!({ "n": "1" })), ("c", json!({ "m": "2" }))] {
-        let info = call(
-            &stage,
-            &ann,
-            "GET",
-            &format!("object/info/{ENV}/{path}"),
-            json!(null),
-        )
-        .await;
+        let info = call(&stage, &ann, "GET", &format!("object/info/{ENV}/{path}"), json!(null)).await;
         assert_eq!(info.1["metadata"], metadata, "{path}");
         assert_eq!(info.1["cache_control"], "max-age=60", "{path}");
     }
-    let moved = call(
-        &stage,
-        &ann,
-        "POST",
-        "object/move",
-        copy(json!({ "destinationKey": "d" })),
-    )
-    .await;
+    let moved = call(&stage, &ann, "POST", "object/move", copy(json!({ "destinationKey": "d" }))).await;
     assert_eq!(moved, (200, json!({ "message": "Successfully moved" })));
-    let gone = call(
-        &stage,
-        &ann,
-        "GET",
-        &format!("object/info/{ENV}/a"),
-        json!(null),
-    )
-    .await;
+    let gone = call(&stage, &ann, "GET", &format!("object/info/{ENV}/a"), json!(null)).await;
     assert_eq!(refusal(gone), refused(404, "OBJECT_NOT_EXIST"));
 }
 
@@ -209,27 +163,17 @@ async fn an_environment_has_one_bucket() {
     let stage = Stage::new().await;
     let ann = user("ann");
     let (status, bucket) = call(&stage, &ann, "GET", &format!("bucket/{ENV}"), json!(null)).await;
-    assert_eq!(
-        (status, &bucket["id"], &bucket["public"]),
-        (200, &json!(ENV), &json!(true))
-    );
+    assert_eq!((status, &bucket["id"], &bucket["public"]), (200, &json!(ENV), &json!(true)));
     for (query, count) in [
         ("", 1),
-        (
-            "?limit=10&offset=0&sortColumn=name&sortOrder=desc&search=env",
-            1,
-        ),
+        ("?limit=10&offset=0&sortColumn=name&sortOrder=desc&search=env", 1),
         ("?offset=1", 0),
         ("?search=other", 0),
     ] {
         let (_, buckets) = call(&stage, &ann, "GET", &format!("bucket/{query}"), json!(null)).await;
         assert_eq!(buckets.as_array().unwrap().len(), count, "{query}");
     }
-    for (method, path) in [
-        ("POST", "bucket/"),
-        ("PUT", "bucket/env-1"),
-        ("DELETE", "bucket/env-1"),
-    ] {
+    for (method, path) in [("POST", "bucket/"), ("PUT", "bucket/env-1"), ("DELETE", "bucket/env-1")] {
         let answer = refusal(call(&stage, ROOT, method, path, json!({})).await);
         assert_eq!(answer, refused(501, "INVALID_ACTION"), "{method}");
     }
@@ -241,11 +185,7 @@ async fn an_environment_has_one_bucket() {
         ("GET", "object/info/photos/a", json!(null)),
         ("POST", "object/list/photos", json!({})),
         ("POST", "object/sign/photos/a", json!({ "expiresIn": 5 })),
-        (
-            "POST",
-            "object/sign/photos",
-            json!({ "expiresIn": 5, "paths": ["a"] }),
-        ),
+        ("POST", "object/sign/photos", json!({ "expiresIn": 5, "paths": ["a"] })),
         ("POST", "object/upload/sign/photos/a", json!(null)),
         ("DELETE", "object/photos", json!({ "prefixes": ["a"] })),
         ("POST", "object/copy", foreign.clone()),
@@ -253,11 +193,7 @@ async fn an_environment_has_one_bucket() {
     ] {
         let (status, answer) = call(&stage, ROOT, method, path, body).await;
         // Neither 400 nor 404: those mean to the package that a file is not there.
-        assert_eq!(
-            (status, &answer["code"]),
-            (422, &json!("STORAGE_BUCKET_NOT_EXIST")),
-            "{method} {path}"
-        );
+        assert_eq!((status, &answer["code"]), (422, &json!("STORAGE_BUCKET_NOT_EXIST")), "{method} {path}");
         assert!(answer["message"].as_str().unwrap().contains("`photos`"));
     }
 }
@@ -278,21 +214,12 @@ async fn users_list_and_remove_what_is_theirs() {
     assert_eq!(paths(&all["objects"]), ["a/1", "a/2", "a/3", "b"]);
     assert_eq!(all["hasNext"], false);
     let (_, first) = list(ROOT.to_owned(), json!({ "prefix": "a/", "limit": 2 })).await;
-    assert_eq!(
-        (paths(&first["objects"]), &first["hasNext"]),
-        (vec!["a/1", "a/2"], &json!(true))
-    );
+    assert_eq!((paths(&first["objects"]), &first["hasNext"]), (vec!["a/1", "a/2"], &json!(true)));
     let next = json!({ "prefix": "a/", "limit": 2, "cursor": first["nextCursor"] });
     let (_, second) = list(ROOT.to_owned(), next).await;
-    assert_eq!(
-        (paths(&second["objects"]), &second["hasNext"]),
-        (vec!["a/3"], &json!(false))
-    );
+    assert_eq!((paths(&second["objects"]), &second["hasNext"]), (vec!["a/3"], &json!(false)));
     let (_, hers) = list(ann.clone(), json!({ "with_delimiter": true })).await;
-    assert_eq!(
-        (paths(&hers["folders"]), paths(&hers["objects"])),
-        (vec!["a/"], vec!["b"])
-    );
+    assert_eq!((paths(&hers["folders"]), paths(&hers["objects"])), (vec!["a/"], vec!["b"]));
     let (_, his) = list(bob.clone(), json!({})).await;
     assert_eq!(paths(&his["objects"]), ["a/3"]);
     // With rules of its own each file is asked about.
@@ -316,10 +243,7 @@ async fn users_list_and_remove_what_is_theirs() {
     assert_eq!(paths(&some), ["a/3"]);
     assert_eq!(remove(ann.clone(), json!(["none"])).await, (200, json!([])));
     for bad in [json!([]), json!(vec!["a"; 101])] {
-        assert_eq!(
-            refusal(remove(ann.clone(), bad).await),
-            refused(400, "INVALID_PARAM")
-        );
+        assert_eq!(refusal(remove(ann.clone(), bad).await), refused(400, "INVALID_PARAM"));
     }
     let (_, rest) = list(ROOT.to_owned(), json!({})).await;
     assert_eq!(paths(&rest["objects"]), ["a/1", "a/2", "b"]);
@@ -339,10 +263,7 @@ async fn addresses_and_tokens_end() {
     };
     let one = format!("object/sign/{ENV}/a");
     let (_, signed) = call(&stage, &ann, "POST", &one, json!({ "expiresIn": 60 })).await;
-    assert_eq!(
-        open(signed["fullSignedURL"].clone()).await,
-        (200, b"hers".to_vec())
-    );
+    assert_eq!(open(signed["fullSignedURL"].clone()).await, (200, b"hers".to_vec()));
     let denied = call(&stage, &bob, "POST", &one, json!({ "expiresIn": 60 })).await;
     assert_eq!(refusal(denied), refused(403, "STORAGE_EXCEED_AUTHORITY"));
     for life in [json!(0), json!(-1), json!(null), json!(1e9)] {
@@ -353,54 +274,25 @@ async fn addresses_and_tokens_end() {
     let (_, rows) = call(&stage, &ann, "POST", &format!("object/sign/{ENV}"), several).await;
     assert_eq!(open(rows[0]["fullSignedURL"].clone()).await.0, 200);
     for row in [&rows[1], &rows[2]] {
-        assert!(
-            row["fullSignedURL"].is_null() && row["error"].is_string(),
-            "{row}"
-        );
+        assert!(row["fullSignedURL"].is_null() && row["error"].is_string(), "{row}");
     }
 
-    let (_, token) = call(
-        &stage,
-        &ann,
-        "POST",
-        &format!("object/upload/sign/{ENV}/b"),
-        json!(null),
-    )
-    .await;
+    let (_, token) = call(&stage, &ann, "POST", &format!("object/upload/sign/{ENV}/b"), json!(null)).await;
     let token = token["token"].as_str().unwrap().to_owned();
     let put = |path: &str, token: &str| {
-        let request = request(
-            "PUT",
-            "",
-            &format!("object/upload/sign/{ENV}/{path}?token={token}"),
-        );
+        let request = request("PUT", "", &format!("object/upload/sign/{ENV}/{path}?token={token}"));
         outcome(&stage, request.body(Body::from("by token")).unwrap())
     };
-    assert_eq!(
-        refusal(put("c", &token).await),
-        refused(403, "STORAGE_EXCEED_AUTHORITY")
-    );
-    assert_eq!(
-        refusal(put("b", "x").await),
-        refused(403, "STORAGE_EXCEED_AUTHORITY")
-    );
+    assert_eq!(refusal(put("c", &token).await), refused(403, "STORAGE_EXCEED_AUTHORITY"));
+    assert_eq!(refusal(put("b", "x").await), refused(403, "STORAGE_EXCEED_AUTHORITY"));
     assert_eq!(put("b", &token).await.0, 200);
     // It was for a file that was not there.
-    assert_eq!(
-        refusal(put("b", &token).await),
-        refused(409, "OBJECT_ALREADY_EXIST")
-    );
-    assert_eq!(
-        read(&stage, &ann, &format!("{ENV}/b")).await,
-        (200, json!("by token"))
-    );
+    assert_eq!(refusal(put("b", &token).await), refused(409, "OBJECT_ALREADY_EXIST"));
+    assert_eq!(read(&stage, &ann, &format!("{ENV}/b")).await, (200, json!("by token")));
     assert_eq!(read(&stage, &bob, &format!("{ENV}/b")).await.0, 403);
     stage.pass(Duration::from_secs(2 * 3600));
     assert_eq!(open(signed["fullSignedURL"].clone()).await.0, 403);
-    assert_eq!(
-        refusal(put("b", &token).await),
-        refused(403, "STORAGE_EXCEED_AUTHORITY")
-    );
+    assert_eq!(refusal(put("b", &token).await), refused(403, "STORAGE_EXCEED_AUTHORITY"));
 }
 
 #[tokio::test(flavor = "multi_thread")]

@@ -48,14 +48,7 @@ pub(crate) async fn answer(
     };
     let gate = operator::gate(state, parts, identity.access);
     gate.permit(action, &identity.env, request_id).await?;
-    let calls = &FileCalls::of(
-        state,
-        parts,
-        &identity.env,
-        &identity.caller,
-        &gate,
-        request_id,
-    )?;
+    let calls = &FileCalls::of(state, parts, &identity.env, &identity.caller, &gate, request_id)?;
     let made_at_ms = || state.keys.env_created_at_ms(&identity.env);
     let data = match route {
         Route::Buckets => buckets(calls, parts, made_at_ms()).await?,
@@ -82,9 +75,7 @@ pub(crate) async fn answer(
         Route::Sign(place) => {
             check_bucket(calls, &place.bucket)?;
             let life_s = read::<Life>(text)?.seconds(calls)?;
-            let signed = sign(calls, place.path.as_str(), life_s)
-                .await
-                .map_err(failure_of)?;
+            let signed = sign(calls, place.path.as_str(), life_s).await.map_err(failure_of)?;
             json!({ "fullSignedURL": signed })
         }
         Route::SignAll(bucket) => {
@@ -105,12 +96,8 @@ fn by_command() -> Failure {
 
 /// The members that a call needs.
 fn read<T: DeserializeOwned>(text: &str) -> Result<T, Failure> {
-    serde_json::from_str(&well_formed(text)).map_err(|error| {
-        wrong(
-            "body",
-            &format!("the members that this call requires: {error}"),
-        )
-    })
+    serde_json::from_str(&well_formed(text))
+        .map_err(|error| wrong("body", &format!("the members that this call requires: {error}")))
 }
 
 /// Which buckets are asked for. One is in every order.
@@ -123,15 +110,10 @@ struct Page {
     search: String,
 }
 
-async fn buckets(
-    calls: &FileCalls<'_>,
-    parts: &Parts,
-    made_at_ms: Option<i64>,
-) -> Result<Value, Failure> {
+async fn buckets(calls: &FileCalls<'_>, parts: &Parts, made_at_ms: Option<i64>) -> Result<Value, Failure> {
     let Query(page) = Query::<Page>::try_from_uri(&parts.uri)
         .map_err(|error| wrong("query string", &format!("valid parameters: {error}")))?;
-    let is_asked_for =
-        page.limit != Some(0) && page.offset == 0 && calls.scope.env.contains(&page.search);
+    let is_asked_for = page.limit != Some(0) && page.offset == 0 && calls.scope.env.contains(&page.search);
     if !is_asked_for {
         return Ok(json!([]));
     }
@@ -201,30 +183,17 @@ struct CopyBody {
 }
 
 /// Copies or moves a file.
-async fn copy(
-    calls: &FileCalls<'_>,
-    body: CopyBody,
-    overwrite: bool,
-    remove_source: bool,
-) -> Result<Value, Failure> {
+async fn copy(calls: &FileCalls<'_>, body: CopyBody, overwrite: bool, remove_source: bool) -> Result<Value, Failure> {
     check_bucket(calls, &body.bucket_id)?;
     if let Some(bucket) = &body.destination_bucket {
         check_bucket(calls, bucket)?;
     }
     let metadata = match (body.copy_metadata, &body.metadata) {
         (Some(false), None) => Some(Default::default()),
-        (Some(false), Some(metadata)) => {
-            Some(user_metadata(&metadata.to_string()).map_err(failure_of)?)
-        }
+        (Some(false), Some(metadata)) => Some(user_metadata(&metadata.to_string()).map_err(failure_of)?),
         _ => None,
     };
-    let copying = Copying {
-        source: body.source_key,
-        target: body.destination_key,
-        overwrite,
-        remove_source,
-        metadata,
-    };
+    let copying = Copying { source: body.source_key, target: body.destination_key, overwrite, remove_source, metadata };
     calls.copy(&copying).await.map_err(failure_of)?;
     if remove_source {
         return Ok(json!({ "message": "Successfully moved" }));
@@ -288,11 +257,7 @@ async fn sign_all(calls: &FileCalls<'_>, body: &SignAll) -> Result<Value, Failur
 }
 
 /// A token with which anybody may upload one file for a while, as the caller may now.
-async fn sign_upload(
-    calls: &FileCalls<'_>,
-    place: &Place,
-    overwrite: bool,
-) -> Result<Value, Failure> {
+async fn sign_upload(calls: &FileCalls<'_>, place: &Place, overwrite: bool) -> Result<Value, Failure> {
     check_bucket(calls, &place.bucket)?;
     let ticket = calls.ticket(&place.path, overwrite, None).await;
     let token = calls.sealed(ticket.map_err(failure_of)?).await;

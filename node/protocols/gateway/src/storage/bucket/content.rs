@@ -67,10 +67,7 @@ pub(crate) async fn admit(
     let route = Route::parse(parts.method.as_str(), parts.uri.path())?;
     trace.name_action(route.name());
     // Who comes without credentials says by the bucket which environment it means.
-    let scope = |place: &Place| Scope {
-        env: place.bucket.clone(),
-        request_id: request_id.to_owned(),
-    };
+    let scope = |place: &Place| Scope { env: place.bucket.clone(), request_id: request_id.to_owned() };
     let Route::Content(content) = route else {
         return Err(wrong_method());
     };
@@ -80,11 +77,7 @@ pub(crate) async fn admit(
         }
         Content::SignedUpload(place) => {
             let token = head::query_value(parts.uri.query(), TOKEN).unwrap_or_default();
-            return Ok(Passage::InByToken(
-                scope(&place),
-                place.path,
-                token.to_owned(),
-            ));
+            return Ok(Passage::InByToken(scope(&place), place.path, token.to_owned()));
         }
         Content::Upload(place) => (place, true),
         Content::Download(place) => (place, false),
@@ -92,11 +85,7 @@ pub(crate) async fn admit(
     let credentials = credentials(parts)?;
     if is_upload && !credentials.starts_with("Bearer ") {
         let message = "signed uploads are not supported on this endpoint; configure the client with an API key as accessKey instead of a key pair, or use uploadFile";
-        return Err(Failure::new(
-            ErrorCode::InvalidCredentials,
-            message,
-            Retry::Never,
-        ));
+        return Err(Failure::new(ErrorCode::InvalidCredentials, message, Retry::Never));
     }
     let request = Proving {
         state,
@@ -109,28 +98,15 @@ pub(crate) async fn admit(
     };
     let identity = request.identity(request_id, deadline, trace).await?;
     let gate = operator::gate(state, parts, identity.access);
-    let action = if is_upload {
-        Action::DataWrite
-    } else {
-        Action::DataRead
-    };
+    let action = if is_upload { Action::DataWrite } else { Action::DataRead };
     gate.permit(action, &identity.env, request_id).await?;
-    let calls = FileCalls::of(
-        state,
-        parts,
-        &identity.env,
-        &identity.caller,
-        &gate,
-        request_id,
-    )?;
+    let calls = FileCalls::of(state, parts, &identity.env, &identity.caller, &gate, request_id)?;
     check_bucket(&calls, &place.bucket)?;
     if is_upload {
         let overwrite = parts.method == Method::PUT || may_replace(parts);
         let ticket = calls.ticket(&place.path, overwrite, None).await;
         let ticket = ticket.map_err(failure_of)?;
-        let holder = state
-            .holder(&identity.env, calls.caller, calls.access)
-            .await?;
+        let holder = state.holder(&identity.env, calls.caller, calls.access).await?;
         Ok(Passage::In(calls.scope, ticket, json!(holder)))
     } else {
         let record = calls.readable(&place.path).await.map_err(failure_of)?;
@@ -148,20 +124,14 @@ impl Passage {
         request_id: &str,
     ) -> Result<Response<Body>, Failure> {
         let outcome = match self {
-            Self::In(scope, ticket, issuer) => {
-                receive(transfers, &scope, ticket, Some(issuer), parts, body).await
-            }
-            Self::InByToken(scope, path, token) => {
-                match transfers.ticket_with_issuer(&scope, &token, &path).await {
-                    Ok((ticket, issuer)) => {
-                        receive(transfers, &scope, ticket, issuer, parts, body).await
-                    }
-                    Err(error) => {
-                        transfers.refuse(parts, body);
-                        Err(error)
-                    }
+            Self::In(scope, ticket, issuer) => receive(transfers, &scope, ticket, Some(issuer), parts, body).await,
+            Self::InByToken(scope, path, token) => match transfers.ticket_with_issuer(&scope, &token, &path).await {
+                Ok((ticket, issuer)) => receive(transfers, &scope, ticket, issuer, parts, body).await,
+                Err(error) => {
+                    transfers.refuse(parts, body);
+                    Err(error)
                 }
-            }
+            },
             Self::Out(scope, record) => transfers.send(&scope, &record, parts).await,
             Self::OutToAnyone(scope, path) => transfers.send_to_anyone(scope, &path, parts).await,
         };
@@ -181,9 +151,7 @@ async fn receive(
     parts: &Parts,
     body: Body,
 ) -> StorageResult<Response<Body>> {
-    let record = transfers
-        .receive_issued(scope, ticket, issuer, parts, body)
-        .await?;
+    let record = transfers.receive_issued(scope, ticket, issuer, parts, body).await?;
     let id = FileId::new(&scope.env, record.file_path()?).to_string();
     let key = format!("{}/{}", scope.env, record.path);
     let answer = Answer::of(json!({ "Id": id, "Key": key }).to_string());

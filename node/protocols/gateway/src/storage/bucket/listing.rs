@@ -77,16 +77,10 @@ pub(super) async fn list(calls: &FileCalls<'_>, asked: Asked) -> Result<Value, F
     let query = asked.query()?;
     let listing = match calls.caller {
         Caller::User(user) => of_user(calls, user, query).await,
-        Caller::Administrator { .. } | Caller::System => {
-            calls.door.files.list(&calls.scope, query).await
-        }
+        Caller::Administrator { .. } | Caller::System => calls.door.files.list(&calls.scope, query).await,
     };
     let listing = listing.map_err(failure_of)?;
-    let objects: StorageResult<Vec<Value>> = listing
-        .files
-        .iter()
-        .map(|record| rows::listed(calls, record))
-        .collect();
+    let objects: StorageResult<Vec<Value>> = listing.files.iter().map(|record| rows::listed(calls, record)).collect();
     let folders = listing.prefixes.iter();
     let mut answer = json!({
         "folders": folders.map(|path| json!({ "key": path, "name": path })).collect::<Vec<_>>(),
@@ -100,19 +94,13 @@ pub(super) async fn list(calls: &FileCalls<'_>, asked: Asked) -> Result<Value, F
 }
 
 /// The files of a user that it may read.
-async fn of_user(
-    calls: &FileCalls<'_>,
-    user: &EndUser,
-    mut query: ListQuery,
-) -> StorageResult<Listing> {
+async fn of_user(calls: &FileCalls<'_>, user: &EndUser, mut query: ListQuery) -> StorageResult<Listing> {
     let (scope, access) = (&calls.scope, &calls.door.access);
     let rules = access.rules(scope).await?;
     match rules.permission(Action::Read) {
         Permission::Everyone | Permission::Owner => {}
         Permission::Nobody => {
-            return Err(StorageError::Denied(
-                "the storage rules do not allow any user to read files".to_owned(),
-            ));
+            return Err(StorageError::Denied("the storage rules do not allow any user to read files".to_owned()));
         }
         // Each file is a question of its own, for which documents may have to be read.
         Permission::When(_) => query.limit = query.limit.min(FILES_MAX),
@@ -123,17 +111,13 @@ async fn of_user(
     let judged = listing.files.into_iter().map(|record| async move {
         let path = record.file_path()?;
         let read = Action::Read;
-        match access
-            .judge(scope, rules, user, read, &path, Some(&record))
-            .await
-        {
+        match access.judge(scope, rules, user, read, &path, Some(&record)).await {
             Ok(()) => Ok(Some(record)),
             Err(StorageError::Denied(_)) => Ok(None),
             Err(error) => Err(error),
         }
     });
-    let judged: StorageResult<Vec<Option<FileRecord>>> =
-        join_all(judged).await.into_iter().collect();
+    let judged: StorageResult<Vec<Option<FileRecord>>> = join_all(judged).await.into_iter().collect();
     listing.files = judged?.into_iter().flatten().collect();
     Ok(listing)
 }

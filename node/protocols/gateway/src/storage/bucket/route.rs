@@ -134,10 +134,7 @@ fn place(escaped: &str) -> Result<Place, Failure> {
     let (bucket, path) = escaped.split_once('/').unwrap_or((escaped, ""));
     let needs = || wrong("URL path", "a file name after the bucket name");
     let path = name(path).map_err(|_| needs())?;
-    Ok(Place {
-        bucket: name(bucket)?,
-        path: FilePath::parse(&path).map_err(failure_of)?,
-    })
+    Ok(Place { bucket: name(bucket)?, path: FilePath::parse(&path).map_err(failure_of)? })
 }
 
 #[cfg(test)]
@@ -151,10 +148,7 @@ mod tests {
 
     #[test]
     fn methods_and_paths_mean_calls() {
-        let place = |path: &str| Place {
-            bucket: "b".to_owned(),
-            path: FilePath::parse(path).unwrap(),
-        };
+        let place = |path: &str| Place { bucket: "b".to_owned(), path: FilePath::parse(path).unwrap() };
         let bucket = || "b".to_owned();
         for (method, path, route) in [
             ("GET", "bucket/", Route::Buckets),
@@ -170,33 +164,17 @@ mod tests {
             ("POST", "object/move", Route::Move),
             ("POST", "object/sign/b", Route::SignAll(bucket())),
             ("POST", "object/sign/b/a", Route::Sign(place("a"))),
-            (
-                "POST",
-                "object/upload/sign/b/a",
-                Route::SignUpload(place("a")),
-            ),
+            ("POST", "object/upload/sign/b/a", Route::SignUpload(place("a"))),
         ] {
             assert_eq!(parse(method, path), Ok(route), "{method} {path}");
         }
         for (method, path, content) in [
-            (
-                "PUT",
-                "object/upload/sign/b/a",
-                Content::SignedUpload(place("a")),
-            ),
-            (
-                "POST",
-                "object/b/a%20%2525",
-                Content::Upload(place("a %25")),
-            ),
+            ("PUT", "object/upload/sign/b/a", Content::SignedUpload(place("a"))),
+            ("POST", "object/b/a%20%2525", Content::Upload(place("a %25"))),
             ("PUT", "object/b/list/c", Content::Upload(place("list/c"))),
             ("GET", "object/b/a", Content::Download(place("a"))),
             ("HEAD", "object/b/a", Content::Download(place("a"))),
-            (
-                "GET",
-                "object/public/b/a",
-                Content::PublicDownload(place("a")),
-            ),
+            ("GET", "object/public/b/a", Content::PublicDownload(place("a"))),
         ] {
             let route = Route::Content(content);
             assert_eq!(parse(method, path), Ok(route), "{method} {path}");

@@ -10,10 +10,7 @@ use yunbase_files::{FileRecord, StorageResult};
 use super::super::FileCalls;
 
 /// The only bucket of the environment. `public` says whether everyone reads every file, which the rules of files decide.
-pub(super) async fn bucket(
-    calls: &FileCalls<'_>,
-    created_at_ms: Option<i64>,
-) -> StorageResult<Value> {
+pub(super) async fn bucket(calls: &FileCalls<'_>, created_at_ms: Option<i64>) -> StorageResult<Value> {
     let limits = calls.door.files.limits();
     let file_size_limit = match calls.caller {
         Caller::User(_) => limits.user_file_bytes_max,
@@ -88,14 +85,9 @@ pub(super) fn id(calls: &FileCalls<'_>, record: &FileRecord) -> StorageResult<St
 
 /// What users say about a file.
 fn said(record: &FileRecord) -> BTreeMap<&str, &str> {
-    record
-        .user_metadata()
-        .map(|(name, value)| (name.as_str(), value.as_str()))
-        .collect()
+    record.user_metadata().map(|(name, value)| (name.as_str(), value.as_str())).collect()
 }
 
 fn time(unix_ms: i64) -> Option<String> {
-    bson::DateTime::from_millis(unix_ms)
-        .try_to_rfc3339_string()
-        .ok()
+    bson::DateTime::from_millis(unix_ms).try_to_rfc3339_string().ok()
 }

@@ -37,17 +37,11 @@ fn a_redirect_to_the_server_gets_the_host_and_the_prefix() {
 
 #[test]
 fn without_the_setting_a_route_changes_only_the_internal_address() {
-    let route = Mount {
-        entry: Entry::Route,
-        ..mount("/http/shop/oauth/back", "/http/shop/oauth", "/back")
-    };
+    let route = Mount { entry: Entry::Route, ..mount("/http/shop/oauth/back", "/http/shop/oauth", "/back") };
     for location in ["/m/index.html", "http://shop.test/m/?a=1", "/back/", "a"] {
         assert_eq!(located(&route, &FUNCTION, location), location);
     }
-    assert_eq!(
-        located(&route, &FUNCTION, "http://0.0.0.0:9000/a"),
-        "https://shop.test/http/shop/oauth/a"
-    );
+    assert_eq!(located(&route, &FUNCTION, "http://0.0.0.0:9000/a"), "https://shop.test/http/shop/oauth/a");
 }
 
 #[test]

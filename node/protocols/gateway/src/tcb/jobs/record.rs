@@ -71,22 +71,10 @@ pub(super) struct Jobs {
 }
 
 impl Jobs {
-    pub(super) fn new(
-        execute: Arc<dyn Execute>,
-        timeout: Duration,
-        clock: Arc<dyn Clock>,
-        scope: Scope,
-    ) -> Self {
-        let layout = |_: &str| Layout {
-            indexes: vec![Index::expiry("at", KEPT_FOR)],
-            total: None,
-        };
+    pub(super) fn new(execute: Arc<dyn Execute>, timeout: Duration, clock: Arc<dyn Clock>, scope: Scope) -> Self {
+        let layout = |_: &str| Layout { indexes: vec![Index::expiry("at", KEPT_FOR)], total: None };
         let store = SystemStore::new(execute, timeout, Arc::new(layout));
-        Self {
-            store,
-            clock,
-            scope,
-        }
+        Self { store, clock, scope }
     }
 
     /// Returns the id of a new job.
@@ -118,10 +106,7 @@ impl Jobs {
         loop {
             tokio::time::sleep(HEARTBEAT_INTERVAL).await;
             let update = progress.update_with(doc! { "heartbeat_ms": self.clock.now_unix_ms() });
-            if let Ok(None) = self
-                .update(doc! { "_id": id, "status": LOADING }, update)
-                .await
-            {
+            if let Ok(None) = self.update(doc! { "_id": id, "status": LOADING }, update).await {
                 return;
             }
         }
@@ -129,20 +114,14 @@ impl Jobs {
 
     /// Stores the final counts and `fields`.
     pub(super) async fn finish(&self, id: i64, progress: &Progress, fields: Document) {
-        if let Err(failure) = self
-            .update(doc! { "_id": id }, progress.update_with(fields))
-            .await
-        {
+        if let Err(failure) = self.update(doc! { "_id": id }, progress.update_with(fields)).await {
             tracing::warn!(env = self.scope.env, %failure, "failed to record the end of an import or export");
         }
     }
 
     /// Reads a job, and marks it as failed if its heartbeat has stopped.
     pub(super) async fn get(&self, id: i64) -> Result<Option<Job>, Failure> {
-        let found = self
-            .store
-            .page::<Job>(&self.scope, JOBS, doc! { "_id": id }, &[], Vec::new(), 1)
-            .await?;
+        let found = self.store.page::<Job>(&self.scope, JOBS, doc! { "_id": id }, &[], Vec::new(), 1).await?;
         let Some(job) = found.records.into_iter().next() else {
             return Ok(None);
         };
@@ -170,10 +149,7 @@ mod tests {
     #[tokio::test(start_paused = true)]
     async fn a_job_fails_when_its_heartbeat_stops_but_not_when_the_clock_jumps() {
         let bed = Fixture::new();
-        let scope = Scope {
-            env: ENV.to_owned(),
-            request_id: "test".to_owned(),
-        };
+        let scope = Scope { env: ENV.to_owned(), request_id: "test".to_owned() };
         let jobs = Jobs::new(bed.clone(), Duration::from_secs(600), bed.clone(), scope);
         let (id, progress) = (jobs.create().await.unwrap(), Progress::default());
         progress.add_succeeded(7);
@@ -186,10 +162,7 @@ mod tests {
         assert_eq!(jobs.get(id).await.unwrap().unwrap().status, LOADING);
         bed.pass(1);
         let job = jobs.get(id).await.unwrap().unwrap();
-        assert_eq!(
-            (&*job.status, job.succeeded, &*job.error),
-            ("fail", 7, INTERRUPTED)
-        );
+        assert_eq!((&*job.status, job.succeeded, &*job.error), ("fail", 7, INTERRUPTED));
         // A node that was only cut off stops the job.
         let resumed = tokio::time::timeout(CONFIRMATION_WAIT, jobs.keep_alive(id, &progress));
         assert!(resumed.await.is_ok());

@@ -12,10 +12,7 @@ const FROM_A: (&str, &str) = ("x-amz-copy-source", "demo/a");
 async fn the_acl_of_an_object_says_who_can_read_it() {
     let port = Port::new().await;
     let grants = async |key: &str| {
-        let acl = port
-            .call(&format!("GET /demo/{key}?acl="), &[], "")
-            .await
-            .ok();
+        let acl = port.call(&format!("GET /demo/{key}?acl="), &[], "").await.ok();
         acl.elements("Permission").join(" ")
     };
     let (private, public) = ([("x-amz-acl", "private")], [("x-amz-acl", "public-read")]);
@@ -51,29 +48,20 @@ async fn copies_and_deletes_are_conditional() {
         ("DELETE /demo/b", &[("x-amz-if-match-size", "4")]),
     ] {
         let refused = port.call(line, headers, "").await;
-        assert_eq!(
-            refused.refusal(),
-            (412, "PreconditionFailed"),
-            "{headers:?}"
-        );
+        assert_eq!(refused.refusal(), (412, "PreconditionFailed"), "{headers:?}");
         assert_eq!(port.read("b").await.body, "old");
     }
     let if_old = ("if-match", old.header("etag").expect("an etag"));
     port.call("PUT /demo/b", &[FROM_A, if_old], "").await.ok();
     assert_eq!(port.read("b").await.body, "new");
-    port.call("DELETE /demo/b", &[("x-amz-if-match-size", "3")], "")
-        .await
-        .ok();
+    port.call("DELETE /demo/b", &[("x-amz-if-match-size", "3")], "").await.ok();
     assert_eq!(port.read("b").await.status, 404);
 }
 
 #[tokio::test(flavor = "multi_thread")]
 async fn valid_http_headers_are_accepted() {
     let port = Port::new().await;
-    let stored = [
-        ("content-disposition", "attachment; filename=\"报告.pdf\""),
-        ("expires", "0"),
-    ];
+    let stored = [("content-disposition", "attachment; filename=\"报告.pdf\""), ("expires", "0")];
     let put = port.call("PUT /demo/a", &stored, "0123456789").await.ok();
     let read = port.read("a").await;
     for (name, value) in stored {
@@ -83,11 +71,7 @@ async fn valid_http_headers_are_accepted() {
     let list = format!("\"x\", {etag}");
     let cases: [(Headers<'_>, u16, &str); 4] = [
         (&[("range", "bytes=0-1,3-4")], 200, "0123456789"),
-        (
-            &[("range", "bytes=5-"), ("if-range", "\"other\"")],
-            200,
-            "0123456789",
-        ),
+        (&[("range", "bytes=5-"), ("if-range", "\"other\"")], 200, "0123456789"),
         (&[("range", "bytes=5-"), ("if-range", etag)], 206, "56789"),
         (&[("if-none-match", &list)], 304, ""),
     ];
@@ -101,29 +85,18 @@ async fn valid_http_headers_are_accepted() {
 async fn the_checksum_of_an_object_is_stored() {
     let port = Port::new().await;
     let (name, crc32) = ("x-amz-checksum-crc32", "y/Q5Jg==");
-    port.call("PUT /demo/a", &[(name, crc32)], "123456789")
-        .await
-        .ok();
+    port.call("PUT /demo/a", &[(name, crc32)], "123456789").await.ok();
     let head = port.call("HEAD /demo/a", &[MODE], "").await;
     assert_eq!(head.header(name), Some(crc32));
     assert_eq!(head.header("x-amz-checksum-type"), Some("FULL_OBJECT"));
-    assert!(
-        head.headers
-            .keys()
-            .all(|name| !name.as_str().contains("meta"))
-    );
+    assert!(head.headers.keys().all(|name| !name.as_str().contains("meta")));
     assert_eq!(port.read("a").await.header(name), None);
-    let range = port
-        .call("GET /demo/a", &[MODE, ("range", "bytes=1-")], "")
-        .await;
+    let range = port.call("GET /demo/a", &[MODE, ("range", "bytes=1-")], "").await;
     assert_eq!(range.header(name), None);
     let wanted = [("x-amz-object-attributes", "Checksum,ETag")];
     let attributes = port.call("GET /demo/a?attributes=", &wanted, "").await;
     assert_eq!(attributes.elements("ChecksumCRC32"), [crc32]);
-    assert_eq!(
-        attributes.elements("ETag"),
-        ["25f9e794323b453885f5181f1b624d0b"]
-    );
+    assert_eq!(attributes.elements("ETag"), ["25f9e794323b453885f5181f1b624d0b"]);
     let copy = port.call("PUT /demo/b", &[FROM_A], "").await;
     assert_eq!(copy.elements("ChecksumCRC32"), [crc32]);
     let other = [FROM_A, ("x-amz-checksum-algorithm", "CRC32C")];
@@ -135,11 +108,8 @@ async fn the_checksum_of_an_object_is_stored() {
 async fn a_multipart_object_keeps_its_checksum_and_parts() {
     let port = Port::new().await;
     let name = "x-amz-checksum-crc32";
-    let options = [
-        ("x-amz-acl", "private"),
-        ("x-amz-checksum-algorithm", "CRC32"),
-        ("x-amz-checksum-type", "FULL_OBJECT"),
-    ];
+    let options =
+        [("x-amz-acl", "private"), ("x-amz-checksum-algorithm", "CRC32"), ("x-amz-checksum-type", "FULL_OBJECT")];
     let begun = port.call("POST /demo/a?uploads=", &options, "").await.ok();
     assert_eq!(begun.header("x-amz-checksum-algorithm"), Some("CRC32"));
     let id = begun.elements("UploadId")[0];
@@ -171,15 +141,9 @@ async fn a_multipart_object_keeps_its_checksum_and_parts() {
     let third = port.call("GET /demo/a?partNumber=3", &[], "").await;
     assert_eq!(third.refusal(), (400, "InvalidPart"));
     let files = &port.bed.nodes[0].files;
-    let query = yunbase_files::ListQuery {
-        limit: 1,
-        ..Default::default()
-    };
+    let query = yunbase_files::ListQuery { limit: 1, ..Default::default() };
     let listed = files.list(&scope(), query).await.expect("listed").files;
-    assert_eq!(
-        listed[0].metadata.keys().collect::<Vec<_>>(),
-        [":acl", ":checksum"]
-    );
+    assert_eq!(listed[0].metadata.keys().collect::<Vec<_>>(), [":acl", ":checksum"]);
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -187,24 +151,16 @@ async fn versions_and_uploads_are_listed_by_key() {
     let port = Port::new().await;
     for key in ["c", "b/2", "b/1", "a"] {
         port.call(&format!("PUT /demo/{key}"), &[], "").await.ok();
-        port.call(&format!("POST /demo/{key}?uploads="), &[], "")
-            .await
-            .ok();
+        port.call(&format!("POST /demo/{key}?uploads="), &[], "").await.ok();
     }
-    let versions = port
-        .call("GET /demo?delimiter=%2F&versions=", &[], "")
-        .await;
+    let versions = port.call("GET /demo?delimiter=%2F&versions=", &[], "").await;
     assert_eq!(versions.elements("Key"), ["a", "c"]);
     assert_eq!(versions.elements("VersionId"), ["null", "null"]);
-    let first = port
-        .call("GET /demo?delimiter=%2F&max-uploads=2&uploads=", &[], "")
-        .await;
+    let first = port.call("GET /demo?delimiter=%2F&max-uploads=2&uploads=", &[], "").await;
     assert_eq!(first.elements("Key"), ["a"]);
     assert_eq!(first.elements("CommonPrefixes"), ["<Prefix>b/</Prefix>"]);
     assert_eq!(first.elements("NextKeyMarker"), ["b/"]);
-    let rest = port
-        .call("GET /demo?delimiter=%2F&key-marker=b%2F&uploads=", &[], "")
-        .await;
+    let rest = port.call("GET /demo?delimiter=%2F&key-marker=b%2F&uploads=", &[], "").await;
     assert_eq!(rest.elements("Key"), ["c"]);
     assert!(rest.elements("CommonPrefixes").is_empty());
     assert_eq!(rest.elements("IsTruncated"), ["false"]);
@@ -214,19 +170,11 @@ async fn versions_and_uploads_are_listed_by_key() {
 async fn tags_are_stored_copied_replaced_and_deleted() {
     let port = Port::new().await;
     let values = async |key: &str| {
-        let tags = port
-            .call(&format!("GET /demo/{key}?tagging="), &[], "")
-            .await
-            .ok();
+        let tags = port.call(&format!("GET /demo/{key}?tagging="), &[], "").await.ok();
         tags.elements("Value").join(",")
     };
-    port.call("PUT /demo/a", &[("x-amz-tagging", "b=2&a=x%20y")], "old")
-        .await
-        .ok();
-    assert_eq!(
-        port.read("a").await.header("x-amz-tagging-count"),
-        Some("2")
-    );
+    port.call("PUT /demo/a", &[("x-amz-tagging", "b=2&a=x%20y")], "old").await.ok();
+    assert_eq!(port.read("a").await.header("x-amz-tagging-count"), Some("2"));
     port.call("PUT /demo/b", &[FROM_A], "").await.ok();
     assert_eq!(values("b").await, "x y,2");
     let xml = "<Tagging><TagSet><Tag><Key>k</Key><Value>v</Value></Tag></TagSet></Tagging>";

@@ -10,52 +10,20 @@ async fn unsupported_requests_are_refused_by_name_and_change_nothing() {
     port.call("PUT /demo/a", &[], "old").await.ok();
     let date = "Tue, 14 Nov 2023 22:13:20 GMT";
     let cases: [(&str, Headers<'_>, &str); 14] = [
-        (
-            "PUT /demo/a?renameObject=",
-            &[("x-amz-rename-source", "b")],
-            "renameObject",
-        ),
-        (
-            "PUT /demo/a?annotation=&annotationName=n",
-            &[],
-            "annotation",
-        ),
-        (
-            "DELETE /demo/a?annotation=&annotationName=n",
-            &[],
-            "annotation",
-        ),
+        ("PUT /demo/a?renameObject=", &[("x-amz-rename-source", "b")], "renameObject"),
+        ("PUT /demo/a?annotation=&annotationName=n", &[], "annotation"),
+        ("DELETE /demo/a?annotation=&annotationName=n", &[], "annotation"),
         ("GET /demo/a?annotation=", &[], "annotation"),
         ("PUT /demo/a?uploadId=u", &[], "uploadId"),
         ("PUT /demo/a?partNumber=1", &[], "partNumber"),
         ("PUT /demo/a?x-id=RenameObject", &[], "RenameObject"),
         ("DELETE /demo/a?acl=", &[], "acl"),
         ("DELETE /demo/a", &[("if-none-match", "*")], "if-none-match"),
-        (
-            "PUT /demo/a",
-            &[("if-unmodified-since", date)],
-            "if-unmodified-since",
-        ),
-        (
-            "PUT /demo/a",
-            &[("content-range", "bytes 1-3/4")],
-            "content-range",
-        ),
-        (
-            "PUT /demo/a",
-            &[("x-amz-write-offset-bytes", "3")],
-            "write-offset",
-        ),
-        (
-            "PUT /demo/a",
-            &[("x-amz-checksum-xxhash3", "AA==")],
-            "xxhash3",
-        ),
-        (
-            "PUT /demo/a?x-amz-server-side-encryption=AES256",
-            &[],
-            "encryption",
-        ),
+        ("PUT /demo/a", &[("if-unmodified-since", date)], "if-unmodified-since"),
+        ("PUT /demo/a", &[("content-range", "bytes 1-3/4")], "content-range"),
+        ("PUT /demo/a", &[("x-amz-write-offset-bytes", "3")], "write-offset"),
+        ("PUT /demo/a", &[("x-amz-checksum-xxhash3", "AA==")], "xxhash3"),
+        ("PUT /demo/a?x-amz-server-side-encryption=AES256", &[], "encryption"),
     ];
     for (line, headers, name) in cases {
         let refused = port.call(line, headers, "new").await;
@@ -73,10 +41,7 @@ async fn the_checksums_of_an_xml_body_are_verified() {
     let port = Port::new().await;
     port.call("PUT /demo/a", &[], "old").await.ok();
     let xml = "<Delete><Object><Key>a</Key></Object></Delete>";
-    for wrong in [
-        ("content-md5", "1B2M2Y8AsgTpgAmY7PhCfg=="),
-        ("x-amz-checksum-crc32", "AAAAAA=="),
-    ] {
+    for wrong in [("content-md5", "1B2M2Y8AsgTpgAmY7PhCfg=="), ("x-amz-checksum-crc32", "AAAAAA==")] {
         let refused = port.call("POST /demo?delete=", &[wrong], xml).await;
         assert_eq!(refused.refusal(), (400, "BadDigest"));
         assert_eq!(port.read("a").await.body, "old");
@@ -90,13 +55,8 @@ async fn the_checksums_of_an_xml_body_are_verified() {
 #[tokio::test(flavor = "multi_thread")]
 async fn options_in_a_presigned_url_count_as_headers() {
     let port = Port::new().await;
-    let put = async |query| {
-        port.send(presigned("PUT", "/demo/a", query, &[]), "123456789")
-            .await
-    };
-    put("&x-amz-acl=private&x-amz-checksum-crc32=AAAAAA%3D%3D&x-amz-meta-a=b")
-        .await
-        .ok();
+    let put = async |query| port.send(presigned("PUT", "/demo/a", query, &[]), "123456789").await;
+    put("&x-amz-acl=private&x-amz-checksum-crc32=AAAAAA%3D%3D&x-amz-meta-a=b").await.ok();
     assert_eq!(port.read("a").await.header("x-amz-meta-a"), Some("b"));
     assert!(port.is_private("a").await);
     let refused = put("&x-amz-acl=public-read-write").await;
@@ -106,13 +66,7 @@ async fn options_in_a_presigned_url_count_as_headers() {
 }
 
 /// A URL with signature version 2 that expires in `life_s` seconds. The signature covers `options` but not `query`.
-fn presigned_v2(
-    method: &str,
-    path: &str,
-    life_s: i64,
-    options: &str,
-    query: &str,
-) -> request::Builder {
+fn presigned_v2(method: &str, path: &str, life_s: i64, options: &str, query: &str) -> request::Builder {
     let end = yunbase_base::clock::now_ms() / 1000 + life_s;
     let signature = sign_v2(&format!("{method}\n\n\n{end}\n{options}{path}"));
     let signature: String = form_urlencoded::byte_serialize(signature.as_bytes()).collect();
@@ -125,36 +79,17 @@ async fn a_version_2_url_does_only_what_was_signed() {
     let port = Port::new().await;
     let put = presigned_v2("PUT", "/demo/a", 600, "x-amz-meta-a:b\n", "&x-amz-meta-a=b");
     port.send(put, "old").await.ok();
-    let read = port
-        .send(presigned_v2("GET", "/demo/a", 600, "", ""), "")
-        .await;
-    assert_eq!(
-        (&*read.body, read.header("x-amz-meta-a")),
-        ("old", Some("b"))
-    );
+    let read = port.send(presigned_v2("GET", "/demo/a", 600, "", ""), "").await;
+    assert_eq!((&*read.body, read.header("x-amz-meta-a")), ("old", Some("b")));
     for (method, path, life_s, query, code) in [
-        (
-            "PUT",
-            "/demo/b",
-            600,
-            "&x-amz-copy-source=demo/a",
-            "SignatureDoesNotMatch",
-        ),
+        ("PUT", "/demo/b", 600, "&x-amz-copy-source=demo/a", "SignatureDoesNotMatch"),
         ("PUT", "/demo/a", 600, "&acl", "SignatureDoesNotMatch"),
         ("PUT", "/demo/a", 600, "&acl&acl", "InvalidArgument"),
         ("GET", "/demo", 600, "&prefix=a", "InvalidRequest"),
         ("GET", "/demo/a", -1, "", "AccessDenied"),
-        (
-            "GET",
-            "/demo/a",
-            8 * 86_400,
-            "",
-            "AuthorizationQueryParametersError",
-        ),
+        ("GET", "/demo/a", 8 * 86_400, "", "AuthorizationQueryParametersError"),
     ] {
-        let refused = port
-            .send(presigned_v2(method, path, life_s, "", query), "")
-            .await;
+        let refused = port.send(presigned_v2(method, path, life_s, "", query), "").await;
         assert_eq!(refused.refusal().1, code, "{method} {path} {query}");
     }
 }
@@ -162,14 +97,10 @@ async fn a_version_2_url_does_only_what_was_signed() {
 #[tokio::test(flavor = "multi_thread")]
 async fn pages_of_the_configured_origins_can_use_presigned_urls() {
     let port = Port::new().await;
-    for (origin, is_allowed) in [
-        ("https://app.example", true),
-        ("https://other.example", false),
-    ] {
+    for (origin, is_allowed) in [("https://app.example", true), ("https://other.example", false)] {
         let allowed = is_allowed.then_some(origin);
-        let preflight = Request::options("/demo/a")
-            .header("origin", origin)
-            .header("access-control-request-method", "PUT");
+        let preflight =
+            Request::options("/demo/a").header("origin", origin).header("access-control-request-method", "PUT");
         let preflight = port.send(preflight, "").await.ok();
         assert_eq!(preflight.header("access-control-allow-origin"), allowed);
         let put = presigned("PUT", "/demo/a", "", &[]).header("origin", origin);
@@ -182,10 +113,7 @@ async fn pages_of_the_configured_origins_can_use_presigned_urls() {
 #[tokio::test(flavor = "multi_thread")]
 async fn signatures_verify_over_http_2() {
     let port = Port::new().await;
-    for mut request in [
-        signed("PUT", "/demo/a", "", &[]),
-        presigned("PUT", "/demo/a", "", &[]),
-    ] {
+    for mut request in [signed("PUT", "/demo/a", "", &[]), presigned("PUT", "/demo/a", "", &[])] {
         request.headers_mut().expect("headers").remove("host");
         let uri = format!("https://{HOST}{}", request.uri_ref().expect("a URL"));
         let request = request.uri(uri).version(Version::HTTP_2);

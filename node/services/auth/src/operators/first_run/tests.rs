@@ -18,10 +18,7 @@ async fn add(operators: &Operators, code: &str, name: &str) -> Result<SignedIn, 
 async fn one_node_holds_the_code_until_it_has_made_the_first_operator() {
     let (bed, folder) = (Fixture::new(), tempfile::tempdir().unwrap());
     let (here, there) = (node(&bed), node(&bed));
-    let (file, other) = (
-        folder.path().join("setup-code"),
-        folder.path().join("other"),
-    );
+    let (file, other) = (folder.path().join("setup-code"), folder.path().join("other"));
     let code = here.setup_code(&file).await.unwrap().unwrap();
     assert_eq!(std::fs::read_to_string(&file).unwrap().trim(), code);
     let mode = std::fs::metadata(&file).unwrap().permissions().mode();
@@ -68,22 +65,12 @@ async fn an_operator_who_is_added_by_a_key_makes_the_code_worthless() {
     let file = folder.path().join("setup-code");
     let code = here.setup_code(&file).await.unwrap().unwrap();
     // What it had read before that operator was there.
-    let setup = there
-        .store
-        .kept_one(OPERATOR_SETUP, SETUP_ID)
-        .await
-        .unwrap();
-    here.newcomer(&bed, "ann", vec![grant(Role::Viewer, None)])
-        .await;
+    let setup = there.store.kept_one(OPERATOR_SETUP, SETUP_ID).await.unwrap();
+    here.newcomer(&bed, "ann", vec![grant(Role::Viewer, None)]).await;
     let owner = there.new_record("root".into(), PASSWORD, vec![OWNER]).await;
-    let late = there
-        .first_signed_in(&origin(), &setup.unwrap(), owner.unwrap())
-        .await;
+    let late = there.first_signed_in(&origin(), &setup.unwrap(), owner.unwrap()).await;
     assert_eq!(late.err().unwrap().reason, Reason::FailedPrecondition);
-    assert_eq!(
-        add(&there, &code, "root").await.err(),
-        Some(Reason::FailedPrecondition)
-    );
+    assert_eq!(add(&there, &code, "root").await.err(), Some(Reason::FailedPrecondition));
     assert_eq!(here.list().await.unwrap().len(), 1);
 }
 
@@ -94,11 +81,7 @@ async fn a_code_that_was_written_but_not_made_known_is_made_known() {
     std::fs::write(&file, "drawn before the crash\n").unwrap();
     let code = node(&bed).setup_code(&file).await.unwrap();
     assert_eq!(code.as_deref(), Some("drawn before the crash"));
-    assert!(
-        add(&node(&bed), "drawn before the crash", "root")
-            .await
-            .is_ok()
-    );
+    assert!(add(&node(&bed), "drawn before the crash", "root").await.is_ok());
 }
 
 #[tokio::test]
@@ -111,10 +94,7 @@ async fn guessing_the_code_is_slowed_down() {
     for guess in 0..60 {
         refused.extend(add(&operators, &guess.to_string(), "root").await.err());
     }
-    assert_eq!(
-        (refused[0], refused[59]),
-        (Reason::InvalidPassword, Reason::ResourceExhausted)
-    );
+    assert_eq!((refused[0], refused[59]), (Reason::InvalidPassword, Reason::ResourceExhausted));
     let (origin, elsewhere) = (origin(), "192.0.2.8".parse().ok());
     let owner = operators.add_first(&origin, elsewhere, &code, "root", PASSWORD);
     assert!(owner.await.is_ok(), "whose address is another");

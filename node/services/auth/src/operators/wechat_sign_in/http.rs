@@ -48,42 +48,22 @@ pub fn router(operators: Arc<Operators>) -> Router {
         .route("/auth/v1/console/describe", post(describe))
         .route("/auth/v1/console/confirm", post(confirm))
         .layer(DefaultBodyLimit::max(BODY_BYTES_MAX))
-        .with_state(Arc::new(Endpoint {
-            operators,
-            requests: Semaphore::new(REQUESTS_MAX),
-        }))
+        .with_state(Arc::new(Endpoint { operators, requests: Semaphore::new(REQUESTS_MAX) }))
 }
 
-async fn describe(
-    State(endpoint): State<Arc<Endpoint>>,
-    address: Address,
-    body: Body<Scanned>,
-) -> Response {
+async fn describe(State(endpoint): State<Arc<Endpoint>>, address: Address, body: Body<Scanned>) -> Response {
     let work = async |_: &Origin, body: Scanned| {
         let scan = endpoint.operators.waiting_scan(&body.scene).await?.record;
-        let purpose = if scan.linking.is_some() {
-            "link"
-        } else {
-            "sign_in"
-        };
+        let purpose = if scan.linking.is_some() { "link" } else { "sign_in" };
         Ok(json!({ "purpose": purpose, "browser": scan.browser, "from": scan.from }))
     };
     endpoint.respond(address, body, work).await
 }
 
-async fn confirm(
-    State(endpoint): State<Arc<Endpoint>>,
-    address: Address,
-    body: Body<Answer>,
-) -> Response {
+async fn confirm(State(endpoint): State<Arc<Endpoint>>, address: Address, body: Body<Answer>) -> Response {
     let work = async |origin: &Origin, body: Answer| {
-        let state = endpoint
-            .operators
-            .answer_wechat_scan(origin, &body.scene, &body.code, &body.number)
-            .await?;
-        Ok(
-            json!({ "confirmed": matches!(state, ScanState::SignedIn | ScanState::Linked), "state": state.name() }),
-        )
+        let state = endpoint.operators.answer_wechat_scan(origin, &body.scene, &body.code, &body.number).await?;
+        Ok(json!({ "confirmed": matches!(state, ScanState::SignedIn | ScanState::Linked), "state": state.name() }))
     };
     endpoint.respond(address, body, work).await
 }
@@ -98,9 +78,7 @@ impl Endpoint {
         let address = address.map(|Extension(ClientAddress(address))| address);
         let origin = Access::User.origin(address, &yunbase_base::ids::request_id());
         let outcome = match (self.requests.try_acquire(), body) {
-            (Err(_), _) => Err(unavailable(
-                "too many concurrent operator sign-ins; retry later",
-            )),
+            (Err(_), _) => Err(unavailable("too many concurrent operator sign-ins; retry later")),
             (_, Err(rejection)) => Err(AuthError::argument(rejection.body_text())),
             (Ok(_permit), Ok(Json(body))) => work(&origin, body).await,
         };

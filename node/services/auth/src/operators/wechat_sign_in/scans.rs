@@ -64,17 +64,11 @@ impl State {
 }
 
 fn expired() -> AuthError {
-    AuthError::new(
-        Reason::NotFound,
-        "the QR code is unknown or has expired; display a new code in the browser",
-    )
+    AuthError::new(Reason::NotFound, "the QR code is unknown or has expired; display a new code in the browser")
 }
 
 fn used() -> AuthError {
-    AuthError::new(
-        Reason::AlreadyExists,
-        "the QR code has already been used; display a new code in the browser",
-    )
+    AuthError::new(Reason::AlreadyExists, "the QR code has already been used; display a new code in the browser")
 }
 
 impl Operators {
@@ -106,40 +100,22 @@ impl Operators {
         // The slots also limit the requests to WeChat, so one is taken first.
         let slot = self.fill_slot(origin, address, WECHAT_SCANS, scan).await?;
         let scene = format!("{SCENE_PREFIX}{slot}.{code}");
-        let (content_type, image) = settings
-            .image(images, &self.scope_in(&settings.env, origin)?, &scene)
-            .await?;
-        Ok(WechatScan {
-            image,
-            content_type,
-            number,
-            secret: format!("{slot}.{secret}"),
-            until_ms,
-        })
+        let (content_type, image) = settings.image(images, &self.scope_in(&settings.env, origin)?, &scene).await?;
+        Ok(WechatScan { image, content_type, number, secret: format!("{slot}.{secret}"), until_ms })
     }
 
-    async fn wechat_scan(
-        &self,
-        presented: &str,
-        hash_of: fn(&Scan) -> &[u8],
-    ) -> AuthResult<Kept<Scan>> {
+    async fn wechat_scan(&self, presented: &str, hash_of: fn(&Scan) -> &[u8]) -> AuthResult<Kept<Scan>> {
         let (slot, proof) = presented.split_once('.').ok_or_else(expired)?;
         let scan = self.store.kept_one::<Scan>(WECHAT_SCANS, slot).await?;
         let now_ms = self.clock.now_unix_ms();
-        scan.filter(|scan| {
-            equal(&hash(proof.as_bytes()), hash_of(&scan.record)) && now_ms < scan.record.until_ms
-        })
-        .ok_or_else(expired)
+        scan.filter(|scan| equal(&hash(proof.as_bytes()), hash_of(&scan.record)) && now_ms < scan.record.until_ms)
+            .ok_or_else(expired)
     }
 
     pub(super) async fn waiting_scan(&self, scene: &str) -> AuthResult<Kept<Scan>> {
         let code = scene.strip_prefix(SCENE_PREFIX).ok_or_else(expired)?;
         let scan = self.wechat_scan(code, |scan| &scan.code_hash).await?;
-        if scan.record.state == State::Waiting {
-            Ok(scan)
-        } else {
-            Err(used())
-        }
+        if scan.record.state == State::Waiting { Ok(scan) } else { Err(used()) }
     }
 
     /// Records the one answer to a scan. Concurrent guesses learn nothing, because only the answer that commits is reported.
@@ -154,19 +130,11 @@ impl Operators {
         let (_, app) = self.sign_in_app(origin).await?;
         let user = self.auth.wechat.code_to_session(&app, login_code).await?;
         let link = format!("{}/{}", app.appid, user.openid);
-        let owner = self
-            .valid_link(&link)
-            .await?
-            .map(|(link, _)| link.record.operator);
+        let owner = self.valid_link(&link).await?.map(|(link, _)| link.record.operator);
         let mut changes = Changes::default();
         let (state, name) = match (&scan.record.linking, owner) {
-            (_, owner) if !equal(number.as_bytes(), scan.record.number.as_bytes()) => {
-                (State::WrongNumber, owner)
-            }
-            (Some(session), owner) => {
-                self.link_account(session, &link, owner, &mut changes)
-                    .await?
-            }
+            (_, owner) if !equal(number.as_bytes(), scan.record.number.as_bytes()) => (State::WrongNumber, owner),
+            (Some(session), owner) => self.link_account(session, &link, owner, &mut changes).await?,
             (None, None) => (State::NotLinked, None),
             (None, owner) => (State::SignedIn, owner),
         };
@@ -176,30 +144,13 @@ impl Operators {
             _ => "operator.scan_refuse",
         };
         let Scan { browser, from, .. } = &scan.record;
-        let act = Act::new(action, name.clone().unwrap_or_default()).with(format!(
-            "WeChat {link}: {}; from {from}: {browser}",
-            state.name()
-        ));
-        let origin = Origin {
-            by: name.map_or_else(|| origin.by.clone(), |name| by_operator(&name)),
-            ..origin.clone()
-        };
+        let act = Act::new(action, name.clone().unwrap_or_default())
+            .with(format!("WeChat {link}: {}; from {from}: {browser}", state.name()));
+        let origin = Origin { by: name.map_or_else(|| origin.by.clone(), |name| by_operator(&name)), ..origin.clone() };
         changes.expect(WECHAT_SCANS, &scan)?;
-        changes.put(
-            WECHAT_SCANS,
-            &scan.record.id,
-            &Scan {
-                state,
-                link,
-                ..scan.record.clone()
-            },
-        )?;
+        changes.put(WECHAT_SCANS, &scan.record.id, &Scan { state, link, ..scan.record.clone() })?;
         changes.tell(self.audit.entry(&origin, &act)?);
-        if self.store.commit(changes).await? {
-            Ok(state)
-        } else {
-            Err(used())
-        }
+        if self.store.commit(changes).await? { Ok(state) } else { Err(used()) }
     }
 
     /// Adds to `changes` the link `id` for the operator of `session`. `owner` is the operator who has that link now.
@@ -210,10 +161,7 @@ impl Operators {
         owner: Option<String>,
         changes: &mut Changes,
     ) -> AuthResult<(State, Option<String>)> {
-        let operator = async {
-            self.in_force(&self.live_session(session).await?.record)
-                .await
-        };
+        let operator = async { self.in_force(&self.live_session(session).await?.record).await };
         let operator = match operator.await {
             Err(error) if error.reason == Reason::Unauthenticated => {
                 return Ok((State::Revoked, None));
@@ -232,14 +180,7 @@ impl Operators {
             credential_version: operator.record.credential_version,
             linked_at_ms: self.clock.now_unix_ms(),
         };
-        for old in self
-            .store
-            .kept::<Link>(
-                LINKS,
-                bson::doc! { "operator": &name, "_id": { "$ne": id } },
-            )
-            .await?
-        {
+        for old in self.store.kept::<Link>(LINKS, bson::doc! { "operator": &name, "_id": { "$ne": id } }).await? {
             changes.remove(LINKS, &old.record.id);
         }
         changes.expect(OPERATORS, &operator)?;
@@ -257,21 +198,13 @@ impl Operators {
         if scan.record.state != State::SignedIn {
             return Ok((scan.record.state, None));
         }
-        let app = self
-            .wechat_settings()
-            .await?
-            .map(|settings| format!("{}/", settings.appid));
+        let app = self.wechat_settings().await?.map(|settings| format!("{}/", settings.appid));
         let link = self.valid_link(&scan.record.link).await?;
-        let Some((link, operator)) =
-            link.filter(|_| app.is_some_and(|app| scan.record.link.starts_with(&app)))
-        else {
+        let Some((link, operator)) = link.filter(|_| app.is_some_and(|app| scan.record.link.starts_with(&app))) else {
             return Ok((State::Revoked, None));
         };
         let name = operator.record.name.clone();
-        let origin = Origin {
-            by: by_operator(&name),
-            ..origin.clone()
-        };
+        let origin = Origin { by: by_operator(&name), ..origin.clone() };
         let (session, refresh) = self.new_session(&operator.record, &origin.from);
         let mut changes = Changes::default();
         changes.expect(WECHAT_SCANS, &scan)?;
@@ -279,17 +212,11 @@ impl Operators {
         changes.expect(LINKS, &link)?;
         changes.expect(OPERATORS, &operator)?;
         changes.add(OPERATOR_SESSIONS, &session.id, &session)?;
-        changes.tell(self.audit.entry(
-            &origin,
-            &Act::new("operator.sign_in", &name).with("by WeChat"),
-        )?);
+        changes.tell(self.audit.entry(&origin, &Act::new("operator.sign_in", &name).with("by WeChat"))?);
         if !self.store.commit(changes).await? {
             return Ok((State::Waiting, None));
         }
         self.end_surplus(&name).await?;
-        Ok((
-            State::SignedIn,
-            Some(signed_in(operator.record, &session, &refresh)),
-        ))
+        Ok((State::SignedIn, Some(signed_in(operator.record, &session, &refresh))))
     }
 }

@@ -26,11 +26,7 @@ struct Rpc {
 /// The routes of the gRPC service.
 pub fn grpc_routes(authenticator: Authenticator, images: Arc<dyn CodeImages>) -> axum::Router {
     let operators = authenticator.operators().clone();
-    let server = WechatSignInServer::new(Rpc {
-        authenticator,
-        operators,
-        images,
-    });
+    let server = WechatSignInServer::new(Rpc { authenticator, operators, images });
     let routes = tonic::service::Routes::new(server.max_decoding_message_size(MESSAGE_BYTES_MAX));
     routes.into_axum_router().reset_fallback()
 }
@@ -47,8 +43,7 @@ impl WechatSignIn for Rpc {
     ) -> Reply<proto::WechatSignInOffer> {
         let settings = self.operators.wechat_settings().await.map_err(status_of)?;
         let map = &self.operators.auth.map;
-        let enabled = settings
-            .is_some_and(|settings| map.env_identity(&settings.env) == settings.env_identity);
+        let enabled = settings.is_some_and(|settings| map.env_identity(&settings.env) == settings.env_identity);
         Ok(Response::new(proto::WechatSignInOffer { enabled }))
     }
 
@@ -56,11 +51,7 @@ impl WechatSignIn for Rpc {
         &self,
         request: Request<proto::WechatSignInRequest>,
     ) -> Reply<proto::WechatSignInState> {
-        let access = self
-            .authenticator
-            .admit(&request, &full("GetWechatSignIn"))
-            .await?
-            .access;
+        let access = self.authenticator.admit(&request, &full("GetWechatSignIn")).await?.access;
         let sees_all = access.check(Action::OperatorView, Place::Cluster);
         let own = match (sees_all, access.operator()) {
             (Ok(()), _) => None,
@@ -75,11 +66,7 @@ impl WechatSignIn for Rpc {
             Err(error) if error.reason == Reason::FailedPrecondition => error.message,
             Err(error) => return Err(status_of(error)),
         };
-        let mut links = self
-            .operators
-            .wechat_links(&settings.appid)
-            .await
-            .map_err(status_of)?;
+        let mut links = self.operators.wechat_links(&settings.appid).await.map_err(status_of)?;
         links.retain(|link| own.is_none_or(|own| *own == link.operator));
         let app = proto::WechatSignInApp {
             env: settings.env,
@@ -87,11 +74,7 @@ impl WechatSignIn for Rpc {
             page: settings.page,
             version: settings.version,
         };
-        Ok(Response::new(proto::WechatSignInState {
-            app: Some(app),
-            problem,
-            links,
-        }))
+        Ok(Response::new(proto::WechatSignInState { app: Some(app), problem, links }))
     }
 
     async fn set_wechat_sign_in(
@@ -99,55 +82,31 @@ impl WechatSignIn for Rpc {
         request: Request<proto::SetWechatSignInRequest>,
     ) -> Reply<proto::WechatSignInResponse> {
         let method = full("SetWechatSignIn");
-        let (_, origin) = self
-            .authenticator
-            .authorize(&request, &method, Action::OperatorChange, Place::Cluster)
-            .await?;
+        let (_, origin) =
+            self.authenticator.authorize(&request, &method, Action::OperatorChange, Place::Cluster).await?;
         let proto::SetWechatSignInRequest { app, dry_run } = request.into_inner();
         if app.is_some() {
             self.authenticator.catch_up().await;
         }
-        self.operators
-            .set_wechat_sign_in(&origin, &*self.images, app, dry_run)
-            .await
-            .map_err(status_of)?;
+        self.operators.set_wechat_sign_in(&origin, &*self.images, app, dry_run).await.map_err(status_of)?;
         Ok(Response::new(proto::WechatSignInResponse {}))
     }
 
-    async fn begin_wechat_scan(
-        &self,
-        request: Request<proto::BeginWechatScanRequest>,
-    ) -> Reply<proto::WechatScan> {
+    async fn begin_wechat_scan(&self, request: Request<proto::BeginWechatScanRequest>) -> Reply<proto::WechatScan> {
         let (origin, browser) = (stranger(&request), &request.get_ref().browser);
-        let scan = self.operators.begin_wechat_scan(
-            (&origin, address_of(&request)),
-            &*self.images,
-            browser,
-            None,
-        );
+        let scan = self.operators.begin_wechat_scan((&origin, address_of(&request)), &*self.images, browser, None);
         Ok(Response::new(scan.await.map_err(status_of)?))
     }
 
-    async fn begin_wechat_link(
-        &self,
-        request: Request<proto::BeginWechatLinkRequest>,
-    ) -> Reply<proto::WechatScan> {
-        let admitted = self
-            .authenticator
-            .admit(&request, &full("BeginWechatLink"))
-            .await?;
+    async fn begin_wechat_link(&self, request: Request<proto::BeginWechatLinkRequest>) -> Reply<proto::WechatScan> {
+        let admitted = self.authenticator.admit(&request, &full("BeginWechatLink")).await?;
         let operator = admitted.access.operator().ok_or_else(|| {
-            Status::failed_precondition(
-                "a key cannot link a WeChat account; sign in as the operator",
-            )
+            Status::failed_precondition("a key cannot link a WeChat account; sign in as the operator")
         })?;
         let origin = admitted.origin(&yunbase_base::ids::request_id());
         let proto::BeginWechatLinkRequest { browser, password } = request.get_ref();
         // A stolen session must not be enough to gain lasting access.
-        self.operators
-            .prove_password(&origin, &operator.name, password)
-            .await
-            .map_err(status_of)?;
+        self.operators.prove_password(&origin, &operator.name, password).await.map_err(status_of)?;
         let scan = self.operators.begin_wechat_scan(
             (&origin, admitted.address),
             &*self.images,
@@ -162,40 +121,26 @@ impl WechatSignIn for Rpc {
         request: Request<proto::TakeWechatScanRequest>,
     ) -> Reply<proto::TakeWechatScanResponse> {
         let origin = stranger(&request);
-        let (state, tokens) = self
-            .operators
-            .take_wechat_scan(&origin, &request.get_ref().secret)
-            .await
-            .map_err(status_of)?;
+        let (state, tokens) =
+            self.operators.take_wechat_scan(&origin, &request.get_ref().secret).await.map_err(status_of)?;
         Ok(Response::new(proto::TakeWechatScanResponse {
             state: state.name().to_owned(),
             signed_in: tokens.map(signed_in),
         }))
     }
 
-    async fn unlink_wechat(
-        &self,
-        request: Request<proto::UnlinkWechatRequest>,
-    ) -> Reply<proto::WechatSignInResponse> {
+    async fn unlink_wechat(&self, request: Request<proto::UnlinkWechatRequest>) -> Reply<proto::WechatSignInResponse> {
         let (method, name) = (full("UnlinkWechat"), request.get_ref().name.to_lowercase());
         let admitted = self.authenticator.admit(&request, &method).await?;
         let (name, origin) = match admitted.access.operator() {
-            Some(own) if name.is_empty() || name == own.name => (
-                own.name.clone(),
-                admitted.origin(&yunbase_base::ids::request_id()),
-            ),
-            _ => (
-                name,
-                self.authenticator
-                    .authorize(&request, &method, Action::OperatorChange, Place::Cluster)
-                    .await?
-                    .1,
-            ),
+            Some(own) if name.is_empty() || name == own.name => {
+                (own.name.clone(), admitted.origin(&yunbase_base::ids::request_id()))
+            }
+            _ => {
+                (name, self.authenticator.authorize(&request, &method, Action::OperatorChange, Place::Cluster).await?.1)
+            }
         };
-        self.operators
-            .unlink_wechat(&origin, &name)
-            .await
-            .map_err(status_of)?;
+        self.operators.unlink_wechat(&origin, &name).await.map_err(status_of)?;
         Ok(Response::new(proto::WechatSignInResponse {}))
     }
 }

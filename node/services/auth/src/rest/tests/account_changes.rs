@@ -15,37 +15,22 @@ impl Client {
         let address = json!({ "email": "eve@example.com", "verification_token": "a.b" });
         for (method, path, body) in [
             ("POST", "basic/edit", json!({ "username": "other_name" })),
-            (
-                "POST",
-                "basic/edit",
-                json!({ "new_password": NEW_PASSWORD }),
-            ),
+            ("POST", "basic/edit", json!({ "new_password": NEW_PASSWORD })),
             ("POST", "basic/edit", address.clone()),
             ("PATCH", "contact", address),
             ("PATCH", "password", json!({ "new_password": NEW_PASSWORD })),
             ("POST", "provider/bind", json!({ "provider_token": "t" })),
         ] {
             let path = format!("/v1/user/{path}");
-            let (_, body) = self
-                .call(method, &path, Some(token), &body.to_string())
-                .await;
+            let (_, body) = self.call(method, &path, Some(token), &body.to_string()).await;
             outcomes.push(body["error"].as_str().unwrap_or("ok").to_owned());
         }
         let scope = self.auth.at(ENV);
         let caller = self.auth.end_user(&scope, token).await.unwrap();
-        let params = members(
-            json!({ "username": "other_name", "newPassword": NEW_PASSWORD, "ticket": "t" }),
-        );
-        for action in [
-            "auth.updateUsername",
-            "auth.updatePassword",
-            "auth.linkWithTicket",
-        ] {
-            let outcome =
-                web_login_action(&self.auth, &scope, action, &params, Some(&*caller)).await;
-            outcomes.push(
-                outcome.map_or_else(|failure| failure.code.into_owned(), |_| "ok".to_owned()),
-            );
+        let params = members(json!({ "username": "other_name", "newPassword": NEW_PASSWORD, "ticket": "t" }));
+        for action in ["auth.updateUsername", "auth.updatePassword", "auth.linkWithTicket"] {
+            let outcome = web_login_action(&self.auth, &scope, action, &params, Some(&*caller)).await;
+            outcomes.push(outcome.map_or_else(|failure| failure.code.into_owned(), |_| "ok".to_owned()));
         }
         outcomes
     }
@@ -60,9 +45,7 @@ async fn an_anonymous_user_gets_no_account_while_sign_up_is_off() {
     let client = Client::new();
     let on = ("sign_in.anonymous", "true");
     let others = [("sign_in.wechat", "false"), ("sign_in.custom", "false")];
-    client
-        .bed
-        .set_policy(Preset::Production, &[on, others[0], others[1]]);
+    client.bed.set_policy(Preset::Production, &[on, others[0], others[1]]);
     let (_, user) = client.post("/v1/signin/anonymously", json!({})).await;
     let outcomes = client.try_changes(token(&user)).await;
     assert_eq!(outcomes[..6], ["provider_not_enabled"; 6]);
@@ -71,22 +54,12 @@ async fn an_anonymous_user_gets_no_account_while_sign_up_is_off() {
     assert!(stored.get_bool("anonymous").unwrap() && !stored.contains_key("password"));
 
     // With sign-up, an old anonymous session takes a name and then a password.
-    client
-        .bed
-        .set_policy(Preset::Production, &[on, ("sign_up", "true")]);
+    client.bed.set_policy(Preset::Production, &[on, ("sign_up", "true")]);
     client.bed.pass(11 * 60_000);
-    for body in [
-        json!({ "username": "alice" }),
-        json!({ "new_password": PASSWORD }),
-    ] {
+    for body in [json!({ "username": "alice" }), json!({ "new_password": PASSWORD })] {
         assert_eq!(client.edit(token(&user), body).await, StatusCode::OK);
     }
-    let (_, named) = client
-        .post(
-            "/v1/signin",
-            json!({ "username": "alice", "password": PASSWORD }),
-        )
-        .await;
+    let (_, named) = client.post("/v1/signin", json!({ "username": "alice", "password": PASSWORD })).await;
     assert_eq!(named["sub"], user["sub"]);
 }
 
@@ -95,17 +68,10 @@ async fn an_old_session_changes_nothing_without_a_proof() {
     let client = Client::new();
     let alice = client.sign_up("alice").await;
     let scope = client.auth.at(ENV);
-    let without_password =
-        client
-            .auth
-            .sign_in_with_wechat(&scope, "wx1".into(), "o-1".into(), None, false, true);
+    let without_password = client.auth.sign_in_with_wechat(&scope, "wx1".into(), "o-1".into(), None, false, true);
     let without_password = without_password.await.unwrap();
     client.bed.pass(10 * 60_000);
-    let refreshed = client
-        .auth
-        .refresh(&client.auth.at(ENV), &without_password.refresh_token)
-        .await
-        .unwrap();
+    let refreshed = client.auth.refresh(&client.auth.at(ENV), &without_password.refresh_token).await.unwrap();
     for token in [token(&alice), &*refreshed.access_token] {
         let outcomes = client.try_changes(token).await;
         assert_eq!(outcomes[..6], ["permission_denied"; 6]);
@@ -114,29 +80,15 @@ async fn an_old_session_changes_nothing_without_a_proof() {
 
     let own = token(&alice);
     for (body, status) in [
-        (
-            json!({ "username": "alice", "nickname": "Alice" }),
-            StatusCode::OK,
-        ),
-        (
-            json!({ "username": "alice2", "password": NEW_PASSWORD }),
-            StatusCode::BAD_REQUEST,
-        ),
-        (
-            json!({ "username": "alice2", "password": PASSWORD }),
-            StatusCode::OK,
-        ),
+        (json!({ "username": "alice", "nickname": "Alice" }), StatusCode::OK),
+        (json!({ "username": "alice2", "password": NEW_PASSWORD }), StatusCode::BAD_REQUEST),
+        (json!({ "username": "alice2", "password": PASSWORD }), StatusCode::OK),
         (json!({ "username": "alice3" }), StatusCode::FORBIDDEN),
     ] {
         assert_eq!(client.edit(own, body.clone()).await, status, "{body}");
     }
-    client
-        .post_as(own, "/v1/user/sudo", json!({ "password": PASSWORD }))
-        .await;
-    assert_eq!(
-        client.edit(own, json!({ "username": "alice3" })).await,
-        StatusCode::OK
-    );
+    client.post_as(own, "/v1/user/sudo", json!({ "password": PASSWORD })).await;
+    assert_eq!(client.edit(own, json!({ "username": "alice3" })).await, StatusCode::OK);
 }
 
 #[tokio::test]
@@ -144,8 +96,7 @@ async fn an_old_session_deletes_only_an_anonymous_user() {
     let client = Client::new();
     let sign_in = async || {
         let (auth, scope) = (&client.auth, client.auth.at(ENV));
-        let signed_in =
-            auth.sign_in_with_wechat(&scope, "wx1".into(), "o-1".into(), None, false, true);
+        let signed_in = auth.sign_in_with_wechat(&scope, "wx1".into(), "o-1".into(), None, false, true);
         signed_in.await.unwrap()
     };
     let delete = async |token: &str| client.call("DELETE", "/v1/user/me", Some(token), "").await;

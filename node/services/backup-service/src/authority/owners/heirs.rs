@@ -27,20 +27,13 @@ impl Reconciliation<'_> {
             filter.insert("heir", doc! { "$exists": true });
         }
         let (store, present) = (self.cluster.documents(), scope(env));
-        store
-            .page(&present, REMOVED_USERS, filter, &[], after, PAGE_DOCUMENTS)
-            .await
+        store.page(&present, REMOVED_USERS, filter, &[], after, PAGE_DOCUMENTS).await
     }
 
     /// The users in the area whose `field` is one of `values`.
-    async fn restored_users(
-        &self,
-        field: &str,
-        values: Vec<Bson>,
-    ) -> Result<Vec<Document>, Failure> {
+    async fn restored_users(&self, field: &str, values: Vec<Bson>) -> Result<Vec<Document>, Failure> {
         let collection = self.area.users(self.is_whole);
-        self.find_all(&self.area.scope, collection, field, values)
-            .await
+        self.find_all(&self.area.scope, collection, field, values).await
     }
 
     pub(in crate::authority) async fn inherit(
@@ -55,17 +48,9 @@ impl Reconciliation<'_> {
             .records
             .iter()
             .filter_map(|removed| removed.heir.as_ref())
-            .map(|heir| {
-                (
-                    Bson::from(heir.uid.as_str()),
-                    Bson::from(heir.openid.as_str()),
-                )
-            })
+            .map(|heir| (Bson::from(heir.uid.as_str()), Bson::from(heir.openid.as_str())))
             .unzip();
-        let at_ms = self
-            .loaded()
-            .await?
-            .and_then(|note| note.get_i64("at_ms").ok());
+        let at_ms = self.loaded().await?.and_then(|note| note.get_i64("at_ms").ok());
         let heirs = self.restored_users("_id", uids).await?;
         let holders = self.restored_users("openid", openids.clone()).await?;
         let holders = self.accounts(presents, holders).await?;
@@ -78,9 +63,9 @@ impl Reconciliation<'_> {
             };
             let openid = heir.openid.as_str();
             // The documents of another holder follow that user.
-            let has_other_holder = holders.iter().any(|(uid, one)| {
-                *uid != removed.uid && one.held() == Some(openid) && !one.is_anonymous()
-            });
+            let has_other_holder = holders
+                .iter()
+                .any(|(uid, one)| *uid != removed.uid && one.held() == Some(openid) && !one.is_anonymous());
             let is_inherited = match holders.get(&removed.uid) {
                 Some(account) if account.held() == Some(openid) => {
                     // A whole restore may remove the heir. The user then returns with the documents, unless another has the openid.
@@ -110,25 +95,19 @@ impl Reconciliation<'_> {
         let page = self.removed_users(env, filter, after).await?;
         if is_repeated {
             // They may have unlinked and been deleted during the restore.
-            let uids: Vec<Bson> = page
-                .records
-                .iter()
-                .map(|one| Bson::from(one.uid.as_str()))
-                .collect();
+            let uids: Vec<Bson> = page.records.iter().map(|one| Bson::from(one.uid.as_str())).collect();
             let users = self.restored_users("_id", uids).await?;
             self.move_users(presents, users).await?;
         }
-        let uids: BTreeSet<String> = page
-            .records
-            .into_iter()
-            .filter_map(|removed| Some(removed.heir?.uid))
-            .collect();
+        let uids: BTreeSet<String> = page.records.into_iter().filter_map(|removed| Some(removed.heir?.uid)).collect();
         let ids: Vec<Bson> = uids.iter().cloned().map(Bson::String).collect();
         let mut heirs = self.restored_users("_id", ids.clone()).await?;
         // A user who is newer than the collection needs a record, which says where the documents are.
         for uid in uids.iter().filter(|_| !self.is_whole) {
             if heirs.iter().all(|one| text(one, "_id") != uid.as_str()) {
-                heirs.push(doc! { "_id": uid.as_str(), "created_from": "", "created_at_ms": 0_i64, "updated_at_ms": 0_i64 });
+                heirs.push(
+                    doc! { "_id": uid.as_str(), "created_from": "", "created_at_ms": 0_i64, "updated_at_ms": 0_i64 },
+                );
             }
         }
         self.move_users(presents, heirs).await?;

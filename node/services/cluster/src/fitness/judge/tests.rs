@@ -23,16 +23,8 @@ impl Cluster {
         for own in 0..count {
             let mut seen = Observed {
                 own,
-                peers: (0..count)
-                    .filter(|node| *node != own)
-                    .map(|node| (node, Peer::default()))
-                    .collect(),
-                groups: vec![Group {
-                    id: 0,
-                    voters: (0..count).collect(),
-                    leader: Some(0),
-                    reads_fail: false,
-                }],
+                peers: (0..count).filter(|node| *node != own).map(|node| (node, Peer::default())).collect(),
+                groups: vec![Group { id: 0, voters: (0..count).collect(), leader: Some(0), reads_fail: false }],
                 ..Observed::default()
             };
             seen.reported.is_serving = true;
@@ -45,10 +37,7 @@ impl Cluster {
     }
 
     fn vitals(&self, node: usize) -> Vitals {
-        Vitals {
-            unix_ms: self.seen[node].clock_offset_ms,
-            ..self.outcomes[node].vitals.clone()
-        }
+        Vitals { unix_ms: self.seen[node].clock_offset_ms, ..self.outcomes[node].vitals.clone() }
     }
 
     fn peer(&mut self, of: usize, node: usize) -> &mut Peer {
@@ -58,11 +47,7 @@ impl Cluster {
     fn tick(&mut self, own: usize) {
         let seen = &mut self.seen[own];
         seen.peers.values_mut().for_each(Peer::tick);
-        seen.stalled_ticks = if self.hung.contains(&own) {
-            seen.stalled_ticks + 1
-        } else {
-            0
-        };
+        seen.stalled_ticks = if self.hung.contains(&own) { seen.stalled_ticks + 1 } else { 0 };
         self.outcomes[own] = self.judges[own].step(seen);
         self.has_withdrawn |= self.outcomes[own].vitals.withdrawn;
         for other in 0..self.seen.len() {
@@ -95,32 +80,14 @@ fn only_the_node_with_the_fault_withdraws_or_gives_up_leadership() {
     type Inject = fn(&mut Cluster);
     let cases: [(Inject, [&str; 3]); 10] = [
         (|_| {}, ["", "", ""]),
-        (
-            |it| it.blocked = vec![(0, 1), (0, 2), (1, 0), (2, 0)],
-            ["peers out", "", ""],
-        ),
-        (
-            |it| it.blocked = vec![(1, 0), (2, 0)],
-            ["peers out 1 2", "", ""],
-        ),
-        (
-            |it| it.blocked = vec![(0, 1), (1, 0)],
-            ["network 2", "network 2", ""],
-        ),
+        (|it| it.blocked = vec![(0, 1), (0, 2), (1, 0), (2, 0)], ["peers out", "", ""]),
+        (|it| it.blocked = vec![(1, 0), (2, 0)], ["peers out 1 2", "", ""]),
+        (|it| it.blocked = vec![(0, 1), (1, 0)], ["network 2", "network 2", ""]),
         (|it| it.lossy = Some(0), ["network 1 2", "", ""]),
         (|it| it.hung = vec![0], ["disk out 1 2", "", ""]),
-        (
-            |it| it.seen[1].clock_offset_ms = 8 * HOUR_MS,
-            ["", "clock out 0 2", ""],
-        ),
-        (
-            |it| it.seen[1].groups[0].reads_fail = true,
-            ["", "peers out 0 2", ""],
-        ),
-        (
-            |it| it.seen[2].reported.runtime_problem = Some(String::new()),
-            ["", "", "runtime"],
-        ),
+        (|it| it.seen[1].clock_offset_ms = 8 * HOUR_MS, ["", "clock out 0 2", ""]),
+        (|it| it.seen[1].groups[0].reads_fail = true, ["", "peers out 0 2", ""]),
+        (|it| it.seen[2].reported.runtime_problem = Some(String::new()), ["", "", "runtime"]),
         (|it| it.seen[0].reported.is_stopping = true, ["1 2", "", ""]),
     ];
     for (inject, expected) in cases {
@@ -128,12 +95,7 @@ fn only_the_node_with_the_fault_withdraws_or_gives_up_leadership() {
         inject(&mut cluster);
         assert_eq!(cluster.after(16), expected);
         assert_eq!(cluster.after(400), expected);
-        assert!(
-            cluster
-                .outcomes
-                .iter()
-                .all(|one| one.agreed_offset_ms == Some(0))
-        );
+        assert!(cluster.outcomes.iter().all(|one| one.agreed_offset_ms == Some(0)));
     }
 }
 

@@ -11,9 +11,7 @@ const NAME: &str = "pay";
 const CODE: &str = "exports.main = async () => 1";
 
 fn edits(written: &[(&str, &str)], removed: &[&str]) -> SourceDeployment {
-    let written = written
-        .iter()
-        .map(|(path, text)| ((*path).to_owned(), text.as_bytes().to_vec()));
+    let written = written.iter().map(|(path, text)| ((*path).to_owned(), text.as_bytes().to_vec()));
     SourceDeployment {
         name: NAME.to_owned(),
         code: Some(NewCode::Edits(Edits {
@@ -29,10 +27,7 @@ fn edits(written: &[(&str, &str)], removed: &[&str]) -> SourceDeployment {
 impl Kit {
     /// Deploys, and returns the number of the new version and the messages about dependencies.
     async fn save(&self, request: SourceDeployment) -> Result<(i64, Vec<String>), Failure> {
-        let saved = self
-            .deployer
-            .deploy_source(&scope(), request, "tester")
-            .await;
+        let saved = self.deployer.deploy_source(&scope(), request, "tester").await;
         let (live, mut warnings) = saved?;
         // Ignore the warning that there is no runner.
         warnings.retain(|warning| warning.contains("package.json"));
@@ -41,11 +36,7 @@ impl Kit {
 
     /// Paths and texts of a version, and the files that npm has installed.
     async fn read(&self, number: i64) -> (Vec<(String, String)>, u64) {
-        let (_, source) = self
-            .deployer
-            .source(&scope(), NAME, number)
-            .await
-            .expect("there");
+        let (_, source) = self.deployer.source(&scope(), NAME, number).await.expect("there");
         let files = source.files.into_iter();
         let files = files.map(|file| (file.path, file.text.unwrap_or_default()));
         (files.collect(), source.installed_files)
@@ -60,24 +51,11 @@ fn file(path: &str, text: &str) -> (String, String) {
 async fn an_edit_makes_a_version_that_has_everything_else_of_the_last_one() {
     let kit = Kit::new().await;
     let first = SourceDeployment {
-        config: Some(proto::FunctionConfig {
-            timeout_s: 7,
-            ..proto::FunctionConfig::default()
-        }),
-        ..edits(
-            &[
-                ("index.js", CODE),
-                ("lib/old.js", "old"),
-                ("node_modules/x/index.js", "x"),
-            ],
-            &[],
-        )
+        config: Some(proto::FunctionConfig { timeout_s: 7, ..proto::FunctionConfig::default() }),
+        ..edits(&[("index.js", CODE), ("lib/old.js", "old"), ("node_modules/x/index.js", "x")], &[])
     };
     assert_eq!(kit.save(first).await, Ok((1, vec![])));
-    let second = SourceDeployment {
-        base: 1,
-        ..edits(&[("lib/new.js", "new")], &["lib/old.js"])
-    };
+    let second = SourceDeployment { base: 1, ..edits(&[("lib/new.js", "new")], &["lib/old.js"]) };
     assert_eq!(kit.save(second).await, Ok((2, vec![])));
 
     let (old, new) = (file("lib/old.js", "old"), file("lib/new.js", "new"));
@@ -89,10 +67,7 @@ async fn an_edit_makes_a_version_that_has_everything_else_of_the_last_one() {
     let live = kit.deployer.live(&scope(), NAME).await.unwrap().unwrap().1;
     assert_eq!((live.config.timeout_s, live.files), (7, 3));
 
-    for (name, number, code) in [
-        (NAME, 3, "FUNCTION_QUALIFIER_NOT_FOUND"),
-        ("never", 0, "FUNCTION_NOT_FOUND"),
-    ] {
+    for (name, number, code) in [(NAME, 3, "FUNCTION_QUALIFIER_NOT_FOUND"), ("never", 0, "FUNCTION_NOT_FOUND")] {
         let unknown = kit.deployer.source(&scope(), name, number).await;
         assert_eq!(unknown.unwrap_err().code, code);
     }
@@ -101,11 +76,7 @@ async fn an_edit_makes_a_version_that_has_everything_else_of_the_last_one() {
 #[tokio::test(flavor = "multi_thread")]
 async fn nobody_saves_over_what_it_has_not_seen() {
     let kit = Kit::new().await;
-    let at = |base, force| SourceDeployment {
-        base,
-        force,
-        ..edits(&[("index.js", CODE)], &[])
-    };
+    let at = |base, force| SourceDeployment { base, force, ..edits(&[("index.js", CODE)], &[]) };
     let code = |saved: Result<_, Failure>| saved.map_err(|failure| failure.code.into_owned());
     let conflict = Err("FUNCTION_CONFLICT".to_owned());
     assert_eq!(code(kit.save(at(1, false)).await), conflict);
@@ -115,10 +86,7 @@ async fn nobody_saves_over_what_it_has_not_seen() {
     // Both have seen the same version.
     let (one, other) = tokio::join!(kit.save(at(2, false)), kit.save(at(2, false)));
     let saved = [code(one), code(other)];
-    assert!(
-        saved.contains(&Ok((3, vec![]))) && saved.contains(&conflict),
-        "{saved:?}"
-    );
+    assert!(saved.contains(&Ok((3, vec![]))) && saved.contains(&conflict), "{saved:?}");
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -132,16 +100,10 @@ async fn a_zip_file_takes_the_place_of_everything() {
         ..edits(&[], &[])
     };
     let manifest = r#"{"dependencies": {"dayjs": "1", "wx-server-sdk": "4"}}"#;
-    let new = zipped(&[
-        ("pay/index.js", "// new", 0o100_644),
-        ("pay/package.json", manifest, 0o100_644),
-    ]);
+    let new = zipped(&[("pay/index.js", "// new", 0o100_644), ("pay/package.json", manifest, 0o100_644)]);
     let (number, warnings) = kit.save(new).await.unwrap();
     assert_eq!((number, warnings.len()), (2, 1));
-    assert!(
-        warnings[0].contains("lists `dayjs`, missing"),
-        "{warnings:?}"
-    );
+    assert!(warnings[0].contains("lists `dayjs`, missing"), "{warnings:?}");
     let files = vec![file("index.js", "// new"), file("package.json", manifest)];
     assert_eq!(kit.read(0).await, (files, 0));
 
@@ -150,10 +112,7 @@ async fn a_zip_file_takes_the_place_of_everything() {
         (&[("index.js", "", 0), ("a", "/etc", 0o120_777)], "absolute"),
         (&[("main.js", "", 0)], "no module \"index\""),
     ] {
-        let request = SourceDeployment {
-            base: 2,
-            ..zipped(files)
-        };
+        let request = SourceDeployment { base: 2, ..zipped(files) };
         let refused = kit.save(request).await.unwrap_err();
         assert_eq!(refused.code, "INVALID_PARAM");
         assert!(refused.message.contains(part), "{refused}");
@@ -166,11 +125,7 @@ fn code_that_lacks_a_dependency_is_refused_with_what_to_do() {
     let missing: Vec<String> = (0..7).map(|number| format!("p{number}")).collect();
     let refused = |what: &str| {
         let message = format!("function `pay`: it needs the package {what}, which is not there");
-        explained(
-            Failure::new("INVALID_PARAM", message, Retry::Never),
-            &missing,
-        )
-        .message
+        explained(Failure::new("INVALID_PARAM", message, Retry::Never), &missing).message
     };
     let error_text = refused("p1/plugin");
     assert!(

@@ -82,11 +82,7 @@ impl Collector {
     }
 
     /// Waits `settle` before the scan for references. With `linger`, waits that long after it, and then for backups.
-    pub(super) async fn early_pass(
-        &self,
-        settle: Duration,
-        linger: Option<Duration>,
-    ) -> StorageResult<EarlyPass> {
+    pub(super) async fn early_pass(&self, settle: Duration, linger: Option<Duration>) -> StorageResult<EarlyPass> {
         let store = &self.blobs.inner.store;
         let (began, began_ms) = (Instant::now(), self.now_ms());
         let reports = self.all_reports().await?;
@@ -135,11 +131,7 @@ impl Collector {
             kept += (collected.pinned + collected.fresh) as u64;
             after = next;
             if after.is_none() {
-                return Ok(EarlyPass {
-                    deleted,
-                    kept,
-                    fence_ms,
-                });
+                return Ok(EarlyPass { deleted, kept, fence_ms });
             }
         }
     }
@@ -152,9 +144,7 @@ impl Collector {
     async fn all_reports(&self) -> StorageResult<Vec<ChunkActivityReport>> {
         let reports = self.blobs.reports(&self.map, false).await;
         let required = reports.into_iter().map(|(node, report)| {
-            report.ok_or_else(|| {
-                StorageError::Unavailable(format!("node {node} did not report its uploads"))
-            })
+            report.ok_or_else(|| StorageError::Unavailable(format!("node {node} did not report its uploads")))
         });
         required.collect()
     }

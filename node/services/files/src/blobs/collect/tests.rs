@@ -46,8 +46,7 @@ async fn copies_that_belong_elsewhere_are_removed_once_all_holders_have_theirs()
     // Another node joins. No copy of its share may be removed until it has that share.
     bed.set_members(1..=4);
     bed.collect().await;
-    bed.clock
-        .pass(BlobLimits::default().layout_calm + GRACE + LEASE);
+    bed.clock.pass(BlobLimits::default().layout_calm + GRACE + LEASE);
     bed.collect().await;
     assert_eq!(counts(&bed, &hashes).await, [all, all, all, 0]);
     let found = bed.audit().await;
@@ -92,12 +91,8 @@ async fn a_lost_list_of_chunks_keeps_nothing_else_from_being_collected() {
     let built = content.finish().await.expect("a content");
     assert!(built.content.are_lists);
     let list = built.content.pieces().expect("a manifest")[0].hash;
-    let large = FileRecord {
-        path: "large".to_owned(),
-        size: built.bytes as i64,
-        content: built.content,
-        ..small.clone()
-    };
+    let large =
+        FileRecord { path: "large".to_owned(), size: built.bytes as i64, content: built.content, ..small.clone() };
     let store = &files.inner().store;
     assert_eq!(store.insert(&scope(), FILES, &large).await, Ok(true));
     drop(pinned);
@@ -118,10 +113,7 @@ async fn a_lost_list_of_chunks_keeps_nothing_else_from_being_collected() {
     // A node that does not answer may have the list.
     bed.stop(2).await;
     let unknown = files.collector().pass().await;
-    assert!(
-        matches!(unknown, Err(StorageError::Unavailable(_))),
-        "{unknown:?}"
-    );
+    assert!(matches!(unknown, Err(StorageError::Unavailable(_))), "{unknown:?}");
     bed.restart(2, false).await;
     bed.clock.pass(GRACE + LEASE);
     assert!(bed.collect().await > 0);
@@ -136,13 +128,8 @@ async fn a_download_goes_on_when_its_old_file_is_replaced() {
     let files = &bed.nodes[0].files;
     // With the grace period of a real node.
     let short = files.collector();
-    let collector = Collector::new(
-        short.blobs.clone(),
-        short.manifests.clone(),
-        short.map.clone(),
-        short.clock.clone(),
-        24 * HOUR,
-    );
+    let collector =
+        Collector::new(short.blobs.clone(), short.manifests.clone(), short.map.clone(), short.clock.clone(), 24 * HOUR);
     let content = noise(1_000_000, 1);
     let old = put(&bed, "f", &content).await;
     bed.clock.pass(48 * HOUR);
@@ -195,9 +182,7 @@ async fn put_and_delete(bed: &Fixture, path: &str, seed: u64) -> Vec<ChunkHash> 
         tokio::time::sleep(Duration::from_millis(10)).await;
     }
     let (scope, path) = (scope(), new_file(path).path);
-    let deleted = bed.nodes[0]
-        .files
-        .delete(&scope, &path, crate::Condition::None);
+    let deleted = bed.nodes[0].files.delete(&scope, &path, crate::Condition::None);
     assert_eq!(deleted.await, Ok(true));
     hashes
 }
@@ -238,10 +223,7 @@ async fn a_purge_keeps_what_an_upload_on_another_node_needs_and_waits_for_no_bac
     bed.clock.pass(HOUR);
     let blobs = bed.nodes[1].files.blobs();
     let upload = blobs.begin();
-    blobs
-        .pin_all(upload.upload(), &hashes)
-        .await
-        .expect("pinned");
+    blobs.pin_all(upload.upload(), &hashes).await.expect("pinned");
     assert_eq!(purge(&bed, "", false).await, 1);
     // Only a quorum is certain to have the pins.
     collect_early(&bed).await.expect("a pass");

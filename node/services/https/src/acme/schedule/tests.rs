@@ -15,19 +15,13 @@ fn certificate(names: Vec<String>, from_ms: i64, days: i64) -> Details {
     Details {
         names,
         serial: from_ms.to_string(),
-        validity: Validity {
-            from_s: from_ms / 1000,
-            until_s: (from_ms + days * DAY_MS) / 1000,
-        },
+        validity: Validity { from_s: from_ms / 1000, until_s: (from_ms + days * DAY_MS) / 1000 },
         renewal_id: None,
     }
 }
 
 fn unissued() -> State {
-    State {
-        domains: names("api www"),
-        ..State::default()
-    }
+    State { domains: names("api www"), ..State::default() }
 }
 
 fn issued(list: &str, days: i64) -> State {
@@ -37,10 +31,7 @@ fn issued(list: &str, days: i64) -> State {
 }
 
 fn window(start: i64, end: i64) -> Option<Window> {
-    Some(Window {
-        start_ms: day(start),
-        end_ms: day(end),
-    })
+    Some(Window { start_ms: day(start), end_ms: day(end) })
 }
 
 /// Fails an attempt, and returns the pause in seconds.
@@ -56,14 +47,8 @@ fn an_order_is_due_after_two_thirds_or_when_something_else_is_wanted() {
     for due in [
         unissued(),
         issued("api", 90),
-        State {
-            is_requested: true,
-            ..state()
-        },
-        State {
-            is_same_authority: false,
-            ..state()
-        },
+        State { is_requested: true, ..state() },
+        State { is_same_authority: false, ..state() },
     ] {
         assert_eq!(due.next_attempt_ms(), 0, "{due:?}");
     }
@@ -73,10 +58,7 @@ fn an_order_is_due_after_two_thirds_or_when_something_else_is_wanted() {
 fn the_pause_grows_to_a_day_or_to_a_part_of_a_short_lifetime() {
     let mut state = unissued();
     let pauses = [(); 9].map(|()| fail(&mut state, day(0)));
-    assert_eq!(
-        pauses,
-        [15, 60, 240, 960, 3840, 15_360, 61_440, 86_400, 86_400]
-    );
+    assert_eq!(pauses, [15, 60, 240, 960, 3840, 15_360, 61_440, 86_400, 86_400]);
     let mut short = issued("api www", 6);
     short.schedule.failures = u32::MAX;
     assert_eq!(fail(&mut short, day(4)), 6 * 3600);
@@ -113,10 +95,7 @@ fn a_dead_name_is_dropped_close_to_expiry_and_tried_daily() {
     assert_eq!(state.left_out(), ["www"]);
 
     state.record_certificate(certificate(names("api www"), day(200), 90), day(200));
-    assert_eq!(
-        (state.next_attempt_ms(), state.last_error()),
-        (day(260), "")
-    );
+    assert_eq!((state.next_attempt_ms(), state.last_error()), (day(260), ""));
 }
 
 #[test]
@@ -125,10 +104,7 @@ fn fewer_names_are_ordered_early_only_if_no_working_name_is_lost() {
         state.schedule.failed_names = names(failed);
         state.fallback_names(day(10))
     };
-    let requested = |state| State {
-        is_requested: true,
-        ..state
-    };
+    let requested = |state| State { is_requested: true, ..state };
     let api = Some(names("api"));
     assert_eq!(fallback(unissued(), "www"), api);
     assert_eq!(fallback(unissued(), "api www"), None);
@@ -138,9 +114,7 @@ fn fewer_names_are_ordered_early_only_if_no_working_name_is_lost() {
     assert_eq!(fallback(requested(issued("api", 90)), "www"), api);
     assert_eq!(fallback(requested(issued("api www", 90)), "www"), None);
     let mut revoked = issued("api www", 90);
-    revoked
-        .schedule
-        .record_check(window(8, 9), None, 0.5, day(10));
+    revoked.schedule.record_check(window(8, 9), None, 0.5, day(10));
     assert_eq!(fallback(revoked, "www"), api);
 }
 
@@ -168,9 +142,7 @@ fn renewal_information_is_fetched_at_least_twice_a_day_until_expiry() {
         (Some(day(5)), 12 * HOUR_MS),
         (Some(day(0)), MINUTE_MS),
     ] {
-        state
-            .schedule
-            .record_check(window(40, 42), retry_after_ms, 0.5, day(0));
+        state.schedule.record_check(window(40, 42), retry_after_ms, 0.5, day(0));
         assert!(!state.is_check_due(day(0) + pause_ms - 1));
         assert!(state.is_check_due(day(0) + pause_ms));
     }
@@ -188,10 +160,7 @@ fn certificates_that_are_due_on_arrival_are_ordered_ever_more_slowly() {
         now_ms += pause_ms;
         pause_ms / 1000
     });
-    assert_eq!(
-        pauses,
-        [0, 15, 60, 240, 960, 3840, 15_360, 61_440, 86_400, 86_400]
-    );
+    assert_eq!(pauses, [0, 15, 60, 240, 960, 3840, 15_360, 61_440, 86_400, 86_400]);
 }
 
 #[test]

@@ -72,8 +72,7 @@ impl Shop {
 
     async fn call_in(&self, call: &str, method: &str, arguments: &Value) -> Value {
         let (context, arguments) = (context(ENV), arguments.to_string());
-        let result =
-            (self.wechat).pay_action(&context, Some(call), method, b"", arguments.as_bytes());
+        let result = self.wechat.pay_action(&context, Some(call), method, b"", arguments.as_bytes());
         serde_json::from_slice(&result.await.unwrap()).unwrap()
     }
 
@@ -134,9 +133,7 @@ async fn a_new_number_is_refused_until_a_result_has_the_earlier_refund() {
         // Neither the lookup nor a page without the refund tells the app.
         shop.look_up().await.unwrap();
         if arguments == by_order {
-            let page = shop
-                .call(method, &with(by_order.clone(), "offset", 1))
-                .await;
+            let page = shop.call(method, &with(by_order.clone(), "offset", 1)).await;
             assert_eq!(page["refund_count"], 0);
         }
         let by_transaction = with(retry.clone(), "out_trade_no", Value::Null);
@@ -163,8 +160,7 @@ async fn a_request_with_both_numbers_of_its_order_blocks_a_retry_with_either() {
 async fn only_an_accepted_notice_answers_a_refund() {
     let shop = Shop::upgraded().await;
     shop.attempt(ACCEPT).await;
-    shop.lose(&with(request("r1"), "function_name", "paid"))
-        .await;
+    shop.lose(&with(request("r1"), "function_name", "paid")).await;
     shop.respond(200, refund("r1", "SUCCESS"));
     let notice = shop.notice(&refund("r1", "SUCCESS"), API_V3_KEY);
     shop.send(ENV, &notice).await.unwrap();
@@ -182,8 +178,7 @@ async fn a_missing_refund_blocks_until_its_last_request_cannot_arrive() {
         shop.database.pass(599_999);
     }
     shop.respond_not_found();
-    shop.call("queryRefund", &json!({ "out_refund_no": "r1" }))
-        .await;
+    shop.call("queryRefund", &json!({ "out_refund_no": "r1" })).await;
     shop.assert_refused(&request("r2"), "r1", UNKNOWN).await;
     shop.database.pass(1);
     shop.assert_sent(&request("r2")).await;
@@ -271,9 +266,7 @@ async fn an_interrupted_request_blocks_a_new_number_and_does_not_exempt_its_own(
 #[tokio::test]
 async fn equal_refunds_of_one_call_are_sent_in_turn_until_one_is_unanswered() {
     let shop = Shop::interleaved().await;
-    let made = shop
-        .refund_together(&[("a", "r2"), ("a", "r1"), ("a", "r3")])
-        .await;
+    let made = shop.refund_together(&[("a", "r2"), ("a", "r1"), ("a", "r3")]).await;
     assert_eq!((made, shop.posts()), (vec!["r2", "r1", "r3"], 3));
 
     shop.respond(429, json!({ "code": "FREQUENCY_LIMITED" }));
@@ -286,22 +279,15 @@ async fn equal_refunds_of_one_call_are_sent_in_turn_until_one_is_unanswered() {
 #[tokio::test]
 async fn one_of_several_simultaneous_calls_sends_its_refund() {
     let shop = Shop::interleaved().await;
-    let made = shop
-        .refund_together(&[("a", "r2"), ("b", "r1"), ("c", "r3"), ("c", "r4")])
-        .await;
+    let made = shop.refund_together(&[("a", "r2"), ("b", "r1"), ("c", "r3"), ("c", "r4")]).await;
     assert_eq!((made, shop.posts()), (vec!["r1"], 1));
     assert_eq!(shop.database.documents(ENV, REFUNDS).len(), 2);
     assert_eq!(shop.database.documents(ENV, LOOKUPS).len(), 0);
 
     // A number that was requested twice is not withdrawn, because either request may have been sent.
-    shop.refund_together(&[("a", "r6"), ("b", "r6"), ("c", "r5")])
-        .await;
+    shop.refund_together(&[("a", "r6"), ("b", "r6"), ("c", "r5")]).await;
     let refunds = shop.database.documents(ENV, REFUNDS);
-    assert!(
-        refunds
-            .iter()
-            .all(|one| one.get_str("_id").unwrap() != "19/r5")
-    );
+    assert!(refunds.iter().all(|one| one.get_str("_id").unwrap() != "19/r5"));
 }
 
 #[tokio::test]

@@ -20,9 +20,7 @@ impl Shop {
     pub(super) async fn notify(&self) {
         let mut payment = paid();
         payment["transaction_id"] = "t1".into();
-        self.send(ENV, &self.notice(&payment, API_V3_KEY))
-            .await
-            .unwrap();
+        self.send(ENV, &self.notice(&payment, API_V3_KEY)).await.unwrap();
     }
 
     /// A shop with a paid order, in a cluster that follows all refunds.
@@ -43,12 +41,7 @@ impl Shop {
     async fn request_part(&self, by: &str, number: &str, fen: i64) -> String {
         let request = json!({ by: number, "out_refund_no": format!("r{fen}"), "total_fee": 990, "refund_fee": fen });
         let (context, request) = (context(ENV), request.to_string());
-        match Box::pin(
-            self.wechat
-                .pay(&context, None, "refund", b"", request.as_bytes()),
-        )
-        .await
-        {
+        match Box::pin(self.wechat.pay(&context, None, "refund", b"", request.as_bytes())).await {
             Ok(result) => String::from_utf8(result.to_vec()).unwrap(),
             Err(error) => error.to_string(),
         }
@@ -154,42 +147,12 @@ async fn only_a_refund_with_an_unknown_outcome_is_repeated() {
     let shop = Shop::new().await;
     let limited = || json!({ "code": "FREQUENCY_LIMITED" });
     for (first, second, requests, expected) in [
-        (
-            (403, json!({ "code": "NOT_ENOUGH" })),
-            (200, accepted()),
-            1,
-            r#""err_code_des":"NOT_ENOUGH""#,
-        ),
-        (
-            (500, system_error()),
-            (429, limited()),
-            2,
-            "SYSTEM_ERROR; the refund may have been made",
-        ),
-        (
-            (429, limited()),
-            (429, limited()),
-            2,
-            r#""outcome_unknown":true"#,
-        ),
-        (
-            (429, limited()),
-            (200, accepted()),
-            2,
-            r#""refund_id":"50""#,
-        ),
-        (
-            (502, Value::Null),
-            (429, limited()),
-            2,
-            "the same `outRefundNo`",
-        ),
-        (
-            (500, system_error()),
-            (200, accepted()),
-            2,
-            r#""refund_id":"50""#,
-        ),
+        ((403, json!({ "code": "NOT_ENOUGH" })), (200, accepted()), 1, r#""err_code_des":"NOT_ENOUGH""#),
+        ((500, system_error()), (429, limited()), 2, "SYSTEM_ERROR; the refund may have been made"),
+        ((429, limited()), (429, limited()), 2, r#""outcome_unknown":true"#),
+        ((429, limited()), (200, accepted()), 2, r#""refund_id":"50""#),
+        ((502, Value::Null), (429, limited()), 2, "the same `outRefundNo`"),
+        ((500, system_error()), (200, accepted()), 2, r#""refund_id":"50""#),
     ] {
         let before = shop.requests();
         shop.respond(first.0, first.1);
@@ -225,10 +188,7 @@ async fn a_lookup_confirms_a_rate_limited_refund_that_names_no_function() {
     assert_eq!(shop.attempt(ACCEPT).await, Some(1000));
 
     shop.respond(200, accepted());
-    assert_eq!(
-        (shop.look_up().await, shop.look_up().await),
-        (Some(15_000), None)
-    );
+    assert_eq!((shop.look_up().await, shop.look_up().await), (Some(15_000), None));
     shop.respond(200, json!({ "trade_state": "REFUND" }));
     shop.attempt(ACCEPT).await;
     assert_eq!(shop.calls_and_holds().await, (1, 0));

@@ -62,21 +62,14 @@ async fn overdue_and_failing_lookups_are_counted_until_one_succeeds() {
     assert_eq!(shop.status().await, PayStatus::default());
     shop.database.pass(10 * DAY_MS);
     assert_eq!(shop.status().await.overdue_lookups, 1);
-    for (status, code, failing) in [
-        (500, "SYSTEM_ERROR", 0),
-        (401, "SIGN_ERROR", 0),
-        (200, "", 1),
-    ] {
+    for (status, code, failing) in [(500, "SYSTEM_ERROR", 0), (401, "SIGN_ERROR", 0), (200, "", 1)] {
         shop.respond(status, json!({ "code": code }));
         shop.look_up().await.unwrap();
         assert_eq!(shop.status().await.failing_lookups, failing);
     }
     shop.respond(200, paid());
     assert_eq!(shop.look_up().await, Some(300_000));
-    let expected = PayStatus {
-        undelivered_notices: 1,
-        ..PayStatus::default()
-    };
+    let expected = PayStatus { undelivered_notices: 1, ..PayStatus::default() };
     assert_eq!(shop.status().await, expected);
 }
 
@@ -85,26 +78,11 @@ async fn an_order_is_looked_up_unless_every_request_for_it_was_refused() {
     let shop = Shop::new().await;
     let request = br#"{"body":"tea","out_trade_no":"n1","total_fee":990,"openid":"o1","function_name":"paid"}"#;
     let context = context(ENV);
-    assert!(
-        shop.wechat
-            .discard_lookup(&context, &order().id())
-            .await
-            .unwrap()
-    );
-    for (status, code, open) in [
-        (400, "ORDERPAID", 0),
-        (500, "SYSTEM_ERROR", 1),
-        (400, "ORDERPAID", 1),
-    ] {
+    assert!(shop.wechat.discard_lookup(&context, &order().id()).await.unwrap());
+    for (status, code, open) in [(400, "ORDERPAID", 0), (500, "SYSTEM_ERROR", 1), (400, "ORDERPAID", 1)] {
         shop.respond(status, json!({ "code": code }));
-        shop.wechat
-            .pay_action(&context, None, "unifiedOrder", b"", request)
-            .await
-            .unwrap();
-        assert_eq!(
-            shop.wechat.earliest::<Lookup>(ENV).await.unwrap().len(),
-            open
-        );
+        shop.wechat.pay_action(&context, None, "unifiedOrder", b"", request).await.unwrap();
+        assert_eq!(shop.wechat.earliest::<Lookup>(ENV).await.unwrap().len(), open);
     }
 }
 
@@ -112,19 +90,13 @@ async fn an_order_is_looked_up_unless_every_request_for_it_was_refused() {
 async fn an_order_without_a_response_is_sent_again_and_stays_looked_up() {
     let (shop, context) = (Shop::new().await, context(ENV));
     let request = br#"{"body":"tea","out_trade_no":"n1","total_fee":990,"openid":"o1","function_name":"paid"}"#;
-    for (status, second) in [
-        (StatusCode::OK, json!({ "prepay_id": "p1" })),
-        (StatusCode::BAD_REQUEST, json!({ "code": "ORDERPAID" })),
-    ] {
-        shop.wechat
-            .discard_lookup(&context, &order().id())
-            .await
-            .unwrap();
+    for (status, second) in
+        [(StatusCode::OK, json!({ "prepay_id": "p1" })), (StatusCode::BAD_REQUEST, json!({ "code": "ORDERPAID" }))]
+    {
+        shop.wechat.discard_lookup(&context, &order().id()).await.unwrap();
         shop.respond(502, json!({}));
         shop.upstream.lock().next = Some((status, second));
-        let placed = shop
-            .wechat
-            .pay_action(&context, None, "unifiedOrder", b"", request);
+        let placed = shop.wechat.pay_action(&context, None, "unifiedOrder", b"", request);
         assert_eq!(placed.await.is_ok(), status.is_success());
         assert_eq!(shop.wechat.earliest::<Lookup>(ENV).await.unwrap().len(), 1);
     }
@@ -133,21 +105,9 @@ async fn an_order_without_a_response_is_sent_again_and_stays_looked_up() {
 #[tokio::test]
 async fn a_refund_is_followed_through_an_abnormal_state() {
     let shop = Shop::new().await;
-    shop.send(ENV, &shop.notice(&paid(), API_V3_KEY))
-        .await
-        .unwrap();
-    shop.record(&OrderKey {
-        kind: Kind::Refund,
-        number: "r1".into(),
-        ..order()
-    })
-    .await;
-    for (status, notices) in [
-        ("PROCESSING", 1),
-        ("ABNORMAL", 2),
-        ("ABNORMAL", 2),
-        ("SUCCESS", 3),
-    ] {
+    shop.send(ENV, &shop.notice(&paid(), API_V3_KEY)).await.unwrap();
+    shop.record(&OrderKey { kind: Kind::Refund, number: "r1".into(), ..order() }).await;
+    for (status, notices) in [("PROCESSING", 1), ("ABNORMAL", 2), ("ABNORMAL", 2), ("SUCCESS", 3)] {
         let amount = json!({ "total": 990, "refund": 990 });
         let refund = json!({ "out_trade_no": "n1", "out_refund_no": "r1", "status": status, "amount": amount });
         shop.respond(200, refund);
@@ -161,12 +121,9 @@ async fn a_refund_is_followed_through_an_abnormal_state() {
 async fn a_paused_environment_asks_wechat_pay_nothing() {
     let shop = Shop::new().await;
     shop.respond(200, paid());
-    shop.database
-        .set_policy(Preset::Open, &[("triggers", "false")]);
+    shop.database.set_policy(Preset::Open, &[("triggers", "false")]);
     shop.look_up().await.unwrap();
-    shop.send(ENV, &shop.certificate_notice(API_V3_KEY))
-        .await
-        .unwrap_err();
+    shop.send(ENV, &shop.certificate_notice(API_V3_KEY)).await.unwrap_err();
     assert_eq!((shop.stored_notices(), shop.requests()), (0, 0));
     assert!(shop.status().await.paused);
 }
@@ -180,24 +137,13 @@ async fn a_payment_that_a_lookup_finds_refunded_waits_for_the_operator() {
     shop.look_up().await.unwrap();
     let late_notice = shop.notice(&paid(), API_V3_KEY);
     shop.send(ENV, &late_notice).await.unwrap();
-    let [held] = shop
-        .wechat
-        .earliest::<Notice>(ENV)
-        .await
-        .unwrap()
-        .try_into()
-        .unwrap();
+    let [held] = shop.wechat.earliest::<Notice>(ENV).await.unwrap().try_into().unwrap();
     assert_eq!(held.due_ms, Some(ABANDONED_MS));
     assert!(held.last_error.contains("refunded"), "{}", held.last_error);
     assert_eq!(shop.status().await.abandoned_notices, 1);
     assert_eq!(shop.look_up().await, None);
 
-    assert!(
-        shop.wechat
-            .retry_notice(&context(ENV), &held.id)
-            .await
-            .unwrap()
-    );
+    assert!(shop.wechat.retry_notice(&context(ENV), &held.id).await.unwrap());
     assert_eq!(shop.attempt(r#"{"errcode":0}"#).await, None);
 }
 

@@ -29,10 +29,7 @@ impl Shop {
         if self.push_app().await.is_none() {
             self.set_released_route("text").await;
         }
-        let routes = kinds.iter().map(|&kind| PushRoute {
-            kind: kind.into(),
-            function: "paid".into(),
-        });
+        let routes = kinds.iter().map(|&kind| PushRoute { kind: kind.into(), function: "paid".into() });
         let mut app = self.push_app().await.unwrap();
         app.set_routes(routes.collect()).unwrap();
         let context = context(ENV);
@@ -56,14 +53,8 @@ impl Shop {
 async fn a_virtual_payment_is_confirmed_only_by_err_code_zero() {
     let shop = Shop::new().await;
     shop.set_routes(&[DELIVER]).await;
-    for result in [
-        "null",
-        r#"{"errcode":-1}"#,
-        r#"{"errcode":0}"#,
-        r#"{"result_code":0}"#,
-        r#"{"ErrCode":"0"}"#,
-        THROW,
-    ] {
+    for result in ["null", r#"{"errcode":-1}"#, r#"{"errcode":0}"#, r#"{"result_code":0}"#, r#"{"ErrCode":"0"}"#, THROW]
+    {
         for _ in 0..2 {
             assert_eq!(shop.push(DELIVER, result, result).await, None, "{result}");
         }
@@ -87,10 +78,7 @@ async fn a_released_route_accepts_an_empty_result_until_it_is_replaced() {
     shop.set_routes(&[DELIVER, "*"]).await;
     assert_eq!(shop.push(DELIVER, "3", "null").await, Some(Value::Null));
     assert_eq!(shop.push("xpay_refund_notify", "4", "null").await, None);
-    assert_eq!(
-        shop.push("wxa_media_check", "5", "null").await,
-        Some(Value::Null)
-    );
+    assert_eq!(shop.push("wxa_media_check", "5", "null").await, Some(Value::Null));
 
     shop.set_routes(&["*"]).await;
     assert_eq!(shop.push(DELIVER, "6", "null").await, None);
@@ -100,20 +88,13 @@ async fn a_released_route_accepts_an_empty_result_until_it_is_replaced() {
 async fn an_event_about_money_waits_for_a_route_and_is_late_at_once() {
     let shop = Shop::new().await;
     shop.set_routes(&["text"]).await;
-    assert_eq!(
-        shop.push("user_enter_tempsession", "", "null").await,
-        Some(Value::Null)
-    );
+    assert_eq!(shop.push("user_enter_tempsession", "", "null").await, Some(Value::Null));
     assert_eq!(shop.stored_notices(), 0);
 
     assert_eq!(shop.push("xpay_refund_notify", "1", "null").await, None);
     assert_eq!(shop.status().await.late_notices, 1);
     let notice = shop.wechat.earliest::<Notice>(ENV).await.unwrap().remove(0);
-    assert!(
-        notice
-            .last_error
-            .contains("--route xpay_refund_notify=FUNCTION")
-    );
+    assert!(notice.last_error.contains("--route xpay_refund_notify=FUNCTION"));
     assert!(shop.function.calls.lock().is_empty());
 
     shop.set_routes(&["xpay_refund_notify"]).await;
@@ -122,18 +103,13 @@ async fn an_event_about_money_waits_for_a_route_and_is_late_at_once() {
     assert_eq!(shop.function.calls.lock()[1].function, "paid");
     assert_eq!(shop.status().await, PayStatus::default());
 
-    for kind in [
-        "trade_manage_remind_shipping",
-        "trade_manage_remind_access_api",
-        "wxa_trade_controlled",
-    ] {
+    for kind in ["trade_manage_remind_shipping", "trade_manage_remind_access_api", "wxa_trade_controlled"] {
         assert_eq!(shop.push(kind, "2", "null").await, Some(Value::Null));
     }
     assert_eq!(shop.status().await.late_notices, 3);
     for Notice { last_error, .. } in shop.wechat.earliest::<Notice>(ENV).await.unwrap() {
         assert!(
-            last_error.starts_with("WeChat withholds the money")
-                && last_error.ends_with("=FUNCTION`"),
+            last_error.starts_with("WeChat withholds the money") && last_error.ends_with("=FUNCTION`"),
             "{last_error}"
         );
     }

@@ -18,17 +18,14 @@ async fn name_receiver(shop: &Shop) -> Vec<Result<()>> {
     });
     let (request, mut outcomes) = (request.to_string(), Vec::new());
     for method in ["unifiedOrder", "refund"] {
-        let result = (shop.wechat).pay_action(&context, None, method, b"", request.as_bytes());
+        let result = shop.wechat.pay_action(&context, None, method, b"", request.as_bytes());
         outcomes.push(result.await.map(drop));
     }
     let settings = SetPushAppRequest {
         appid: "wx1".into(),
         token: "token".into(),
         aes_key: "A".repeat(43),
-        routes: vec![PushRoute {
-            kind: "*".into(),
-            function: "ship".into(),
-        }],
+        routes: vec![PushRoute { kind: "*".into(), function: "ship".into() }],
         ..SetPushAppRequest::default()
     };
     outcomes.push(shop.wechat.set_push_app(&context, settings).await);
@@ -39,14 +36,10 @@ async fn name_receiver(shop: &Shop) -> Vec<Result<()>> {
 async fn only_new_orders_and_routes_need_a_function_that_admits_wechat() {
     let shop = Shop::upgraded().await;
     shop.respond(200, json!({ "prepay_id": "p", "refund_id": "50" }));
-    let stored =
-        || [ORDERS, LOOKUPS, REFUNDS, PUSH_APPS].map(|name| shop.database.documents(ENV, name));
+    let stored = || [ORDERS, LOOKUPS, REFUNDS, PUSH_APPS].map(|name| shop.database.documents(ENV, name));
     let before = (stored(), shop.requests());
     for (setting, line) in [
-        (
-            ("callers.ship", "@users"),
-            r#""ship": {"callers": ["@users", "@wechat"]}"#,
-        ),
+        (("callers.ship", "@users"), r#""ship": {"callers": ["@users", "@wechat"]}"#),
         (NEWEST, r#""ship": {"callers": ["@wechat"]}"#),
     ] {
         shop.database.set_policy(Preset::Open, &[setting]);

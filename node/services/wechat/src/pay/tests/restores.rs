@@ -30,10 +30,7 @@ impl Shop {
     }
 
     async fn retry_undone(&self) -> bool {
-        self.wechat
-            .retry_notice(&context(ENV), ALL_UNDONE)
-            .await
-            .unwrap()
+        self.wechat.retry_notice(&context(ENV), ALL_UNDONE).await.unwrap()
     }
 
     async fn discard(&self, id: &str) -> bool {
@@ -51,12 +48,8 @@ async fn an_undone_notice_does_not_expire_and_runs_its_function_again() {
     let shop = Shop::delivered().await;
     shop.restore().await;
     // The node raises its alert from this status.
-    let expected = PayStatus {
-        undelivered_notices: 1,
-        abandoned_notices: 1,
-        undone_notices: 1,
-        ..PayStatus::default()
-    };
+    let expected =
+        PayStatus { undelivered_notices: 1, abandoned_notices: 1, undone_notices: 1, ..PayStatus::default() };
     assert_eq!(shop.status().await, expected);
     assert!(shop.discard(ALL_UNDONE).await);
     assert_eq!(shop.status().await, PayStatus::default());
@@ -71,12 +64,7 @@ async fn an_undone_notice_does_not_expire_and_runs_its_function_again() {
     assert_ne!(calls[0].request_id, calls[1].request_id);
 
     shop.restore().await;
-    assert!(
-        shop.wechat
-            .redeliver_notice(&context(ENV), PAYMENT)
-            .await
-            .unwrap()
-    );
+    assert!(shop.wechat.redeliver_notice(&context(ENV), PAYMENT).await.unwrap());
 }
 
 #[tokio::test]
@@ -96,29 +84,18 @@ async fn a_refunded_or_discarded_payment_is_not_delivered_with_the_undone_ones()
 async fn an_undone_refund_follows_its_payment() {
     let shop = Shop::delivered().await;
     shop.database.pass(1000);
-    shop.record(&OrderKey {
-        kind: Kind::Refund,
-        number: "r1".into(),
-        fen: 100,
-        ..order()
-    })
-    .await;
+    shop.record(&OrderKey { kind: Kind::Refund, number: "r1".into(), fen: 100, ..order() }).await;
     let refund = json!({
         "mchid": "19", "out_trade_no": "n1", "out_refund_no": "r1", "refund_id": "50", "refund_status": "SUCCESS",
         "amount": { "total": 990, "refund": 100 },
     });
-    shop.send(ENV, &shop.notice(&refund, API_V3_KEY))
-        .await
-        .unwrap();
+    shop.send(ENV, &shop.notice(&refund, API_V3_KEY)).await.unwrap();
     shop.attempt(ACCEPT).await;
     assert_eq!(shop.restore().await, 2);
     assert!(shop.retry_undone().await);
     let refund = "refund/19/r1/SUCCESS";
     for (id, calls) in [(refund, 2), (PAYMENT, 3), (refund, 4)] {
-        shop.wechat
-            .attempt(ENV, &shop.stored(id).await)
-            .await
-            .unwrap();
+        shop.wechat.attempt(ENV, &shop.stored(id).await).await.unwrap();
         assert_eq!(shop.calls_and_holds().await, (calls, 0));
     }
 }
@@ -128,8 +105,7 @@ async fn an_attempt_that_overlaps_a_restore_is_repeated() {
     let shop = Shop::new().await;
     shop.notify().await;
     let running = shop.stored(PAYMENT).await;
-    shop.change(void_attempts(shop.database.now_unix_ms()))
-        .await;
+    shop.change(void_attempts(shop.database.now_unix_ms())).await;
     *shop.function.result.lock() = ACCEPT;
     shop.wechat.attempt(ENV, &running).await.unwrap();
     assert_eq!(shop.status().await.undelivered_notices, 1);
@@ -143,7 +119,7 @@ async fn at_the_newest_compatibility_timers_wait_until_undone_notices_are_delive
     let holds_timers = || crate::holds_timers(shop.wechat.clone(), ENV.to_owned());
     shop.restore().await;
     assert!(!holds_timers().await);
-    (shop.database).set_policy(Preset::Open, &[("compatibility", "0.6")]);
+    shop.database.set_policy(Preset::Open, &[("compatibility", "0.6")]);
     assert!(holds_timers().await);
     shop.retry_undone().await;
     shop.attempt(THROW).await;
@@ -159,7 +135,7 @@ async fn at_the_newest_compatibility_timers_wait_until_undone_notices_are_delive
 #[tokio::test]
 async fn at_the_newest_compatibility_only_a_redelivery_repeats_partly_undone_writes() {
     let (shop, context) = (Shop::delivered().await, context(ENV));
-    (shop.database).set_policy(Preset::Open, &[("compatibility", "0.6")]);
+    shop.database.set_policy(Preset::Open, &[("compatibility", "0.6")]);
     for (id, reason) in [(ALL_UNDONE, ""), (PAYMENT, "; 另一个原因")] {
         shop.restore().await;
         let explain = doc! { "$set": { "last_error": format!("{PARTLY_UNDONE}{reason}") } };

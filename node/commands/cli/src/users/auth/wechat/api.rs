@@ -41,23 +41,12 @@ pub(in crate::users::auth) enum Verb {
 pub(super) async fn run(target: &Environment, shared: &Shared, verb: Verb) -> Result<(), CliError> {
     let (mut service, env) = (Connection::of(&target.cluster).await?, target.env.clone());
     match verb {
-        Verb::Set {
-            name,
-            path,
-            encoding,
-            query,
-        } => {
+        Verb::Set { name, path, encoding, query } => {
             if shared.only_say(target, &format!("send the method {name} to {path}")) {
                 return Ok(());
             }
             let result = json!({ "name": name, "path": path });
-            let method = Some(OpenApiMethod {
-                name,
-                path,
-                encoding,
-                query,
-                built_in: false,
-            });
+            let method = Some(OpenApiMethod { name, path, encoding, query, built_in: false });
             let request = SetOpenApiMethodRequest { env, method };
             service.set_open_api_method(request).await?;
             shared.output.value(&result)
@@ -80,16 +69,12 @@ pub(super) async fn run(target: &Environment, shared: &Shared, verb: Verb) -> Re
             if shared.only_say(target, &format!("remove the method {name}")) {
                 return Ok(());
             }
-            let request = RemoveOpenApiMethodRequest {
-                env,
-                name: name.clone(),
-            };
+            let request = RemoveOpenApiMethodRequest { env, name: name.clone() };
             if !service.remove_open_api_method(request).await?.removed {
-                let message =
-                    format!("no method {name} was added; built-in methods cannot be removed");
+                let message = format!("no method {name} was added; built-in methods cannot be removed");
                 return Err(CliError::new(Exit::NotFound, message));
             }
-            (shared.output).value(&json!({ "name": name, "removed": true }))
+            shared.output.value(&json!({ "name": name, "removed": true }))
         }
     }
 }

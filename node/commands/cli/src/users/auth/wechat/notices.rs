@@ -6,12 +6,8 @@ use serde_json::json;
 use yunbase_backup::Restore;
 use yunbase_base::policy::Compatibility;
 use yunbase_base::state::notices::{ALL_UNDONE, PARTLY_UNDONE};
-use yunbase_client::proto::{
-    DiscardPayNoticeRequest, ListPayNoticesRequest, PayNotice, RetryPayNoticeRequest,
-};
-use yunbase_proto::{
-    FinishedPayNotice, GetPayStatusRequest, PayItemRequest, PayPageRequest, RefusedPayNotice,
-};
+use yunbase_client::proto::{DiscardPayNoticeRequest, ListPayNoticesRequest, PayNotice, RetryPayNoticeRequest};
+use yunbase_proto::{FinishedPayNotice, GetPayStatusRequest, PayItemRequest, PayPageRequest, RefusedPayNotice};
 
 use super::next_page;
 use crate::connection::Connection;
@@ -61,20 +57,13 @@ pub(super) async fn run(
     NoticesArgs { mode: args, yes }: NoticesArgs,
 ) -> Result<(), CliError> {
     let (mut service, env) = (Connection::of(&target.cluster).await?, target.env.clone());
-    let (verb, state, id) = match (
-        &args.retry,
-        &args.discard,
-        &args.acknowledge,
-        &args.redeliver,
-    ) {
+    let (verb, state, id) = match (&args.retry, &args.discard, &args.acknowledge, &args.redeliver) {
         (Some(id), ..) => ("retry", "undelivered", id),
         (_, Some(id), ..) => ("discard", "undelivered", id),
         (.., Some(id), _) => ("acknowledge", "refused", id),
         (.., Some(id)) => ("redeliver", "finished", id),
         _ => {
-            shared
-                .output
-                .documents(list(&mut service, &env, &args).await?)?;
+            shared.output.documents(list(&mut service, &env, &args).await?)?;
             if !args.refused {
                 warn_of_other_lists(&mut service, env).await;
             }
@@ -90,8 +79,7 @@ pub(super) async fn run(
     if args.retry.is_some() {
         let mut held = list(&mut service, &env, &args).await?;
         held.retain(|row| {
-            row.get_bool("abandoned").unwrap_or(false)
-                && (is_all || row.get_str("id").is_ok_and(|own| own == id))
+            row.get_bool("abandoned").unwrap_or(false) && (is_all || row.get_str("id").is_ok_and(|own| own == id))
         });
         warn_of_later_orders(&held);
         is_repetition = check_repetitions(target, &held, yes || shared.dry_run).await?;
@@ -105,10 +93,7 @@ pub(super) async fn run(
         service.retry_pay_notice(request).await?.found
     } else if args.acknowledge.is_some() {
         let id = id.clone();
-        service
-            .acknowledge_pay_refusal(PayItemRequest { env, id })
-            .await?
-            .found
+        service.acknowledge_pay_refusal(PayItemRequest { env, id }).await?.found
     } else if is_repetition {
         let id = id.clone();
         let request = PayItemRequest { env, id };
@@ -157,29 +142,19 @@ async fn list(service: &mut Connection, env: &str, args: &Mode) -> Result<Vec<Do
 /// The order numbers of the notices that are held for `reason`.
 fn held_for<'a>(rows: &'a [Document], reason: &str) -> Vec<&'a str> {
     rows.iter()
-        .filter(|row| {
-            row.get_str("last_error")
-                .is_ok_and(|error| error.contains(reason))
-        })
+        .filter(|row| row.get_str("last_error").is_ok_and(|error| error.contains(reason)))
         .filter_map(|row| row.get_str("out_trade_no").ok())
         .collect()
 }
 
 /// Warns of the notices whose writes were undone only in part. From `compatibility` 0.6, their delivery needs a confirmation.
 /// Returns whether it has one, which the node takes in the form of a redelivery.
-async fn check_repetitions(
-    target: &Environment,
-    rows: &[Document],
-    is_confirmed: bool,
-) -> Result<bool, CliError> {
+async fn check_repetitions(target: &Environment, rows: &[Document], is_confirmed: bool) -> Result<bool, CliError> {
     let numbers = held_for(rows, PARTLY_UNDONE);
     if numbers.is_empty() {
         return Ok(false);
     }
-    print_warning(format_args!(
-        "{PARTLY_UNDONE}; this concerns the orders {}",
-        numbers.join(", ")
-    ));
+    print_warning(format_args!("{PARTLY_UNDONE}; this concerns the orders {}", numbers.join(", ")));
     let management = Management::of(&target.cluster).await?;
     let policy = management.policy(&target.env).await?;
     match compatibility(&policy).unwrap_or(Compatibility::NEWEST) >= Compatibility::V0_6 {
@@ -208,28 +183,16 @@ async fn warn_of_other_lists(service: &mut Connection, env: String) {
         return;
     };
     if status.paused {
-        print_warning(format_args!(
-            "nothing is delivered until you run `yunbase policy set triggers=true`"
-        ));
+        print_warning(format_args!("nothing is delivered until you run `yunbase policy set triggers=true`"));
     }
     for (count, what, command) in [
-        (
-            status.refused_notices,
-            "recently refused notices",
-            "notices --refused",
-        ),
-        (
-            status.undone_notices,
-            "notices undone by a restore",
-            "notices --retry undone",
-        ),
+        (status.refused_notices, "recently refused notices", "notices --refused"),
+        (status.undone_notices, "notices undone by a restore", "notices --retry undone"),
         (status.overdue_lookups, "overdue lookups", "orders"),
         (status.failing_lookups, "failing lookups", "orders"),
     ] {
         if count > 0 {
-            print_warning(format_args!(
-                "{what}: {count}; run `yunbase wechat {command}`"
-            ));
+            print_warning(format_args!("{what}: {count}; run `yunbase wechat {command}`"));
         }
     }
 }

@@ -22,11 +22,7 @@ pub(in crate::users::auth) struct OrdersArgs {
     discard: Option<String>,
 }
 
-pub(super) async fn run(
-    target: &Environment,
-    shared: &Shared,
-    args: OrdersArgs,
-) -> Result<(), CliError> {
+pub(super) async fn run(target: &Environment, shared: &Shared, args: OrdersArgs) -> Result<(), CliError> {
     let (mut service, env) = (Connection::of(&target.cluster).await?, target.env.clone());
     let (verb, id) = match (&args.look_up, &args.discard) {
         (Some(id), _) => ("look up", id),
@@ -36,10 +32,7 @@ pub(super) async fn run(
     if shared.only_say(target, &format!("{verb} the order {id}")) {
         return Ok(());
     }
-    let request = PayItemRequest {
-        env,
-        id: id.clone(),
-    };
+    let request = PayItemRequest { env, id: id.clone() };
     let response = match args.look_up {
         Some(_) => service.look_up_pay_order(request).await?,
         None => service.discard_pay_order(request).await?,

@@ -6,9 +6,7 @@ use std::path::{Path, PathBuf};
 use bson::doc;
 use clap::{Args, Subcommand};
 use serde_json::json;
-use yunbase_client::proto::{
-    ListPayMerchantsRequest, RemovePayMerchantRequest, SetPayMerchantRequest,
-};
+use yunbase_client::proto::{ListPayMerchantsRequest, RemovePayMerchantRequest, SetPayMerchantRequest};
 use yunbase_proto::GetPayStatusRequest;
 
 use crate::connection::Connection;
@@ -62,11 +60,7 @@ pub(in crate::users::auth) struct SetArgs {
 
 impl SetArgs {
     fn request(self, env: String) -> Result<SetPayMerchantRequest, CliError> {
-        let files = [
-            &self.private_key_file,
-            &self.api_v3_key_file,
-            &self.public_key_file,
-        ];
+        let files = [&self.private_key_file, &self.api_v3_key_file, &self.public_key_file];
         if files.iter().filter(|file| file.as_os_str() == "-").count() > 1 {
             let message = "only one of the files can be read from standard input";
             return Err(CliError::usage(message));
@@ -159,15 +153,12 @@ pub(super) async fn run(target: &Environment, shared: &Shared, verb: Verb) -> Re
             if shared.only_say(target, &format!("remove the merchant {mch_id}")) {
                 return Ok(());
             }
-            let request = RemovePayMerchantRequest {
-                env,
-                mch_id: mch_id.clone(),
-            };
+            let request = RemovePayMerchantRequest { env, mch_id: mch_id.clone() };
             if !service.remove_pay_merchant(request).await?.removed {
                 let message = format!("merchant {mch_id} does not exist");
                 return Err(CliError::new(Exit::NotFound, message));
             }
-            (shared.output).value(&json!({ "mch_id": mch_id, "removed": true }))
+            shared.output.value(&json!({ "mch_id": mch_id, "removed": true }))
         }
     }
 }

@@ -41,24 +41,15 @@ pub(in crate::users::auth) enum Verb {
 
 fn parse_route(text: &str) -> Result<PushRoute, String> {
     let (kind, function) = text.split_once('=').ok_or("write it as in text=support")?;
-    Ok(PushRoute {
-        kind: kind.to_owned(),
-        function: function.to_owned(),
-    })
+    Ok(PushRoute { kind: kind.to_owned(), function: function.to_owned() })
 }
 
 pub(super) async fn run(target: &Environment, shared: &Shared, verb: Verb) -> Result<(), CliError> {
     let (mut service, env) = (Connection::of(&target.cluster).await?, target.env.clone());
     let list = ListPushAppsRequest { env: env.clone() };
     match verb {
-        Verb::Set {
-            appid,
-            token_file,
-            aes_key_file,
-            route,
-        } => {
-            let read =
-                |file: Option<PathBuf>| file.map_or(Ok(String::new()), |file| secret::read(&file));
+        Verb::Set { appid, token_file, aes_key_file, route } => {
+            let read = |file: Option<PathBuf>| file.map_or(Ok(String::new()), |file| secret::read(&file));
             let request = SetPushAppRequest {
                 env,
                 appid: appid.clone(),
@@ -92,15 +83,12 @@ pub(super) async fn run(target: &Environment, shared: &Shared, verb: Verb) -> Re
             if shared.only_say(target, &format!("remove the message push of {appid}")) {
                 return Ok(());
             }
-            let request = RemovePushAppRequest {
-                env,
-                appid: appid.clone(),
-            };
+            let request = RemovePushAppRequest { env, appid: appid.clone() };
             if !service.remove_push_app(request).await?.removed {
                 let message = format!("message push is not set for {appid}");
                 return Err(CliError::new(Exit::NotFound, message));
             }
-            (shared.output).value(&json!({ "appid": appid, "removed": true }))
+            shared.output.value(&json!({ "appid": appid, "removed": true }))
         }
     }
 }

@@ -7,27 +7,14 @@ use crate::read::table::messages::value_and_document;
 use crate::read::table::names::Field;
 
 /// `values` has an entry for each column.
-pub(super) fn row(
-    root: &Field,
-    values: &mut [Option<Bson>],
-    stored: Option<&Document>,
-) -> Result<Document, Message> {
+pub(super) fn row(root: &Field, values: &mut [Option<Bson>], stored: Option<&Document>) -> Result<Document, Message> {
     Ok(ordered(fields(root, values, stored)?, stored))
 }
 
-fn fields(
-    parent: &Field,
-    values: &mut [Option<Bson>],
-    stored: Option<&Document>,
-) -> Result<Document, Message> {
+fn fields(parent: &Field, values: &mut [Option<Bson>], stored: Option<&Document>) -> Result<Document, Message> {
     let mut children: Vec<&Field> = parent.children.iter().collect();
     if parent.is_interleaved {
-        children.sort_by_key(|child| {
-            child
-                .columns
-                .iter()
-                .find(|column| values[**column].is_some())
-        });
+        children.sort_by_key(|child| child.columns.iter().find(|column| values[**column].is_some()));
     }
     let mut document = Document::new();
     for child in children {

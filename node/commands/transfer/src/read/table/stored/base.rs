@@ -48,17 +48,13 @@ impl Base {
         if !workbook::has_base(input)? {
             return Ok(None);
         }
-        let cells = Cells {
-            sheet: Sheet::open(input, SHEET_NAME)?,
-            current: Cursor::default(),
-        };
+        let cells = Cells { sheet: Sheet::open(input, SHEET_NAME)?, current: Cursor::default() };
         let mut stream = BufReader::new(GzDecoder::new(cells));
         let mut bytes = Vec::new();
         next_document(&mut stream, &mut bytes)?;
-        let header: Header =
-            bson::deserialize_from_slice(&bytes).map_err(messages::base_damaged)?;
+        let header: Header = bson::deserialize_from_slice(&bytes).map_err(messages::base_damaged)?;
         if destination.collection.source()?.as_ref() != Some(&header.source) {
-            (findings.notes).push(messages::base_foreign(&header.source.name));
+            findings.notes.push(messages::base_foreign(&header.source.name));
             return Ok(None);
         }
         if header.version != VERSION {
@@ -71,11 +67,7 @@ impl Base {
                 return Err(messages::base_damaged("it is larger than a sheet"));
             }
             let id = encoded_id(&bytes).ok_or_else(|| messages::base_damaged("an _id is invalid"));
-            index.push(Entry {
-                hash: hasher.hash_one(id?.as_slice()),
-                offset,
-                size_bytes: bytes.len(),
-            });
+            index.push(Entry { hash: hasher.hash_one(id?.as_slice()), offset, size_bytes: bytes.len() });
             documents.write_all(&bytes)?;
             offset += bytes.len() as u64;
         }
@@ -102,7 +94,7 @@ impl Base {
     }
 
     fn exported(&self, key: &[u8]) -> io::Result<Option<Document>> {
-        let mut documents = (self.documents.lock()).unwrap_or_else(PoisonError::into_inner);
+        let mut documents = self.documents.lock().unwrap_or_else(PoisonError::into_inner);
         for entry in self.entries(key) {
             let mut bytes = vec![0; entry.size_bytes];
             documents.seek(SeekFrom::Start(entry.offset))?;
@@ -117,11 +109,7 @@ impl Base {
 
     /// The document that a row was edited from: the exported fields as they were, and the others as they are in `current`.
     /// A document that was not exported had none of the exported fields.
-    pub(super) fn document(
-        &self,
-        key: &[u8],
-        current: Option<&Document>,
-    ) -> io::Result<Option<Document>> {
+    pub(super) fn document(&self, key: &[u8], current: Option<&Document>) -> io::Result<Option<Document>> {
         let only_id = |document: &Document| Some(doc! {"_id": document.get("_id")?.clone()});
         let exported = self.exported(key)?.or_else(|| only_id(current?));
         let rest = || current.cloned().unwrap_or_default();
@@ -134,10 +122,7 @@ fn encoded_id(document: &[u8]) -> Option<Vec<u8>> {
 }
 
 /// Reads a valid document into `bytes`; false at the end.
-fn next_document(
-    stream: &mut BufReader<GzDecoder<Cells>>,
-    bytes: &mut Vec<u8>,
-) -> Result<bool, Refusal> {
+fn next_document(stream: &mut BufReader<GzDecoder<Cells>>, bytes: &mut Vec<u8>) -> Result<bool, Refusal> {
     bytes.clear();
     match read_document(stream, bytes).map_err(messages::base_damaged)? {
         Next::End => Ok(false),

@@ -29,7 +29,7 @@ fn exported(documents: &[Document], fields: &[&str], source: Source) -> Vec<u8> 
 fn part(workbook: &[u8], name: &str) -> String {
     let mut archive = ZipArchive::new(Cursor::new(workbook)).unwrap();
     let mut text = String::new();
-    (archive.by_name(name).unwrap().read_to_string(&mut text)).unwrap();
+    archive.by_name(name).unwrap().read_to_string(&mut text).unwrap();
     text
 }
 
@@ -87,9 +87,7 @@ fn apply(document: &mut Document, edit: &Edit) -> bool {
 }
 
 fn rows(file: Vec<u8>, stored: &[Document], existing: Existing) -> Vec<Row> {
-    let rows = plan(file, stored, existing, "")
-        .unwrap()
-        .rows(Place::default());
+    let rows = plan(file, stored, existing, "").unwrap().rows(Place::default());
     rows.unwrap().map(Result::unwrap).collect()
 }
 
@@ -121,38 +119,17 @@ fn tea(id: &str, name: &str, stock: i32) -> Document {
 
 #[test]
 fn a_sale_after_the_export_stays() {
-    let before = [
-        tea("a", "green", 50),
-        tea("b", "black", 20),
-        tea("c", "old", 1),
-    ];
-    let after = [
-        tea("d", "new", 5),
-        tea("c", "old", 1),
-        tea("b", "red", 20),
-        tea("a", "green", 50),
-    ];
+    let before = [tea("a", "green", 50), tea("b", "black", 20), tea("c", "old", 1)];
+    let after = [tea("d", "new", 5), tea("c", "old", 1), tea("b", "red", 20), tea("a", "green", 50)];
     let file = edited(&before, &after, &[]);
     let now = vec![tea("a", "green", 49), tea("b", "black", 18)];
-    assert_eq!(
-        notes(file.clone(), &now, ""),
-        [
-            "rows_matched",
-            "cells_changed",
-            "base_changed",
-            "base_deleted"
-        ]
-    );
+    assert_eq!(notes(file.clone(), &now, ""), ["rows_matched", "cells_changed", "base_changed", "base_deleted"]);
     for existing in [Existing::Merge, Existing::Replace] {
         let mut stored = now.clone();
         // The second import finds its edits in place.
         for _ in 0..2 {
             assert_eq!(import(file.clone(), &mut stored, existing), []);
-            let expected = [
-                tea("a", "green", 49),
-                tea("b", "red", 18),
-                tea("d", "new", 5),
-            ];
+            let expected = [tea("a", "green", 49), tea("b", "red", 18), tea("d", "new", 5)];
             assert_eq!(stored, expected);
         }
     }
@@ -161,11 +138,7 @@ fn a_sale_after_the_export_stays() {
 #[test]
 fn a_cell_that_both_sides_changed_is_a_conflict() {
     let before = [tea("a", "green", 50), tea("b", "black", 20)];
-    let after = [
-        tea("a", "white", 100),
-        tea("b", "red", 20),
-        tea("c", "mine", 1),
-    ];
+    let after = [tea("a", "white", 100), tea("b", "red", 20), tea("c", "mine", 1)];
     let now = vec![tea("a", "green", 49), tea("c", "theirs", 1)];
     let mut stored = now.clone();
     let errors = import(edited(&before, &after, &[]), &mut stored, Existing::Merge);
@@ -177,10 +150,7 @@ fn a_cell_that_both_sides_changed_is_a_conflict() {
     ];
     assert_eq!(errors.len(), expected.len());
     for (error, text) in errors.iter().zip(expected) {
-        assert!(
-            error.is_conflict() && error.message.contains(text),
-            "{error}"
-        );
+        assert!(error.is_conflict() && error.message.contains(text), "{error}");
     }
 }
 
@@ -191,8 +161,7 @@ fn a_write_after_the_read_is_not_lost() {
     let csv = export(&after, &options(Format::Csv)).unwrap().0;
     for file in [edited(&before, &after, &[]), csv] {
         for existing in [Existing::Merge, Existing::Replace] {
-            let Some(Change::Edit(edit)) = rows(file.clone(), &before, existing).remove(0).change
-            else {
+            let Some(Change::Edit(edit)) = rows(file.clone(), &before, existing).remove(0).change else {
                 panic!("the row has no edit");
             };
             let mut renamed = tea("a", "white", 50);
@@ -224,20 +193,14 @@ fn only_the_exported_fields_have_a_base() {
 #[test]
 fn a_base_applies_only_to_its_collection() {
     let (before, now) = ([tea("a", "green", 50)], [tea("a", "green", 49)]);
-    let elsewhere = Source {
-        created_ms: 2,
-        ..source()
-    };
+    let elsewhere = Source { created_ms: 2, ..source() };
     let file = exported(&before, &[], elsewhere);
     assert!(notes(file.clone(), &now, "").contains(&"base_foreign"));
     let mut stored = now.to_vec();
     assert_eq!(import(file, &mut stored, Existing::Merge), []);
     assert_eq!(stored, before);
     let own = exported(&before, &[], source());
-    assert_eq!(
-        notes(own, &now, "--ignore-base"),
-        ["rows_matched", "cells_changed"]
-    );
+    assert_eq!(notes(own, &now, "--ignore-base"), ["rows_matched", "cells_changed"]);
 }
 
 #[test]
@@ -274,16 +237,8 @@ fn edits_and_later_writes_are_both_kept_or_reported() {
             let base: [i32; 4] = std::array::from_fn(|_| rng.random_range(0..1 << 30));
             let mut change = |value: i32| value + [0, 0, 0, 0, 1, 2][rng.random_range(0..6)];
             let (ours, theirs) = (base.map(&mut change), base.map(&mut change));
-            let differs = |at: usize| {
-                base[at] != ours[at] && base[at] != theirs[at] && ours[at] != theirs[at]
-            };
-            let both = std::array::from_fn(|at| {
-                if ours[at] == base[at] {
-                    theirs[at]
-                } else {
-                    ours[at]
-                }
-            });
+            let differs = |at: usize| base[at] != ours[at] && base[at] != theirs[at] && ours[at] != theirs[at];
+            let both = std::array::from_fn(|at| if ours[at] == base[at] { theirs[at] } else { ours[at] });
             let is_conflict = (0..4).any(differs);
             conflicts += usize::from(is_conflict);
             before.push(item(id, base));
@@ -304,19 +259,13 @@ fn a_number_cell_shows_a_typed_fraction_and_a_long_integer_in_full() {
     let ms = 1_709_620_200_123_i64;
     let numbers = doc! {"a": 12, "b": 99_999_999_999_i64, "c": ms, "d": -ms as f64};
     let file = export(&[numbers], &options(Format::Xlsx)).unwrap().0;
-    let (sheet, styles) = (
-        part(&file, "xl/worksheets/sheet1.xml"),
-        part(&file, "xl/styles.xml"),
-    );
+    let (sheet, styles) = (part(&file, "xl/worksheets/sheet1.xml"), part(&file, "xl/styles.xml"));
     let formats = styles.split("<cellXfs").nth(1).unwrap();
     let formats: Vec<&str> = formats.split("numFmtId=\"").skip(1).collect();
     let format = |cell: &str| {
         let rest = sheet.split(&format!("<c r=\"{cell}\"")).nth(1).unwrap();
         let style = rest.strip_prefix(" s=\"").map_or("0", |rest| &rest[..1]);
-        formats[style.parse::<usize>().unwrap()]
-            .split('"')
-            .next()
-            .unwrap()
+        formats[style.parse::<usize>().unwrap()].split('"').next().unwrap()
     };
     // The built-in format 0 is General.
     let whole = format("C2");

@@ -54,11 +54,7 @@ impl Matcher {
                 shown.kind = inferred.map_or(column.kinds.type_name(), |one| name_of(one.kind));
             }
         }
-        let changed = effects
-            .changed
-            .0
-            .iter()
-            .map(|(name, cells)| format!("{name}: {cells}"));
+        let changed = effects.changed.0.iter().map(|(name, cells)| format!("{name}: {cells}"));
         let notes = &mut findings.notes;
         notes.push(messages::rows_matched(existing, new));
         let lacks_id = self.id.is_none() && self.existing() != Existing::Keep;
@@ -67,9 +63,11 @@ impl Matcher {
         notes.extend(effects.later.note(messages::base_changed));
         notes.extend((deleted > 0).then(|| messages::base_deleted(deleted)));
         notes.extend(effects.respelled.note(messages::cells_respelled));
-        notes.extend(effects.first_misfit.map(|(line, column, value)| {
-            messages::cells_misfit(line, &column.name, &value, effects.misfits)
-        }));
+        notes.extend(
+            effects
+                .first_misfit
+                .map(|(line, column, value)| messages::cells_misfit(line, &column.name, &value, effects.misfits)),
+        );
         notes.extend(effects.restored.note(messages::cells_restored));
         notes.extend(effects.cleared.note(messages::cells_empty));
         notes.extend(listing(dropped.names, messages::fields_dropped));
@@ -77,12 +75,7 @@ impl Matcher {
     }
 
     /// Counts the cells whose fields have changed in the collection since the export.
-    fn add_later_changes<'a>(
-        &'a self,
-        stored: &Document,
-        current: &Document,
-        later: &mut Tally<'a>,
-    ) {
+    fn add_later_changes<'a>(&'a self, stored: &Document, current: &Document, later: &mut Tally<'a>) {
         for column in self.columns.iter().filter(|_| self.base.is_some()) {
             if !is_identical(column.value(stored), column.value(current)) {
                 later.add(column);
@@ -115,8 +108,7 @@ impl Matcher {
                 _ => {}
             }
             // A cell that is not of its declared type rejects only its row, later.
-            let Ok(value) = meaning.into_value(record.cell(column.index), &readings[column.index])
-            else {
+            let Ok(value) = meaning.into_value(record.cell(column.index), &readings[column.index]) else {
                 continue;
             };
             if Some(index) == self.id {
@@ -133,9 +125,7 @@ impl Matcher {
                 return Err(messages::path_into_value(record.line, &column.name));
             }
             let old = column.value(stored);
-            let is_spread = value.is_none()
-                && matches!(old, Some(Bson::Document(_)))
-                && self.has_columns_below(column);
+            let is_spread = value.is_none() && matches!(old, Some(Bson::Document(_))) && self.has_columns_below(column);
             if !is_spread && !is_identical(value.as_ref(), old) {
                 effects.changed.add(column);
             }
@@ -144,16 +134,11 @@ impl Matcher {
     }
 
     fn has_columns_below(&self, parent: &Column) -> bool {
-        self.columns.iter().any(|column| {
-            column.path.len() > parent.path.len() && column.path.starts_with(&parent.path)
-        })
+        self.columns.iter().any(|column| column.path.len() > parent.path.len() && column.path.starts_with(&parent.path))
     }
 }
 
-fn listing(
-    entries: impl IntoIterator<Item = String>,
-    message: fn(&[String]) -> Message,
-) -> Option<Message> {
+fn listing(entries: impl IntoIterator<Item = String>, message: fn(&[String]) -> Message) -> Option<Message> {
     let entries: Vec<String> = entries.into_iter().collect();
     (!entries.is_empty()).then(|| message(&entries))
 }
@@ -198,9 +183,7 @@ impl Dropped {
         let paths = columns.iter().map(|column| &column.path);
         Self {
             columns: paths.clone().cloned().collect(),
-            parents: paths
-                .flat_map(|path| (1..path.len()).map(move |end| path[..end].to_vec()))
-                .collect(),
+            parents: paths.flat_map(|path| (1..path.len()).map(move |end| path[..end].to_vec())).collect(),
             names: BTreeSet::new(),
         }
     }

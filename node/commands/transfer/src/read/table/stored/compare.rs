@@ -40,12 +40,9 @@ pub(super) fn exported(value: &Bson) -> Cow<'_, str> {
 pub(super) fn is_canonical(text: &str, value: &Bson) -> bool {
     match value {
         Bson::Null => text == "null",
-        Bson::String(_)
-        | Bson::Int32(_)
-        | Bson::Int64(_)
-        | Bson::Double(_)
-        | Bson::DateTime(_)
-        | Bson::ObjectId(_) => text != exported(value) && is_json_of(text, value),
+        Bson::String(_) | Bson::Int32(_) | Bson::Int64(_) | Bson::Double(_) | Bson::DateTime(_) | Bson::ObjectId(_) => {
+            text != exported(value) && is_json_of(text, value)
+        }
         _ => false,
     }
 }
@@ -64,19 +61,11 @@ pub(super) fn likeness(cell: Cell<&str>, stored: &Bson, column: &Column) -> Like
     let is_string = matches!(stored, Bson::String(_));
     if *stored == Bson::Null {
         let is_null = text == "null" && (column.is_json || !column.kinds.has_text());
-        return if is_null {
-            Likeness::Exact
-        } else {
-            Likeness::Different
-        };
+        return if is_null { Likeness::Exact } else { Likeness::Different };
     }
     if text == shown {
         let has_other_type = column.is_sheet && is_native == is_string;
-        return if has_other_type {
-            Likeness::Same
-        } else {
-            Likeness::Exact
-        };
+        return if has_other_type { Likeness::Same } else { Likeness::Exact };
     }
     if (column.is_json || !is_string) && is_json_of(&text, stored) {
         return Likeness::Exact;
@@ -107,8 +96,7 @@ fn of_text(cell: Cell<&str>, text: &str, stored: &str) -> Option<Likeness> {
             || text == lines(&stored.replace("\n\r", "\n"))
             || text == stored.replace('\n', "\r\n")
     };
-    let was_not_guarded =
-        matches!(cell, Cell::Guarded(_)) && stored.strip_prefix('\'') == Some(text);
+    let was_not_guarded = matches!(cell, Cell::Guarded(_)) && stored.strip_prefix('\'') == Some(text);
     if is_close(text) || is_close(unguarded) || was_not_guarded {
         return Some(Likeness::Close);
     }
@@ -118,22 +106,14 @@ fn of_text(cell: Cell<&str>, text: &str, stored: &str) -> Option<Likeness> {
 }
 
 /// Compares text with what a spreadsheet saves after taking it for a number, a boolean or a date.
-fn of_converted_text(
-    cell: Cell<&str>,
-    text: &str,
-    stored: &str,
-    column: &Column,
-) -> Option<Likeness> {
+fn of_converted_text(cell: Cell<&str>, text: &str, stored: &str, column: &Column) -> Option<Likeness> {
     if matches!(text, "TRUE" | "FALSE") || matches!(cell, Cell::Bool(_)) {
-        return text
-            .eq_ignore_ascii_case(stored)
-            .then_some(Likeness::Reformatted);
+        return text.eq_ignore_ascii_case(stored).then_some(Likeness::Reformatted);
     }
     let is_typed_by_hand = is_padded(text) || text.starts_with('+');
     for new in quantities(text).filter(|_| !is_typed_by_hand) {
         for old in quantities(stored) {
-            let is_short =
-                significant_digits(text) <= KEPT_DIGITS || matches!(cell, Cell::Number(_));
+            let is_short = significant_digits(text) <= KEPT_DIGITS || matches!(cell, Cell::Number(_));
             match rounding(text, new, old).filter(|_| is_short) {
                 Some(_) if is_abbreviated(text) => return Some(Likeness::Close),
                 Some(_) => return Some(Likeness::Reformatted),
@@ -146,26 +126,15 @@ fn of_converted_text(
 
 /// The numbers that a spreadsheet may take `text` for.
 pub(super) fn quantities(text: &str) -> impl Iterator<Item = f64> {
-    let negative = text
-        .strip_prefix('(')
-        .and_then(|rest| rest.strip_suffix(')'));
+    let negative = text.strip_prefix('(').and_then(|rest| rest.strip_suffix(')'));
     let (sign, text) = negative.map_or(("", text), |rest| ("-", rest));
-    let (text, scale) = text
-        .strip_suffix('%')
-        .map_or((text, ""), |rest| (rest, "e-2"));
-    [Decimal::Point, Decimal::Comma]
-        .into_iter()
-        .filter_map(move |mark| {
-            let text = numbers::cleaned(text);
-            let number = numbers::normalized(&text, mark)?;
-            // LibreOffice reads a code such as `12E345` as the largest number.
-            Some(
-                format!("{sign}{number}{scale}")
-                    .parse::<f64>()
-                    .ok()?
-                    .min(f64::MAX),
-            )
-        })
+    let (text, scale) = text.strip_suffix('%').map_or((text, ""), |rest| (rest, "e-2"));
+    [Decimal::Point, Decimal::Comma].into_iter().filter_map(move |mark| {
+        let text = numbers::cleaned(text);
+        let number = numbers::normalized(&text, mark)?;
+        // LibreOffice reads a code such as `12E345` as the largest number.
+        Some(format!("{sign}{number}{scale}").parse::<f64>().ok()?.min(f64::MAX))
+    })
 }
 
 fn of_number(cell: Cell<&str>, text: &str, stored: &Bson, column: &Column) -> Option<Likeness> {
@@ -181,8 +150,7 @@ fn of_number(cell: Cell<&str>, text: &str, stored: &Bson, column: &Column) -> Op
         Bson::Double(new) => rounding(text, new, old),
         // A long integer that ends in zeros may well have been typed.
         Bson::Int64(new) if new.unsigned_abs() >= 10_u64.pow(KEPT_DIGITS as u32) => {
-            let is_rounded = significant_digits(text) <= KEPT_DIGITS
-                && rounding(text, new as f64, old).is_some();
+            let is_rounded = significant_digits(text) <= KEPT_DIGITS && rounding(text, new as f64, old).is_some();
             is_rounded.then_some(Likeness::Reformatted)
         }
         _ => rounding(text, as_double(&new)?, old),
@@ -204,11 +172,7 @@ fn rounding(text: &str, new: f64, old: f64) -> Option<Likeness> {
     };
     // Excel abbreviates to six digits and omits trailing zeros; the Scientific format has three.
     let is_scientific = text.contains("E+") || text.contains("E-");
-    let written = text
-        .bytes()
-        .take_while(|byte| *byte != b'E')
-        .filter(u8::is_ascii_digit)
-        .count();
+    let written = text.bytes().take_while(|byte| *byte != b'E').filter(u8::is_ascii_digit).count();
     if new == old || agrees(KEPT_DIGITS) || (is_scientific && agrees(written.max(3))) {
         return Some(Likeness::Close);
     }
@@ -222,19 +186,10 @@ fn significant_digits(number: &str) -> usize {
     digits.trim_matches('0').len()
 }
 
-fn of_date(
-    cell: Cell<&str>,
-    text: &str,
-    stored: bson::DateTime,
-    column: &Column,
-) -> Option<Likeness> {
+fn of_date(cell: Cell<&str>, text: &str, stored: bson::DateTime, column: &Column) -> Option<Likeness> {
     let new = column.style.parse(text, Type::Date).ok()?;
-    let (new, old) = (
-        new.as_datetime()?.timestamp_millis(),
-        stored.timestamp_millis(),
-    );
-    let is_cut_to =
-        |unit_ms: i64| new % unit_ms == 0 && (-500..unit_ms).contains(&old.saturating_sub(new));
+    let (new, old) = (new.as_datetime()?.timestamp_millis(), stored.timestamp_millis());
+    let is_cut_to = |unit_ms: i64| new % unit_ms == 0 && (-500..unit_ms).contains(&old.saturating_sub(new));
     match cell {
         _ if new == old => Some(Likeness::Same),
         // An exported date that is still in its own form has not been converted.

@@ -62,12 +62,12 @@ impl IdForms {
             ids.extend(lengths.map(|&length| format!("{text:0>length$}")));
         }
         // A cell that is written like stored ids has not been rewritten.
-        let is_known = |own: Pattern| (self.patterns.iter()).any(|one| one.joined(&own).is_some());
+        let is_known = |own: Pattern| self.patterns.iter().any(|one| one.joined(&own).is_some());
         if self.by_value.is_empty() || Pattern::of(text).is_some_and(is_known) {
             return ids;
         }
         for moment in moment::readings(text, None) {
-            ids.extend((self.patterns.iter()).filter_map(|pattern| pattern.write(&moment)));
+            ids.extend(self.patterns.iter().filter_map(|pattern| pattern.write(&moment)));
         }
         for value in values(text) {
             ids.extend(self.by_value.get(&value).into_iter().flatten().cloned());

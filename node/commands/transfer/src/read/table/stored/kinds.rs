@@ -108,12 +108,7 @@ impl Kinds {
 }
 
 /// The value of an edited or new cell, which replaces `old`.
-pub(super) fn convert(
-    cell: Cell<&str>,
-    line: u64,
-    old: Option<&Bson>,
-    column: &Column,
-) -> Result<Bson, Refusal> {
+pub(super) fn convert(cell: Cell<&str>, line: u64, old: Option<&Bson>, column: &Column) -> Result<Bson, Refusal> {
     let (text, name, kinds) = (cell.to_text(), &column.name, &column.kinds);
     let is_rounded = match cell {
         Cell::Number(number) => (1e15..1e32).contains(&number.abs()),
@@ -156,11 +151,7 @@ pub(super) fn convert(
 /// The kind of a cell that can be read as several of the kinds of its field.
 fn preferred(cell: Cell<&str>, old: Option<&Bson>, column: &Column) -> Option<ElementType> {
     let is_only_text = |text: &str| {
-        let mut others = column
-            .kinds
-            .all()
-            .iter()
-            .filter(|kind| **kind != ElementType::String);
+        let mut others = column.kinds.all().iter().filter(|kind| **kind != ElementType::String);
         others.all(|kind| read_as(Cell::Text(text), text, *kind, column).is_err())
     };
     // The change from "sold out" to 12 does not say that 12 is text, as the change from "11" does.
@@ -177,41 +168,28 @@ fn preferred(cell: Cell<&str>, old: Option<&Bson>, column: &Column) -> Option<El
     }
 }
 
-fn read_as(
-    cell: Cell<&str>,
-    text: &str,
-    kind: ElementType,
-    column: &Column,
-) -> Result<Bson, Fault> {
+fn read_as(cell: Cell<&str>, text: &str, kind: ElementType, column: &Column) -> Result<Bson, Fault> {
     let style = &column.style;
     // Text may be typed without quotes in a column of Extended JSON too.
-    let is_bare_text = || {
-        json::cell(text)
-            .is_none_or(|value| value.as_str().is_none() && column.kinds.all().len() == 1)
-    };
+    let is_bare_text =
+        || json::cell(text).is_none_or(|value| value.as_str().is_none() && column.kinds.all().len() == 1);
     let plain = match (kind, cell) {
         (ElementType::String, _) if !column.is_json || is_bare_text() => Ok(text.into()),
         (NUMBER, Cell::Number(number)) => Ok(numbers::of_cell(number)),
-        (NUMBER, _)
-            if is_padded(text.trim()) && column.is_sheet && matches!(cell, Cell::Guarded(_)) =>
-        {
+        (NUMBER, _) if is_padded(text.trim()) && column.is_sheet && matches!(cell, Cell::Guarded(_)) => {
             // The zeros are only the format of a number cell.
             style.parse(text, Type::Int)
         }
         (NUMBER, _) => number(text, style),
-        (ElementType::Boolean, _) if column.kinds.all().len() > 1 => evident_bool(text.trim())
-            .map(Bson::Boolean)
-            .ok_or(Fault::Invalid),
+        (ElementType::Boolean, _) if column.kinds.all().len() > 1 => {
+            evident_bool(text.trim()).map(Bson::Boolean).ok_or(Fault::Invalid)
+        }
         (ElementType::Boolean, _) => style.parse(text, Type::Bool),
         (ElementType::DateTime, _) => style.parse(text, Type::Date),
         (ElementType::ObjectId, _) => style.parse(text, Type::ObjectId),
         _ => Err(Fault::Invalid),
     };
-    plain.or_else(|fault| {
-        json::cell(text)
-            .filter(|value| kind_of(value) == kind)
-            .ok_or(fault)
-    })
+    plain.or_else(|fault| json::cell(text).filter(|value| kind_of(value) == kind).ok_or(fault))
 }
 
 /// `text` as a number, unless that would drop a digit.
@@ -220,7 +198,8 @@ pub(super) fn number(text: &str, style: &Style) -> Result<Bson, Fault> {
     let read = |mark| numbers::normalized(&text, style.decimal.unwrap_or(mark));
     match (read(Decimal::Point), read(Decimal::Comma)) {
         (Some(one), Some(other)) if one != other => Err(Fault::AmbiguousNumber),
-        (one, other) => (one.or(other))
+        (one, other) => one
+            .or(other)
             .filter(|number| !is_padded(number) && !json::loses_digits(number))
             .and_then(|number| numbers::value(&number))
             .ok_or(Fault::Invalid),
@@ -249,9 +228,7 @@ pub(super) fn as_double(value: &Bson) -> Option<f64> {
 }
 
 fn as_integer(value: &Bson) -> Option<i64> {
-    value
-        .as_i64()
-        .or_else(|| numbers::exact_integer(as_double(value)?))
+    value.as_i64().or_else(|| numbers::exact_integer(as_double(value)?))
 }
 
 pub(super) fn same_number(one: &Bson, other: &Bson) -> bool {

@@ -67,9 +67,8 @@ impl Notation {
         if let Some(Bson::String(old)) = old {
             let apostrophes = |text: &str| text.bytes().take_while(|byte| *byte == b'\'').count();
             self.has_plain_text |= text == old;
-            self.has_guard |= is_guarded(text)
-                && is_guarded(&format!("'{old}"))
-                && apostrophes(text) == apostrophes(old) + 1;
+            self.has_guard |=
+                is_guarded(text) && is_guarded(&format!("'{old}")) && apostrophes(text) == apostrophes(old) + 1;
         }
     }
 }
@@ -85,15 +84,13 @@ impl Sample {
     pub(in crate::read::table) fn field_names(&self, names: &[String]) -> Vec<String> {
         let fields = self.found.documents.iter().flat_map(Document::keys);
         let fields: HashSet<&str> = fields.map(String::as_str).collect();
-        let spaced: BTreeSet<&str> = fields
-            .iter()
-            .copied()
-            .filter(|field| field.trim() != *field)
-            .collect();
+        let spaced: BTreeSet<&str> = fields.iter().copied().filter(|field| field.trim() != *field).collect();
         let stored_name = |name: &String| match name.as_str() {
             name if name.is_empty() || fields.contains(name) => name.to_owned(),
             name if is_guarded(name) && fields.contains(&name[1..]) => name[1..].to_owned(),
-            name => (spaced.iter().find(|field| field.trim() == name))
+            name => spaced
+                .iter()
+                .find(|field| field.trim() == name)
                 .map_or(name.to_owned(), |field| field.replace('.', "\\.")),
         };
         names.iter().map(stored_name).collect()
@@ -130,18 +127,12 @@ impl Sample {
         if !is_complete {
             matcher.search_unknown(&notations);
         }
-        let unknown: Vec<String> = matcher
-            .unknown(&notations)
-            .map(|column| column.name.clone())
-            .collect();
-        findings
-            .notes
-            .extend((!unknown.is_empty()).then(|| messages::fields_new(&unknown)));
+        let unknown: Vec<String> = matcher.unknown(&notations).map(|column| column.name.clone()).collect();
+        findings.notes.extend((!unknown.is_empty()).then(|| messages::fields_new(&unknown)));
         matcher.set_notations(&notations, context);
         let has_dates = |column: &Column| {
             let inferred = column.inferred.as_ref().filter(|_| column.is_typed());
-            column.kinds.has_dates()
-                || inferred.is_some_and(|one| one.kind == ElementType::DateTime)
+            column.kinds.has_dates() || inferred.is_some_and(|one| one.kind == ElementType::DateTime)
         };
         let mut noted = matcher.columns.iter().zip(&notations);
         if noted.any(|(column, notation)| has_dates(column) && notation.dates.has_local_dates()) {
@@ -153,20 +144,13 @@ impl Sample {
         Ok(matcher)
     }
 
-    fn into_matcher(
-        self,
-        surveys: &[Survey],
-        zone: Option<&Zone>,
-        context: &Context<'_>,
-    ) -> Result<Matcher, Refusal> {
+    fn into_matcher(self, surveys: &[Survey], zone: Option<&Zone>, context: &Context<'_>) -> Result<Matcher, Refusal> {
         let options = context.options;
         let mut style = context.style.clone();
         style.zone = zone.cloned().unwrap_or(style.zone);
         let column = |index: usize, field: &str| -> Result<Column, Refusal> {
             let survey = &surveys[index];
-            let declared = survey
-                .declared
-                .map(|_| survey.conclude(context, &mut Vec::new()));
+            let declared = survey.declared.map(|_| survey.conclude(context, &mut Vec::new()));
             Ok(Column {
                 index,
                 name: survey.name.clone(),
@@ -193,11 +177,7 @@ impl Sample {
             id = Some(columns.len());
             columns.push(column(index, "_id")?);
         }
-        let ids = self
-            .found
-            .documents
-            .iter()
-            .filter_map(|document| document.get("_id")?.as_str());
+        let ids = self.found.documents.iter().filter_map(|document| document.get("_id")?.as_str());
         let mut id_forms = IdForms::default();
         for id in ids {
             match self.destination.existing {
@@ -249,14 +229,8 @@ impl Matcher {
 
     /// The columns that have values but no type.
     fn unknown<'a>(&'a self, notations: &'a [Notation]) -> impl Iterator<Item = &'a Column> {
-        let filled = self
-            .columns
-            .iter()
-            .zip(notations)
-            .filter(|(_, notation)| notation.is_filled);
-        filled
-            .map(|(column, _)| column)
-            .filter(|column| column.declared.is_none() && column.kinds.is_empty())
+        let filled = self.columns.iter().zip(notations).filter(|(_, notation)| notation.is_filled);
+        filled.map(|(column, _)| column).filter(|column| column.declared.is_none() && column.kinds.is_empty())
     }
 
     /// Searches the whole collection for the fields that are still unknown, until a search finds none of them.
@@ -264,7 +238,8 @@ impl Matcher {
         let can_be_named = |name: &String| !name.contains('.') && !name.starts_with('$');
         let mut searched = Vec::new();
         loop {
-            let wanted: Vec<Document> = (self.unknown(notations))
+            let wanted: Vec<Document> = self
+                .unknown(notations)
                 .filter(|column| column.path.iter().all(can_be_named))
                 .map(|column| doc! {column.path.join("."): {"$ne": Bson::Null}})
                 .take(SEARCHED_FIELDS_MAX)
@@ -273,10 +248,7 @@ impl Matcher {
                 return;
             }
             // A collection that is too large to scan must still accept a new column. A note names it.
-            if let Ok(found) = self
-                .destination
-                .find(&doc! {"$or": wanted.clone()}, SEARCHED_DOCUMENTS)
-            {
+            if let Ok(found) = self.destination.find(&doc! {"$or": wanted.clone()}, SEARCHED_DOCUMENTS) {
                 self.add_kinds(&found.documents);
             }
             searched = wanted;
@@ -289,24 +261,16 @@ impl Matcher {
             noted.filter_map(move |(column, notation)| has(&column.kinds).then_some(notation))
         };
         let context = Context {
-            decimal: unanimous(
-                of_kind(Kinds::has_numbers).filter_map(|notation| notation.numbers.decimal()),
-            ),
-            order: unanimous(
-                of_kind(Kinds::has_dates).filter_map(|notation| notation.dates.order()),
-            ),
+            decimal: unanimous(of_kind(Kinds::has_numbers).filter_map(|notation| notation.numbers.decimal())),
+            order: unanimous(of_kind(Kinds::has_dates).filter_map(|notation| notation.dates.order())),
             style: context.style.clone(),
             ..*context
         };
         for (column, notation) in self.columns.iter_mut().zip(notations) {
             let style = &mut column.style;
             // What stays undecided matters only if a cell that depends on it has been edited.
-            style.decimal = style
-                .decimal
-                .or(notation.numbers.choose_decimal(&context).ok());
-            style.order = style
-                .order
-                .or(notation.dates.choose_order(&context).unwrap_or(None));
+            style.decimal = style.decimal.or(notation.numbers.choose_decimal(&context).ok());
+            style.order = style.order.or(notation.dates.choose_order(&context).unwrap_or(None));
             // An export quotes text only in a column that also has other values.
             let has_others = notation.has_unquoted || column.kinds.type_name() != "string";
             column.is_json = notation.has_json && !notation.has_plain_text && has_others;

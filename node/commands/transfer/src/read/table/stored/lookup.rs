@@ -48,13 +48,9 @@ impl Pairs {
     ) -> Result<Option<Pair>, Refusal> {
         if self.ready.is_empty() && self.waiting.is_empty() {
             let (mut record, mut bytes) = (Record::default(), 0);
-            while self.waiting.len() < BATCH_ROWS_MAX
-                && bytes < BATCH_BYTES_MAX
-                && records.read(&mut record)?
-            {
+            while self.waiting.len() < BATCH_ROWS_MAX && bytes < BATCH_BYTES_MAX && records.read(&mut record)? {
                 bytes += record.text.len() + size_of_val(record.cells.as_slice());
-                self.waiting
-                    .push((records.number, std::mem::take(&mut record)));
+                self.waiting.push((records.number, std::mem::take(&mut record)));
             }
             self.halvings = self.halvings.saturating_sub(1);
         }
@@ -68,16 +64,12 @@ impl Pairs {
     fn look_up(&mut self, matcher: &Matcher) -> Result<(), Refusal> {
         let count = (BATCH_ROWS_MAX >> self.halvings).clamp(1, self.waiting.len());
         let column = matcher.id.map(|index| &matcher.columns[index]);
-        let ids: Vec<Vec<Bson>> = (self.waiting[..count].iter())
-            .map(|(_, record)| {
-                column.map_or(Vec::new(), |column| possible_ids(record, column, matcher))
-            })
+        let ids: Vec<Vec<Bson>> = self.waiting[..count]
+            .iter()
+            .map(|(_, record)| column.map_or(Vec::new(), |column| possible_ids(record, column, matcher)))
             .collect();
         let (all, mut current) = (ids.concat(), HashMap::new());
-        let base_bytes = matcher
-            .base
-            .as_ref()
-            .map_or(0, |base| base.size_bytes(&all));
+        let base_bytes = matcher.base.as_ref().map_or(0, |base| base.size_bytes(&all));
         if !all.is_empty() {
             let filter = doc! {"_id": {"$in": all.clone()}};
             let found = matcher.destination.find(&filter, all.len() + 1)?;
@@ -100,12 +92,7 @@ impl Pairs {
             let stored = column.map_or(Ok(None), |column| closest(found, &record, column, matcher));
             let found = stored.as_ref().ok().and_then(Option::as_ref);
             let current = found.and_then(|found| current.get(&key(found.get("_id")?)?));
-            self.ready.push_back(Pair {
-                number,
-                record,
-                stored,
-                current: current.cloned(),
-            });
+            self.ready.push_back(Pair { number, record, stored, current: current.cloned() });
         }
         Ok(())
     }
@@ -135,11 +122,7 @@ fn possible_ids(record: &Record, column: &Column, matcher: &Matcher) -> Vec<Bson
     }
     ids.retain(|id| match id {
         _ if text.len() > ID_BYTES_MAX => false,
-        Bson::String(_)
-        | Bson::ObjectId(_)
-        | Bson::DateTime(_)
-        | Bson::Boolean(_)
-        | Bson::Binary(_) => true,
+        Bson::String(_) | Bson::ObjectId(_) | Bson::DateTime(_) | Bson::Boolean(_) | Bson::Binary(_) => true,
         _ => kinds::as_double(id).is_some_and(f64::is_finite),
     });
     ids
@@ -167,11 +150,9 @@ fn closest<'a>(
     ranked.sort_by_key(|(likeness, document)| (*likeness, Arc::as_ptr(document)));
     ranked.dedup_by_key(|(_, document)| Arc::as_ptr(document));
     match ranked.as_slice() {
-        [(one, _), (other, _), ..] if one == other => Err(messages::id_ambiguous(
-            record.line,
-            &column.name,
-            &cell.to_text(),
-        )),
+        [(one, _), (other, _), ..] if one == other => {
+            Err(messages::id_ambiguous(record.line, &column.name, &cell.to_text()))
+        }
         ranked => Ok(ranked.first().map(|(_, document)| Arc::clone(document))),
     }
 }

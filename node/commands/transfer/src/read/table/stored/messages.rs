@@ -135,11 +135,7 @@ pub(super) fn path_into_value(line: u64, field: &str) -> Message {
 
 pub(super) fn cells_changed(counts: &[String]) -> Message {
     let counts = excerpts(counts).join(", ");
-    message!(
-        "cells_changed",
-        "changed cells of stored documents, by column: {counts}",
-        counts
-    )
+    message!("cells_changed", "changed cells of stored documents, by column: {counts}", counts)
 }
 
 pub(super) fn fields_dropped(fields: &[String]) -> Message {

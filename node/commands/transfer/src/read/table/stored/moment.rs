@@ -62,7 +62,7 @@ pub(super) fn readings(text: &str, known: Option<DateOrder>) -> Vec<Moment> {
 pub(super) fn can_denote(cell: &str, stored: &str, known: Option<DateOrder>) -> bool {
     orders(known).iter().any(|order| {
         let (cells, stored) = (read(cell, *order), read(stored, *order));
-        (cells.iter()).any(|cell| stored.iter().any(|stored| cell.shows(stored)))
+        cells.iter().any(|cell| stored.iter().any(|stored| cell.shows(stored)))
     })
 }
 
@@ -102,11 +102,7 @@ fn read(text: &str, order: Order) -> Vec<Moment> {
         .filter(|at| *at == 0 || text[..*at].ends_with([' ', 'T', '日']))
         .find_map(|at| Some((text[..at].trim_end_matches([' ', 'T']), time(&text[at..])?)))
         .unwrap_or((text, (0, 1)));
-    let moment = |day| Moment {
-        day,
-        time_ms,
-        unit_ms,
-    };
+    let moment = |day| Moment { day, time_ms, unit_ms };
     if date.is_empty() && !text.is_empty() {
         return vec![moment(None)];
     }
@@ -161,17 +157,13 @@ fn parts(text: &str) -> Option<Vec<Part>> {
 fn days(parts: &[Part], order: Order) -> Vec<Day> {
     use Role::{Day as D, Month as M, Year as Y};
     let day_and_month: &[Role] = if order == DMY { &[D, M] } else { &[M, D] };
-    let preferred: &[Role] = if parts.len() == 3 {
-        &order
-    } else {
-        day_and_month
-    };
+    let preferred: &[Role] = if parts.len() == 3 { &order } else { day_and_month };
     let others: [&[Role]; 7] = [&YMD, &DMY, &MDY, &[M, D], &[D, M], &[Y, M], &[M, Y]];
     // `Mar-24` has two meanings in any order.
     let is_named = parts.len() == 2 && parts.iter().any(|(_, role)| *role == Some(M));
     match day(parts, preferred) {
         Some(day) if !is_named => vec![day],
-        _ => (others.into_iter().filter_map(|roles| day(parts, roles))).collect(),
+        _ => others.into_iter().filter_map(|roles| day(parts, roles)).collect(),
     }
 }
 

@@ -74,10 +74,7 @@ impl Pattern {
             };
             (literal == other).then(|| (width, literal.clone()))
         });
-        Some(Self {
-            prefix: self.prefix.clone(),
-            numbers: numbers.collect::<Option<_>>()?,
-        })
+        Some(Self { prefix: self.prefix.clone(), numbers: numbers.collect::<Option<_>>()? })
     }
 
     pub(super) fn fit(&self, text: &str, order: Option<DateOrder>) -> Fit {
@@ -98,20 +95,18 @@ impl Pattern {
 
     /// Whether it is like `16:9`.
     fn is_ratio(&self) -> bool {
-        (self.numbers.windows(2)).any(|pair| pair[0].1 == ":" && pair[1].0 == Width::Bare)
+        self.numbers.windows(2).any(|pair| pair[0].1 == ":" && pair[1].0 == Width::Bare)
     }
 
     /// `moment` in this pattern, if the pattern starts with a year or an hour, and holds all of it.
     pub(super) fn write(&self, moment: &Moment) -> Option<String> {
         let is_word = |next: char| next == '午' || (next.is_ascii_alphabetic() && next != 'T');
-        let has_word = (self.numbers.iter()).any(|(_, literal)| literal.contains(is_word));
+        let has_word = self.numbers.iter().any(|(_, literal)| literal.contains(is_word));
         (self.prefix.is_empty() && !has_word && !self.is_ratio()).then_some(())?;
         let mut values = match (self.numbers.first()?, moment.day) {
             ((Width::Fixed(4), _), Some(day)) => {
                 let year = day.year.filter(|year| *year >= 1000);
-                [year, Some(day.month), day.day]
-                    .map(|part| part.map(i64::from))
-                    .to_vec()
+                [year, Some(day.month), day.day].map(|part| part.map(i64::from)).to_vec()
             }
             ((_, literal), None) if literal == ":" => Vec::new(),
             _ => return None,
@@ -134,6 +129,6 @@ impl Pattern {
             text.push_str(&format!("{value:0digits$}{literal}"));
         }
         let is_same = |read: &Moment| read.time_ms == ms && read.shows(moment);
-        (moment::readings(&text, None).iter().any(is_same)).then_some(text)
+        moment::readings(&text, None).iter().any(is_same).then_some(text)
     }
 }

@@ -46,18 +46,12 @@ fn a_cell_is_reformatted_only_if_it_can_denote_the_stored_text() {
     ] {
         assert_eq!(kept(stored, text, ""), text.into(), "{stored}");
     }
-    assert_eq!(
-        kept("2026-03-05", "5/3/2026", "--date-order mdy"),
-        "5/3/2026".into()
-    );
+    assert_eq!(kept("2026-03-05", "5/3/2026", "--date-order mdy"), "5/3/2026".into());
 }
 
 #[test]
 fn an_edited_time_is_written_beside_reformatted_ones() {
-    let stored = [
-        doc! {"_id": "a", "open": "09:00"},
-        doc! {"_id": "b", "open": "10:00"},
-    ];
+    let stored = [doc! {"_id": "a", "open": "09:00"}, doc! {"_id": "b", "open": "10:00"}];
     let file = "_id,open\na,9:30\nb,10:00:00\n";
     let merged = import(file, &stored, Existing::Merge, "--reformatted keep").unwrap();
     assert_eq!(merged.documents(), [doc! {"open": "09:30"}, doc! {}]);
@@ -66,23 +60,14 @@ fn an_edited_time_is_written_beside_reformatted_ones() {
 
 #[test]
 fn a_date_or_time_takes_the_pattern_of_its_field() {
-    let stored = |texts: &[&str]| {
-        texts
-            .iter()
-            .map(|text| Bson::from(*text))
-            .collect::<Vec<_>>()
-    };
+    let stored = |texts: &[&str]| texts.iter().map(|text| Bson::from(*text)).collect::<Vec<_>>();
     let cases: [(&[&str], &str, &str); 14] = [
         (&["2026-03-05", "2026-11-20"], "2026/3/8", "2026-03-08"),
         (&["2026-11-20", ""], "3/28/2026", "2026-03-28"),
         (&["2026/11/5"], "2026-03-08", "2026/3/8"),
         (&["2026年03月05日"], "2026/3/8", "2026年03月08日"),
         (&["2026-03"], "2026/4/1", "2026-04"),
-        (
-            &["2026-03-05 08:00:00"],
-            "2026/3/8 9:30",
-            "2026-03-08 09:30:00",
-        ),
+        (&["2026-03-05 08:00:00"], "2026/3/8 9:30", "2026-03-08 09:30:00"),
         (&["10:00"], "9:30:00 PM", "21:30"),
         (&["9:00"], "08:30:00", "8:30"),
         // Free text, and text in a field without one pattern, stay as typed.
@@ -94,11 +79,7 @@ fn a_date_or_time_takes_the_pattern_of_its_field() {
         (&["1.2.3"], "1.2.10", "1.2.10"),
     ];
     for (values, text, expected) in cases {
-        assert_eq!(
-            cell(&stored(values), text, ""),
-            Ok(expected.into()),
-            "{values:?}"
-        );
+        assert_eq!(cell(&stored(values), text, ""), Ok(expected.into()), "{values:?}");
     }
     let days = [doc! {"_id": "a", "day": "2026-03-05"}];
     let added = import("day\n2026/3/8\n", &days, Existing::Keep, "").unwrap();
@@ -106,14 +87,7 @@ fn a_date_or_time_takes_the_pattern_of_its_field() {
     assert_eq!(added.notes(), ["rows_matched", "cells_respelled"]);
     let declared = replaced("day\n2026/3/8\n", &days, "--types day:string");
     assert_eq!(declared, [doc! {"day": "2026/3/8"}]);
-    for text in [
-        "3月8日",
-        "3/8/2026",
-        "2026/3/8 9:30",
-        "2026/3",
-        "9:30",
-        "46089",
-    ] {
+    for text in ["3月8日", "3/8/2026", "2026/3/8 9:30", "2026/3", "9:30", "46089"] {
         let named = import(format!("day\n{text}\n"), &days, Existing::Keep, "").unwrap();
         assert_eq!(named.documents(), [doc! {"day": text}]);
         assert_noted(&named, &format!("line 2: column \"day\" has \"{text}\""));
@@ -127,17 +101,9 @@ fn a_repeated_id_stops_a_merge_and_a_replacement() {
     for stored in [&stored[..], &[]] {
         for existing in [Existing::Merge, Existing::Replace] {
             let refusal = import(file, stored, existing, "").unwrap_err();
-            assert!(
-                refusal
-                    .message
-                    .starts_with("lines 2 and 6 have the same _id \"a\""),
-                "{refusal}"
-            );
+            assert!(refusal.message.starts_with("lines 2 and 6 have the same _id \"a\""), "{refusal}");
         }
-        assert_eq!(
-            import(file, stored, Existing::Keep, "").unwrap().rows.len(),
-            5
-        );
+        assert_eq!(import(file, stored, Existing::Keep, "").unwrap().rows.len(), 5);
     }
     let padded = [doc! {"_id": "007", "sku": "007"}];
     let flags = "--id-field sku --reformatted keep";
@@ -166,11 +132,7 @@ fn a_rewritten_id_does_not_become_a_second_document() {
     // The last of these is not in the sample.
     let day = |year: i32| doc! {"_id": format!("{year}-01-02")};
     let stored: Vec<Document> = (1000..2027).map(day).collect();
-    let rows = replaced(
-        "_id\n2026/1/2\n2027/1/2\nnew\n",
-        &stored,
-        "--reformatted keep",
-    );
+    let rows = replaced("_id\n2026/1/2\n2027/1/2\nnew\n", &stored, "--reformatted keep");
     assert_eq!(rows, [day(2026), day(2027), doc! {"_id": "new"}]);
     let refusal = import("_id\n2026/1/2\n", &stored, Existing::Merge, "").unwrap_err();
     assert_eq!(refusal.code, "cell_reformatted");
@@ -200,10 +162,6 @@ fn numbered_columns_are_said_not_to_become_an_array() {
         ("sales.2025,0", false),
     ] {
         let imported = import(format!("_id,{names}\na,x,y\n"), &[], Existing::Keep, "").unwrap();
-        assert_eq!(
-            imported.notes().contains(&"columns_numbered"),
-            is_noted,
-            "{names}"
-        );
+        assert_eq!(imported.notes().contains(&"columns_numbered"), is_noted, "{names}");
     }
 }

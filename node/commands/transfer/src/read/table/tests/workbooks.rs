@@ -27,25 +27,15 @@ fn archive(parts: &[(String, String)]) -> Vec<u8> {
 fn sheet(table: &str) -> String {
     let (table, ranges) = table.split_once(" merged ").unwrap_or((table, ""));
     let ranges = ranges.split_whitespace();
-    let merged: Vec<String> = ranges
-        .map(|range| format!(r#"<mergeCell ref="{range}"/>"#))
-        .collect();
+    let merged: Vec<String> = ranges.map(|range| format!(r#"<mergeCell ref="{range}"/>"#)).collect();
     let merged = merged.concat();
     let cell = |cell: &str| match cell {
         "" => "<c/>".to_owned(),
         _ if cell.starts_with('<') => cell.to_owned(),
         _ if cell.parse::<f64>().is_ok() => format!("<c><v>{cell}</v></c>"),
-        _ => format!(
-            r#"<c t="inlineStr"><is><t>{}</t></is></c>"#,
-            cell.trim_start_matches('\'')
-        ),
+        _ => format!(r#"<c t="inlineStr"><is><t>{}</t></is></c>"#, cell.trim_start_matches('\'')),
     };
-    let row = |row: &str| {
-        format!(
-            "<row>{}</row>",
-            row.split('|').map(cell).collect::<String>()
-        )
-    };
+    let row = |row: &str| format!("<row>{}</row>", row.split('|').map(cell).collect::<String>());
     let rows: String = table.lines().map(row).collect();
     format!("<worksheet><sheetData>{rows}</sheetData><mergeCells>{merged}</mergeCells></worksheet>")
 }
@@ -54,33 +44,18 @@ fn workbook(properties: &str, sheets: &[(&str, &str)]) -> Vec<u8> {
     const TYPES: &str = "http://schemas.openxmlformats.org/officeDocument/2006/relationships";
     let (mut listed, mut relations, mut parts) = (String::new(), String::new(), Vec::new());
     for (name, table) in sheets {
-        let state = if *name == "Hidden" {
-            "hidden"
-        } else {
-            "visible"
-        };
+        let state = if *name == "Hidden" { "hidden" } else { "visible" };
         listed += &format!(r#"<sheet name="{name}" state="{state}" r:id="{name}"/>"#);
-        relations += &format!(
-            r#"<Relationship Id="{name}" Type="{TYPES}/worksheet" Target="worksheets/{name}.xml"/>"#
-        );
+        relations += &format!(r#"<Relationship Id="{name}" Type="{TYPES}/worksheet" Target="worksheets/{name}.xml"/>"#);
         parts.push((format!("xl/worksheets/{name}.xml"), sheet(table)));
     }
-    let root =
-        format!(r#"<Relationship Id="r" Type="{TYPES}/officeDocument" Target="xl/workbook.xml"/>"#);
-    let book = format!(
-        r#"<workbook xmlns:r="{TYPES}"><workbookPr {properties}/><sheets>{listed}</sheets></workbook>"#
-    );
+    let root = format!(r#"<Relationship Id="r" Type="{TYPES}/officeDocument" Target="xl/workbook.xml"/>"#);
+    let book = format!(r#"<workbook xmlns:r="{TYPES}"><workbookPr {properties}/><sheets>{listed}</sheets></workbook>"#);
     let fixed = [
         ("[Content_Types].xml", "<Types/>".to_owned()),
-        (
-            "_rels/.rels",
-            format!("<Relationships>{root}</Relationships>"),
-        ),
+        ("_rels/.rels", format!("<Relationships>{root}</Relationships>")),
         ("xl/workbook.xml", book),
-        (
-            "xl/_rels/workbook.xml.rels",
-            format!("<Relationships>{relations}</Relationships>"),
-        ),
+        ("xl/_rels/workbook.xml.rels", format!("<Relationships>{relations}</Relationships>")),
         ("xl/styles.xml", STYLES.to_owned()),
     ];
     parts.extend(fixed.map(|(name, content)| (name.to_owned(), content)));
@@ -98,16 +73,10 @@ fn cells_keep_their_types() {
         |name|n|ok|day|at|area|sum|digits
         |陈静|2|<c t="b"><v>1</v></c>|<c s="1"><v>45839.5</v></c>|<c s="2"><v>0.75</v></c>|<c s="3"><v>10020</v></c>|<c><f>1+2</f><v>3</v></c>|'42
         |周强|2.5"#;
-    let imported = import(
-        single(&table.replace("        ", "")),
-        "--timezone Asia/Shanghai",
-    );
+    let imported = import(single(&table.replace("        ", "")), "--timezone Asia/Shanghai");
     let first = doc! {"name": "陈静", "n": 2, "ok": true, "day": date("2025-07-01T04:00:00Z"),
     "at": "18:00:00", "area": "010020", "sum": 3, "digits": "42"};
-    assert_eq!(
-        imported.documents(),
-        [first, doc! {"name": "周强", "n": 2.5}]
-    );
+    assert_eq!(imported.documents(), [first, doc! {"name": "周强", "n": 2.5}]);
     assert_eq!(imported.findings.header_row, Some(3));
 }
 
@@ -116,10 +85,7 @@ fn both_date_systems_give_the_same_day() {
     for (properties, serial) in [("", 45839), (r#"date1904="1""#, 44377)] {
         let table = format!("day\n<c s=\"1\"><v>{serial}</v></c>");
         let imported = import(workbook(properties, &[("Data", &table)]), "--timezone UTC");
-        assert_eq!(
-            imported.documents(),
-            [doc! {"day": date("2025-07-01T00:00:00Z")}]
-        );
+        assert_eq!(imported.documents(), [doc! {"day": date("2025-07-01T00:00:00Z")}]);
     }
 }
 
@@ -138,13 +104,7 @@ fn identifiers_become_text_and_rounded_ones_are_refused() {
 fn errors_and_formulas_without_results_are_reported() {
     let errors = single("a|b\n1|<c t=\"e\"><v>#N/A</v></c>\n2|3");
     assert_eq!(import(&errors, "").errors(), ["error_cell"]);
-    assert_eq!(
-        import(&errors, "--types b:string").documents()[0]
-            .get("b")
-            .cloned()
-            .unwrap(),
-        "#N/A".into()
-    );
+    assert_eq!(import(&errors, "--types b:string").documents()[0].get("b").cloned().unwrap(), "#N/A".into());
     let unsaved = single("a|b\n1|<c><f>A2*2</f><v></v></c>");
     assert_refused(unsaved, "", "formula_without_value", "B2");
 }
@@ -170,11 +130,7 @@ fn damaged_oversized_and_foreign_archives_are_refused() {
     let entries = || (0..book.len()).filter(|at| book[*at..].starts_with(b"PK\x01\x02"));
     for (entry, size, code) in [
         (entries().next(), 2_u32 << 30, "workbook_content_too_large"),
-        (
-            entries().next_back(),
-            200 << 20,
-            "workbook_strings_too_large",
-        ),
+        (entries().next_back(), 200 << 20, "workbook_strings_too_large"),
         (entries().next(), 10, "workbook_damaged"),
     ] {
         let mut changed = book.clone();
@@ -218,7 +174,7 @@ fn pictures_are_reported_as_not_imported() {
     assert_eq!(imported.notes(), ["pictures_in_cells"]);
     assert!(imported.findings.notes[0].message.contains("\"photo\""));
     let mut zip = ZipWriter::new_append(Cursor::new(single("a\n1"))).unwrap();
-    (zip.start_file("xl/media/image1.png", SimpleFileOptions::default())).unwrap();
+    zip.start_file("xl/media/image1.png", SimpleFileOptions::default()).unwrap();
     let floating = import(zip.finish().unwrap().into_inner(), "");
     assert_eq!(floating.notes(), ["pictures_skipped"]);
 }
