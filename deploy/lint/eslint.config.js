@@ -14,7 +14,7 @@ module.exports = [
   { ignores: [MINI_PROGRAM], languageOptions: { globals: load('globals').node } },
   // These files run beside the code of functions, which may have replaced the methods.
   {
-    files: ['node/functions/src/worker/js/**/*.js'],
+    files: ['node/workers/src/worker/js/**/*.js'],
     ignores: ['**/{intrinsics,server,vendor,windows}.js'],
     rules: { 'no-restricted-syntax': ['error', { selector: `CallExpression[callee.property.name=${REPLACEABLE_METHODS}]`, message: 'Use intrinsics.js.' }] },
   },

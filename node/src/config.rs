@@ -27,9 +27,9 @@ pub use security::{CertificateSource, Security};
 use yunbase_auth::operators::OperatorLimits;
 use yunbase_auth::operators::manage::{check_name, check_password};
 use yunbase_base::audit::limits::{RETENTION_DAYS_MAX, RETENTION_DAYS_MIN};
-use yunbase_functions::sandbox::Isolation;
 use yunbase_net::client_address::TrustedProxies;
 use yunbase_net::cors::is_origin;
+use yunbase_workers::sandbox::Isolation;
 
 /// Where a value came from.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -404,7 +404,7 @@ impl Config {
             chunk_audit_interval: seconds("chunk_audit_interval_s")?,
             file_retention: seconds("file_retention_s")?,
             functions_runtime: match layers.text("functions_runtime") {
-                "" => yunbase_functions::host::runtime_directory(Path::new(layers.text("data_dir"))),
+                "" => yunbase_workers::host::runtime_directory(Path::new(layers.text("data_dir"))),
                 folder => PathBuf::from(folder),
             },
             functions_node: PathBuf::from(layers.text("functions_node")),

@@ -13,10 +13,10 @@ fn main() -> ExitCode {
     // Before anything else: what locks a function in has to be alone in its process.
     #[cfg(target_os = "linux")]
     if std::env::args_os().nth(1).is_some_and(|argument| argument == yunbase::functions::SANDBOX_COMMAND) {
-        return yunbase_functions::sandbox::inside();
+        return yunbase_workers::sandbox::inside();
     }
     #[cfg(target_os = "linux")]
-    yunbase_functions::host::declare_launcher();
+    yunbase_workers::host::declare_launcher();
     run()
 }
 

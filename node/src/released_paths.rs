@@ -128,7 +128,7 @@ pub mod functions {
     pub use yunbase_base::functions::keys::FunctionKeys;
     pub use yunbase_base::functions::limits;
     pub use yunbase_base::functions::paths::Paths;
-    pub use yunbase_faas::{
+    pub use yunbase_functions::{
         EngineConfig, EngineOptions, FunctionDependencies, FunctionService, NodeFunctions, PeerFunctions,
         SANDBOX_COMMAND, change_log_position,
     };
@@ -136,7 +136,7 @@ pub mod functions {
     pub mod record {
         pub use yunbase_base::collections::VERSIONS;
         pub use yunbase_base::functions::paths::{PATHS, PathRecord};
-        pub use yunbase_faas::record::{
+        pub use yunbase_functions::record::{
             CHANGES, ChangeRecord, ChangeTrigger, DEAD_LETTERS, DeadLetter, FUNCTIONS, FunctionRecord, LOGS, LogBatch,
             LogRecord, Missed, RUNS, RunOutcome, RunRecord, TIMERS, Timer, TimerRecord, VersionConfig, VersionRecord,
         };

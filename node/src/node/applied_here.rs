@@ -15,7 +15,7 @@ use yunbase_base::functions::paths::PATHS;
 use yunbase_base::policy::POLICIES;
 use yunbase_base::token_salt::TOKEN_SALTS;
 use yunbase_docdb::op::Op;
-use yunbase_faas::record::FUNCTIONS;
+use yunbase_functions::record::FUNCTIONS;
 use yunbase_router::Router;
 
 /// The collections of the cluster map that decide access. Membership and placement are left out: a node writes them

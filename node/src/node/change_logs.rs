@@ -18,7 +18,7 @@ use yunbase_base::system_store::record;
 use yunbase_consensus::{DiskRoom, GroupId};
 use yunbase_docdb::op::{FindOp, Op, OpReply};
 use yunbase_docdb::{Budget, Database, ErrorCode, Position};
-use yunbase_faas::record::{CHANGES, ChangeRecord};
+use yunbase_functions::record::{CHANGES, ChangeRecord};
 use yunbase_jobs::every;
 use yunbase_router::Router;
 use yunbase_router::group_runtime::GroupRuntime;

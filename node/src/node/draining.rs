@@ -9,7 +9,7 @@ use std::time::{Duration, Instant};
 
 use tokio::time::{sleep, timeout};
 use yunbase_base::cluster::map::SharedMap;
-use yunbase_faas::NodeFunctions;
+use yunbase_functions::NodeFunctions;
 use yunbase_net::connections::drain::{Began, Drain, Phase};
 
 /// The longest that WeChat waits for a response. A stop waits this long twice at most, which the files in `deploy/install` allow for.

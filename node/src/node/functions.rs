@@ -8,12 +8,12 @@ use yunbase_base::call::Execute;
 use yunbase_base::clock::Clock;
 use yunbase_base::cluster::map::SharedMap;
 use yunbase_base::identity::DataDir;
-use yunbase_faas::{EngineConfig, EngineOptions, FunctionDependencies};
 use yunbase_files::Files;
-use yunbase_functions::Gateway;
-use yunbase_functions::limits::RunnerLimits;
+use yunbase_functions::{EngineConfig, EngineOptions, FunctionDependencies};
 use yunbase_net::peers::EndpointFactory;
 use yunbase_router::Router;
+use yunbase_workers::Gateway;
+use yunbase_workers::limits::RunnerLimits;
 
 use crate::config::Config;
 

@@ -9,7 +9,7 @@ use yunbase_base::scan_threads::ScanThreads;
 use yunbase_chunkstore::Store;
 use yunbase_consensus::{Host, LogEngine};
 use yunbase_docdb::rocks_options::RocksShared;
-use yunbase_faas::NodeFunctions;
+use yunbase_functions::NodeFunctions;
 use yunbase_jobs::Supervisor;
 use yunbase_net::inside::Inside;
 use yunbase_router::Router;

@@ -4,7 +4,7 @@ use std::path::Path;
 
 use yunbase_base::identity::{DataDir, make_private};
 use yunbase_cluster::node_report::Issue;
-use yunbase_functions::sandbox::Isolation;
+use yunbase_workers::sandbox::Isolation;
 
 use crate::config::NodeConfig;
 

@@ -161,7 +161,7 @@ fn routes(node: &Replication, services: &Services, monitoring: axum::Router) -> 
         node.config.disk_reserve_bytes,
     );
     let alerts = yunbase_alerts::grpc_routes(services.alerts.clone(), authenticator.clone());
-    let functions = yunbase_faas::grpc_routes(&services.functions, authenticator.clone());
+    let functions = yunbase_functions::grpc_routes(&services.functions, authenticator.clone());
     let senders = yunbase_senders::grpc_routes(services.senders.clone(), authenticator.clone());
     let publishable = yunbase_auth::publishable::grpc_routes(services.auth.clone(), authenticator.clone());
     let visits = yunbase_auth::visits::service::grpc_routes(services.auth.clone(), authenticator.clone());

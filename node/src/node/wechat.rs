@@ -11,7 +11,7 @@ use yunbase_auth::grpc::Authenticator;
 use yunbase_base::call::KeyDirectory;
 use yunbase_base::clock::SystemClock;
 use yunbase_base::secret_box::SecretBox;
-use yunbase_faas::{NodeFunctions, PaymentBacklog, Triggers};
+use yunbase_functions::{NodeFunctions, PaymentBacklog, Triggers};
 use yunbase_jobs::every;
 use yunbase_proto::PayStatus;
 use yunbase_wechat::{Dependencies, Wechat, deliver_notices, grpc_routes, notice_routes};

@@ -8,7 +8,7 @@ const path = require('node:path');
 const ROOT = path.join(__dirname, '../../..');
 const GATEWAY = 'node/protocols/gateway/src';
 /** The folders of the crates that make up the server. */
-const SERVER = ['node/common', 'node/functions', 'node/protocols', 'node/services', 'node/src'];
+const SERVER = ['node/common', 'node/workers', 'node/protocols', 'node/services', 'node/src'];
 const TEST_FILE = /(^|\/)(tests|benches|examples)[/.]|_test(\.rs$|\/)|(testing|fixture)\.rs$/;
 /** Gateway files whose action names are only for the access log of a route that has its own rows. */
 const LOG_NAMES = ['client_credential.rs', 'streams.rs', 'handler/streamed.rs', 'handler/trace.rs'];

@@ -79,7 +79,7 @@ test('the faster parser of documents agrees with that of the bson package', (t) 
   t.mock.timers.enable({ apis: ['Date'] });
   const original = packages('bson').EJSON.parse;
   const EJSON = { parse: original };
-  require('../../functions/src/worker/js/ejson').acceptObjects(EJSON);
+  require('../../workers/src/worker/js/ejson').acceptObjects(EJSON);
   const names = ['a', '', '__proto__', '$date', '$numberInt', '$numberLong', '$numberDouble', '$undefined', '$ref', '$id', '$regex', '$x'];
   const leaves = ['1', '-1.5', 'null', 'true', '"7"', '"-0"', '"NaN"', '""', '"9007199254740993"', '"2020-01-01T00:00:00Z"', '[]', '{}'];
   const objects = (values) => names.flatMap((name) => values.flatMap((value) => [`{"${name}":${value}}`, `{"b":[${value}],"${name}":${value}}`]));
@@ -98,7 +98,7 @@ test('the faster parser of documents agrees with that of the bson package', (t) 
 test('a document that is not copied equals the copy that the SDK would make', () => {
   const { Util } = packages('@cloudbase/database/dist/commonjs/util');
   const skipping = { formatField: Util.formatField };
-  require('../../functions/src/worker/js/ejson').skipCopies(skipping);
+  require('../../workers/src/worker/js/ejson').skipCopies(skipping);
   const { EJSON } = packages('bson');
   const names = ['a', '0', '__proto__', 'constructor', 'type', 'coordinates', '$date'];
   const leaves = [

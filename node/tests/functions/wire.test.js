@@ -4,7 +4,7 @@
 const test = require('node:test');
 const assert = require('node:assert/strict');
 const { readFileSync } = require('node:fs');
-const { advance } = require('../../functions/src/worker/js/wire');
+const { advance } = require('../../workers/src/worker/js/wire');
 
 const DIRECTIONS = { '>': 'sent', '<': 'received' };
 

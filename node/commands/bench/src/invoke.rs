@@ -17,7 +17,7 @@ use tokio::task::JoinSet;
 use yunbase_cli::environment::Environment;
 use yunbase_cli::failure::CliError;
 use yunbase_client::functions::{DeployedFunction, FunctionConfig};
-use yunbase_functions::package::{self, PackageLimits};
+use yunbase_workers::package::{self, PackageLimits};
 
 use crate::report::{Report, histogram};
 use crate::server_cpu::{Usage, usage};

@@ -5,7 +5,7 @@ use std::path::MAIN_SEPARATOR;
 
 use yunbase_cli::failure::CliError;
 use yunbase_cli::text;
-use yunbase_faas::offline::Checker;
+use yunbase_functions::offline::Checker;
 use yunbase_project::deploy::outline::UNREAD_FILES;
 
 use crate::layout::{CLOUDBASERC, Layout};

@@ -18,7 +18,7 @@ use yunbase_cli::failure::{CliError, conclude};
 use yunbase_cli::language::Language;
 use yunbase_cli::output::{ChangeArgs, OutputArgs, shell};
 use yunbase_cli::say;
-use yunbase_functions::host::{has_runtime, runtime_directory};
+use yunbase_workers::host::{has_runtime, runtime_directory};
 
 /// Create a sample Mini Program with a list, image upload, a cloud function and live updates.
 #[derive(Debug, Args)]

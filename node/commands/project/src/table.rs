@@ -3,7 +3,7 @@
 use serde_json::Value;
 use yunbase_cli::language::Language;
 use yunbase_cli::output::{Format, OutputArgs, Printed};
-use yunbase_functions::host::NO_NODE_RUNS;
+use yunbase_workers::host::NO_NODE_RUNS;
 
 /// The columns whose values are fixed words, and not names from the project.
 const WORD_COLUMNS: [&str; 3] = ["kind", "change", "warning"];

@@ -7,7 +7,7 @@ use yunbase_cli::PLACEHOLDER_HANDLER;
 use yunbase_cli::failure::CliError;
 use yunbase_client::Client;
 use yunbase_client::functions::{DeployedFunction, FunctionConfig, FunctionInfo, Settings};
-use yunbase_functions::package::{PackageLimits, pack};
+use yunbase_workers::package::{PackageLimits, pack};
 
 use crate::local;
 

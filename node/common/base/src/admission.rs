@@ -55,7 +55,7 @@ pub trait ModelAdmission: Admission {
     ) -> BoxFuture<'a, Result<TokenMeter, Failure>>;
 }
 
-/// Compares a change of policy with the deployed functions. `yunbase-faas` implements it.
+/// Compares a change of policy with the deployed functions. `yunbase-functions` implements it.
 pub trait Declarations: Send + Sync + 'static {
     /// Refuses a change after which a receiver of WeChat's events would have neither a guard nor a list of callers.
     fn check_change<'a>(

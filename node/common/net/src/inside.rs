@@ -15,7 +15,7 @@ use parking_lot::RwLock;
 use tokio::net::TcpStream;
 use tower::ServiceExt as _;
 use yunbase_base::shared_barrier;
-use yunbase_functions_types::{Action, Gateway, Reply};
+use yunbase_workers_types::{Action, Gateway, Reply};
 
 use self::fenced::FenceOfKey;
 use crate::{http, middleware};

@@ -14,10 +14,10 @@ use hyper_util::rt::TokioIo;
 use tokio::net::TcpStream;
 use tower::util::BoxCloneSyncService;
 use tower::{BoxError, ServiceExt as _};
-use yunbase_functions_types::METADATA;
 #[doc(hidden)]
 pub use yunbase_outbound::check_base_url;
 use yunbase_outbound::{Client, ClientBuilder, has_valid_port, public_client_config};
+use yunbase_workers_types::METADATA;
 
 /// Shorter than the idle timeouts of common proxies, so that a pooled connection is still open.
 const IDLE_TIMEOUT: Duration = Duration::from_secs(30);

@@ -55,7 +55,7 @@ pub fn visitor_refused() -> Failure {
     Failure::new(ErrorCode::MissingCredentials, message, Retry::Never)
 }
 
-/// The part of the function tier that speaks HTTP. `yunbase-faas` implements it.
+/// The part of the function tier that speaks HTTP. `yunbase-functions` implements it.
 pub trait HttpFunctions: Send + Sync + 'static {
     /// The longest route that matches `path`, by this node's replica. A deploy waits until the replicas have its routes.
     fn route<'a>(&'a self, scope: &'a Scope, path: &'a str) -> BoxFuture<'a, Result<Option<Route>, Failure>>;

@@ -2,7 +2,7 @@
 
 use std::io::{Cursor, Write as _};
 
-use yunbase_functions::package::{Edits, PackageLimits, Summary, pack_edited, pack_zip, read_source};
+use yunbase_workers::package::{Edits, PackageLimits, Summary, pack_edited, pack_zip, read_source};
 use zip::CompressionMethod;
 use zip::write::SimpleFileOptions;
 

@@ -23,7 +23,7 @@ use yunbase_base::cluster::records::CLUSTER_ENV;
 use yunbase_base::cluster::store::ClusterStore;
 use yunbase_base::roles::{Action, Place};
 use yunbase_base::system_store::SystemStore;
-use yunbase_faas::NodeFunctions;
+use yunbase_functions::NodeFunctions;
 use yunbase_insight::{InsightPeers, Recorder, space};
 use yunbase_net::status::status_of;
 use yunbase_policy::Enforcer;

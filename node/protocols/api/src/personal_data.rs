@@ -22,7 +22,7 @@ use yunbase_base::state::{ERASURES, FEATURE_LEVEL, Subject};
 use yunbase_base::system_store::{Scope, SystemStore, raw};
 use yunbase_cluster::personal_data::{Erasure, Holding, Treatment};
 use yunbase_docdb_core::history;
-use yunbase_faas::record::{CHANGES, ChangeRecord};
+use yunbase_functions::record::{CHANGES, ChangeRecord};
 use yunbase_insight::Recorder;
 use yunbase_insight::peers::InsightPeers;
 use yunbase_insight::traces::forget_on_peers;

@@ -19,7 +19,7 @@ use yunbase_base::scan_threads::ScanThreads;
 use yunbase_base::testing::{ENV, Fixture, OTHER_ENV};
 use yunbase_base::transact::{Step, Transact, TransactionCall};
 use yunbase_docdb_core::op::{FindOp, IndexField, IndexSpec, Op, OpReply, UpdateOp};
-use yunbase_faas::testing::Kit;
+use yunbase_functions::testing::Kit;
 use yunbase_insight::{InsightPeers, Recorder};
 use yunbase_protocol::proto::functions_server::Functions as _;
 use yunbase_protocol::proto::insight_server::Insight as _;

@@ -6,7 +6,7 @@ use yunbase_auth::operators::service::OperatorsService;
 use yunbase_auth::service::AuthService;
 use yunbase_backup_service::BackupService;
 use yunbase_cluster::routes::ClusterServices;
-use yunbase_faas::FunctionService;
+use yunbase_functions::FunctionService;
 use yunbase_json_api::JsonApi;
 
 use crate::aliases::AliasesService;

@@ -22,7 +22,7 @@ use yunbase_base::functions::limits::LOG_PAUSE;
 use yunbase_base::roles::{Action, Place};
 use yunbase_base::system_store::{Scope, SystemStore};
 use yunbase_docdb_core::op::{Op, OpReply};
-use yunbase_faas::{FunctionService, NodeFunctions};
+use yunbase_functions::{FunctionService, NodeFunctions};
 use yunbase_insight::traces::{FUNCTION, SPANS_MAX, SpansRequest, ids_of, importance, of_peers, refusals_of_peers};
 use yunbase_insight::{InsightPeers, Recorder};
 use yunbase_net::status::status_of;

@@ -4,7 +4,7 @@ use tonic::{Request, Response, Status};
 use yunbase_auth::grpc::Authenticator;
 use yunbase_base::cluster::map::SharedMap;
 use yunbase_base::roles::Action;
-use yunbase_faas::{Alone, Handler, NodeFunctions};
+use yunbase_functions::{Alone, Handler, NodeFunctions};
 use yunbase_proto::workers_server::{Workers, WorkersServer};
 use yunbase_proto::{FunctionSharing, ListSharingRequest, ListSharingResponse};
 

@@ -23,7 +23,7 @@ use yunbase_base::collections::SESSIONS;
 use yunbase_base::state::{self, Backup, REMOVED_USERS, Restore};
 use yunbase_base::system_store::{Scope, raw};
 use yunbase_docdb_core::transaction::WrittenDocument;
-use yunbase_faas::record::RUNS;
+use yunbase_functions::record::RUNS;
 use yunbase_proto::{ReconcileRestoreRequest, ReconcileRestoreResponse};
 
 use super::area::Area;

@@ -23,7 +23,7 @@ use yunbase_base::system_store::{Changes, Kept, or_empty, raw};
 use yunbase_docdb_core::manage::Management;
 use yunbase_docdb_core::op::{Op, UpdateOp};
 use yunbase_docdb_core::transaction::WrittenDocument;
-use yunbase_faas::record::{TIMERS, TimerRecord};
+use yunbase_functions::record::{TIMERS, TimerRecord};
 use yunbase_proto::{CancelRestoreRequest, CancelRestoreResponse};
 use yunbase_protocol::proto;
 
@@ -243,9 +243,9 @@ impl LocalCluster {
         Box::pin(self.mark_later_payments(area)).await?;
         Box::pin(self.hold_listed_notices(area, settings.is_some())).await?;
         // The triggers' positions refer to the change log of the past, or of another cluster.
-        let position = yunbase_faas::change_log_position(&*self.execute, &area.env, self.deadline());
+        let position = yunbase_functions::change_log_position(&*self.execute, &area.env, self.deadline());
         let reset = Op::Update {
-            collection: yunbase_faas::record::CHANGES.to_owned(),
+            collection: yunbase_functions::record::CHANGES.to_owned(),
             update: UpdateOp {
                 update: rawdoc! { "$set": { "position": position.await? } },
                 multi: true,

@@ -102,8 +102,9 @@ impl LocalCluster {
         }
         let (mut documents, as_of) = self.collections(&env).await?;
         documents.retain(|one| one.get_str("name").is_ok_and(|name| is_copied(&env, name)));
-        let is_of_triggers =
-            |one: &&mut RawDocumentBuf| one.get_str("name").is_ok_and(|name| name == yunbase_faas::record::CHANGES);
+        let is_of_triggers = |one: &&mut RawDocumentBuf| {
+            one.get_str("name").is_ok_and(|name| name == yunbase_functions::record::CHANGES)
+        };
         if let Some(description) = documents.iter_mut().find(is_of_triggers).filter(|_| !begun.origin.is_empty()) {
             self.record_unhandled(&env, as_of, description).await?;
         }

@@ -10,8 +10,8 @@ use yunbase_base::system_store::{Scope, raw, record};
 use yunbase_docdb_core::Position;
 use yunbase_docdb_core::op::FindOp;
 use yunbase_docdb_core::transaction::WrittenDocument;
-use yunbase_faas::RestoredTrigger;
-use yunbase_faas::record::{CHANGES, DEAD_LETTERS, RUNS};
+use yunbase_functions::RestoredTrigger;
+use yunbase_functions::record::{CHANGES, DEAD_LETTERS, RUNS};
 
 use super::area::Area;
 use super::{LocalCluster, failed, scope};

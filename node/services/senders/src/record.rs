@@ -7,7 +7,7 @@ use yunbase_proto as proto;
 
 use crate::{email, invalid};
 
-/// [`Sender`], by channel. `yunbase-faas` reads each channel's record, to close its function to users.
+/// [`Sender`], by channel. `yunbase-functions` reads each channel's record, to close its function to users.
 pub(crate) const SENDERS: &str = "_sys.code_senders";
 /// Where the code stands in the text of an e-mail.
 pub(crate) const CODE: &str = "{code}";

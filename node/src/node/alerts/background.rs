@@ -9,7 +9,7 @@ use yunbase_api::failed_indexes::collections;
 use yunbase_base::cluster::map::SharedMap;
 use yunbase_base::policy::names::TRIGGERS;
 use yunbase_base::system_store::{Scope, SystemStore};
-use yunbase_faas::Triggers;
+use yunbase_functions::Triggers;
 
 use crate::node::replication::Replication;
 use crate::node::services::Services;

@@ -5,8 +5,8 @@ use std::collections::BTreeMap;
 
 use yunbase_base::cluster::records::CLUSTER_ENV;
 use yunbase_base::collections::FILES;
-use yunbase_faas::record::LOGS;
 use yunbase_files::record::{DELETED_FILES, PARTS};
+use yunbase_functions::record::LOGS;
 use yunbase_proto::{CollectionSize, EnvironmentSize};
 use yunbase_router::Router;
 

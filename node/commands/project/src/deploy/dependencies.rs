@@ -7,7 +7,7 @@ use std::{fs, io};
 
 use tempfile::TempDir;
 use yunbase_base::files::symlink;
-use yunbase_functions::package::{Ignored, needed_dependencies};
+use yunbase_workers::package::{Ignored, needed_dependencies};
 
 use super::installer::{Installation, Installer};
 use super::lenient_json;
@@ -223,7 +223,7 @@ mod tests {
     use serde_json::{Value, json};
 
     use yunbase_base::functions::platform::Platform;
-    use yunbase_functions::package::local_processor;
+    use yunbase_workers::package::local_processor;
 
     use super::super::installer::Target;
     use super::super::npm::{install, stand_in as npm};

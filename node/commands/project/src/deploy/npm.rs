@@ -12,7 +12,7 @@ use yunbase_cli::failure::CliError;
 use yunbase_cli::language::Text;
 use yunbase_cli::output::print_note;
 use yunbase_cli::say;
-use yunbase_functions::package::local_processor;
+use yunbase_workers::package::local_processor;
 
 /// Longest that npm may take: a slow line and many packages.
 pub(super) const NPM_TIMEOUT: Duration = Duration::from_secs(600);

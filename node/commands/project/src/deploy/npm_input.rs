@@ -12,7 +12,7 @@ use std::io::{self, ErrorKind};
 use std::path::{Path, PathBuf, is_separator};
 
 use serde_json::Value;
-use yunbase_functions::package::needed_dependencies;
+use yunbase_workers::package::needed_dependencies;
 
 use super::{lenient_json, npmrc};
 use crate::paths::canonical;

@@ -10,8 +10,8 @@ use tempfile::NamedTempFile;
 use tokio::io::{AsyncRead, AsyncReadExt as _};
 use yunbase_base::functions::server::BOOTSTRAP;
 use yunbase_client::storage::{Condition, Storage};
-use yunbase_functions::package::settings::{OVERRIDES_FILE, SHARED_WORKER, shared_worker};
-use yunbase_functions::package::{PackageLimits, Part, Summary, check_function};
+use yunbase_workers::package::settings::{OVERRIDES_FILE, SHARED_WORKER, shared_worker};
+use yunbase_workers::package::{PackageLimits, Part, Summary, check_function};
 
 use super::dependencies::Source;
 use super::project::LocalFunction;

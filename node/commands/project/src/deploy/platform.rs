@@ -9,7 +9,7 @@ use yunbase_cli::failure::CliError;
 use yunbase_cli::function_headers;
 use yunbase_cli::output::print_note;
 use yunbase_cli::say;
-use yunbase_functions::package::{PROCESSOR_HEADER, local_processor};
+use yunbase_workers::package::{PROCESSOR_HEADER, local_processor};
 
 use super::lenient_json;
 use super::npm::configured_processor;

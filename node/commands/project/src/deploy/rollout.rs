@@ -29,7 +29,7 @@ use yunbase_cli::failure::CliError;
 use yunbase_cli::moment::shown;
 use yunbase_cli::output::{print_note, print_warning};
 use yunbase_cli::{say, sayln};
-use yunbase_functions::host::NO_NODE_RUNS;
+use yunbase_workers::host::NO_NODE_RUNS;
 
 /// Time that a request gets for each function of a large project: a node unpacks and loads them one after another.
 const TIME_PER_FUNCTION: Duration = Duration::from_secs(15);

@@ -7,7 +7,7 @@ use serde_json::{Map, Value};
 use yunbase_base::functions::server::BOOTSTRAP;
 use yunbase_base::policy::callers;
 use yunbase_client::functions::FunctionConfig;
-use yunbase_functions::package::settings::SHARED_WORKER;
+use yunbase_workers::package::settings::SHARED_WORKER;
 
 use super::{entry_module, triggers};
 use yunbase_cli::failure::CliError;

@@ -5,7 +5,7 @@ use std::fs::File;
 use std::io::{BufReader, BufWriter, Seek as _, Write as _};
 use std::path::Path;
 
-use yunbase_functions::package::{PackageLimits, pack_zip, unpack};
+use yunbase_workers::package::{PackageLimits, pack_zip, unpack};
 
 use yunbase_cli::failure::CliError;
 use yunbase_cli::say;

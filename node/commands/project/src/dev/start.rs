@@ -20,7 +20,7 @@ use yunbase_cli::management::Management;
 use yunbase_cli::output::{line, print_warning, shell};
 use yunbase_cli::target::Target;
 use yunbase_cli::{say, sayln, text};
-use yunbase_functions::host::{has_runtime, runtime_directory};
+use yunbase_workers::host::{has_runtime, runtime_directory};
 
 const DEFAULT_PORT: u16 = 7600;
 /// Name of the first operator, an owner.
@@ -399,7 +399,7 @@ fn warn_about_functions(layout: &Layout, args: &StartArgs) {
         "云函数在此系统上没有沙箱，拥有你的全部权限，请只部署可信的代码"
     ));
     #[cfg(target_os = "linux")]
-    if let Some(remedy) = yunbase_functions::sandbox::namespaces_forbidden()
+    if let Some(remedy) = yunbase_workers::sandbox::namespaces_forbidden()
         && !is_set("YUNBASE_FUNCTIONS_ISOLATION")
     {
         print_warning(say!(

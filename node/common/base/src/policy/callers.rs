@@ -1,4 +1,4 @@
-//! The list with which a function declares who may call it. `yunbase-faas` enforces it.
+//! The list with which a function declares who may call it. `yunbase-functions` enforces it.
 //!
 //! It is the policy setting `callers.FUNCTION`, so it is no part of a version, and a rollback cannot change it.
 

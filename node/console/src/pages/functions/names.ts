@@ -1,4 +1,4 @@
-// Names of functions, by the rule of `node/services/faas/src/config.rs`, and of who has deployed them.
+// Names of functions, by the rule of `node/services/functions/src/config.rs`, and of who has deployed them.
 
 const CHARS_MAX = 60;
 

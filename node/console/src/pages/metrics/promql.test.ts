@@ -5,7 +5,7 @@ import { promql, scrapeConfig } from './promql';
 
 const source = [
   'src/metrics.rs',
-  'services/faas/src/metrics.rs',
+  'services/functions/src/metrics.rs',
   'common/insight/src/meters.rs',
   'services/realtime/src/metrics.rs',
 ]

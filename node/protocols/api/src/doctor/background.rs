@@ -3,7 +3,7 @@
 use yunbase_base::call::{Failure, is_system};
 use yunbase_base::system_store::Scope;
 use yunbase_cluster::node_report::Issue;
-use yunbase_faas::Triggers;
+use yunbase_functions::Triggers;
 
 use super::DoctorService;
 use crate::failed_indexes::collections;

@@ -7,7 +7,7 @@ use yunbase_base::call::Failure;
 use yunbase_base::cluster::map::SharedMap;
 use yunbase_base::cluster::records::{REMOVED_NODES, RemovedNode};
 use yunbase_base::cluster::store::ClusterStore;
-use yunbase_faas::HOST_CHECK_PREFIX;
+use yunbase_functions::HOST_CHECK_PREFIX;
 use yunbase_protocol::proto::{Finding, StatusResponse};
 use yunbase_protocol::status::is_degraded;
 

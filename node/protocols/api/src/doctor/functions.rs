@@ -9,7 +9,7 @@ use yunbase_base::policy::{INVOKE_PREFIX, Policy, names};
 use yunbase_base::system_store::Scope;
 use yunbase_cluster::node_report::Issue;
 use yunbase_docdb_core::op::FindOp;
-use yunbase_faas::{Handler, TimerAhead};
+use yunbase_functions::{Handler, TimerAhead};
 
 use super::DoctorService;
 

@@ -7,7 +7,7 @@ use yunbase_base::clock::now_ms;
 use yunbase_base::policy::names::{AUTO_INDEXES, SHARED_WORKERS};
 use yunbase_base::roles::{Action, Place};
 use yunbase_cluster::node_report::Issue;
-use yunbase_faas::Holder;
+use yunbase_functions::Holder;
 use yunbase_insight::overloads;
 use yunbase_protocol::proto::Finding;
 

@@ -15,7 +15,7 @@ use yunbase_docdb_core::history::{
     self, Author, Conflict, Counts, Kind, Plan, Reason, Resolutions, Reverted, Selection, Step, Trigger, Undo,
 };
 use yunbase_docdb_core::value::decode_value;
-use yunbase_faas::record::{CHANGES, ChangeRecord};
+use yunbase_functions::record::{CHANGES, ChangeRecord};
 use yunbase_proto as proto;
 
 use super::{HistoryService, check_origin, invalid, shown};

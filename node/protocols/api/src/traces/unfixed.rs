@@ -9,7 +9,7 @@ use yunbase_base::call::{EndUser, Failure, LoginType, VISITOR_PREFIX};
 use yunbase_base::system_store::{Scope, unexpected};
 use yunbase_docdb_core::manage::{Dropped, dropped_area};
 use yunbase_docdb_core::op::{Op, OpReply};
-use yunbase_faas::{Deployed, Exposure};
+use yunbase_functions::{Deployed, Exposure};
 use yunbase_proto::Span;
 
 use super::refusals::Refused;

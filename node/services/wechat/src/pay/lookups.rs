@@ -38,7 +38,7 @@ impl Wechat {
             "$set": { "appid": &key.appid, "function": &function, "placed_at": placed_at },
             "$unset": { "may_be_lost": "" },
         };
-        // The first record tells `yunbase-faas` that the function is a callback, and expires with its last order.
+        // The first record tells `yunbase-functions` that the function is a callback, and expires with its last order.
         for id in [format!("callback/{function}"), id.clone()] {
             let order = Order {
                 id: id.clone(),

@@ -5,7 +5,7 @@ use std::path::{Path, PathBuf};
 
 use yunbase_cli::failure::CliError;
 use yunbase_client::functions::FunctionConfig;
-use yunbase_functions::package::{PackageLimits, Part, needed_dependencies};
+use yunbase_workers::package::{PackageLimits, Part, needed_dependencies};
 
 use super::files::Files;
 use super::{LocalFunction, USUAL_FOLDERS, existing};

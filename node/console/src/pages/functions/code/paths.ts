@@ -1,4 +1,4 @@
-// What a file of a function may be called: the rules of `node/functions/src/package/names.rs`, told while one types.
+// What a file of a function may be called: the rules of `node/workers/src/package/names.rs`, told while one types.
 
 /** Bytes of a path. */
 const PATH_BYTES_MAX = 1024;

@@ -8,7 +8,7 @@ test('a name of a variable says what is wrong with it', () => {
 });
 
 test('the reserved names are those of the cluster', () => {
-  const source = readFileSync(new URL('../../../../../services/faas/src/config.rs', import.meta.url), 'utf8');
+  const source = readFileSync(new URL('../../../../../services/functions/src/config.rs', import.meta.url), 'utf8');
   const lists = source.match(/^const RESERVED_\w+: .* = \[[^\]]*\]/gm)?.join() ?? '';
   const names = [...lists.matchAll(/"(\w+)"/g)].map(([, name = '']) => name);
   expect(names.length).toBeGreaterThan(10);

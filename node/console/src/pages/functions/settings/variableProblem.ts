@@ -1,4 +1,4 @@
-/** Names that the cluster sets itself, as in `node/services/faas/src/config.rs`. */
+/** Names that the cluster sets itself, as in `node/services/functions/src/config.rs`. */
 const RESERVED_PREFIXES = ['TENCENTCLOUD_', 'SCF_', '_SCF_', 'YUNBASE_'];
 const RESERVED_NAMES = [
   'LOGINTYPE',

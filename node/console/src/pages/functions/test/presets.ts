@@ -1,4 +1,4 @@
-// Events to begin a test with: what the cluster gives to functions, as `node/services/faas` makes it.
+// Events to begin a test with: what the cluster gives to functions, as `node/services/functions` makes it.
 import { nodes } from '@/api/nodes';
 import type { FunctionConfig } from '@/api/types';
 import { bare, isRelative } from '../triggers/httpPath';

@@ -1,4 +1,4 @@
-// HTTP paths of functions, by the rules of `node/services/faas/src/config.rs`.
+// HTTP paths of functions, by the rules of `node/services/functions/src/config.rs`.
 
 const CHARS_MAX = 256;
 

@@ -1,0 +1,300 @@
+//! Stops the requests of an attempt of an idempotent call once another attempt has replaced it.
+//!
+//! A node takes over a call by writing its [record](crate::runs). So a linearizable read of that record confirms an attempt, and no
+//! write is needed. A confirmation lasts for [`CONFIRMED_FOR`], and the node that takes over waits longer than that before it runs
+//! the function. A write that the old node had already sent cannot be recalled.
+
+use std::any::Any;
+use std::collections::HashMap;
+use std::pin::pin;
+use std::sync::Arc;
+use std::time::Duration;
+
+use futures::future::BoxFuture;
+use moka::policy::EvictionPolicy;
+use moka::sync::Cache;
+use parking_lot::Mutex;
+use serde::{Deserialize, Serialize};
+use tokio::time::{Instant, sleep, timeout};
+use yunbase_base::call::{Failure, Retry};
+use yunbase_base::cluster::map::SharedMap;
+use yunbase_base::error_code::ErrorCode;
+use yunbase_base::functions::call::FunctionAnswer;
+use yunbase_base::functions::fence::{self, Fence};
+use yunbase_base::functions::limits::BACKGROUND_CALL_TIME;
+use yunbase_base::shared_barrier;
+use yunbase_base::system_store::{Scope, SystemStore};
+use yunbase_workers::call::Observed;
+
+use crate::record::{RUNS, RunRecord};
+use crate::runs::taken_over;
+
+/// Most calls end sooner, and so need only the read at their start.
+const CONFIRMED_FOR: Duration = Duration::from_millis(500);
+/// Leaves the old attempt's last write time to commit.
+pub(crate) const TAKEOVER_WAIT: Duration = CONFIRMED_FOR.saturating_mul(2);
+/// A read that an isolated node has not completed after this time shows that it is cut off.
+const STALL: Duration = Duration::from_secs(1);
+/// After a stall of this length, requests of the function may have failed.
+const FAILING_STALL: Duration = Duration::from_secs(3);
+/// As long as the router lets the requests of an isolated node wait.
+const STALL_MAX: Duration = Duration::from_secs(4);
+const POLL: Duration = Duration::from_millis(250);
+/// A poll that takes this long shows that the node was paused.
+const PAUSE_MIN: Duration = Duration::from_secs(2);
+/// Several times the keys of all calls that a node can run at once.
+const ENDED_KEYS_MAX: u64 = 20_000;
+/// Of one attempt and its nested calls. The keys of further ones go to the cache.
+const RUNNING_KEYS_MAX: usize = 256;
+
+/// Whether this node has a fault of its own that may keep it from the database.
+pub(crate) type IsIsolated = Arc<dyn Fn() -> bool + Send + Sync>;
+
+pub(crate) fn isolation_of(node: u64, map: SharedMap) -> IsIsolated {
+    Arc::new(move || {
+        let (cluster, fitness) = (map.get(), map.fitness());
+        let peers = cluster.nodes.keys().filter(|peer| **peer != node);
+        let silent = peers.filter(|peer| fitness.is_silent(**peer)).count();
+        2 * silent >= cluster.nodes.len().max(1) || fitness.is_withdrawn()
+    })
+}
+
+/// An attempt, as the record of its call names it.
+#[derive(Debug, Clone, Serialize, Deserialize)]
+pub(crate) struct Attempt {
+    pub(crate) id: String,
+    pub(crate) node: u64,
+    pub(crate) number: i64,
+}
+
+/// The fences of this node, by the hashes of their keys' ids.
+pub(crate) struct Fences {
+    store: SystemStore,
+    is_isolated: IsIsolated,
+    running: Mutex<HashMap<blake3::Hash, Arc<CallFence>>>,
+    /// Of attempts that were not released. Their functions may still be working.
+    ended: Cache<blake3::Hash, Arc<CallFence>>,
+}
+
+/// The fence of one attempt and its nested calls.
+pub(crate) struct CallFence {
+    pub(crate) attempt: Attempt,
+    scope: Scope,
+    store: SystemStore,
+    is_isolated: IsIsolated,
+    state: Mutex<State>,
+}
+
+#[derive(Default)]
+struct State {
+    confirmed: Option<Instant>,
+    verdict: Option<Verdict>,
+    /// The longest wait for a read while the node was isolated.
+    stalled: Duration,
+    /// Its keys in [`Fences::running`].
+    keys: Vec<blake3::Hash>,
+    has_ended: bool,
+}
+
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Verdict {
+    /// Another attempt runs, or is expected to.
+    Replaced,
+    /// It has ended as the call's owner, so work that it did not await may go on.
+    Released,
+}
+
+/// Ends an attempt, also if its future is dropped.
+struct Running<'a>(&'a Fences, &'a Arc<CallFence>);
+
+impl Fences {
+    pub(crate) fn new(store: SystemStore, is_isolated: IsIsolated) -> Arc<Self> {
+        let ended = Cache::builder().max_capacity(ENDED_KEYS_MAX).time_to_live(BACKGROUND_CALL_TIME);
+        Arc::new(Self {
+            store,
+            is_isolated,
+            running: Mutex::default(),
+            ended: ended.eviction_policy(EvictionPolicy::lru()).build(),
+        })
+    }
+
+    pub(crate) fn open(&self, scope: Scope, attempt: Attempt) -> Arc<CallFence> {
+        Arc::new(CallFence {
+            attempt,
+            scope,
+            store: self.store.clone(),
+            is_isolated: self.is_isolated.clone(),
+            state: Mutex::default(),
+        })
+    }
+
+    /// Puts the requests that are made with a key behind `fence`.
+    pub(crate) fn cover(&self, fence: &Arc<CallFence>, key_id: &str) {
+        let (key, mut state) = (blake3::hash(key_id.as_bytes()), fence.state.lock());
+        if !state.has_ended && state.keys.len() < RUNNING_KEYS_MAX {
+            state.keys.push(key);
+            self.running.lock().insert(key, fence.clone());
+        } else if state.verdict != Some(Verdict::Released) {
+            self.ended.insert(key, fence.clone());
+        }
+    }
+
+    pub(crate) fn of_key(&self, key_id: &str) -> Option<Arc<dyn Fence>> {
+        let key = blake3::hash(key_id.as_bytes());
+        let running = self.running.lock().get(&key).cloned();
+        Some(running.or_else(|| self.ended.get(&key))?)
+    }
+
+    /// Runs the attempt of `fence`. An outcome that a fault of this node may have caused becomes a failure that can be retried.
+    pub(crate) async fn run(
+        &self,
+        fence: &Arc<CallFence>,
+        attempt: impl Future<Output = (Result<FunctionAnswer, Failure>, Observed)> + Unpin,
+    ) -> (Result<FunctionAnswer, Failure>, Observed) {
+        let _running = Running(self, fence);
+        let ((outcome, observed), was_paused) = noticing_pauses(attempt).await;
+        let is_harmless = observed.is_repeatable || matches!(&outcome, Err(failure) if failure.retry == Retry::Safe);
+        let may_release = is_harmless || fence.check().await.is_ok();
+        let mut state = fence.state.lock();
+        let is_suspect = match &outcome {
+            // The function may have caught the error of a query.
+            Ok(_) => observed.is_repeatable && state.stalled >= FAILING_STALL,
+            Err(failure) if failure.retry == Retry::Never => {
+                state.stalled >= STALL || (was_paused && failure.code == ErrorCode::FunctionTimeLimitExceeded)
+            }
+            Err(_) => false,
+        };
+        let outcome = match state.verdict {
+            Some(Verdict::Replaced) => Err(taken_over()),
+            _ if is_suspect => Err(cut_off()),
+            _ => outcome,
+        };
+        state.verdict = match &outcome {
+            Err(failure) if failure.retry == Retry::SameSequence => Some(Verdict::Replaced),
+            _ => may_release.then_some(Verdict::Released),
+        };
+        (outcome, observed)
+    }
+
+    /// Returns once this node is cut off from the database of `scope`, so that a client had better ask another node.
+    pub(crate) async fn until_cut_off(&self, scope: &Scope) -> Failure {
+        loop {
+            sleep(POLL).await;
+            if (self.is_isolated)() {
+                let probe = Box::pin(self.store.get::<RunRecord>(scope, RUNS, "probe"));
+                if timeout(STALL, probe).await.is_err() {
+                    return cut_off();
+                }
+            }
+        }
+    }
+}
+
+/// Also returns whether this process was paused meanwhile.
+async fn noticing_pauses<F: Future + Unpin>(mut work: F) -> (F::Output, bool) {
+    let mut was_paused = false;
+    loop {
+        let began = Instant::now();
+        let polled = timeout(POLL, &mut work).await;
+        was_paused |= began.elapsed() >= PAUSE_MIN;
+        if let Ok(output) = polled {
+            return (output, was_paused);
+        }
+    }
+}
+
+impl Drop for Running<'_> {
+    fn drop(&mut self) {
+        let Self(fences, fence) = *self;
+        let mut state = fence.state.lock();
+        state.has_ended = true;
+        for key in std::mem::take(&mut state.keys) {
+            if state.verdict != Some(Verdict::Released) {
+                fences.ended.insert(key, fence.clone());
+            }
+            fences.running.lock().remove(&key);
+        }
+    }
+}
+
+impl CallFence {
+    /// The fence of the function that makes the current request.
+    pub(crate) fn current() -> Option<Arc<Self>> {
+        let fence: Arc<dyn Any + Send + Sync> = fence::current()?;
+        fence.downcast().ok()
+    }
+
+    /// Whether the call has no record, so that a first attempt may start. The read shares the barrier of the caller's session check.
+    pub(crate) async fn is_first(&self, arrived: Instant) -> Result<bool, Failure> {
+        let since = match arrived.elapsed() < CONFIRMED_FOR {
+            true => arrived,
+            false => Instant::now(),
+        };
+        let is_first = Box::pin(self.record(since)).await?.is_none();
+        self.state.lock().confirmed = is_first.then_some(since);
+        Ok(is_first)
+    }
+
+    /// The call's record as of `since` or later.
+    async fn record(&self, since: Instant) -> Result<Option<RunRecord>, Failure> {
+        let read = shared_barrier::scope(async {
+            shared_barrier::declare_read_only();
+            Box::pin(self.store.get::<RunRecord>(&self.scope, RUNS, &self.attempt.id)).await
+        });
+        let mut read = pin!(shared_barrier::backdated(since.into_std(), read));
+        let mut waited = Duration::ZERO;
+        loop {
+            if let Ok((found, _)) = timeout(POLL, &mut read).await {
+                return Ok(found?.map(|found| found.record));
+            }
+            waited += POLL;
+            if (self.is_isolated)() {
+                let mut state = self.state.lock();
+                state.stalled = state.stalled.max(waited);
+                if waited >= STALL_MAX {
+                    return Err(cut_off());
+                }
+            }
+        }
+    }
+
+    fn is_confirmed(&self) -> Result<bool, Failure> {
+        let state = self.state.lock();
+        match state.verdict {
+            Some(Verdict::Replaced) => Err(taken_over()),
+            Some(Verdict::Released) => Ok(true),
+            None => Ok(state.confirmed.is_some_and(|at| at.elapsed() < CONFIRMED_FOR)),
+        }
+    }
+}
+
+impl Fence for CallFence {
+    fn check(&self) -> BoxFuture<'_, Result<(), Failure>> {
+        Box::pin(async {
+            // A slow read may have spanned a pause. If the next is slow too, the node is only busy.
+            for _ in 0..2 {
+                if self.is_confirmed()? {
+                    return Ok(());
+                }
+                let (since, own) = (Instant::now(), &self.attempt);
+                let record = Box::pin(self.record(since)).await?;
+                let mut state = self.state.lock();
+                if record.is_none_or(|run| (run.node as u64, run.attempt) == (own.node, own.number)) {
+                    state.confirmed = state.confirmed.max(Some(since));
+                } else {
+                    state.verdict.get_or_insert(Verdict::Replaced);
+                }
+            }
+            self.is_confirmed().map(drop)
+        })
+    }
+}
+
+fn cut_off() -> Failure {
+    let message =
+        "this node lost contact with its cluster during the call; retry on another node with the same idempotency key";
+    Failure::new(ErrorCode::ServerTimeout, message, Retry::SameSequence)
+}
+
+#[cfg(test)]
+mod tests;

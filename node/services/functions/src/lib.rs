@@ -1,0 +1,83 @@
+//! Cloud functions: deployment, invocation, the identity that a function runs with, timers, database triggers and logs.
+//!
+//! Functions, versions, timers and change log positions are documents. Packages are stored as chunks, so they are
+//! replicated and repaired like files. This crate must never start or confine a process itself: `yunbase-workers` owns
+//! workers and the sandbox, and knows neither documents nor callers.
+//!
+//! # Guarantees
+//! * Functions that are deployed together go live together, on every node, without dropping running calls.
+//! * A call with a client request id runs once while its node is alive; a repeated call returns the first outcome.
+//! * Once another node has taken over such a call, the cluster refuses the requests of its earlier attempt.
+//! * A function acts for its caller with a key that expires one minute after the call's time limit. The key of an
+//!   HTTP function has no user, and lasts as long as its process may.
+
+mod access;
+mod background;
+mod calls;
+mod catch_up;
+mod changes;
+mod clock_steps;
+mod cluster_clock;
+mod config;
+mod dead_letters;
+mod deploy;
+mod deployed;
+mod engine;
+mod fences;
+mod first_attempts;
+mod handlers;
+mod held;
+mod hosts;
+mod identity;
+mod in_use;
+mod legacy;
+mod logs;
+mod metrics;
+#[doc(hidden)]
+pub mod offline;
+mod packages;
+mod peer_client;
+mod permissions;
+pub mod record;
+mod registry;
+mod retention;
+mod runs;
+#[cfg(target_os = "linux")]
+mod sandbox_self_test;
+mod secrets;
+mod service;
+mod sharing;
+mod start;
+mod store;
+#[cfg(any(test, feature = "testing"))]
+pub mod testing;
+mod timers;
+#[cfg(test)]
+mod trigger_fixture;
+mod triggers;
+
+pub use access::Exposure;
+pub use catch_up::PaymentBacklog;
+#[doc(hidden)]
+pub use changes::RestoredTrigger;
+pub use changes::position as change_log_position;
+#[doc(hidden)]
+pub use deployed::Deployed;
+pub use engine::{EngineConfig, EngineOptions};
+pub use handlers::Handler;
+#[doc(hidden)]
+pub use held::Held;
+pub use peer_client::PeerFunctions;
+pub use service::{FunctionService, grpc_routes};
+#[doc(hidden)]
+pub use sharing::Alone;
+pub use start::{FunctionDependencies, NodeFunctions};
+pub use timers::TimerAhead;
+pub use triggers::Triggers;
+#[doc(hidden)]
+pub use yunbase_workers::host::CHECK_PREFIX as HOST_CHECK_PREFIX;
+#[doc(hidden)]
+pub use yunbase_workers::runner::Holder;
+
+/// The hidden subcommand that sandboxes a worker.
+pub const SANDBOX_COMMAND: &str = "function-sandbox";

@@ -1,0 +1,321 @@
+//! The documents that store functions in their environment.
+
+use std::collections::BTreeMap;
+
+use serde::{Deserialize, Serialize};
+use yunbase_base::functions::call::Source;
+use yunbase_files::record::Content;
+use yunbase_workers::LogLine;
+
+/// Functions: [`FunctionRecord`], by name.
+pub const FUNCTIONS: &str = "_sys.functions";
+/// Call output and outcomes: [`LogBatch`].
+pub const LOGS: &str = yunbase_base::collections::FUNCTION_LOGS;
+/// Idempotent calls: [`RunRecord`].
+pub const RUNS: &str = yunbase_base::functions::results::RUNS;
+/// Timers of live versions: [`TimerRecord`].
+pub const TIMERS: &str = "_sys.function_timers";
+/// Database triggers and their change log positions: [`ChangeRecord`].
+pub const CHANGES: &str = "_sys.function_changes";
+/// Undeliverable changes: [`DeadLetter`].
+pub const DEAD_LETTERS: &str = "_sys.function_dead_letters";
+
+/// A function.
+#[derive(Clone, PartialEq, Serialize, Deserialize)]
+pub struct FunctionRecord {
+    /// Its name.
+    #[serde(rename = "_id")]
+    pub name: String,
+    /// Number of the live version.
+    pub version: i64,
+    /// The next version number. Numbers are never reused.
+    pub next_version: i64,
+    /// A random number, renewed at every attempt to change the function, its variables or its secrets. A worker serves only the
+    /// generation that it was loaded for.
+    pub generation: i64,
+    /// Environment variables.
+    #[serde(default)]
+    pub variables: BTreeMap<String, String>,
+    /// Secrets, each encrypted so that only nodes of the cluster can read it.
+    #[serde(default)]
+    pub secrets: BTreeMap<String, String>,
+    /// Milliseconds since 1970.
+    pub created_at_ms: i64,
+    /// Milliseconds since 1970.
+    pub updated_at_ms: i64,
+}
+
+/// A timer of a version.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Timer {
+    /// Unique among the function's triggers.
+    pub name: String,
+    /// Seven fields.
+    pub cron: String,
+    /// IANA name.
+    pub time_zone: String,
+    /// The policy for missed due times.
+    pub missed: Missed,
+    /// Given to the function as `Message`.
+    #[serde(default)]
+    pub message: String,
+}
+
+/// The policy for due times that passed while no node could run the function.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "lowercase")]
+pub enum Missed {
+    /// No run.
+    Skip,
+    /// One run for all of them.
+    #[default]
+    Once,
+}
+
+/// A database trigger.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct ChangeTrigger {
+    /// Unique among the function's triggers.
+    pub name: String,
+    /// The collection.
+    pub collection: String,
+    /// Any of `insert`, `update`, `delete`; never empty.
+    pub kinds: Vec<String>,
+    /// A query in Extended JSON; empty = all.
+    #[serde(default)]
+    pub filter: String,
+    /// Retries after a failure.
+    pub retries: i64,
+}
+
+/// The settings of a version.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct VersionConfig {
+    /// The module with the handler, without `.js`.
+    pub module: String,
+    /// Its export.
+    pub member: String,
+    /// Seconds.
+    pub timeout_s: i64,
+    /// MiB.
+    pub memory_mib: i64,
+    /// Calls at once in one process.
+    pub concurrency: i64,
+    /// Timers.
+    #[serde(default)]
+    pub timers: Vec<Timer>,
+    /// Database triggers.
+    #[serde(default)]
+    pub changes: Vec<ChangeTrigger>,
+    /// Paths that call it over HTTP, each with `/` in front and none at the end. `auth:` precedes one that needs credentials.
+    #[serde(default)]
+    pub http_paths: Vec<String>,
+    /// Hosts that it may reach; empty = all that the nodes' policy allows.
+    #[serde(default)]
+    pub allowed_hosts: Vec<String>,
+}
+
+impl VersionConfig {
+    /// Whether it is an HTTP function. Its module is the script that starts its server.
+    pub(crate) fn is_server(&self) -> bool {
+        self.member.is_empty()
+    }
+
+    pub(crate) fn has_triggers(&self) -> bool {
+        !self.timers.is_empty() || !self.changes.is_empty()
+    }
+}
+
+/// A version. These fields never change.
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
+pub struct VersionRecord {
+    /// `{function}/{number}`.
+    #[serde(rename = "_id")]
+    pub id: String,
+    /// The function.
+    pub function: String,
+    /// From 1.
+    pub number: i64,
+    /// The content digest: equal for equal code, and the name of the unpacked package on every node.
+    pub digest: String,
+    /// Bytes of its files together.
+    pub size: i64,
+    /// Files in it.
+    pub files: i64,
+    /// The package: tar; empty where a listing left it out.
+    #[serde(default)]
+    pub content: Content,
+    /// Bytes of the package.
+    pub package_bytes: i64,
+    /// Settings.
+    pub config: VersionConfig,
+    /// Milliseconds since 1970.
+    pub created_at_ms: i64,
+    /// Who deployed it, as the audit log has it.
+    pub created_by: String,
+}
+
+/// Calls that ended on one node about the same time. Together they cost one write.
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
+pub struct LogBatch {
+    /// `{Unix milliseconds, 13 digits}-{node}-{number}`; sorts by time.
+    #[serde(rename = "_id")]
+    pub id: String,
+    /// The same time: the database removes the batch some days after.
+    pub at: bson::DateTime,
+    /// The functions that are in it, once each.
+    pub functions: Vec<String>,
+    /// The calls.
+    pub calls: Vec<LogRecord>,
+}
+
+/// A call, for the log.
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
+pub struct LogRecord {
+    /// Propagated from the caller to everything that the function does.
+    pub request_id: String,
+    /// The function.
+    pub function: String,
+    /// Number of its version.
+    pub version: i64,
+    /// When it began, in milliseconds since 1970.
+    pub started_at_ms: i64,
+    /// Microseconds.
+    pub took_us: i64,
+    /// `ok`, or the code of the error.
+    pub outcome: String,
+    /// What went wrong.
+    #[serde(default, skip_serializing_if = "String::is_empty")]
+    pub message: String,
+    /// What made the call.
+    pub source: Source,
+    /// Whether a worker had to load the function first.
+    pub cold: bool,
+    /// Largest resident memory of the worker, in KiB.
+    pub memory_kib: i64,
+    /// What the function has printed.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub lines: Vec<LogLine>,
+    /// Output bytes dropped beyond the limit.
+    #[serde(default)]
+    pub cut_bytes: i64,
+    /// The node that ran it.
+    pub node: i64,
+}
+
+impl LogRecord {
+    /// The part that is known before a call runs.
+    pub(crate) fn begun(
+        (request_id, source): (&str, Source),
+        (function, version): (&str, i64),
+        (node, started_at_ms): (u64, i64),
+    ) -> Self {
+        Self {
+            request_id: request_id.to_owned(),
+            function: function.to_owned(),
+            version,
+            started_at_ms,
+            took_us: 0,
+            outcome: String::new(),
+            message: String::new(),
+            source,
+            cold: false,
+            memory_kib: 0,
+            lines: Vec::new(),
+            cut_bytes: 0,
+            node: i64::try_from(node).unwrap_or(i64::MAX),
+        }
+    }
+}
+
+/// An idempotent call: it runs once per request id, and its result is kept for a while.
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
+pub struct RunRecord {
+    /// `{caller}/{function}/{request id}`.
+    #[serde(rename = "_id")]
+    pub id: String,
+    /// When it was claimed or ended: the database removes the record some time after.
+    pub at: bson::DateTime,
+    /// The node that runs it.
+    pub node: i64,
+    /// Starts at 1; grows if a node dies mid-call.
+    pub attempt: i64,
+    /// Changes with each renewal while the call runs, and is 0 when the call is free. A node that sees the same value for
+    /// a whole lease period can take over the call. The value is the lease's expiry by its node's clock, in milliseconds
+    /// since 1970; no other node relies on that time.
+    pub lease_ms: i64,
+    /// `None` while the call runs.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub outcome: Option<RunOutcome>,
+}
+
+/// A call's outcome.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub enum RunOutcome {
+    /// What the function returned: JSON.
+    Returned {
+        /// The result.
+        result: String,
+        /// Number of the version that ran.
+        version: i64,
+    },
+    /// The function failed.
+    Failed {
+        /// The code of the error.
+        code: String,
+        /// One sentence.
+        message: String,
+    },
+}
+
+/// A timer of a live version. Each due time is run under one request id, so it runs once regardless of which nodes
+/// attempt it; then `due` advances to the next time.
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
+pub struct TimerRecord {
+    /// `{function}/{timer}`.
+    #[serde(rename = "_id")]
+    pub id: String,
+    /// The function.
+    pub function: String,
+    /// The timer.
+    pub timer: Timer,
+    /// The next due time.
+    pub due: bson::DateTime,
+    /// Set while a run is presumed active. That run covers every due time up to this one.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub taken: Option<bson::DateTime>,
+}
+
+/// A live version's trigger and its progress.
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
+pub struct ChangeRecord {
+    /// `{function}/{trigger}`.
+    #[serde(rename = "_id")]
+    pub id: String,
+    /// The function.
+    pub function: String,
+    /// The trigger.
+    pub trigger: ChangeTrigger,
+    /// The position in the group's change log up to which every change has been processed.
+    pub position: String,
+}
+
+/// A change that could not be delivered.
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
+pub struct DeadLetter {
+    /// `{function}/{trigger}/{position}`.
+    #[serde(rename = "_id")]
+    pub id: String,
+    /// The function.
+    pub function: String,
+    /// The trigger.
+    pub trigger: String,
+    /// The event as the function was given it: JSON.
+    pub event: String,
+    /// Why the last run failed.
+    pub message: String,
+    /// Runs.
+    pub attempts: i64,
+    /// When it was given up.
+    pub at: bson::DateTime,
+}
