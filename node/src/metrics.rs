@@ -45,7 +45,7 @@ pub struct NodeHealth {
     pub(crate) traffic: Traffic,
     pub(crate) chunks: StatusBoard,
     pub(crate) backup_ages: watch::Receiver<Option<Vec<Age>>>,
-    pub(crate) payments: watch::Receiver<std::collections::BTreeMap<String, yunbase_proto::PayStatus>>,
+    pub(crate) payments: watch::Receiver<std::collections::BTreeMap<String, yunbase_server_proto::PayStatus>>,
     pub(crate) key_is_settled: Arc<AtomicBool>,
     pub(crate) jobs: Supervisor,
     pub(crate) wanted: Wanted,

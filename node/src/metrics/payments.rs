@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use prometheus_client::metrics::family::Family;
 use prometheus_client::metrics::gauge::{ConstGauge, Gauge};
 use prometheus_client::registry::Registry;
-use yunbase_proto::PayStatus;
+use yunbase_server_proto::PayStatus;
 
 pub(super) fn register(page: &mut Registry, statuses: &BTreeMap<String, PayStatus>) {
     let (problems, mut unpaused) = (Family::<[(&str, String); 2], Gauge>::default(), 0);

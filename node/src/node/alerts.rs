@@ -18,8 +18,8 @@ use yunbase_files::status::StatusBoard;
 use yunbase_functions::NodeFunctions;
 use yunbase_functions::record::FUNCTIONS;
 use yunbase_https::Https;
-use yunbase_proto::PayStatus;
 use yunbase_router::Router;
+use yunbase_server_proto::PayStatus;
 
 use super::certificate;
 use super::replication::Replication;

@@ -17,7 +17,7 @@ use yunbase_base::durable_file;
 use yunbase_consensus::DiskRoom;
 use yunbase_files::status::StatusBoard;
 use yunbase_insight::space::{FULL, NEARLY_FULL};
-use yunbase_proto::{BytesOfKind, DiskUse, NodeSpace};
+use yunbase_server_proto::{BytesOfKind, DiskUse, NodeSpace};
 
 use self::contents::Contents;
 use self::folders::Folders;

@@ -13,7 +13,7 @@ use yunbase_base::clock::SystemClock;
 use yunbase_base::secret_box::SecretBox;
 use yunbase_functions::{NodeFunctions, PaymentBacklog, Triggers};
 use yunbase_jobs::every;
-use yunbase_proto::PayStatus;
+use yunbase_server_proto::PayStatus;
 use yunbase_wechat::{Dependencies, Wechat, deliver_notices, grpc_routes, notice_routes};
 
 use super::replication::Replication;

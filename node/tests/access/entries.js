@@ -34,7 +34,7 @@ function all(text, pattern) {
 }
 
 function rpcs() {
-  const text = ['client/proto', 'node/common/proto'].flatMap((folder) => filesIn(folder, '.proto')).map(source).join('\n');
+  const text = ['client/proto', 'node/common/server-proto'].flatMap((folder) => filesIn(folder, '.proto')).map(source).join('\n');
   const methods = text.split(/^service /m).slice(1).flatMap((service) => all(service, /\brpc (\w+)/g).map((method) => `${service.split(' ')[0]}/${method}`));
   const [operations] = all(text, /^message Request \{[^]*?oneof op \{([^}]*)\}/gm);
   return methods.flatMap((method) => (method === 'Data/Execute' ? all(operations, /(\w+) = \d+/g).map((name) => `${method} ${name}`) : method));

@@ -12,8 +12,8 @@ use yunbase_backup::{Archive, Location, Repository, TakenBy, drill, with_backup_
 use yunbase_client::auth::{Credentials, nonce};
 use yunbase_client::proto;
 use yunbase_client::proto::backup_data_client::BackupDataClient;
-use yunbase_proto::RunRestoreRequest;
-use yunbase_proto::restore_data_client::RestoreDataClient;
+use yunbase_server_proto::RunRestoreRequest;
+use yunbase_server_proto::restore_data_client::RestoreDataClient;
 
 use crate::cluster::Cluster;
 

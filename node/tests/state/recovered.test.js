@@ -35,7 +35,7 @@ const SIGNING_KEYS = '_sys.keys';
 const VOLATILE = new Set(['sizeEstimate', 'indexSizeEstimate', 'usedCount', 'createdAt', 'states', 'drills', 'next', 'requested', 'pending']);
 
 /** Each method of the API that lists something, and whether it takes an environment. */
-const LISTS = ['client/proto', 'node/common/proto'].flatMap((folder) => {
+const LISTS = ['client/proto', 'node/common/server-proto'].flatMap((folder) => {
   const protos = path.join(ROOT, folder, 'yunbase/v1');
   const source = fs.readdirSync(protos).map((file) => fs.readFileSync(path.join(protos, file), 'utf8')).join('\n');
   return [...source.matchAll(/^service (\w+) \{([^]*?)^\}/gm)].flatMap(([, service, body]) =>

@@ -4,8 +4,8 @@ use std::path::{Path, PathBuf};
 
 use clap::{Args, Subcommand};
 use serde_json::{Value, json};
-use yunbase_proto::alerts_client::AlertsClient;
-use yunbase_proto::{
+use yunbase_server_proto::alerts_client::AlertsClient;
+use yunbase_server_proto::{
     Alert, AlertReceiver, ListAlertReceiversRequest, ListAlertsRequest, RemoveAlertReceiverRequest,
     SetAlertReceiverRequest, TestAlertReceiverRequest,
 };

@@ -16,7 +16,7 @@ use serde_json::{Value, json};
 use yunbase_backup::{Archive, CLUSTER, Error, Location, RateLimit, Repository, S3Key, Selection, TakenBy, shown};
 use yunbase_base::clock::now_ms;
 use yunbase_base::collections::check_env_name;
-use yunbase_proto::StoredBackup;
+use yunbase_server_proto::StoredBackup;
 
 use self::remote::Remote;
 use crate::exit::Exit;

@@ -4,8 +4,8 @@ use std::time::{Duration, Instant};
 
 use clap::{Args, Subcommand};
 use serde_json::json;
-use yunbase_proto::certificates_client::CertificatesClient;
-use yunbase_proto::{CertificateStatus, GetCertificateStatusRequest, RenewCertificateRequest};
+use yunbase_server_proto::certificates_client::CertificatesClient;
+use yunbase_server_proto::{CertificateStatus, GetCertificateStatusRequest, RenewCertificateRequest};
 
 use crate::exit::Exit;
 use crate::failure::CliError;

@@ -11,17 +11,17 @@ use yunbase_client::proto::auth_client::AuthClient;
 use yunbase_client::proto::cluster_client::ClusterClient;
 use yunbase_client::proto::operators_client::OperatorsClient;
 use yunbase_client::proto::wechat_client::WechatClient;
-use yunbase_proto::code_senders_client::CodeSendersClient;
-use yunbase_proto::forms_client::FormsClient;
-use yunbase_proto::history_client::HistoryClient;
-use yunbase_proto::message_push_client::MessagePushClient;
-use yunbase_proto::payments_client::PaymentsClient;
-use yunbase_proto::personal_data_client::PersonalDataClient;
-use yunbase_proto::traces_client::TracesClient;
-use yunbase_proto::upstreams_client::UpstreamsClient;
-use yunbase_proto::user_addresses_client::UserAddressesClient;
-use yunbase_proto::visits_client::VisitsClient;
-use yunbase_proto::wechat_sign_in_client::WechatSignInClient;
+use yunbase_server_proto::code_senders_client::CodeSendersClient;
+use yunbase_server_proto::forms_client::FormsClient;
+use yunbase_server_proto::history_client::HistoryClient;
+use yunbase_server_proto::message_push_client::MessagePushClient;
+use yunbase_server_proto::payments_client::PaymentsClient;
+use yunbase_server_proto::personal_data_client::PersonalDataClient;
+use yunbase_server_proto::traces_client::TracesClient;
+use yunbase_server_proto::upstreams_client::UpstreamsClient;
+use yunbase_server_proto::user_addresses_client::UserAddressesClient;
+use yunbase_server_proto::visits_client::VisitsClient;
+use yunbase_server_proto::wechat_sign_in_client::WechatSignInClient;
 
 use crate::connect;
 use crate::environment::Environment;
@@ -179,7 +179,7 @@ calls! {
 }
 
 calls! {
-    Connection, pub(crate), CliError, "Payments", PaymentsClient, yunbase_proto;
+    Connection, pub(crate), CliError, "Payments", PaymentsClient, yunbase_server_proto;
     get_pay_status("GetPayStatus"): GetPayStatusRequest => PayStatus;
     list_refused_pay_notices("ListRefusedPayNotices"): PayPageRequest => ListRefusedPayNoticesResponse;
     list_finished_pay_notices("ListFinishedPayNotices"): PayPageRequest => ListFinishedPayNoticesResponse;
@@ -191,14 +191,14 @@ calls! {
 }
 
 calls! {
-    Connection, pub(crate), CliError, "MessagePush", MessagePushClient, yunbase_proto;
+    Connection, pub(crate), CliError, "MessagePush", MessagePushClient, yunbase_server_proto;
     set_push_app("SetPushApp"): SetPushAppRequest => SetPushAppResponse;
     list_push_apps("ListPushApps"): ListPushAppsRequest => ListPushAppsResponse;
     remove_push_app("RemovePushApp"): RemovePushAppRequest => RemovePushAppResponse;
 }
 
 calls! {
-    Connection, pub(crate), CliError, "CodeSenders", CodeSendersClient, yunbase_proto;
+    Connection, pub(crate), CliError, "CodeSenders", CodeSendersClient, yunbase_server_proto;
     set_code_sender("SetCodeSender"): SetCodeSenderRequest => CodeSender;
     list_code_senders("ListCodeSenders"): ListCodeSendersRequest => ListCodeSendersResponse;
     remove_code_sender("RemoveCodeSender"): RemoveCodeSenderRequest => CodeSenderResponse;
@@ -206,51 +206,51 @@ calls! {
 }
 
 calls! {
-    Connection, pub(crate), CliError, "Forms", FormsClient, yunbase_proto;
+    Connection, pub(crate), CliError, "Forms", FormsClient, yunbase_server_proto;
     set_form("SetForm"): SetFormRequest => Form;
     list_forms("ListForms"): ListFormsRequest => ListFormsResponse;
     remove_form("RemoveForm"): RemoveFormRequest => FormResponse;
 }
 
 calls! {
-    Connection, pub(crate), CliError, "UserAddresses", UserAddressesClient, yunbase_proto;
+    Connection, pub(crate), CliError, "UserAddresses", UserAddressesClient, yunbase_server_proto;
     list_user_addresses("ListUserAddresses"): ListUserAddressesRequest => UserAddressList;
     set_user_address("SetUserAddress"): SetUserAddressRequest => UserAddressList;
 }
 
 calls! {
-    Connection, pub(crate), Status, "UserAddresses", UserAddressesClient, yunbase_proto;
+    Connection, pub(crate), Status, "UserAddresses", UserAddressesClient, yunbase_server_proto;
     list_user_contacts("ListUserContacts"): ListUserContactsRequest => ListUserContactsResponse;
 }
 
 calls! {
-    Connection, pub(crate), Status, "History", HistoryClient, yunbase_proto;
+    Connection, pub(crate), Status, "History", HistoryClient, yunbase_server_proto;
     list_operations("ListOperations"): ListOperationsRequest => ListOperationsResponse;
     list_document_changes("ListDocumentChanges"): ListDocumentChangesRequest => ListDocumentChangesResponse;
     undo("Undo"): UndoRequest => UndoResponse;
 }
 
 calls! {
-    Connection, pub(crate), Status, "Visits", VisitsClient, yunbase_proto;
+    Connection, pub(crate), Status, "Visits", VisitsClient, yunbase_server_proto;
     get_last_visits("GetLastVisits"): GetLastVisitsRequest => GetLastVisitsResponse;
     list_active_users("ListActiveUsers"): ListActiveUsersRequest => ListActiveUsersResponse;
 }
 
 calls! {
-    Connection, pub(crate), CliError, "WechatSignIn", WechatSignInClient, yunbase_proto;
+    Connection, pub(crate), CliError, "WechatSignIn", WechatSignInClient, yunbase_server_proto;
     get_wechat_sign_in("GetWechatSignIn"): WechatSignInRequest => WechatSignInState;
     set_wechat_sign_in("SetWechatSignIn"): SetWechatSignInRequest => WechatSignInResponse;
     unlink_wechat("UnlinkWechat"): UnlinkWechatRequest => WechatSignInResponse;
 }
 
 calls! {
-    Connection, pub(crate), CliError, "Traces", TracesClient, yunbase_proto;
+    Connection, pub(crate), CliError, "Traces", TracesClient, yunbase_server_proto;
     list_failed_requests("ListFailedRequests"): ListFailedRequestsRequest => ListFailedRequestsResponse;
     list_refusals("ListRefusals"): ListRefusalsRequest => ListRefusalsResponse;
 }
 
 calls! {
-    Connection, pub(crate), CliError, "Upstreams", UpstreamsClient, yunbase_proto;
+    Connection, pub(crate), CliError, "Upstreams", UpstreamsClient, yunbase_server_proto;
     set_service("SetService"): SetServiceRequest => OutsideService;
     list_services("ListServices"): ListServicesRequest => ListServicesResponse;
     remove_service("RemoveService"): RemoveUpstreamRequest => RemoveUpstreamResponse;
@@ -261,7 +261,7 @@ calls! {
 }
 
 calls! {
-    Connection, pub(crate), Status, "PersonalData", PersonalDataClient, yunbase_proto;
+    Connection, pub(crate), Status, "PersonalData", PersonalDataClient, yunbase_server_proto;
     export_user("ExportUser"): ExportUserRequest => ExportUserResponse;
     erase_user("EraseUser"): EraseUserRequest => EraseUserResponse;
 }

@@ -7,8 +7,8 @@ use serde_json::{Value, json};
 use tonic::transport::Channel;
 use tonic::{Code, Status};
 use yunbase_base::functions::limits::BACKGROUND_CALL_TIME;
-use yunbase_proto::dead_letters_client::DeadLettersClient;
-use yunbase_proto::{DeadLetter, DiscardDeadLettersRequest, ListDeadLettersRequest, RetryDeadLetterRequest};
+use yunbase_server_proto::dead_letters_client::DeadLettersClient;
+use yunbase_server_proto::{DeadLetter, DiscardDeadLettersRequest, ListDeadLettersRequest, RetryDeadLetterRequest};
 
 use crate::connection::Connection;
 use crate::environment::Environment;

@@ -4,7 +4,7 @@ use yunbase_base::policy::Compatibility;
 use yunbase_base::policy::callers::{self, Callers, USERS, USERS_ANY_EVENT, WECHAT};
 use yunbase_base::policy::names::COMPATIBILITY;
 use yunbase_client::proto::{Policy, PolicySetting};
-use yunbase_proto::FunctionSharing;
+use yunbase_server_proto::FunctionSharing;
 
 use crate::language::Text;
 use crate::output::print_warning;

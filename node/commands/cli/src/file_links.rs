@@ -3,8 +3,8 @@
 use std::time::Duration;
 
 use tonic::Code;
-use yunbase_proto::GetLastingLinksRequest;
-use yunbase_proto::file_links_client::FileLinksClient;
+use yunbase_server_proto::GetLastingLinksRequest;
+use yunbase_server_proto::file_links_client::FileLinksClient;
 
 use crate::connection::Connection;
 use crate::environment::Environment;

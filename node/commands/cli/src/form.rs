@@ -2,7 +2,7 @@
 
 use clap::{Args, Subcommand};
 use serde_json::{Value, json};
-use yunbase_proto::{Form, FormField, ListFormsRequest, RemoveFormRequest, SetFormRequest};
+use yunbase_server_proto::{Form, FormField, ListFormsRequest, RemoveFormRequest, SetFormRequest};
 
 use crate::connection::Connection;
 use crate::environment::EnvironmentArgs;

@@ -3,8 +3,8 @@
 use tonic::Code;
 use yunbase_client::functions::LogQuery;
 use yunbase_client::proto::FunctionLogEntry;
-use yunbase_proto::SearchFunctionLogsRequest;
-use yunbase_proto::traces_client::TracesClient;
+use yunbase_server_proto::SearchFunctionLogsRequest;
+use yunbase_server_proto::traces_client::TracesClient;
 
 use crate::backup::restore::parse_time;
 use crate::connection::Connection;

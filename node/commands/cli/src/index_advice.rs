@@ -9,8 +9,8 @@ use serde_json::{Map, Value};
 use yunbase_base::policy::names::AUTO_INDEXES;
 use yunbase_client::Client;
 use yunbase_client::proto::SlowQueriesRequest;
-use yunbase_proto::AdvisedQuery;
-use yunbase_proto::query_advice_client::QueryAdviceClient;
+use yunbase_server_proto::AdvisedQuery;
+use yunbase_server_proto::query_advice_client::QueryAdviceClient;
 
 use crate::ejson;
 use crate::environment::Environment;
@@ -227,7 +227,7 @@ fn lacks(collection: &Value, fields: &[Field], used: &str) -> bool {
 #[cfg(test)]
 mod tests {
     use serde_json::json;
-    use yunbase_proto::SuggestedIndex;
+    use yunbase_server_proto::SuggestedIndex;
 
     use super::*;
 

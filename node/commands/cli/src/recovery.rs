@@ -17,7 +17,7 @@ use yunbase_backup::{Access, Cluster, Everything, Location, RecoveryFile, Reposi
 use yunbase_base::policy::names::{OUTSIDE_CALLS, TRIGGERS};
 use yunbase_client::auth::Credentials;
 use yunbase_client::proto::{DeleteKeyRequest, PolicyOverride, StartRestoreRequest, UpdatePolicyRequest};
-use yunbase_proto::RunRestoreRequest;
+use yunbase_server_proto::RunRestoreRequest;
 
 use crate::backup::remote::Remote;
 use crate::backup::restore::{explain, parse_time, with_progress};

@@ -2,9 +2,9 @@
 
 use serde_json::{Map, Value, json};
 use tonic::{Code, Response, Status};
-use yunbase_proto::function_rollbacks_client::FunctionRollbacksClient;
-use yunbase_proto::site_rollbacks_client::SiteRollbacksClient;
-use yunbase_proto::{PlanFunctionRollbackRequest, PlanSiteRollbackRequest, RollbackDifference, RollbackPlan};
+use yunbase_server_proto::function_rollbacks_client::FunctionRollbacksClient;
+use yunbase_server_proto::site_rollbacks_client::SiteRollbacksClient;
+use yunbase_server_proto::{PlanFunctionRollbackRequest, PlanSiteRollbackRequest, RollbackDifference, RollbackPlan};
 
 use crate::connection::Connection;
 use crate::environment::Environment;

@@ -8,7 +8,7 @@ mod refusals;
 
 use serde_json::{Value, json};
 use yunbase_base::clock::now_ms;
-use yunbase_proto::{ListRefusalsRequest, ListRefusalsResponse, ProjectEdit};
+use yunbase_server_proto::{ListRefusalsRequest, ListRefusalsResponse, ProjectEdit};
 
 use self::project::{Edit, Project};
 use crate::connection::Connection;

@@ -3,8 +3,8 @@
 use tonic::Code;
 use yunbase_base::policy::names::SHARED_WORKERS;
 use yunbase_client::proto::Policy;
-use yunbase_proto::workers_client::WorkersClient;
-use yunbase_proto::{FunctionSharing, ListSharingRequest};
+use yunbase_server_proto::workers_client::WorkersClient;
+use yunbase_server_proto::{FunctionSharing, ListSharingRequest};
 
 use crate::connection::Connection;
 use crate::declarations::setting;

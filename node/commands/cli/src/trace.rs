@@ -10,8 +10,8 @@ use serde_json::{Value, json};
 use yunbase_base::call::LoginType;
 use yunbase_base::error_code::ErrorCode;
 use yunbase_client::proto::FunctionLogEntry;
-use yunbase_proto::traces_client::TracesClient;
-use yunbase_proto::{GetTraceRequest, ListFailedRequestsRequest, Span, Trace};
+use yunbase_server_proto::traces_client::TracesClient;
+use yunbase_server_proto::{GetTraceRequest, ListFailedRequestsRequest, Span, Trace};
 
 use crate::connection::Connection;
 use crate::environment::{Environment, EnvironmentArgs};

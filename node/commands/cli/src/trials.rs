@@ -6,8 +6,8 @@ use clap::Args;
 use clap::builder::NonEmptyStringValueParser;
 use serde_json::{Value, json};
 use yunbase_base::functions::limits::TIMEOUT_S_MAX;
-use yunbase_proto::trials_client::TrialsClient;
-use yunbase_proto::{CallAsUserRequest, RunScriptRequest};
+use yunbase_server_proto::trials_client::TrialsClient;
+use yunbase_server_proto::{CallAsUserRequest, RunScriptRequest};
 
 use crate::connection::Connection;
 use crate::environment::Environment;

@@ -8,7 +8,7 @@ use serde_json::{Value, json};
 use yunbase_base::policy::{UNLIMITED, names};
 use yunbase_client::proto::GetPolicyRequest;
 use yunbase_client::proto::policies_client::PoliciesClient;
-use yunbase_proto::{
+use yunbase_server_proto::{
     AiModel, AiProvider, AiUsage, GetAiUsageRequest, ListAiProvidersRequest, ListServicesRequest, OutsideService,
     RemoveUpstreamRequest, SetAiProviderRequest, SetServiceRequest,
 };

@@ -14,8 +14,8 @@ use yunbase_docdb_core::manage;
 use yunbase_docdb_core::op::{Op, OpReply};
 use yunbase_docdb_core::{Database, Error, Examined, WritePlan};
 use yunbase_net::peer_proto::CostlyQueriesRequest;
-use yunbase_proto::{AdvisedQuery, SuggestedIndex};
 use yunbase_protocol::proto::SlowQuery;
+use yunbase_server_proto::{AdvisedQuery, SuggestedIndex};
 
 use crate::limits::{
     FORM_BYTES_MAX, QUERIES_MAX, QUERY_LIFE_MS, REQUEST_ID_BYTES_MAX, SLOW_QUERY, WASTE_FACTOR, WASTED_MIN,

@@ -14,7 +14,7 @@ use yunbase_base::call::{Failure, RESOURCE_INSUFFICIENT, Retry};
 use yunbase_base::cluster::map::SharedMap;
 use yunbase_base::traffic::Kind;
 use yunbase_net::peers::PeerAuth;
-use yunbase_proto::{BytesOfKind, NodeSpace};
+use yunbase_server_proto::{BytesOfKind, NodeSpace};
 
 use self::proto::disks_client::DisksClient;
 use self::proto::disks_server::{Disks, DisksServer};

@@ -23,8 +23,8 @@ use yunbase_base::error_code::ErrorCode;
 use yunbase_base::functions::keys::FunctionKeys;
 use yunbase_base::policy::names;
 use yunbase_base::retention;
-pub use yunbase_proto::Span;
-use yunbase_proto::Trace;
+pub use yunbase_server_proto::Span;
+use yunbase_server_proto::Trace;
 
 use self::notes::Book;
 pub use self::notes::{CALL, SERVER};

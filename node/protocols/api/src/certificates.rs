@@ -14,8 +14,8 @@ use yunbase_base::system_store::Changes;
 use yunbase_https::acme::{Records, State};
 use yunbase_https::{Details, Https};
 use yunbase_net::status::status_of;
-use yunbase_proto::certificates_server::{Certificates, CertificatesServer};
-use yunbase_proto::{CertificateStatus, GetCertificateStatusRequest, RenewCertificateRequest};
+use yunbase_server_proto::certificates_server::{Certificates, CertificatesServer};
+use yunbase_server_proto::{CertificateStatus, GetCertificateStatusRequest, RenewCertificateRequest};
 
 /// The service.
 pub struct CertificateService {

@@ -9,8 +9,8 @@ use yunbase_base::roles::Action;
 use yunbase_base::system_store::Scope;
 use yunbase_files::lasting::LastingLinks;
 use yunbase_files::{FilePath, FileService, StorageError, address};
-use yunbase_proto::file_links_server::{FileLinks, FileLinksServer};
-use yunbase_proto::{GetLastingLinksRequest, GetLastingLinksResponse};
+use yunbase_server_proto::file_links_server::{FileLinks, FileLinksServer};
+use yunbase_server_proto::{GetLastingLinksRequest, GetLastingLinksResponse};
 
 use crate::storage::wire;
 

@@ -34,8 +34,8 @@ use yunbase_base::system_store::{Changes, Kept};
 use yunbase_files::FileService;
 use yunbase_files::transfer::Thumbnails;
 use yunbase_net::status::status_of;
-use yunbase_proto as proto;
-use yunbase_proto::forms_server::{Forms, FormsServer};
+use yunbase_server_proto as proto;
+use yunbase_server_proto::forms_server::{Forms, FormsServer};
 
 use self::definition::{Editor, Form};
 use self::rows::Rows;

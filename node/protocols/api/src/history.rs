@@ -14,8 +14,8 @@ use yunbase_base::roles::{Action, Place};
 use yunbase_base::system_store::{Scope, SystemStore};
 use yunbase_docdb_core::history::{self, DocumentChanges, Kind, Operations, Order, Search};
 use yunbase_docdb_core::transaction::id_key;
-use yunbase_proto as proto;
-use yunbase_proto::history_server::{History, HistoryServer};
+use yunbase_server_proto as proto;
+use yunbase_server_proto::history_server::{History, HistoryServer};
 
 const MESSAGE_BYTES_MAX: usize = 1 << 20;
 const LIMIT_DEFAULT: u32 = 20;

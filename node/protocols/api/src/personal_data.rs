@@ -27,8 +27,8 @@ use yunbase_insight::Recorder;
 use yunbase_insight::peers::InsightPeers;
 use yunbase_insight::traces::forget_on_peers;
 use yunbase_net::status::status_of;
-use yunbase_proto as proto;
-use yunbase_proto::personal_data_server::{PersonalData, PersonalDataServer};
+use yunbase_server_proto as proto;
+use yunbase_server_proto::personal_data_server::{PersonalData, PersonalDataServer};
 
 const MESSAGE_BYTES_MAX: usize = 64 << 10;
 /// Triggers that a response names.

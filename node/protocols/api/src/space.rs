@@ -10,8 +10,8 @@ use yunbase_base::roles::{Action, Place};
 use yunbase_insight::space::{self, Room};
 use yunbase_insight::{InsightPeers, Recorder};
 use yunbase_net::status::status_of;
-use yunbase_proto::space_server::{Space, SpaceServer};
-use yunbase_proto::{CheckRoomRequest, CheckRoomResponse, GetSpaceRequest, GetSpaceResponse};
+use yunbase_server_proto::space_server::{Space, SpaceServer};
+use yunbase_server_proto::{CheckRoomRequest, CheckRoomResponse, GetSpaceRequest, GetSpaceResponse};
 
 const REQUEST_BYTES_MAX: usize = 4 << 10;
 

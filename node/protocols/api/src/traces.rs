@@ -27,12 +27,12 @@ use yunbase_insight::traces::{FUNCTION, SPANS_MAX, SpansRequest, ids_of, importa
 use yunbase_insight::{InsightPeers, Recorder};
 use yunbase_net::status::status_of;
 use yunbase_policy::Enforcer;
-use yunbase_proto::traces_server::{Traces, TracesServer};
-use yunbase_proto::{
+use yunbase_protocol::proto::{FunctionLogEntry, FunctionLogsRequest};
+use yunbase_server_proto::traces_server::{Traces, TracesServer};
+use yunbase_server_proto::{
     GetTraceRequest, ListFailedRequestsRequest, ListFailedRequestsResponse, ListRefusalsRequest, ListRefusalsResponse,
     SearchFunctionLogsRequest, SearchFunctionLogsResponse, Span, Trace,
 };
-use yunbase_protocol::proto::{FunctionLogEntry, FunctionLogsRequest};
 
 const REQUEST_BYTES_MAX: usize = 4096;
 const FAILURES_DEFAULT: usize = 50;

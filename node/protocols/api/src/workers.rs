@@ -5,8 +5,8 @@ use yunbase_auth::grpc::Authenticator;
 use yunbase_base::cluster::map::SharedMap;
 use yunbase_base::roles::Action;
 use yunbase_functions::{Alone, Handler, NodeFunctions};
-use yunbase_proto::workers_server::{Workers, WorkersServer};
-use yunbase_proto::{FunctionSharing, ListSharingRequest, ListSharingResponse};
+use yunbase_server_proto::workers_server::{Workers, WorkersServer};
+use yunbase_server_proto::{FunctionSharing, ListSharingRequest, ListSharingResponse};
 
 /// The service.
 pub struct WorkersService {

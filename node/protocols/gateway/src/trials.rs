@@ -13,9 +13,9 @@ use yunbase_base::call::{Call, CallFuture, Caller, Execute, Failure, Retry};
 use yunbase_base::error_code::ErrorCode;
 use yunbase_base::functions::call::{FunctionCall, Source};
 use yunbase_base::roles::Action as Permission;
-use yunbase_proto::trials_server::{Trials, TrialsServer};
-use yunbase_proto::{CallAsUserRequest, CallAsUserResponse, RunScriptRequest, RunScriptResponse};
 use yunbase_script::{Action, Statement};
+use yunbase_server_proto::trials_server::{Trials, TrialsServer};
+use yunbase_server_proto::{CallAsUserRequest, CallAsUserResponse, RunScriptRequest, RunScriptResponse};
 
 use crate::actions::CallContext;
 use crate::functions::caller::{Callee, verify};

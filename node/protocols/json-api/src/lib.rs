@@ -57,7 +57,7 @@ use yunbase_net::body::{HeldBody, read as read_body};
 use yunbase_net::compression;
 use yunbase_net::limits::Limits;
 use yunbase_net::status::status_of;
-use yunbase_proto::FILE_DESCRIPTOR_SET;
+use yunbase_server_proto::FILE_DESCRIPTOR_SET;
 
 use self::answer::Answer;
 use self::bytes_form::BytesForms;

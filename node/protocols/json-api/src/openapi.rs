@@ -329,7 +329,7 @@ fn comment(file: &FileDescriptor, path: &[i32]) -> Option<String> {
 
 #[cfg(test)]
 mod tests {
-    use yunbase_proto::FILE_DESCRIPTOR_SET;
+    use yunbase_server_proto::FILE_DESCRIPTOR_SET;
 
     use super::*;
 

@@ -13,7 +13,7 @@ use tonic::{Code, Request, Response, Status};
 use yunbase_base::cluster::map::SharedMap;
 use yunbase_net::lanes;
 use yunbase_net::peers::{EndpointFactory, PeerAuth, PeerChannels};
-use yunbase_proto::{BackgroundJob, NodeJobs};
+use yunbase_server_proto::{BackgroundJob, NodeJobs};
 
 use self::proto::Payload;
 use self::proto::monitoring_client::MonitoringClient;

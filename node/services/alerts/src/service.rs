@@ -12,9 +12,9 @@ use yunbase_base::cluster::records::CLUSTER_ENV;
 use yunbase_base::error_code::ErrorCode;
 use yunbase_base::roles::{Action, Place};
 use yunbase_net::status::status_of;
-use yunbase_proto::alerts_server::{self, AlertsServer};
-use yunbase_proto::jobs_server::{Jobs, JobsServer};
-use yunbase_proto::{
+use yunbase_server_proto::alerts_server::{self, AlertsServer};
+use yunbase_server_proto::jobs_server::{Jobs, JobsServer};
+use yunbase_server_proto::{
     Alert, AlertReceiver, ListAlertReceiversRequest, ListAlertReceiversResponse, ListAlertsRequest, ListAlertsResponse,
     ListJobsRequest, ListJobsResponse, RemoveAlertReceiverRequest, RemoveAlertReceiverResponse,
     SetAlertReceiverRequest, TestAlertReceiverRequest, TestAlertReceiverResponse,

@@ -24,7 +24,7 @@ use yunbase_base::state::{self, Backup, REMOVED_USERS, Restore};
 use yunbase_base::system_store::{Scope, raw};
 use yunbase_docdb_core::transaction::WrittenDocument;
 use yunbase_functions::record::RUNS;
-use yunbase_proto::{ReconcileRestoreRequest, ReconcileRestoreResponse};
+use yunbase_server_proto::{ReconcileRestoreRequest, ReconcileRestoreResponse};
 
 use super::area::Area;
 use super::settings::Settings;

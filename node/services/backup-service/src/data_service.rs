@@ -3,10 +3,10 @@
 use tonic::{Request, Response, Status};
 use yunbase_backup::{Cluster, is_scratch, with_backup_methods};
 use yunbase_base::audit::record::Act;
-use yunbase_proto::restore_data_server::RestoreData;
-use yunbase_proto::{CancelRestoreRequest, RecordDrillRequest};
 use yunbase_protocol::proto;
 use yunbase_protocol::proto::backup_data_server::BackupData;
+use yunbase_server_proto::restore_data_server::RestoreData;
+use yunbase_server_proto::{CancelRestoreRequest, RecordDrillRequest};
 
 use super::{BackupService, LocalCluster};
 

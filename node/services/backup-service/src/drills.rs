@@ -9,8 +9,8 @@ use yunbase_backup::{CLUSTER, DrillTiming, Error, SAMPLE_BYTES, drill, is_scratc
 use yunbase_base::call::{Failure, KeyDirectory as _};
 use yunbase_base::clock::now_ms;
 use yunbase_base::system_store::Changes;
-use yunbase_proto::{DrillResult, RecordDrillRequest, RecordDrillResponse, RunRestoreRequest};
 use yunbase_protocol::proto::StartRestoreRequest;
+use yunbase_server_proto::{DrillResult, RecordDrillRequest, RecordDrillResponse, RunRestoreRequest};
 
 use super::schedule::{SCHEDULE, Schedule};
 use super::scheduler::Plan;

@@ -24,8 +24,8 @@ use yunbase_docdb_core::manage::Management;
 use yunbase_docdb_core::op::{Op, UpdateOp};
 use yunbase_docdb_core::transaction::WrittenDocument;
 use yunbase_functions::record::{TIMERS, TimerRecord};
-use yunbase_proto::{CancelRestoreRequest, CancelRestoreResponse};
 use yunbase_protocol::proto;
+use yunbase_server_proto::{CancelRestoreRequest, CancelRestoreResponse};
 
 use super::area::{Area, replaced};
 use super::settings::Settings;

@@ -10,12 +10,12 @@ use yunbase_base::cluster::lifecycle::Deletion;
 use yunbase_base::collections::FILES;
 use yunbase_docdb_core::Position;
 use yunbase_docdb_core::change_log::{Change, ChangesError};
-use yunbase_proto::{
-    ChangeHash, DescribeHistoryRequest, DescribeHistoryResponse, FindObjectRequest, FindObjectResponse,
-};
 use yunbase_protocol::proto::ChangePosition;
 use yunbase_realtime::limits::Limits;
 use yunbase_realtime::source::ChangeSource;
+use yunbase_server_proto::{
+    ChangeHash, DescribeHistoryRequest, DescribeHistoryResponse, FindObjectRequest, FindObjectResponse,
+};
 
 use super::source::wire;
 use super::{LocalCluster, failed, scope};

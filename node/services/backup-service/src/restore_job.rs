@@ -14,8 +14,8 @@ use yunbase_base::clock::now_ms;
 use yunbase_base::cluster::store::ClusterStore;
 use yunbase_base::collections::check_env_name;
 use yunbase_base::system_store::Changes;
-use yunbase_proto::{RunRestoreRequest, RunRestoreResponse};
 use yunbase_protocol::proto::{self, StartRestoreRequest};
+use yunbase_server_proto::{RunRestoreRequest, RunRestoreResponse};
 
 use super::folder::Route;
 use super::{BackupService, LocalCluster, PROBLEMS_MAX, failed};

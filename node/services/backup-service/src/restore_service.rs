@@ -4,8 +4,8 @@ use tonic::{Request, Response, Status};
 use yunbase_backup::{CLUSTER, is_scratch};
 use yunbase_base::audit::record::Act;
 use yunbase_base::clock::now_ms;
-use yunbase_proto as proto;
-use yunbase_proto::restores_server::Restores;
+use yunbase_server_proto as proto;
+use yunbase_server_proto::restores_server::Restores;
 
 use super::service::EVERY_S_MIN;
 use super::{BackupService, failed};

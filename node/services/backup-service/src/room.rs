@@ -6,7 +6,7 @@ use std::time::{Duration, Instant};
 use tokio::sync::Mutex;
 use tonic::Status;
 use yunbase_insight::{InsightPeers, Recorder, space};
-use yunbase_proto::{NodeRoom, NodeSpace};
+use yunbase_server_proto::{NodeRoom, NodeSpace};
 
 use super::LocalCluster;
 

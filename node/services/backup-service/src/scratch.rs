@@ -10,7 +10,7 @@ use yunbase_backup::{CLUSTER, is_scratch, scratch_life};
 use yunbase_base::cluster::lifecycle::OpenRestore;
 use yunbase_base::leadership::Lead;
 use yunbase_jobs::every;
-use yunbase_proto::CancelRestoreRequest;
+use yunbase_server_proto::CancelRestoreRequest;
 
 use super::LocalCluster;
 

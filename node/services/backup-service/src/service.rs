@@ -14,12 +14,12 @@ use yunbase_base::clock::now_ms;
 use yunbase_base::cluster::records::CLUSTER_ENV;
 use yunbase_base::roles::Action;
 use yunbase_base::system_store::{Changes, or_empty};
-use yunbase_proto::restore_data_server::RestoreDataServer;
-use yunbase_proto::restores_server::RestoresServer;
-use yunbase_proto::{RunRestoreRequest, StoredBackups, TransferSettings};
 use yunbase_protocol::proto::backup_data_server::BackupDataServer;
 use yunbase_protocol::proto::backups_server::{Backups, BackupsServer};
 use yunbase_protocol::proto::{self, BackupSchedule, StartRestoreRequest};
+use yunbase_server_proto::restore_data_server::RestoreDataServer;
+use yunbase_server_proto::restores_server::RestoresServer;
+use yunbase_server_proto::{RunRestoreRequest, StoredBackups, TransferSettings};
 
 use super::folder::{self, Route};
 use super::restore_job::{JOBS, Job};

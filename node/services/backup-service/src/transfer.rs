@@ -5,7 +5,7 @@ use tonic::Status;
 use yunbase_backup::{RateLimit, TimeOfDay};
 use yunbase_base::call::Failure;
 use yunbase_base::system_store::Changes;
-use yunbase_proto::TransferSettings;
+use yunbase_server_proto::TransferSettings;
 
 use super::schedule::SCHEDULE;
 use super::{LocalCluster, failed};

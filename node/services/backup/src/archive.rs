@@ -16,9 +16,9 @@ use yunbase_base::clock::now_ms;
 use yunbase_base::collections::{FILES, FUNCTION_LOGS};
 use yunbase_base::functions::results::RUNS;
 use yunbase_docdb_core::Position;
-use yunbase_proto::StoredBackup;
 use yunbase_protocol::proto::backup_change::Kind as Changed;
 use yunbase_protocol::proto::{BackupChange, BackupInfo, BeginBackupRequest, ReadChangesResponse};
+use yunbase_server_proto::StoredBackup;
 
 use self::copy::Copier;
 use self::listing::Listing;

@@ -5,8 +5,8 @@ use std::sync::Arc;
 use futures::stream::{self, BoxStream, StreamExt as _};
 use tokio::sync::Mutex;
 use yunbase_docdb_core::Position;
-use yunbase_proto::StoredBackup;
 use yunbase_protocol::proto::{BackupInfo, ReadChangesRequest};
+use yunbase_server_proto::StoredBackup;
 
 use crate::cluster::{cluster_of, wire};
 use crate::error::{Error, Result};

@@ -8,8 +8,8 @@ use bson::RawDocumentBuf;
 use futures::stream::{self, BoxStream, StreamExt as _};
 use tonic::{Code, Status};
 use yunbase_docdb_core::Position;
-use yunbase_proto::{DescribeHistoryRequest, DescribeHistoryResponse};
 use yunbase_protocol::proto::{self, BackupDocument, BeginBackupRequest, ChangePosition, ReadDocumentsRequest};
+use yunbase_server_proto::{DescribeHistoryRequest, DescribeHistoryResponse};
 
 use crate::error::Result;
 
@@ -24,7 +24,7 @@ const RETRY_PAUSE: Duration = Duration::from_millis(250);
 const RETRY_TIME: Duration = Duration::from_secs(60);
 
 /// Passes the services of backups to a macro, as `Service, Client, module { name("Method"): Request => Response; }`. The
-/// caller must have the modules `proto` and `yunbase_proto` in scope.
+/// caller must have the modules `proto` and `yunbase_server_proto` in scope.
 #[macro_export]
 macro_rules! with_backup_methods {
     ($callback:ident) => {
@@ -40,7 +40,7 @@ macro_rules! with_backup_methods {
                 define_collection("DefineCollection"): DefineCollectionRequest => DefineCollectionResponse;
                 finish_restore("FinishRestore"): FinishRestoreRequest => FinishRestoreResponse;
             }
-            RestoreData, RestoreDataClient, yunbase_proto {
+            RestoreData, RestoreDataClient, yunbase_server_proto {
                 describe_history("DescribeHistory"): DescribeHistoryRequest => DescribeHistoryResponse;
                 find_object("FindObject"): FindObjectRequest => FindObjectResponse;
                 reconcile_restore("ReconcileRestore"): ReconcileRestoreRequest => ReconcileRestoreResponse;

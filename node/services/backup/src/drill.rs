@@ -19,7 +19,7 @@ use tonic::Code;
 use yunbase_base::clock::now_ms;
 use yunbase_base::cluster::drills::SCRATCH_PREFIX;
 pub use yunbase_base::cluster::drills::is_scratch;
-use yunbase_proto::{CancelRestoreRequest, DrillResult, RecordDrillRequest, RunRestoreRequest};
+use yunbase_server_proto::{CancelRestoreRequest, DrillResult, RecordDrillRequest, RunRestoreRequest};
 
 use self::sample::Sample;
 use self::written::Written;

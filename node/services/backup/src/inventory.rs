@@ -1,7 +1,7 @@
 //! The backups that a repository has of one environment. A damaged backup never hides the others.
 
 use yunbase_base::clock::now_ms;
-use yunbase_proto::{DamagedBackup, StoredBackups};
+use yunbase_server_proto::{DamagedBackup, StoredBackups};
 
 use crate::chain::{self, Chain};
 use crate::error::Result;

@@ -10,7 +10,7 @@ use object_store::prefix::PrefixStore;
 use object_store::{ObjectStore, ObjectStoreExt as _, PutPayload, RetryConfig};
 use serde::{Deserialize, Serialize};
 use tonic::Code;
-use yunbase_proto::FindObjectRequest;
+use yunbase_server_proto::FindObjectRequest;
 
 use crate::cluster::{Cluster, Retrying};
 use crate::error::{Error, Result};

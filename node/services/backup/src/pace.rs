@@ -8,8 +8,8 @@ use std::time::Duration;
 
 use tokio::time::{Instant, sleep, sleep_until};
 use tonic::{Code, Status};
-use yunbase_proto::DescribeHistoryRequest;
 use yunbase_protocol::proto;
+use yunbase_server_proto::DescribeHistoryRequest;
 
 use crate::cluster::Cluster;
 
@@ -131,7 +131,7 @@ mod tests {
     use std::any::Any;
     use std::sync::atomic::{AtomicU64, Ordering::Relaxed};
 
-    use yunbase_proto::DescribeHistoryResponse;
+    use yunbase_server_proto::DescribeHistoryResponse;
 
     use super::*;
 

@@ -35,11 +35,11 @@ use tonic::Code;
 use yunbase_base::call::is_system;
 use yunbase_base::state::{self, ERASURES, REMOVED_USERS, RESTORE_MARKER_PREFIX};
 use yunbase_docdb_core::Position;
-use yunbase_proto::{
-    CancelRestoreRequest, ReconcileRestoreRequest, RestoreNote, RunRestoreRequest, RunRestoreResponse,
-};
 use yunbase_protocol::proto::{
     BeginRestoreRequest, CollectionPlan, DefineCollectionRequest, FinishRestoreRequest, RestoreId, RestorePlan,
+};
+use yunbase_server_proto::{
+    CancelRestoreRequest, ReconcileRestoreRequest, RestoreNote, RunRestoreRequest, RunRestoreResponse,
 };
 
 pub use self::bans::{KEPT_BY, Returning, records_of_ban};

@@ -9,7 +9,7 @@ use std::sync::Arc;
 
 use serde_bytes::ByteBuf;
 use yunbase_docdb_core::Position;
-use yunbase_proto::{ChangeHash, DescribeHistoryResponse, StoredBackup};
+use yunbase_server_proto::{ChangeHash, DescribeHistoryResponse, StoredBackup};
 
 use crate::chain::Chain;
 use crate::cluster::{Cluster, Retrying, position};

@@ -12,7 +12,7 @@ use serde_json::Value;
 use yunbase_base::call::{Failure, ReadLevel, Retry};
 use yunbase_base::system_store::{Scope, or_empty, raw, record, unexpected};
 use yunbase_docdb_core::op::{FindOp, Op, OpReply};
-use yunbase_proto::{ListDeadLettersResponse, RetryDeadLetterResponse};
+use yunbase_server_proto::{ListDeadLettersResponse, RetryDeadLetterResponse};
 
 use crate::background::Background;
 use crate::changes::attempt;
@@ -65,7 +65,7 @@ impl DeadLetters {
             _ => PAGE_MAX,
         };
         let mut cursor = after.to_owned();
-        let mut letters: Vec<yunbase_proto::DeadLetter> = Vec::new();
+        let mut letters: Vec<yunbase_server_proto::DeadLetter> = Vec::new();
         loop {
             let count = (limit - letters.len()).min(READ_MAX);
             let read = self.read(scope, function, &cursor, count + 1).await?;
@@ -161,9 +161,9 @@ fn is_retryable(letter: &DeadLetter) -> bool {
     letter.attempts > 0
 }
 
-fn shown(letter: DeadLetter) -> yunbase_proto::DeadLetter {
+fn shown(letter: DeadLetter) -> yunbase_server_proto::DeadLetter {
     let event: Value = serde_json::from_str(&letter.event).unwrap_or_default();
-    yunbase_proto::DeadLetter {
+    yunbase_server_proto::DeadLetter {
         retryable: is_retryable(&letter),
         collection: event["Collection"].as_str().unwrap_or_default().to_owned(),
         operation: event["Operation"].as_str().unwrap_or("lost").to_owned(),

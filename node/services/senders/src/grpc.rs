@@ -10,8 +10,8 @@ use yunbase_base::audit::record::Act;
 use yunbase_base::call::Failure;
 use yunbase_base::roles::Action;
 use yunbase_base::system_store::{Scope, or_empty};
-use yunbase_proto as proto;
-use yunbase_proto::code_senders_server::{CodeSenders, CodeSendersServer};
+use yunbase_server_proto as proto;
+use yunbase_server_proto::code_senders_server::{CodeSenders, CodeSendersServer};
 
 use crate::record::{SENDERS, Sender};
 use crate::{Senders, invalid, no_sender};

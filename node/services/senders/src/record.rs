@@ -3,7 +3,7 @@
 use serde::{Deserialize, Serialize};
 use yunbase_auth::Contact;
 use yunbase_base::call::Failure;
-use yunbase_proto as proto;
+use yunbase_server_proto as proto;
 
 use crate::{email, invalid};
 

@@ -13,10 +13,10 @@ use yunbase_base::error_code::ErrorCode;
 use yunbase_base::roles::Action;
 use yunbase_files::StorageResult;
 use yunbase_net::head;
-use yunbase_proto::site_rollbacks_server::{SiteRollbacks, SiteRollbacksServer};
-use yunbase_proto::{PlanSiteRollbackRequest, RollbackPlan};
 use yunbase_protocol::proto::{self, sites_server};
 use yunbase_protocol::status::failed;
+use yunbase_server_proto::site_rollbacks_server::{SiteRollbacks, SiteRollbacksServer};
+use yunbase_server_proto::{PlanSiteRollbackRequest, RollbackPlan};
 
 use crate::Sites;
 use crate::record::{Site, Version};

@@ -3,7 +3,7 @@
 use serde::{Deserialize, Serialize};
 use serde_json::{Map, Value};
 use yunbase_base::call::Failure;
-use yunbase_proto::AiProvider;
+use yunbase_server_proto::AiProvider;
 
 use crate::invalid;
 

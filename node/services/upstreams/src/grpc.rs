@@ -11,8 +11,8 @@ use yunbase_base::audit::record::Act;
 use yunbase_base::call::Failure;
 use yunbase_base::roles::Action;
 use yunbase_base::system_store::Scope;
-use yunbase_proto as proto;
-use yunbase_proto::upstreams_server::{Upstreams as UpstreamsRpc, UpstreamsServer};
+use yunbase_server_proto as proto;
+use yunbase_server_proto::upstreams_server::{Upstreams as UpstreamsRpc, UpstreamsServer};
 
 use crate::records::{PROVIDERS, Provider, SERVICES, Service};
 use crate::usage::DAYS_MAX;

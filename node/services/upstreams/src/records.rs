@@ -5,7 +5,7 @@ use std::time::Duration;
 use serde::{Deserialize, Serialize};
 use yunbase_base::call::Failure;
 use yunbase_base::functions::limits::TIMEOUT_S_MAX;
-use yunbase_proto as proto;
+use yunbase_server_proto as proto;
 
 use crate::dialect::Dialect;
 use crate::invalid;

@@ -8,7 +8,7 @@ use yunbase_base::call::{Failure, ReadLevel};
 use yunbase_base::clock::utc_date;
 use yunbase_base::system_store::{Index, Layout, Scope, or_empty, raw, record};
 use yunbase_docdb_core::op::FindOp;
-use yunbase_proto::{AiUsage, GetAiUsageResponse};
+use yunbase_server_proto::{AiUsage, GetAiUsageResponse};
 
 use crate::Upstreams;
 

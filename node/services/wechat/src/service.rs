@@ -15,10 +15,10 @@ use yunbase_base::audit::record::Act;
 use yunbase_base::call::{Failure, ReadLevel, Retry};
 use yunbase_base::error_code::ErrorCode;
 use yunbase_base::roles::Action;
-use yunbase_proto::message_push_server::MessagePushServer;
-use yunbase_proto::payments_server::PaymentsServer;
 use yunbase_protocol::proto;
 use yunbase_protocol::proto::wechat_server::{Wechat as WechatRpc, WechatServer};
+use yunbase_server_proto::message_push_server::MessagePushServer;
+use yunbase_server_proto::payments_server::PaymentsServer;
 
 use crate::error::{Error, Result};
 use crate::openapi::methods::{Encoding, Method};

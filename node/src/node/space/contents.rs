@@ -7,8 +7,8 @@ use yunbase_base::cluster::records::CLUSTER_ENV;
 use yunbase_base::collections::FILES;
 use yunbase_files::record::{DELETED_FILES, PARTS};
 use yunbase_functions::record::LOGS;
-use yunbase_proto::{CollectionSize, EnvironmentSize};
 use yunbase_router::Router;
+use yunbase_server_proto::{CollectionSize, EnvironmentSize};
 
 /// How many environments and collections are reported.
 const LARGEST: usize = 10;

@@ -4,7 +4,7 @@ use clap::Args;
 use serde_json::{Value, json};
 use yunbase_backup::{CLUSTER, SAMPLE_BYTES, drill, shown};
 use yunbase_client::proto::StartRestoreRequest;
-use yunbase_proto::{DrillResult, RunRestoreRequest};
+use yunbase_server_proto::{DrillResult, RunRestoreRequest};
 
 use super::Shared;
 use super::remote::Remote;

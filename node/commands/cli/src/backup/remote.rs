@@ -7,7 +7,7 @@ use tonic::{Code, Status};
 use yunbase_backup::{Cluster, MESSAGE_BYTES_MAX, with_backup_methods};
 use yunbase_client::proto;
 use yunbase_client::proto::backup_data_client::BackupDataClient;
-use yunbase_proto::restore_data_client::RestoreDataClient;
+use yunbase_server_proto::restore_data_client::RestoreDataClient;
 
 use crate::failure::CliError;
 use crate::management::Management;

@@ -10,7 +10,7 @@ use yunbase_backup::{Cluster as _, Error, Everything, Repository, Restore, shown
 use yunbase_base::call::is_system;
 use yunbase_base::collections::check_env_name;
 use yunbase_client::proto::{RestorePlan, StartRestoreRequest};
-use yunbase_proto::{CancelRestoreRequest, RestoreNote, RunRestoreRequest};
+use yunbase_server_proto::{CancelRestoreRequest, RestoreNote, RunRestoreRequest};
 
 use super::remote::Remote;
 use super::{RepositoryArgs, Shared, confirm};

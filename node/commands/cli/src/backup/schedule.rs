@@ -11,8 +11,10 @@ use yunbase_client::proto::{
     BackupSchedule, GetBackupScheduleRequest, GetBackupScheduleResponse, RemoveBackupScheduleRequest,
     SetBackupScheduleRequest,
 };
-use yunbase_proto::restores_client::RestoresClient;
-use yunbase_proto::{GetTransferSettingsRequest, GetTransferSettingsResponse, ListDrillsRequest, ListDrillsResponse};
+use yunbase_server_proto::restores_client::RestoresClient;
+use yunbase_server_proto::{
+    GetTransferSettingsRequest, GetTransferSettingsResponse, ListDrillsRequest, ListDrillsResponse,
+};
 
 use super::Shared;
 use crate::exit::Exit;

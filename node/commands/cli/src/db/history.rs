@@ -4,7 +4,7 @@ use bson::{Bson, Document, RawDocumentBuf, doc};
 use clap::Args;
 use serde_json::{Value, json};
 use yunbase_docdb_core::limits::HISTORY_LIFE_MS;
-use yunbase_proto::{HistoryChange, HistoryOperation, ListDocumentChangesRequest, ListOperationsRequest};
+use yunbase_server_proto::{HistoryChange, HistoryOperation, ListDocumentChangesRequest, ListOperationsRequest};
 
 use crate::connection::Connection;
 use crate::ejson;

@@ -5,7 +5,7 @@ use serde_json::{Value, json};
 use tonic::{Code, Status};
 use yunbase_base::call::RESOURCE_INSUFFICIENT;
 use yunbase_client::status::CODE;
-use yunbase_proto::{ListOperationsRequest, UndoConflict, UndoRequest, UndoResponse, UndoTrigger};
+use yunbase_server_proto::{ListOperationsRequest, UndoConflict, UndoRequest, UndoResponse, UndoTrigger};
 
 use super::history::{decoded, encoded, print_reach};
 use crate::connection::Connection;

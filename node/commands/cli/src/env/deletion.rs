@@ -7,8 +7,8 @@ use yunbase_client::proto::{
     DeleteEnvironmentRequest, DeletedEnvironment, ListDeletedEnvironmentsRequest, PurgeEnvironmentRequest,
     RestoreEnvironmentRequest,
 };
-use yunbase_proto::payments_client::PaymentsClient;
-use yunbase_proto::{GetPayStatusRequest, PayPageRequest};
+use yunbase_server_proto::payments_client::PaymentsClient;
+use yunbase_server_proto::{GetPayStatusRequest, PayPageRequest};
 
 use crate::exit::Exit;
 use crate::failure::CliError;

@@ -4,8 +4,8 @@ use std::time::{Duration, Instant};
 
 use yunbase_base::call::RESOURCE_INSUFFICIENT;
 use yunbase_client::status::CODE;
-use yunbase_proto::CheckRoomRequest;
-use yunbase_proto::space_client::SpaceClient;
+use yunbase_server_proto::CheckRoomRequest;
+use yunbase_server_proto::space_client::SpaceClient;
 
 use crate::connection::Connection;
 use crate::environment::Environment;

@@ -1,8 +1,8 @@
 //! `yunbase key` for publishable keys, which belong to one environment.
 
 use serde_json::{Value, json};
-use yunbase_proto::publishable_keys_client::PublishableKeysClient;
-use yunbase_proto::{
+use yunbase_server_proto::publishable_keys_client::PublishableKeysClient;
+use yunbase_server_proto::{
     CreatePublishableKeyRequest, DeletePublishableKeyRequest, ListPublishableKeysRequest, PublishableKey,
 };
 

@@ -2,7 +2,9 @@
 
 use clap::Subcommand;
 use serde_json::{Value, json};
-use yunbase_proto::{SetWechatSignInRequest, UnlinkWechatRequest, WechatLink, WechatSignInApp, WechatSignInRequest};
+use yunbase_server_proto::{
+    SetWechatSignInRequest, UnlinkWechatRequest, WechatLink, WechatSignInApp, WechatSignInRequest,
+};
 
 use super::login::shown_time;
 use crate::connection::Connection;

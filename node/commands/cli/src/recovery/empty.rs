@@ -9,7 +9,7 @@ pub(super) struct Empty;
 
 macro_rules! respond {
     (describe_history) => {
-        Ok(yunbase_proto::DescribeHistoryResponse { level: supported_level(), ..Default::default() })
+        Ok(yunbase_server_proto::DescribeHistoryResponse { level: supported_level(), ..Default::default() })
     };
     (read_changes) => {
         Ok(proto::ReadChangesResponse::default())

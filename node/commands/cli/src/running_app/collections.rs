@@ -2,7 +2,7 @@
 
 use serde_json::{Value, json};
 use yunbase_base::collections::FILES;
-use yunbase_proto::{NotedCollection, NotedRequest, RulesOutcome};
+use yunbase_server_proto::{NotedCollection, NotedRequest, RulesOutcome};
 
 use super::{Page, edits_json, printable};
 use crate::language::translated;

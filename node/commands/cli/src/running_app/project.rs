@@ -5,7 +5,7 @@ use std::path::{Path, PathBuf};
 use std::{fs, io};
 
 use serde_json::{Value, json};
-use yunbase_proto::ProjectEdit;
+use yunbase_server_proto::ProjectEdit;
 
 use crate::exit::Exit;
 use crate::failure::CliError;

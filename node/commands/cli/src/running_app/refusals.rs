@@ -1,6 +1,6 @@
 //! Words the requests that the cluster has refused, grouped by their fix.
 
-use yunbase_proto::{ListRefusalsResponse, Refusal};
+use yunbase_server_proto::{ListRefusalsResponse, Refusal};
 
 use super::{Page, printable};
 use crate::language::translated;

@@ -2,8 +2,8 @@
 
 use serde_json::{Value, json};
 use tonic::{Code, Status};
-use yunbase_proto::jobs_client::JobsClient;
-use yunbase_proto::{ListJobsRequest, NodeJobs};
+use yunbase_server_proto::jobs_client::JobsClient;
+use yunbase_server_proto::{ListJobsRequest, NodeJobs};
 
 use crate::management::Management;
 use crate::output::line;

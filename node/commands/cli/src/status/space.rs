@@ -3,8 +3,8 @@
 use indicatif::HumanBytes;
 use serde_json::{Map, Value, json};
 use tonic::{Code, Status};
-use yunbase_proto::space_client::SpaceClient;
-use yunbase_proto::{BytesOfKind, DiskUse, GetSpaceRequest, NodeSpace};
+use yunbase_server_proto::space_client::SpaceClient;
+use yunbase_server_proto::{BytesOfKind, DiskUse, GetSpaceRequest, NodeSpace};
 
 use crate::management::Management;
 use crate::output::line;

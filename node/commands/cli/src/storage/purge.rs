@@ -2,8 +2,8 @@
 
 use clap::Args;
 use serde_json::json;
-use yunbase_proto::PurgeFilesRequest;
-use yunbase_proto::file_purge_client::FilePurgeClient;
+use yunbase_server_proto::PurgeFilesRequest;
+use yunbase_server_proto::file_purge_client::FilePurgeClient;
 
 use super::remote::Remote;
 use super::{Outcome, Session};

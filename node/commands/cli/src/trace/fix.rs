@@ -3,7 +3,7 @@
 use std::sync::LazyLock;
 
 use serde_json::Value;
-use yunbase_proto::Span;
+use yunbase_server_proto::Span;
 
 use crate::language::Text;
 

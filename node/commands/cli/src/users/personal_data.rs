@@ -8,7 +8,7 @@ use clap::Args;
 use serde_json::{Value, json};
 use yunbase_base::collections::FILES;
 use yunbase_base::state::ERASURES;
-use yunbase_proto::{EraseUserRequest, ExportUserRequest, UserMentions};
+use yunbase_server_proto::{EraseUserRequest, ExportUserRequest, UserMentions};
 
 use super::Shared;
 use crate::connection::Connection;

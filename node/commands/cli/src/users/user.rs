@@ -9,7 +9,7 @@ use yunbase_client::proto::{
     CreateUserRequest, DeleteUserRequest, EndUser, ListSessionsRequest, ListUsersRequest, ResetPasswordRequest,
     RevokeSessionsRequest, SetUserDisabledRequest,
 };
-use yunbase_proto::{
+use yunbase_server_proto::{
     GetLastVisitsRequest, LastVisit, ListActiveUsersRequest, ListUserAddressesRequest, ListUserContactsRequest,
     SetUserAddressRequest, UserContact,
 };

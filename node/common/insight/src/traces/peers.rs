@@ -8,7 +8,7 @@ use tonic::{Request, Response, Status};
 use yunbase_base::clock::now_ms;
 use yunbase_base::cluster::map::SharedMap;
 use yunbase_net::peers::PeerAuth;
-use yunbase_proto::{Span, Trace};
+use yunbase_server_proto::{Span, Trace};
 
 use self::proto::spans_client::SpansClient;
 use self::proto::spans_server::{Spans, SpansServer};

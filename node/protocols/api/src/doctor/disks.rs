@@ -2,7 +2,7 @@
 
 use yunbase_cluster::node_report::Issue;
 use yunbase_insight::space::{FULL, NEARLY_FULL};
-use yunbase_proto::DiskUse;
+use yunbase_server_proto::DiskUse;
 
 /// How many of the largest parts a finding names.
 const PARTS_NAMED: usize = 3;

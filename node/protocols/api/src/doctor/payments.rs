@@ -1,7 +1,7 @@
 //! Checks of one environment's payments.
 
 use yunbase_cluster::node_report::Issue;
-use yunbase_proto::PayStatus;
+use yunbase_server_proto::PayStatus;
 use yunbase_wechat::Result;
 
 pub(super) fn check(env: &str, status: Result<PayStatus>) -> Vec<Issue> {

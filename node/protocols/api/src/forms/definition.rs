@@ -3,7 +3,7 @@
 use bson::{Bson, Document};
 use serde::{Deserialize, Serialize};
 use yunbase_base::call::is_system;
-use yunbase_proto as proto;
+use yunbase_server_proto as proto;
 
 const FIELDS_MAX: usize = 64;
 const CHOICES_MAX: usize = 100;

@@ -15,7 +15,7 @@ use yunbase_base::ids::document_id;
 use yunbase_base::system_store::Scope;
 use yunbase_files::lasting::LastingLinks;
 use yunbase_files::{Condition, FileId, FilePath, FileRecord, NewFile, Reader, StorageError, address, sharing};
-use yunbase_proto as proto;
+use yunbase_server_proto as proto;
 
 use super::definition::Kind;
 use super::failed;

@@ -11,7 +11,7 @@ use yunbase_base::system_store::{raw, unexpected};
 use yunbase_docdb_core::op::{FindOp, Op, OpReply};
 use yunbase_docdb_core::value::check_document;
 use yunbase_net::status::status_of;
-use yunbase_proto as proto;
+use yunbase_server_proto as proto;
 
 use super::definition::{Field, Form};
 use super::{FormService, failed, search};

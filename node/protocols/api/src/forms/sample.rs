@@ -5,7 +5,7 @@ use std::collections::HashMap;
 use bson::{Bson, Document, doc};
 use tonic::Status;
 use yunbase_docdb_core::op::FindOp;
-use yunbase_proto as proto;
+use yunbase_server_proto as proto;
 
 use super::definition::{Field, Kind};
 use super::rows::{Rows, decode, encode, id_text, projection};

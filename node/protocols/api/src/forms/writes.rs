@@ -8,7 +8,7 @@ use yunbase_base::clock::now_ms;
 use yunbase_base::error_code::ErrorCode;
 use yunbase_base::ids::document_id;
 use yunbase_docdb_core::op::{Op, OpReply, UpdateOp};
-use yunbase_proto as proto;
+use yunbase_server_proto as proto;
 
 use super::images::arrange;
 use super::rows::{Rows, by_id, decode, encode, gone, id_text};

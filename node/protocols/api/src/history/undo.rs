@@ -16,7 +16,7 @@ use yunbase_docdb_core::history::{
 };
 use yunbase_docdb_core::value::decode_value;
 use yunbase_functions::record::{CHANGES, ChangeRecord};
-use yunbase_proto as proto;
+use yunbase_server_proto as proto;
 
 use super::{HistoryService, check_origin, invalid, shown};
 

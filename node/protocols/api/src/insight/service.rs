@@ -15,10 +15,10 @@ use yunbase_insight::recorder::Recorder;
 use yunbase_insight::series::{Grid, series};
 use yunbase_insight::{called, events, queries};
 use yunbase_net::peer_proto::{CalledFunctionsRequest, Figures, NoticedRequest};
-use yunbase_proto::query_advice_server::{QueryAdvice, QueryAdviceServer};
-use yunbase_proto::{AdvisedQueries, AdvisedQuery};
 use yunbase_protocol::proto;
 use yunbase_protocol::proto::insight_server::{Insight, InsightServer};
+use yunbase_server_proto::query_advice_server::{QueryAdvice, QueryAdviceServer};
+use yunbase_server_proto::{AdvisedQueries, AdvisedQuery};
 
 /// Largest request: none holds more than a name and some numbers.
 const MESSAGE_BYTES_MAX: usize = 16 << 10;

@@ -14,8 +14,8 @@ use yunbase_base::state::Subject;
 use yunbase_base::system_store::{Scope, SystemStore, raw};
 use yunbase_cluster::personal_data::{Holding, Treatment};
 use yunbase_docdb_core::op::{Op, OpReply};
-use yunbase_proto::UserMentions;
 use yunbase_rules::owner::OWNER;
+use yunbase_server_proto::UserMentions;
 
 /// The time for all searches. These fields often have no index, and that must not keep an erasure from starting.
 const SEARCH_TIME: Duration = Duration::from_secs(8);

@@ -6,8 +6,8 @@ use yunbase_base::audit::record::Act;
 use yunbase_base::roles::Action;
 use yunbase_base::system_store::Scope;
 use yunbase_files::{Files, Held};
-use yunbase_proto::file_purge_server::{FilePurge, FilePurgeServer};
-use yunbase_proto::{PurgeFilesRequest, PurgeFilesResponse};
+use yunbase_server_proto::file_purge_server::{FilePurge, FilePurgeServer};
+use yunbase_server_proto::{PurgeFilesRequest, PurgeFilesResponse};
 
 use super::{StorageService, wire};
 

@@ -4,7 +4,7 @@ use serde_json::{Value, json};
 use yunbase_base::collections::FILES;
 use yunbase_base::policy::{INVOKE_PREFIX, Policy};
 use yunbase_functions::Deployed;
-use yunbase_proto::{ProjectEdit, Span};
+use yunbase_server_proto::{ProjectEdit, Span};
 
 use super::fix;
 

@@ -5,7 +5,7 @@ use yunbase_base::call::is_system;
 use yunbase_base::collections::FILES;
 use yunbase_base::error_code::ErrorCode;
 use yunbase_insight::traces::{CONDITION, CONNECT, FUNCTION, PATH, SITE_PATH, THROWN};
-use yunbase_proto::Span;
+use yunbase_server_proto::Span;
 
 pub(super) const CREATE_COLLECTION: &str = "create_collection";
 pub(super) const DEPLOY_FUNCTION: &str = "deploy_function";

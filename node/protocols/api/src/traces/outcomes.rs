@@ -7,9 +7,9 @@ use serde_json::{Map, Value, json};
 use yunbase_base::audit::record::bounded;
 use yunbase_base::collections::FILES;
 use yunbase_insight::traces::Note;
-use yunbase_proto::{NotedCollection, NotedRequest, RulesOutcome};
 use yunbase_rules::access::Permission;
 use yunbase_rules::{Action, Rules};
+use yunbase_server_proto::{NotedCollection, NotedRequest, RulesOutcome};
 
 use super::edits;
 

@@ -6,7 +6,7 @@ use std::collections::BTreeMap;
 use yunbase_base::audit::record::bounded;
 use yunbase_base::call::LoginType;
 use yunbase_insight::traces::FUNCTION;
-use yunbase_proto::{ProjectEdit, Refusal, Span};
+use yunbase_server_proto::{ProjectEdit, Refusal, Span};
 
 use super::{edits, fix};
 

@@ -8,8 +8,8 @@ use yunbase_base::error_code::ErrorCode;
 use yunbase_base::system_store::{Scope, unexpected};
 use yunbase_docdb_core::op::{Op, OpReply};
 use yunbase_insight::traces::{CALL, Note, Notes, SERVER};
-use yunbase_proto::RunningApp;
 use yunbase_rules::Rules;
+use yunbase_server_proto::RunningApp;
 
 use super::TraceService;
 use super::outcomes::Usage;

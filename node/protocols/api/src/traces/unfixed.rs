@@ -10,7 +10,7 @@ use yunbase_base::system_store::{Scope, unexpected};
 use yunbase_docdb_core::manage::{Dropped, dropped_area};
 use yunbase_docdb_core::op::{Op, OpReply};
 use yunbase_functions::{Deployed, Exposure};
-use yunbase_proto::Span;
+use yunbase_server_proto::Span;
 
 use super::refusals::Refused;
 use super::{TraceService, edits, fix};

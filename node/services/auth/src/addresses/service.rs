@@ -5,8 +5,8 @@ use std::sync::Arc;
 use tonic::{Request, Response, Status};
 use yunbase_base::audit::record::Act;
 use yunbase_base::roles::Action;
-use yunbase_proto as proto;
-use yunbase_proto::user_addresses_server::{UserAddresses, UserAddressesServer};
+use yunbase_server_proto as proto;
+use yunbase_server_proto::user_addresses_server::{UserAddresses, UserAddressesServer};
 
 use super::{former, present};
 use crate::Auth;

@@ -116,7 +116,7 @@ impl Operators {
         &self,
         origin: &Origin,
         images: &dyn CodeImages,
-        app: Option<yunbase_proto::WechatSignInApp>,
+        app: Option<yunbase_server_proto::WechatSignInApp>,
         dry_run: bool,
     ) -> AuthResult<()> {
         let mut changes = Changes::default();
@@ -135,8 +135,12 @@ impl Operators {
         if dry_run || self.store.commit(changes).await? { Ok(()) } else { busy() }
     }
 
-    async fn checked_settings(&self, origin: &Origin, app: yunbase_proto::WechatSignInApp) -> AuthResult<Settings> {
-        let yunbase_proto::WechatSignInApp { env, appid, page, version } = app;
+    async fn checked_settings(
+        &self,
+        origin: &Origin,
+        app: yunbase_server_proto::WechatSignInApp,
+    ) -> AuthResult<Settings> {
+        let yunbase_server_proto::WechatSignInApp { env, appid, page, version } = app;
         if self.auth.map.lifecycle().level() < FEATURE_LEVEL {
             return Err(precondition(format!(
                 "sign-in with WeChat needs feature level {FEATURE_LEVEL}; finalize the upgrade first"
@@ -186,14 +190,14 @@ impl Operators {
     }
 
     /// The links that count with `appid`.
-    async fn wechat_links(&self, appid: &str) -> AuthResult<Vec<yunbase_proto::WechatLink>> {
+    async fn wechat_links(&self, appid: &str) -> AuthResult<Vec<yunbase_server_proto::WechatLink>> {
         let operators = self.list().await?;
         let links: Vec<Kept<Link>> = self.store.kept(LINKS, doc! {}).await?;
         let shown = |link: Link| {
             let openid = link.id.strip_prefix(appid)?.strip_prefix('/')?.to_owned();
             let is_its =
                 |one: &OperatorRecord| one.name == link.operator && one.credential_version == link.credential_version;
-            operators.iter().any(is_its).then_some(yunbase_proto::WechatLink {
+            operators.iter().any(is_its).then_some(yunbase_server_proto::WechatLink {
                 operator: link.operator,
                 openid,
                 linked_at_ms: link.linked_at_ms,

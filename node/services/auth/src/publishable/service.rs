@@ -5,8 +5,8 @@ use std::sync::Arc;
 use tonic::{Request, Response, Status};
 use yunbase_base::audit::record::Act;
 use yunbase_base::roles::Action;
-use yunbase_proto as proto;
-use yunbase_proto::publishable_keys_server::{PublishableKeys, PublishableKeysServer};
+use yunbase_server_proto as proto;
+use yunbase_server_proto::publishable_keys_server::{PublishableKeys, PublishableKeysServer};
 
 use crate::Auth;
 use crate::grpc::Authenticator;

@@ -4,8 +4,8 @@ use std::sync::Arc;
 
 use tonic::{Request, Response, Status};
 use yunbase_base::roles::Action;
-use yunbase_proto as proto;
-use yunbase_proto::visits_server::{Visits, VisitsServer};
+use yunbase_server_proto as proto;
+use yunbase_server_proto::visits_server::{Visits, VisitsServer};
 
 use super::DAYS_KEPT;
 use crate::Auth;

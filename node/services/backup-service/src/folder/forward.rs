@@ -14,7 +14,7 @@ use yunbase_base::audit::record::Origin;
 use yunbase_base::cluster::records::CLUSTER_ENV;
 use yunbase_net::lanes;
 use yunbase_net::peers::{EndpointFactory, PeerAuth};
-use yunbase_proto::{RunRestoreRequest, RunRestoreResponse, StoredBackups};
+use yunbase_server_proto::{RunRestoreRequest, RunRestoreResponse, StoredBackups};
 
 use self::proto::backup_folder_client::BackupFolderClient;
 use self::proto::backup_folder_server::{BackupFolder, BackupFolderServer};

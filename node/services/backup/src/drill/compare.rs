@@ -6,8 +6,8 @@ use bson::RawDocument;
 use futures::stream::{self, StreamExt as _, TryStreamExt as _};
 use yunbase_docdb_core::definition;
 use yunbase_docdb_core::manage::{Management, restore_area};
-use yunbase_proto::DrillResult;
 use yunbase_protocol::proto::{Extent, ReadBlockRequest};
+use yunbase_server_proto::DrillResult;
 
 use super::digest::{self, Bucket, Digest};
 use super::expected;

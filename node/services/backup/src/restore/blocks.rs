@@ -11,8 +11,8 @@ use bytes::Bytes;
 use futures::stream::{self, StreamExt as _, TryStreamExt as _};
 use serde_bytes::ByteBuf;
 use yunbase_base::collections::FILES;
-use yunbase_proto::RestoreNote;
 use yunbase_protocol::proto::WriteChunksRequest;
+use yunbase_server_proto::RestoreNote;
 
 use super::load::Loader;
 use crate::backlog::{self, Awaited};

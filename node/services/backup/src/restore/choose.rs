@@ -4,7 +4,7 @@ use std::collections::HashMap;
 use std::fmt::Write as _;
 
 use yunbase_docdb_core::Position;
-use yunbase_proto::{RestoreNote, RunRestoreRequest};
+use yunbase_server_proto::{RestoreNote, RunRestoreRequest};
 
 use super::moment::{self, Moment};
 use super::notes::note;

@@ -11,7 +11,7 @@ use yunbase_base::collections::VERSIONS;
 use yunbase_base::state::{self, State, User};
 use yunbase_docdb_core::definition;
 use yunbase_docdb_core::op::Op;
-use yunbase_proto::RestoreNote;
+use yunbase_server_proto::RestoreNote;
 
 use super::catalog::Tracked;
 use super::notes::{documents_of, full_note, text_of};

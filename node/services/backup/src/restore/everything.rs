@@ -6,7 +6,7 @@ use std::sync::Arc;
 use serde::Deserialize;
 use yunbase_base::policy::names::TRIGGERS;
 use yunbase_base::policy::{Policy, PolicyRecord};
-use yunbase_proto::RunRestoreRequest;
+use yunbase_server_proto::RunRestoreRequest;
 
 use super::losses::Losses;
 use super::notes::Settings;

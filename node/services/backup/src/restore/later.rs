@@ -7,7 +7,7 @@ use bson::DateTime;
 use serde::Deserialize;
 use yunbase_base::clock::now_ms;
 use yunbase_base::state::notices::{NOTICES, is_financial};
-use yunbase_proto::RestoreNote;
+use yunbase_server_proto::RestoreNote;
 
 use super::Restore;
 use super::notes::full_note;

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use yunbase_proto::RestoreNote;
+use yunbase_server_proto::RestoreNote;
 
 use super::Restore;
 use super::notes::{Settings, full_note};

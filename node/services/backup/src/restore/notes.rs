@@ -10,8 +10,8 @@ use yunbase_base::cluster::records::REVOKED_KEYS;
 use yunbase_base::policy::names::{APPSECRET, FILES_URL, OUTSIDE_CALLS, TRIGGERS};
 use yunbase_base::policy::{Compatibility, Policy, PolicyRecord, SETTINGS};
 use yunbase_base::state::{self, Backup, Copied, ERASURES, Home, State};
-use yunbase_proto::RestoreNote;
 use yunbase_protocol::proto::ReadChangesRequest;
+use yunbase_server_proto::RestoreNote;
 
 use super::{Restore, erasures, is_system, undone};
 use crate::chain::Chain;

@@ -7,7 +7,7 @@ use futures::TryStreamExt as _;
 use futures::future::BoxFuture;
 use object_store::path::Path;
 use tonic::{Code, Status};
-use yunbase_proto::{DescribeHistoryRequest, NodeRoom};
+use yunbase_server_proto::{DescribeHistoryRequest, NodeRoom};
 
 use super::Restore;
 use crate::chain::Chain;

@@ -10,7 +10,7 @@ use serde::Deserialize;
 use serde::de::DeserializeOwned;
 use yunbase_base::clock::now_ms;
 use yunbase_base::state::notices::{ABANDONED_MS, ALL_UNDONE, MARKER_PREFIX, NOTICES, is_financial};
-use yunbase_proto::RestoreNote;
+use yunbase_server_proto::RestoreNote;
 
 use super::Restore;
 use super::notes::{full_note, note};

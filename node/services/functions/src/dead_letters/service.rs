@@ -4,8 +4,8 @@ use tonic::{Request, Response, Status};
 use yunbase_auth::grpc::Authenticator;
 use yunbase_base::audit::record::Act;
 use yunbase_base::roles::Action;
-use yunbase_proto::dead_letters_server;
-use yunbase_proto::{
+use yunbase_server_proto::dead_letters_server;
+use yunbase_server_proto::{
     DiscardDeadLettersRequest, DiscardDeadLettersResponse, ListDeadLettersRequest, ListDeadLettersResponse,
     RetryDeadLetterRequest, RetryDeadLetterResponse,
 };

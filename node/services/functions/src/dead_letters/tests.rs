@@ -49,7 +49,7 @@ impl Shop {
         Self { letters: DeadLetters(node.background()), bed, functions, behaviour, scope }
     }
 
-    async fn all(&self) -> Vec<yunbase_proto::DeadLetter> {
+    async fn all(&self) -> Vec<yunbase_server_proto::DeadLetter> {
         let listed = self.letters.list(&self.scope, "", "", 0).await;
         listed.unwrap().letters
     }

@@ -13,7 +13,7 @@ use yunbase_base::call::{Failure, Retry};
 use yunbase_base::collections::VERSIONS;
 use yunbase_base::error_code::ErrorCode;
 use yunbase_base::system_store::{Changes, Kept, Scope};
-use yunbase_proto::{RollbackDifference, RollbackPlan};
+use yunbase_server_proto::{RollbackDifference, RollbackPlan};
 
 use super::{Deployer, Live, Requirement};
 use crate::record::{FunctionRecord, VersionConfig, VersionRecord};

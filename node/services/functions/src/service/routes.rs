@@ -4,9 +4,9 @@ use tonic::service::Routes;
 use tonic::{Request, Response, Status};
 use yunbase_auth::grpc::Authenticator;
 use yunbase_base::roles::Action;
-use yunbase_proto::dead_letters_server::DeadLettersServer;
-use yunbase_proto::function_rollbacks_server::{FunctionRollbacks, FunctionRollbacksServer};
-use yunbase_proto::{PlanFunctionRollbackRequest, RollbackPlan};
+use yunbase_server_proto::dead_letters_server::DeadLettersServer;
+use yunbase_server_proto::function_rollbacks_server::{FunctionRollbacks, FunctionRollbacksServer};
+use yunbase_server_proto::{PlanFunctionRollbackRequest, RollbackPlan};
 
 use super::{reads_data, status_of};
 use crate::NodeFunctions;

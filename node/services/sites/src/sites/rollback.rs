@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use yunbase_base::system_store::Scope;
 use yunbase_files::files::ATTEMPTS_MAX;
 use yunbase_files::{StorageError, StorageResult};
-use yunbase_proto::{RollbackDifference, RollbackPlan};
+use yunbase_server_proto::{RollbackDifference, RollbackPlan};
 
 use super::{Sites, blocking, busy, not_found};
 use crate::index::{File, Index};

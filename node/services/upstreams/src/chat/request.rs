@@ -126,7 +126,7 @@ fn set(members: &mut Members, name: &str, value: &impl serde::Serialize) {
 mod tests {
     use serde_json::{Value, json};
     use yunbase_base::error_code::ErrorCode;
-    use yunbase_proto::{AiModel, AiProvider};
+    use yunbase_server_proto::{AiModel, AiProvider};
 
     use super::*;
 

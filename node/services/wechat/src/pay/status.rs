@@ -8,7 +8,7 @@ use futures::StreamExt as _;
 use futures::future::BoxFuture;
 use yunbase_base::call::ReadLevel;
 use yunbase_base::policy::names::TRIGGERS;
-use yunbase_proto::PayStatus;
+use yunbase_server_proto::PayStatus;
 
 use super::refusals::UNVERIFIED;
 use super::undelivered::{is_set, is_undone};

@@ -25,8 +25,8 @@ use yunbase_base::clock::Clock as _;
 use yunbase_base::functions::call::{CallFunctions, FunctionAnswer, FunctionCall};
 use yunbase_base::secret_box::SecretBox;
 use yunbase_base::testing::{ENV, Fixture, OTHER_ENV};
-use yunbase_proto::PayStatus;
 use yunbase_protocol::proto::SetPayMerchantRequest;
+use yunbase_server_proto::PayStatus;
 
 use super::keys::SigningKey;
 use super::*;

@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use bson::doc;
 use serde::{Deserialize, Serialize};
 use yunbase_base::call::ReadLevel;
-use yunbase_proto::{PushRoute, SetPushAppRequest};
+use yunbase_server_proto::{PushRoute, SetPushAppRequest};
 
 use super::envelope::{Envelope, decode_key};
 use crate::error::{Error, Result, excerpt};

@@ -4,8 +4,8 @@ use bson::doc;
 use tonic::{Request, Response};
 use yunbase_base::audit::record::Act;
 use yunbase_base::roles::Action;
-use yunbase_proto::payments_server::Payments;
-use yunbase_proto::{self as proto, PayItemRequest, PayItemResponse, PayPageRequest};
+use yunbase_server_proto::payments_server::Payments;
+use yunbase_server_proto::{self as proto, PayItemRequest, PayItemResponse, PayPageRequest};
 
 use super::{Reply, Service};
 use crate::pay::undelivered::is_finished;

@@ -4,8 +4,8 @@ use bson::doc;
 use tonic::{Request, Response};
 use yunbase_base::audit::record::Act;
 use yunbase_base::roles::Action;
-use yunbase_proto::message_push_server::MessagePush;
-use yunbase_proto::{self as proto, PushRoute};
+use yunbase_server_proto::message_push_server::MessagePush;
+use yunbase_server_proto::{self as proto, PushRoute};
 
 use super::{Reply, Service};
 use crate::push::apps::PushApp;

@@ -7,8 +7,8 @@ use clap::Args;
 use yunbase_backup::{RateLimit, TimeOfDay};
 use yunbase_client::proto::backups_client::BackupsClient;
 use yunbase_client::proto::{BackupSchedule, SetBackupScheduleRequest};
-use yunbase_proto::restores_client::RestoresClient;
-use yunbase_proto::{SetDrillIntervalRequest, SetTransferSettingsRequest, TransferSettings};
+use yunbase_server_proto::restores_client::RestoresClient;
+use yunbase_server_proto::{SetDrillIntervalRequest, SetTransferSettingsRequest, TransferSettings};
 
 use super::{DAY_S, default_schedule, drills, show, stored, transfer};
 use crate::backup::{RepositoryArgs, Shared};

@@ -4,7 +4,7 @@ use std::path::PathBuf;
 
 use clap::{Args, Subcommand};
 use serde_json::{Value, json};
-use yunbase_proto::{
+use yunbase_server_proto::{
     CodeSender, ListCodeSendersRequest, RemoveCodeSenderRequest, SetCodeSenderRequest, TestCodeSenderRequest,
 };
 

@@ -13,7 +13,7 @@ use bson::{Document, doc};
 use clap::{Args, Subcommand};
 use serde_json::json;
 use yunbase_client::proto::{ListWechatRequest, SetWechatRequest, VerifyAppSecretRequest};
-use yunbase_proto::PayPageRequest;
+use yunbase_server_proto::PayPageRequest;
 
 use crate::connection::Connection;
 use crate::environment::Environment;

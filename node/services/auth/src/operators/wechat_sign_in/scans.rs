@@ -6,7 +6,7 @@ use std::net::IpAddr;
 use serde::{Deserialize, Serialize};
 use yunbase_base::audit::record::{Act, Origin};
 use yunbase_base::system_store::{Changes, Kept};
-use yunbase_proto::WechatScan;
+use yunbase_server_proto::WechatScan;
 
 use super::{CodeImages, LINKS, Link, WECHAT_SCANS};
 use crate::operators::access::by_operator;

@@ -4,8 +4,8 @@ use std::sync::Arc;
 
 use tonic::{Request, Response, Status};
 use yunbase_base::roles::{Action, Place};
-use yunbase_proto as proto;
-use yunbase_proto::wechat_sign_in_server::{WechatSignIn, WechatSignInServer};
+use yunbase_server_proto as proto;
+use yunbase_server_proto::wechat_sign_in_server::{WechatSignIn, WechatSignInServer};
 
 use super::CodeImages;
 use crate::Reason;

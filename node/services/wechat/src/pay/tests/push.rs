@@ -1,7 +1,7 @@
 //! The events of virtual payments, which are delivered as notices.
 
 use tokio::sync::Semaphore;
-use yunbase_proto::PushRoute;
+use yunbase_server_proto::PushRoute;
 
 use super::*;
 use crate::push::apps::PushApp;

@@ -1,7 +1,7 @@
 //! Which functions an order, a refund or a push route may name.
 
 use yunbase_base::policy::Preset;
-use yunbase_proto::{PushRoute, SetPushAppRequest};
+use yunbase_server_proto::{PushRoute, SetPushAppRequest};
 
 use super::holds::ACCEPT;
 use super::*;

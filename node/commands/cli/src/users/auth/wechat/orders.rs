@@ -3,7 +3,7 @@
 use bson::{Document, doc};
 use clap::Args;
 use serde_json::json;
-use yunbase_proto::{PayItemRequest, PayOrder};
+use yunbase_server_proto::{PayItemRequest, PayOrder};
 
 use super::next_page;
 use crate::connection::Connection;

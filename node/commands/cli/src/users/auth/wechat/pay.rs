@@ -7,7 +7,7 @@ use bson::doc;
 use clap::{Args, Subcommand};
 use serde_json::json;
 use yunbase_client::proto::{ListPayMerchantsRequest, RemovePayMerchantRequest, SetPayMerchantRequest};
-use yunbase_proto::GetPayStatusRequest;
+use yunbase_server_proto::GetPayStatusRequest;
 
 use crate::connection::Connection;
 use crate::environment::Environment;

@@ -5,7 +5,7 @@ use std::path::PathBuf;
 use bson::{Document, doc};
 use clap::Subcommand;
 use serde_json::json;
-use yunbase_proto::{ListPushAppsRequest, PushRoute, RemovePushAppRequest, SetPushAppRequest};
+use yunbase_server_proto::{ListPushAppsRequest, PushRoute, RemovePushAppRequest, SetPushAppRequest};
 
 use crate::connection::Connection;
 use crate::environment::Environment;
