@@ -9,7 +9,7 @@ mod traffic;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicI64, Ordering};
 use tokio::sync::watch;
-use yunbase_backup_service::Age;
+use yunbase_backups::Age;
 use yunbase_consensus::GroupId;
 
 use prometheus_client::encoding::EncodeLabelSet;

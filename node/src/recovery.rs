@@ -12,7 +12,7 @@ use std::time::Duration;
 use anyhow::Context as _;
 use serde::de::DeserializeOwned;
 use yunbase_auth::audit::Audit;
-use yunbase_backup_service::SCHEDULE;
+use yunbase_backups::SCHEDULE;
 use yunbase_base::audit::record::{Act, Origin};
 use yunbase_base::call::{Execute, ReadLevel};
 use yunbase_base::clock::{SystemClock, now_ms};

@@ -23,9 +23,9 @@ use std::io::Read as _;
 use std::path::{Path, PathBuf};
 
 use clap::{ArgMatches, Args as _, Command, FromArgMatches};
-use yunbase_backup::{Error, RecoveryFile};
 use yunbase_cli::exit::Exit;
 use yunbase_cli::failure::{CliError, conclude};
+use yunbase_repository::{Error, RecoveryFile};
 
 pub(super) use self::machine::is_unfinished;
 use super::config;

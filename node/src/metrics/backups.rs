@@ -3,7 +3,7 @@
 use prometheus_client::metrics::family::Family;
 use prometheus_client::metrics::gauge::Gauge;
 use prometheus_client::registry::{Registry, Unit};
-use yunbase_backup_service::Age;
+use yunbase_backups::Age;
 use yunbase_base::clock::now_ms;
 
 pub(super) fn register(page: &mut Registry, ages: &[Age]) {

@@ -7,7 +7,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use yunbase_alerts::{Alerts, Condition, Dependencies, Kind, Observation, Voters};
-use yunbase_backup_service::Age;
+use yunbase_backups::Age;
 use yunbase_base::call::ReadLevel;
 use yunbase_base::clock::now_ms;
 use yunbase_base::cluster::map::ClusterMap;

@@ -12,7 +12,7 @@ use anyhow::Context as _;
 use futures::future::BoxFuture;
 use tokio::sync::watch;
 use tokio::task::spawn_blocking;
-use yunbase_backup_service::LocalCluster;
+use yunbase_backups::LocalCluster;
 use yunbase_base::clock::now_ms;
 use yunbase_base::system_store::record;
 use yunbase_consensus::{DiskRoom, GroupId};

@@ -1,7 +1,7 @@
 //! The last stage of a start: the routes of the HTTP port, and the S3 port.
 
 use std::sync::Arc;
-use yunbase_backup_service::BackupService;
+use yunbase_backups::BackupService;
 use yunbase_cluster::balancer::Balancer;
 use yunbase_cluster::deletions::DeletionService;
 use yunbase_cluster::placement_service::PlacementService;

@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 use std::sync::atomic::AtomicBool;
-use yunbase_backup_service::{Age, Disks, FolderPeers, LocalCluster};
+use yunbase_backups::{Age, Disks, FolderPeers, LocalCluster};
 use yunbase_base::system_store::{Layout, SystemStore};
 
 use tokio::sync::watch;

@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 use std::time::Duration;
-use yunbase_backup_service::{OwnNode, Scheduler};
+use yunbase_backups::{OwnNode, Scheduler};
 use yunbase_cluster::automatic_indexes::Indexer;
 use yunbase_cluster::balancer::Balancer;
 use yunbase_cluster::deletions::purge::Purger;
@@ -67,7 +67,7 @@ pub(super) fn serve_peers(
         node.map.clone(),
     );
     let (backups, audit) = (services.backups.clone(), services.audit.clone());
-    let others = yunbase_backup_service::serve_peers(monitoring, backups, audit);
+    let others = yunbase_backups::serve_peers(monitoring, backups, audit);
     let bulk = port.serve_bulk(
         lanes.bulk,
         ChunkService::new(files.blobs().clone(), files.collector().clone()),

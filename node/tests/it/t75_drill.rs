@@ -8,10 +8,10 @@ use std::time::{Duration, SystemTime, UNIX_EPOCH};
 use bson::{Document, doc};
 use tonic::transport::{Channel, Endpoint};
 use tonic::{Request, Status};
-use yunbase_backup::{Archive, Location, Repository, TakenBy, drill, with_backup_methods};
 use yunbase_client::auth::{Credentials, nonce};
 use yunbase_client::proto;
 use yunbase_client::proto::backup_data_client::BackupDataClient;
+use yunbase_repository::{Archive, Location, Repository, TakenBy, drill, with_backup_methods};
 use yunbase_server_proto::RunRestoreRequest;
 use yunbase_server_proto::restore_data_client::RestoreDataClient;
 
@@ -43,7 +43,7 @@ fn skip(response: &mut dyn Any) {
 macro_rules! implement {
     ($($service:ident, $client:ident, $module:ident { $($name:ident($method:literal): $request:ident => $response:ident;)* })*) => {
         #[tonic::async_trait]
-        impl yunbase_backup::Cluster for Skipping {
+        impl yunbase_repository::Cluster for Skipping {
             $($(async fn $name(&self, message: $module::$request) -> Result<$module::$response, Status> {
                 self.observe(&message).await;
                 let method = concat!("/yunbase.v1.", stringify!($service), "/", $method);

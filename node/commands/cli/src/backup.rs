@@ -13,9 +13,9 @@ use std::time::Duration;
 
 use clap::{Args, Subcommand};
 use serde_json::{Value, json};
-use yunbase_backup::{Archive, CLUSTER, Error, Location, RateLimit, Repository, S3Key, Selection, TakenBy, shown};
 use yunbase_base::clock::now_ms;
 use yunbase_base::collections::check_env_name;
+use yunbase_repository::{Archive, CLUSTER, Error, Location, RateLimit, Repository, S3Key, Selection, TakenBy, shown};
 use yunbase_server_proto::StoredBackup;
 
 use self::remote::Remote;
@@ -200,7 +200,7 @@ impl BackupCommand {
             Verb::Create { repository, rate_limit, change } => create(&shared, &repository, rate_limit, change).await,
             Verb::List(repository) => {
                 let repository = repository.open().await?;
-                let listed = yunbase_backup::list(&repository, &shared.stored(&repository, true).await?).await?;
+                let listed = yunbase_repository::list(&repository, &shared.stored(&repository, true).await?).await?;
                 for damaged in listed.damaged {
                     eprintln!(
                         "warning: backup {} of {} is not listed, because {}",

@@ -13,10 +13,10 @@ use std::time::Duration;
 use clap::Args;
 use clap::builder::NonEmptyStringValueParser;
 use tonic::Code;
-use yunbase_backup::{Access, Cluster, Everything, Location, RecoveryFile, Repository, Restore, shown};
 use yunbase_base::policy::names::{OUTSIDE_CALLS, TRIGGERS};
 use yunbase_client::auth::Credentials;
 use yunbase_client::proto::{DeleteKeyRequest, PolicyOverride, StartRestoreRequest, UpdatePolicyRequest};
+use yunbase_repository::{Access, Cluster, Everything, Location, RecoveryFile, Repository, Restore, shown};
 use yunbase_server_proto::RunRestoreRequest;
 
 use crate::backup::remote::Remote;
@@ -125,7 +125,7 @@ impl HistoryArgs {
         file: &RecoveryFile,
         own: Option<&str>,
     ) -> Result<String, CliError> {
-        let listed = yunbase_backup::list(repository, &repository.environments().await?).await?;
+        let listed = yunbase_repository::list(repository, &repository.environments().await?).await?;
         // The end of the newest backup, by cluster and environment.
         let mut clusters = BTreeMap::<String, BTreeMap<String, i64>>::new();
         for backup in listed.backups.into_iter().filter(|one| Some(one.cluster.as_str()) != own) {

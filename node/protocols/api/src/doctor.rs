@@ -31,7 +31,7 @@ use yunbase_protocol::proto::doctor_server::{Doctor, DoctorServer};
 use yunbase_protocol::proto::{DiagnoseRequest, DiagnoseResponse, Finding};
 use yunbase_wechat::Wechat;
 
-use yunbase_backup_service::LocalCluster;
+use yunbase_backups::LocalCluster;
 use yunbase_cluster::inspect::settled_status;
 use yunbase_cluster::node_report::{Issue, reports_of};
 use yunbase_cluster::peer::PeerCalls;

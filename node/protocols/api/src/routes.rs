@@ -4,7 +4,7 @@ use tonic::service::Routes;
 use yunbase_auth::audit::service::AuditService;
 use yunbase_auth::operators::service::OperatorsService;
 use yunbase_auth::service::AuthService;
-use yunbase_backup_service::BackupService;
+use yunbase_backups::BackupService;
 use yunbase_cluster::routes::ClusterServices;
 use yunbase_functions::FunctionService;
 use yunbase_json_api::JsonApi;

@@ -13,11 +13,11 @@ use std::time::{Duration, Instant};
 
 use clap::ArgMatches;
 use serde::{Deserialize, Serialize};
-use yunbase_backup::RecoveryFile;
 use yunbase_base::identity::DataDir;
 use yunbase_base::{durable_file, files};
 use yunbase_cli::exit::Exit;
 use yunbase_cli::failure::CliError;
+use yunbase_repository::RecoveryFile;
 
 use super::owner::Owner;
 use super::{absolute, addresses, cannot, misconfigured};

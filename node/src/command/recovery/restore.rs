@@ -8,13 +8,13 @@ use std::path::{Path, PathBuf};
 
 use clap::{ArgMatches, Args};
 use serde_json::json;
-use yunbase_backup::{Access, CLUSTER, RecoveryFile, Repository, is_being_written, shown};
 use yunbase_base::identity::random_id;
 use yunbase_base::policy::names::OUTSIDE_CALLS;
 use yunbase_cli::exit::Exit;
 use yunbase_cli::failure::CliError;
 use yunbase_cli::output::{ChangeArgs, OutputArgs, shell, would};
 use yunbase_cli::recovery::{HistoryArgs, NewCluster, SecretArgs};
+use yunbase_repository::{Access, CLUSTER, RecoveryFile, Repository, is_being_written, shown};
 
 use super::lineage::Lineage;
 use super::machine::{Machine, Progress, Restored, install_runtime};

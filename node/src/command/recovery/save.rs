@@ -6,7 +6,6 @@ use std::path::{Path, PathBuf};
 
 use clap::{ArgMatches, Args};
 use serde_json::json;
-use yunbase_backup::{Access, Receipt, RecoveryFile};
 use yunbase_base::clock::now_ms;
 use yunbase_base::files;
 use yunbase_base::identity::DataDir;
@@ -14,6 +13,7 @@ use yunbase_cli::exit::Exit;
 use yunbase_cli::failure::CliError;
 use yunbase_cli::output::{ChangeArgs, OutputArgs, print_warning};
 use yunbase_cli::recovery::SecretArgs;
+use yunbase_repository::{Access, Receipt, RecoveryFile};
 
 use super::owner::{Owner, partial_of};
 use super::{PACKAGED_CONFIG, absolute, cannot, misconfigured, open};
@@ -122,7 +122,7 @@ impl Draft {
             ));
         }
         let repository = access.open().await?;
-        let listed = yunbase_backup::list(&repository, &repository.environments().await?).await?;
+        let listed = yunbase_repository::list(&repository, &repository.environments().await?).await?;
         if listed.backups.iter().all(|one| one.cluster != identity.cluster_id) {
             print_warning("the repository has no backup of this cluster yet; check `yunbase backup schedule show`");
         }

@@ -5,11 +5,11 @@ use std::path::{Path, PathBuf};
 
 use yunbase_auth::operators::OperatorLimits;
 use yunbase_auth::operators::manage::{check_name, check_password};
-use yunbase_backup::{Location, RecoveryFile, S3Key};
 use yunbase_base::collections::check_env_name;
 use yunbase_cli::failure::CliError;
 use yunbase_cli::output::print_note;
 use yunbase_cli::{read_passphrase, read_password, read_secret};
+use yunbase_repository::{Location, RecoveryFile, S3Key};
 
 use super::SetupArgs;
 use super::host::Host;

@@ -9,12 +9,12 @@ use std::path::{Path, PathBuf};
 
 use nix::unistd::{AccessFlags, access};
 use yunbase_api::doctor::SECRET_BYTES_MIN;
-use yunbase_backup::{Error, Location, Repository};
 use yunbase_base::identity::random_id;
 use yunbase_cli::exit::Exit;
 use yunbase_cli::failure::CliError;
 use yunbase_cli::output::print_warning;
 use yunbase_cli::{read_key, read_password, warn_of_padding};
+use yunbase_repository::{Error, Location, Repository};
 
 use super::answers::{Answers, RECOVERY_FILE};
 use super::host::{Host, Settings, is_used, needs_root};
@@ -304,7 +304,7 @@ impl Plan {
             }
             Err(error) => return Err(error.into()),
         };
-        let listed = yunbase_backup::list(&repository, &repository.environments().await?).await?;
+        let listed = yunbase_repository::list(&repository, &repository.environments().await?).await?;
         let own = self.host.cluster.as_ref();
         let has_own = listed.backups.iter().any(|one| Some(&one.cluster) == own);
         if has_own || listed.backups.is_empty() && listed.damaged.is_empty() {

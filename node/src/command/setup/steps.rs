@@ -6,13 +6,13 @@ use std::path::Path;
 use std::time::{Duration, Instant};
 
 use serde_json::{Value, json};
-use yunbase_backup::{CLUSTER, Location};
 use yunbase_base::identity::random_id;
 use yunbase_base::{durable_file, files};
 use yunbase_cli::exit::Exit;
 use yunbase_cli::failure::CliError;
 use yunbase_cli::language::Language;
 use yunbase_cli::output::{Format, OutputArgs, print_note, print_warning};
+use yunbase_repository::{CLUSTER, Location};
 
 use super::answers::Webhook;
 use super::client::{Client, MemoryFile, clear_variables};

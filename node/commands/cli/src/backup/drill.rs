@@ -2,8 +2,8 @@
 
 use clap::Args;
 use serde_json::{Value, json};
-use yunbase_backup::{CLUSTER, SAMPLE_BYTES, drill, shown};
 use yunbase_client::proto::StartRestoreRequest;
+use yunbase_repository::{CLUSTER, SAMPLE_BYTES, drill, shown};
 use yunbase_server_proto::{DrillResult, RunRestoreRequest};
 
 use super::Shared;

@@ -1,7 +1,7 @@
 //! `yunbase backup verify`, `prune` and `delete`, which need no cluster.
 
 use serde_json::json;
-use yunbase_backup::{Repository, Selection};
+use yunbase_repository::{Repository, Selection};
 
 use super::Shared;
 use crate::exit::Exit;
@@ -17,7 +17,7 @@ pub(super) async fn prune(
 ) -> Result<(), CliError> {
     let (mut rows, mut failure) = (Vec::new(), None);
     for env in shared.stored(repository, false).await? {
-        match yunbase_backup::prune(repository, &env, selection, change.dry_run).await {
+        match yunbase_repository::prune(repository, &env, selection, change.dry_run).await {
             Ok(pruned) => {
                 if let Some(warning) = pruned.warning {
                     eprintln!("warning: {warning}");
@@ -42,7 +42,7 @@ pub(super) async fn prune(
 pub(super) async fn verify(shared: &Shared, repository: &Repository) -> Result<(), CliError> {
     let (mut rows, mut problems) = (Vec::new(), 0);
     for env in shared.stored(repository, true).await? {
-        for verified in yunbase_backup::verify(repository, &env).await? {
+        for verified in yunbase_repository::verify(repository, &env).await? {
             for problem in &verified.problems {
                 eprintln!("backup {} of {env}: {problem}", verified.id);
             }

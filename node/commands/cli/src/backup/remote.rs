@@ -4,9 +4,9 @@ use std::sync::Arc;
 
 use tokio::sync::Mutex;
 use tonic::{Code, Status};
-use yunbase_backup::{Cluster, MESSAGE_BYTES_MAX, with_backup_methods};
 use yunbase_client::proto;
 use yunbase_client::proto::backup_data_client::BackupDataClient;
+use yunbase_repository::{Cluster, MESSAGE_BYTES_MAX, with_backup_methods};
 use yunbase_server_proto::restore_data_client::RestoreDataClient;
 
 use crate::failure::CliError;
@@ -39,7 +39,7 @@ impl Remote {
     }
 }
 
-/// `yunbase_backup` repeats the calls that end with these codes.
+/// `yunbase_repository` repeats the calls that end with these codes.
 fn note_retry(status: &Status) {
     if matches!(status.code(), Code::Unavailable | Code::DeadlineExceeded | Code::Cancelled | Code::Unknown) {
         crate::retries::note(status.message());

@@ -6,10 +6,10 @@ use std::sync::Arc;
 use clap::Args;
 use clap::builder::NonEmptyStringValueParser;
 use serde_json::json;
-use yunbase_backup::{Cluster as _, Error, Everything, Repository, Restore, shown};
 use yunbase_base::call::is_system;
 use yunbase_base::collections::check_env_name;
 use yunbase_client::proto::{RestorePlan, StartRestoreRequest};
+use yunbase_repository::{Cluster as _, Error, Everything, Repository, Restore, shown};
 use yunbase_server_proto::{CancelRestoreRequest, RestoreNote, RunRestoreRequest};
 
 use super::remote::Remote;
@@ -145,7 +145,7 @@ impl RestoreArgs {
         let plans: Vec<_> = restores.iter().map(Restore::describe).collect();
         // The cluster's settings may revoke the key that this command uses.
         restores.sort_by_key(|restore| {
-            let is_cluster = restore.plan().target == yunbase_backup::CLUSTER;
+            let is_cluster = restore.plan().target == yunbase_repository::CLUSTER;
             (is_cluster, restore.source_created_at_ms())
         });
         for restore in restores.into_iter().filter(|_| !self.change.dry_run) {
@@ -231,7 +231,7 @@ pub(crate) fn explain(restore: &Restore) {
     let (plan, described) = (restore.plan(), restore.describe());
     let source = described.source.unwrap_or_default();
     let (target, at) = (&plan.target, shown(plan.at_ms));
-    if target == yunbase_backup::CLUSTER {
+    if target == yunbase_repository::CLUSTER {
         eprintln!("add the operators, keys and settings of {at}, if they are from another cluster");
         // The notes on histories are repeated for each environment.
         let is_own = |note: &&RestoreNote| !note.kind.starts_with("other_");

@@ -5,12 +5,12 @@ mod set;
 use clap::Subcommand;
 use serde_json::{Value, json};
 use tonic::{Code, Response, Status};
-use yunbase_backup::{Access, PAUSED, shown};
 use yunbase_client::proto::backups_client::BackupsClient;
 use yunbase_client::proto::{
     BackupSchedule, GetBackupScheduleRequest, GetBackupScheduleResponse, RemoveBackupScheduleRequest,
     SetBackupScheduleRequest,
 };
+use yunbase_repository::{Access, PAUSED, shown};
 use yunbase_server_proto::restores_client::RestoresClient;
 use yunbase_server_proto::{
     GetTransferSettingsRequest, GetTransferSettingsResponse, ListDrillsRequest, ListDrillsResponse,

@@ -1,9 +1,9 @@
 //! A cluster that has nothing, against which a recovery is planned before its node exists.
 
 use tonic::Status;
-use yunbase_backup::{Cluster, with_backup_methods};
 use yunbase_base::cluster::lifecycle::supported_level;
 use yunbase_client::proto;
+use yunbase_repository::{Cluster, with_backup_methods};
 
 pub(super) struct Empty;
 

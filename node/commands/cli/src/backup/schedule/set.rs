@@ -4,9 +4,9 @@ use std::str::FromStr;
 use std::time::Duration;
 
 use clap::Args;
-use yunbase_backup::{RateLimit, TimeOfDay};
 use yunbase_client::proto::backups_client::BackupsClient;
 use yunbase_client::proto::{BackupSchedule, SetBackupScheduleRequest};
+use yunbase_repository::{RateLimit, TimeOfDay};
 use yunbase_server_proto::restores_client::RestoresClient;
 use yunbase_server_proto::{SetDrillIntervalRequest, SetTransferSettingsRequest, TransferSettings};
 

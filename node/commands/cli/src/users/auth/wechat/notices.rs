@@ -3,10 +3,10 @@
 use bson::{Document, doc};
 use clap::Args;
 use serde_json::json;
-use yunbase_backup::Restore;
 use yunbase_base::policy::Compatibility;
 use yunbase_base::state::notices::{ALL_UNDONE, PARTLY_UNDONE};
 use yunbase_client::proto::{DiscardPayNoticeRequest, ListPayNoticesRequest, PayNotice, RetryPayNoticeRequest};
+use yunbase_repository::Restore;
 use yunbase_server_proto::{FinishedPayNotice, GetPayStatusRequest, PayItemRequest, PayPageRequest, RefusedPayNotice};
 
 use super::next_page;
