@@ -208,7 +208,6 @@ impl Group {
     }
 
     /// Whether the local state reflects every acknowledged command without a barrier, because the group has no other member.
-    #[doc(hidden)]
     pub fn is_always_current(&self) -> bool {
         !self.is_quarantined() && self.inner.reads.sole_member.is_current(&self.inner.raft)
     }

@@ -122,7 +122,6 @@ impl Host {
     }
 
     /// Hands the host's named background tasks to a supervisor. None ends while the host runs, unless it panics.
-    #[doc(hidden)]
     pub fn take_tasks(&self) -> Vec<(&'static str, JoinHandle<()>)> {
         std::mem::take(&mut *self.inner.tasks.lock())
     }

@@ -199,7 +199,6 @@ impl LogEngine {
     }
 
     /// A number that identifies the batch that is being written or synced, if there is one.
-    #[doc(hidden)]
     pub fn batch_in_progress(&self) -> Option<u64> {
         let steps = self.engine.counters.steps.load(std::sync::atomic::Ordering::Relaxed);
         (steps % 2 == 1).then_some(steps)
@@ -222,7 +221,6 @@ impl LogEngine {
     }
 
     /// Whether writes wait for a flush, and a flush or a compaction has failed. Blocks.
-    #[doc(hidden)]
     pub fn is_stuck(&self) -> bool {
         self.engine.disk.is_stuck()
     }

@@ -36,25 +36,19 @@ impl<T> Ordered<T> {
 
 /// The sending half.
 pub enum Sender<T> {
-    #[doc(hidden)]
     Tokio(TokioWatchSender<T>),
-    #[doc(hidden)]
     Ordered(OrderedSender<T>),
 }
 
 /// The receiving half.
 pub enum Receiver<T> {
-    #[doc(hidden)]
     Tokio(TokioWatchReceiver<T>),
-    #[doc(hidden)]
     Ordered(OrderedReceiver<T>),
 }
 
 /// The value, held for reading.
 pub enum Ref<'a, T> {
-    #[doc(hidden)]
     Tokio(tokio::sync::watch::Ref<'a, T>),
-    #[doc(hidden)]
     Ordered(RwLockReadGuard<'a, T>),
 }
 
@@ -69,7 +63,6 @@ impl<T> Deref for Ref<'_, T> {
     }
 }
 
-#[doc(hidden)]
 pub struct OrderedSender<T>(Arc<Ordered<T>>);
 
 impl<T> Clone for OrderedSender<T> {
@@ -87,7 +80,6 @@ impl<T> Drop for OrderedSender<T> {
     }
 }
 
-#[doc(hidden)]
 pub struct OrderedReceiver<T> {
     channel: Arc<Ordered<T>>,
     seen: u64,

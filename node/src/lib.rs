@@ -9,7 +9,6 @@
 mod command;
 pub mod config;
 pub mod console;
-#[doc(hidden)]
 pub mod costs;
 pub mod directory;
 pub mod metrics;

@@ -82,7 +82,6 @@ impl Store {
 
     /// Deletes the `candidates` that were last put before `fence_ms`, regardless of pins and the grace period. The caller
     /// must have established that every upload that began before that time had ended before its scan for references.
-    #[doc(hidden)]
     pub async fn collect_before(&self, candidates: &[ChunkHash], fence_ms: u64) -> Collected {
         let mut collected = Collected::default();
         for group in candidates.chunks(GROUP) {
@@ -93,7 +92,6 @@ impl Store {
     }
 
     /// The put time since which chunks are pinned; `u64::MAX` without pins.
-    #[doc(hidden)]
     pub fn pinned_since_ms(&self) -> u64 {
         self.inner.kept_since_ms()
     }

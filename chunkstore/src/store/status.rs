@@ -57,14 +57,12 @@ impl Store {
     }
 
     /// The space that the segments of all disks take, including deleted chunks that have not been reclaimed.
-    #[doc(hidden)]
     pub fn disk_bytes(&self) -> u64 {
         let disks = self.inner.disks.iter();
         disks.map(|disk| disk.volume.disk_bytes()).sum()
     }
 
     /// Whether a disk has less free space than twice its reserve.
-    #[doc(hidden)]
     pub async fn is_short(&self) -> bool {
         self.blocking(|inner| inner.disks.iter().any(|disk| disk.volume.is_short())).await
     }

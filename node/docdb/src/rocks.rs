@@ -28,7 +28,6 @@ const FOLDER_PREFIX: &str = "state-";
 static READS: AtomicU64 = AtomicU64::new(0);
 
 /// The keys that all stores have looked up and the ranges that they have opened. Only a development build counts them.
-#[doc(hidden)]
 pub fn reads() -> u64 {
     READS.load(Relaxed)
 }

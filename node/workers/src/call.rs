@@ -124,7 +124,6 @@ impl fmt::Debug for LateOutput {
 }
 
 /// What the node saw a call do.
-#[doc(hidden)]
 #[derive(Debug, Clone, Copy, Default)]
 pub struct Observed {
     /// It succeeded, only queried the database, and left no work behind: running it again would do no harm.

@@ -41,7 +41,6 @@ use tokio::net::TcpListener;
 use crate::activity::Activity;
 
 pub use hosts::check_host;
-#[doc(hidden)]
 pub use hosts::covers;
 
 use dialer::Dialer;
@@ -60,7 +59,6 @@ pub struct Policy {
 }
 
 /// Is told of a blocked connection: the id of the version or the group of the shared worker, the destination, and the reason.
-#[doc(hidden)]
 pub type OnBlocked = Arc<dyn Fn(&str, &str, &str) + Send + Sync>;
 
 /// What the proxies of a runner's workers share.

@@ -92,13 +92,11 @@ pub async fn examine(
 }
 
 /// What the folder of `yunbase fn setup` lacks of its packages, with the remedy.
-#[doc(hidden)]
 pub fn missing_runtime(folder: &Path) -> Option<String> {
     runtime::check_packages(folder).map(|lack| format!("{}; {}", lack.why, lack.fix))
 }
 
 /// Whether a function's error says that one of those packages was not found.
-#[doc(hidden)]
 pub fn is_about_runtime(error: &str) -> bool {
     (error.contains("Cannot find") || error.contains("it needs the package"))
         && runtime::SHARED_PACKAGES.iter().any(|name| error.contains(name))

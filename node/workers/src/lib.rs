@@ -32,7 +32,6 @@
 mod activity;
 pub mod call;
 pub mod egress;
-#[doc(hidden)]
 pub mod host;
 pub mod limits;
 pub mod package;
@@ -40,7 +39,6 @@ pub mod package;
 pub mod probes;
 pub mod runner;
 pub mod sandbox;
-#[doc(hidden)]
 pub mod server;
 mod worker;
 

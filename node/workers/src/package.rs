@@ -31,7 +31,6 @@ mod names;
 mod pack;
 mod part;
 mod recheck;
-#[doc(hidden)]
 pub mod settings;
 mod source;
 mod tar_reader;
@@ -49,21 +48,17 @@ mod round_trip_test;
 use std::fmt::Display;
 use std::io::ErrorKind;
 
-#[doc(hidden)]
 pub use dependencies::{PROCESSOR_HEADER, local_processor};
 pub use dependencies::{missing_dependencies, needed_dependencies};
 pub use edit::{Edits, pack_edited};
 pub use handler::check_function;
 pub use ignored::Ignored;
 pub use pack::pack;
-#[doc(hidden)]
 pub use part::Part;
-#[doc(hidden)]
 pub use recheck::Rechecks;
 pub use recheck::digest_of;
 pub use source::{SourceFile, SourceFiles, read_source};
 pub use unpack::{UNFINISHED_PREFIX, unpack};
-#[doc(hidden)]
 pub use unpack::{rename_folder, unpack_beside};
 pub use zipped::pack_zip;
 

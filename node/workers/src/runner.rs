@@ -145,7 +145,6 @@ impl Runner {
     }
 
     /// Bounds the memory of this process and its workers together. Call it before any function runs.
-    #[doc(hidden)]
     pub fn limit_memory(&self, total_mib: u64) {
         let budget = self.pool.budget();
         budget.limit(total_mib);
@@ -156,31 +155,26 @@ impl Runner {
     }
 
     /// Reports the connections that it blocks. Call it before any function runs.
-    #[doc(hidden)]
     pub fn on_blocked(&self, tell: OnBlocked) {
         self.pool.prewarmed().egress().on_blocked.get_or_init(|| tell);
     }
 
     /// Keeps what it learns about versions in `file`, across restarts. Call it before any function runs.
-    #[doc(hidden)]
     pub fn keep_findings_in(&self, file: PathBuf) {
         self.pool.findings().open(file);
     }
 
     /// What a version has done to a shared worker, also before a restart.
-    #[doc(hidden)]
     pub fn harm_of(&self, version_id: &str, package: &str) -> Option<String> {
         self.pool.findings().harm(version_id, package)
     }
 
     /// Whether a timer of a version has sent a request after a later call had taken its instance.
-    #[doc(hidden)]
     pub fn has_late_timer(&self, version_id: &str, package: &str) -> bool {
         self.pool.findings().has_late_timer(version_id, package)
     }
 
     /// The same runner, for calls that have `depth` running calls above them.
-    #[doc(hidden)]
     #[must_use]
     pub fn at_depth(&self, depth: u32) -> Self {
         let mut runner = self.clone();
@@ -189,14 +183,12 @@ impl Runner {
     }
 
     /// The same runner, for calls that go before others of their depth, even into a full queue. The caller bounds their number.
-    #[doc(hidden)]
     #[must_use]
     pub fn urgent(self, is_urgent: bool) -> Self {
         Self { is_urgent, ..self }
     }
 
     /// The same runner, for calls that do not start after a long wait if `caller` is gone.
-    #[doc(hidden)]
     #[must_use]
     pub fn awaited_by(self, caller: Option<Weak<()>>) -> Self {
         Self { caller, ..self }
@@ -204,7 +196,6 @@ impl Runner {
 
     /// The same runner, for versions that may share workers with the others of `group`. They must be of one environment and have the
     /// same secrets. With `None`, or where a version cannot share, it runs in processes of its own.
-    #[doc(hidden)]
     #[must_use]
     pub fn sharing(&self, group: Option<&str>) -> Self {
         let mut runner = self.clone();
@@ -213,7 +204,6 @@ impl Runner {
     }
 
     /// The same runner. If `is_on`, its calls keep their instances while a connection may still reply to them.
-    #[doc(hidden)]
     #[must_use]
     pub fn holding_connections(mut self, is_on: bool) -> Self {
         self.holds_connections = is_on;
@@ -221,13 +211,11 @@ impl Runner {
     }
 
     /// Why a version does not run in shared workers, once that has been tried.
-    #[doc(hidden)]
     pub fn why_alone(&self, version_id: &str) -> Option<String> {
         self.shared.why_alone(version_id)
     }
 
     /// The packages that shared workers may still read, also of retired versions.
-    #[doc(hidden)]
     pub fn packages_in_use(&self) -> Vec<String> {
         self.shared.packages()
     }
@@ -257,7 +245,6 @@ impl Runner {
     }
 
     /// The same, for a call whose request reached the node at `arrived`.
-    #[doc(hidden)]
     pub async fn call_observed(
         &self,
         version: &Arc<Version>,
@@ -283,7 +270,6 @@ impl Runner {
     }
 
     /// A place for one request in a server of the HTTP function `version`, which is started if none has room.
-    #[doc(hidden)]
     pub async fn lease(
         &self,
         version: &Arc<Version>,
@@ -332,21 +318,18 @@ impl Runner {
     }
 
     /// How long the oldest call has waited for a worker, among the versions that `is_meant` accepts.
-    #[doc(hidden)]
     pub fn queue_delay(&self, is_meant: impl Fn(&Version) -> bool) -> Duration {
         let shared = self.shared.queue_delay(&is_meant);
         shared.max(self.pool.queue_delay(is_meant))
     }
 
     /// Whether to refuse a call of `function` that has the queues in `forecast` before it. `is_meant` accepts its versions.
-    #[doc(hidden)]
     pub fn shed(&self, function: &str, is_meant: impl Fn(&Version) -> bool, forecast: Forecast) -> Option<Bottleneck> {
         let shared = self.shared.shed(function, &is_meant, forecast);
         shared.or_else(|| self.pool.shed(is_meant, forecast))
     }
 
     /// What occupies most busy instances of a version that `is_meant` accepts, unless running calls do.
-    #[doc(hidden)]
     pub fn holder(&self, is_meant: impl Fn(&Version) -> bool) -> Option<Holder> {
         let shared = self.shared.holder(&is_meant);
         shared.or_else(|| self.pool.holder(is_meant))
@@ -358,7 +341,6 @@ impl Runner {
     }
 
     /// Whether an answered call has work in progress, or a timer that is due before `deadline`.
-    #[doc(hidden)]
     pub fn has_unawaited_work(&self, deadline: Instant) -> bool {
         self.pool.has_unawaited_work(deadline) || self.shared.has_unawaited_work(deadline)
     }

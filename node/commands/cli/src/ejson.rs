@@ -17,7 +17,6 @@ pub fn parse_document(name: &str, text: &str) -> Result<Document, CliError> {
 }
 
 /// Accepts JSON that has only single quotes, because PowerShell and cmd remove the double quotes in an argument.
-#[doc(hidden)]
 pub fn with_double_quotes(text: &str) -> Cow<'_, str> {
     match text.contains('"') {
         true => text.into(),
@@ -26,7 +25,6 @@ pub fn with_double_quotes(text: &str) -> Cow<'_, str> {
 }
 
 /// Why an argument is not JSON, without a subject.
-#[doc(hidden)]
 pub fn not_json(text: &str, error: &serde_json::Error) -> String {
     let hint = match cfg!(windows) && !text.contains("\":") {
         true => "; in PowerShell and cmd, write it as \"{'name':'Ann'}\"",

@@ -14,7 +14,6 @@ use serde::{Serialize, Serializer};
 
 use crate::output::Format;
 
-#[doc(hidden)]
 pub use errors::translated;
 
 /// Like the locale, this applies to the whole process.
@@ -38,14 +37,12 @@ impl Language {
 
     /// Makes messages follow the locale, unless `--output` asks for JSON. A command that calls this must keep its messages
     /// out of its results.
-    #[doc(hidden)]
     pub fn select(output: Option<Format>) {
         let is_chinese = matches!(output, None | Some(Format::Table)) && Self::current() == Self::Chinese;
         HAS_CHINESE_MESSAGES.store(is_chinese, Ordering::Relaxed);
     }
 
     /// The language of messages: English, unless the command has called [`Self::select`].
-    #[doc(hidden)]
     pub fn of_messages() -> Self {
         match HAS_CHINESE_MESSAGES.load(Ordering::Relaxed) {
             true => Self::Chinese,
@@ -54,7 +51,6 @@ impl Language {
     }
 
     /// The language of the words that scripts and the editor extension search for in standard error, such as `error:`.
-    #[doc(hidden)]
     pub fn of_markers() -> Self {
         match io::stderr().is_terminal() {
             true => Self::of_messages(),
@@ -115,7 +111,6 @@ macro_rules! text {
 }
 
 /// Like `format!`, with an English and a Chinese format string, of which it uses that in the language of messages.
-#[doc(hidden)]
 #[macro_export]
 macro_rules! say {
     ($english:literal, $chinese:literal $(, $argument:expr)* $(,)?) => {
@@ -127,7 +122,6 @@ macro_rules! say {
 }
 
 /// Prints the result of `say!` as a line on standard error.
-#[doc(hidden)]
 #[macro_export]
 macro_rules! sayln {
     ($($argument:tt)*) => {
@@ -157,7 +151,6 @@ impl Text {
     }
 
     /// The message in the language of messages.
-    #[doc(hidden)]
     pub fn localized(&self) -> &str {
         self.get(Language::of_messages())
     }

@@ -41,11 +41,9 @@ mod management_fake;
 pub mod moment;
 pub mod operators;
 pub mod output;
-#[doc(hidden)]
 pub mod permission;
 pub mod policy;
 mod progress;
-#[doc(hidden)]
 pub mod project_edit;
 pub mod recovery;
 mod replica_digests;
@@ -63,10 +61,8 @@ pub mod trials;
 pub mod upstreams;
 pub mod users;
 
-#[doc(hidden)]
 pub use index_advice::advise_after_import;
 pub use users::secret::read as read_secret;
-#[doc(hidden)]
 pub use users::secret::{read_key, read_passphrase, read_password, warn_of_padding};
 
 /// The handler of the version that `migrate --pull` gives a function so that it can hold secrets. A deploy replaces it freely.

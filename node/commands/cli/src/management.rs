@@ -73,7 +73,6 @@ impl Management {
     }
 
     /// Warns of the functions of `env` that a change of sign-in may have left open.
-    #[doc(hidden)]
     pub async fn warn_of_open_functions(&self, env: &str) {
         crate::doctor::warn_of_open_functions(&self.connection, env).await;
     }

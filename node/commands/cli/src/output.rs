@@ -1,6 +1,5 @@
 //! Results on standard output: a table for people, JSON for programs.
 
-#[doc(hidden)]
 pub mod shell;
 mod table;
 

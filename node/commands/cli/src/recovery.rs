@@ -184,7 +184,6 @@ impl HistoryArgs {
     }
 
     /// Says what a recovery of `cluster` restores, and how the result differs from the lost cluster.
-    #[doc(hidden)]
     pub async fn explain(&self, repository: &Repository, cluster: &str) -> Result<(), CliError> {
         let everything = Box::pin(self.plan(repository, cluster, Arc::new(empty::Empty))).await?;
         for env in &everything.missing {

@@ -9,7 +9,6 @@ pub(crate) mod secret;
 mod user;
 
 pub use auth::AuthCommand;
-#[doc(hidden)]
 pub use auth::WechatCommand;
 pub use user::UserCommand;
 pub(super) use user::time;

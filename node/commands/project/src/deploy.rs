@@ -73,7 +73,6 @@ use yunbase_cli::failure::{CliError, conclude};
 use yunbase_cli::language::Language;
 use yunbase_cli::output::{OutputArgs, Printed};
 
-#[doc(hidden)]
 pub use project::outline;
 pub(super) use project::{Project, root_for_new};
 pub(super) use project_file::PROJECT_FILE;

@@ -15,10 +15,8 @@ use std::path::PathBuf;
 
 use clap::{Args, Subcommand};
 
-#[doc(hidden)]
 pub use log_file::limit_log_beside;
 #[cfg(windows)]
-#[doc(hidden)]
 pub use system::stop_requested;
 pub use yunbase_cli::dev_layout::{Addresses, DevJson, Layout, Settings};
 

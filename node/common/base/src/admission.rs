@@ -15,7 +15,6 @@ pub trait Admission: Send + Sync + 'static {
     fn admit_call<'a>(&'a self, call: &'a FunctionCall, has_triggers: bool) -> BoxFuture<'a, Result<(), Failure>>;
 
     /// Applies the invoke rule again to a call that is still open, and counts nothing.
-    #[doc(hidden)]
     fn readmit_call<'a>(&'a self, _call: &'a FunctionCall, _has_triggers: bool) -> BoxFuture<'a, Result<(), Failure>> {
         Box::pin(std::future::ready(Ok(())))
     }
@@ -30,7 +29,6 @@ pub trait Admission: Send + Sync + 'static {
     fn admit_upload<'a>(&'a self, env: &'a str, owner: Option<&'a str>) -> BoxFuture<'a, Result<UploadMeter, Failure>>;
 
     /// The place of an operation in the queues of `env`.
-    #[doc(hidden)]
     fn share(&self, _env: &str, _work: Work) -> Share {
         Share::default()
     }

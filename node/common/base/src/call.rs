@@ -44,12 +44,10 @@ pub struct EndUser {
 }
 
 /// How the `openid` of a visitor begins.
-#[doc(hidden)]
 pub const VISITOR_PREFIX: &str = "visitor:";
 
 impl EndUser {
     /// Whether the caller has a publishable key instead of an account.
-    #[doc(hidden)]
     pub fn is_visitor(&self) -> bool {
         self.uid.is_empty() && self.openid.starts_with(VISITOR_PREFIX)
     }
@@ -197,14 +195,12 @@ pub trait Execute: Send + Sync + 'static {
 
     /// Reads one of the node's own documents, if this node's replica is known to be as current as `lookup` asks. `None` leaves the
     /// read, and any error, to [`Self::execute`].
-    #[doc(hidden)]
     fn find_at_once(&self, _lookup: Lookup<'_>) -> Option<Found> {
         None
     }
 }
 
 /// A read of a system collection by `_id`.
-#[doc(hidden)]
 #[derive(Clone, Copy)]
 pub struct Lookup<'a> {
     pub env: &'a str,
@@ -214,7 +210,6 @@ pub struct Lookup<'a> {
 }
 
 /// The document of a [`Lookup`], if it exists.
-#[doc(hidden)]
 pub type Found = Option<bson::RawDocumentBuf>;
 
 /// Prefixes of the names of system collections.

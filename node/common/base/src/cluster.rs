@@ -2,7 +2,6 @@
 
 pub mod aliases;
 pub mod balance;
-#[doc(hidden)]
 pub mod drills;
 pub mod layout;
 pub mod lifecycle;

@@ -1,12 +1,10 @@
 //! The interface between the protocol handlers and the function tier.
 
 pub mod call;
-#[doc(hidden)]
 pub mod fence;
 pub mod keys;
 pub mod limits;
 pub mod paths;
-#[doc(hidden)]
 pub mod platform;
 pub mod results;
 pub mod server;

@@ -188,7 +188,6 @@ impl DataDir {
     }
 
     /// Folder of the cache of thumbnails.
-    #[doc(hidden)]
     pub fn thumbnails(&self) -> PathBuf {
         self.0.join("thumbnails")
     }

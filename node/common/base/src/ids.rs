@@ -49,7 +49,6 @@ pub fn with_id_first(document: &RawDocument) -> Option<RawDocumentBuf> {
 }
 
 /// The request id of a backup's reads. No client can choose it, because it is not plain.
-#[doc(hidden)]
 pub const BACKUP_REQUEST_ID: &str = "(backup)";
 
 /// A new request id.

@@ -13,7 +13,6 @@ pub fn parse(text: &str) -> serde_json::Result<Value> {
 }
 
 /// What JSON does not have becomes spaces, so that errors name the right line and column.
-#[doc(hidden)]
 pub fn strict(text: &str) -> Vec<u8> {
     let mut out = Vec::with_capacity(text.len());
     // Where the last comma stands, while only blanks have followed it.

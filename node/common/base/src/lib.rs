@@ -27,7 +27,6 @@ pub mod master_key;
 pub mod mutant;
 pub mod policy;
 pub mod priority;
-#[doc(hidden)]
 pub mod retention;
 pub mod roles;
 pub mod scan_threads;
@@ -37,7 +36,6 @@ pub mod signed_token;
 pub mod spill;
 pub mod state;
 pub mod system_store;
-#[doc(hidden)]
 pub mod text;
 pub mod threads;
 pub mod token_salt;

@@ -18,7 +18,6 @@ const EXIT_POLL: Duration = Duration::from_millis(5);
 ///
 /// Call it before the process exits. The thread that ends last frees the memory of the process and closes its files, which
 /// takes ten seconds at that priority on a busy machine.
-#[doc(hidden)]
 pub fn wait_for_lowered_threads(timeout: Duration) -> bool {
     let deadline = Instant::now() + timeout;
     while Thread::all().any(Thread::yields_to_others) {

@@ -86,7 +86,6 @@ impl ScanThreads {
     }
 
     /// Like [`Self::run`], with `quick` of processor time at normal priority. The argument of `scan` returns the time used so far.
-    #[doc(hidden)]
     pub async fn run_for<T: Send + 'static>(
         &self,
         quick: Duration,
@@ -111,7 +110,6 @@ impl ScanThreads {
 
     /// Runs `scan` at normal priority throughout. It must end promptly once its argument returns `true`, which is when
     /// [`Self::run`] would lower it.
-    #[doc(hidden)]
     pub async fn run_briefly<T: Send + 'static>(
         &self,
         scan: impl FnOnce(&dyn Fn() -> bool) -> T + Send + 'static,

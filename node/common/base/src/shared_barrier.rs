@@ -16,7 +16,6 @@ tokio::task_local! {
 }
 
 /// What a backdated request has done.
-#[doc(hidden)]
 pub struct Reads {
     /// It wrote nothing.
     pub is_read_only: bool,
@@ -25,7 +24,6 @@ pub struct Reads {
 }
 
 /// Runs a request whose sender has learned nothing from outside since `since`, as if it had been sent then.
-#[doc(hidden)]
 pub async fn backdated<F: Future>(since: Instant, request: F) -> (F::Output, Reads) {
     let observed = async {
         let output = request.await;
@@ -37,14 +35,12 @@ pub async fn backdated<F: Future>(since: Instant, request: F) -> (F::Output, Rea
 }
 
 /// When the current request counts as sent, if it is backdated and writes nothing.
-#[doc(hidden)]
 pub fn backdated_to() -> Option<Instant> {
     let since = |(since, state): &(Instant, Cell<State>)| (state.get() != State::Unshared).then_some(*since);
     BACKDATED.try_with(since).ok()?
 }
 
 /// When the current request counts as sent, if it is backdated.
-#[doc(hidden)]
 pub fn sent_at() -> Option<Instant> {
     BACKDATED.try_with(|(since, _)| *since).ok()
 }

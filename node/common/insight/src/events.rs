@@ -26,10 +26,8 @@ pub mod kind {
     /// A node has started.
     pub const STARTED: &str = "started";
     /// The build of an automatic index has begun.
-    #[doc(hidden)]
     pub const INDEX_CREATED: &str = "index_created";
     /// An automatic index was removed.
-    #[doc(hidden)]
     pub const INDEX_RETIRED: &str = "index_retired";
 }
 

@@ -15,7 +15,6 @@ mod form;
 mod history;
 pub mod limits;
 mod meters;
-#[doc(hidden)]
 pub mod overloads;
 pub mod peers;
 pub mod queries;
@@ -24,7 +23,6 @@ pub mod series;
 pub mod space;
 mod times;
 pub mod traces;
-#[doc(hidden)]
 pub mod waste;
 
 pub use called::EndedCall;

@@ -100,13 +100,11 @@ impl<'a> QueryParts<'a> {
 }
 
 /// Describes a read without its values, such as `find {"openid":"?"} sort {"at":-1}`.
-#[doc(hidden)]
 pub fn cause_of_read(op: &Op) -> String {
     QueryParts::by(op).map_or_else(|| "read".to_owned(), |parts| parts.cause())
 }
 
 /// Describes the search of a write without its values.
-#[doc(hidden)]
 pub fn cause_of_write(plan: &WritePlan) -> String {
     QueryParts::of_write(plan).map_or_else(|| "write".to_owned(), |parts| parts.cause())
 }
@@ -160,7 +158,6 @@ impl CostlyQueries {
     }
 
     /// Like [`Self::read`], with the advisor's findings.
-    #[doc(hidden)]
     pub fn read_advised(&self, ran: &Ran<'_>, op: &Op, outcome: &Result<OpReply, Error>, findings: &[Finding]) {
         if let Some(parts) = QueryParts::by(op) {
             self.note(ran, &parts, outcome.as_ref().map_or(0, found), findings);
@@ -173,7 +170,6 @@ impl CostlyQueries {
     }
 
     /// Like [`Self::write`], with the advisor's findings.
-    #[doc(hidden)]
     pub fn write_advised(&self, ran: &Ran<'_>, plan: &WritePlan, changed: u64, findings: &[Finding]) {
         if let Some(parts) = QueryParts::of_write(plan) {
             self.note(ran, &parts, changed, findings);
@@ -311,7 +307,6 @@ pub fn together(reports: impl IntoIterator<Item = SlowQuery>, limit: usize) -> V
 }
 
 /// The costliest queries of this node and of the others that respond, in `env` or, if it is empty, in all environments.
-#[doc(hidden)]
 pub async fn of_cluster(
     recorder: &Recorder,
     peers: &InsightPeers,

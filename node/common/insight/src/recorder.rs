@@ -32,12 +32,10 @@ pub struct Recorder {
     /// Queries that were costly here.
     pub queries: CostlyQueries,
     /// Scans that an index would have avoided.
-    #[doc(hidden)]
     pub waste: Waste,
     /// Functions that were called here.
     pub functions: CalledFunctions,
     /// Recent function calls and failed requests.
-    #[doc(hidden)]
     pub traces: Traces,
     events: Events,
     disk_free_bytes: AtomicU64,

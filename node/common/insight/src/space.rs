@@ -70,7 +70,6 @@ impl Calls {
 }
 
 /// The bytes that `nodes` have sent in answer to function and database calls.
-#[doc(hidden)]
 pub fn call_bytes(nodes: &[NodeSpace]) -> u64 {
     let kinds = [Kind::Functions.name(), Kind::Database.name()];
     let sent = nodes.iter().flat_map(|node| &node.sent);
@@ -136,7 +135,6 @@ fn buffered(imported_bytes: u64) -> u64 {
     imported_bytes.saturating_mul(IMPORT_FACTOR).min(BUFFERED_BYTES_MAX)
 }
 
-#[doc(hidden)]
 impl Recorder {
     /// Replaces the last measurement.
     pub fn set_space(&self, space: NodeSpace) {

@@ -7,7 +7,6 @@ mod notes;
 mod peers;
 mod refusals;
 mod ring;
-#[doc(hidden)]
 pub mod scans;
 #[cfg(test)]
 mod tests;
@@ -58,7 +57,6 @@ const ROUTINE: [ErrorCode; 3] =
 pub struct Traces {
     node: u64,
     /// The calls and requests that wait for scans.
-    #[doc(hidden)]
     pub waiters: Waiters,
     failures: Mutex<Rings>,
     others: Mutex<Rings>,

@@ -2,7 +2,6 @@
 //!
 //! This crate must never know what the work is. It is internal to the node: nothing in it is a published interface.
 
-#![doc(hidden)]
 #![forbid(unsafe_code)]
 
 mod processors;

@@ -3,7 +3,6 @@
 //! The total protects storage: RocksDB stops the node when it cannot open a file, so clients must never hold all file
 //! descriptors. A connection counts until its socket is closed, also after it has become a WebSocket.
 
-#[doc(hidden)]
 pub mod drain;
 pub mod traffic;
 
@@ -46,7 +45,6 @@ impl Connections {
     }
 
     /// The requests in progress on these connections.
-    #[doc(hidden)]
     pub fn drain(&self) -> &Arc<Drain> {
         &self.drain
     }

@@ -20,7 +20,6 @@ pub trait Health: Send + Sync + 'static {
     /// `Ok` when this node can take requests, else the reason in one sentence.
     fn ready(&self) -> Result<(), String>;
     /// Whether this node serves while another has stopped responding to all.
-    #[doc(hidden)]
     fn has_silent_peer(&self) -> bool {
         false
     }

@@ -50,7 +50,6 @@ impl Inside {
     }
 
     /// Puts requests behind the fences of their keys. Call it before [`Self::open`].
-    #[doc(hidden)]
     pub fn fence_with(&self, fence_of: FenceOfKey) {
         self.fence_of.get_or_init(|| fence_of);
     }

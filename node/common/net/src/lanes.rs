@@ -44,7 +44,6 @@ pub fn split(listener: TcpListener) -> Lanes {
 }
 
 /// The same. A listener that is sent to the channel feeds these lanes too.
-#[doc(hidden)]
 pub fn split_extensible(listener: TcpListener) -> (Lanes, mpsc::Sender<TcpListener>) {
     let (to_prompt, prompt) = mpsc::channel(WAITING_MAX);
     let (to_bulk, bulk) = mpsc::channel(WAITING_MAX);

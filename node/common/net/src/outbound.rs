@@ -14,7 +14,6 @@ use hyper_util::rt::TokioIo;
 use tokio::net::TcpStream;
 use tower::util::BoxCloneSyncService;
 use tower::{BoxError, ServiceExt as _};
-#[doc(hidden)]
 pub use yunbase_outbound::check_base_url;
 use yunbase_outbound::{Client, ClientBuilder, has_valid_port, public_client_config};
 use yunbase_workers_types::METADATA;

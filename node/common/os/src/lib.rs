@@ -5,8 +5,6 @@
 //!
 //! This crate must never know what a file contains. It is internal to the node: nothing in it is a published interface.
 
-#![doc(hidden)]
-
 #[cfg(target_os = "linux")]
 mod linux;
 #[cfg(not(target_os = "linux"))]

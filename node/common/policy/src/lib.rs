@@ -63,13 +63,11 @@ impl Enforcer {
     }
 
     /// How many operations of `env` wait for its fair share.
-    #[doc(hidden)]
     pub fn waiting(&self, env: &str) -> usize {
         self.shares.waiting(env)
     }
 
     /// Whether an invoke rule admits `user`.
-    #[doc(hidden)]
     pub async fn admits(&self, scope: &Scope, rule: &str, user: &EndUser) -> Result<bool, Failure> {
         Ok(rule == "true" || self.invoke_rules.holds(rule, user, scope.clone()).await?)
     }

@@ -64,14 +64,12 @@ pub trait HttpFunctions: Send + Sync + 'static {
     fn identity_headers<'a>(&'a self, call: &'a FunctionCall) -> BoxFuture<'a, HeaderMap>;
 
     /// Like [`Self::identity_headers`], but fails if the caller's ids cannot be read.
-    #[doc(hidden)]
     fn try_identity_headers<'a>(&'a self, call: &'a FunctionCall) -> BoxFuture<'a, Result<HeaderMap, Failure>> {
         let headers = self.identity_headers(call);
         Box::pin(async { Ok(headers.await) })
     }
 
     /// Fails with `PERMISSION_DENIED` if the function no longer admits the user, visitor or stranger who made `call` directly.
-    #[doc(hidden)]
     fn readmit<'a>(&'a self, _call: &'a FunctionCall) -> BoxFuture<'a, Result<(), Failure>> {
         Box::pin(std::future::ready(Ok(())))
     }

@@ -91,7 +91,6 @@ impl Contact {
     }
 
     /// Whether requests are being refused. Asking causes no probe.
-    #[doc(hidden)]
     pub fn is_isolated(&self) -> bool {
         *self.failures.borrow() >= ISOLATED_PROBES_MIN
     }

@@ -33,7 +33,6 @@ pub struct Reserve(pub u64);
 impl Reserve {
     /// What there is room for with `free` bytes, when there was room for `before`. It takes an eighth more to come out
     /// of a state than to get into it, so that it does not change with each file that comes and goes.
-    #[doc(hidden)]
     pub fn judge(self, before: Admission, free: u64) -> Admission {
         let states =
             [(Admission::Nothing, self.floor_bytes()), (Admission::Owner, self.0 / 2), (Admission::Users, self.0)];
@@ -43,13 +42,11 @@ impl Reserve {
     }
 
     /// The free space below which nothing is stored.
-    #[doc(hidden)]
     pub fn floor_bytes(self) -> u64 {
         self.0 / 16
     }
 
     /// The free space at which ordinary writes resume.
-    #[doc(hidden)]
     pub fn resume_bytes(self) -> u64 {
         to_leave(self.0)
     }
@@ -94,7 +91,6 @@ impl HandOvers {
 
 /// Bytes of the file system of `folder` that an ordinary process may still take. A disk that does not answer is not
 /// asked again before it does.
-#[doc(hidden)]
 pub async fn free_bytes(folder: &Path) -> io::Result<u64> {
     let folder = folder.to_owned();
     let asked = tokio::task::spawn_blocking(move || yunbase_os::space(&folder));
@@ -177,7 +173,6 @@ async fn look(free: u64, reserve: Reserve, host: &Host, hand_overs: &mut HandOve
 }
 
 /// Logs that the disk has entered the state `room`.
-#[doc(hidden)]
 pub fn announce(room: Admission, free: u64, reserve: Reserve) {
     let (free_mib, reserve_mib) = (free >> 20, reserve.0 >> 20);
     match room {

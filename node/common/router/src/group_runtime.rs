@@ -112,7 +112,6 @@ impl GroupRuntime {
     }
 
     /// Sets the size of the disk reserve that a refused write reports.
-    #[doc(hidden)]
     pub fn set_disk_reserve(&self, bytes: u64) {
         self.disk_reserve_bytes.store(bytes, Ordering::Relaxed);
     }

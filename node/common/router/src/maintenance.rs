@@ -45,7 +45,6 @@ pub fn run(
 }
 
 /// The same, with the clock by which documents expire and dropped collections are purged.
-#[doc(hidden)]
 pub fn run_with(
     router: Arc<Router>,
     retention: Arc<dyn Clock>,

@@ -78,7 +78,6 @@ impl<'a> Trial<'a> {
 
 /// Whether `rules` let everyone read `document` because of its own fields. Of a custom rule, only the alternatives
 /// count that use neither the caller, nor the time, nor another document.
-#[doc(hidden)]
 pub async fn everyone_reads(rules: &Rules, document: &RawDocument, documents: &dyn Documents) -> Result<bool, Failure> {
     fn uses_only_document(expr: &Expr) -> bool {
         let is_other = matches!(expr.kind, Kind::Auth(_) | Kind::Now | Kind::Data(_) | Kind::Get { .. });

@@ -283,7 +283,6 @@ pub fn decode_reply(bytes: &[u8]) -> Result<CommandReply> {
 }
 
 /// The environment or area that an encoded command applies to.
-#[doc(hidden)]
 pub fn env_of(command: &[u8]) -> Result<String> {
     Ok(Command::decode(command)?.env)
 }

@@ -5,7 +5,6 @@
 
 mod pending;
 mod replica;
-#[doc(hidden)]
 pub mod space;
 
 use std::collections::BTreeMap;
@@ -326,7 +325,6 @@ impl Database {
     }
 
     /// The document with the `_id` `id`, as a find for it would return it. A missing collection has none.
-    #[doc(hidden)]
     pub fn document(&self, env: &str, collection: &str, id: &str) -> Result<Option<RawDocumentBuf>> {
         self.check_poison()?;
         let collection = {
@@ -357,7 +355,6 @@ impl Database {
     }
 
     /// Whether the index `name`, declared or automatic, is being built.
-    #[doc(hidden)]
     pub fn is_building(&self, env: &str, collection: &str, name: &str) -> bool {
         self.collection(env, collection).is_ok_and(|collection| {
             collection
@@ -388,7 +385,6 @@ impl Database {
     }
 
     /// See [`Store::is_stuck`].
-    #[doc(hidden)]
     pub fn is_stuck(&self) -> bool {
         self.store.is_stuck()
     }

@@ -48,11 +48,9 @@
 
 #![forbid(unsafe_code)]
 
-#[doc(hidden)]
 pub mod advice;
 mod aggregate;
 mod apply;
-#[doc(hidden)]
 pub mod automatic;
 mod catalog;
 mod change;
@@ -73,7 +71,6 @@ pub mod expr;
 pub mod filter;
 mod geo;
 mod guard;
-#[doc(hidden)]
 pub mod history;
 mod index_build;
 mod index_entries;
@@ -85,7 +82,6 @@ mod legacy;
 pub mod limits;
 pub mod manage;
 pub mod memory;
-#[doc(hidden)]
 pub mod merge;
 pub mod moving;
 mod mutant;
@@ -113,7 +109,6 @@ pub mod text;
 mod total;
 pub mod transaction;
 pub mod update;
-#[doc(hidden)]
 pub mod urgency;
 mod validator;
 pub mod value;

@@ -243,7 +243,6 @@ pub const CHANGE_LOG_BYTES_MAX: u64 = 256 * 1024 * 1024;
 pub const CHANGE_LOG_AGE_MS_MAX: i64 = 24 * 60 * 60 * 1000;
 
 /// How long a change stays in its collection's history: a mistake before a holiday is found after it.
-#[doc(hidden)]
 pub const HISTORY_LIFE_MS: i64 = 7 * 24 * 60 * 60 * 1000;
 /// Bytes of history that a group keeps: some 8,000,000 updates, or the removal of 3,000,000 documents of 1 KiB.
 pub(crate) const HISTORY_BYTES_MAX: u64 = if cfg!(test) { 1 << 20 } else { 4 << 30 };

@@ -145,7 +145,6 @@ impl WritePlan {
     }
 
     /// Names who writes, for the history.
-    #[doc(hidden)]
     #[must_use]
     pub fn with_author(mut self, author: Option<Author>) -> Self {
         self.author = author;
@@ -177,13 +176,11 @@ impl WritePlan {
     }
 
     /// Whether a step has matched a document, so that stopping now would leave the write half done.
-    #[doc(hidden)]
     pub fn has_matched(&self) -> bool {
         matches!(&self.work, Work::Many { progress, .. } if progress.counts.matched > 0)
     }
 
     /// Whether `next` only returns the outcome.
-    #[doc(hidden)]
     pub fn is_done(&self) -> bool {
         self.outcome.is_some()
     }

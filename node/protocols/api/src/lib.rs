@@ -10,10 +10,8 @@ pub mod doctor;
 pub mod failed_indexes;
 pub mod file_links;
 pub mod forms;
-#[doc(hidden)]
 pub mod history;
 pub mod insight;
-#[doc(hidden)]
 pub mod personal_data;
 pub mod realtime;
 pub mod routes;

@@ -33,13 +33,11 @@ pub(crate) const CODES: &str = "_sys.codes";
 /// How many codes were asked for; see `limits`.
 pub(crate) const COUNTS: &str = "_sys.code_counts";
 /// How long a code lasts, and then its token.
-#[doc(hidden)]
 pub const CODE_MINUTES: i64 = 10;
 const LIFE_MS: i64 = CODE_MINUTES * 60_000;
 const GUESSES_MAX: i64 = 5;
 
 /// Delivers codes.
-#[doc(hidden)]
 pub trait CodeSender: Send + Sync {
     /// The most codes per day of the sender that serves `to`; `None` if its channel has no sender.
     fn daily_limit<'a>(&'a self, scope: &'a Scope, to: &'a Contact) -> BoxFuture<'a, AuthResult<Option<u32>>>;
@@ -108,7 +106,6 @@ fn by_token(scope: &Scope, token: &str) -> Document {
 
 impl Auth {
     /// Sets what delivers codes. It is weak, because senders call functions, which need sign-in.
-    #[doc(hidden)]
     pub fn send_codes_with(&self, sender: Weak<dyn CodeSender>) {
         self.code_sender.get_or_init(|| sender);
     }

@@ -27,7 +27,6 @@ pub(crate) fn normalize_typed(text: &str) -> String {
 }
 
 /// Where a user receives codes.
-#[doc(hidden)]
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Contact {
     /// In lower case.

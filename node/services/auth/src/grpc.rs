@@ -23,7 +23,6 @@ use crate::operators::access::Access;
 use crate::operators::{Operators, is_access_token};
 use crate::{AuthError, Reason};
 
-#[doc(hidden)]
 pub use call::{Call, CallError};
 
 /// Longest that a call waits for this node to catch up with the cluster.
@@ -153,7 +152,6 @@ impl Authenticator {
     }
 
     /// The lease of a stream on which the caller does `action` in `env`.
-    #[doc(hidden)]
     pub fn lease(&self, admitted: &Admitted, action: Action, env: &str) -> Lease {
         let leases = Leases { keys: self.keys.clone(), auth: None, operators: Some(self.operators.clone()) };
         let holder = Holder::of(&admitted.caller, admitted.access.operator());

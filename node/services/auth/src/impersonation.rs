@@ -15,7 +15,6 @@ const LIFE_MS: i64 = 20 * 60_000;
 
 impl Auth {
     /// Begins a session as the user whom [`Self::resolve_user`] finds for `name`.
-    #[doc(hidden)]
     pub async fn begin_impersonation(&self, scope: &Scope, name: &str) -> AuthResult<EndUser> {
         let user = self.resolve_user(scope, name).await?;
         if user.disabled {
@@ -59,7 +58,6 @@ impl Auth {
     }
 
     /// Ends a session of [`Self::begin_impersonation`].
-    #[doc(hidden)]
     pub async fn end_impersonation(&self, scope: &Scope, user: &EndUser) -> AuthResult<()> {
         self.end_session(scope, &user.session).await.map(drop)
     }

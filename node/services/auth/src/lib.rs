@@ -22,10 +22,8 @@
 
 mod access_token;
 mod account_changes;
-#[doc(hidden)]
 pub mod addresses;
 pub mod admin;
-#[doc(hidden)]
 pub mod anonymous;
 pub mod audit;
 mod codes;
@@ -37,18 +35,14 @@ mod impersonation;
 mod jws;
 pub mod keys;
 mod known_as;
-#[doc(hidden)]
 pub mod lease;
 mod limits;
 pub mod operators;
-#[doc(hidden)]
 pub mod owners;
 mod passwords;
-#[doc(hidden)]
 pub mod publishable;
 mod random;
 pub mod records;
-#[doc(hidden)]
 pub mod removed_users;
 mod resolve;
 pub mod rest;
@@ -62,7 +56,6 @@ mod throttle;
 mod tickets;
 mod users;
 mod verified_tokens;
-#[doc(hidden)]
 pub mod visits;
 mod web_actions;
 pub(crate) mod wechat;
@@ -87,7 +80,6 @@ pub use store::Scope;
 pub(crate) use throttle::Counted;
 pub use web_actions::{is_login_action, web_login_action};
 pub use wechat::PhoneNumbers;
-#[doc(hidden)]
 pub use wechat_apps::{WECHAT_PAY_URL, WECHAT_URL};
 
 pub(crate) use passwords::Passwords;
@@ -158,7 +150,6 @@ impl Auth {
     }
 
     /// The release whose behaviour applies in `env`.
-    #[doc(hidden)]
     pub fn compatibility(&self, env: &str) -> yunbase_base::policy::Compatibility {
         self.map.compatibility(env)
     }

@@ -33,7 +33,6 @@ mod scan_slots;
 pub mod service;
 mod sessions;
 pub mod sweep;
-#[doc(hidden)]
 pub mod wechat_sign_in;
 
 use std::net::{IpAddr, Ipv4Addr};

@@ -39,7 +39,6 @@ impl Auth {
     /// The caller who has sent the key with the session `id`. Its session must still be checked.
     ///
     /// Visitors are distinguished by their network, so that each has the quotas of a user.
-    #[doc(hidden)]
     pub fn visitor(&self, env: &str, id: &str, address: Option<IpAddr>) -> EndUser {
         let key = TokenSigner::of_cluster(self.map.clone()).key(Kind::Chunks, env, b"the networks of visitors");
         let hash = keyed_hash(&key.unwrap_or_default(), "visitor", &address.map(network_of).unwrap_or_default());
@@ -103,7 +102,6 @@ impl Auth {
     }
 
     /// Records for `doctor` that a page of `origin` has sent a secret key. Each node does so once an hour for each key.
-    #[doc(hidden)]
     pub fn note_browser_key(self: &Arc<Self>, env: &str, key_id: &str, origin: &str) {
         if !self.browser_keys.entry(format!("{env}/{key_id}")).or_default().is_fresh() {
             return;

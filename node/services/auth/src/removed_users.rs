@@ -153,14 +153,12 @@ impl Auth {
     }
 
     /// The ids of a user, with those of the removed accounts that had the same `_openid`.
-    #[doc(hidden)]
     pub async fn subject_of(&self, scope: &Scope, user: &UserRecord) -> AuthResult<Subject> {
         let owners = owners(user, &self.identities(scope, &user.uid).await?);
         self.with_removed(scope, Subject::new(vec![user.uid.clone()], owners)).await
     }
 
     /// Adds the ids of the removed accounts that had one of the subject's owners.
-    #[doc(hidden)]
     pub async fn with_removed(&self, scope: &Scope, mut subject: Subject) -> AuthResult<Subject> {
         let search = crate::store::Search {
             filter: doc! { "owners": { "$in": &subject.owners } },

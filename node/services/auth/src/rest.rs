@@ -79,7 +79,6 @@ async fn answer(State(door): State<Arc<Endpoint>>, request: HttpRequest) -> Resp
 }
 
 /// The extension of a response that reports a failure, for traces.
-#[doc(hidden)]
 #[derive(Debug, Clone)]
 #[non_exhaustive]
 pub struct Refused {
@@ -177,7 +176,6 @@ fn missing(method: &Method, action: &str) -> AuthError {
 }
 
 /// The response of a sign-in endpoint.
-#[doc(hidden)]
 pub fn respond(outcome: AuthResult<Value>, request_id: &str) -> Response<Body> {
     let (status, body, retry_after_s) = match outcome {
         Ok(body) => (StatusCode::OK, body, None),

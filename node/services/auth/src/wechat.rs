@@ -30,7 +30,6 @@ use crate::{Auth, random};
 const CODE_USED: i64 = 40_163;
 
 /// Asks WeChat for the phone number that a user has chosen with a button.
-#[doc(hidden)]
 pub trait PhoneNumbers: Send + Sync {
     /// The number of the button's `code`, with its calling code. WeChat must refuse a code that is not from `openid`.
     fn phone_number<'a>(
@@ -206,7 +205,6 @@ fn grant_id(token: &str) -> String {
 
 impl Auth {
     /// Sets what looks up phone numbers. It is weak, because it needs the Mini Programs of this crate.
-    #[doc(hidden)]
     pub fn look_up_phones_with(&self, numbers: Weak<dyn PhoneNumbers>) {
         self.phone_numbers.get_or_init(|| numbers);
     }

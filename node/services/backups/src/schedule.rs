@@ -132,7 +132,6 @@ impl LocalCluster {
 
     /// The time up to which the continuous backup has stored the changes of all its environments; `i64::MAX` if there is
     /// no such backup.
-    #[doc(hidden)]
     pub async fn archived_until_ms(&self) -> Result<i64, Failure> {
         let mut until_ms = i64::MAX;
         let schedule = self.schedule().await?;

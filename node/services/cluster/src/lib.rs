@@ -4,7 +4,6 @@
 //! This crate must never serve a call that has not passed the gRPC authenticator of `yunbase-auth`, or the certificate
 //! check on the peer port.
 
-#[doc(hidden)]
 pub mod automatic_indexes;
 pub mod balancer;
 pub mod deletions;
@@ -22,7 +21,6 @@ pub mod moves;
 pub mod node_report;
 pub mod peer;
 pub mod peer_port;
-#[doc(hidden)]
 pub mod personal_data;
 pub mod placement_service;
 pub mod reconcile;

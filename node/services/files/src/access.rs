@@ -39,7 +39,6 @@ use crate::reader::Reader;
 use crate::record::FileRecord;
 
 /// Gets each decision of the rules: the environment, the user, the action, the file if it exists, and the reason of a refusal.
-#[doc(hidden)]
 pub type Observer = dyn Fn(&str, &EndUser, Action, Option<&FileRecord>, Option<&str>) + Send + Sync;
 
 /// The rules of files of all environments.
@@ -78,7 +77,6 @@ impl StorageAccess {
     }
 
     /// Reports the requests of end users to `observer`.
-    #[doc(hidden)]
     pub fn with_observer(self, observer: Option<Arc<Observer>>) -> Self {
         Self { observer, ..self }
     }

@@ -18,7 +18,6 @@ pub const SIGNATURE: &str = "sign";
 pub const UNTIL: &str = "t";
 
 /// The parameter with the ticket of an upload, for clients that cannot send it before the file.
-#[doc(hidden)]
 pub const TICKET: &str = "ticket";
 
 /// What is escaped: all that has a meaning in some part of a URL, or none in any.
@@ -37,7 +36,6 @@ pub fn plain(origin: &str, env: &str, path: &FilePath) -> String {
 
 /// The URL of a file on a `files_url` host. It is escaped exactly as the Mini Program client does it, so that a cache
 /// stores the file once.
-#[doc(hidden)]
 pub fn hosted(host: &str, env: &str, path: &FilePath) -> String {
     let path = utf8_percent_encode(path.as_str(), CLIENT_ESCAPED);
     format!("{host}{PREFIX}{env}/{path}")

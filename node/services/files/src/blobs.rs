@@ -127,7 +127,6 @@ impl Blobs {
     }
 
     /// Sets how to find the node that is the only voter of all groups, if there is one.
-    #[doc(hidden)]
     pub fn find_sole_voter_with(&self, find: impl Fn() -> Option<u64> + Send + Sync + 'static) {
         self.inner.sole_voter.get_or_init(|| Box::new(find));
     }

@@ -19,7 +19,6 @@ pub struct DeletedPage {
 }
 
 /// What keeps a purge from freeing space now.
-#[doc(hidden)]
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 #[non_exhaustive]
 pub struct PurgeDelays {
@@ -30,7 +29,6 @@ pub struct PurgeDelays {
 impl Files {
     /// Removes the deleted files at or below `path`, or all if it is empty, and has every node collect early. `purged` counts
     /// them, also if an error ends the purge. With `dry_run`, only counts.
-    #[doc(hidden)]
     pub async fn purge(
         &self,
         scope: &Scope,

@@ -198,7 +198,6 @@ impl Files {
 
     /// Like [`Self::put_described`]. `confirm` runs between the end of the body and the commit, and its error refuses the
     /// file: the sender's access may have ended while the body arrived.
-    #[doc(hidden)]
     pub async fn put_confirmed<B: AsyncRead + Send + Unpin>(
         &self,
         scope: &Scope,

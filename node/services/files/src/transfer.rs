@@ -65,7 +65,6 @@ use crate::record::FileRecord;
 
 pub use answer::escape as escape_xml;
 pub use known::user_metadata;
-#[doc(hidden)]
 pub use thumbnails::Thumbnails;
 
 const REQUEST_ID: HeaderName = HeaderName::from_static("x-request-id");
@@ -102,7 +101,6 @@ impl TransferState {
     }
 
     /// Uses the caches and decoders that all transfers of the node share.
-    #[doc(hidden)]
     #[must_use]
     pub fn with_thumbnails(mut self, thumbnails: Arc<Thumbnails>) -> Self {
         self.thumbnails = thumbnails;
@@ -110,7 +108,6 @@ impl TransferState {
     }
 
     /// If `origins` allows all pages, downloads that a shared cache may keep say so to every client.
-    #[doc(hidden)]
     #[must_use]
     pub fn with_cors_origins(mut self, origins: &[String]) -> Self {
         self.allows_all_origins = origins.iter().any(|origin| origin == cors::ANY);
@@ -118,7 +115,6 @@ impl TransferState {
     }
 
     /// Whether a text file is clearly in an encoding other than UTF-8.
-    #[doc(hidden)]
     pub async fn has_legacy_charset(&self, record: &FileRecord) -> bool {
         self.charsets.of(&self.door.files, record).await == Charset::Other
     }

@@ -113,7 +113,6 @@ pub(crate) fn record(
 
 impl ChangeRecord {
     /// The position up to which every change has been processed; `None` if it is malformed.
-    #[doc(hidden)]
     pub fn processed(&self) -> Option<Position> {
         place::parse(&self.position)
     }

@@ -33,7 +33,6 @@ mod in_use;
 mod legacy;
 mod logs;
 mod metrics;
-#[doc(hidden)]
 pub mod offline;
 mod packages;
 mod peer_client;
@@ -58,25 +57,19 @@ mod triggers;
 
 pub use access::Exposure;
 pub use catch_up::PaymentBacklog;
-#[doc(hidden)]
 pub use changes::RestoredTrigger;
 pub use changes::position as change_log_position;
-#[doc(hidden)]
 pub use deployed::Deployed;
 pub use engine::{EngineConfig, EngineOptions};
 pub use handlers::Handler;
-#[doc(hidden)]
 pub use held::Held;
 pub use peer_client::PeerFunctions;
 pub use service::{FunctionService, grpc_routes};
-#[doc(hidden)]
 pub use sharing::Alone;
 pub use start::{FunctionDependencies, NodeFunctions};
 pub use timers::TimerAhead;
 pub use triggers::Triggers;
-#[doc(hidden)]
 pub use yunbase_workers::host::CHECK_PREFIX as HOST_CHECK_PREFIX;
-#[doc(hidden)]
 pub use yunbase_workers::runner::Holder;
 
 /// The hidden subcommand that sandboxes a worker.

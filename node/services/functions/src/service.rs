@@ -116,7 +116,6 @@ impl FunctionService {
     }
 
     /// The log entries with a request id that were written since `since_ms`. The caller must have authorized the read.
-    #[doc(hidden)]
     pub async fn entries(
         &self,
         scope: &Scope,
@@ -131,7 +130,6 @@ impl FunctionService {
 
     /// The latest log entries before `until_ms` that match, and the `until_ms` with which to continue if the search stopped early.
     /// The caller must have authorized the read.
-    #[doc(hidden)]
     pub async fn search(
         &self,
         scope: &Scope,

@@ -102,7 +102,6 @@ type StartJob = fn(NodeFunctions, watch::Receiver<bool>) -> BoxFuture<'static, (
 
 impl NodeFunctions {
     /// The tasks of [`Self::start`] by name, for a supervisor. Each can be started again after a panic.
-    #[doc(hidden)]
     pub const JOBS: &'static [(&'static str, StartJob)] = &[
         ("function-logs", |this, stop| Box::pin(this.log.run(stop))),
         ("function-log-retention", |this, stop| {
@@ -265,19 +264,16 @@ impl NodeFunctions {
     }
 
     /// Finds out what this host lacks for functions, for [`Self::report`]. Does nothing once the answer cannot change.
-    #[doc(hidden)]
     pub async fn probe_host(&self) {
         Box::pin(self.engine.probe()).await;
     }
 
     /// Whether the node has just started, and is still loading the functions that were in use. This lasts a few seconds at most.
-    #[doc(hidden)]
     pub fn is_warming_up(&self) -> bool {
         self.warm_up.holds_readiness()
     }
 
     /// The functions of an environment, or `only` that one, each with the reason why it has its own processes on this node.
-    #[doc(hidden)]
     pub async fn sharing(&self, scope: &Scope, only: Option<&str>) -> Result<Vec<(String, Option<Alone>)>, Failure> {
         let lives = match only {
             None => self.deployer.list(scope).await?,
@@ -301,39 +297,33 @@ impl NodeFunctions {
     }
 
     /// Routes paths to functions, and streams requests to HTTP functions.
-    #[doc(hidden)]
     pub fn http(&self) -> Arc<dyn HttpFunctions> {
         Arc::new(self.calls.clone())
     }
 
     /// Lets HTTP functions use a Python interpreter. Call it before any function runs.
-    #[doc(hidden)]
     pub fn use_python(&self, interpreter: PathBuf) {
         self.engine.use_python(interpreter);
     }
 
     /// Bounds the memory of the node and its workers together. Call it before any function runs.
-    #[doc(hidden)]
     pub fn limit_memory(&self, total_mib: u64) {
         self.engine.limit_memory(total_mib);
     }
 
     /// Describes the live functions of an environment for `doctor`. `with_openid` also searches their code.
-    #[doc(hidden)]
     pub async fn exposures(&self, scope: &Scope, with_openid: bool) -> Result<Vec<Exposure>, Failure> {
         let functions = self.deployer.list(scope).await?;
         Box::pin(self.calls.parts().exposures(scope, &functions, with_openid)).await
     }
 
     /// The live functions of an environment, with the exposure of those in `examined`.
-    #[doc(hidden)]
     pub async fn deployed(&self, scope: &Scope, examined: &[String]) -> Result<Vec<Deployed>, Failure> {
         let lives = self.deployer.list(scope).await?;
         Box::pin(describe(self.calls.parts(), scope, lives, examined)).await
     }
 
     /// The role, such as payment callback, for which a function has the invoke rule of triggered functions.
-    #[doc(hidden)]
     pub async fn closed_as(&self, scope: &Scope, name: &str) -> Result<Option<crate::Handler>, Failure> {
         let parts = self.calls.parts();
         let policy = parts.map.policy(&scope.env).unwrap_or_default();
@@ -344,20 +334,17 @@ impl NodeFunctions {
     }
 
     /// The functions that payment notices or pushed messages have reached.
-    #[doc(hidden)]
     pub fn notice_receivers<'a>(&'a self, scope: &'a Scope) -> BoxFuture<'a, Result<BTreeSet<String>, Failure>> {
         Box::pin(self.calls.parts().notice_receivers(scope))
     }
 
     /// Checks changes of policy against the deployed functions.
-    #[doc(hidden)]
     pub fn declarations(&self) -> Arc<dyn Declarations> {
         let (calls, deployer) = (self.calls.clone(), self.deployer.clone());
         Arc::new(DeployedFunctions { calls, deployer })
     }
 
     /// The functions whose timers have sent a request during a later call on this node.
-    #[doc(hidden)]
     pub async fn with_late_timers(&self, scope: &Scope) -> Result<Vec<String>, Failure> {
         let lives = self.deployer.list(scope).await?;
         let sharing = &self.calls.parts().sharing;
@@ -365,13 +352,11 @@ impl NodeFunctions {
     }
 
     /// The functions whose answered calls keep further calls out.
-    #[doc(hidden)]
     pub fn held(&self) -> &crate::Held {
         self.calls.parts().sharing.held()
     }
 
     /// The timers of an environment that a wrong clock has moved into the future.
-    #[doc(hidden)]
     pub async fn timers_ahead(&self, scope: &Scope) -> Result<Vec<TimerAhead>, Failure> {
         let now_ms = self.background.clock.now_unix_ms();
         timers::ahead(&self.calls.parts().registry, scope, now_ms).await
@@ -399,26 +384,22 @@ impl NodeFunctions {
     }
 
     /// Makes `inside` refuse the requests of calls that another node has taken over.
-    #[doc(hidden)]
     pub fn fence(&self, inside: &Inside) {
         let fences = self.calls.parts().fences.clone();
         inside.fence_with(Arc::new(move |key_id: &str| fences.of_key(key_id)));
     }
 
     /// The calls in progress. Once it is closed, no calls of peers, timers, triggers or notices start.
-    #[doc(hidden)]
     pub fn drain(&self) -> &Drain {
         &self.calls.parts().drain
     }
 
     /// Whether an answered call has work in progress, or a timer that is due before `deadline`.
-    #[doc(hidden)]
     pub fn has_unawaited_work(&self, deadline: Instant) -> bool {
         self.engine.started().is_some_and(|runner| runner.has_unawaited_work(deadline))
     }
 
     /// Writes the log entries of the calls that have ended. Returns whether all were written.
-    #[doc(hidden)]
     pub fn flush_log(&self) -> BoxFuture<'_, bool> {
         Box::pin(self.log.write())
     }

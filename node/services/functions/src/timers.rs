@@ -117,7 +117,6 @@ pub(crate) fn record(function: &str, timer: &Timer, before: Option<&TimerRecord>
 
 impl TimerRecord {
     /// The record for the timer's first time after `now_ms`; `None` if it never runs again.
-    #[doc(hidden)]
     pub fn after(&self, now_ms: i64) -> Option<Self> {
         record(&self.function, &self.timer, None, now_ms)
     }

@@ -55,7 +55,6 @@ pub struct AcmeOptions {
 
 impl AcmeOptions {
     /// Fails if `ca_file` is set and cannot be loaded.
-    #[doc(hidden)]
     pub fn check_ca_file(&self) -> anyhow::Result<()> {
         let path = self.ca_file.as_deref();
         path.map_or(Ok(()), |path| Client::new(Some(path)).map(drop))

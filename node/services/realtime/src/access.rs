@@ -47,7 +47,6 @@ pub trait Access: Send + Sync + 'static {
 
     /// Like [`Self::admit`] for the caller of `query`, whose filter is `filter`. Also returns the decision behind the grant, if
     /// `get()` or `now` can change it.
-    #[doc(hidden)]
     fn decide<'a>(
         &'a self,
         query: &'a WatchQuery,

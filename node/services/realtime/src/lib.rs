@@ -80,7 +80,6 @@ impl Realtime {
     }
 
     /// Closes each watch when a future from `out_of_service` resolves, so that its client resumes on another node.
-    #[doc(hidden)]
     pub fn close_when(&self, out_of_service: impl Fn() -> BoxFuture<'static, ()> + Send + Sync + 'static) {
         self.0.service_end.get_or_init(|| Box::new(out_of_service));
     }

@@ -25,7 +25,6 @@ pub struct WatchQuery {
     /// The time that the query sees, fixed when the watch begins.
     pub now_ms: i64,
     /// Its scans are attributed to this caller, also when other watches share the result.
-    #[doc(hidden)]
     pub opened_by: Caller,
 }
 

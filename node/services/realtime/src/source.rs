@@ -52,22 +52,18 @@ pub trait ChangeSource: Send + Sync + 'static {
     ) -> Result<(Vec<RawDocumentBuf>, Position), Failure>;
 
     /// What reads first results in place of [`Self::find`], if the source schedules its own queries.
-    #[doc(hidden)]
     fn scanner(&self) -> Option<&dyn Scanner> {
         None
     }
 }
 
 /// Documents, and the position whose changes they reflect.
-#[doc(hidden)]
 pub type Found = (Vec<RawDocumentBuf>, Position);
 
 /// Takes a result on the thread that has read it.
-#[doc(hidden)]
 pub type Deliver = Box<dyn FnOnce(Found) + Send>;
 
 /// Schedules the queries of watches among the other queries of a replica.
-#[doc(hidden)]
 pub trait Scanner: Sync {
     /// Like [`ChangeSource::find`]. If it succeeds, it has called `deliver`.
     fn scan(
@@ -108,7 +104,6 @@ pub fn find_in(
 }
 
 /// Like [`find_in`], for the find `op`. Sets `examined` even if it fails.
-#[doc(hidden)]
 pub fn find_until(
     database: &Database,
     env: &str,

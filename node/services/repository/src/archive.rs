@@ -250,7 +250,6 @@ impl Archive {
 
     /// The merge of the stored segments, if at least `segments_min` or many bytes were written since the last one. It can run
     /// beside any other use of the backup, and be dropped at any time.
-    #[doc(hidden)]
     pub fn merge(&mut self, segments_min: u32) -> Option<BoxFuture<'static, Result<()>>> {
         if self.version < PATCHES_VERSION || !self.unmerged.is_due(segments_min) {
             return None;

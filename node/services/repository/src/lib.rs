@@ -53,7 +53,6 @@ mod time_of_day;
 mod timeline;
 mod verify;
 
-#[doc(hidden)]
 pub use self::restore::{
     ERASURE_PREFIX, ERASURES_LOADED, GAVE_UP_OPENID, KEPT_BY, ORDERS, OTHER_HISTORY, REFUNDS, Returning,
     UNHANDLED_FIELD, UNHANDLED_PREFIX, Unhandled, records_of_ban, trigger_position,

@@ -166,7 +166,6 @@ impl Repository {
     }
 
     /// Lets [`RateLimit::Auto`] take most of the line while this process, a node, sends little else.
-    #[doc(hidden)]
     pub fn use_idle_line(&self) {
         self.line.use_when_idle();
     }

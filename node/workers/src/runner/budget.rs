@@ -108,7 +108,6 @@ impl Budget {
 
 impl Runner {
     /// Whether this many more workers can start without ending any.
-    #[doc(hidden)]
     pub fn has_room_for(&self, workers: usize) -> bool {
         let kib = workers as u64 * WORKER_KIB;
         self.facts().assigned + workers <= self.pool.limits().workers_max && self.pool.budget().0.lock().has_room(kib)

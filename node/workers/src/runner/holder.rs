@@ -1,7 +1,6 @@
 //! What keeps a function's instances from further calls after their own calls have been answered.
 
 /// As `worker/js/holds.js` has observed it.
-#[doc(hidden)]
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Holder {
     /// Work or a timer that the call did not await.

@@ -213,7 +213,6 @@ impl Shelf {
 
 impl Runner {
     /// Whether it is starting a worker that no call waits for.
-    #[doc(hidden)]
     pub fn is_starting_spares(&self) -> bool {
         self.pool.prewarmed().is_restocking()
     }

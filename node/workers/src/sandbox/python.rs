@@ -6,7 +6,6 @@ use super::Launcher;
 
 impl Launcher {
     /// Lets HTTP functions use the interpreter at the absolute path `python`.
-    #[doc(hidden)]
     #[must_use]
     pub fn with_python(mut self, python: &Path) -> Self {
         // A virtual environment links to the installation that it was made from.

@@ -11,7 +11,6 @@ use futures::future::BoxFuture;
 use tokio::net::TcpStream;
 
 /// The services that hand out a cloud server's credentials.
-#[doc(hidden)]
 pub const METADATA: [IpAddr; 9] = [
     // Most clouds.
     IpAddr::V4(Ipv4Addr::new(169, 254, 169, 254)),
@@ -41,14 +40,12 @@ pub trait Gateway: fmt::Debug + Send + Sync + 'static {
     }
 
     /// Carries out an action that a worker has sent over its channel. `None`: nothing has happened, and the worker uses HTTP.
-    #[doc(hidden)]
     fn execute(&self, _action: Action) -> Option<BoxFuture<'static, Reply>> {
         None
     }
 }
 
 /// The parts of a request to `POST /admin`. The worker chooses all but `since`.
-#[doc(hidden)]
 pub struct Action {
     /// The id under which it is logged.
     pub request_id: Vec<u8>,
@@ -61,7 +58,6 @@ pub struct Action {
 }
 
 /// The response to an [`Action`].
-#[doc(hidden)]
 pub struct Reply {
     /// Returns the body. Until then it counts against the node's limit on unsent responses, and may be discarded for others.
     pub body: Box<dyn FnOnce() -> Option<Vec<u8>> + Send>,

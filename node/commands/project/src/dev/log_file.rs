@@ -9,7 +9,6 @@ const BYTES_MAX: u64 = 16 << 20;
 const INTERVAL: Duration = Duration::from_secs(10);
 
 /// Watches the `node.log` beside the node's configuration file. Never returns.
-#[doc(hidden)]
 pub fn limit_log_beside(config: &Path) {
     let log = config.with_file_name("node.log");
     loop {

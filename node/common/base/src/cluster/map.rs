@@ -219,7 +219,6 @@ impl SharedMap {
     }
 
     /// Which nodes are fit to serve.
-    #[doc(hidden)]
     pub fn fitness(&self) -> &Fitness {
         &self.fitness
     }
@@ -329,7 +328,6 @@ impl SharedMap {
     }
 
     /// The release whose behaviour applies in `env`.
-    #[doc(hidden)]
     pub fn compatibility(&self, env: &str) -> crate::policy::Compatibility {
         let policy = self.policy(env);
         policy.map(|one| one.compatibility()).unwrap_or_default()

@@ -14,7 +14,6 @@ use super::paths::Paths;
 use crate::call::{Caller, Failure};
 
 /// The key id with which the node calls a function that sends sign-in codes.
-#[doc(hidden)]
 pub const CODE_SENDER: &str = "code-sender";
 
 /// What made a call.
@@ -98,13 +97,11 @@ pub trait CallFunctions: Send + Sync + 'static {
     fn call(&self, call: FunctionCall) -> BoxFuture<'_, Result<FunctionAnswer, Failure>>;
 
     /// The same, with what lets the node save work.
-    #[doc(hidden)]
     fn call_as(&self, call: FunctionCall, _arrival: Arrival) -> BoxFuture<'_, Result<FunctionAnswer, Failure>> {
         self.call(call)
     }
 
     /// Like [`Self::call_as`]. `sender` is the function that makes the call, as its key states.
-    #[doc(hidden)]
     fn call_from(
         &self,
         _sender: Option<String>,
@@ -115,20 +112,17 @@ pub trait CallFunctions: Send + Sync + 'static {
     }
 
     /// How long calls of a function are waiting for a worker on this node.
-    #[doc(hidden)]
     fn queue_delay(&self, _env: &str, _function: &str) -> Duration {
         Duration::ZERO
     }
 
     /// Whether to refuse a call that would wait for a worker after the queues in `forecast`.
-    #[doc(hidden)]
     fn shed(&self, _env: &str, _function: &str, _forecast: Forecast) -> Option<Bottleneck> {
         None
     }
 }
 
 /// How a call reached the node.
-#[doc(hidden)]
 #[derive(Debug, Clone)]
 pub struct Arrival {
     /// When its request arrived.

@@ -81,7 +81,6 @@ struct Payload<T> {
 }
 
 /// The call that holds a key.
-#[doc(hidden)]
 pub struct KeyHolder {
     /// What the key opens, and for whom.
     pub right: Right,
@@ -112,7 +111,6 @@ struct Opened {
 pub(crate) struct KeysInUse(Arc<Mutex<HashMap<Arc<str>, Arc<Opened>>>>);
 
 /// The key of a call in progress. Work that outlasts the call can still use the key, which is then verified.
-#[doc(hidden)]
 pub struct KeyInUse {
     all: KeysInUse,
     id: Arc<str>,
@@ -154,19 +152,16 @@ impl FunctionKeys {
     }
 
     /// Like [`Self::issue_grant`]. Requests with the key are traced as part of the call with the request id `call_id`.
-    #[doc(hidden)]
     pub fn issue_for_call(&self, grant: &Grant, call_id: Option<&str>) -> Option<IssuedKey> {
         self.issue_to(None, grant, call_id)
     }
 
     /// Like [`Self::issue_for_call`]. Calls with the key count as those of `function`.
-    #[doc(hidden)]
     pub fn issue_to(&self, function: Option<&str>, grant: &Grant, call_id: Option<&str>) -> Option<IssuedKey> {
         self.seal(&self.payload_for(function, grant, call_id))
     }
 
     /// Like [`Self::issue_to`]. This node looks the key up instead of verifying it, until the [`KeyInUse`] is dropped.
-    #[doc(hidden)]
     pub fn issue_in_use(&self, function: &str, grant: Grant, call_id: &str) -> Option<(IssuedKey, KeyInUse)> {
         let payload = self.payload_for(Some(function), grant, Some(call_id));
         let key = self.seal(&payload)?;
@@ -212,19 +207,16 @@ impl FunctionKeys {
     }
 
     /// The request id of the call that a key was issued for.
-    #[doc(hidden)]
     pub fn call_of(&self, id: &str) -> Option<String> {
         self.open(id)?.payload.call_id.clone()
     }
 
     /// The function that a key was issued to.
-    #[doc(hidden)]
     pub fn function_of(&self, id: &str) -> Option<String> {
         self.open(id)?.payload.function.clone()
     }
 
     /// The call that a key was issued for.
-    #[doc(hidden)]
     pub fn holder_of(&self, id: &str) -> Option<KeyHolder> {
         let opened = self.open(id)?;
         let payload = &opened.payload;
@@ -237,7 +229,6 @@ impl FunctionKeys {
     }
 
     /// Whether `id` has the form of a function's key.
-    #[doc(hidden)]
     pub fn is_id(id: &str) -> bool {
         id.starts_with(PREFIX)
     }

@@ -57,7 +57,6 @@ impl Paths {
     }
 
     /// The same, as fresh as `level` says.
-    #[doc(hidden)]
     pub async fn route_at(&self, scope: &Scope, path: &str, level: ReadLevel) -> Result<Option<PathRecord>, Failure> {
         let above = paths_above(path).into_iter();
         let above: Vec<String> = above.flat_map(|path| [other_form(&path), path]).collect();

@@ -40,7 +40,6 @@ pub struct Status {
     pub bytes: u64,
 }
 
-#[doc(hidden)]
 impl Database {
     /// The automatic indexes of all environments, without those of dropped collections.
     pub fn automatic_indexes(&self) -> Result<Vec<Status>> {

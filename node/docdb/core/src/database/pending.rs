@@ -19,7 +19,6 @@ impl Database {
     }
 
     /// Like [`Self::pending_builds`], but automatic indexes wait unless the disk `has_room`.
-    #[doc(hidden)]
     pub fn pending_builds_with(&self, has_room: bool, now_ms: i64) -> Result<Vec<Vec<u8>>> {
         let catalog = self.catalog();
         let documents_max = INDEX_STEP_DOCUMENTS_MAX as u32;
@@ -59,7 +58,6 @@ impl Database {
     }
 
     /// The same, without the app's collections in environments for which `is_paused` holds.
-    #[doc(hidden)]
     pub fn pending_expirations_unless(
         &self,
         now_ms: i64,
@@ -83,7 +81,6 @@ impl Database {
 
     /// Commands that keep the histories of collections within their budget, or clear the large ones on a short disk.
     /// Each of the latter comes with the name of its collection.
-    #[doc(hidden)]
     pub fn pending_history_trims(&self, now_ms: i64, is_disk_short: bool) -> Result<Vec<history::PendingTrim>> {
         self.with_snapshot(&Budget::new(&|| false), now_ms, |snapshot| history::pending_trims(snapshot, is_disk_short))
     }

@@ -36,7 +36,6 @@ pub(crate) fn entry_bytes(fields: usize) -> u64 {
     ENTRY_BYTES + FIELD_BYTES * fields as u64
 }
 
-#[doc(hidden)]
 impl Database {
     /// The sizes of all collections.
     pub fn collection_sizes(&self) -> Vec<CollectionSize> {

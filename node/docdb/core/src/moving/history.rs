@@ -26,7 +26,6 @@ impl Database {
     }
 
     /// [`Self::changes_of`] for `env`, or else [`Self::changes`], without the changes of undos that skip triggers.
-    #[doc(hidden)]
     pub fn changes_for_triggers(
         &self,
         env: Option<&str>,

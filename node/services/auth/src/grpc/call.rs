@@ -48,19 +48,16 @@ impl CallError for Failure {
 
 impl Authenticator {
     /// Replaces the conversion of failures, for a service that has its own status codes.
-    #[doc(hidden)]
     pub fn with_status(self, status_of: StatusOf) -> Self {
         Self { status_of, ..self }
     }
 
     /// Sets whether [`Call::check_wechat_url`] refuses a caller or only logs a warning.
-    #[doc(hidden)]
     pub fn restricting_wechat_urls(self, restricts_wechat_urls: bool) -> Self {
         Self { restricts_wechat_urls, ..self }
     }
 
     /// Authorizes `action` in `env`, which must exist.
-    #[doc(hidden)]
     pub async fn begin<T>(
         &self,
         request: &Request<T>,
@@ -80,7 +77,6 @@ impl Authenticator {
     }
 
     /// Authorizes `action` on the cluster. There is no [`Call`], because such a change usually commits its own audit entry.
-    #[doc(hidden)]
     pub async fn authorize_on_cluster<T>(
         &self,
         request: &Request<T>,

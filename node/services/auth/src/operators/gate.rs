@@ -40,7 +40,6 @@ impl Gate {
     }
 
     /// The caller.
-    #[doc(hidden)]
     pub fn access(&self) -> &Access {
         &self.access
     }

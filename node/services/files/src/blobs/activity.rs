@@ -121,7 +121,6 @@ impl Blobs {
     }
 
     /// Notes that a backup has read `bytes` of chunks, or documents whose chunks it will read next.
-    #[doc(hidden)]
     pub fn note_backup(&self, bytes: u64) {
         self.inner.activity.note_backup(bytes, Instant::now());
     }

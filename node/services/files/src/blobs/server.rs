@@ -43,7 +43,6 @@ impl ChunkService {
     }
 
     /// The service that reports this node's activity.
-    #[doc(hidden)]
     pub fn activity_server(&self) -> ChunkActivityServer<ActivityService> {
         ChunkActivityServer::new(ActivityService(self.collector.clone()))
     }
@@ -58,7 +57,6 @@ impl ChunkService {
 }
 
 /// Reports this node's activity to other nodes.
-#[doc(hidden)]
 pub struct ActivityService(Arc<collect::Collector>);
 
 #[tonic::async_trait]

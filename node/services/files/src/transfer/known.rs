@@ -42,7 +42,6 @@ impl TransferState {
     }
 
     /// Like [`Self::receive`], but stores nothing if the credential `issuer` has ended by the end of the content.
-    #[doc(hidden)]
     pub async fn receive_issued(
         &self,
         scope: &Scope,
@@ -77,7 +76,6 @@ impl TransferState {
     }
 
     /// Like [`Self::ticket`], with the credential for [`Self::receive_issued`].
-    #[doc(hidden)]
     pub async fn ticket_with_issuer(
         &self,
         scope: &Scope,

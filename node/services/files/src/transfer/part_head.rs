@@ -46,7 +46,6 @@ pub fn boundary_of(content_type: &str) -> Option<String> {
 }
 
 /// Like [`boundary_of`], for a body that is searched once in memory and not as a stream.
-#[doc(hidden)]
 pub fn boundary_of_any_length(content_type: &str) -> Option<String> {
     const FORM: &str = "multipart/form-data";
     let (kind, rest) = content_type.trim_start().split_at_checked(FORM.len())?;

@@ -91,7 +91,6 @@ impl Matcher {
 
 impl ChangeTrigger {
     /// The filter as a query.
-    #[doc(hidden)]
     pub fn query(&self) -> Result<RawDocumentBuf, String> {
         query(&self.filter)
     }

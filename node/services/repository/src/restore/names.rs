@@ -10,7 +10,6 @@ use super::notes::{Settings, full_note};
 impl Restore {
     /// When the environment of the backup was created; 0 for the cluster's own backup. Restores run in this order, so that an
     /// original has its aliases before its copies do.
-    #[doc(hidden)]
     pub fn source_created_at_ms(&self) -> i64 {
         let time = self.chain.head.origin.split('/').nth(2);
         time.and_then(|time| time.parse().ok()).unwrap_or(0)

@@ -90,7 +90,6 @@ impl Function {
     }
 
     /// Its list of callers in the stored form, if its files have one.
-    #[doc(hidden)]
     pub fn callers(&self) -> Option<&str> {
         self.local.settings.callers.as_deref()
     }

@@ -60,7 +60,6 @@ pub(in crate::dev) fn request_stop(layout: &Layout, k: u16, _pid: u32) {
 }
 
 /// In a node: completes when `yunbase dev` asks the node with this configuration file to stop.
-#[doc(hidden)]
 pub async fn stop_requested(config: &Path) {
     let file = stop_file(config);
     while !file.exists() {
