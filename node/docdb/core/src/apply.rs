@@ -23,7 +23,7 @@ use crate::session::{self, Seen, StepProgress};
 use crate::state::State;
 use crate::validator::Validator;
 use crate::write::{Failure, Writer};
-use crate::{change, definition, expiry, history, index_build, legacy, manage, owner_index, total, transaction};
+use crate::{change, definition, expiry, history, index_build, manage, owner_index, semantics, total, transaction};
 
 /// What the operation of one command needs to know about its place.
 pub(crate) struct Place {
@@ -61,7 +61,7 @@ pub(crate) fn command(
     let (command, author) = command.split_author();
     state.author = author;
     let _shared = WorkScope::of_command(command.op.whole_documents());
-    let _semantics = legacy::Scope::of_level(state.level());
+    let _semantics = semantics::Scope::of_level(state.level());
     state.tick(command.now_ms);
     // Not stored as an outcome: the same request is retried in the group that has the environment.
     if let Err(error) = check_residence(state, &command) {

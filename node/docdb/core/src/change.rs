@@ -134,7 +134,7 @@ impl<'a> Parsed<'a> {
         let seed = match filter.equality_document() {
             Ok(seed) => RawDocumentBuf::try_from(&seed).map_err(malformed)?,
             // A replacement takes only the `_id`, so conflicts between other fields do not matter.
-            Err(_) if is_replacement && !crate::legacy::is_active() => {
+            Err(_) if is_replacement && !crate::semantics::is_legacy() => {
                 let id = filter.id_equality().map(|id| (bson::cstr!("_id"), id));
                 id.into_iter().collect()
             }
@@ -216,7 +216,7 @@ fn insert_held(
 fn with_id(document: RawDocumentBuf, id: &str) -> Result<RawDocumentBuf> {
     let mut out = RawDocumentBuf::new();
     match document.get("_id").map_err(malformed)? {
-        Some(_) if crate::legacy::is_active() => return Ok(document),
+        Some(_) if crate::semantics::is_legacy() => return Ok(document),
         Some(own) => out.append(bson::cstr!("_id"), own),
         None if id.is_empty() => {
             return Err(Error::invalid("the upsert has no _id for the new document; specify one"));

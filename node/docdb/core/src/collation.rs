@@ -8,12 +8,12 @@ mod places;
 
 use pinyin::{Pinyin, ToPinyin as _};
 
-use crate::legacy;
+use crate::semantics;
 
 /// A string whose byte order is the collation's order of `text`.
 pub(crate) fn key(text: &str) -> String {
     let mut key = String::with_capacity(text.len() * 4);
-    let knows_places = !legacy::is_below(2);
+    let knows_places = !semantics::is_below(2);
     let mut chars = text.chars().peekable();
     // The reading of the second character of a place name.
     let mut pending = None;

@@ -43,8 +43,8 @@ use bson::{RawBson, RawBsonRef, RawDocument, RawDocumentBuf};
 
 use crate::error::{Error, ErrorCode, Result};
 use crate::filter::WorkScope;
-use crate::legacy;
 use crate::limits::{EXPRESSION_BYTES_MAX, EXPRESSION_STEPS_MAX};
+use crate::semantics;
 use evaluate::Scope;
 use function::Function;
 pub(crate) use value::Value;
@@ -279,13 +279,13 @@ fn is_null(value: &Computed) -> bool {
 /// was not written does not count.
 fn null_precedes_types(required: &[Computed], optional: &[Computed]) -> bool {
     let written = optional.iter().filter(|operand| operand.is_some());
-    required.iter().chain(written).any(is_null) && !legacy::is_active()
+    required.iter().chain(written).any(is_null) && !semantics::is_legacy()
 }
 
 /// Whether a null operand makes the result null in an operator that checks its operands from left to right.
 /// Release 0.1.0 looked for nulls first.
 fn legacy_null(operands: &[Computed]) -> bool {
-    legacy::is_active() && operands.iter().any(is_null)
+    semantics::is_legacy() && operands.iter().any(is_null)
 }
 
 /// The value of an optional named operand, which is undefined if it was written and is missing.

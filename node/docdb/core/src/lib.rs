@@ -22,7 +22,7 @@
 //! | what requests of end users are held to | `guard` |
 //! | what exists, what is remembered | `catalog`, `state`, `session`, `change_log` |
 //! | who changed what, and undoing it | `history`, `merge` |
-//! | feature level, dropped collections, restores | `manage`, `legacy`, `definition` |
+//! | feature level, dropped collections, restores | `manage`, `semantics`, `definition` |
 //! | indexes | `index_options`, `index_entries`, `index_build`, `owner_index`, `automatic`, `advice`, `text`, `expiry` |
 //! | queries | `query`, `query_check`, `planner`, `scan`, `executor`, `near_scan`, `sample`, `explain`, `reader` |
 //! | aggregation | `aggregate`, `output`, `spill` |
@@ -78,7 +78,6 @@ mod index_options;
 mod keyed;
 mod keys;
 pub mod kv;
-mod legacy;
 pub mod limits;
 pub mod manage;
 pub mod memory;
@@ -100,6 +99,7 @@ mod read;
 pub mod reader;
 mod sample;
 mod scan;
+mod semantics;
 mod session;
 pub mod sort;
 pub mod spill;

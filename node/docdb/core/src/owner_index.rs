@@ -51,7 +51,7 @@ pub(crate) fn is_building(collection: &Collection) -> bool {
 pub(crate) fn replaced_by(collection: &Collection, spec: &IndexSpec, options: &IndexOptions) -> Option<usize> {
     let at = collection.index_named(&spec.name)?;
     let replaces = is_built_in(&collection.indexes[at]) && !is_definition(spec, options);
-    (replaces && !crate::legacy::is_active()).then_some(at)
+    (replaces && !crate::semantics::is_legacy()).then_some(at)
 }
 
 /// Adds the index to a collection without documents.

@@ -12,9 +12,9 @@ use bson::{RawBsonRef, RawDocument};
 
 use crate::collation;
 use crate::error::{Error, Result};
-use crate::legacy;
 use crate::limits::SORT_FIELDS_MAX;
 use crate::op::IndexField;
+use crate::semantics;
 use crate::value::compare::Number;
 use crate::value::path::overlaps;
 use crate::value::{Path, check_document, compare, encode_value, index_values, malformed};
@@ -112,7 +112,7 @@ impl Sort {
         for field in &self.fields {
             let value = match field.place(document)? {
                 Place::Value(value) => value,
-                Place::Array(..) if legacy::is_active() => field.legacy_value(document)?,
+                Place::Array(..) if semantics::is_legacy() => field.legacy_value(document)?,
                 place if self.whole_arrays => arrays::whole_value(place)?,
                 Place::Array(..) => {
                     return self.key_with_arrays(document).map(|whole| *key = whole);

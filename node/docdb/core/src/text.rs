@@ -19,7 +19,7 @@ use crate::error::{Error, ErrorCode, Result};
 use crate::limits::{INDEX_ENTRY_BYTES_PER_DOCUMENT_MAX, TEXT_BYTES_PER_DOCUMENT_MAX, TEXT_TOKENS_PER_DOCUMENT_MAX};
 use crate::op::IndexSpec;
 use crate::value::{Path, encode_value, values_at};
-use crate::{keys, legacy};
+use crate::{keys, semantics};
 use tokens::{Normalized, Tokenizer};
 
 /// Marks a field of an index as text: `$text.title` indexes the words of `title`.
@@ -51,7 +51,7 @@ pub(crate) fn check_index(collection: &Collection, spec: &IndexSpec) -> Result<(
     if !fields().any(|field| field.path.starts_with(PATH_PREFIX)) {
         return Ok(());
     }
-    let problem = if legacy::is_active() {
+    let problem = if semantics::is_legacy() {
         "needs feature level 1, which the group has not reached yet; retry"
     } else if fields().any(|field| field.descending || !field.path.starts_with(PATH_PREFIX)) {
         "can have only ascending text fields; create a separate index for the others"

@@ -34,8 +34,8 @@ use crate::aggregate::UpdatePipeline;
 use crate::error::{Error, ErrorCode, Result};
 use crate::expr::Bindings;
 use crate::filter::{Filter, FilterContext, WorkScope};
-use crate::legacy;
 use crate::limits::UPDATE_CHANGES_MAX;
+use crate::semantics;
 use crate::value::check::{check_at, check_size};
 use crate::value::path::overlaps;
 use crate::value::{Path, check_document, malformed, type_name};
@@ -131,7 +131,7 @@ impl Update {
         let is_positional = |change: &Change| Selector::all_in(&change.path).next().is_some();
         let (mut positional, mut pipeline) = (None, None);
         if stages.is_none() && array_filters.is_empty() && !changes.iter().any(is_positional) {
-            let compare = if legacy::is_active() { legacy_compare_paths } else { positional::compare_paths };
+            let compare = if semantics::is_legacy() { legacy_compare_paths } else { positional::compare_paths };
             changes.sort_by(|a: &Change, b| compare(&a.path, &b.path));
             for pair in changes.windows(2) {
                 check_disjoint(&pair[0].path, &pair[1].path)?;
@@ -235,7 +235,7 @@ impl Edit<'_> {
     fn apply(&mut self, path: &Path, operator: &Operator, known: Option<Lookup<'_>>) -> Result<()> {
         let parts = path.parts();
         let current = known.map_or_else(|| self.tree.get(parts), Lookup::value);
-        if !legacy::is_active() {
+        if !semantics::is_legacy() {
             if let (None, Some(name)) = (current, operator.removal_name()) {
                 let lookup = known.map_or_else(|| Lookup::at(self.before, path), Ok)?;
                 lookup.unblocked(name, path)?;
@@ -265,7 +265,7 @@ impl Edit<'_> {
 
     /// The outcome of `$rename` at its target.
     fn rename(&self, source: &Path, target: &Path) -> Result<Outcome> {
-        if !legacy::is_active() {
+        if !semantics::is_legacy() {
             let lookup = Lookup::at(self.before, source)?;
             if lookup.unblocked("$rename", source)?.is_none() {
                 return Ok(Outcome::Keep);

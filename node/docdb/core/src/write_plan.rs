@@ -27,7 +27,6 @@ use crate::filter::{Filter, FilterContext};
 use crate::guard::Guard;
 use crate::history::{self, Author};
 use crate::index_options;
-use crate::legacy;
 use crate::limits::{
     CANDIDATES_MAX, INSERT_DOCUMENTS_MAX, PLANNED_IDS_MAX, READ_DOCUMENTS_EXAMINED_MAX, REPLANS_MAX, STEP_BYTES_MAX,
     STEP_DOCUMENTS_MAX, STEP_EXAMINED_MAX,
@@ -37,6 +36,7 @@ use crate::planner::{self, Access};
 use crate::query::{Budget, Examined, Query, parse_filter};
 use crate::read::Snapshot;
 use crate::scan::Scan;
+use crate::semantics;
 use crate::session::{self, Seen};
 use crate::sort::Sort;
 use crate::total::Total;
@@ -205,7 +205,7 @@ impl WritePlan {
         if let Some(outcome) = self.outcome.take() {
             return Ok(Step::Done(outcome));
         }
-        let _semantics = legacy::Scope::of_level(database.level());
+        let _semantics = semantics::Scope::of_level(database.level());
         let budget = Budget { documents_examined_max: self.documents_examined_max, ..Budget::new(expired) };
         let op = self.plan(database, now_ms, &budget);
         self.examined.add(budget.examined.get());

@@ -12,7 +12,7 @@ use super::function::{Function, MANY, list};
 use super::round::round;
 use super::{Budget, Computed, is_null, is_true, legacy_null, null_precedes_types, refused, wrong_type};
 use crate::error::Result;
-use crate::legacy;
+use crate::semantics;
 use crate::value::arithmetic::{combine, integer_result};
 use crate::value::compare;
 use crate::value::compare::Number;
@@ -198,7 +198,7 @@ fn pow(name: &'static str, operands: &[Computed], _: &mut Budget) -> Result<Comp
         let narrow = matches!((&operands[0], &operands[1]), (Some(RawBson::Int32(_)), Some(RawBson::Int32(_))));
         return Ok(Some(integer_result(result, narrow)));
     }
-    Ok(Some(RawBson::Double(if legacy::is_active() {
+    Ok(Some(RawBson::Double(if semantics::is_legacy() {
         legacy_power(base.as_f64(), exponent)
     } else {
         power(base.as_f64(), exponent)
@@ -209,7 +209,7 @@ fn pow(name: &'static str, operands: &[Computed], _: &mut Budget) -> Result<Comp
 fn integer_power(base: i64, exponent: i64) -> Option<i64> {
     match u32::try_from(exponent) {
         Ok(exponent) => base.checked_pow(exponent),
-        Err(_) if legacy::is_active() || !(-1..=1).contains(&base) => None,
+        Err(_) if semantics::is_legacy() || !(-1..=1).contains(&base) => None,
         Err(_) => Some(if exponent % 2 == 0 { base.abs() } else { base }),
     }
 }

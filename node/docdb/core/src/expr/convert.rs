@@ -9,7 +9,7 @@ use super::date_text::read_any;
 use super::function::{Function, list};
 use super::{Budget, Computed, is_null, is_true, json, refused, wrong_type};
 use crate::error::{Error, Result};
-use crate::legacy;
+use crate::semantics;
 use crate::value::compare::Number;
 use crate::value::type_name;
 
@@ -66,7 +66,7 @@ fn to_integer(name: &str, operands: &[Computed], is_long: bool) -> Result<Comput
         value if is_null(value) => return Ok(Some(RawBson::Null)),
         Some(RawBson::Boolean(value)) => Some(i64::from(*value)),
         Some(RawBson::String(text)) => Some(text.parse().map_err(|_| cannot_parse(name, text, "a number"))?),
-        Some(RawBson::Binary(data)) if !legacy::is_active() => {
+        Some(RawBson::Binary(data)) if !semantics::is_legacy() => {
             let value = binary::integer(&data.bytes).filter(|_| is_long || data.bytes.len() <= 4);
             Some(value.ok_or_else(|| wrong_length(name, &data.bytes))?)
         }
@@ -91,7 +91,7 @@ fn parse_double(text: &str) -> Option<f64> {
     let value: f64 = text.parse().ok()?;
     let mut mantissa = text.chars().take_while(|next| !matches!(next, 'e' | 'E'));
     let is_lost = (value == 0.0 || value.is_infinite()) && mantissa.any(|next| matches!(next, '1'..='9'));
-    (!is_lost || legacy::is_active()).then_some(value)
+    (!is_lost || semantics::is_legacy()).then_some(value)
 }
 
 pub(super) fn to_double(name: &'static str, operands: &[Computed], _: &mut Budget) -> Result<Computed> {
@@ -99,7 +99,7 @@ pub(super) fn to_double(name: &'static str, operands: &[Computed], _: &mut Budge
         value if is_null(value) => return Ok(Some(RawBson::Null)),
         Some(RawBson::Boolean(value)) => f64::from(u8::from(*value)),
         Some(RawBson::String(text)) => parse_double(text).ok_or_else(|| cannot_parse(name, text, "a number"))?,
-        Some(RawBson::Binary(data)) if !legacy::is_active() => {
+        Some(RawBson::Binary(data)) if !semantics::is_legacy() => {
             binary::double(&data.bytes).ok_or_else(|| wrong_length(name, &data.bytes))?
         }
         Some(RawBson::DateTime(date)) => date.timestamp_millis() as f64,
@@ -116,8 +116,8 @@ pub(super) fn to_date(name: &'static str, operands: &[Computed], _: &mut Budget)
         value if is_null(value) => return Ok(Some(RawBson::Null)),
         Some(RawBson::DateTime(date)) => date.timestamp_millis(),
         Some(RawBson::ObjectId(id)) => id.timestamp().timestamp_millis(),
-        Some(RawBson::Timestamp(timestamp)) if !legacy::is_active() => i64::from(timestamp.time) * 1000,
-        Some(RawBson::String(text)) if !legacy::is_active() => read_any(name, text, None)?,
+        Some(RawBson::Timestamp(timestamp)) if !semantics::is_legacy() => i64::from(timestamp.time) * 1000,
+        Some(RawBson::String(text)) if !semantics::is_legacy() => read_any(name, text, None)?,
         Some(RawBson::String(text)) => DateTime::parse_rfc3339_str(text)
             .map_err(|_| refused(format!("'{name}' takes dates such as 2024-05-01T10:00:00Z")))?
             .timestamp_millis(),

@@ -11,7 +11,7 @@ use super::function::{Function, named};
 use super::zone::Zone;
 use super::{Budget, Computed, is_null, null_precedes_types, refused, wrong_type};
 use crate::error::{Error, Result};
-use crate::legacy;
+use crate::semantics;
 
 const ADD: &[(&str, bool)] = &[("startDate", false), ("unit", false), ("amount", false), ("timezone", true)];
 const DIFF: &[(&str, bool)] =
@@ -90,7 +90,7 @@ fn null_result(name: &str, unit: &Computed, zone: &Computed) -> Result<Computed>
 
 /// The `startOfWeek` operand, which is ignored unless the unit is a week.
 fn week_operand<'a>(unit: &Computed, start_of_week: &'a Computed) -> &'a Computed {
-    if matches!(unit, Some(RawBson::String(unit)) if unit == "week") || legacy::is_active() {
+    if matches!(unit, Some(RawBson::String(unit)) if unit == "week") || semantics::is_legacy() {
         start_of_week
     } else {
         &None
@@ -188,7 +188,7 @@ fn difference(name: &'static str, operands: &[Computed], _: &mut Budget) -> Resu
     Ok(Some(RawBson::Int64(match unit {
         Unit::Millis(1) => end - start,
         // Units that a change of clocks skips do not count, and those that it repeats count twice.
-        Unit::Millis(unit) if !legacy::is_active() => {
+        Unit::Millis(unit) if !semantics::is_legacy() => {
             number(end) - number(start) - (zone.offset_ms(end) - zone.offset_ms(start)) / unit
         }
         _ => number(end) - number(start),

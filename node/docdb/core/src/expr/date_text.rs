@@ -10,7 +10,7 @@ use super::function::{Function, named};
 use super::zone::{Zone, offset_minutes};
 use super::{Budget, Computed, date_parse, is_null, refused, written_value, wrong_type};
 use crate::error::{Error, Result};
-use crate::legacy;
+use crate::semantics;
 
 const TO: &[(&str, bool)] = &[("date", false), ("format", true), ("timezone", true), ("onNull", true)];
 const FROM: &[(&str, bool)] =
@@ -51,7 +51,7 @@ fn null_result(input: &Computed, on_null: &Computed) -> Computed {
 
 fn to_string(name: &'static str, operands: &[Computed], budget: &mut Budget) -> Result<Computed> {
     let (Ok(format), Some(zone)) = (format_of(name, &operands[1])?, Zone::optional(name, &operands[2])?) else {
-        let on_null = if legacy::is_active() { &None } else { &operands[3] };
+        let on_null = if semantics::is_legacy() { &None } else { &operands[3] };
         return Ok(null_result(&operands[0], on_null));
     };
     let Some(millis) = millis(name, &operands[0])? else {
@@ -97,7 +97,7 @@ fn write(format: &str, millis: i64, zone: &Zone) -> Result<String> {
                 let minutes = minutes.abs();
                 write!(text, "{sign}{:02}{:02}", minutes / 60, minutes % 60)
             }
-            Some('Z') if legacy::is_active() => {
+            Some('Z') if semantics::is_legacy() => {
                 write!(text, "{:+}", zone.offset_ms(millis) / 60_000)
             }
             Some('Z') => write!(text, "{}", zone.offset_ms(millis) / 60_000),
@@ -120,7 +120,7 @@ fn unknown_specifier(operator: &str, specifier: char) -> Error {
 
 fn from_string(name: &'static str, operands: &[Computed], _: &mut Budget) -> Result<Computed> {
     let (Ok(format), Some(zone)) = (format_of(name, &operands[1])?, Zone::optional(name, &operands[2])?) else {
-        let on_null = if legacy::is_active() { &None } else { &operands[4] };
+        let on_null = if semantics::is_legacy() { &None } else { &operands[4] };
         return Ok(null_result(&operands[0], on_null));
     };
     if is_null(&operands[0]) {
@@ -131,7 +131,7 @@ fn from_string(name: &'static str, operands: &[Computed], _: &mut Budget) -> Res
             let zone = operands[2].is_some().then_some(&zone);
             match format {
                 Some(format) => read_format(text, format, zone),
-                None if legacy::is_active() => read_iso(text, zone),
+                None if semantics::is_legacy() => read_iso(text, zone),
                 None => read_any(name, text, zone),
             }
         }
@@ -240,7 +240,7 @@ fn read_zone(rest: &str) -> Option<Option<Zone>> {
 fn instant(local: i64, own: Option<Zone>, given: Option<&Zone>) -> Result<i64> {
     match (own, given) {
         // MongoDB does not distinguish UTC from an absent `timezone`.
-        (Some(zone), Some(Zone::Utc | Zone::Fixed(0))) if !legacy::is_active() => Ok(zone.instant(local)),
+        (Some(zone), Some(Zone::Utc | Zone::Fixed(0))) if !semantics::is_legacy() => Ok(zone.instant(local)),
         (Some(_), Some(_)) => Err(refused(
             "'$dateFromString' has a time zone both in the string and in 'timezone'; remove one".to_owned(),
         )),

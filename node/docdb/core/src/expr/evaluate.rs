@@ -7,7 +7,7 @@ use super::function::Operands;
 use super::random::Random;
 use super::{Budget, Computed, Expression, Node, Value, Variable, is_null, is_true, refused, size_of, wrong_type};
 use crate::error::Result;
-use crate::legacy;
+use crate::semantics;
 use crate::value::compare::Number;
 use crate::value::{field, malformed};
 
@@ -237,7 +237,7 @@ impl<'a> Scope<'a> {
 /// Makes optional operands undefined if they were written and are missing. Release 0.1.0 treated them as not written.
 fn mark_missing(members: &[(&str, bool)], operands: &[Node], values: &mut [Computed]) {
     for (((_, optional), operand), value) in members.iter().zip(operands).zip(values) {
-        if *optional && value.is_none() && !matches!(operand, Node::Omitted) && !legacy::is_active() {
+        if *optional && value.is_none() && !matches!(operand, Node::Omitted) && !semantics::is_legacy() {
             *value = Some(RawBson::Undefined);
         }
     }

@@ -10,7 +10,7 @@ use bson::{Bson, RawBson, RawDocumentBuf, rawbson, rawdoc};
 
 use super::{Computed, Expression};
 use crate::error::{ErrorCode, Result};
-use crate::legacy;
+use crate::semantics;
 
 fn value(json: &str) -> RawBson {
     let json: serde_json::Value = serde_json::from_str(json).unwrap();
@@ -67,7 +67,7 @@ fn patterns() {
 
 #[test]
 fn level_0_keeps_the_results_of_release_0_1_0() {
-    let _semantics = legacy::Scope::of_level(0);
+    let _semantics = semantics::Scope::of_level(0);
     check(include_str!("legacy_results.txt"));
 }
 

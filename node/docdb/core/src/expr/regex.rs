@@ -7,7 +7,7 @@ use super::text::text;
 use super::{Budget, Computed, is_null, refused};
 use crate::error::Result;
 use crate::filter::pattern::{Finder, Pattern};
-use crate::legacy;
+use crate::semantics;
 
 const MEMBERS: &[(&str, bool)] = &[("input", false), ("regex", false), ("options", true)];
 
@@ -21,13 +21,13 @@ pub(super) static FUNCTIONS: [Function; 3] = [
 fn pattern_of<'a>(name: &str, operands: &'a [Computed]) -> Result<Option<(&'a str, &'a str)>> {
     let optional = |operand| (!is_null(operand)).then(|| text(name, operand)).transpose();
     let flags = optional(&operands[2])?;
-    if legacy::is_active() && operands[..2].iter().any(is_null) {
+    if semantics::is_legacy() && operands[..2].iter().any(is_null) {
         return Ok(None);
     }
     let pattern = match &operands[1] {
         Some(RawBson::RegularExpression(regex)) => {
             let own = regex.options.as_str();
-            if flags.is_some() && !own.is_empty() && !legacy::is_active() {
+            if flags.is_some() && !own.is_empty() && !semantics::is_legacy() {
                 return Err(refused(format!("'{name}' has flags both in 'regex' and in 'options'; remove one")));
             }
             let flags = flags.filter(|flags| !flags.is_empty()).unwrap_or(own);

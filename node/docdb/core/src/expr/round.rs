@@ -5,7 +5,7 @@ use bson::RawBson;
 use super::arithmetic::{legacy_power, number};
 use super::{Budget, Computed, refused};
 use crate::error::Result;
-use crate::legacy;
+use crate::semantics;
 use crate::value::arithmetic::integer_result;
 use crate::value::compare::Number;
 
@@ -14,7 +14,7 @@ const DIGITS: u32 = 34;
 
 /// Rounds half to even, or truncates, at a decimal place from -20 to 100.
 pub(super) fn round(name: &'static str, operands: &[Computed], _: &mut Budget) -> Result<Computed> {
-    if !legacy::is_active() && number(name, &operands[0])?.is_none() {
+    if !semantics::is_legacy() && number(name, &operands[0])?.is_none() {
         return Ok(Some(RawBson::Null));
     }
     let place = match operands.get(1) {
@@ -31,7 +31,7 @@ pub(super) fn round(name: &'static str, operands: &[Computed], _: &mut Budget) -
     Ok(match number(name, &operands[0])? {
         None => Some(RawBson::Null),
         // Without scaling, binary arithmetic is exact.
-        Some(Number::Double(v)) if place == 0 || legacy::is_active() => {
+        Some(Number::Double(v)) if place == 0 || semantics::is_legacy() => {
             Some(RawBson::Double(round_scaled(v, place, to_nearest)))
         }
         Some(Number::Double(v)) => Some(RawBson::Double(round_decimal(v, place, to_nearest).unwrap_or(v))),
@@ -42,7 +42,7 @@ pub(super) fn round(name: &'static str, operands: &[Computed], _: &mut Budget) -
             let narrow = matches!(operands[0], Some(RawBson::Int32(_)));
             Some(match i64::try_from(rounded) {
                 Ok(rounded) => integer_result(rounded, narrow),
-                Err(_) if legacy::is_active() => RawBson::Double(rounded as f64),
+                Err(_) if semantics::is_legacy() => RawBson::Double(rounded as f64),
                 Err(_) => {
                     return Err(refused(format!(
                         "'{name}' of {v} is {rounded}, which is not a 64-bit integer; convert it with '$toDouble' first"

@@ -7,8 +7,8 @@ use bson::{RawBson, RawBsonRef};
 use super::binary::Format;
 use super::{Budget, Computed, date, is_null, refused, wrong_type};
 use crate::error::Result;
-use crate::legacy;
 use crate::limits::NESTING_DEPTH_MAX;
+use crate::semantics;
 use crate::value::malformed;
 
 /// Doubles with a decimal exponent in this range are written without it.
@@ -18,7 +18,7 @@ const PLAIN_EXPONENTS: std::ops::Range<i32> = -4..16;
 pub(super) fn to_string(name: &'static str, operands: &[Computed], budget: &mut Budget) -> Result<Computed> {
     let text = match &operands[0] {
         value if is_null(value) => return Ok(Some(RawBson::Null)),
-        Some(value @ (RawBson::Document(_) | RawBson::Array(_))) if !legacy::is_active() => {
+        Some(value @ (RawBson::Document(_) | RawBson::Array(_))) if !semantics::is_legacy() => {
             let mut json = String::new();
             write_json(value.as_raw_bson_ref(), 1, budget, &mut json)?;
             Some(json)
@@ -41,7 +41,7 @@ pub(super) fn text_of(value: RawBsonRef<'_>) -> Option<String> {
         RawBsonRef::Boolean(v) => v.to_string(),
         RawBsonRef::ObjectId(v) => v.to_hex(),
         RawBsonRef::DateTime(v) => date::format(v.timestamp_millis()),
-        _ if legacy::is_active() => return None,
+        _ if semantics::is_legacy() => return None,
         RawBsonRef::Binary(v) => Format::Auto.write(v.bytes, v.subtype)?,
         RawBsonRef::Timestamp(v) => format!("Timestamp({}, {})", v.time, v.increment),
         RawBsonRef::RegularExpression(v) => {
@@ -61,7 +61,7 @@ fn double(value: f64) -> String {
     if let Some((digits, exponent)) = format!("{value:e}").split_once('e')
         && let Ok(exponent) = exponent.parse::<i32>()
         && !PLAIN_EXPONENTS.contains(&exponent)
-        && !legacy::is_active()
+        && !semantics::is_legacy()
     {
         return format!("{digits}e{exponent:+03}");
     }

@@ -10,7 +10,7 @@ use super::function::{Function, MANY, list, named};
 use super::stringify::{text_of, to_string};
 use super::{Budget, Computed, is_null, legacy_null, refused, wrong_type};
 use crate::error::Result;
-use crate::legacy;
+use crate::semantics;
 use crate::value::compare::Number;
 
 const TRIM: &[(&str, bool)] = &[("input", false), ("chars", true)];
@@ -52,7 +52,7 @@ fn text_or_empty(name: &'static str, operand: &Computed) -> Result<String> {
         value => value
             .as_ref()
             .map(RawBson::as_raw_bson_ref)
-            .filter(|value| Number::of(*value).is_some() || value.as_datetime().is_some() || legacy::is_active())
+            .filter(|value| Number::of(*value).is_some() || value.as_datetime().is_some() || semantics::is_legacy())
             .and_then(text_of)
             .ok_or_else(|| wrong_type(name, "strings", operand)),
     }
@@ -171,7 +171,7 @@ fn compare_ignoring_case(name: &'static str, operands: &[Computed], _: &mut Budg
 }
 
 fn trim(name: &'static str, operands: &[Computed], _: &mut Budget) -> Result<Computed> {
-    if is_null(&operands[0]) || (legacy::is_active() && matches!(operands[1], Some(RawBson::Null))) {
+    if is_null(&operands[0]) || (semantics::is_legacy() && matches!(operands[1], Some(RawBson::Null))) {
         return Ok(Some(RawBson::Null));
     }
     let text_to_trim = text(name, &operands[0])?;
@@ -194,7 +194,7 @@ fn trim(name: &'static str, operands: &[Computed], _: &mut Budget) -> Result<Com
 fn replace(name: &'static str, operands: &[Computed], budget: &mut Budget) -> Result<Computed> {
     if operands.iter().any(is_null) {
         for operand in operands {
-            if !is_null(operand) && !legacy::is_active() {
+            if !is_null(operand) && !semantics::is_legacy() {
                 text(name, operand)?;
             }
         }

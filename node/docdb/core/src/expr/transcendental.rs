@@ -6,7 +6,7 @@ use super::arithmetic::{number, numbers};
 use super::function::{Function, list};
 use super::{Budget, Computed, is_null, refused};
 use crate::error::Result;
-use crate::legacy;
+use crate::semantics;
 
 pub(super) static FUNCTIONS: [Function; 19] = [
     list("$exp", 1, 1, of_one),
@@ -84,7 +84,7 @@ fn logarithm_to_base(name: &'static str, operands: &[Computed], _: &mut Budget) 
 }
 
 fn atan2(name: &'static str, operands: &[Computed], _: &mut Budget) -> Result<Computed> {
-    if is_null(&operands[0]) && !legacy::is_active() {
+    if is_null(&operands[0]) && !semantics::is_legacy() {
         return Ok(Some(RawBson::Null));
     }
     let (Some(y), Some(x)) = (number(name, &operands[0])?, number(name, &operands[1])?) else {

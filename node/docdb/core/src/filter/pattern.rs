@@ -28,8 +28,8 @@ use bson::RawBsonRef;
 use fancy_regex::Expr;
 
 use crate::error::{Error, ErrorCode, Result};
-use crate::legacy;
 use crate::limits::{REGEX_FRAMES_MAX, REGEX_PATTERN_BYTES_MAX};
+use crate::semantics;
 use matcher::Matcher;
 use translate::Dialect;
 
@@ -138,7 +138,7 @@ fn exceeded(pattern: &str) -> Error {
 }
 
 fn active_dialect() -> Dialect {
-    if legacy::is_active() { Dialect::Legacy } else { Dialect::Pcre }
+    if semantics::is_legacy() { Dialect::Legacy } else { Dialect::Pcre }
 }
 
 impl Pattern {
@@ -148,7 +148,7 @@ impl Pattern {
         let compile = |dialect| Matcher::compile(pattern, flags, dialect).map(|matcher| (dialect, matcher));
         let (dialect, matcher) = match compile(active_dialect()) {
             // A stored schema must still load if only release 0.1.0 accepts its pattern.
-            Err(error) if !legacy::is_active() => compile(Dialect::Legacy).map_err(|_| error)?,
+            Err(error) if !semantics::is_legacy() => compile(Dialect::Legacy).map_err(|_| error)?,
             compiled => compiled?,
         };
         charge_compilation(pattern, matcher.size())?;
@@ -197,7 +197,7 @@ impl Pattern {
                     break;
                 }
                 // A quantifier after a comment applies to the character before the comment.
-                '(' if chars.as_str().starts_with("?#") && !legacy::is_active() => {
+                '(' if chars.as_str().starts_with("?#") && !semantics::is_legacy() => {
                     prefix.pop();
                     break;
                 }

@@ -3,7 +3,7 @@
 #![allow(clippy::unwrap_used, clippy::needless_pass_by_value)]
 
 use super::pattern::Pattern;
-use crate::legacy;
+use crate::semantics;
 
 fn matches(pattern: &str, flags: &str, text: &str) -> bool {
     Pattern::compile(pattern, flags).unwrap().matches_text(text).unwrap()
@@ -120,11 +120,11 @@ fn the_dialect_is_chosen_when_matching() {
     ] {
         for compiled_at in [0, 1] {
             let compiled = {
-                let _semantics = legacy::Scope::of_level(compiled_at);
+                let _semantics = semantics::Scope::of_level(compiled_at);
                 Pattern::compile(pattern, "").unwrap()
             };
             assert_eq!(compiled.matches_text(text).unwrap(), current, "{pattern}");
-            let _semantics = legacy::Scope::of_level(0);
+            let _semantics = semantics::Scope::of_level(0);
             assert_eq!(compiled.matches_text(text).unwrap(), !current, "{pattern}");
         }
     }

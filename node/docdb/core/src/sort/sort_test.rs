@@ -6,7 +6,7 @@ use bson::{Bson, Document, RawDocumentBuf, doc};
 
 use super::Sort;
 use crate::error::ErrorCode;
-use crate::legacy::Scope;
+use crate::semantics::Scope;
 use crate::update::{Update, UpdateContext};
 
 fn raw(document: &Document) -> RawDocumentBuf {

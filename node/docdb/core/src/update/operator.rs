@@ -5,7 +5,7 @@ use bson::{DateTime, RawBson, RawBsonRef, Timestamp};
 use super::Outcome;
 use super::array::{Pull, Push, add_to_set, each, pop, pull_all, sorted_values};
 use crate::error::{Error, ErrorCode, Result};
-use crate::legacy;
+use crate::semantics;
 use crate::value::arithmetic::{add, integer_result, multiply};
 use crate::value::compare::Number;
 use crate::value::{Path, compare, malformed, type_name};
@@ -163,7 +163,7 @@ fn zero_like(operand: &RawBson) -> RawBson {
     match operand {
         RawBson::Int32(_) => RawBson::Int32(0),
         RawBson::Int64(_) => RawBson::Int64(0),
-        RawBson::Double(factor) if !legacy::is_active() => {
+        RawBson::Double(factor) if !semantics::is_legacy() => {
             RawBson::Double(match factor.is_finite() {
                 true => 0.0_f64.copysign(*factor),
                 // The sign of a computed NaN depends on the processor.

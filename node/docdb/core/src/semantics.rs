@@ -4,7 +4,7 @@
 //! feature level. Writes are therefore planned and applied inside a [`Scope`]. Reads always use the corrected
 //! semantics. A command is evaluated by one thread, so the scope belongs to the thread.
 //!
-//! What the catalog keeps in parsed form, such as a schema, outlives the scope. It must call [`is_active`] when it is
+//! What the catalog keeps in parsed form, such as a schema, outlives the scope. It must call [`is_legacy`] when it is
 //! evaluated, not when it is parsed.
 
 use std::cell::Cell;
@@ -34,7 +34,7 @@ impl Drop for Scope {
 }
 
 /// Whether the result of release 0.1.0 is required.
-pub(crate) fn is_active() -> bool {
+pub(crate) fn is_legacy() -> bool {
     is_below(1)
 }
 
