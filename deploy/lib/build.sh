@@ -117,7 +117,7 @@ build() { compile build --locked --release "$@"; }
 
 # build_for_tests <option that selects targets ...>: builds them as deploy/test does. Naming one small test makes cargo enable
 # the features that tests use; without them it would compile the workspace a second time.
-build_for_tests() { compile build --locked --workspace --test released_api "$@"; }
+build_for_tests() { compile build --locked --workspace --test sandbox "$@"; }
 
 # Links built programs into `$programs`, and points `$cache/bin` to that folder. The caller has held the lock since it built them.
 link_programs() {

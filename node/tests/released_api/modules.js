@@ -1,5 +1,5 @@
 'use strict';
-// Reads the modules of all crates of a workspace, and resolves the names in them.
+// Reads the modules of the SDK's crates, and resolves the names in them.
 
 const fs = require('node:fs');
 const path = require('node:path');
@@ -11,8 +11,13 @@ const { tokenize } = require('./tokens');
 /** @typedef {import('./items').Item & {scope: Module}} Definition */
 /** @typedef {Module | Definition | string} Target A string is the path of something that is not a known item. */
 
+/** The folders of the SDK and of the protocol, whose items it exports. */
+const CRATES = ['client', 'client/proto'];
+
 /** @param {string[]} parts */
 const read = (...parts) => fs.readFileSync(path.join(...parts), 'utf8');
+/** Hidden items are not promised. @param {string} file */
+const tokensOf = (file) => withoutHidden(tokenize(read(file)));
 
 /** @param {Target} target */
 const isPrivate = (target) => typeof target === 'object' && 'isPublic' in target && !target.isPublic;
@@ -47,8 +52,6 @@ class Module {
       else if (kind === 'include_proto!') this.#loadProtocol();
       else if (kind === 'use') this.imports.push(...parseUse(item.tokens.slice(1)).map((one) => ({ ...one, isPublic })));
       else if (kind === 'impl') this.impls.push({ ...item, scope: this });
-      // A private module with `#[path]` is a copy of another crate's file.
-      else if (kind === 'mod' && !isPublic && item.attributes.some(([{ text }]) => text === 'path')) continue;
       else if (kind === 'mod') this.bind(name, this.#loadChild(item, path.join(folder, name)), isPublic);
       else this.bind(name, { ...item, scope: this }, isPublic);
     }
@@ -58,7 +61,7 @@ class Module {
   /** @param {import('./items').Item} item @param {string} folder @returns {Module} */
   #loadChild({ tokens, body }, folder) {
     const file = fs.existsSync(`${folder}.rs`) ? `${folder}.rs` : path.join(folder, 'mod.rs');
-    return new Module(this.workspace, this.crateFolder, this).load(tokens.length > 2 ? body : this.workspace.tokensOf(file), folder);
+    return new Module(this.workspace, this.crateFolder, this).load(tokens.length > 2 ? body : tokensOf(file), folder);
   }
 
   /** The declarations of the crate's protocol stand for the code that is generated from them. */
@@ -108,15 +111,11 @@ class Workspace {
   modules = [];
   bindings = 0;
 
-  /** @param {string} root @param {boolean} hasHidden Whether items with `#[doc(hidden)]` count as public. */
-  constructor(root, hasHidden) {
-    this.hasHidden = hasHidden;
-    for (const [, member] of (/^members = \[[^\]]*/m.exec(read(root, 'Cargo.toml'))?.[0] ?? '').matchAll(/"(.*?)"/g)) {
-      const folder = path.join(root, member);
-      const manifest = read(folder, 'Cargo.toml');
-      const name = /^name = "(.*)"/m.exec(manifest)?.[1].replaceAll('-', '_');
-      const file = path.join(folder, /^\[lib\][^[]*^path = "(.*)"/m.exec(manifest)?.[1] ?? 'src/lib.rs');
-      if (name && fs.existsSync(file)) this.crates.set(name, new Module(this, folder).load(this.tokensOf(file), path.dirname(file)));
+  /** @param {string} root */
+  constructor(root) {
+    for (const folder of CRATES.map((crate) => path.join(root, crate))) {
+      const name = String(/^name = "(.*)"/m.exec(read(folder, 'Cargo.toml'))?.[1]).replaceAll('-', '_');
+      this.crates.set(name, new Module(this, folder).load(tokensOf(path.join(folder, 'src/lib.rs')), path.join(folder, 'src')));
     }
     const explicit = this.modules.map(({ names, imports }) => new Set([...names.keys(), ...imports.map(({ name }) => name)]));
     this.#link(explicit);
@@ -127,12 +126,6 @@ class Workspace {
       }
     }
     this.#link(explicit);
-  }
-
-  /** @param {string} file */
-  tokensOf(file) {
-    const tokens = tokenize(read(file));
-    return this.hasHidden ? tokens : withoutHidden(tokens);
   }
 
   /** @param {Set<string>[]} explicit */

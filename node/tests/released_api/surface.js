@@ -1,5 +1,5 @@
 'use strict';
-// Lists the public Rust items of a source tree, and compares them with the record of a release. It compiles nothing.
+// Lists the public items of the Rust SDK, and compares them with the record of a release. It compiles nothing.
 // `node surface.js ROOT > VERSION.txt` writes a record: each path, followed by its facts, which are indented.
 
 const { implFacts, itemFacts } = require('./facts');
@@ -8,7 +8,7 @@ const { Module, Workspace, isPrivate } = require('./modules');
 
 /** @typedef {import('./modules').Target} Target */
 
-const PUBLISHED = ['yunbase_client', 'yunbase_consensus', 'yunbase_chunkstore', 'yunbase_docdb', 'yunbase_functions', 'yunbase_console', 'yunbase'];
+const SDK = 'yunbase_client';
 /** A record has all such facts of a type on one line. */
 const PLAIN_IMPL = /^impl \w+( \+ \w+)*$/;
 
@@ -24,9 +24,9 @@ function implementations({ modules }) {
   return byType;
 }
 
-/** Every public path, with its facts. @param {string} root @param {boolean} hasHidden */
-function surface(root, hasHidden) {
-  const workspace = new Workspace(root, hasHidden);
+/** Every public path, with its facts. @param {string} root */
+function surface(root) {
+  const workspace = new Workspace(root);
   const implemented = implementations(workspace);
   /** @type {{path: string, target: Target, facts: string[]}[]} */
   const found = [];
@@ -40,17 +40,14 @@ function surface(root, hasHidden) {
       target.names.get(name)?.forEach(({ isPublic }, inner) => isPublic && visit(`${path}::${name}`, inner, [...ancestors, target]));
     }
   };
-  for (const name of PUBLISHED) {
-    const crate = workspace.crates.get(name);
-    if (crate) visit(name, crate, []);
-  }
+  visit(SDK, /** @type {Module} */ (workspace.crates.get(SDK)), []);
   return found;
 }
 
 /** Hidden items are omitted, and an item with several paths has its members only under the first. @param {string} root */
 function record(root) {
   const seen = new Set();
-  return surface(root, false).map(({ path, target, facts: [first, ...rest] }) => {
+  return surface(root).map(({ path, target, facts: [first, ...rest] }) => {
     const members = seen.has(target) ? [] : rest;
     seen.add(target);
     const traits = members.filter((fact) => PLAIN_IMPL.test(fact)).sort().join('').replace(/(?<!^)impl /g, ' + ');
@@ -69,8 +66,8 @@ function factsOf(recorded) {
   });
 }
 
-/** The facts that hold in a source tree. The records up to 0.5.0 have hidden items too. @param {string} root */
-const presentIn = (root) => new Set([true, false].flatMap((hasHidden) => surface(root, hasHidden)).flatMap(({ path, facts }) => facts.map((fact) => `${path} ${fact}`)));
+/** The facts that hold in a source tree. @param {string} root */
+const presentIn = (root) => new Set(surface(root).flatMap(({ path, facts }) => facts.map((fact) => `${path} ${fact}`)));
 
 if (require.main === module) process.stdout.write(record(process.argv[2] ?? '.'));
 

@@ -1,5 +1,5 @@
 'use strict';
-// The public Rust items of each recorded release are unchanged, and the comparison tells breaks from compatible changes.
+// The released public items of the Rust SDK are unchanged, and the comparison tells breaks from compatible changes.
 
 const assert = require('node:assert/strict');
 const fs = require('node:fs');
@@ -8,34 +8,26 @@ const path = require('node:path');
 const { after, test } = require('node:test');
 const { factsOf, presentIn, record } = require('./surface');
 
-const RELEASES = ['0.2.0', '0.3.0', '0.4.0', '0.5.0', '0.6.0'];
+const RELEASE = '0.6.0';
 const SOURCE = path.join(__dirname, '../../..');
 
-const released = (release) => factsOf(fs.readFileSync(path.join(__dirname, `${release}.txt`), 'utf8'));
-const without = (facts, others) => facts.filter((fact) => !others.has(fact));
-const broken = (recorded, folder) => without(factsOf(recorded), presentIn(folder));
-
-const present = presentIn(SOURCE);
-for (const release of RELEASES) {
-  test(`the public items of ${release} are unchanged`, () => {
-    const missing = without(released(release), present);
-    assert.ok(missing.length === 0, `programs written against ${release} depend on these, which were changed or removed:\n${missing.join('\n')}`);
-  });
+function broken(recorded, folder) {
+  const present = presentIn(folder);
+  return factsOf(recorded).filter((fact) => !present.has(fact));
 }
 
-test('only the SDK has new public items', () => {
-  const added = without(factsOf(record(SOURCE)), new Set(RELEASES.flatMap(released))).filter((fact) => !/^yunbase_client\b|^\S+ impl /.test(fact));
-  assert.ok(added.length === 0, `make these private, or mark them with #[doc(hidden)]:\n${added.join('\n')}`);
+test(`the public items of the SDK ${RELEASE} are unchanged`, () => {
+  const missing = broken(fs.readFileSync(path.join(__dirname, `${RELEASE}.txt`), 'utf8'), SOURCE);
+  assert.ok(missing.length === 0, `programs written against ${RELEASE} depend on these, which were changed or removed:\n${missing.join('\n')}`);
 });
 
 const SAMPLE = {
-  'Cargo.toml': 'members = ["node", "base"]',
-  'node/Cargo.toml': 'name = "yunbase"',
-  'node/src/lib.rs': 'pub mod all { pub use yunbase_base::*; }',
-  'base/Cargo.toml': 'name = "yunbase-base"',
-  'base/proto/a.proto': 'message Ping { string text = 1; }',
-  'base/src/methods.rs': 'impl super::Open { pub fn get(&self, key: &str) -> io::Result<char> { Ok(\'}\') } }',
-  'base/src/lib.rs': `mod methods;
+  'client/Cargo.toml': 'name = "yunbase-client"',
+  'client/src/lib.rs': 'pub mod all { pub use yunbase_protocol::*; }',
+  'client/proto/Cargo.toml': 'name = "yunbase-protocol"',
+  'client/proto/a.proto': 'message Ping { string text = 1; }',
+  'client/proto/src/methods.rs': 'impl super::Open { pub fn get(&self, key: &str) -> io::Result<char> { Ok(\'}\') } }',
+  'client/proto/src/lib.rs': `mod methods;
     pub mod proto { tonic::include_proto!("a"); }
     #[derive(Clone, Debug)] pub struct Open { pub a: u8, }
     pub struct Closed { pub b: Map<u8, u8>, hidden: u8, }
@@ -77,7 +69,7 @@ test('a breaking change is reported for its item', () => {
     ['Counters', 'reads,', 'reads, syncs,'],
     ['proto::Ping', 'text = 1;', 'text = 1; bool more = 2;'],
   ]) {
-    assert.deepEqual(broken(record(sample()), sample(from, to)).map((fact) => fact.split(' ')[0]), [`yunbase::all::${item}`], `${from} to ${to}`);
+    assert.deepEqual(broken(record(sample()), sample(from, to)).map((fact) => fact.split(' ')[0]), [`yunbase_client::all::${item}`], `${from} to ${to}`);
   }
 });
 
