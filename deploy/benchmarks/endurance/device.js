@@ -3,7 +3,7 @@
 
 const fs = require('node:fs');
 const vm = require('node:vm');
-const { createWx } = require('../../../node/tests/mini-program/wx');
+const { createWx } = require('../../../node/tests/clients/mini-program/wx');
 const { APP } = require('./shop');
 
 const loadClient = vm.compileFunction(fs.readFileSync(`${__dirname}/../../../client/js/dist/wx-cloud.js`, 'utf8'), ['module', 'exports', 'wx']);

@@ -5,7 +5,7 @@ const assert = require('node:assert/strict');
 const { randomBytes, randomInt } = require('node:crypto');
 const { setTimeout: sleep } = require('node:timers/promises');
 const { until } = require('../../../node/tests/lib/wait');
-const { createWx } = require('../../../node/tests/mini-program/wx');
+const { createWx } = require('../../../node/tests/clients/mini-program/wx');
 const { APPID, ENV } = require('./shop');
 
 /**

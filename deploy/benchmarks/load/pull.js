@@ -9,7 +9,7 @@ const { once } = require('node:events');
 const fs = require('node:fs');
 const path = require('node:path');
 const { text } = require('node:stream/consumers');
-const { startVendor } = require('../../../node/tests/pull/vendor');
+const { startVendor } = require('../../../node/tests/tools/pull/vendor');
 
 const [yunbase, dev, project] = process.argv.slice(2);
 const documents = Number(process.argv[5]);
@@ -19,7 +19,7 @@ const FILE_BYTES = 20 << 10;
 /** @type {(number: number) => string} */
 const pathOf = (number) => `pictures/${number % files}.jpg`;
 
-/** @type {(vendor: import('../../../node/tests/pull/vendor').Vendor) => Generator<string>} */
+/** @type {(vendor: import('../../../node/tests/tools/pull/vendor').Vendor) => Generator<string>} */
 function* orders(vendor) {
   for (let number = 0; number < documents; number++) {
     yield JSON.stringify({
@@ -38,7 +38,7 @@ function peakMib(pid) {
   return Number(/VmHWM:\s*(\d+)/.exec(status)?.[1] ?? 0) / 1024;
 }
 
-/** @type {(vendor: import('../../../node/tests/pull/vendor').Vendor) => Promise<{seconds: number, mib: number}>} */
+/** @type {(vendor: import('../../../node/tests/tools/pull/vendor').Vendor) => Promise<{seconds: number, mib: number}>} */
 async function pull(vendor) {
   const began = performance.now();
   const child = spawn(yunbase, [

@@ -17,7 +17,7 @@ export YUNBASE_TEST_RETENTION_S=$((seconds > 1440 ? seconds / 8 : 180))
 ensure_packages iproute2 ip
 ensure_functions_runtime
 NODE_PATH=$(npm_packages "$root/deploy/benchmarks/query-benchmark")/node_modules
-YUNBASE_MINI_PROGRAM_DIR=$(npm_packages "$root/node/tests/mini-program")
+YUNBASE_MINI_PROGRAM_DIR=$(npm_packages "$root/node/tests/clients/mini-program")
 export NODE_PATH YUNBASE_MINI_PROGRAM_DIR
 # A deploy chooses the versions of packages for the workers' Node.js, so npm must fill its cache on that one.
 PATH=$(dirname "$(command -v "$(worker_node)")"):$PATH node "$benchmarks/endurance/project.js" "$work/functions" "$functions"

@@ -6,7 +6,7 @@ unshare --net --mount --pid --fork true || fail "faults cannot create its namesp
 unpack_packages nginx nginx caddy caddy
 ensure_packages iproute2 ip nftables nft gcc cc
 ensure_functions_runtime
-YUNBASE_MINI_PROGRAM_DIR=$(npm_packages "$root/node/tests/mini-program")
+YUNBASE_MINI_PROGRAM_DIR=$(npm_packages "$root/node/tests/clients/mini-program")
 export YUNBASE_MINI_PROGRAM_DIR
 
 rows=${BENCH_OUT:-$work}/faults status=0

@@ -2,7 +2,7 @@
 # shellcheck shell=bash source=deploy/benchmarks/suite.sh
 source "$(dirname "$0")/../suite.sh"
 
-packages=$(npm_packages "$root/node/tests/web-apps")
+packages=$(npm_packages "$root/node/tests/clients/web-apps")
 NODE_PATH=$(npm_packages "$benchmarks/query-benchmark")/node_modules
 export NODE_PATH
 start_small_servers 1

@@ -8,7 +8,7 @@ export NODE_PATH
 ulimit -n "$(ulimit -Hn)"
 app=$work/web
 mkdir "$app"
-cp -r "$(npm_packages "$root/node/tests/web")/node_modules" "$app/"
+cp -r "$(npm_packages "$root/node/tests/functions/web")/node_modules" "$app/"
 cp "$benchmarks/load/express-app.js" "$app/app.js"
 echo 'exec node app.js' >"$app/scf_bootstrap"
 PORT=$((port + 100)) "$(worker_node)" "$app/app.js" &

@@ -3,8 +3,8 @@
 
 const { once } = require('node:events');
 const { setTimeout: sleep } = require('node:timers/promises');
-const { CountingBucket } = require('../../../node/tests/years/counting-bucket');
-const { Uplink } = require('../../../node/tests/years/uplink');
+const { CountingBucket } = require('../../../node/tests/backups/counting-bucket');
+const { Uplink } = require('../../../node/tests/backups/uplink');
 const { id, random } = require('../load/shop');
 const { fileUrl } = require('../load/users');
 

@@ -26,20 +26,19 @@ const SLOTS = 2;
 const BUDGET_SECONDS = { source: 120, rust: 360, chaos: 120, system: 780, console: 120 };
 /** The steps of the parts other than `system`. */
 const STEPS = {
-  source: ['dependencies', 'formatting', 'docs', 'lints', 'client-source', 'console-source', 'console-dist', 'reports', 'released-api', 'gate'],
+  source: ['dependencies', 'formatting', 'lints', 'client-source', 'console-source', 'console-dist', 'reports', 'repo'],
   rust: ['warnings', 'doctests', 'rust'],
   chaos: ['simulation', 'chaos'],
   console: ['console-parts', 'console-pages'],
 };
 /** The step of any other item is its first word. */
 const STEP_OF_FOLDER = {
-  'client/editor/': 'debugging',
+  'client/editor/': 'tools',
+  'clients/mini-program/compiler/': 'compiler',
   'deploy/benchmarks/report/': 'reports',
   'deploy/install/': 'packages',
-  'mini-program/compiler/': 'compiler',
   'node/console/tests/cluster/': 'console-pages',
   'node/console/tests/parts/': 'console-parts',
-  'released_api/': 'released-api',
 };
 const ROW = /^(\S+)\s+(gate|full)\s+(own|cluster|root|exclusive)\s+([1-9]\d*)(?:\s+\d+\s+(\d+))?\s*$/;
 
@@ -71,11 +70,12 @@ const readText = () => fs.readFileSync(path.join(ROOT, PLAN), 'utf8');
 const read = () => parse(readText());
 
 /**
- * The rows of some steps, items, files or parts. A Rust binary includes its tests that have rows of their own.
+ * The rows of some steps, items, files, folders or parts. A folder excludes its subfolders. A Rust binary includes its tests that have rows of their own.
  * @type {(rows: Row[], names: string[]) => Row[]}
  */
 const named = (rows, names) => names.flatMap((name) => {
-  const found = rows.filter((row) => [row.step, row.item, row.item.split('@')[0], row.file].includes(path.normalize(name)));
+  const wanted = path.normalize(name).replace(/\/$/, '');
+  const found = rows.filter(({ step, item, file }) => [step, item, item.split('@')[0], ...(file ? [file, path.dirname(file), path.dirname(item)] : [])].includes(wanted));
   if (found.length === 0) found.push(...rows.filter((row) => row.part === name));
   if (found.length > 0) return found;
   if (name.includes('/')) throw new Error(`${name} has no row; add one to ${PLAN}`);

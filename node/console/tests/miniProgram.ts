@@ -7,7 +7,7 @@ interface Phone {
   loginCode?: () => string;
 }
 
-const { createWx } = createRequire(import.meta.url)('../../tests/mini-program/wx.js') as {
+const { createWx } = createRequire(import.meta.url)('../../tests/clients/mini-program/wx.js') as {
   createWx: (phone: Phone) => { phone: { close: () => void } };
 };
 

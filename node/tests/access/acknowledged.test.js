@@ -3,7 +3,7 @@
 
 const assert = require('node:assert/strict');
 const { before, test } = require('node:test');
-const { Site } = require('../recovery/operator');
+const { Site } = require('../lib/operator');
 
 const site = new Site(23800);
 const { env } = site;

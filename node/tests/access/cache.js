@@ -2,7 +2,7 @@
 // An nginx in front of the HTTP and S3 ports that stores every response that it is allowed to. Like some hosting panels and
 // CDNs, it gives a lifetime to responses that state none, and does not look at the credentials of a request.
 
-const { scratch, start, write } = require('../internet/programs');
+const { scratch, start, write } = require('../lib/programs');
 const { PORTS, get } = require('./client');
 
 async function startCache() {

@@ -4,7 +4,7 @@
 const assert = require('node:assert/strict');
 const { test } = require('node:test');
 const { retry } = require('../lib/wait');
-const { Site } = require('../recovery/operator');
+const { Site } = require('../lib/operator');
 const { startStandIn } = require('../wechat/stand-in');
 
 const APP = { appid: 'wx0000000000000001', secret: 'secret-1' };

@@ -4,7 +4,7 @@
 const test = require('node:test');
 const assert = require('node:assert/strict');
 const { readFileSync } = require('node:fs');
-const { nodes, run, status } = require('../js/own-cluster')({ portOffset: 1470 });
+const { nodes, run, status } = require('../clients/js/own-cluster')({ portOffset: 1470 });
 const { call, db, deploy, eventually, newName, pause, together } = require('./harness');
 
 const [BUYERS, STOCK, AT_ONCE] = process.env.YUNBASE_TEST_FULL ? [1000, 100, 30] : [60, 24, 6];

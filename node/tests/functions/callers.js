@@ -2,8 +2,8 @@
 // Whoever calls functions: every official package, from a server and signed in as a user.
 
 const { newName, options, packages, pause, sdk } = require('./harness');
-const { js1, js2, js3 } = require('../js/apps');
-const { auth: rest, newName: newUserName, wechat, PASSWORD } = require('../js-sdk-3/harness');
+const { js1, js2, js3 } = require('../clients/js/apps');
+const { auth: rest, newName: newUserName, wechat, PASSWORD } = require('../clients/js-sdk-3/harness');
 
 const APPID = 'wx00000000000009';
 

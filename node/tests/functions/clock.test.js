@@ -4,8 +4,8 @@
 const assert = require('node:assert/strict');
 const { once } = require('node:events');
 const { before, test } = require('node:test');
-const { Cluster } = require('../internet/cluster');
-const { succeed, write } = require('../internet/programs');
+const { Cluster } = require('../lib/cluster');
+const { succeed, write } = require('../lib/programs');
 const { retry } = require('../lib/wait');
 
 const PORT = 23600;

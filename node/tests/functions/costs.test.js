@@ -6,9 +6,9 @@ const test = require('node:test');
 const assert = require('node:assert/strict');
 const { randomUUID } = require('node:crypto');
 const path = require('node:path');
-const { scratch, write } = require('../internet/programs');
+const { scratch, write } = require('../lib/programs');
 const { NEWEST } = require('../lib/compatibility');
-const { Site } = require('../recovery/operator');
+const { Site } = require('../lib/operator');
 const { startStandIn } = require('../wechat/stand-in');
 
 const RECORDED = {

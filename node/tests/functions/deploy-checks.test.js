@@ -7,7 +7,7 @@ const { spawnSync } = require('node:child_process');
 const fs = require('node:fs');
 const path = require('node:path');
 const { BINARY } = require('../lib/processes');
-require('../js/own-cluster')({ portOffset: 4900, count: 1 });
+require('../clients/js/own-cluster')({ portOffset: 4900, count: 1 });
 const { newEnvironment, write } = require('./deploy-kit');
 
 const returning = (value) => `exports.main = async () => '${value}';`;

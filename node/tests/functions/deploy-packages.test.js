@@ -6,7 +6,7 @@ const assert = require('node:assert/strict');
 const fs = require('node:fs');
 const path = require('node:path');
 // These tests create environments, and the others rely on a cluster with only one.
-require('../js/own-cluster')({ portOffset: 900, count: 1 });
+require('../clients/js/own-cluster')({ portOffset: 900, count: 1 });
 const { newEnvironment, startRegistry, write } = require('./deploy-kit');
 
 const otherProcessor = process.arch === 'x64' ? 'arm64' : 'x64';

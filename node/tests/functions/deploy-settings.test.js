@@ -6,7 +6,7 @@ const assert = require('node:assert/strict');
 const fs = require('node:fs');
 const path = require('node:path');
 // These tests create environments, and the others rely on a cluster with only one.
-require('../js/own-cluster')({ portOffset: 930, count: 1 });
+require('../clients/js/own-cluster')({ portOffset: 930, count: 1 });
 const { newEnvironment, write } = require('./deploy-kit');
 
 const dev = JSON.parse(fs.readFileSync(process.env.YUNBASE_DEV_JSON, 'utf8'));

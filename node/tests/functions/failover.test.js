@@ -6,9 +6,9 @@ const fs = require('node:fs');
 const path = require('node:path');
 const { before, test } = require('node:test');
 const { setTimeout: sleep } = require('node:timers/promises');
-const { scratch } = require('../internet/programs');
+const { scratch } = require('../lib/programs');
 const { retry, until } = require('../lib/wait');
-const { stop } = require('../recovery/operator');
+const { stop } = require('../lib/operator');
 const { ONCE, ORDER, PLACE_ONCE, Shop } = require('./orders');
 
 const RUNTIME = process.env.YUNBASE_FUNCTIONS_RUNTIME;

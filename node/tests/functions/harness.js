@@ -12,7 +12,7 @@ const { promisify } = require('node:util');
 
 const installed = path.resolve(process.env.YUNBASE_FUNCTIONS_DIR || __dirname);
 process.env.YUNBASE_NPM_DIR = installed;
-const cluster = require('../js/cluster');
+const cluster = require('../clients/js/cluster');
 const { dev } = cluster;
 
 /** Name of the installed copy of a package whose major is not the newest. */

@@ -10,7 +10,7 @@ const { setTimeout: sleep } = require('node:timers/promises');
 
 const HOST = '127.0.0.2';
 // With fewer processes than users, a call is always waiting for one that becomes free.
-require('../js/own-cluster')({ portOffset: 1270, count: 1, env: { YUNBASE_FUNCTIONS_ALLOWED_NETWORKS: `${HOST}/32`, YUNBASE_FUNCTIONS_WORKERS_MAX: '5' } });
+require('../clients/js/own-cluster')({ portOffset: 1270, count: 1, env: { YUNBASE_FUNCTIONS_ALLOWED_NETWORKS: `${HOST}/32`, YUNBASE_FUNCTIONS_WORKERS_MAX: '5' } });
 const { NEWEST } = require('../lib/compatibility');
 const { until } = require('../lib/wait');
 const harness = require('./harness');

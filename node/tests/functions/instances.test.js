@@ -4,8 +4,8 @@
 const assert = require('node:assert/strict');
 const path = require('node:path');
 const { after, before, describe, test } = require('node:test');
-const { Cluster } = require('../internet/cluster');
-const { scratch, write } = require('../internet/programs');
+const { Cluster } = require('../lib/cluster');
+const { scratch, write } = require('../lib/programs');
 const { retry, until } = require('../lib/wait');
 const { startStandIn } = require('../wechat/stand-in');
 const { FUNCTIONS, listing } = require('./instances-functions');

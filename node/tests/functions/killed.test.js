@@ -4,7 +4,7 @@
 const test = require('node:test');
 const assert = require('node:assert/strict');
 const { readFileSync, readdirSync } = require('node:fs');
-const { nodes, run, status } = require('../js/own-cluster')({ portOffset: 450 });
+const { nodes, run, status } = require('../clients/js/own-cluster')({ portOffset: 450 });
 const { call, db, deploy, deployWithoutPackages, eventually, newFunction, newName, pause } = require('./harness');
 
 const CALLERS = 6;

@@ -10,7 +10,7 @@ const http2 = require('node:http2');
 const https = require('node:https');
 const net = require('node:net');
 
-require('../js/own-cluster')({ portOffset: 1250, count: 1, env: { YUNBASE_FUNCTIONS_ALLOWED_NETWORKS: '127.0.0.1/32,127.0.0.2/32' } });
+require('../clients/js/own-cluster')({ portOffset: 1250, count: 1, env: { YUNBASE_FUNCTIONS_ALLOWED_NETWORKS: '127.0.0.1/32,127.0.0.2/32' } });
 const harness = require('./harness');
 const { newWechatUser } = require('./callers');
 const { listen, mysql, newCertificate, redis, smtp } = require('./network-servers');

@@ -6,7 +6,7 @@ const test = require('node:test');
 const assert = require('node:assert/strict');
 const { writeFileSync } = require('node:fs');
 const path = require('node:path');
-const { js2 } = require('../js/apps');
+const { js2 } = require('../clients/js/apps');
 const { ANEW, call, cli, cliAside, collection, dev, eventually, folderOf, install, newFunction } = require('./harness');
 const { newUser, newWechatUser } = require('./callers');
 

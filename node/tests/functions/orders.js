@@ -4,9 +4,9 @@
 const fs = require('node:fs');
 const path = require('node:path');
 const { until } = require('../lib/wait');
-const { Site } = require('../recovery/operator');
+const { Site } = require('../lib/operator');
 
-/** @typedef {import('../internet/cluster').Node} Node */
+/** @typedef {import('../lib/cluster').Node} Node */
 
 const PRELUDE = `const cloud = require('wx-server-sdk');
 cloud.init();

@@ -6,7 +6,7 @@ const assert = require('node:assert/strict');
 
 const ORIGIN = 'https://shop.example';
 const REQUESTS_MAX = 512;
-require('../js/own-cluster')({ portOffset: 490, count: 1, env: { YUNBASE_CONCURRENT_REQUESTS_MAX: String(REQUESTS_MAX), YUNBASE_FUNCTIONS_WORKERS_MAX: '4' } });
+require('../clients/js/own-cluster')({ portOffset: 490, count: 1, env: { YUNBASE_CONCURRENT_REQUESTS_MAX: String(REQUESTS_MAX), YUNBASE_FUNCTIONS_WORKERS_MAX: '4' } });
 const { call, cli, cliAside, db, deploy, nextNode, pause } = require('./harness');
 const { newUser } = require('./callers');
 const { until } = require('../lib/wait');

@@ -6,7 +6,7 @@ const assert = require('node:assert/strict');
 const { readFileSync, readdirSync } = require('node:fs');
 
 const TOTAL_MIB = 512;
-const { nodes } = require('../js/own-cluster')({ portOffset: 480, count: 1, env: { YUNBASE_TOTAL_MEMORY_MIB: String(TOTAL_MIB) } });
+const { nodes } = require('../clients/js/own-cluster')({ portOffset: 480, count: 1, env: { YUNBASE_TOTAL_MEMORY_MIB: String(TOTAL_MIB) } });
 const { call, deploy, eventually, pause } = require('./harness');
 
 const HOGS = ['a', 'b', 'c', 'd', 'e', 'f'].map((letter) => `hog-${letter}`);

@@ -6,7 +6,7 @@ const assert = require('node:assert/strict');
 const path = require('node:path');
 const { BINARY, succeedSync } = require('../lib/processes');
 // These tests create environments, and the others rely on a cluster with only one.
-require('../js/own-cluster')({ portOffset: 960, count: 1 });
+require('../clients/js/own-cluster')({ portOffset: 960, count: 1 });
 const { newEnvironment, write } = require('./deploy-kit');
 
 const byDate = { name: 'by_date', keys: { done: 1, createdAt: -1 } };

@@ -6,8 +6,8 @@ const { once } = require('node:events');
 const { readFileSync } = require('node:fs');
 const path = require('node:path');
 const { before, test } = require('node:test');
-const { Cluster } = require('../internet/cluster');
-const { scratch, write } = require('../internet/programs');
+const { Cluster } = require('../lib/cluster');
+const { scratch, write } = require('../lib/programs');
 const { retry } = require('../lib/wait');
 
 const PORT = 23700;

@@ -8,9 +8,9 @@ const http = require('node:http');
 const { text } = require('node:stream/consumers');
 const { before, test } = require('node:test');
 const { setTimeout: sleep } = require('node:timers/promises');
-const { write } = require('../internet/programs');
+const { write } = require('../lib/programs');
 const { until } = require('../lib/wait');
-const { stop } = require('../recovery/operator');
+const { stop } = require('../lib/operator');
 const { ONCE, ORDER, PRELUDE, Shop } = require('./orders');
 
 /** Far above `drain_timeout_ms`, which is all that a quick stop allows. */

@@ -8,7 +8,7 @@ const { readFileSync, writeFileSync } = require('node:fs');
 const http = require('node:http');
 const path = require('node:path');
 
-require('../js/own-cluster')({ portOffset: 1300, env: { YUNBASE_FUNCTIONS_ALLOWED_NETWORKS: '127.0.0.2/32' } });
+require('../clients/js/own-cluster')({ portOffset: 1300, env: { YUNBASE_FUNCTIONS_ALLOWED_NETWORKS: '127.0.0.2/32' } });
 const { call, cli, collection, db, dev, eventually, folderOf, install, newName, packages, pause, together } = require('./harness');
 const { newWechatUser } = require('./callers');
 const { listen } = require('./network-servers');

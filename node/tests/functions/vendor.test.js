@@ -7,7 +7,7 @@ const path = require('node:path');
 const test = require('node:test');
 
 const PUBLIC_URL = 'https://api.example.test';
-require('../js/own-cluster')({ portOffset: 800, env: { YUNBASE_PUBLIC_URL: `${PUBLIC_URL}/` } });
+require('../clients/js/own-cluster')({ portOffset: 800, env: { YUNBASE_PUBLIC_URL: `${PUBLIC_URL}/` } });
 const { ANEW, call, cli, collection, deploy, dev, eventually, refusal, rows } = require('./harness');
 
 const OLD_ENV = 'cloud1-old';

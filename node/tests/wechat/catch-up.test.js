@@ -3,7 +3,7 @@
 
 const test = require('node:test');
 const assert = require('node:assert/strict');
-require('../js/own-cluster')({ portOffset: 790, count: 1 });
+require('../clients/js/own-cluster')({ portOffset: 790, count: 1 });
 const harness = require('../functions/harness');
 const { until } = require('../lib/wait');
 const { setUp } = require('./fixture');

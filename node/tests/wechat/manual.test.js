@@ -5,7 +5,7 @@ const test = require('node:test');
 const assert = require('node:assert/strict');
 const fs = require('node:fs');
 const path = require('node:path');
-require('../js/own-cluster')({ portOffset: 765, count: 1 });
+require('../clients/js/own-cluster')({ portOffset: 765, count: 1 });
 const harness = require('../functions/harness');
 const { until } = require('../lib/wait');
 const { setUp } = require('./fixture');

@@ -3,7 +3,7 @@
 
 const test = require('node:test');
 const assert = require('node:assert/strict');
-require('../js/own-cluster')({ portOffset: 700 });
+require('../clients/js/own-cluster')({ portOffset: 700 });
 const harness = require('../functions/harness');
 const { APPID, OTHER_APPID, RELAYS, SECRETS, setUp } = require('./fixture');
 const { IMAGE_URL, image } = require('./stand-in/api');

@@ -4,7 +4,7 @@
 const test = require('node:test');
 const assert = require('node:assert/strict');
 const { gunzipSync } = require('node:zlib');
-const { nodes, run, status } = require('../js/own-cluster')({ portOffset: 750 });
+const { nodes, run, status } = require('../clients/js/own-cluster')({ portOffset: 750 });
 const harness = require('../functions/harness');
 const { APPID, RELAYS, setUp } = require('./fixture');
 

@@ -5,7 +5,7 @@ const assert = require('node:assert/strict');
 const { writeFileSync } = require('node:fs');
 const path = require('node:path');
 const test = require('node:test');
-require('../js/own-cluster')({ portOffset: 780 });
+require('../clients/js/own-cluster')({ portOffset: 780 });
 const harness = require('../functions/harness');
 
 const { decrypt, encrypt, getSignature } = require(path.join(process.env.YUNBASE_FUNCTIONS_DIR, 'node_modules/@wecom/crypto'));

@@ -12,7 +12,7 @@ const { OPENID, SECRET, SHOWS_SECRET: shows, callers, disable, inOwnEnvironment,
 /** @typedef {import('../client').Reply} Reply */
 /** @typedef {import('../outcome').Request} Request */
 
-const packages = createRequire(path.resolve(process.env.YUNBASE_NPM_DIR || path.join(__dirname, '../../js'), 'package.json'));
+const packages = createRequire(path.resolve(process.env.YUNBASE_NPM_DIR || path.join(__dirname, '../../clients/js'), 'package.json'));
 const WebSocket = packages('ws');
 
 const REST = '/v1/database/instances/(default)/databases/(default)';

@@ -3,7 +3,7 @@
 
 const { randomBytes } = require('node:crypto');
 const path = require('node:path');
-const { scratch } = require('../../internet/programs');
+const { scratch } = require('../../lib/programs');
 const { ENV: env, NOBODY, field, get, grpc, post, rpc, rpcStream, web } = require('../client');
 const { must } = require('../outcome');
 const shop = require('../shop');

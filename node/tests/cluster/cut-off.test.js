@@ -1,0 +1,49 @@
+'use strict';
+// A node that cannot reach its peers does not know which functions they have deleted or restricted.
+
+const assert = require('node:assert/strict');
+const { once } = require('node:events');
+const http = require('node:http');
+const path = require('node:path');
+const test = require('node:test');
+const { scratch, write } = require('../lib/programs');
+const { retry } = require('../lib/wait');
+const { Site } = require('../lib/operator');
+
+const PORT = 29600;
+
+test('a node without a quorum serves the site, but runs no function', async (t) => {
+  const site = new Site(PORT, { groups: 2, request_timeout_ms: 6000 });
+  t.after(() => Promise.all(site.nodes.map(({ server }) => server.kill())));
+  await site.startThree();
+  await site.deploy({ report: { source: 'exports.main = async () => "ran"', triggers: [{ type: 'http', path: '/report' }] } });
+  await site.cli('policy', 'set', 'invoke.report=true');
+  write('site/index.html', 'home');
+  await site.cli('site', 'deploy', path.join(scratch, 'site'));
+
+  async function send(method, route, headers) {
+    const [response] = await once(http.request(site.url + route, { method, headers, agent: false }).end(), 'response');
+    return `${response.statusCode} ${Buffer.concat(await response.toArray())}`;
+  }
+  const ownHost = { host: `${site.env}.localhost` };
+  async function everyCallMatches(expected) {
+    const replies = await Promise.all([
+      send('POST', `/http/${site.env}/report`),
+      send('POST', '/report', ownHost),
+      send('POST', `/v1/functions/report?env=${site.env}`, { authorization: `Bearer ${site.secretId}.${site.secretKey}` }),
+    ]);
+    for (const reply of replies) assert.match(reply, expected);
+  }
+  const signalPeers = (signal) => site.nodes.slice(1).forEach(({ server }) => server.child.kill(signal));
+
+  await retry(() => everyCallMatches(/^200 .*ran/));
+  assert.equal(await send('GET', '/', ownHost), '200 home');
+
+  signalPeers('SIGSTOP');
+  await retry(async () => assert.match(await send('GET', '/readyz'), /^503/));
+  assert.equal(await send('GET', '/', ownHost), '200 home');
+  await everyCallMatches(/^50\d .*SERVER_TIMEOUT/);
+
+  signalPeers('SIGCONT');
+  await retry(() => everyCallMatches(/^200 .*ran/));
+});

@@ -1,0 +1,215 @@
+// Two users click through an app on three development nodes. `doctor` names what did not work, and `--apply` edits the project.
+'use strict';
+
+const assert = require('node:assert/strict');
+const fs = require('node:fs');
+const http = require('node:http');
+const os = require('node:os');
+const path = require('node:path');
+const { before, test } = require('node:test');
+const { BINARY, assertSuccess, jsonLines, run } = require('../lib/processes');
+const { cleanups, createEnv, env, launch, urls, watching } = require('../clients/mini-program/client-harness');
+
+const CHINESE = { LC_ALL: 'zh_CN.UTF-8' };
+const SDK = 'const cloud = require("wx-server-sdk"); cloud.init();';
+const PROJECT = `{
+  // The owner's comment.
+  "preset": "production",
+  "policy": { "compatibility": "0.6", "invoke_default": "auth.loginType == 'WECHAT'" },
+  "collections": {
+    "posts": {}, "orders": {}, "goods": {}, "news": {}, "diary": {}, "unused": {}, "addresses": {},
+    "cards": { "rules": { "read": "doc._openid == auth.openid", "write": "doc._openid == auth.openid" } }
+  },
+  "files": { "rules": "PRIVATE" },
+  "functions": { "ship": { "callers": [] } }
+}
+`;
+const folder = fs.mkdtempSync(path.join(os.tmpdir(), 'yunbase-running-'));
+cleanups.push(() => fs.rmSync(folder, { recursive: true }));
+
+function write(file, text) {
+  fs.mkdirSync(path.dirname(path.join(folder, file)), { recursive: true });
+  fs.writeFileSync(path.join(folder, file), text);
+}
+const projectFile = () => fs.readFileSync(path.join(folder, 'yunbase.json'), 'utf8');
+const attempt = (words, variables = {}) => run(path.resolve(BINARY), words, {
+  cwd: folder,
+  env: { ...process.env, LC_ALL: 'C', YUNBASE_ENV: env, YUNBASE_TARGET: path.dirname(path.resolve(process.env.YUNBASE_DEV_JSON)), ...variables },
+});
+const yunbase = async (...words) => assertSuccess(await attempt(words), words);
+const text = async (variables, ...flags) => (await attempt(['doctor', '-o', 'table', ...flags], variables)).stdout;
+/** The rows of `doctor` about the app, by their subjects. */
+async function found() {
+  const rows = jsonLines((await attempt(['doctor'])).stdout).filter((row) => row.env === env && row.check.startsWith('app_'));
+  return Object.fromEntries(rows.map((row) => [row.subject, row]));
+}
+const offers = (row) => row.edits.map(({ value }) => value);
+const outcomes = (row) => row.requests.map(({ operation, outcome }) => `${operation} ${outcome}`);
+async function apply(...edits) {
+  await yunbase('doctor', '--apply', edits.map(({ id }) => id).join());
+  await yunbase('deploy');
+}
+const statusOf = (url, headers) => new Promise((resolve, reject) => {
+  http.get(url, { headers }, (response) => resolve(response.resume().statusCode)).on('error', reject);
+});
+
+let ann;
+let bob;
+let firstDeploy;
+
+before(async () => {
+  await createEnv();
+  write('yunbase.json', PROJECT);
+  write('project.config.json', '{"cloudfunctionRoot": "cloudfunctions/"}');
+  for (const [name, source] of Object.entries({
+    login: 'exports.main = (event) => event.queryStringParameters.code;',
+    total: 'exports.main = (event) => event.cart.length;',
+    visit: `${SDK} exports.main = () => cloud.database().collection('visits').add({ data: {} });`,
+    ship: 'exports.main = () => "shipped";',
+  })) write(`cloudfunctions/${name}/index.js`, source);
+  firstDeploy = (await yunbase('deploy')).stderr;
+  [ann, bob] = [launch(), launch()];
+});
+
+test('the first deploy explains its preset, and doctor begins with what has not been tried', async () => {
+  assert.match(firstDeploy, /apply the production policy: by default no anonymous users.*\n( +\S+ = .*\n){3} +\d+ more settings follow/);
+  await ann.db.collection('diary').add({ data: { text: 'Dear diary' } });
+  await ann.db.collection('diary').get();
+  assert.deepEqual(await found(), {});
+  const shown = await text();
+  assert.match(shown, /^environment \S+: No request has failed so far\.\n/);
+  assert.match(shown, /Collections not tried: addresses, cards, goods, news, orders, posts, unused\n {2}Functions not tried: login, ship, total, visit\n/);
+  assert.match(shown, /Collections tried by only one user: diary\n/);
+  assert.match(shown, /\nProblems that matter only in production: \d+\. `yunbase doctor --all` lists them\.\n$/);
+  assert.doesNotMatch(shown, /HTTPS|backup/);
+  assert.match(await text({}, '--all'), /clients connect without HTTPS/);
+  assert.match((await attempt(['doctor'])).stdout, /"check":"no_https"/);
+});
+
+test('a lost like and a hidden order are findings, and a shortened list is a question', async () => {
+  for (const name of ['posts', 'orders', 'news']) await ann.db.collection(name).add({ data: { _id: 'a', likes: 0, secret: 'tea' } });
+  await yunbase('db', 'insert', 'goods', '{"name": "tea"}');
+  const like = async () => (await bob.db.collection('posts').doc('a').update({ data: { likes: bob._.inc(1) } })).stats.updated;
+  assert.equal(await like(), 0);
+  await assert.rejects(bob.db.collection('orders').doc('a').get());
+  assert.equal((await bob.db.collection('goods').where({ name: 'tea' }).get()).data.length, 0);
+  const watch = watching(bob.db.collection('news').where({}));
+  await watch.shows();
+  await watch.close();
+  // Neither a missing document nor a list of one's own is the fault of the rules.
+  await assert.rejects(bob.db.collection('diary').doc('none').get());
+  await bob.db.collection('diary').where({ _openid: '{openid}' }).get();
+
+  const rows = await found();
+  const { posts, orders, goods, news } = rows;
+  assert.deepEqual(Object.values(rows).map(({ check, subject }) => `${check} ${subject}`),
+    ['app_rules orders', 'app_rules posts', 'app_question goods', 'app_question news']);
+  assert.deepEqual([posts, orders, goods, news].map(outcomes),
+    [['update missed', 'add served'], ['get missed', 'add served'], ['get filtered'], ['watch filtered', 'add served']]);
+  assert.deepEqual(orders.requests[0].under, { ADMINONLY: 'refused', ADMINWRITE: 'served', PRIVATE: 'missed', READONLY: 'served' });
+  assert.deepEqual([orders, goods, news].map(offers), [['READONLY'], ['ADMINWRITE', 'READONLY'], ['READONLY']]);
+  const own = 'doc._openid == auth.openid';
+  assert.deepEqual(offers(posts), [{ read: own, create: 'auth != null', update: 'auth != null', delete: own }]);
+  const [english, chinese] = [await text(), await text(CHINESE)];
+  assert.match(english, /No preset serves request 1\. .*\n +CUSTOM +Every user could change anybody's documents\./);
+  assert.ok(english.includes(`Serves all requests.\n      [${orders.edits[0].id}] sets collections.orders.rules = "READONLY"`), english);
+  assert.match(chinese, /集合 posts（PRIVATE）：有请求失败。\n +1\. update \{"_id":"\?"\}，涉及其他用户的数据.*文档被规则隐藏/);
+  assert.doesNotMatch(english + chinese, /tea|rules set|oneUser/);
+  assert.equal(projectFile(), PROJECT);
+
+  for (const [ids, status] of [[[orders.edits[0].id, 'posts-000000'], 5], [goods.edits.map(({ id }) => id), 2]]) {
+    assert.equal((await attempt(['doctor', '--apply', ids.join()])).status, status);
+    assert.equal(projectFile(), PROJECT);
+  }
+  const chosen = [posts, orders, goods, news].map(({ edits }) => edits[0]);
+  await apply(...chosen);
+  assert.match(projectFile(), /The owner's comment/);
+  assert.deepEqual(await found(), {});
+  assert.match(await text(), /Not tried since their rules changed: posts\n/);
+  assert.match((await yunbase('doctor', '--apply', chosen[0].id)).stderr, /already has these edits/);
+  assert.equal(await like(), 1);
+  await bob.db.collection('posts').add({ data: {} });
+  assert.equal((await bob.db.collection('orders').doc('a').get()).data.secret, 'tea');
+  assert.deepEqual(await found(), {});
+  assert.doesNotMatch(await text(), /Not tried since/);
+});
+
+test('a list that a custom rule refuses, and a picture of another user, get the presets that serve them', async () => {
+  await ann.db.collection('cards').add({ data: {} });
+  await assert.rejects(ann.db.collection('cards').get());
+  const filePath = `${ann.wx.env.USER_DATA_PATH}/a.txt`;
+  ann.wx.getFileSystemManager().writeFileSync(filePath, 'a');
+  const { fileID } = await ann.cloud.uploadFile({ cloudPath: 'a.txt', filePath });
+  await assert.rejects(bob.cloud.downloadFile({ fileID }));
+  const { cards, '_sys.files': files, ...others } = await found();
+  assert.deepEqual([offers(cards), offers(files), outcomes(files), others],
+    [['PRIVATE', 'READONLY'], ['READONLY'], ['download refused', 'upload served'], {}]);
+  assert.match(await text(CHINESE), /集合 cards 的安全规则要求查询包含条件/);
+  await apply(files.edits[0]);
+  await bob.cloud.downloadFile({ fileID });
+  await yunbase('rules', 'set', 'cards', 'PRIVATE');
+  assert.deepEqual(await found(), {});
+  await yunbase('doctor', '--apply', 'cards').then(assert.fail, ({ code }) => assert.equal(code, 5));
+  write('yunbase.json', projectFile().replace(/"cards": .*/, '"cards": { "rules": "PRIVATE" }'));
+});
+
+test('functions that threw, were refused or lack a path are listed until they are fixed', async () => {
+  for (const name of ['total', 'visit', 'ship']) await assert.rejects(ann.cloud.callFunction({ name }));
+  const login = `${urls[2]}/http/${env}/login?code=7`;
+  assert.equal(await statusOf(login), 404);
+  const rows = await found();
+  assert.deepEqual(Object.values(rows).map(({ check, subject }) => `${check} ${subject}`),
+    ['app_create_collection visits', 'app_repair_function total', 'app_add_function_path /login', 'app_declare_caller ship']);
+  assert.match(rows.total.reason, /reading 'length'/);
+  assert.deepEqual([rows.visits, rows['/login'], rows.ship].map(offers), [[{ rules: 'ADMINONLY' }], ['/login', 'true'], [['@users']]]);
+
+  write('cloudfunctions/total/index.js', 'exports.main = () => 0;');
+  await apply(...Object.values(rows).flatMap(({ edits }) => edits));
+  assert.deepEqual(await found(), {});
+  for (const name of ['total', 'visit', 'ship']) await bob.cloud.callFunction({ name });
+  assert.equal(await (await fetch(login)).text(), '7');
+  assert.doesNotMatch(await text(), /Functions not tried|not tried: .*visits/);
+});
+
+test('the script of a site that was built for another path is listed until the next deploy of the site', async () => {
+  write('dist/index.html', '<script src="/admin/assets/a.js"></script>');
+  write('dist/assets/a.js', '');
+  await yunbase('site', 'deploy', 'dist', '--fallback', 'index.html');
+  const get = (file) => statusOf(`${urls[1]}${file}`, { host: `${env}.localhost` });
+  assert.deepEqual([await get('/'), await get('/admin/assets/a.js'), await get('/favicon.ico')], [200, 404, 404]);
+  const rows = Object.values(await found());
+  assert.deepEqual(rows.map(({ check, subject }) => `${check} ${subject}`), ['app_add_site_path /admin/assets/a.js']);
+  assert.match(rows[0].fix, /built for a base path/);
+  write('dist/admin/assets/a.js', '');
+  await yunbase('site', 'deploy', 'dist', '--fallback', 'index.html');
+  assert.deepEqual(await found(), {});
+});
+
+test('the first day is in Chinese and in local time, and `fn new` advises `deploy`', async () => {
+  assert.match((await attempt(['--help'], CHINESE)).stdout, /^入门:\n {2}init +创建示例小程序/m);
+  assert.match((await attempt(['doctor', '--help'], CHINESE)).stdout, /--apply <ID>\s+修改当前目录的 yunbase\.json/);
+  assert.match((await yunbase('fn', 'new', 'extra')).stderr, /^deploy it with: yunbase deploy$/m);
+  const refused = await bob.db.collection('goods').add({ data: {} }).catch((error) => error);
+  const { stdout } = await attempt(['trace', refused.requestID, '-o', 'table'], { ...CHINESE, TZ: 'CST-8' });
+  assert.match(stdout, /\d\d:\d\d:\d\d\.\d+ CST，节点[^]*集合 goods 的安全规则（ADMINWRITE）不允许用户执行 create[^]*collections\.goods\.rules/);
+});
+
+test('a document that a function has stored for a user is offered to her alone', async () => {
+  const { _id } = await ann.db.collection('diary').add({ data: {} });
+  const { _openid: openid } = (await ann.db.collection('diary').doc(_id).get()).data;
+  await yunbase('db', 'insert', 'addresses', JSON.stringify({ openid, street: 'Tea Lane' }));
+  const list = async (user) => (await user.db.collection('addresses').where({ openid }).get()).data.length;
+  assert.equal(await list(ann), 0);
+  await ann.db.collection('addresses').add({ data: { openid, street: 'Mill Road' } });
+  const { addresses } = await found();
+  assert.deepEqual([addresses.check, offers(addresses).at(-1).read], ['app_rules', 'doc.openid == auth.openid']);
+  assert.match((await attempt(['doctor', '-o', 'table'])).stdout, /Collection addresses [^]*caution: Rules under which everybody reads/);
+  await apply(addresses.edits.at(-1));
+  assert.equal(await list(ann), 2);
+  await assert.rejects(list(bob));
+  await assert.rejects(bob.db.collection('addresses').add({ data: { openid, street: 'Elsewhere' } }));
+  const moved = await ann.db.collection('addresses').add({ data: { openid, street: 'Hill Street' } });
+  const change = (data) => ann.db.collection('addresses').doc(moved._id).update({ data });
+  assert.equal((await change({ street: 'High Street' })).stats.updated, 1);
+  await assert.rejects(change({ openid: 'of-another' }));
+});
