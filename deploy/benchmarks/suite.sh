@@ -65,7 +65,7 @@ clean_up() {
 }
 trap clean_up EXIT
 # Run through a link, a suite dies of the signal without waiting for its current command.
-[[ ${BENCH_LINK:-} ]] || trap 'exit 130' INT TERM
+trap 'exit 130' INT TERM
 
 # Builds an example program and prints its path.
 build_example() {

@@ -5,7 +5,7 @@
 # * Each object is unique random data, so compression and deduplication have no effect. The objects that are read fit in the
 #   machine's memory.
 # * Garage has default settings, apart from less logging and `data_fsync`, so it syncs content but not metadata. yunbase
-#   acknowledges when the content is synced on two nodes and its document on a majority. deploy/bench-files leaves `data_fsync` off.
+#   acknowledges when the content is synced on two nodes and its document on a majority. --no-garage-fsync turns `data_fsync` off.
 # * Three parallel plain writes give the upper bound for three copies on the disk. A put also crosses loopback three times, and is
 #   hashed for its ETag and its chunk ids.
 # * --sdk measures the Rust SDK, which sends only missing chunks: transfers, the time to first byte of a temporary URL, and how much

@@ -28,5 +28,5 @@ export const chromium: LaunchOptions = {
   args: ['--disable-gpu', ...(process.getuid?.() === 0 ? ['--no-sandbox'] : [])],
 };
 
-/** Whether speed targets are checked: `deploy/bench-responsiveness` sets it. */
+/** Whether speed targets are checked: `deploy/benchmark responsiveness` sets it. */
 export const isBenchmark: boolean = Boolean(process.env.YUNBASE_BENCH);

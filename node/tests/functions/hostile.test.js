@@ -54,7 +54,7 @@ test('FN11: of what is printed without end the beginning is kept, and the rest i
   });
 });
 
-/** Calls the neighbour through the first node, for `ms` and at least ten times. `deploy/bench-functions` measures its latency. */
+/** Calls the neighbour through the first node, for `ms` and at least ten times. `deploy/benchmark functions --hostile` measures its latency. */
 async function look(ms) {
   for (let calls = 0, until = Date.now() + ms; calls < 10 || Date.now() < until; calls++) {
     assert.equal(await call(neighbour, 1, FIRST_NODE), 1);

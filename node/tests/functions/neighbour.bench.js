@@ -1,6 +1,6 @@
 'use strict';
 // What each hostile function costs its neighbour on the same node, as a markdown table; fails if one more than doubles the
-// neighbour's p99. Run by `deploy/bench-functions`.
+// neighbour's p99. Run by `deploy/benchmark functions --hostile`.
 
 const { call, deploy, dev, newFunction, options, pause, sdk } = require('./harness');
 const { deployHostile, names, neighbour } = require('./hostile');
