@@ -64,7 +64,6 @@ clean_up() {
   rm -rf "$work"
 }
 trap clean_up EXIT
-# Run through a link, a suite dies of the signal without waiting for its current command.
 trap 'exit 130' INT TERM
 
 # Builds an example program and prints its path.
