@@ -63,10 +63,10 @@ async function withOutside(work, pay) {
 /** @type {(route: string, options?: RequestInit & {headers?: Record<string, string>}) => Promise<Response>} */
 const send = (route, options) => fetch(`http://${HTTP_ADDRESS}${route}`, { ...options, headers: { ...options?.headers, connection: 'close' } });
 
-/** Calls a method of `cloudPay` in FUTURE_ENV, as wx-server-sdk does. @param {string} method @param {object} request @returns {Promise<any>} */
-async function cloudPay(method, request) {
+/** Calls a method of `cloudPay`, as wx-server-sdk does. @param {string} method @param {object} request @returns {Promise<any>} */
+async function cloudPay(method, request, env = FUTURE_ENV) {
   const body = new FormData();
-  for (const [name, value] of Object.entries({ action: 'wx.wxPayApi', envName: FUTURE_ENV, apiName: method })) body.append(name, value);
+  for (const [name, value] of Object.entries({ action: 'wx.wxPayApi', envName: env, apiName: method })) body.append(name, value);
   body.append('requestData', new Blob([JSON.stringify(request)]));
   return (await send('/admin', { method: 'POST', body, headers: { authorization: `Bearer ${client.apiKey(KEY)}` } })).json();
 }
