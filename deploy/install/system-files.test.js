@@ -179,7 +179,7 @@ test('needrestart skips the service, and keeps its other exceptions', () => {
 test('the macOS packages are built for the version that the manual names', () => {
   const [job] = /^ {2}desktop:[^]*?^ {4}steps:/m.exec(read('../../.github/workflows/release.yml'));
   const [, version] = /^ {6}MACOSX_DEPLOYMENT_TARGET: "(\d+)\.0"$/m.exec(job);
-  for (const page of ['install.md', 'install.zh-CN.md']) assert.ok(read(`../../docs/${page}`).includes(`macOS ${version}`), page);
+  for (const page of ['start/install.md', 'zh-CN/start/install.md']) assert.ok(read(`../../docs/${page}`).includes(`macOS ${version}`), page);
 });
 
 test('both Compose files have the options that the sandbox needs', () => {

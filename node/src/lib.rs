@@ -1,7 +1,7 @@
 //! The `yunbase` program: it reads the configuration, assembles a node from the other crates, starts and stops it, and
 //! serves the console's files.
 //!
-//! This crate must never implement a protocol or a storage rule; `docs/architecture.md` says which crate does. It also
+//! This crate must never implement a protocol or a storage rule; `docs/internals/architecture.md` says which crate does. It also
 //! re-exports the other crates under the module paths of release 0.1.0.
 //!
 //! On systems other than Linux, a node runs only for development, as a child of `yunbase dev`.

@@ -21,7 +21,7 @@ const APPID = 'wx0000000000000001';
 const ALERT_DELAY_S = 3;
 const RECOVERY = { timeoutMs: 90_000, intervalMs: 700 };
 
-/** Places each order with a plain `add` and as docs/functions.md recommends, waits as for WeChat Pay, and confirms it. */
+/** Places each order with a plain `add` and as docs/guides/functions.md recommends, waits as for WeChat Pay, and confirms it. */
 const ORDER_FUNCTION = `const cloud = require('wx-server-sdk');
 cloud.init({ env: cloud.DYNAMIC_CURRENT_ENV });
 const db = cloud.database();

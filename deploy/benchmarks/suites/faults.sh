@@ -1,4 +1,4 @@
-# What phones and the owner see while one of three nodes has a fault, or all of them. The method is in docs/benchmark-methods.md.
+# What phones and the owner see while one of three nodes has a fault, or all of them. The method is in docs/internals/benchmark-methods.md.
 # shellcheck shell=bash source=deploy/benchmarks/suite.sh
 source "$(dirname "$0")/../suite.sh"
 

@@ -1,5 +1,5 @@
 # A shop without declared indexes while it grows and after an import; and with them under overload, in a sale and during a drill.
-# docs/benchmark-methods.md gives the method.
+# docs/internals/benchmark-methods.md gives the method.
 # shellcheck shell=bash source=deploy/benchmarks/suite.sh
 source "$(dirname "$0")/../suite.sh"
 

@@ -1,4 +1,4 @@
-# Requests of WeChat users over HTTP. docs/benchmark-methods.md gives the method.
+# Requests of WeChat users over HTTP. docs/internals/benchmark-methods.md gives the method.
 # * The row `mongodb` compares reads and writes on three nodes with a MongoDB replica set.
 # * The other rows, together `requests`, compare five requests with a Node.js server on MongoDB, and with YUNBASE_PREVIOUS_BIN.
 # shellcheck shell=bash source=deploy/benchmarks/suite.sh

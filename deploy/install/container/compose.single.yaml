@@ -1,4 +1,4 @@
-# One node. Run it in the unpacked release archive; docs/install.md has the steps.
+# One node. Run it in the unpacked release archive; docs/start/install.md has the steps.
 name: yunbase-single
 
 services:

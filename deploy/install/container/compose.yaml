@@ -1,4 +1,4 @@
-# Three nodes on one machine. Run it in the unpacked release archive; docs/install.md has the steps.
+# Three nodes on one machine. Run it in the unpacked release archive; docs/start/install.md has the steps.
 name: yunbase
 
 x-environment: &environment

@@ -1,4 +1,4 @@
-# Three nodes on three machines, for Kubernetes 1.30 or later. docs/install.md has the steps.
+# Three nodes on three machines, for Kubernetes 1.30 or later. docs/start/install.md has the steps.
 apiVersion: v1
 kind: Service
 metadata:

@@ -1,25 +1,35 @@
 //! Lists the English pages of the manual, so that the binary contains them.
 
+use std::collections::BTreeMap;
 use std::fmt::Write as _;
 use std::path::Path;
 
 const DOCS: &str = "../../../docs";
-/// The list of pages, and the pages that are about the project, not about using it.
-const LEFT_OUT: [&str; 7] =
-    ["README", "architecture", "benchmark-methods", "benchmarks", "chaos-testing", "contributing", "testing"];
+/// The sections that are about using yunbase.
+const SECTIONS: [&str; 4] = ["start", "guides", "operate", "reference"];
+/// The pages elsewhere that these sections rely on.
+const ADDED: [&str; 1] = ["internals/state.md"];
+const LEFT_OUT: &str = "reference/benchmarks.md";
 
 fn main() -> Result<(), Box<dyn std::error::Error>> {
-    println!("cargo:rerun-if-changed={DOCS}");
-    let mut names = Vec::new();
-    for entry in std::fs::read_dir(DOCS)? {
-        let file = entry?.file_name().to_string_lossy().into_owned();
-        let name = file.strip_suffix(".md").filter(|name| !name.contains('.') && !LEFT_OUT.contains(name));
-        names.extend(name.map(str::to_owned));
+    let mut paths = ADDED.map(str::to_owned).to_vec();
+    for section in SECTIONS {
+        println!("cargo:rerun-if-changed={DOCS}/{section}");
+        for entry in std::fs::read_dir(Path::new(DOCS).join(section))? {
+            paths.push(format!("{section}/{}", entry?.file_name().to_string_lossy()));
+        }
     }
-    names.sort();
+    let mut pages = BTreeMap::new();
+    for path in paths.iter().filter(|path| *path != LEFT_OUT) {
+        let Some(name) = path.rsplit('/').next().and_then(|file| file.strip_suffix(".md")) else { continue };
+        if let Some(other) = pages.insert(name.to_lowercase(), path) {
+            return Err(format!("the pages {other} and {path} have the same name; rename one").into());
+        }
+    }
     let mut list = String::from("&[");
-    for name in names {
-        write!(list, r#"("{name}", include_str!(concat!(env!("CARGO_MANIFEST_DIR"), "/{DOCS}/{name}.md"))),"#)?;
+    for (name, path) in pages {
+        let text = format!(r#"include_str!(concat!(env!("CARGO_MANIFEST_DIR"), "/{DOCS}/{path}"))"#);
+        write!(list, r#"Page {{ name: "{name}", path: "{}", text: {text} }},"#, path.trim_start_matches("../"))?;
     }
     Ok(std::fs::write(Path::new(&std::env::var("OUT_DIR")?).join("pages.rs"), list + "]")?)
 }

@@ -4,8 +4,8 @@
 //
 // Of the cluster of YUNBASE_DEV_JSON, else with made-up answers. `--few` takes two pictures of a view instead of eight, in
 // which each theme, language and width is seen once. `--readme` takes the pictures of the README and the manual, as NAME.png
-// and NAME.zh-CN.png. It needs the cluster of `deploy/quickstart` with the `cities` collection of docs/database.md, a backup
-// schedule and an alert receiver. `first-app` and `trace` need the steps of docs/first-app.md up to the failed call.
+// and NAME.zh-CN.png. It needs the cluster of `deploy/quickstart` with the `cities` collection of docs/guides/database.md, a backup
+// schedule and an alert receiver. `first-app` and `trace` need the steps of docs/start/first-app.md up to the failed call.
 import { mkdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { parseArgs } from 'node:util';

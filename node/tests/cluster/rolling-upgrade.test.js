@@ -1,7 +1,7 @@
 'use strict';
-// Three nodes are upgraded as docs/upgrading.md says, behind the shipped nginx file. Phones with the previous release's client
+// Three nodes are upgraded as docs/operate/upgrading.md says, behind the shipped nginx file. Phones with the previous release's client
 // send calls at a fixed rate, and only that client repeats a request. The project then moves to the newest `compatibility`, as
-// docs/older-projects.md says.
+// docs/operate/older-projects.md says.
 //
 // YUNBASE_PREVIOUS_BIN names the previous release. Without it, this build stands in for both.
 

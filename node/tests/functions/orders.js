@@ -31,7 +31,7 @@ exports.main = async ({ ms = 0, isAwaited = true, parent }, { request_id: key })
 const ONCE = ['began', 'ended', 'nested', 'uploaded'];
 
 /** The manual's function that places an order once. */
-const PLACE_ONCE = String(/### Placing an order once[^]*?```js\n([^]*?)```/.exec(fs.readFileSync(path.join(__dirname, '../../../docs/functions.md'), 'utf8'))?.[1]);
+const PLACE_ONCE = String(/### Placing an order once[^]*?```js\n([^]*?)```/.exec(fs.readFileSync(path.join(__dirname, '../../../docs/guides/functions.md'), 'utf8'))?.[1]);
 
 class Shop extends Site {
   get authorization() {

@@ -1,5 +1,5 @@
 'use strict';
-// Follows docs/three-servers.md while phones order and upload: a shop made by `setup` grows to three servers behind HAProxy, loses
+// Follows docs/start/three-servers.md while phones order and upload: a shop made by `setup` grows to three servers behind HAProxy, loses
 // the first for good, and replaces it. With YUNBASE_PREVIOUS_BIN, that release sets up the first server.
 
 const assert = require('node:assert/strict');
@@ -20,7 +20,7 @@ const { createWx } = require('../clients/mini-program/wx');
 const { startStandIn } = require('../wechat/stand-in');
 const { GATEWAY, SHARED, createNetwork, rent, setRecords } = require('./servers');
 
-const PAGE = fs.readFileSync(path.join(__dirname, '../../../docs/three-servers.md'), 'utf8');
+const PAGE = fs.readFileSync(path.join(__dirname, '../../../docs/start/three-servers.md'), 'utf8');
 const [GROW, JOIN, CHECK, ADD_NAMES, INSTALL, GROW_AGAIN, REMOVE, ...unknown] = [...PAGE.matchAll(/^```\w+\n([^]*?)\n```$/gm)].map((match) => match[1]);
 const [DOMAIN, APPID] = ['api.example.com', 'wx00000000000001'];
 const POLL = { intervalMs: 1000, timeoutMs: 90_000 };

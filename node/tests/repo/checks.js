@@ -13,7 +13,6 @@ const path = require('node:path');
  * @typedef {{ headings: Heading[], tables: Table[], blocks: CodeBlock[], links: Link[], anchors: Set<string> }} Page
  */
 
-const TRANSLATION = '.zh-CN.md';
 const CODE_SPAN = /(?<![`\\])(`+)(?!`)(?:(?!\n\n)[^])+?(?<!`)\1(?!`)/g;
 const STRING_OR_COMMENT = /(["'`])(?:\\.|(?!\1)[^\\])*\1|(?<=^|\s)(#|\/\/+) .*/g;
 /** An inline link or image, the definition of a reference link, or an HTML attribute. */
@@ -99,10 +98,10 @@ function withoutCommentText(line) {
 /**
  * Lists the differences in structure between a translation and its English page.
  * @param {string} file The path of the translation.
+ * @param {string} original The path of the English page.
  * @returns {string[]}
  */
-function translationProblems(file) {
-  const original = `${file.slice(0, -TRANSLATION.length)}.md`;
+function translationProblems(file, original) {
   if (!fs.existsSync(original)) return ['the English page does not exist'];
   const chinese = readPage(file);
   const english = readPage(original);
@@ -177,4 +176,4 @@ function resultProblems(file) {
   });
 }
 
-module.exports = { TRANSLATION, linkProblems, resultProblems, translationProblems };
+module.exports = { linkProblems, resultProblems, translationProblems };

@@ -65,8 +65,14 @@ function write(t, name, text) {
   return path.join(folder, name);
 }
 
+/** Returns the problems of `text` as a translation of the page `original`. */
+function compare(t, text, original = 'a.md') {
+  const file = write(t, 'a.zh-CN.md', text);
+  return translationProblems(file, path.join(path.dirname(file), original));
+}
+
 test('a translation may differ in prose and comments', (t) => {
-  assert.deepEqual(translationProblems(write(t, 'a.zh-CN.md', CHINESE)), []);
+  assert.deepEqual(compare(t, CHINESE), []);
 });
 
 for (const [defect, from, to, expected] of [
@@ -95,12 +101,12 @@ for (const [defect, from, to, expected] of [
   ['a missing comment', '// 一次', '', /code block has "call/],
 ]) {
   test(`a translation fails with ${defect}`, (t) => {
-    assert.match(translationProblems(write(t, 'a.zh-CN.md', CHINESE.replace(from, to))).join('\n'), expected);
+    assert.match(compare(t, CHINESE.replace(from, to)).join('\n'), expected);
   });
 }
 
 test('a translation fails without an English page', (t) => {
-  assert.deepEqual(translationProblems(write(t, 'b.zh-CN.md', CHINESE)), ['the English page does not exist']);
+  assert.deepEqual(compare(t, CHINESE, 'b.md'), ['the English page does not exist']);
 });
 
 test('an unclosed code block fails, because it would hide the rest of the page', (t) => {

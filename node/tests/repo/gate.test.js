@@ -196,7 +196,7 @@ test('the compatibility table needs a result for each row, unless an omitted fil
   write('failure', JSON.stringify({ ids: [first], passed: false }));
   write('omitted', `test('${first}')`);
   const table = (options, ...results) =>
-    spawnSync(process.execPath, [path.join(__dirname, '../clients/compat/table.js'), ...options, path.join(ROOT, 'docs/compatibility.md'), ...results.map(at)]);
+    spawnSync(process.execPath, [path.join(__dirname, '../clients/compat/table.js'), ...options, path.join(ROOT, 'docs/reference/compatibility.md'), ...results.map(at)]);
   assert.match(table([], 'results').stderr.toString(), new RegExp(`^${first}: no passing test`));
   assert.equal(table(['--omitted', at('omitted')], 'results').stderr.toString(), '');
   assert.equal(table(['--omitted', at('omitted')], 'results', 'failure').status, 1);

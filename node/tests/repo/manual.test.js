@@ -6,7 +6,7 @@ const test = require('node:test');
 const assert = require('node:assert/strict');
 const fs = require('node:fs');
 const path = require('node:path');
-const { TRANSLATION, linkProblems, resultProblems, translationProblems } = require('./checks');
+const { linkProblems, resultProblems, translationProblems } = require('./checks');
 
 const ROOT = path.join(__dirname, '../../..');
 const docs = fs.readdirSync(path.join(ROOT, 'docs'), { recursive: true }).filter((name) => name.endsWith('.md'));
@@ -14,13 +14,15 @@ const docs = fs.readdirSync(path.join(ROOT, 'docs'), { recursive: true }).filter
 for (const page of ['README.md', 'README.zh-CN.md', ...docs.map((name) => `docs/${name}`)]) {
   const file = path.join(ROOT, page);
   test(`${page} has no broken links`, () => assert.deepEqual(linkProblems(file), []));
-  if (page.endsWith(TRANSLATION)) test(`${page} matches its English page`, () => assert.deepEqual(translationProblems(file), []));
+  const original = path.join(ROOT, page.replace(/[./]zh-CN/, ''));
+  if (original !== file) test(`${page} matches its English page`, () => assert.deepEqual(translationProblems(file, original), []));
 }
 
-test('docs/README.md lists every page', () => {
-  const list = fs.readFileSync(path.join(ROOT, 'docs/README.md'), 'utf8');
-  const pages = docs.filter((name) => path.dirname(name) === '.' && name !== 'README.md' && !name.endsWith(TRANSLATION));
-  assert.deepEqual(pages.filter((name) => !list.includes(`](${name})`)), []);
+test('docs/README.md lists every page, or architecture.md if it is about a subsystem', () => {
+  const [list, subsystems] = ['README.md', 'internals/architecture.md'].map((name) => fs.readFileSync(path.join(ROOT, 'docs', name), 'utf8'));
+  const isListed = (name) => list.includes(`](${name})`) || subsystems.includes(`](${path.relative('internals', name)}) |`);
+  const pages = docs.filter((name) => name !== 'README.md' && !name.startsWith('zh-CN/'));
+  assert.deepEqual(pages.filter((name) => !isListed(name)), []);
 });
 
-test('each block of docs/benchmarks.md has results', () => assert.deepEqual(resultProblems(path.join(ROOT, 'docs/benchmarks.md')), []));
+test('each block of docs/reference/benchmarks.md has results', () => assert.deepEqual(resultProblems(path.join(ROOT, 'docs/reference/benchmarks.md')), []));

@@ -33,7 +33,7 @@ test('every check in the code and in the manual has a Chinese text', () => {
   const files = ['src', 'functions/src', 'commands', 'common', 'protocols', 'services'].flatMap((folder) =>
     fs.readdirSync(path.join(NODE, folder), { recursive: true, encoding: 'utf8' }).map((file) => `${folder}/${file}`));
   const coded = files.filter((file) => /(?<!_test|tests)\.rs$/.test(file)).flatMap(checksIn);
-  const [, section] = fs.readFileSync(path.join(NODE, '../docs/monitoring.md'), 'utf8').split(/^## Doctor$/m);
+  const [, section] = fs.readFileSync(path.join(NODE, '../docs/operate/monitoring.md'), 'utf8').split(/^## Doctor$/m);
   const documented = section.split(/^## /m)[0].match(/^\| `[^|]+/gm)?.flatMap(specifics).filter((name) => !name.endsWith('*')) ?? [];
   const translated = Object.entries(checks).filter(([, { problem, fix }]) => HAN.test(problem) && HAN.test(fix)).map(([name]) => name);
   assert.deepEqual([...coded, ...documented].filter((name) => !translated.includes(name)), []);

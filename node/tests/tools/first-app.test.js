@@ -1,5 +1,5 @@
 'use strict';
-// Follows docs/first-app.md, and its translation under a Chinese locale.
+// Follows docs/start/first-app.md, and its translation under a Chinese locale.
 // An `sh` block is run, and a `text` block after it is its output. A `js` block replaces, and a `diff`
 // block edits, the file that is named just before it.
 
@@ -15,7 +15,7 @@ const { scratch, write } = require('../lib/programs');
 const { BINARY } = require('../lib/processes');
 
 const ROOT = path.join(__dirname, '../../..');
-const PAGE = fs.readFileSync(path.join(ROOT, 'docs/first-app.md'), 'utf8');
+const PAGE = fs.readFileSync(path.join(ROOT, 'docs/start/first-app.md'), 'utf8');
 const DEFAULT_PORT = 7600;
 const SPARE_PORT = 28490;
 
@@ -109,7 +109,7 @@ test('the tutorial gives the output that it shows, and doctor faults none of its
 }));
 
 test('so does its translation, and JSON stays English', (t) => {
-  const page = fs.readFileSync(path.join(ROOT, 'docs/first-app.zh-CN.md'), 'utf8');
+  const page = fs.readFileSync(path.join(ROOT, 'docs/zh-CN/start/first-app.md'), 'utf8');
   return follow(t, page, 'zh_CN.UTF-8', (run) => {
     const json = run('yunbase trace first-like | cat') + run('yunbase deploy -o json');
     assert.match(json, /"fix":"create the collection[^]*"change": "unchanged"/);

@@ -59,7 +59,14 @@ test('with --allow-writes, every tool works', async (t) => {
   await call('query', { script: 'db.collection("notes").get()' }, /^{"_id":"茶","n":1}$/);
   await call('test_rule', { collection: 'notes', action: 'read', before: { n: 2 } }, /"allowed":true/);
   await call('search_manual', { words: 'publishable keys visitors' }, /\[page web-sign-in]/);
-  await call('read_manual', { page: 'functions' }, /^# /);
+  for (const section of ['start', 'guides', 'operate', 'reference']) {
+    const folder = path.join(__dirname, '../../../docs', section);
+    for (const file of fs.readdirSync(folder).filter((name) => name.endsWith('.md') && name !== 'benchmarks.md')) {
+      await call('read_manual', { page: path.basename(file, '.md') }, /^# /);
+    }
+  }
+  await call('read_manual', { page: '../guides/functions.md' }, /^# Functions\n/);
+  await call('read_manual', { page: '../internals/functions.md' }, /the manual has no page/, true);
   assert.deepEqual([...called].sort(), tools.map((tool) => tool.name).sort());
 });
 

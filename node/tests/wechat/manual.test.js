@@ -1,5 +1,5 @@
 'use strict';
-// The shop of docs/payments.md and the first payment of docs/go-live.md work as they are written, and refuse forged notices.
+// The shop of docs/guides/payments.md and the first payment of docs/start/go-live.md work as they are written, and refuse forged notices.
 
 const test = require('node:test');
 const assert = require('node:assert/strict');
@@ -25,7 +25,7 @@ test.before(async () => {
   await cli('pay', 'set', mchId, '--private-key-file', file('key.pem', privateKey), '--certificate-serial', certificateSerial,
     '--api-v3-key-file', file('v3', apiV3Key), '--public-key-file', file('pub.pem', publicKey), '--public-key-id', publicKeyId);
 
-  const [projectFile, checkout, paid] = [...page('payments.md').matchAll(/```\w+\n([^]*?)```/g)].map(([, code]) => code);
+  const [projectFile, checkout, paid] = [...page('guides/payments.md').matchAll(/```\w+\n([^]*?)```/g)].map(([, code]) => code);
   const project = folderOf({ checkout, paid });
   fs.writeFileSync(path.join(project, 'yunbase.json'), projectFile);
   await cliAside('deploy', project);
@@ -55,7 +55,7 @@ test('the shop issues one ticket for a payment, and none for a forged notice or 
 });
 
 test('the first payment is refunded, and its forged notice is refused', async () => {
-  const [, config, source] = /echo '(.*)' > pay_test.*\n.*\n([^]*?)\nEND/.exec(page('go-live.md'));
+  const [, config, source] = /echo '(.*)' > pay_test.*\n.*\n([^]*?)\nEND/.exec(page('start/go-live.md'));
   await cliAside('env', 'alias', 'add', 'prod');
   await cliAside('fn', 'deploy', path.join(folderOf({ pay_test: { source, ...JSON.parse(config) } }), 'pay_test'));
   await pay((await call('pay_test', {}, ann)).payment);

@@ -175,7 +175,7 @@ impl ServerHandler for Server {
         _: Option<PaginatedRequestParams>,
         _: RequestContext<RoleServer>,
     ) -> Result<ListResourcesResult, ErrorData> {
-        let pages = manual::PAGES.iter().map(|(name, text)| {
+        let pages = manual::PAGES.iter().map(|manual::Page { name, text, .. }| {
             let title = text.lines().next().unwrap_or_default().trim_start_matches(['#', ' ']);
             Resource::new(format!("{MANUAL}{name}"), *name).with_title(title).with_mime_type("text/markdown")
         });

@@ -160,7 +160,7 @@ macro_rules! settings {
     ($($constant:ident = $name:expr, $kind:ident, $open:expr, $production:expr;)*) => {
         /// The names of the settings.
         pub mod names {
-            $(#[allow(missing_docs, reason = "docs/policies.md describes each")] pub const $constant: &str = $name;)*
+            $(#[allow(missing_docs, reason = "docs/guides/policies.md describes each")] pub const $constant: &str = $name;)*
         }
 
         /// All settings but those of single functions.

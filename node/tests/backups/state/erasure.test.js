@@ -66,7 +66,7 @@ before(async () => {
     await rpc('Data/Execute', { env, insert: { collection, documents } });
   }
   await site.cli('db', 'collection', 'drop', 'carts', '--yes');
-  const [, source] = fs.readFileSync(path.join(ROOT, 'docs/personal-data.md'), 'utf8').match(/```js\n([^]*?)```/);
+  const [, source] = fs.readFileSync(path.join(ROOT, 'docs/operate/personal-data.md'), 'utf8').match(/```js\n([^]*?)```/);
   await site.deploy({ forget: { source, triggers: [{ name: 'forget', type: 'change', collection: '_sys.erasures' }] } });
   await shop.settle(mei);
   at = await shop.archived();

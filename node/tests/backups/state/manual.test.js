@@ -26,7 +26,7 @@ const WORDING = {
 
 test('state.md describes each row that backups have as it is declared', () => {
   for (const { name, home, restore, copy } of BACKED_UP) {
-    const lines = naming('state.md', name, 0);
+    const lines = naming('internals/state.md', name, 0);
     assert.equal(lines.length, 1, `${name} is in ${lines.length} lines`);
     const [[, inPlace, asNew]] = lines;
     if (home === 'Cluster') assert.match(inPlace, WORDING.cluster, name);
@@ -35,7 +35,7 @@ test('state.md describes each row that backups have as it is declared', () => {
   }
 });
 
-for (const page of ['personal-data.md', 'personal-data.zh-CN.md']) {
+for (const page of ['operate/personal-data.md', 'zh-CN/operate/personal-data.md']) {
   test(`${page} names each row that outlasts an erasure`, () => {
     const remaining = TABLE.filter(({ user }) => ['Expires', 'Retain'].includes(user));
     assert.ok(remaining.length > 0);

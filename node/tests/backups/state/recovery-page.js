@@ -1,5 +1,5 @@
 'use strict';
-// Follows docs/recovery.md: runs the commands of a section as they are written there.
+// Follows docs/operate/recovery.md: runs the commands of a section as they are written there.
 
 const assert = require('node:assert/strict');
 const fs = require('node:fs');
@@ -11,7 +11,7 @@ const { BINARY } = require('../../lib/processes');
 /** @typedef {import('../../lib/cluster').Node} Node */
 
 const ROOT = path.join(__dirname, '../../../..');
-const PAGES = ['recovery.md', 'recovery.zh-CN.md'];
+const PAGES = ['operate/recovery.md', 'zh-CN/operate/recovery.md'];
 const PASSPHRASE = 'a passphrase for the safe';
 /** Where the page's commands, which run in the scratch folder, have the file. */
 const FILE = path.join(scratch, 'shop.recovery');

@@ -15,8 +15,8 @@ async function start() {
   return { ...app, items: app.db.collection(await createCollection()) };
 }
 
-test('the page at the beginning of docs/database.md works, and shows each user her own tasks', async () => {
-  const manual = readFileSync(`${__dirname}/../../../../docs/database.md`, 'utf8');
+test('the page at the beginning of docs/guides/database.md works, and shows each user her own tasks', async () => {
+  const manual = readFileSync(`${__dirname}/../../../../docs/guides/database.md`, 'utf8');
   const [project, script] = [...manual.matchAll(/^```\w+\n([^]*?)^```/gm)].map((block) => block[1]);
   await cli('db', 'collection', 'create', 'todos');
   await cli('rules', 'set', 'todos', JSON.parse(project).collections.todos.rules.toLowerCase());

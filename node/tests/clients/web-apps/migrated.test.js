@@ -103,7 +103,7 @@ for (const version of Object.keys(TREES)) {
 
 for (const version of ['1', '3.3']) {
   test(`the manual's lines for older versions sign in with js-sdk ${version}`, async () => {
-    const blocks = fs.readFileSync(path.join(__dirname, '../../../../docs/api.md'), 'utf8').split(/```(?:js)?/);
+    const blocks = fs.readFileSync(path.join(__dirname, '../../../../docs/reference/api.md'), 'utf8').split(/```(?:js)?/);
     const lines = blocks.find((block) => block.includes('app.registerEndPoint(')) ?? '';
     const local = lines.replaceAll('https', 'http').replaceAll('db.example.com', new URL(urls[0]).host);
     const { page, outside } = await visit(version, ADMIN.replace(/, clientId.*/, `});${local}`));

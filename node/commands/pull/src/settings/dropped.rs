@@ -152,8 +152,8 @@ fn remedy(name: &str) -> (&'static str, &'static str) {
             "只会复制第一个数据库和第一个存储桶；其余的请自行导出再导入",
         ),
         "AnonymousLogin" | "UserNameLogin" | "EmailLogin" | "PhoneNumberLogin" => (
-            "if the app uses this method, set it up as in docs/web-sign-in.md",
-            "如果应用使用这种登录方式，请按 docs/web-sign-in.zh-CN.md 配置",
+            "if the app uses this method, set it up as in docs/guides/web-sign-in.md",
+            "如果应用使用这种登录方式，请按 docs/zh-CN/guides/web-sign-in.md 配置",
         ),
         _ => (
             "look it up in the vendor's console, and check whether the app depends on it",

@@ -50,8 +50,8 @@ impl Reader<'_> {
         let subject = yunbase_cli::text!("domain {name}", "域名 {name}");
         if domain["IsDefault"] == false {
             let message = Text::fixed(
-                "the domain, its certificate and its CDN settings are not copied; point it at the cluster (docs/https.md), and check the URLs that its callers use",
-                "该域名及其证书和 CDN 配置不会复制；请将它解析到本集群（docs/https.zh-CN.md），并核对调用方使用的 URL",
+                "the domain, its certificate and its CDN settings are not copied; point it at the cluster (docs/start/https.md), and check the URLs that its callers use",
+                "该域名及其证书和 CDN 配置不会复制；请将它解析到本集群（docs/zh-CN/start/https.md），并核对调用方使用的 URL",
             );
             self.findings.add(&subject, message);
         }

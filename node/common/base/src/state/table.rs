@@ -1,4 +1,4 @@
-//! The rows of the table of state. `docs/state.md` and `docs/personal-data.md` describe them, and `node/tests/backups/state` reads
+//! The rows of the table of state. `docs/internals/state.md` and `docs/operate/personal-data.md` describe them, and `node/tests/backups/state` reads
 //! this file and checks each row on a running cluster, so keep each row on one line.
 
 use super::Backup::{Decrypted, No, Yes};

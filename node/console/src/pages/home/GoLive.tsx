@@ -9,7 +9,7 @@ import { StatusDot } from '@/ui/Badge';
 import { Button } from '@/ui/Button';
 import styles from './GoLive.module.css';
 
-/** The steps of `docs/go-live.md` that the console can check. Disappears when all are done. Requires an owner. */
+/** The steps of `docs/start/go-live.md` that the console can check. Disappears when all are done. Requires an owner. */
 export default function GoLive({ env, onHide }: { env: string; onHide: () => void }) {
   const { t } = useTranslation('goLive');
   const wechat = useCall('Auth/ListWechat', { env }).data;

@@ -1,4 +1,4 @@
-//! Tests of the planner, and the simulation in `docs/scaling.md`.
+//! Tests of the planner, and the simulation in `docs/operate/scaling.md`.
 
 use std::collections::BTreeSet;
 
