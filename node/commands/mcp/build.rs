@@ -8,7 +8,7 @@ const DOCS: &str = "../../../docs";
 /// The sections that are about using yunbase.
 const SECTIONS: [&str; 4] = ["start", "guides", "operate", "reference"];
 /// The pages elsewhere that these sections rely on.
-const ADDED: [&str; 1] = ["internals/state.md"];
+const ADDED: [&str; 2] = ["internals/state.md", "../CHANGELOG.md"];
 const LEFT_OUT: &str = "reference/benchmarks.md";
 
 fn main() -> Result<(), Box<dyn std::error::Error>> {

@@ -65,6 +65,7 @@ test('with --allow-writes, every tool works', async (t) => {
       await call('read_manual', { page: path.basename(file, '.md') }, /^# /);
     }
   }
+  await call('read_manual', { page: 'changelog' }, /^# Changelog\n/);
   await call('read_manual', { page: '../guides/functions.md' }, /^# Functions\n/);
   await call('read_manual', { page: '../internals/functions.md' }, /the manual has no page/, true);
   assert.deepEqual([...called].sort(), tools.map((tool) => tool.name).sort());
