@@ -1,17 +1,17 @@
 'use strict';
 // Opens the data folder, the backup repository and any recovery file that each release since 0.2.0 wrote, and checks their contents.
+// Each node was killed, so its folder has committed entries that are only in the Raft log.
 // A failure means that this build cannot read data that users already have. Fix the build, not the fixture.
 // It uses the same ports as the other tests in this folder.
 
 const assert = require('node:assert/strict');
-const { execFileSync } = require('node:child_process');
-const fs = require('node:fs');
 const http = require('node:http');
-const path = require('node:path');
 const { text } = require('node:stream/consumers');
 const { after, before, describe, test } = require('node:test');
 const { retry } = require('../lib/wait');
 const client = require('./client');
+const { DELETED_SWITCHES } = require('./conversion/content');
+const fixture = require('./fixture');
 const content = require('./release-0.2.0/content');
 const { archived, backup, backupCommand, bootstrap, cli, enterScratch, execute, rpc, start } = require('./release-0.2.0/operator');
 const checks030 = require('./release-0.3.0/checks');
@@ -26,8 +26,8 @@ const { COPY_ENV, DELETED_ENV, ENV, FUTURE_ENV, KEY, PURGED_ENV, STAGES } = cont
 const RELEASES = { '0.2.0': {}, '0.3.0': checks030, '0.4.0': checks040, '0.5.0': checks050, '0.6.0': checks060 };
 /** The generated values of the release that is unpacked. */
 let expected;
-/** Whether that release prefixed redirects and inferred the types of undeclared CSV. */
-let hadSwitches;
+/** The lists of callers that its environments have after the conversion. */
+let expectedLists;
 
 const names = (rows) => rows.map(({ name }) => name).filter((name) => !name.startsWith('_')).sort();
 const find = async (env, collection, filter) => (await execute({ find: { collection, filter, sort: { _id: 1 } } }, env)).found.documents;
@@ -41,12 +41,9 @@ const homePage = (env) => new Promise((resolve, reject) => {
 
 function unpack(release, ...folders) {
   expected = require(`./release-${release}/expected.json`);
-  hadSwitches = release === '0.4.0';
+  expectedLists = RELEASES[release].lists ?? {};
   enterScratch();
-  for (const folder of folders) {
-    fs.mkdirSync(folder);
-    execFileSync('tar', ['-xzf', path.join(__dirname, `release-${release}`, `${folder}.tar.gz`), '--no-same-owner', '-C', folder]);
-  }
+  for (const folder of folders) fixture.unpack(`release-${release}`, folder);
 }
 
 async function assertDatabase(env, { collections, orders, mode }) {
@@ -79,15 +76,21 @@ async function assertAliasLeadsToOriginal() {
   assert.equal(JSON.parse(Buffer.from(token.split('.')[1], 'base64url')).aud, ENV);
 }
 
-async function assertSwitches(env, isOn = hadSwitches) {
-  for (const name of ['prefix_redirects', 'infer_csv_types']) assert.equal(await setting(env, name), String(isOn), `${name} of ${env}`);
-}
+/** Checks that the conversion has kept the preset, and has given a list to each push handler and callback. */
+const assertConverted = (env, preset, lists = {}) => retry(async () => {
+  const policy = await rpc('Policies/GetPolicy', { env });
+  const found = policy.settings.filter(({ kind }) => kind === 'callers').map(({ name, value }) => [name.replace('callers.', ''), value]);
+  assert.deepEqual([policy.preset, Object.fromEntries(found)], [preset, lists]);
+  assert.deepEqual(names(policy.settings).filter((name) => DELETED_SWITCHES.includes(name)), []);
+});
+
+const assertFutureConverted = () => assertConverted(FUTURE_ENV, 'open', expectedLists[FUTURE_ENV]);
 
 /** Checks that an environment has everything that ENV had at a stage. */
 async function assertStage(env, stage) {
   await assertDatabase(env, STAGES[stage]);
   await assertUsers(env, STAGES[stage]);
-  await assertSwitches(env);
+  await assertConverted(env, 'production', expectedLists[ENV]);
   assert.equal(await download(env, 'stage.txt'), stage);
   assert.equal(client.sha256(await download(env, 'large')), client.sha256(content.LARGE_FILE));
   assert.equal((await client.s3(KEY, 'HEAD', `/${env}/object`)).headers.get('x-amz-meta-color'), 'red');
@@ -135,6 +138,11 @@ for (const [release, added] of Object.entries(RELEASES)) {
     });
     after(() => server?.kill());
 
+    test('the level has risen by itself if it was below 5', async () => {
+      const { level, availableLevel } = await rpc('Upgrades/GetUpgradeStatus');
+      assert.equal(level, added.level ?? availableLevel);
+    });
+
     test('the moved environment has its latest contents', async () => {
       const [{ env, fromGroup, toGroup, state }] = (await rpc('Placement/ListMoves')).moves;
       assert.deepEqual([env, fromGroup, toGroup, state], [ENV, 2, 3, 'done']);
@@ -150,7 +158,9 @@ for (const [release, added] of Object.entries(RELEASES)) {
     test('the live session is renewed, and the ended one is not', assertSessions);
     test('the timer and the change trigger run', assertTriggers);
 
-    testEach({ ...added.environment, ...added.expiring, ...added.cluster });
+    test('the environment with orders keeps its preset, and has its lists', assertFutureConverted);
+
+    testEach({ ...added.environment, ...added.expiring, ...added.payments, ...added.cluster });
 
     test('the dropped collection, the deleted file and the deleted environment come back', async () => {
       assert.deepEqual(names((await rpc('Cluster/ListEnvironments')).environments), [COPY_ENV, FUTURE_ENV, ENV]);
@@ -162,6 +172,7 @@ for (const [release, added] of Object.entries(RELEASES)) {
       for (const env of [FUTURE_ENV, DELETED_ENV]) {
         assert.deepEqual([await find(env, 'things'), await download(env, 'name.txt')], [[{ _id: 'things' }], env]);
       }
+      await assertConverted(DELETED_ENV, 'open');
     });
 
     test('the schedule stores new changes in its repository', async () => {
@@ -177,16 +188,6 @@ for (const [release, added] of Object.entries(RELEASES)) {
       await assertStage(ENV, 'earlier');
       await assertKeys();
       for (const check of Object.values(added.environment ?? {})) await check(expected);
-    });
-
-    test('finalizing keeps how the environments redirect and import, also a deleted one', async () => {
-      await cli('env', 'delete', DELETED_ENV, '--yes');
-      await rpc('Upgrades/FinalizeUpgrade');
-      await rpc('Deletions/RestoreEnvironment', { name: DELETED_ENV });
-      for (const env of [ENV, DELETED_ENV]) await assertSwitches(env);
-      await (added.assertFinalized?.() ?? assertSwitches(FUTURE_ENV));
-      await cli('env', 'create', 'later');
-      await assertSwitches('later', false);
     });
   });
 
@@ -221,7 +222,9 @@ for (const [release, added] of Object.entries(RELEASES)) {
       await assertTriggers();
     });
 
-    testEach({ ...added.environment, ...added.expiring, ...added.backedUp });
+    test('the environment with orders keeps its preset, and has its lists', assertFutureConverted);
+
+    testEach({ ...added.environment, ...added.expiring, ...added.payments, ...added.backedUp });
 
     for (const [stage, moment] of Object.entries(require(`./release-${release}/expected.json`).moments)) {
       test(`the moment "${stage}" is restored as a copy`, async () => {

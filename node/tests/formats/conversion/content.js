@@ -77,6 +77,9 @@ const DECLARATIONS = {
   'callers.shop': '@users,@wechat',
 };
 
+/** The switches that 0.6.0 had, and later releases do not. */
+const DELETED_SWITCHES = ['hold_connections', 'infer_csv_types', 'prefix_redirects', 'strict_callbacks'];
+
 /** It is deleted, and so it is in no backup. */
 const DELETED_ENV = 'deleted';
 const OVERRIDES_MAX = 512;
@@ -94,4 +97,4 @@ const POLICIES = {
 };
 const LIVE_ENVS = Object.keys(POLICIES).filter((env) => env !== DELETED_ENV);
 
-module.exports = { DELETED_ENV, DOCUMENTS, FUNCTIONS, LIVE_ENVS, ORDERED, OVERRIDES, POLICIES };
+module.exports = { DELETED_ENV, DELETED_SWITCHES, DOCUMENTS, FUNCTIONS, LIVE_ENVS, ORDERED, OVERRIDES, POLICIES };

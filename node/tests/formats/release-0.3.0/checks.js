@@ -4,14 +4,15 @@
 const assert = require('node:assert/strict');
 const { createHmac, randomUUID, verify } = require('node:crypto');
 const { retry } = require('../../lib/wait');
+const { Pay } = require('../../wechat/stand-in/pay');
 const client = require('../client');
 const { FUTURE } = require('../format-1/content');
 const { ENV, FUTURE_ENV, KEY, OPERATOR, WECHAT } = require('../release-0.2.0/content');
 const { cli, execute, rpc } = require('../release-0.2.0/operator');
 const content = require('./content');
-const { cloudPay, payRecords, push, scan, send, withOutside } = require('./outside');
+const { cloudPay, payOrder, payRecords, push, scan, send, withOutside } = require('./outside');
 
-const { FORM, ORDERS, RECEIVER, REFUND } = content;
+const { APP, FORM, ORDERS, RECEIVER, REFUND } = content;
 
 /** @typedef {Record<string, (expected: any) => Promise<unknown>>} Checks By test name. Each gets the expected.json of a release. */
 
@@ -102,6 +103,18 @@ const expiring = {
   },
 };
 
+/** The files do not have the keys of WeChat Pay, so the merchant gets those of this stand-in. */
+const pay = new Pay('1900000110', [APP.appid]);
+
+/** These follow the other checks of FUTURE_ENV, because they replace the merchant's keys and finish its orders. @type {Checks} */
+const payments = {
+  'the open order gets its notice': () => withOutside(async () => {
+    await rpc('Wechat/SetPayMerchant', { env: FUTURE_ENV, ...pay.credentials, baseUrl: content.OUTSIDE_URL });
+    await rpc('Policies/UpdatePolicy', { env: FUTURE_ENV, set: [{ name: 'triggers', value: 'true' }] });
+    await payOrder(pay, FUTURE_ENV, 'open-order', ORDERS['open-order']);
+  }, pay),
+};
+
 /** The cluster has these. Backups have them from release 0.4.0. @type {Checks} */
 const settings = {
   'the editor uses the form, and nothing else': async () => {
@@ -137,4 +150,7 @@ const status = {
   },
 };
 
-module.exports = { cluster: { ...settings, ...status }, columns, environment, expiring, lastRequest, settings };
+/** The lists that the conversion gives to the push handlers and callbacks. FUTURE_ENV has the preset `open`. */
+const lists = { [ENV]: { receiver: '@wechat' }, [FUTURE_ENV]: { receiver: '@users,@wechat' } };
+
+module.exports = { cluster: { ...settings, ...status }, columns, environment, expiring, lastRequest, lists, pay, payments, settings };

@@ -1,12 +1,14 @@
 'use strict';
 // The servers outside the cluster that the files of release 0.3.0 name, and the requests that write.js and checks.js both send.
 
-const { createCipheriv, createHash } = require('node:crypto');
+const assert = require('node:assert/strict');
+const { createCipheriv, createHash, randomInt } = require('node:crypto');
 const { once } = require('node:events');
 const http = require('node:http');
 const net = require('node:net');
 const { createInterface } = require('node:readline');
 const { buffer } = require('node:stream/consumers');
+const { until } = require('../../lib/wait');
 const { Api, image } = require('../../wechat/stand-in/api');
 const client = require('../client');
 const { FUTURE_ENV, KEY } = require('../release-0.2.0/content');
@@ -71,10 +73,26 @@ async function cloudPay(method, request, env = FUTURE_ENV) {
   return (await send('/admin', { method: 'POST', body, headers: { authorization: `Bearer ${client.apiKey(KEY)}` } })).json();
 }
 
-/** Lists orders or notices of FUTURE_ENV. @param {string} method @returns {Promise<any[]>} */
-async function payRecords(method) {
-  const { orders, notices } = await rpc(method, { env: FUTURE_ENV });
+/** Lists orders or notices. @param {string} method @returns {Promise<any[]>} */
+async function payRecords(method, env = FUTURE_ENV) {
+  const { orders, notices } = await rpc(method, { env });
   return orders ?? notices.map((/** @type {any} */ row) => row.notice ?? row);
+}
+
+/**
+ * Pays an open order of a fixture, and waits until its callback has accepted the notice. The merchant must have the keys of `pay`.
+ * @param {import('../../wechat/stand-in/pay').Pay} pay
+ * @param {string} env
+ * @param {string} number
+ * @param {number} fen
+ */
+async function payOrder(pay, env, number, fen) {
+  const resource = {
+    appid: APP.appid, mchid: pay.credentials.mchId, out_trade_no: number, transaction_id: `42${randomInt(2 ** 47)}`, trade_state: 'SUCCESS',
+    trade_type: 'JSAPI', success_time: '2026-03-04T05:06:07+08:00', amount: { total: fen, payer_total: fen, currency: 'CNY' }, payer: { openid: 'o-ann' },
+  };
+  assert.equal(await pay.send({ url: `http://${HTTP_ADDRESS}/wechat/pay/${env}`, type: 'TRANSACTION.SUCCESS', resource }), 204);
+  await until(async () => (await payRecords('Payments/ListFinishedPayNotices', env)).some(({ outTradeNo }) => outTradeNo === number), { intervalMs: 100 });
 }
 
 /** Pushes a message as WeChat does in safe mode, and returns the response. @param {string} env @param {string} appid @param {object} message */
@@ -101,4 +119,4 @@ async function scan(shown) {
   return client.rpc(undefined, 'WechatSignIn/TakeWechatScan', { secret: shown.secret });
 }
 
-module.exports = { cloudPay, payRecords, push, scan, send, withOutside };
+module.exports = { cloudPay, payOrder, payRecords, push, scan, send, withOutside };

@@ -3,12 +3,10 @@
 
 const assert = require('node:assert/strict');
 const { retry } = require('../../lib/wait');
-const { Pay } = require('../../wechat/stand-in/pay');
 const client = require('../client');
 const { COPY_ENV, ENV, FUTURE_ENV, KEY, OPERATOR, USER } = require('../release-0.2.0/content');
 const { execute, rpc } = require('../release-0.2.0/operator');
 const previous = require('../release-0.3.0/checks');
-const { APP, OUTSIDE_URL } = require('../release-0.3.0/content');
 const { cloudPay, payRecords, withOutside } = require('../release-0.3.0/outside');
 const content = require('./content');
 const { configure, recoveryFileIn } = require('./recovery');
@@ -16,7 +14,7 @@ const { accessToken, makeCalls, pushVirtualPayment } = require('./requests');
 
 /** @typedef {import('../release-0.3.0/checks').Checks} Checks */
 
-const { columns, lastRequest } = previous;
+const { columns, lastRequest, pay } = previous;
 const { ADDRESSES, OPENIDS, ORDER_FEN, REFUND_FEN } = content;
 
 /** @type {(env: string, collection: string, filter?: object) => Promise<any[]>} */
@@ -55,7 +53,7 @@ const expiring = {
   'a repeated virtual payment gets its stored answer': async ({ pushAnswer }) => assert.deepEqual(await pushVirtualPayment(), pushAnswer),
 
   'the payment callback is closed to users': async ({ linkedUser }) => {
-    await assert.rejects(client.rest(await accessToken(linkedUser.refreshToken), '/v1/functions/cashier', {}), /invoke_triggered/);
+    await assert.rejects(client.rest(await accessToken(linkedUser.refreshToken), '/v1/functions/cashier', {}), /callers/);
   },
 
   'the linked user and the removed user own their documents, and a former address is known': async ({ linkedUser, removedUid }) => {
@@ -83,13 +81,12 @@ const expiring = {
     await cloudPay('queryRefund', { out_trade_no: 'held-order' });
     assert.equal(lastRequest(received, '/v3/refund').path, '/v3/refund/domestic/refunds/silent-refund');
   }),
+};
 
-  // This one is last, because it replaces the merchant's keys and finishes the orders.
+/** @type {Checks} */
+const payments = {
   'late notices and the retried held one reach their callback': async ({ lateNotices }) => {
     const env = FUTURE_ENV;
-    const pay = new Pay(lateNotices[0].resource.mchid, [APP.appid]);
-    await rpc('Wechat/SetPayMerchant', { env, ...pay.credentials, baseUrl: OUTSIDE_URL });
-    await rpc('Policies/UpdatePolicy', { env, set: [{ name: 'triggers', value: 'true' }] });
     await withOutside(async () => {
       const { id } = (await payRecords('Wechat/ListPayNotices')).find(({ outTradeNo }) => outTradeNo === 'held-order');
       await rpc('Wechat/RetryPayNotice', { env, id });
@@ -128,5 +125,8 @@ module.exports = {
   configure,
   environment: { ...previous.environment, ...environment },
   expiring: { ...previous.expiring, ...expiring },
+  // This release closes triggered functions in FUTURE_ENV.
+  lists: { ...previous.lists, [FUTURE_ENV]: { cashier: '@wechat', goods: '@wechat', receiver: '@wechat' } },
+  payments: { ...previous.payments, ...payments },
   recoveryFile: recoveryFileIn(__dirname),
 };

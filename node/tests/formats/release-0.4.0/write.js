@@ -112,7 +112,7 @@ async function writeVirtualPayment() {
 }
 
 async function payIds() {
-  const lists = await Promise.all(['Payments/ListPayOrders', 'Wechat/ListPayNotices', 'Payments/ListFinishedPayNotices'].map(payRecords));
+  const lists = await Promise.all(['Payments/ListPayOrders', 'Wechat/ListPayNotices', 'Payments/ListFinishedPayNotices'].map((method) => payRecords(method)));
   return lists.flat().map(({ id }) => id);
 }
 

@@ -10,14 +10,12 @@ const { recoveryFileIn } = require('../release-0.4.0/recovery');
 const { PATCHED, STOCK, SWITCHES } = require('./content');
 const { automaticIndexes, onStock } = require('./stock');
 
-async function assertPolicy() {
-  const policy = Object.fromEntries(columns((await rpc('Policies/GetPolicy', { env: FUTURE_ENV })).settings, 'name', 'value'));
-  assert.deepEqual(policy, { ...policy, ...SWITCHES, compatibility: 'none' });
-}
-
 /** The cluster and its backups have these. @type {import('../release-0.3.0/checks').Checks} */
 const added = {
-  'the policy has the six settings, and its compatibility': assertPolicy,
+  'the policy has its three choices': async () => {
+    const policy = Object.fromEntries(columns((await rpc('Policies/GetPolicy', { env: FUTURE_ENV })).settings, 'name', 'value'));
+    for (const name of /** @type {const} */ (['shared_workers', 'auto_indexes', 'env.result_bytes'])) assert.equal(policy[name], SWITCHES[name], name);
+  },
 
   'the automatic index that was kept is ready, and finds plain values and arrays': async () => {
     assert.deepEqual(columns(await automaticIndexes(), 'name', 'state', 'cause'), [['auto_shelf_1', 'ready', 'find {"shelf":"?"}']]);
@@ -33,7 +31,6 @@ const added = {
 
 module.exports = {
   ...previous,
-  assertFinalized: assertPolicy,
   backedUp: { ...previous.backedUp, ...added },
   cluster: { ...previous.cluster, ...added },
   recoveryFile: recoveryFileIn(__dirname),
