@@ -1,8 +1,8 @@
 'use strict';
 // Three nodes are upgraded one by one while clients, the sample Mini Program and a continuous backup use them.
 //
-// YUNBASE_PREVIOUS_BIN names the program of the previous release, which must have a lower feature level. Without it, this
-// build is the previous release, and a variable makes it stand in for the next one.
+// YUNBASE_PREVIOUS_BIN names the program of the previous release, which must have a lower feature level. Without it, a
+// variable makes this build stand in for that release: it then supports one level less, and speaks to other nodes as at that level.
 
 const assert = require('node:assert/strict');
 const { randomBytes } = require('node:crypto');
@@ -20,8 +20,8 @@ const { startStandIn } = require('../wechat/stand-in');
 const { Site, stop } = require('../lib/operator');
 
 const { YUNBASE_PREVIOUS_BIN } = process.env;
-const PREVIOUS = { binary: YUNBASE_PREVIOUS_BIN ? path.resolve(YUNBASE_PREVIOUS_BIN) : BINARY };
-const NEXT = { binary: BINARY, env: YUNBASE_PREVIOUS_BIN ? {} : { YUNBASE_TEST_LEVELS_AHEAD: '1' } };
+const PREVIOUS = YUNBASE_PREVIOUS_BIN ? { binary: path.resolve(YUNBASE_PREVIOUS_BIN) } : { binary: BINARY, env: { YUNBASE_TEST_LEVELS_AHEAD: '-1' } };
+const NEXT = { binary: BINARY };
 const APPID = 'wx00000000000001';
 /** Keeps the clients from taking all CPU time from the nodes. */
 const ROUND_PAUSE_MS = 200;
@@ -33,6 +33,7 @@ exports.main = () => db.collection('counters').doc('calls').update({ data: { n: 
 const site = new Site(19850);
 // The command line is upgraded last.
 site.binary = PREVIOUS.binary;
+site.nodeVariables = { ...PREVIOUS.env };
 site.variables.YUNBASE_BACKUP_REPO = path.join(scratch, 'repository');
 const picture = randomBytes(100000);
 const contentOf = (round) => Buffer.concat([Buffer.from(String(round)), picture]);
@@ -167,10 +168,10 @@ test('afterwards the previous release refuses to start', async () => {
   const { level } = await site.value('cluster', 'upgrade', 'finalize');
   await reachesLevels(1, 1, [1, 1, 1]);
   await stopSafely(1);
-  const refused = start(PREVIOUS.binary, ['serve', '--config', site.nodes[0].config]);
+  const refused = start(PREVIOUS.binary, ['serve', '--config', site.nodes[0].config], PREVIOUS.env);
   await retry(() => assert.match(refused.log, new RegExp(`cluster is at feature level ${level}, but this release supports levels up to ${firstLevel}`)));
   await until(() => refused.child.exitCode > 0);
-  await site.restart(site.nodes[0], NEXT.env);
+  await site.restart(site.nodes[0]);
   await clientsProceed();
 });
 
