@@ -4,24 +4,16 @@
 const { execFileSync } = require('node:child_process');
 const { NEWEST } = require('../../node/tests/lib/compatibility');
 
-/** What `yunbase setup` turns on, for a release that lacks `compatibility`. */
-const EARLIER_SWITCHES = ['shared_workers', 'auto_indexes'];
-
 /**
- * Gives an environment the `compatibility` of a new project, and returns the settings that the release has taken.
+ * Sets the policy of an environment, and returns the settings.
  * @param {(...words: string[]) => string | Promise<string>} cli
- * @param {Record<string, string | boolean>} [overrides] `preset` chooses the preset. Turning on a switch that the release lacks fails.
+ * @param {Record<string, string | boolean>} [overrides] `preset` chooses the preset. It is `open` by default, because most loads exceed a user's quotas.
  */
-async function applyPolicy(cli, { preset, ...overrides } = {}) {
-  const known = await cli('policy', 'show');
-  const earlier = Object.fromEntries(EARLIER_SWITCHES.filter((name) => known.includes(name)).map((name) => [name, true]));
-  // A development cluster would keep the payloads in its traces.
-  const wanted = { ...(known.includes('compatibility') ? { compatibility: NEWEST } : earlier), trace_payloads: false, ...overrides };
-  const settings = Object.entries(wanted)
-    .filter(([name, value]) => String(value) === 'true' || known.includes(name.startsWith('callers.') ? 'compatibility' : name))
-    .map(([name, value]) => `${name}=${value}`);
-  if (preset) await cli('policy', 'preset', String(preset));
-  if (settings.length) await cli('policy', 'set', ...settings);
+async function applyPolicy(cli, { preset = 'open', ...overrides } = {}) {
+  // The previous release needs `compatibility` to behave like this one. A development cluster would keep the payloads in its traces.
+  const settings = Object.entries({ compatibility: NEWEST, trace_payloads: false, ...overrides }).map(([name, value]) => `${name}=${value}`);
+  await cli('policy', 'preset', String(preset));
+  await cli('policy', 'set', ...settings);
   return settings;
 }
 

@@ -18,7 +18,7 @@ dev=$work/yunbase
 # One JSON object per line: the runs of load generators, and notes.
 results=$work/results
 
-# Starts a new cluster with the newest `compatibility`, and sets `pids`: start_yunbase <nodes> [name=value of the policy ...]
+# Starts a new cluster with the policy of policy.js, and sets `pids`: start_yunbase <nodes> [name=value of the policy ...]
 start_yunbase() {
   stop_yunbase
   rm -rf "$dev"

@@ -84,7 +84,6 @@ class Shop {
       ...common,
       YUNBASE_BOOTSTRAP: 'true',
       YUNBASE_BOOTSTRAP_ENV: ENV,
-      YUNBASE_BOOTSTRAP_PRESET: 'production',
       YUNBASE_BOOTSTRAP_SECRET_ID: this.secretId,
       YUNBASE_BOOTSTRAP_SECRET_KEY: this.secret,
     };
@@ -98,7 +97,7 @@ class Shop {
 
   async #deploy() {
     const [[first], folder] = [this.hosts, `${this.folder}/functions`];
-    await applyPolicy((...words) => first.cli(...words));
+    await applyPolicy((...words) => first.cli(...words), { preset: 'production' });
     await Promise.all(['items', 'plain', 'keyed'].map(async (collection) => {
       await first.cli('db', 'collection', 'create', collection);
       await first.cli('rules', 'set', collection, 'readonly');

@@ -8,9 +8,7 @@ const fs = require('node:fs');
 const http = require('node:http');
 const os = require('node:os');
 const { test } = require('node:test');
-const { NEWEST } = require('../../../node/tests/lib/compatibility');
 const { httpPost, load } = require('../load/generator');
-const { applyPolicy } = require('../policy');
 const { chart } = require('./chart');
 const { replaceSection } = require('./markdown');
 const { Results } = require('./results');
@@ -225,14 +223,4 @@ test('grown-shop relates each figure to its base in the same row', () => {
   ].map((run) => ({ ...load, ...run }))));
   for (const part of [/is 1\.50 times/, /\| 7 `SERVER_TIMEOUT` \|/, /take 10 s, and 0 calls/, /failed after 20 s.*before the node had recovered/, /150 a second, 75%.* 50 a second, 50%/]) assert.match(printed, part);
   assert.doesNotMatch(printed, /NaN|undefined/);
-});
-
-test('a binary gets the newest compatibility, or else the switches that it has', async () => {
-  const applied = (known, overrides) => applyPolicy(() => known, { 'callers.paid': '@wechat', ...overrides });
-  assert.match(NEWEST, /^\d+\.\d+$/);
-  assert.deepEqual(await applied('shared_workers auto_indexes compatibility'), [`compatibility=${NEWEST}`, 'callers.paid=@wechat']);
-  assert.deepEqual(await applied('shared_workers auto_indexes', { shared_workers: false }), ['shared_workers=false', 'auto_indexes=true']);
-  assert.deepEqual(await applied('trace_payloads', { shared_workers: false }), ['trace_payloads=false']);
-  // The node refuses this, so that no figure is labelled with a setting that it lacked.
-  assert.deepEqual(await applied('', { shared_workers: true }), ['shared_workers=true']);
 });

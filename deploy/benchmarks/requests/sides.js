@@ -27,7 +27,7 @@ const { issueToken } = require('../shop/token');
 const summing = (value) => [{ $group: { _id: null, sum: { $sum: value } } }];
 
 /**
- * Sets the policy that this release's own `init` writes, because releases before `compatibility` list their switches.
+ * Sets the policy that this release's own `init` writes.
  * @param {string} program
  * @param {string} project A new folder.
  * @param {(...words: string[]) => Promise<string>} cli

@@ -12,8 +12,8 @@ packages=$(npm_packages "$PWD/node/tests/clients/js")
 export YUNBASE_BENCH=1 YUNBASE_CHROMIUM=${chromium:?} YUNBASE_REQUEST_TIMEOUT_MS=4000 TENCENTCLOUD=true
 
 node/console/run test
-# These tests expect the policy of `yunbase dev`.
-start_yunbase 3 compatibility=none shared_workers=false auto_indexes=false trace_payloads=true
+# These tests expect the policy that deploy/test gives them.
+start_yunbase 3 shared_workers=false auto_indexes=false trace_payloads=true
 export YUNBASE_DEV_JSON=$dev/dev.json
 node/console/run test
 YUNBASE_NPM_DIR=$packages node --test node/tests/cluster/hostile.test.js

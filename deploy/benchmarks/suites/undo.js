@@ -2,10 +2,8 @@
 'use strict';
 
 const { integer, paragraphs, table } = require('../report/markdown');
-const { errors, ratioWithRounds } = require('../report/results');
 
 const HEAD = ['Goods', 'Mistake, s', 'Undo, s', 'Ratio', 'More memory, MiB', 'Failed calls', 'Worst p99 of 2 s, mistake / undo, ms', 'Wrong goods', "A good's history, ms"];
-const WRITES_HEAD = ['Workload', 'Rate, with ÷ without a history', 'Server CPU per operation, with ÷ without', 'Failed'];
 
 /**
  * @param {import('../report/results').Results} results
@@ -16,9 +14,7 @@ function report(results) {
     integer(run.goods), run.mistake_s.toFixed(1), run.undo_s.toFixed(1), (run.undo_s / run.mistake_s).toFixed(1), integer(run.grown_mib),
     `${run.errors} of ${integer(run.calls)}`, [run.mistake_p99_us, run.undo_p99_us].map((us) => integer(us / 1000)).join(' / '), run.wrong_goods, integer(run.history_ms),
   ]);
-  const pairs = ['insert', 'ycsb-f'].map((workload) => results.pair(workload, { workload })).filter(({ ours }) => ours.length);
-  const writes = pairs.map((pair) => [`\`${pair.work}\``, ratioWithRounds(pair), ratioWithRounds(pair, 'server_cpu_us_per_op'), errors(pair.ours, pair.theirs)]);
-  const text = paragraphs(results.caption(), table(HEAD, rows), writes.length ? table(WRITES_HEAD, writes) : '');
+  const text = paragraphs(results.caption(), table(HEAD, rows));
   return { printed: text, rows: [], sections: { undo: text } };
 }
 
