@@ -10,7 +10,7 @@ const { runSync, succeedSync } = require('../lib/processes');
 
 /** These guard data, money, access and released programs. No budget moves them out of the gate. */
 const ALWAYS = [
-  'formats', 'repo', 'access/matrix.test.js', 'access/leases.test.js', 'backups/state/table.test.js', 'cluster/lifecycle', 'rust:yunbase::it@t50_kill',
+  'formats', 'repo', 'access/defaults.test.js', 'access/matrix.test.js', 'access/leases.test.js', 'backups/state/table.test.js', 'cluster/lifecycle', 'rust:yunbase::it@t50_kill',
   'wechat/pay.test.js', 'backups/restore.test.js', 'cluster/cut-off.test.js', 'cluster/upgrade.test.js', 'tools/first-app.test.js',
   'functions/access.test.js', 'functions/killed.test.js', 'shared-workers:functions/openid.test.js', 'chaos:set:power-loss-all',
 ];
