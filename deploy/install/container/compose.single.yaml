@@ -26,7 +26,6 @@ services:
       YUNBASE_PEER_ADVERTISE: node:7601
       YUNBASE_MASTER_KEY_FILE: /run/secrets/master.key
       YUNBASE_BOOTSTRAP_ENV: prod
-      YUNBASE_BOOTSTRAP_PRESET: production
       YUNBASE_BOOTSTRAP_SECRET_ID: AKIDadmin
       YUNBASE_BOOTSTRAP_SECRET_KEY_FILE: /run/secrets/secret.key
       # For client commands inside the container.

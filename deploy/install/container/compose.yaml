@@ -6,7 +6,6 @@ x-environment: &environment
   YUNBASE_PUBLIC_URL: ${YUNBASE_PUBLIC_URL:-http://127.0.0.1:7600}
   YUNBASE_MASTER_KEY_FILE: /run/secrets/master.key
   YUNBASE_BOOTSTRAP_ENV: prod
-  YUNBASE_BOOTSTRAP_PRESET: production
   YUNBASE_BOOTSTRAP_SECRET_ID: AKIDadmin
   YUNBASE_BOOTSTRAP_SECRET_KEY_FILE: /run/secrets/secret.key
   # For client commands inside the container.

@@ -80,7 +80,6 @@ spec:
             - { name: YUNBASE_DATA_DIR, value: /var/lib/yunbase/data }
             - { name: YUNBASE_MASTER_KEY_FILE, value: /etc/yunbase/master.key }
             - { name: YUNBASE_BOOTSTRAP_ENV, value: prod }
-            - { name: YUNBASE_BOOTSTRAP_PRESET, value: production }
             - { name: YUNBASE_BOOTSTRAP_SECRET_ID, value: AKIDadmin }
             - { name: YUNBASE_BOOTSTRAP_SECRET_KEY_FILE, value: /etc/yunbase/secret.key }
             # For client commands inside the container.

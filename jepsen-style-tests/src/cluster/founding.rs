@@ -59,8 +59,9 @@ impl Cluster {
     }
 
     async fn found(&self) -> Result<(), ClusterError> {
+        // The environment is open because the workload `sessions` signs in anonymously.
         let more = format!(
-            "bootstrap = true\nbootstrap_env = {ENV:?}\nbootstrap_secret_id = {SECRET_ID:?}\n\
+            "bootstrap = true\nbootstrap_env = {ENV:?}\nbootstrap_preset = \"open\"\nbootstrap_secret_id = {SECRET_ID:?}\n\
              bootstrap_secret_key = {:?}\nreplicas = {}\n{}",
             self.secret_key, self.options.nodes, self.options.configuration
         );

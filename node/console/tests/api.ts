@@ -32,6 +32,13 @@ export async function apiOf(operator: Credentials | undefined = cluster?.operato
   return (method, request) => post(method, request, accessToken);
 }
 
+/** Creates an environment with the policy that deploy/test gives to the first one. */
+export async function createOpenEnvironment(call: Call, env: string): Promise<void> {
+  await call('Cluster/CreateEnvironment', { name: env });
+  const set = ['shared_workers', 'auto_indexes'].map((name) => ({ name, value: 'false' }));
+  await call('Policies/UpdatePolicy', { env, preset: 'open', set });
+}
+
 let made = 0;
 
 /** A name that no earlier run has used. */

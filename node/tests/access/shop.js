@@ -168,7 +168,8 @@ async function addFunctions() {
     server: [{ type: 'http', path: '/server' }],
     server_open: paths('open-server'),
   });
-  await manage('Policies/UpdatePolicy', { env: ENV, set: ['open', 'server_open'].map((name) => ({ name: `invoke.${name}`, value: 'true' })) });
+  const set = { 'invoke.open': 'true', 'invoke.server_open': 'true', 'callers.on_message': '@wechat', 'callers.on_paid': '@wechat' };
+  await manage('Policies/UpdatePolicy', { env: ENV, set: Object.entries(set).map(([name, value]) => ({ name, value })) });
 }
 
 /** The settings that lead to other servers, as the requests of the RPCs that set them. */
@@ -228,7 +229,7 @@ async function addData() {
 async function open() {
   await Promise.all([cluster.bootstrap(), startServers()]);
   for (const name of ['other', 'gallery']) await manage('Cluster/CreateEnvironment', { name });
-  await manage('Policies/UpdatePolicy', { env: 'gallery', preset: 'production' });
+  await manage('Policies/UpdatePolicy', { env: 'other', preset: 'open' });
   await addFunctions();
   for (const [method, message] of Object.entries(settings())) await manage(method, message);
   await manage('CodeSenders/SetCodeSender', { env: ENV, sender: { channel: 'email', provider: 'function', function: 'send_code' } });

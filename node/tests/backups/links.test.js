@@ -27,7 +27,6 @@ async function read(url) {
 let link;
 before(async () => {
   await site.bootstrap();
-  await site.cli('policy', 'preset', 'production');
   await store('头像 1.txt', 'first');
   await store('other.txt', 'other');
   link = await linkTo('头像 1.txt');

@@ -45,7 +45,7 @@ async function finishes(field) {
 
 before(async () => {
   await site.bootstrap();
-  await site.cli('policy', 'set', 'auto_indexes=true', 'invoke.update=true');
+  await site.cli('policy', 'set', 'invoke.update=true');
   await Promise.all([site.fill('orders', ORDERS), site.fill('goods', 1200), registerMiniProgram(site)]);
 });
 

@@ -29,13 +29,14 @@ before(async () => {
 });
 
 test('with the setting off, an index is only suggested', async () => {
+  await site.cli('policy', 'set', 'auto_indexes=false');
   await causesNothing('orders', 'a');
   const { queries } = await site.rpc('QueryAdvice/ListAdvisedQueries', { env: site.env });
   assert.deepEqual(queries.flatMap(({ suggestedIndexes }) => suggestedIndexes), [{ collection: 'orders', keys: '{"a":1}' }]);
 });
 
 test('finds, updates, removals and joins each cause an index', async () => {
-  await site.cli('policy', 'set', 'auto_indexes=true');
+  await site.cli('policy', 'unset', 'auto_indexes');
   const db = nodeSdk(site).database();
   const orders = db.collection('orders');
   const cases = [

@@ -18,7 +18,7 @@ const ECHO = 'exports.main = async (event) => event';
 const pathsOf = (name) => [{ type: 'http', path: `/${name}/open` }, { type: 'http', path: `/${name}/member`, auth: true }];
 const ORDERING = `const cloud = require('wx-server-sdk');
   cloud.init({ env: cloud.DYNAMIC_CURRENT_ENV });
-  exports.main = async ({ order }) => order ? cloud.cloudPay.unifiedOrder({ functionName: 'paid', ...order }) : 'called'`;
+  exports.main = async ({ order }) => order ? cloud.cloudPay.unifiedOrder(order) : 'called'`;
 /** Passes its event on, or writes a notice itself, as for a payment from a balance. */
 const RELAY = `exports.main = async (event) => {
   const { to, own, ...data } = event.body ? JSON.parse(event.body) : event;
@@ -99,7 +99,6 @@ before(async () => {
     lookup: { source: 'exports.main = async ({ outTradeNo }) => outTradeNo' },
     relay: { source: RELAY, triggers: pathsOf('relay') },
     hook: { source: passingTo('paid'), triggers: pathsOf('hook') },
-    pay: { source: ORDERING.replace("'paid'", "'handing'") },
     handing: { source: passingTo('settle') },
     settle: { source: `exports.main = async (event) => event.now ? ${CLOSE_ORDER} : 'later'` },
     unmarked: { source: UNMARKED },
@@ -192,97 +191,50 @@ test('enabling another sign-in method, and doctor, name the open functions that 
   assert.deepEqual([(await call('orders', access_token)).status, (await call('orders', ann)).body], [403, 'o-ann']);
 });
 
-test('code senders, and push handlers and payment callbacks that accept any event, are closed to users', async () => {
+const doctor = async () => {
+  const { stdout, stderr } = await cluster.attempt(['doctor', '-o', 'json']);
+  return { notes: stderr, named: (name) => JSON.parse(stdout).filter(({ check }) => check === name).map(({ subject }) => subject) };
+};
+/** Deploys all functions with these lists, and returns the outcome of the command. */
+function declare(lists, ...words) {
+  const functions = Object.fromEntries(Object.entries(lists).map(([name, callers]) => [name, { callers }]));
+  return cluster.attempt(['deploy', path.dirname(write('functions/yunbase.json', JSON.stringify({ functionRoot: '.', policy: { compatibility: '0.6' }, functions }))), ...words]);
+}
+const LISTS = {
+  ...Object.fromEntries(['byNumber', 'handing', 'receiver'].map((name) => [name, ['@wechat']])),
+  ...Object.fromEntries(['bySource', 'byStatus', 'checkout', 'support'].map((name) => [name, ['@wechat', '@users']])),
+  paid: ['@wechat', 'balance'],
+  settle: ['handing'],
+  lookup: ['@users'],
+};
+
+test('a push route needs a list, and code senders, push handlers and payment callbacks are closed to users', async () => {
   const statuses = (token) => Promise.all(['sender', 'receiver', 'paid', 'checkout'].map(async (name) => (await call(name, token)).status));
   assert.deepEqual(await statuses(ann), [200, 200, 200, 200]);
-  assert.equal((await call('paid', ann, NOTICE)).status, 403, 'a notice before the first order');
+  assert.equal((await call('paid', ann, NOTICE)).status, 403, 'a notice for a function without a list');
   const setSender = ['auth', 'sender', 'set', 'sms', '--function', 'sender'];
   const setPush = ['auth', 'wechat', 'push', 'set', APPID, '--token-file', write('token', 'token1'), '--aes-key-file', write('aes', 'A'.repeat(43)), '--route', '*=receiver', '--route', 'text=support'];
-  for (const words of [setSender, setPush]) assert.doesNotMatch(await warningsOf(...words), /forged/);
+  await assert.rejects(cluster.cli(...setPush), /"receiver": \{"callers": \["@wechat"\]\}/);
+  await cluster.cli('backup', 'create', ...REPOSITORY);
+  assert.equal((await declare(LISTS)).status, 0);
+  for (const words of [setSender, setPush]) await cluster.cli(...words);
   const merchant = wechat.pay.credentials;
   await cluster.cli('auth', 'wechat', 'pay', 'set', merchant.mchId, '--private-key-file', write('key.pem', merchant.privateKey), '--certificate-serial', merchant.certificateSerial,
     '--api-v3-key-file', write('v3', merchant.apiV3Key), '--public-key-file', write('pub.pem', merchant.publicKey), '--public-key-id', merchant.publicKeyId, '--base-url', wechat.url);
-  for (const name of ['paid', 'checkout']) await placeOrder(name);
-  // A function that takes the notices of its own orders must stay open.
+  for (const name of ['paid', 'checkout', 'bySource', 'byStatus', 'byNumber', 'handing']) await placeOrder(name);
   await retry(async () => assert.deepEqual(await statuses(ann), [403, 403, 403, 200]));
   assert.deepEqual(await statuses(KEY), [200, 200, 200, 200]);
   const routed = async (to, token) => (await call('relay', token, { to, outTradeNo: 'no-1' })).body.outcome;
   assert.deepEqual([await routed('paid', ann), await routed('lookup', ann), await routed('paid', KEY)], ['PERMISSION_DENIED', 'no-1', { outTradeNo: 'no-1' }]);
-  assert.equal((await call('unmarked', ann)).body, 200);
-  assert.deepEqual(await openFunctions(), ['pay_callback_open checkout']);
-  // Closing it would break the purchase.
-  assert.match((await cluster.attempt(['doctor', '-o', 'table'])).stdout,
-    /callback `checkout` .*\n {2}fix: if pages call it, .*"checkout": \{"callers": \["@users", "@wechat"\]\}/);
-
-  await cluster.cli('policy', 'set', 'invoke_triggered=true');
-  assert.match(await warningsOf(...setSender), /users can call the code sender `sender`/);
-  assert.match(await warningsOf(...setPush), /users can call the push handler `receiver`/);
-  assert.deepEqual(await openFunctions(), ['code_sender_open sender', 'pay_callback_open checkout', 'pay_callback_open paid', 'push_handler_open receiver']);
-  await cluster.cli('policy', 'unset', 'invoke_triggered');
-  await cluster.cli('policy', 'set', 'invoke.receiver=true');
-  assert.deepEqual(await statuses(ann), [403, 200, 403, 200]);
-});
-
-test('an order closes only a callback that accepts any event, and doctor and `fn list` say so', async () => {
-  for (const name of ['bySource', 'byStatus', 'lookup', 'byNumber']) await placeOrder(name);
-  await retry(async () => assert.equal((await call('byNumber', ann)).status, 403));
-  for (const name of ['bySource', 'byStatus', 'support']) assert.equal((await call(name, ann, { action: 'list' })).body, 'listed');
-  // Its branch for failed payments would close that order, or all orders.
-  assert.equal((await call('byStatus', ann, { outTradeNo: 'no-1' })).status, 403);
-  assert.match((await call('byStatus', ann)).body.message, /condition on `no` is undefined.*no notice from WeChat/);
-  assert.equal((await call('lookup', ann, { outTradeNo: 'no-1' })).body, 'no-1');
-  assert.equal((await call('lookup', ann, { resultCode: 'SUCCESS' })).status, 200);
-  assert.equal((await call('bySource', ann, { outTradeNo: 'no-1', refundStatus: 1 })).body, 'listed');
-
   const closed = JSON.parse(await cluster.cli('fn', 'list', '-o', 'json')).filter((row) => row.closed_as);
-  assert.deepEqual(closed.map((row) => `${row.function} ${row.closed_as}`), ['byNumber pay_callback', 'paid pay_callback', 'sender code_sender']);
-  assert.match((await cluster.attempt(['doctor'])).stderr, /closed to users.*: byNumber, paid;/);
-  await cluster.cli('policy', 'set', "invoke.checkout=auth.loginType == 'WECHAT'", "invoke.receiver=auth.uid == 'staff'");
-  assert.deepEqual(await openFunctions(), ['pay_callback_open checkout', 'pay_callback_open lookup']);
-});
+  assert.deepEqual(closed.map((row) => `${row.function} ${row.closed_as}`), ['sender code_sender']);
+  assert.deepEqual(await openFunctions(), []);
 
-test('a forged notice or message is refused at every entry, whatever the rule', async () => {
-  await cluster.cli('policy', 'set', 'invoke.byStatus=true');
-  for (const [to, event] of [['checkout', NOTICE], ['bySource', NOTICE], ['byStatus', { resultCode: 'SUCCESS' }], ['support', { MsgType: 'text' }]]) {
-    assert.match((await call(to, ann, event)).body.message, /must not have the member `(resultCode|MsgType)`/);
-    const escaped = JSON.stringify({ to, ...event }).replace(/[CT]/g, (letter) => `\\u00${letter.charCodeAt(0).toString(16)}`);
-    const passedOn = [await call('relay', ann, { to, ...event }), await call('relay', ann, { body: escaped }), await post('/http/prod/relay/open', undefined, { to, ...event })];
-    assert.deepEqual(passedOn.map(({ body }) => body.outcome), Array(3).fill('PERMISSION_DENIED'), to);
-  }
-  assert.equal((await post('/http/prod/byStatus/open', undefined, NOTICE)).status, 403);
-  assert.equal((await invoke(ann, { function_name: 'byStatus', request_data: '{"resultCode":"SUCCESS"\r}' })).code, 'PERMISSION_DENIED');
-
-  const trusted = [await call('relay', KEY, { to: 'byStatus', ...NOTICE }), await call('relay', ann, { to: 'byStatus', own: 'no-1' })];
-  trusted.push(await call('relay', ann, { to: 'byStatus', own: 'no-1', earlier: NOTICE }));
-  assert.deepEqual(trusted.map(({ body }) => body.outcome), ['paid', 'paid', 'paid']);
-  assert.equal((await call('page', ann, NOTICE)).status, 200);
-});
-
-test('the indirect paths to a callback are named by doctor, and closed by `strict_callbacks`', async () => {
-  await cluster.cli('policy', 'set', 'invoke.hook=true');
-  const number = { outTradeNo: 'no-1' };
-  await cluster.cli('policy', 'set', 'strict_callbacks=true');
-  for (const name of ['handing', 'settle']) await retry(async () => assert.equal((await call(name, ann, number)).status, 403, 'before the first order'));
-  await cluster.cli('policy', 'unset', 'strict_callbacks');
-  await placeOrder('handing');
-  const outcomes = async () => [
-    (await call('hook', ann, number)).body.outcome,
-    (await post('/http/prod/hook/open', undefined, NOTICE)).body.outcome,
-    (await call('unmarked', ann)).body,
-    (await call('checkout', ann, { ...number, refundStatus: 'requested' })).status,
-    (await call('settle', ann, number)).status,
-  ];
-  const warnings = async () => JSON.parse((await cluster.attempt(['doctor', '-o', 'json'])).stdout)
-    .filter(({ check }) => ['callback_relayed', 'pay_callee_open'].includes(check)).map(({ subject }) => subject).sort();
-  await retry(async () => assert.equal((await call('settle', ann, NOTICE)).status, 403));
-  assert.deepEqual(await outcomes(), ['served', 'served', 200, 200, 200]);
-  await retry(async () => assert.deepEqual(await warnings(), ['hook', 'relay', 'settle', 'unmarked']));
-
-  await cluster.cli('policy', 'set', 'strict_callbacks=true');
-  await retry(async () => assert.deepEqual(await outcomes(), ['PERMISSION_DENIED', 'PERMISSION_DENIED', 403, 403, 403]));
-  assert.deepEqual(await warnings(), []);
-  assert.equal((await call('relay', ann, { to: 'paid', own: 'no-1', result_code: 'SUCCESS' })).body.outcome.outTradeNo, 'no-1');
-  assert.equal((await call('handing', KEY, NOTICE)).body.outcome, 'served');
+  await cluster.cli('policy', 'set', 'invoke_triggered=true', 'invoke.receiver=true');
+  assert.match(await warningsOf(...setSender), /users can call the code sender `sender`/);
+  assert.deepEqual(await openFunctions(), ['code_sender_open sender']);
+  assert.deepEqual(await statuses(ann), [200, 403, 403, 200], 'no invoke rule widens a list');
+  await cluster.cli('policy', 'unset', 'invoke_triggered');
 });
 
 test('deploy and doctor warn of a library that loses the caller, unless the concurrency is 1', async () => {
@@ -303,34 +255,17 @@ test('the error of a code sender shows no code in its trace or its log', async (
   }
 });
 
-const doctor = async () => {
-  const { stdout, stderr } = await cluster.attempt(['doctor', '-o', 'json']);
-  return { notes: stderr, named: (name) => JSON.parse(stdout).filter(({ check }) => check === name).map(({ subject }) => subject) };
-};
-/** Deploys all functions with these lists, and returns the outcome of the command. */
-function declare(lists, policy, ...words) {
-  const functions = Object.fromEntries(Object.entries(lists).map(([name, callers]) => [name, { callers }]));
-  return cluster.attempt(['deploy', path.dirname(write('functions/yunbase.json', JSON.stringify({ functionRoot: '.', policy, functions }))), ...words]);
-}
 const calling = (name, data) => `exports.main = async () => {
   const resultCode = 'SUCCESS', userInfo = JSON.parse('{"openId":"o-member"}');
   return require('@cloudbase/node-sdk').init().callFunction({ name: '${name}', data: ${data} }).then(({ result }) => result, ({ message }) => message);
 }`;
-const LISTS = {
-  ...Object.fromEntries(['byNumber', 'handing', 'receiver'].map((name) => [name, ['@wechat']])),
-  ...Object.fromEntries(['bySource', 'byStatus', 'checkout', 'support'].map((name) => [name, ['@wechat', '@users']])),
-  paid: ['@wechat', 'balance'],
-  settle: ['handing'],
-  lookup: ['@users'],
-};
 
-test('a refusal of a program of 0.4.0 names the declaration with which it works', async () => {
+test('a refusal names the declaration with which the call works', async () => {
   await cluster.deploy({ balance: { source: calling('paid', "{ resultCode, outTradeNo: 'no-1' }") }, member: { source: calling('page', '{ userInfo }') }, list: { source: calling('page', '[1]') } });
-  const parcel = { action: 'return', outTradeNo: 'no-1', returnCode: 'SF123' };
-  assert.equal((await call('bySource', ann, parcel)).status, 403);
-  await cluster.cli('policy', 'set', 'strict_callbacks=false', 'invoke.member=true');
+  await cluster.cli('policy', 'set', 'callers.paid=@wechat', 'invoke.member=true');
+  const parcel = { action: 'return', outTradeNo: 'no-1' };
   assert.equal((await call('bySource', ann, parcel)).body, 'listed');
-  for (const forged of [{ returnCode: 'SUCCESS' }, { returnCode: 'FAIL' }, { tradeState: 'SUCCESS' }]) {
+  for (const forged of [{ returnCode: 'SF123' }, { returnCode: 'SUCCESS' }, { returnCode: 'FAIL' }, { tradeState: 'SUCCESS' }]) {
     assert.match((await call('bySource', ann, { ...parcel, ...forged })).body.message, /list "@users:any-event" among the `callers` of `bySource`/);
   }
   assert.match((await call('balance', ann)).body, /list "balance" among the `callers` of `paid`/);
@@ -338,8 +273,6 @@ test('a refusal of a program of 0.4.0 names the declaration with which it works'
   const advice = ['"balance" among the `callers` of `paid`', '"member" among the `callers` of `page`', '"@users:any-event" among the `callers` of `bySource`'];
   const before = await doctor();
   assert.deepEqual(advice.filter((text) => before.notes.includes(text)), advice);
-  assert.deepEqual(before.named('source_only_mentioned'), ['bySource']);
-  for (const notes of [before.notes, await warningsOf('policy', 'show')]) assert.match(notes, /compatibility 0.6 would change[^]*hold_connections = true/);
 
   const lists = { paid: LISTS.paid, page: ['@users', 'member'], bySource: ['@wechat', '@users:any-event'], support: ['@wechat', '@users:any-event'] };
   assert.equal((await declare(lists)).status, 0);
@@ -349,28 +282,15 @@ test('a refusal of a program of 0.4.0 names the declaration with which it works'
   assert.deepEqual((await call('member', visitor)).body.userInfo, { openId: 'o-member' });
   assert.deepEqual((await call('relay', visitor, { to: 'page', userInfo: { openId: 'o-ann' } })).body.outcome.userInfo, {});
   const after = await doctor();
-  assert.deepEqual([...advice.filter((text) => after.notes.includes(text)), ...after.named('source_only_mentioned')], []);
-  assert.match(await warningsOf('policy', 'unset', ...Object.keys(lists).map((name) => `callers.${name}`)), /`paid` loses its `callers`/);
+  assert.deepEqual(advice.filter((text) => after.notes.includes(text)), []);
+  assert.match(await warningsOf('policy', 'unset', 'callers.page'), /`page` loses its `callers`/);
+  assert.equal((await declare(LISTS)).status, 0);
 });
 
-test('compatibility 0.6 is refused until each guarded function has a list', async () => {
-  const { status, stderr } = await declare({}, { compatibility: '0.6' });
-  assert.equal(status, 2, stderr);
-  const missing = JSON.parse(`{${stderr.match(/"\w+": \{.*\}/g)}}`);
-  assert.deepEqual(Object.keys(missing), Object.keys(LISTS).sort());
-  assert.deepEqual([missing.paid, missing.settle, missing.lookup].map(({ callers }) => callers), [['@wechat'], ['handing'], ['@users']]);
-  await cluster.cli('backup', 'create', ...REPOSITORY);
-  // Text that would have opened these functions.
-  const mention = "console.log('wx_paycallback', 'wx_push', 'unifiedOrder');";
-  for (const name of ['paid', 'receiver']) write(`functions/${name}/index.js`, mention + ECHO);
-  assert.equal((await declare(LISTS, { compatibility: '0.6', shared_workers: false })).status, 0);
-  assert.match(await cluster.cli('policy', 'show'), /"hold_connections","value":"true","source":"compatibility"/);
-});
-
-test('at 0.6, the lists refuse every forged event', async () => {
+test('the lists refuse every forged event', async () => {
   const number = { outTradeNo: 'no-1' };
   // A relay without a list would refuse most of these itself.
-  await cluster.cli('policy', 'set', 'callers.relay=@users:any-event');
+  await cluster.cli('policy', 'set', 'callers.relay=@users:any-event', 'invoke.byStatus=true', 'invoke.hook=true');
   for (const [to, event] of [
     ...['paid', 'byNumber', 'handing', 'settle', 'receiver'].map((name) => [name, number]),
     ...['checkout', 'bySource', 'page'].map((name) => [name, NOTICE]),
@@ -379,8 +299,9 @@ test('at 0.6, the lists refuse every forged event', async () => {
     ['support', { MsgType: 'text' }],
   ]) {
     assert.equal((await call(to, ann, event)).status, 403, to);
-    const passedOn = [await call('relay', ann, { to, ...event }), await post('/http/prod/relay/open', undefined, { to, ...event })];
-    assert.deepEqual(passedOn.map(({ body }) => body.outcome), Array(2).fill('PERMISSION_DENIED'), to);
+    const escaped = JSON.stringify({ to, ...event }).replace(/[CT]/g, (letter) => `\\u00${letter.charCodeAt(0).toString(16)}`);
+    const passedOn = [await call('relay', ann, { to, ...event }), await call('relay', ann, { body: escaped }), await post('/http/prod/relay/open', undefined, { to, ...event })];
+    assert.deepEqual(passedOn.map(({ body }) => body.outcome), Array(3).fill('PERMISSION_DENIED'), to);
     assert.equal((await call(to, KEY, event)).status, 200, to);
   }
   for (const name of ['byStatus', 'hook']) assert.equal((await post(`/http/prod/${name}/open`, undefined, NOTICE)).status, 403);
@@ -408,7 +329,7 @@ test('a list recognizes an HTTP function and an exchanged token, and closes an H
       headers.authorization = 'Bearer ' + (await (await fetch(exchange, { method: 'POST', headers })).json()).access_token;
       const body`)};
     require('http').createServer(async (request, response) => response.end(String(await own.main()))).listen(9000)`);
-  const { stderr } = await declare({ ...LISTS, paid: [...LISTS.paid, 'server', 'unmarked'] }, {}, '--only', 'paid', '--only', 'server');
+  const { stderr } = await declare({ ...LISTS, paid: [...LISTS.paid, 'server', 'unmarked'] }, '--only', 'paid', '--only', 'server');
   assert.match(stderr, /`callers` of `paid` widen to admit server, unmarked/);
   assert.deepEqual([(await call('unmarked', ann)).body, (await post('/http/prod/server/open')).body], [200, 200]);
   await cluster.cli('policy', 'set', 'callers.paid=@wechat', 'callers.server=@none');
@@ -416,7 +337,7 @@ test('a list recognizes an HTTP function and an exchanged token, and closes an H
   for (const route of ['/http/prod/server/open', '/v1/cloudrun/server/', '/v1/functions/server']) assert.equal((await post(route, ann)).status, 403, route);
 });
 
-test('at 0.6, a user who supplies `functionName` closes nothing, and an earlier order gets its notice', async () => {
+test('a user who supplies `functionName` closes nothing, and an earlier order gets its notice', async () => {
   const order = { body: 'tea', outTradeNo: 'no-coupon', totalFee: 990, spbillCreateIp: '127.0.0.1', envId: 'prod', functionName: 'coupon' };
   assert.match((await call('checkout', ann, { order })).body.message, /"coupon": \{"callers": \["@wechat"\]\}/);
   assert.equal((await call('coupon', ann)).body, 2);
@@ -428,10 +349,9 @@ test('at 0.6, a user who supplies `functionName` closes nothing, and an earlier 
   assert.match((await doctor()).notes, /no `callers` keep users out: bySource, byStatus, checkout, settle, support;/);
 });
 
-test('a list outlasts a rollback, a deploy without it, a lower value and a restore', async () => {
+test('a list outlasts a rollback, a deploy without it and a restore', async () => {
   for (const name of ['paid', 'receiver']) assert.match((await cluster.attempt(['policy', 'unset', `callers.${name}`])).stderr, /cannot lose its `callers`/);
-  assert.match((await declare({}, { compatibility: '0.5' })).stderr, /`paid` declares no `callers`, and keeps its list @wechat/);
-  assert.equal((await call('page', ann, NOTICE)).status, 200);
+  assert.match((await declare({})).stderr, /`paid` declares no `callers`, and keeps its list @wechat/);
   await cluster.cli('fn', 'rollback', 'server');
   await cluster.cli('backup', 'restore', ...REPOSITORY, '--yes');
   const listed = JSON.parse(await cluster.cli('fn', 'list', '-o', 'json'));

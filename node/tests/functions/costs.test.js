@@ -7,7 +7,6 @@ const assert = require('node:assert/strict');
 const { randomUUID } = require('node:crypto');
 const path = require('node:path');
 const { scratch, write } = require('../lib/programs');
-const { NEWEST } = require('../lib/compatibility');
 const { Site } = require('../lib/operator');
 const { startStandIn } = require('../wechat/stand-in');
 
@@ -91,7 +90,7 @@ test.before(async () => {
   wechat.close();
 
   const orders = { rules: 'PRIVATE', indexes: [{ name: 'newest', keys: { _openid: 1, at: -1 } }] };
-  const policy = { compatibility: NEWEST, invoke_default: "auth.loginType == 'WECHAT'" };
+  const policy = { invoke_default: "auth.loginType == 'WECHAT'" };
   write('shop/yunbase.json', JSON.stringify({ preset: 'production', policy, collections: { orders, goods: {}, sales: {} } }));
   for (const [name, { source }] of Object.entries(FUNCTIONS)) {
     write(`shop/cloudfunctions/${name}/index.js`, source);

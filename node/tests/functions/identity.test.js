@@ -11,7 +11,6 @@ const { setTimeout: sleep } = require('node:timers/promises');
 const HOST = '127.0.0.2';
 // With fewer processes than users, a call is always waiting for one that becomes free.
 require('../clients/js/own-cluster')({ portOffset: 1270, count: 1, env: { YUNBASE_FUNCTIONS_ALLOWED_NETWORKS: `${HOST}/32`, YUNBASE_FUNCTIONS_WORKERS_MAX: '5' } });
-const { NEWEST } = require('../lib/compatibility');
 const { until } = require('../lib/wait');
 const harness = require('./harness');
 const { newWechatUser } = require('./callers');
@@ -103,9 +102,7 @@ async function mistakesOf(seed, functions) {
   return wrong(stored);
 }
 
-test('with `hold_connections`, a pool is reused unless a query is outstanding at the time limit', async (t) => {
-  harness.cli('policy', 'set', 'hold_connections=true');
-  t.after(() => harness.cli('policy', 'unset', 'hold_connections'));
+test('a pool is reused unless a query is outstanding at the time limit', async () => {
   const counts = [];
   for (const awaits of [true, true, false]) counts.push(await harness.call('pooled', { awaits }));
   assert.deepEqual(counts, [1, 2, 3]);
@@ -122,18 +119,15 @@ test('the callback of a native module belongs to its call, and so does the work 
   for (const { caller, seen } of stored) assert.deepEqual(seen, [caller, caller]);
 });
 
-for (const compatibility of ['none', NEWEST]) {
-  test.describe(`generated functions at compatibility ${compatibility}`, { concurrency: true }, () => {
-    test.before(() => void harness.cli('policy', 'set', `compatibility=${compatibility}`));
-    for (const [where, functions] of [['a shared worker', ['shared', 'neighbour']], ['its own processes', ['alone']]]) {
-      test(`a function in ${where} never runs as another user`, async () => {
-        for (const name of functions) await showThatTimersAreNeeded(name);
-        for (const seed of SEEDS) {
-          const mistakes = await mistakesOf(seed, functions);
-          assert.deepEqual(mistakes, [], `seed ${seed}: ${JSON.stringify(mistakes.slice(0, 3))}\n${program(seed)}`);
-        }
-        assert.deepEqual(harness.rows('fn', 'list').filter((row) => !row.shared).map((row) => row.function), ['alone', 'native']);
-      });
-    }
-  });
-}
+test.describe('generated functions', { concurrency: true }, () => {
+  for (const [where, functions] of [['a shared worker', ['shared', 'neighbour']], ['its own processes', ['alone']]]) {
+    test(`a function in ${where} never runs as another user`, async () => {
+      for (const name of functions) await showThatTimersAreNeeded(name);
+      for (const seed of SEEDS) {
+        const mistakes = await mistakesOf(seed, functions);
+        assert.deepEqual(mistakes, [], `seed ${seed}: ${JSON.stringify(mistakes.slice(0, 3))}\n${program(seed)}`);
+      }
+      assert.deepEqual(harness.rows('fn', 'list').filter((row) => !row.shared).map((row) => row.function), ['alone', 'native']);
+    });
+  }
+});

@@ -63,7 +63,6 @@ async function deploy(env, functions) {
     const all = { ...files, 'index.js': source, 'config.json': JSON.stringify(config) };
     for (const [file, text] of Object.entries(all)) write(`${env}/${name}/${file}`, text);
   }
-  await cluster.cli('policy', 'set', 'shared_workers=true', '--env', env);
   await cluster.cli('deploy', path.join(scratch, env), '--env', env);
 }
 

@@ -92,7 +92,7 @@ async function overload(name, cause) {
 }
 
 test('a refusal and doctor name an open connection, and no setting that is on', async () => {
-  cli('policy', 'set', 'shared_workers=true', 'hold_connections=true');
+  cli('policy', 'set', 'shared_workers=true');
   deploy({ connects: { source: CONNECTS, timeout: 60 } });
   const { messages, about, stdout } = await overload('connects', /a connection.*callbackWaitsForEmptyEventLoop = false/);
   assert.match(about('connects'), /^held_by_connection: .*callbackWaitsForEmptyEventLoop = false.*$/);

@@ -58,6 +58,7 @@ test('the preset and the policy are applied once, and other overrides stay', asy
     const { value } = await yunbase.ok('policy', 'show');
     return names.map((name) => value.find(({ setting }) => setting === name)?.value);
   };
+  await yunbase.ok('policy', 'preset', 'open');
   await yunbase.ok('policy', 'set', 'sign_up=true');
   const folder = write({ ...hello, 'yunbase.json': { preset: 'production', policy: { 'invoke.hello': true, 'user.file_bytes': '1MiB' } } });
   const planned = await yunbase.ok('deploy', folder, '--dry-run');

@@ -40,8 +40,8 @@ const polling = async ({ name, step }) => {
 };
 
 const busy = async (event, context) => {
-  // Only `hold_connections` sets this, and then a kept socket needs the declaration.
-  context.callbackWaitsForEmptyEventLoop &&= false;
+  // Without this declaration, the kept socket would hold the instance.
+  context.callbackWaitsForEmptyEventLoop = false;
   globalThis.server ??= require('net').createServer().listen(0);
   globalThis.socket ??= require('net').connect(globalThis.server.address().port);
   globalThis.interval ??= setInterval(() => globalThis.socket.write('ping'), 50);
@@ -210,10 +210,8 @@ for (const version of OLD_SDKS) {
       assert.deepEqual(answer, { openids: Array(5).fill(user.openid), appid: user.appid, deleted: 0, refused: -604101 });
     }
     const claim = async () => call(version, { other: names.claimed, claims: true }, await newUser());
-    if (process.env.YUNBASE_TEST_SHARED) {
-      assert.equal(await claim(), 'none', 'at the newest compatibility, only a listed caller may name a user');
-      cli('policy', 'set', `callers.${names.claimed}=@users,${names[version]}`);
-    }
+    assert.equal(await claim(), 'none', 'only a listed caller may name a user');
+    cli('policy', 'set', `callers.${names.claimed}=@users,${names[version]}`);
     await eventually(1, async () => assert.equal(await claim(), 'own', 'an event that the function wrote is passed on'));
   });
 }

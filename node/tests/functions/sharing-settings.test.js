@@ -46,7 +46,8 @@ function deploy(entries) {
 
 before(() => cluster.bootstrap());
 
-test('functions have their own processes by default, and doctor recommends sharing once there are any', async () => {
+test('with the setting off, functions have their own processes, and doctor recommends sharing once there are any', async () => {
+  await setPolicy(false);
   assert.equal(await recommends(), false);
   for (const [name, config] of Object.entries({ cart: {}, shop: {}, idle: {}, own: { sharedWorker: false }, listed: {}, overruled: { sharedWorker: false } })) {
     write(`project/functions/${name}/index.js`, SOURCE);

@@ -157,14 +157,12 @@ before(async () => {
     --repo 's3://prod/backups?endpoint=http://${GATEWAY}:9000' --s3-key-id ${bucket.secretId} --s3-secret-file ${write('bucket.key', bucket.secretKey)}`);
   if (previous) {
     await first.sh('umount --lazy /run/bin/yunbase');
-    await refused(first, GROW, 5, /still runs an earlier release/);
     await first.sh('systemctl restart yunbase');
-    await retry(() => refused(first, GROW, 5, /feature level 3.*finalize/), POLL);
     await retry(() => first.cli('cluster upgrade finalize'), POLL);
   }
   for (const name of ['shop', 'paid']) {
     write(`opt/functions/${name}/index.js`, SHOP);
-    write(`opt/functions/${name}/config.json`, '{"timeout": 20}');
+    write(`opt/functions/${name}/config.json`, JSON.stringify({ timeout: 20, callers: [name === 'paid' ? '@wechat' : '@users'] }));
   }
   await Promise.all([connectWeChat(), first.cli('deploy /opt/functions'), first.cli('db collection create orders')]);
   launch(`require().install({ url: 'https://${DOMAIN}' })`);

@@ -19,6 +19,11 @@ impl Cluster {
         let dir = tempfile::tempdir().unwrap();
         let mut cluster = Self { dir, json: serde_json::Value::Null };
         cluster.up(&["--nodes", &nodes.to_string(), "--port", &port.to_string()]);
+        // Tests sign up their own users, and expect only the indexes that they create.
+        for change in [["preset", "open"], ["set", "auto_indexes=false"]] {
+            let output = cluster.yunbase(&["policy", change[0], change[1], "--target", cluster.folder()]);
+            assert!(output.status.success(), "policy: {}", String::from_utf8_lossy(&output.stderr));
+        }
         cluster
     }
 

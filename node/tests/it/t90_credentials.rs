@@ -116,12 +116,10 @@ fn with_a_master_key_no_secret_is_on_disk_and_a_node_needs_that_key() {
 #[test]
 fn doctor_is_clean_once_its_fixes_are_applied_to_an_existing_cluster() {
     let mut hosts = Hosts::new(21_150);
-    hosts.configure_founder("connections_max = 100");
+    hosts.configure_founder("connections_max = 100\nbootstrap_preset = \"open\"");
     hosts.start(1);
     let found = checks(&hosts);
-    for check in
-        ["no_master_key", "no_https", "metrics_public", "anonymous_sign_in", "backup_schedule", "recovery_file_missing"]
-    {
+    for check in ["no_master_key", "no_https", "anonymous_sign_in", "backup_schedule", "recovery_file_missing"] {
         assert!(found.contains(&check.to_owned()), "{found:?}");
     }
     hosts.result(1, &["policy", "preset", "production", "--env", "demo"]);
@@ -132,7 +130,7 @@ fn doctor_is_clean_once_its_fixes_are_applied_to_an_existing_cluster() {
     hosts.stop(1);
 
     // No TLS proxy is in front of the node, so this URL fails at the node's own port.
-    let fixes = format!("connections_max = 100\npublic_url = \"https://{}\"\nmetrics_token = \"t\"", hosts.http(1));
+    let fixes = format!("connections_max = 100\npublic_url = \"https://{}\"", hosts.http(1));
     hosts.configure_founder(&format!("{fixes}\n{}", master_key(&hosts, "a")));
     hosts.start(1);
     let [repository, password] =

@@ -30,6 +30,7 @@ function paste(command) {
 
 before(async () => {
   await cluster.bootstrap();
+  await cluster.cli('policy', 'set', 'auto_indexes=false');
   const orders = Array.from({ length: 2000 }, (_, at) => JSON.stringify({ openid: `u${at % 200}`, createdAt: at, [ODD_FIELD]: at }));
   write('orders.jsonl', orders.join('\n'));
   await cluster.cli('db', 'import', 'orders', path.join(scratch, 'orders.jsonl'));

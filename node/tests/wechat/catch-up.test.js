@@ -34,7 +34,7 @@ test('the timer that was held back cancels only the order that nobody has paid',
   await cli('pay', 'set', mchId, '--private-key-file', file('key.pem', privateKey), '--certificate-serial', certificateSerial,
     '--api-v3-key-file', file('v3', apiV3Key), '--public-key-file', file('pub.pem', publicKey), '--public-key-id', publicKeyId);
   await db().createCollection('orders');
-  await cliAside('policy', 'set', 'triggers=false');
+  await cliAside('policy', 'set', 'triggers=false', 'callers.paid=@wechat');
   await cliAside('deploy', folderOf({ paid, ship, cancel }));
 
   const token = await signIn('o-ann');

@@ -18,6 +18,7 @@ const documents = async (name) => (await db().collection(name).get()).data;
 let wechat, cli, ann;
 
 test.before(async () => {
+  await cliAside('policy', 'preset', 'production');
   const fixture = await setUp(harness, []);
   ({ wechat, cli } = fixture);
   ann = { token: await fixture.signIn('o-ann') };

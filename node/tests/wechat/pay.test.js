@@ -25,6 +25,7 @@ test.before(async () => {
   ({ wechat, cli, file, post, signIn } = fixture);
   ({ mchId } = wechat.pay.credentials);
   ann = await fixture.signIn('o-ann');
+  await harness.cliAside('policy', 'set', ...Object.keys(RELAYS).map((relay) => `callers.${relay}=@users,@wechat`));
   await Promise.all([setMerchant(), ...['notices', 'refusals', 'carts'].map((name) => db().createCollection(name))]);
 });
 test.after(() => wechat.close());

@@ -55,7 +55,7 @@ test.before(async () => {
   const files = harness.folderOf({});
   for (const [name, text] of Object.entries({ token: TOKEN, key: KEY })) writeFileSync(path.join(files, name), `${text}\n`);
   await Promise.all(['messages', 'broken'].map((name) => db().createCollection(name)));
-  await harness.cliAside('deploy', harness.folderOf({ receiver: { source: RECEIVER, timeout: 30 } }));
+  await harness.cliAside('deploy', harness.folderOf({ receiver: { source: RECEIVER, timeout: 30, callers: ['@wechat'] } }));
   await cli('push', 'set', APPID, '--token-file', path.join(files, 'token'), '--aes-key-file', path.join(files, 'key'), '--route', '*=receiver');
 });
 

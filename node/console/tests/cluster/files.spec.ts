@@ -1,5 +1,5 @@
 import type { Locator, Page } from '@playwright/test';
-import { addOperator, apiOf, type Call, newName } from '../api.ts';
+import { addOperator, apiOf, type Call, createOpenEnvironment, newName } from '../api.ts';
 import { expect, expectAccessible, prefer, signIn, test } from '../console.ts';
 import { cluster } from '../environment.ts';
 
@@ -185,7 +185,7 @@ test('rules of files are tried and set', async ({ page }) => {
   const call = await apiOf();
   // Of its own: until somebody sets rules, there are others.
   const own = newName('env');
-  await call('Cluster/CreateEnvironment', { name: own });
+  await createOpenEnvironment(call, own);
   await call('Storage/Put', { env: own, file: { path: 'a.txt', owner: 'ann' }, content: text('a') });
   await signIn(page);
   await page.goto(`${own}/files?tab=rules`);

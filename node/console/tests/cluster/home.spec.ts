@@ -1,4 +1,4 @@
-import { addOperator, apiOf, type Call, newName } from '../api.ts';
+import { addOperator, apiOf, type Call, createOpenEnvironment, newName } from '../api.ts';
 import { expect, expectAccessible, expectFits, prefer, signIn, test } from '../console.ts';
 import { cluster } from '../environment.ts';
 
@@ -9,7 +9,7 @@ const DOCUMENTS = 1_000;
 /** An environment of its own: what others do in theirs changes nothing here. */
 async function newEnvironment(call: Call): Promise<string> {
   const name = newName('home');
-  await call('Cluster/CreateEnvironment', { name });
+  await createOpenEnvironment(call, name);
   return name;
 }
 

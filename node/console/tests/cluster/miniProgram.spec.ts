@@ -1,7 +1,7 @@
 // What the console tells the developer of a Mini Program to do, done as it is shown.
 import { readFile } from 'node:fs/promises';
 import type { Page } from '@playwright/test';
-import { apiOf, newName } from '../api.ts';
+import { apiOf, createOpenEnvironment, newName } from '../api.ts';
 import { runCommands } from '../cli.ts';
 import { expect, expectAccessible, expectFits, prefer, signIn, test } from '../console.ts';
 import { cluster } from '../environment.ts';
@@ -36,7 +36,7 @@ test('the commands move an existing project', async ({ page }) => {
   const name = newName('moved');
   // The commands apply the production preset, which other tests must not meet.
   const call = await apiOf();
-  await call('Cluster/CreateEnvironment', { name });
+  await createOpenEnvironment(call, name);
   await signIn(page);
   await page.goto(`${name}/settings/connect/${name}`);
   const project = {

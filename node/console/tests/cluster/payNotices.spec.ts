@@ -1,5 +1,5 @@
 // Orders that are paid at the stand-in for WeChat Pay, and a function that refuses their notices.
-import { apiOf, newName } from '../api.ts';
+import { apiOf, createOpenEnvironment, newName } from '../api.ts';
 import { expect, expectAccessible, signIn, test } from '../console.ts';
 import { cluster } from '../environment.ts';
 import { runInMiniProgram } from '../miniProgram.ts';
@@ -22,12 +22,13 @@ test('notices are listed, discarded, retried and redelivered, and orders are loo
   test.slow();
   const call = await apiOf();
   const env = newName('shop');
-  await call('Cluster/CreateEnvironment', { name: env });
+  await createOpenEnvironment(call, env);
   const manifest = { path: 'package.json', text: '{ "dependencies": { "wx-server-sdk": "^4.0.0" } }' };
   const deploy = (name: string, text: string, base = 0) =>
     call('Functions/DeploySource', { env, name, base, files: [{ path: 'index.js', text }, manifest] });
   await call('Auth/SetWechat', { env, appid: APPID, secret: SECRET, baseUrl: wechat.url });
   await call('Wechat/SetPayMerchant', { env, ...wechat.pay.credentials, baseUrl: wechat.url });
+  await call('Policies/UpdatePolicy', { env, set: [{ name: 'callers.paid', value: '@wechat' }] });
   await deploy('order', ORDER);
   await deploy('paid', "exports.main = async () => ({ errcode: 1, errmsg: '<b>out of stock</b>' })");
   const client = await (await page.request.get('/sdk/wx-cloud.js')).text();

@@ -1,12 +1,12 @@
 // The policy, the doctor and join tokens, in environments of their own.
-import { addOperator, apiOf, newName } from '../api.ts';
+import { addOperator, apiOf, createOpenEnvironment, newName } from '../api.ts';
 import { expect, expectAccessible, expectFits, prefer, signIn, test } from '../console.ts';
 import { cluster } from '../environment.ts';
 
 async function openEnvironment() {
   const call = await apiOf();
   const env = newName('policy');
-  await call('Cluster/CreateEnvironment', { name: env });
+  await createOpenEnvironment(call, env);
   const policy = () => call('Policies/GetPolicy', { env });
   const stored = async (name: string) => (await policy()).settings.find((setting) => setting.name === name)?.value;
   return { call, env, policy, stored };
@@ -98,13 +98,10 @@ test('switches, rules and quotas are overridden and reset', async ({ page, allow
   await expect(row('invoke.report')).toContainText('false');
 });
 
-test('compatibility is raised once a push handler has declared its callers', async ({ page, allowed }) => {
-  allowed.push(/400/);
+test('the callers of a function are declared, changed and removed', async ({ page }) => {
   const { call, env, stored } = await openEnvironment();
   const files = [{ path: 'index.js', text: 'exports.main = async () => {}' }];
   await call('Functions/DeploySource', { env, name: 'pushed', files, base: 0 });
-  const routes = [{ kind: '*', function: 'pushed' }];
-  await call('MessagePush/SetPushApp', { env, appid: 'wx0000000000000001', token: 'token', aesKey: 'A'.repeat(43), routes });
   await signIn(page);
   await page.goto(`${env}/policy`);
   const row = (name: string) => page.getByRole('listitem').filter({ has: page.getByText(name, { exact: true }) });
@@ -114,10 +111,6 @@ test('compatibility is raised once a push handler has declared its callers', asy
     await expect(dialog).toHaveCount(0);
   };
 
-  await row('compatibility=0.6').getByRole('button').click();
-  await expect(dialog.getByRole('alert')).toContainText('"pushed": {"callers": ["@wechat"]}');
-  await finish('Cancel');
-
   await page.getByRole('button', { name: "Declare a function's callers" }).click();
   await dialog.getByLabel('Function name').fill('pushed');
   await dialog.getByRole('checkbox', { name: 'WeChat' }).check();
@@ -126,14 +119,6 @@ test('compatibility is raised once a push handler has declared its callers', asy
   await dialog.getByLabel('Other functions').fill('retry，audit');
   await finish('Save');
   expect(await stored('callers.pushed')).toBe('@wechat,audit,retry');
-
-  await row('compatibility=0.6').getByRole('button').click();
-  await expect(dialog.getByRole('row', { name: 'Share workers' }).getByRole('cell')).toHaveText(['Share workers', 'Off', 'On']);
-  expect(await stored('compatibility')).toBe('none');
-  await finish('Apply');
-  await expect(row('shared_workers')).toContainText('From compatibility 0.6');
-  await row('shared_workers').getByRole('switch').click();
-  await expect(row('shared_workers')).toContainText('Overridden Compatibility 0.6: On');
 
   await page.goto(`${env}/functions/pushed/settings`);
   await expect(page.getByText('Function retry')).toBeVisible();
@@ -145,8 +130,6 @@ test('compatibility is raised once a push handler has declared its callers', asy
   await finish('Save');
   expect(await stored('callers.pushed')).toBe('@users:any-event,@wechat,audit,retry');
 
-  await row('compatibility=none').getByRole('button').click();
-  await finish('Apply');
   await row('callers.pushed').getByRole('button', { name: 'Remove' }).click();
   await expect(page.getByText('No function has a list.')).toBeVisible();
 });

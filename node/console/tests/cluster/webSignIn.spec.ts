@@ -3,7 +3,7 @@ import { once } from 'node:events';
 import { createServer as createHttpServer } from 'node:http';
 import { type AddressInfo, createServer, type Server } from 'node:net';
 import { createInterface } from 'node:readline';
-import { addOperator, apiOf, newName } from '../api.ts';
+import { addOperator, apiOf, createOpenEnvironment, newName } from '../api.ts';
 import { expect, expectAccessible, expectFits, prefer, signIn, test } from '../console.ts';
 
 const env = newName('web');
@@ -40,7 +40,7 @@ const hostOf = (server: Server) => `127.0.0.1:${(server.address() as AddressInfo
 
 test.beforeAll(async () => {
   await Promise.all([smtp, sms].map((server) => once(server.listen(0, '127.0.0.1'), 'listening')));
-  await (await apiOf())('Cluster/CreateEnvironment', { name: env });
+  await createOpenEnvironment(await apiOf(), env);
 });
 test.afterAll(() => {
   smtp.close();

@@ -131,6 +131,11 @@ test('a viewer is told why the page is closed', async ({ page }) => {
 });
 
 test('message push is set up, and its routes change without the secrets', async ({ page }) => {
+  const call = await apiOf();
+  await call('Policies/UpdatePolicy', {
+    env,
+    set: ['support', 'other'].map((name) => ({ name: `callers.${name}`, value: '@wechat' })),
+  });
   await signIn(page);
   await page.goto(`${env}/wechat/push`);
   await page.getByRole('button', { name: 'Add Mini Program' }).click();

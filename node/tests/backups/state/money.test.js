@@ -4,7 +4,6 @@
 const assert = require('node:assert/strict');
 const { before, test } = require('node:test');
 const { setTimeout: sleep } = require('node:timers/promises');
-const { NEWEST } = require('../../lib/compatibility');
 const { retry, until } = require('../../lib/wait');
 const { startOutside } = require('./outside');
 const { PRELUDE, Shop } = require('./shop');
@@ -46,7 +45,7 @@ before(async () => {
   for (const name of ['orders', 'wallets']) await site.cli('db', 'collection', 'create', name);
   await site.cli('db', 'insert', 'wallets', '{"_id": "ann", "fen": 0}');
   await Promise.all([shop.connectWechat(), site.deploy({ checkout: { source: CHECKOUT }, paid: { source: PAID } })]);
-  await site.cli('policy', 'set', `compatibility=${NEWEST}`, 'callers.paid=@wechat');
+  await site.cli('policy', 'set', 'callers.paid=@wechat');
   ann = await shop.signIn('o-ann');
 });
 

@@ -9,7 +9,6 @@ const path = require('node:path');
 const { test } = require('node:test');
 const { isDeepStrictEqual } = require('node:util');
 const { run, scratch, write } = require('../../lib/programs');
-const { NEWEST } = require('../../lib/compatibility');
 const { BINARY } = require('../../lib/processes');
 const { retry } = require('../../lib/wait');
 const { FILE, PAGES, PASSPHRASE, destroy, recoverByPage, saveByPage } = require('./recovery-page');
@@ -112,7 +111,7 @@ class Owner {
       () => this.cli(env, 'db', 'collection', 'validator', 'goods', JSON.stringify({ properties: { [`f${tag}`]: { bsonType: 'string' } } })),
       () => this.cli(env, 'rules', 'set', 'goods', this.pick(['readonly', 'private', 'adminonly'])),
       () => this.cli(env, 'db', 'insert', 'goods', JSON.stringify({ _id: `g${tag}` })),
-      () => this.cli(env, 'policy', 'set', this.pick(['triggers=false', 'triggers=true', 'outside_calls=false', 'sign_up=true', `compatibility=${NEWEST}`])),
+      () => this.cli(env, 'policy', 'set', this.pick(['triggers=false', 'triggers=true', 'outside_calls=false', 'sign_up=true', 'shared_workers=false'])),
       () => this.deploy(env, tag),
       () => rpc('Cluster/CreateKey', { env }),
       () => rpc('Operators/AddOperator', { name: `op${tag}`, password: 'test-only-password-1', roles: [{ role: 'viewer', env }] }),

@@ -149,7 +149,9 @@ class Shop {
   async #configure(tag) {
     const { site, rpc, site: { env }, outside: { webUrl, smtpUrl } } = this;
     await Promise.all([this.connectWechat(), this.deploy(tag), site.cli('site', 'deploy', path.dirname(write('site/index.html', tag)))]);
-    const settings = { 'sign_in.anonymous': 'true', sign_up_by_code: 'true', 'invoke.events': 'true', 'invoke.stock': 'true', [`invoke.${tag}`]: 'false' };
+    const settings = {
+      'sign_in.anonymous': 'true', sign_up_by_code: 'true', 'callers.events': '@users,@wechat', 'invoke.events': 'true', 'invoke.stock': 'true', [`invoke.${tag}`]: 'false',
+    };
     await rpc('Policies/UpdatePolicy', { env, set: Object.entries(settings).map(([name, value]) => ({ name, value })) });
     await rpc('Aliases/AddAlias', { env, alias: `alias-${tag}` });
     await rpc('MessagePush/SetPushApp', { env, appid: APP.appid, ...PUSH, routes: [{ kind: 'text', function: 'events' }] });

@@ -282,6 +282,7 @@ test('AU10 attempt: tokens that nobody issued, or for somewhere else', async () 
 
 test('AU10 attempt: a token of another environment', () => ownNode({}, async ({ env, http: [node], secretId, secretKey }, yunbase) => {
   yunbase('env', 'create', 'other');
+  yunbase('policy', 'preset', 'open', '--env', 'other');
   const call = async (method, route, { token, body } = {}) => {
     const response = await fetch(`${node}${route}`, { method, headers: token ? { authorization: `Bearer ${token}` } : {}, body: body && JSON.stringify(body) });
     return { status: response.status, body: await response.json() };

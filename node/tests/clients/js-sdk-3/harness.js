@@ -7,6 +7,7 @@ const { mkdtempSync, readFileSync, rmSync, writeFileSync } = require('node:fs');
 const http = require('node:http');
 const os = require('node:os');
 const path = require('node:path');
+const { OPEN_COMMANDS } = require('../../lib/open');
 
 // Else the packages ask the cloud vendor's metadata service first, and wait for its name to resolve.
 process.env.TENCENTCLOUD = 'true';
@@ -48,6 +49,7 @@ async function ownNode(variables, what) {
   const node = (...words) => execFileSync(process.env.YUNBASE_BIN, words, { encoding: 'utf8', stdio: 'pipe', env: { ...process.env, ...variables } });
   node('dev', '--nodes', '1', '--port', String(ownPort), '--dir', folder, '--ephemeral', '--detach');
   try {
+    for (const words of OPEN_COMMANDS) node(...words, '--target', folder);
     const own = JSON.parse(readFileSync(path.join(folder, 'dev.json'), 'utf8'));
     return await what(own, (...words) => node(...words, '--target', folder));
   } finally {

@@ -7,7 +7,7 @@ const { mkdtempSync, readFileSync, rmSync } = require('node:fs');
 const os = require('node:os');
 const path = require('node:path');
 const test = require('node:test');
-const { NEWEST } = require('../../lib/compatibility');
+const { OPEN_COMMANDS } = require('../../lib/open');
 
 module.exports = ({ portOffset, count = 3, env = {} }) => {
   const binary = process.env.YUNBASE_BIN || 'yunbase';
@@ -16,7 +16,7 @@ module.exports = ({ portOffset, count = 3, env = {} }) => {
   const run = (...words) => execFileSync(binary, ['dev', ...words, '--dir', dir], { stdio: 'ignore', env: { ...process.env, ...env } });
   run('--nodes', String(count), '--port', String(port), '--ephemeral', '--detach');
   process.env.YUNBASE_DEV_JSON = path.join(dir, 'dev.json');
-  if (process.env.YUNBASE_TEST_SHARED) execFileSync(binary, ['policy', 'set', `compatibility=${NEWEST}`, '--target', dir], { stdio: 'ignore' });
+  for (const words of OPEN_COMMANDS) execFileSync(binary, [...words, '--target', dir], { stdio: 'ignore' });
   test.after(() => {
     run('stop');
     rmSync(dir, { recursive: true, force: true });

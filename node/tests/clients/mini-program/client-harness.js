@@ -5,6 +5,7 @@ const assert = require('node:assert/strict');
 const fs = require('node:fs');
 const os = require('node:os');
 const path = require('node:path');
+const { OPEN_COMMANDS } = require('../../lib/open');
 const { BINARY, jsonLines, succeed } = require('../../lib/processes');
 const { retry } = require('../../lib/wait');
 const { DIST, cleanups, createPhone, fails, load, same, watching } = require('./client-phone');
@@ -29,9 +30,10 @@ async function cli(...words) {
   return jsonLines(await succeed(BINARY, [...words, '--target', devFolder, '-o', 'jsonl'], options));
 }
 
-/** Creates an environment, and waits until every node knows it. */
+/** Creates an open environment, and waits until every node knows it. */
 async function createEnv(name = env) {
   await cli('env', 'create', name);
+  for (const words of OPEN_COMMANDS) await cli(...words, '--env', name);
   await knownEverywhere(name);
 }
 

@@ -29,6 +29,7 @@ test('js-sdk 1, 2 and 3 and the Mini Program client keep their users', async (t)
   const [lost, chromium] = await Promise.all([start(t), open([1, 2, 3])]);
   t.after(() => chromium.close());
   await lost.cli('env', 'create', env);
+  await lost.cli('policy', 'preset', 'open', '--env', env);
   await lost.cli('db', 'collection', 'create', 'notes', '--env', env);
   const pages = [];
   for (const major of [1, 2, 3]) {

@@ -270,6 +270,7 @@ test('yunbase dev prints codes until it has a sender, and greets a mail server w
   const options = { cwd: folder, env: { ...process.env, YUNBASE_PUBLIC_URL: 'https://api.example.test:8443' }, stdio: ['ignore', 'ignore', 'pipe'] };
   const dev = start(BINARY, ['dev', '--nodes', '1', '--port', port, '--dir', `${folder}/dev`, '--ephemeral'], options);
   t.after(() => dev.stop('SIGINT'));
+  await retry(() => succeed(BINARY, ['policy', 'set', 'sign_up_by_code=true', '--target', `${folder}/dev`]));
   await retry(async () => {
     await fetch(`http://127.0.0.1:${port}/auth/v1/verification`, { method: 'POST', body: '{"email":"dee@example.com"}' });
     assert.match(dev.log, /verification code for dee@example.com in demo: \d{6}\n/);

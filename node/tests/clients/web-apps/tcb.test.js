@@ -121,7 +121,7 @@ test('an import reports its notes beside its first error, and takes its options 
   }
 });
 
-test('CSV that is not declared stays text unless the policy infers types, and the notes name the command for their options', async () => {
+test('CSV that is not declared stays text, `file_type` 2 infers types, and the notes name the command for their options', async () => {
   await cloud('db_add_collection', 'stock');
   await cli('storage', 'cp', path.join(write({ 'stock.csv': '_id;size\n1;1.10\n' }), 'stock.csv'), ':stock.csv');
   const send = (method, members) => post(`/tcb/${method}?access_token=${token}`, { env, ...members });
@@ -132,8 +132,7 @@ test('CSV that is not declared stays text unless the policy infers types, and th
   };
   await imports(undefined, '1.10');
   await imports(1, '1.10');
-  await cli('policy', 'set', 'infer_csv_types=true');
-  await retry(() => imports(1, 1.1));
+  await imports(2, 1.1);
 });
 
 test('functions', async () => {

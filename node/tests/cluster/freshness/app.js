@@ -2,7 +2,6 @@
 // The environment under test: its pieces of state, the requests that show each, and the changes to them.
 
 const assert = require('node:assert/strict');
-const { NEWEST } = require('../../lib/compatibility');
 const { retry } = require('../../lib/wait');
 const { send } = require('./client');
 const { FUNCTION_LAG_MS, History } = require('./oracle');
@@ -151,7 +150,7 @@ class App {
 
   /** @param {Node} node */
   async create(node) {
-    await this.succeed(node, this.#policy({ compatibility: NEWEST, invoke_triggered: 'false' }));
+    await this.succeed(node, this.#policy({ invoke_triggered: 'false' }));
     for (const collection of ['data', 'ruled', 'runs']) await this.site.cli('db', 'collection', 'create', collection);
     await this.site.cli('rules', 'set', 'data', 'readonly');
     await this.site.cli('db', 'insert', 'ruled', '{}');

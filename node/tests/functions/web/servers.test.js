@@ -123,12 +123,10 @@ test('an HTTP function uses the database, answers callFunction and has logs with
   await retry(async () => assert.match(JSON.stringify(await cli('fn', 'logs', 'echo')), /served \/a/));
 });
 
-test('a route keeps its redirects until the policy asks for the prefix', async () => {
+test('a redirect gets the prefix of its route', async () => {
   const located = async (start) => (await request(`${urls[0]}${start}/redirect?to=/m/index.html`, { headers: bearer() })).headers.location;
-  assert.equal(await located(`/http/${env}/open`), '/m/index.html');
+  assert.equal(await located(`/http/${env}/open`), `/http/${env}/open/m/index.html`);
   assert.equal(await located('/v1/cloudrun/echo'), '/v1/cloudrun/echo/m/index.html');
-  await cli('policy', 'set', 'prefix_redirects=true');
-  await retry(async () => assert.equal(await located(`/http/${env}/open`), `/http/${env}/open/m/index.html`));
 });
 
 test('a caller that follows a redirect reaches the same server', async () => {

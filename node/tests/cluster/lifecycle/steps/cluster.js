@@ -11,9 +11,11 @@ const KINDS = {
     weight: 1,
     takes: ['env'],
     when: (model, { env }) => !model.live[env],
-    run(system, { env }, model) {
+    async run(system, { env }, model) {
       const created = system.rpc('Cluster/CreateEnvironment', { name: env });
-      return model.disk.deleted[env] ? assert.rejects(created, /deleted environment/) : created;
+      if (model.disk.deleted[env]) return assert.rejects(created, /deleted environment/);
+      await created;
+      return system.rpc('Policies/UpdatePolicy', { env, preset: 'open' });
     },
     apply: (model, { id, env }) => model.disk.deleted[env] || model.create(env, id),
   },

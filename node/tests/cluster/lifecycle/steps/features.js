@@ -30,6 +30,9 @@ const KINDS = {
       const { url: baseUrl, pay } = await system.wechat();
       await system.rpc('Auth/SetWechat', { env, ...APP, baseUrl });
       await system.rpc('Wechat/SetPayMerchant', { env, ...pay.credentials, baseUrl });
+      // A restored copy starts without outside calls.
+      const set = [{ name: `callers.${FUNCTION}`, value: '@wechat' }, { name: 'outside_calls', value: 'true' }];
+      await system.rpc('Policies/UpdatePolicy', { env, set });
       const body = new FormData();
       for (const [name, value] of Object.entries({ action: 'wx.wxPayApi', envName: env, apiName: 'unifiedOrder' })) body.append(name, value);
       body.append('requestData', new Blob([JSON.stringify({ body: 'tea', out_trade_no: `order-${id}`, total_fee: 1, openid: 'o-ann', env_id: env, function_name: FUNCTION })]));
