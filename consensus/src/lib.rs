@@ -92,7 +92,6 @@ pub use grpc_network::{EndpointFactory, GrpcNetwork, plain_endpoints};
 pub use host::Host;
 pub use log_engine::{
     Ballot, DiskRecord, LATENCY_BUCKETS_MICROS, LogEngine, LogError, LogOptions, LogStats, MemoryDisk, MountedDisk,
-    ProbeOptions, ProbeReport, probe,
 };
 pub use membership::{Members, MembershipChange, MembershipVersion};
 pub use metrics::GroupMetrics;

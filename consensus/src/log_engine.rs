@@ -15,7 +15,6 @@ mod group_log;
 mod keys;
 mod memory;
 mod options;
-mod probe;
 mod queue;
 mod rocks;
 mod sizes;
@@ -41,7 +40,6 @@ pub use disk_record::{Ballot, DiskRecord};
 pub use error::LogError;
 pub use memory::{MemoryDisk, MountedDisk};
 pub use options::LogOptions;
-pub use probe::{ProbeOptions, ProbeReport, probe};
 pub use stats::{LATENCY_BUCKETS_MICROS, LogStats};
 
 pub(crate) use group_log::GroupLog;
