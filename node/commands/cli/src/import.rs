@@ -51,7 +51,6 @@ use stored::Stored;
 #[derive(Debug, Clone, Copy, PartialEq, Eq, ValueEnum)]
 pub enum Conflict {
     /// Reject the row and exit with a non-zero code.
-    #[value(alias = "error")]
     Fail,
     /// Keep the stored document unchanged.
     Skip,

@@ -31,7 +31,7 @@ enum Verb {
     Create {
         /// Restrict the key to this environment [default: all environments]
         // Not from YUNBASE_ENV: what a key opens shall not depend on a variable that nobody thinks of.
-        #[arg(long, short = 'e', alias = "only-env")]
+        #[arg(long, short = 'e')]
         env: Option<String>,
         /// Create a key for web pages, which gives only what the rules give a visitor
         #[arg(long, conflicts_with = "temporary")]
@@ -166,7 +166,7 @@ mod tests {
         let fake = Fake::start().await;
         fake.add_env("shop");
         fake.add_env("lab");
-        for env in [&["create"][..], &["create", "--env", "shop"], &["create", "--only-env", "lab"]] {
+        for env in [&["create"][..], &["create", "--env", "shop"], &["create", "-e", "lab"]] {
             let Printed::Value(created) = key(&fake, env).await.unwrap() else { panic!("a value") };
             assert!(created["secret_key"].is_string());
         }

@@ -21,7 +21,6 @@ pub enum FileFormat {
     /// JSON in any layout, such as one array of objects
     Json,
     /// Values separated by commas, semicolons, tabs or another character
-    #[value(alias = "tsv")]
     Csv,
     /// Concatenated BSON documents, as written by mongodump
     Bson,

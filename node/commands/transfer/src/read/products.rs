@@ -25,7 +25,6 @@ pub enum Product {
     /// wx.cloud and CloudBase
     WxCloud,
     /// LeanCloud and Parse
-    #[value(alias = "parse")]
     Leancloud,
     /// uniCloud
     Unicloud,
