@@ -1,18 +1,24 @@
 //! Detects the encoding of text and converts it to UTF-8.
+//!
+//! The answer comes from `chardetng`. Where that is known to misread, the text is refused; no other encoding is chosen instead.
 
 use std::io::{self, BufRead, Read};
+use std::ops::RangeInclusive;
 use std::str::FromStr;
 
 use chardetng::{EncodingDetector, Iso2022JpDetection, Utf8Detection};
-use encoding_rs::{BIG5, Decoder, DecoderResult, GB18030, GBK, UTF_8, UTF_16BE, UTF_16LE};
+use encoding_rs::{BIG5, Decoder, DecoderResult, GB18030, GBK, UTF_8};
 use serde::Deserialize;
 
+use super::Refusal;
 use super::input::{BUFFER_BYTES, Reader};
 
 /// How much text the detection looks at.
 pub(super) const SAMPLE_BYTES: usize = 64 << 10;
-/// With fewer bytes outside ASCII than this, letter frequencies are not reliable.
-const SHORT_SAMPLE_BYTES: usize = 200;
+/// The codes that the Big5 standard gives to punctuation and to frequently used characters.
+const BIG5_FREQUENT: RangeInclusive<u16> = 0xa140..=0xc67e;
+/// What GB 18030 decodes its unassigned codes to.
+const PRIVATE_USE: RangeInclusive<char> = '\u{e000}'..='\u{f8ff}';
 /// Stands for bytes that are invalid in the source encoding. It is invalid in UTF-8 too, so the reader of the decoded text
 /// reports it with its line.
 const INVALID: u8 = 0xff;
@@ -37,38 +43,6 @@ impl FromStr for Encoding {
     }
 }
 
-/// The encoding that a byte order mark or the zero bytes of UTF-16 show.
-pub(super) fn evident(beginning: &[u8]) -> Option<Known> {
-    if let Some((encoding, _)) = encoding_rs::Encoding::for_bom(beginning) {
-        return Some(encoding);
-    }
-    if !beginning.contains(&0) {
-        return None;
-    }
-    let ascii_units = |decode: fn([u8; 2]) -> u16| {
-        let units = beginning.as_chunks().0.iter().map(|pair| decode(*pair));
-        let mut count = 0;
-        for unit in units {
-            match unit {
-                0x09 | 0x0a | 0x0d | 0x1b | 0x20..0x7f => count += 1,
-                0..0x20 => return 0,
-                _ => {}
-            }
-        }
-        count
-    };
-    let little = ascii_units(u16::from_le_bytes);
-    let big = ascii_units(u16::from_be_bytes);
-    // Chinese text has few ASCII characters, but UTF-8 with a stray zero byte must not pass.
-    let units_per_ascii = if is_utf8(beginning) { 4 } else { 50 };
-    let count = little.max(big);
-    (count >= 2 && count * units_per_ascii >= beginning.len() / 2).then_some(if little >= big {
-        UTF_16LE
-    } else {
-        UTF_16BE
-    })
-}
-
 /// Whether `sample` is UTF-8, allowing for a last character that is cut off.
 pub(super) fn is_utf8(sample: &[u8]) -> bool {
     std::str::from_utf8(sample).map_or_else(|error| error.error_len().is_none(), |_| true)
@@ -91,45 +65,42 @@ pub(super) fn sample(mut reader: impl BufRead) -> io::Result<Vec<u8>> {
     }
 }
 
-/// UTF-8, GB 18030 or Big5. The error is the most likely other encoding, which is too uncertain to use unasked.
-pub(super) fn guess(sample: &[u8]) -> Result<Known, Known> {
-    let (mut valid, mut invalid) = (0, 0);
-    for chunk in sample.utf8_chunks() {
-        valid += chunk.valid().chars().filter(|c| !c.is_ascii()).count();
-        invalid += usize::from(!chunk.invalid().is_empty());
-    }
-    // Damaged UTF-8 is still UTF-8; other encodings form valid sequences only by chance.
-    if valid >= 2 * invalid {
+/// GB 18030, Big5, or else UTF-8, in which the reader reports the first invalid byte and asks for the encoding.
+pub(super) fn detect(sample: &[u8]) -> Result<Known, Refusal> {
+    // UTF-8 with a damaged or appended row is often valid GB 18030 too, and all of it would be misread.
+    if sample.split(|byte| b"\r\n".contains(byte)).find(|line| !line.is_ascii()).is_none_or(is_utf8) {
         return Ok(UTF_8);
-    }
-    let is_short = sample.iter().filter(|byte| !byte.is_ascii()).count() < SHORT_SAMPLE_BYTES;
-    let is_common_gb = |lead, trail| matches!((lead, trail), (0xa1..=0xa3 | 0xb0..=0xd7, 0xa1..));
-    if is_short && has_only_pairs(sample, is_common_gb) {
-        return Ok(GB18030);
     }
     let mut detector = EncodingDetector::new(Iso2022JpDetection::Deny);
     detector.feed(sample, false);
-    let guess = detector.guess(None, Utf8Detection::Deny);
-    let is_common_big5 = |lead, trail| matches!((lead, trail), (0xa1..=0xc6, 0x40..=0x7e | 0xa1..=0xfe));
-    let has_run = sample.windows(3).any(|run| !run[0].is_ascii() && !run[2].is_ascii());
-    if guess == GBK {
-        Ok(GB18030)
-    } else if guess == BIG5 || (is_short && has_run && has_only_pairs(sample, is_common_big5)) {
-        Ok(BIG5)
-    } else {
-        Err(guess)
+    let (encoding, is_ambiguous) = match detector.guess(None, Utf8Detection::Allow) {
+        guess if guess == GBK => (GB18030, is_frequent_big5(sample)),
+        guess if guess == BIG5 => (BIG5, is_assigned_gb18030(sample)),
+        _ => (UTF_8, false),
+    };
+    if is_ambiguous {
+        return Err(Refusal::new(
+            "encoding_ambiguous",
+            "the text could be GB 18030 (GBK) or Big5; name its encoding with --encoding gb18030 or --encoding big5",
+        ));
     }
+    Ok(encoding)
 }
 
-/// Whether all bytes outside ASCII form pairs that satisfy `is_character`.
-fn has_only_pairs(sample: &[u8], is_character: impl Fn(u8, u8) -> bool) -> bool {
+/// Nearly all of GBK is valid Big5, so only frequent characters make that reading plausible.
+fn is_frequent_big5(sample: &[u8]) -> bool {
     let mut bytes = sample.iter().copied();
     while let Some(lead) = bytes.find(|byte| !byte.is_ascii()) {
-        if !bytes.next().is_some_and(|trail| is_character(lead, trail)) {
+        if bytes.next().is_some_and(|trail| !BIG5_FREQUENT.contains(&u16::from_be_bytes([lead, trail]))) {
             return false;
         }
     }
     true
+}
+
+/// All of Big5 is valid GB 18030, but many of its commonest characters are unassigned there.
+fn is_assigned_gb18030(sample: &[u8]) -> bool {
+    !GB18030.decode_without_bom_handling(sample).0.chars().any(|character| PRIVATE_USE.contains(&character))
 }
 
 /// Text converted to UTF-8. A byte order mark is converted like any other character.

@@ -58,11 +58,12 @@ pub(super) fn identify(input: Input, options: &Options) -> Result<(FileFormat, T
         ));
     }
 
-    let known = options.encoding.map(|given| given.0).or_else(|| encoding::evident(&raw));
-    if known.is_none() && !json::is_json(&raw) && is_binary(&raw) {
+    let marked = encoding_rs::Encoding::for_bom(&raw).map(|(encoding, _)| encoding);
+    let known = options.encoding.map(|given| given.0).or(marked);
+    if known.is_none() && is_binary(&raw) {
         return Err(Refusal::new(
             "binary_file",
-            "the file is not text; import JSON, CSV or .xlsx, or use --format bson for BSON",
+            "the file has zero bytes; for UTF-16 without a byte order mark, use --encoding utf-16le or utf-16be; for BSON, use --format bson; otherwise import JSON, CSV or .xlsx",
         ));
     }
     text.encoding = known.unwrap_or(UTF_8);
@@ -77,19 +78,9 @@ pub(super) fn identify(input: Input, options: &Options) -> Result<(FileFormat, T
         _ => FileFormat::Json,
     };
     if known.is_none() {
-        text.encoding = if format == FileFormat::Csv {
-            encoding::guess(&encoding::sample(text.open(0)?)?).map_err(|likely| {
-                let encoding = likely.name();
-                message!(
-                    "encoding_unknown",
-                    "the text is not recognizable as UTF-8, UTF-16, GB 18030 or Big5; it may be {encoding}; name its encoding with --encoding",
-                    encoding
-                )
-            })?
-        } else {
-            // JSON lines are not read twice. A row with invalid bytes is rejected when it is reached.
-            encoding::guess(&raw).unwrap_or(UTF_8)
-        };
+        // JSON lines are not read twice. A row with invalid bytes is rejected when it is reached.
+        let sample = if format == FileFormat::Csv { encoding::sample(text.open(0)?)? } else { raw };
+        text.encoding = encoding::detect(&sample)?;
     }
     Ok((format, text))
 }
@@ -123,12 +114,10 @@ pub(super) fn unsupported(kind: &str) -> Refusal {
     )
 }
 
+/// A value in UTF-8 text may have a zero byte, but a header may not.
 fn is_binary(beginning: &[u8]) -> bool {
-    let is_control = |byte: &&u8| matches!(byte, 1..=8 | 0x0e..=0x19);
-    let controls = beginning.iter().filter(is_control).count();
-    let first_line = beginning.split(|byte| b"\r\n".contains(byte)).next();
-    first_line.is_some_and(|line| line.contains(&0))
-        || (controls * 50 > beginning.len() && !encoding::is_utf8(beginning))
+    let first_line = beginning.split(|byte| *byte == b'\n').next().unwrap_or_default();
+    first_line.contains(&0) || (beginning.contains(&0) && !encoding::is_utf8(beginning))
 }
 
 fn is_markup(content: &[u8]) -> bool {

@@ -89,9 +89,7 @@ fn every_encoding_gives_the_same_documents() {
         for (name, bytes) in [
             ("UTF-8", text.as_bytes().to_vec()),
             ("UTF-8", marked.as_bytes().to_vec()),
-            ("UTF-16LE", utf16(text, u16::to_le_bytes)),
             ("UTF-16LE", utf16(&marked, u16::to_le_bytes)),
-            ("UTF-16BE", utf16(text, u16::to_be_bytes)),
             ("UTF-16BE", utf16(&marked, u16::to_be_bytes)),
             ("gb18030", GB18030.encode(text).0.into_owned()),
             ("Big5", BIG5.encode(text).0.into_owned()),
@@ -100,20 +98,52 @@ fn every_encoding_gives_the_same_documents() {
             assert_eq!(imported.findings.encoding, Some(name), "{text}");
             assert_eq!(imported.documents(), expected, "{name}: {text}");
         }
+        for (label, bytes) in [("utf-16le", utf16(text, u16::to_le_bytes)), ("utf-16be", utf16(text, u16::to_be_bytes))]
+        {
+            assert_refused(&bytes, "", "binary_file", label);
+            assert_eq!(import(bytes, &format!("--encoding {label}")).documents(), expected, "{label}: {text}");
+        }
+    }
+}
+
+#[test]
+fn two_rows_of_gbk_are_enough() {
+    for (text, last) in [
+        ("姓名,年龄\r\n张三,十八\r\n", doc! {"姓名": "张三", "年龄": "十八"}),
+        ("name,city\n张三,北京\n李四,上海\n", doc! {"name": "李四", "city": "上海"}),
+    ] {
+        assert_eq!(import(GB18030.encode(text).0, "").documents().pop(), Some(last));
+    }
+}
+
+/// The detector takes each of these for another encoding.
+#[test]
+fn short_text_that_would_be_misread_needs_its_encoding() {
+    for (encoding, city, code) in [
+        (BIG5, "高雄", "encoding_ambiguous"),
+        (GB18030, "嘉義", "encoding_ambiguous"),
+        (GB18030, "陈静", "invalid_bytes"),
+    ] {
+        let bytes = encoding.encode(&format!("city,zone\r\n{city},a\r\n")).0.into_owned();
+        assert_refused(&bytes, "", code, "--encoding");
+        let imported = import(&bytes, &format!("--encoding {}", encoding.name()));
+        assert_eq!(imported.documents(), [doc! {"city": city, "zone": "a"}]);
     }
 }
 
 #[test]
 fn the_encoding_of_a_table_is_found_after_any_amount_of_ascii() {
     let filler = format!("1,{}\n", "x".repeat(1000)).repeat(300);
-    let imported = import(GB18030.encode(&format!("id,name\n{filler}2,陈静\n")).0, "");
-    assert_eq!(imported.documents()[300], doc! {"id": "2", "name": "陈静"});
+    let imported = import(GB18030.encode(&format!("id,name\n{filler}2,张三\n3,李四\n")).0, "");
+    assert_eq!(imported.documents()[300], doc! {"id": "2", "name": "张三"});
 }
 
 #[test]
 fn invalid_bytes_are_never_replaced() {
     let damaged = ["名字,城市\n小红,南京\n小".as_bytes(), b"\xff,x\n"].concat();
     assert_refused(&damaged, "", "invalid_bytes", "line 3");
+    let mixed = ["商品,数量\r\n咖啡,27\r\n".as_bytes(), &GB18030.encode("咖啡,27\n").0].concat();
+    assert_refused(&mixed, "", "invalid_bytes", "line 3");
     let mut cut = GB18030.encode("名字,城市\n小红,南京").0.into_owned();
     cut.pop();
     assert_refused(&cut, "--encoding gb18030", "invalid_bytes", "line 2");
@@ -121,11 +151,12 @@ fn invalid_bytes_are_never_replaced() {
     odd.pop();
     assert_refused(&odd, "", "invalid_bytes", "UTF-16LE");
     let latin = WINDOWS_1252.encode("name,city\nMüller,Köln\n").0;
-    assert_refused(&latin, "", "encoding_unknown", "--encoding");
+    assert_refused(&latin, "", "invalid_bytes", "--encoding");
     let documents = import(&latin, "--encoding windows-1252").documents();
     assert_eq!(documents, [doc! {"name": "Müller", "city": "Köln"}]);
     let lines = import(b"{\"a\":\"x\xff\"}\n{\"a\":1}\n", "");
-    assert!(lines.rows[0].is_err() && lines.rows[1] == Ok(doc! {"a": 1}));
+    assert_eq!(lines.errors(), ["invalid_text"]);
+    assert_eq!(lines.rows[1], Ok(doc! {"a": 1}));
 }
 
 #[test]

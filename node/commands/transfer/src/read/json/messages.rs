@@ -119,6 +119,13 @@ pub(super) fn not_json(error: &dyn Display) -> Message {
     message!("not_json", "is not JSON: {reason}", reason)
 }
 
+pub(super) fn invalid_text() -> Message {
+    Message::new(
+        "invalid_text",
+        "has invalid bytes; the file is damaged or has another encoding, which --encoding can name, such as gb18030 or big5",
+    )
+}
+
 pub(super) fn not_extended_json(error: &dyn Display) -> Message {
     let reason = error.to_string();
     message!("not_extended_json", "is not Extended JSON: {reason}", reason)

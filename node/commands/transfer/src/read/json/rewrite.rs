@@ -19,7 +19,7 @@ pub(super) fn parse(text: &[u8], dialect: Dialect) -> Result<Value, Message> {
     if is_remark(text) && !text.starts_with(b"//") {
         return Err(messages::not_data());
     }
-    let text = std::str::from_utf8(text).map_err(|error| messages::not_json(&error))?;
+    let text = std::str::from_utf8(text).map_err(|_| messages::invalid_text())?;
     let text = rewrite(text, dialect.long_numbers)?;
     if text.trim().is_empty() {
         return Err(messages::not_data());
