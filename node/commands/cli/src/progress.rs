@@ -53,18 +53,21 @@ impl Progress {
     /// All up to `position` is done: `rows`, of which `rejected` were set aside.
     pub(super) fn show(&mut self, position: u64, rows: u64, rejected: u64) {
         self.furthest = self.furthest.max(position);
-        let now = Instant::now();
-        match &self.bar {
-            Some(bar) => {
-                bar.set_position(self.furthest);
-                bar.set_message(format!("{rows} rows, {:.0}/s", self.rate(rows)));
-            }
-            None if now >= self.line_at => {
-                self.line_at = now + LINE_INTERVAL;
-                eprintln!("{}", self.line(rows, rejected));
-            }
-            None => {}
+        if let Some(bar) = &self.bar {
+            bar.set_position(self.furthest);
+            bar.set_message(format!("{rows} rows, {:.0}/s", self.rate(rows)));
+        } else if self.take_line(Instant::now()) {
+            eprintln!("{}", self.line(rows, rejected));
         }
+    }
+
+    /// Whether a line is due. If so, the interval until the next one begins.
+    fn take_line(&mut self, now: Instant) -> bool {
+        let is_due = now >= self.line_at;
+        if is_due {
+            self.line_at = now + LINE_INTERVAL;
+        }
+        is_due
     }
 
     /// Prints a message without tearing the bar.
@@ -99,5 +102,18 @@ impl Progress {
 
     fn elapsed_s(&self) -> f64 {
         self.begun.elapsed().as_secs_f64().max(0.001)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_first_line_comes_after_a_second_and_the_others_every_five() {
+        let mut progress = Progress::new(Unit::Bytes, None, 0, 0);
+        let begun = progress.begun;
+        let seconds = (0..12).filter(|second| progress.take_line(begun + Duration::from_secs(*second)));
+        assert_eq!(seconds.collect::<Vec<_>>(), [1, 6, 11]);
     }
 }

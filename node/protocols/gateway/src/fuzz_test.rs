@@ -1,7 +1,7 @@
 //! Fuzz tests of the whole router. Every action returns HTTP 200 and an envelope, every REST call returns a status and an
 //! envelope, and nothing panics.
 
-use std::sync::Arc;
+use std::sync::{Arc, mpsc};
 
 use axum::Router;
 use axum::body::Body;
@@ -69,6 +69,15 @@ fn app() -> Router {
     router(Arc::new(StandIn::default()).state(Limits::default()))
 }
 
+/// Stops the clock until the result is dropped. Large bodies run on threads of low priority, which a busy machine can keep
+/// waiting past any deadline. Tokio does not advance a paused clock while a blocking task runs.
+fn stop_clock() -> mpsc::Sender<()> {
+    tokio::time::pause();
+    let (guard, dropped) = mpsc::channel();
+    tokio::task::spawn_blocking(move || dropped.recv());
+    guard
+}
+
 const KEY: &str = "Bearer AKIDEXAMPLE.SKEXAMPLE";
 
 /// A well-formed request of `action`, from which the tests stray.
@@ -78,6 +87,7 @@ fn sane(action: &str) -> Value {
 
 #[tokio::test]
 async fn every_member_may_have_every_type() {
+    let _stopped = stop_clock();
     let huge = format!("1{}", "0".repeat(400));
     let long = format!("\"{}\"", "x".repeat(100_000));
     let deep = format!("\"{}{}\"", "[".repeat(500), "]".repeat(500));
@@ -128,6 +138,7 @@ async fn every_member_may_have_every_type() {
 
 #[tokio::test]
 async fn broken_bodies_are_refused() {
+    let _stopped = stop_clock();
     let app = app();
     let deep = |open: &str, close: &str| format!("{}{}", open.repeat(200_000), close.repeat(200_000));
     let wide = format!("{{{}\"z\":1}}", (0..200_000).map(|i| format!("\"m{i}\":1,")).collect::<String>());

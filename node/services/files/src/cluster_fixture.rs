@@ -42,6 +42,8 @@ use crate::{FileRecord, StorageLimits, StorageResult};
 pub(super) const GRACE: Duration = Duration::from_secs(60);
 pub(super) const LEASE: Duration = Duration::from_secs(30);
 
+/// No test waits for this: a peer of the fixture answers or fails, however slow the machine is.
+const NEVER: Duration = Duration::from_secs(365 * 24 * 3600);
 const STOP_MAX: Duration = Duration::from_secs(3);
 
 /// Time that passes when the test says so.
@@ -115,23 +117,24 @@ pub struct Fixture {
     folder: tempfile::TempDir,
     /// Disks made so far.
     disks: AtomicU64,
-    call_timeout: Duration,
+    limits: BlobLimits,
 }
 
 impl Fixture {
-    /// A cluster of `count` nodes, with ids from 1.
+    /// A cluster of `count` nodes, with ids from 1. They never give up on a slow peer, so speed does not decide where copies go.
     pub async fn new(count: u64) -> Self {
-        Self::with_timeout(count, Duration::from_secs(2)).await
+        Self::with_limits(count, BlobLimits { write_patience: NEVER, read_patience: NEVER, ..BlobLimits::default() })
+            .await
     }
 
-    /// The same with nodes whose calls do not time out within a test.
-    pub async fn patient(count: u64) -> Self {
-        Self::with_timeout(count, Duration::from_secs(3600)).await
+    /// The same for tests with a peer that never answers: nodes go on without a slow peer, but their calls do not time out.
+    pub async fn hedging(count: u64) -> Self {
+        Self::with_limits(count, BlobLimits::default()).await
     }
 
-    async fn with_timeout(count: u64, call_timeout: Duration) -> Self {
+    async fn with_limits(count: u64, limits: BlobLimits) -> Self {
         let mut bed = Self {
-            call_timeout,
+            limits,
             clock: TurnedClock::new(),
             nodes: Vec::new(),
             documents: Documents::new(),
@@ -207,10 +210,10 @@ impl Fixture {
         let store = Store::open_with_edges(&dirs, options, self.clock.clone()).await.expect("the store opens");
         let addresses = self.addresses.clone();
         let limits = BlobLimits {
-            call_timeout: self.call_timeout,
+            call_timeout: NEVER,
             suspicion: Duration::from_millis(200),
             repair_bytes_per_second: 1 << 30,
-            ..BlobLimits::default()
+            ..self.limits
         };
         let peers = ChunkPeers::new(
             Arc::new(move |node| {

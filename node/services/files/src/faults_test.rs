@@ -7,7 +7,7 @@ use yunbase_chunkstore::{ChunkHash, UploadId};
 use crate::cluster_fixture::{Fault, Fixture, new_file, noise, read, scope};
 use crate::{FileRecord, Files, StorageResult};
 
-/// A transfer that waits for a faulty peer takes an hour, because the peers of [`Fixture::patient`] time out only then.
+/// A transfer that waits for a faulty peer never ends, because the calls of the fixture do not time out.
 const WAIT_MAX: Duration = Duration::from_secs(30);
 
 /// Uploads a file, and confirms its chunks as the commit of an SDK's upload does.
@@ -29,7 +29,7 @@ async fn assert_downloads(files: &Files, record: &FileRecord, content: &[u8]) {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn one_faulty_node_of_three_holds_up_no_transfer() {
-    let cluster = Fixture::patient(3).await;
+    let cluster = Fixture::hedging(3).await;
     let (first, second) = (&cluster.nodes[0].files, &cluster.nodes[1].files);
     for (seed, fault) in (0..).zip([Fault::Silent, Fault::HungDisk, Fault::Full]) {
         // The second node lacks this file, as just after its join.
@@ -50,7 +50,7 @@ async fn one_faulty_node_of_three_holds_up_no_transfer() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn of_two_nodes_only_the_sole_voter_stores_an_upload_alone() {
-    let cluster = Fixture::patient(2).await;
+    let cluster = Fixture::hedging(2).await;
     let (first, second) = (cluster.nodes[0].files.clone(), cluster.nodes[1].files.clone());
     cluster.set_fault(1, Some(Fault::Full));
     assert!(upload(&first, b"both nodes vote").await.is_err());

@@ -165,7 +165,7 @@ mod tests {
 
     #[tokio::test(flavor = "multi_thread")]
     async fn a_silent_node_is_not_waited_for() {
-        let cluster = Fixture::new(3).await;
+        let cluster = Fixture::hedging(3).await;
         let _silent = cluster.silence(2);
         let (blobs, upload) = (cluster.nodes[0].files.blobs(), UploadId(rand::random()));
         let [stored, missing] = [1, 2].map(|seed| Chunk::new(noise(1000, seed).into()).unwrap());
@@ -174,7 +174,7 @@ mod tests {
 
         let places = (1..=3).map(|node| (node, vec![0, 1])).collect();
         let answers = blobs.pin_at_responsive(upload, &hashes, places, 1).await;
-        // Waiting for the third node would add its timeout to the answers.
+        // Waiting for the third node would never end.
         assert_eq!(answers, vec![(vec![(0, 1000)], None); 2]);
         assert_eq!(blobs.pin(upload, &hashes).await, Ok(vec![Some(1000), None]));
     }

@@ -143,6 +143,12 @@ impl Blobs {
         Ok(())
     }
 
+    /// Whether acknowledged writes still have copies in flight.
+    #[cfg(test)]
+    pub(crate) fn has_stragglers(&self) -> bool {
+        self.inner.stragglers.available_permits() < self.inner.limits.straggling_bytes_max
+    }
+
     /// Finishes the remaining writes in the background, within the byte budget.
     fn finish_in_background(&self, mut sent: FuturesUnordered<PendingWrite>, mut batch: Batch) {
         let bytes: usize = batch.chunks.iter().map(|chunk| chunk.bytes().len()).sum();
