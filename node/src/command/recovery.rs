@@ -107,9 +107,9 @@ pub(super) async fn open(
     let mut bytes = Vec::new();
     let file = std::fs::File::open(path).map_err(cannot("read", path))?;
     file.take(FILE_BYTES_MAX).read_to_end(&mut bytes).map_err(cannot("read", path))?;
-    let bytes = yunbase_base::text::decode(bytes).map_err(cannot("read", path))?;
+    let text = yunbase_base::text::decode_lossy(&bytes);
     let (passphrase, path) = (passphrase()?, path.display());
-    match RecoveryFile::open(&String::from_utf8_lossy(&bytes), &passphrase).await {
+    match RecoveryFile::open(&text, &passphrase).await {
         Ok(file) => Ok((file, passphrase)),
         Err(Error::WrongPassword) => Err(CliError::new(
             Exit::Auth,

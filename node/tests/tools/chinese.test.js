@@ -102,7 +102,7 @@ test('init, dev and deploy explain themselves and the common mistakes in Chinese
   assert.match((await yunbase('deploy', 'app', '-o', 'table')).stdout, /^类型 +名称 +变更.*\n集合 +posts +新建/);
 
   for (const [index, [file, content, expected]] of /** @type {[string, string, RegExp][]} */ ([
-    ['yunbase.json', '{"aliases": [] "policy": {}}', /不是有效的 JSON：这里应为 `,` 或 `}`（第 1 行第 16 列）/],
+    ['yunbase.json', '{"aliases": [] "policy": {}}', /不是有效的 JSON：这里应为 `,`（第 1 行第 15 列）/],
     ['yunbase.json', '{"colections": {}}', /未知字段 `colections`/],
     ['yunbase.json', '{"policy": {"nope": 1}}', /未知的策略设置 `nope`/],
     ['yunbase.json', '{"collections": {"a": {"rules": {"read": "auth.id == 1"}}}}', /auth 只有 openid/],

@@ -2,17 +2,14 @@
 
 use std::time::Duration;
 
-/// A length of time with a unit, such as `90s`, `30m`, `2h`, `7d`.
+/// Callers count milliseconds back from now in an `i64`, which this many days cannot overflow.
+const LENGTH_MAX: Duration = Duration::from_secs(u32::MAX as u64 * 24 * 3600);
+
+/// A length of time of at least a second, such as `90s`, `30m`, `2h`, `7d`.
 pub fn parse_length(text: &str) -> Result<Duration, String> {
-    let wrong = || "expected a duration such as 90s, 30m, 2h, 7d".to_owned();
-    let units = [("s", 1), ("m", 60), ("h", 3600), ("d", 24 * 3600)];
-    let (count, seconds) =
-        units.iter().find_map(|(unit, seconds)| Some((text.strip_suffix(*unit)?, *seconds))).ok_or_else(wrong)?;
-    let count: u32 = count.parse().map_err(|_| wrong())?;
-    if count == 0 {
-        return Err(wrong());
-    }
-    Ok(Duration::from_secs(u64::from(count) * seconds))
+    let length = humantime::parse_duration(text).ok();
+    let length = length.filter(|length| (Duration::from_secs(1)..=LENGTH_MAX).contains(length));
+    length.ok_or_else(|| "expected a duration such as 90s, 30m, 2h, 7d".to_owned())
 }
 
 /// A moment given in milliseconds since 1970, in UTC.
@@ -38,7 +35,8 @@ mod tests {
         assert_eq!(parse_length("90s"), Ok(Duration::from_secs(90)));
         assert_eq!(parse_length("2h"), Ok(Duration::from_secs(7200)));
         assert_eq!(parse_length("7d"), Ok(Duration::from_secs(604_800)));
-        for wrong in ["", "5", "h", "0s", "-1s", "1.5h", "1y", "é", "1é"] {
+        assert_eq!(parse_length("1h30m"), parse_length("90m"));
+        for wrong in ["", "5", "h", "0", "0s", "500ms", "-1s", "500000000000y", "é", "1é"] {
             assert!(parse_length(wrong).is_err(), "{wrong}");
         }
     }

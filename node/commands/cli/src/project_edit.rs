@@ -74,7 +74,7 @@ fn member(object: &CstObject, name: &str) -> Option<CstObjectProp> {
 /// The order of members matters, as in the keys of an index.
 fn has_value(member: &CstObjectProp, value: &Value) -> bool {
     let text = member.value().map(|own| own.to_string()).unwrap_or_default();
-    let own = yunbase_base::lenient_json::parse(&text).map(|own| own.to_string());
+    let own = yunbase_base::lenient_json::parse_as::<Value>(&text).map(|own| own.to_string());
     own.is_ok_and(|own| own == format!("{value}"))
 }
 

@@ -140,14 +140,9 @@ impl Tree {
         }
         let content = fs::read(&path).map_err(unreadable)?;
         // A UTF-8 file keeps its byte order mark when it is rewritten.
-        String::from_utf8(content)
-            .or_else(|error| {
-                let decoded = yunbase_base::text::decode(error.into_bytes());
-                String::from_utf8(decoded.map_err(drop)?).map_err(drop)
-            })
-            .map_err(|()| {
-                text!("is not UTF-8; convert it and run the command again", "不是 UTF-8 编码；请转换后重新运行本命令")
-            })
+        String::from_utf8(content).or_else(|error| yunbase_base::text::decode(error.as_bytes())).map_err(|_| {
+            text!("is not UTF-8; convert it and run the command again", "不是 UTF-8 编码；请转换后重新运行本命令")
+        })
     }
 
     /// The text of a file without what is not UTF-8; empty if it cannot be read.

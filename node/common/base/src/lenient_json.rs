@@ -1,65 +1,31 @@
 //! JSON as the WeChat developer tools accept it in project files: with comments, trailing commas and a byte order mark.
 
-use serde_json::Value;
+use jsonc_parser::ParseOptions;
+pub use jsonc_parser::errors::ParseError;
+use serde::de::DeserializeOwned;
+use serde_json::{Map, Value};
 
-/// Parses `text`. An empty text is an empty object, because editors leave such files behind.
-pub fn parse(text: &str) -> serde_json::Result<Value> {
-    let text = text.strip_prefix('\u{feff}').unwrap_or(text);
-    let strict = strict(text);
-    if strict.iter().all(u8::is_ascii_whitespace) {
-        return Ok(Value::Object(serde_json::Map::new()));
-    }
-    serde_json::from_slice(&strict)
+use crate::text::MARK;
+
+/// The library's other extensions would hide typing errors, and other tools refuse them.
+const OPTIONS: ParseOptions = ParseOptions {
+    allow_comments: true,
+    allow_trailing_commas: true,
+    allow_loose_object_property_names: false,
+    allow_missing_commas: false,
+    allow_single_quoted_strings: false,
+    allow_hexadecimal_numbers: false,
+    allow_unary_plus_numbers: false,
+};
+
+/// Parses `text`. An empty text or `null` is an empty object, because editors leave empty files behind.
+pub fn parse(text: &str) -> Result<Value, ParseError> {
+    Ok(parse_as::<Option<Value>>(text)?.unwrap_or_else(|| Map::new().into()))
 }
 
-/// What JSON does not have becomes spaces, so that errors name the right line and column.
-pub fn strict(text: &str) -> Vec<u8> {
-    let mut out = Vec::with_capacity(text.len());
-    // Where the last comma stands, while only blanks have followed it.
-    let mut comma = None;
-    let mut rest = text.as_bytes();
-    while let Some(&byte) = rest.first() {
-        let length = match rest {
-            [b'"', ..] => string_length(rest),
-            [b'/', b'/', ..] => rest.iter().position(|byte| *byte == b'\n').unwrap_or(rest.len()),
-            [b'/', b'*', ..] => {
-                let end = rest.windows(2).skip(2).position(|pair| pair == b"*/");
-                end.map_or(rest.len(), |end| end + 4)
-            }
-            _ => 1,
-        };
-        let (piece, after) = rest.split_at(length);
-        rest = after;
-        if byte == b'/' && length > 1 {
-            let blank = |byte: &u8| if *byte == b'\n' { b'\n' } else { b' ' };
-            out.extend(piece.iter().map(blank));
-            continue;
-        }
-        if matches!(byte, b'}' | b']')
-            && let Some(comma) = comma
-            && let Some(comma) = out.get_mut(comma)
-        {
-            *comma = b' ';
-        }
-        if !byte.is_ascii_whitespace() {
-            comma = (byte == b',').then_some(out.len());
-        }
-        out.extend_from_slice(piece);
-    }
-    out
-}
-
-/// Bytes of the string that `text` begins with, quotes included.
-fn string_length(text: &[u8]) -> usize {
-    let mut escaped = false;
-    for (at, byte) in text.iter().enumerate().skip(1) {
-        match byte {
-            b'"' if !escaped => return at + 1,
-            b'\\' => escaped = !escaped,
-            _ => escaped = false,
-        }
-    }
-    text.len()
+/// Parses `text` as a `T`. An empty text is `null`.
+pub fn parse_as<T: DeserializeOwned>(text: &str) -> Result<T, ParseError> {
+    jsonc_parser::parse_to_serde_value(text.trim_start_matches(MARK), &OPTIONS)
 }
 
 #[cfg(test)]
@@ -80,9 +46,10 @@ mod tests {
     #[test]
     fn what_is_no_json_is_refused_where_it_is_wrong() {
         let error = parse("{\n  /* a\n */ \"a\": oops\n}").unwrap_err();
-        assert_eq!(error.line(), 3);
-        for wrong in ["[1,,]", "{\"a\": \"open", "/", "{\"a\" 1}", "{} {}"] {
+        assert_eq!(error.line_display(), 3);
+        for wrong in ["[1,,]", "{\"a\": \"open", "/", "{\"a\" 1}", "{} {}", "{a: 1}", "['a']", "{\"a\": 1 \"b\": 2}"] {
             assert!(parse(wrong).is_err(), "{wrong}");
         }
+        assert!(parse(&"[{\"a\":".repeat(100_000)).is_err());
     }
 }

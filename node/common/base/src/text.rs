@@ -5,23 +5,26 @@ use std::fs::File;
 use std::io::{self, ErrorKind, Read};
 use std::path::Path;
 
+use encoding_rs::{Encoding, UTF_8};
+
 /// The byte order mark.
 pub const MARK: &str = "\u{feff}";
 
-/// Converts UTF-16 with a byte order mark to UTF-8, and removes the mark. Other bytes are returned unchecked.
-pub fn decode(mut bytes: Vec<u8>) -> io::Result<Vec<u8>> {
-    if let Some(unit) = utf16(&bytes) {
-        let (pairs, rest) = bytes.as_chunks::<2>();
-        let text = char::decode_utf16(pairs.iter().copied().map(unit));
-        let text = text.collect::<Result<String, _>>().ok();
-        let text = text.filter(|_| rest.is_empty());
-        bytes = text.ok_or_else(|| invalid("UTF-16"))?.into_bytes();
+/// Decodes UTF-8, or UTF-16 with a byte order mark, and removes the mark.
+pub fn decode(bytes: &[u8]) -> io::Result<String> {
+    match UTF_8.decode(bytes) {
+        // A PowerShell pipe can add a mark to content that has one.
+        (text, _, false) => Ok(text.trim_start_matches(MARK).to_owned()),
+        (_, encoding, true) => {
+            let message = format!("the text is not valid {}; save it as UTF-8", encoding.name());
+            Err(io::Error::new(ErrorKind::InvalidData, message))
+        }
     }
-    // A PowerShell pipe can add a mark to content that has one.
-    let marks = bytes.chunks(MARK.len());
-    let marks = marks.take_while(|chunk| *chunk == MARK.as_bytes()).count();
-    bytes.drain(..marks * MARK.len());
-    Ok(bytes)
+}
+
+/// Like [`decode`], but replaces invalid bytes, such as a comment in GBK.
+pub fn decode_lossy(bytes: &[u8]) -> String {
+    UTF_8.decode(bytes).0.trim_start_matches(MARK).to_owned()
 }
 
 /// Reads the whole of `source`, or else a beginning of at least `bytes_max` bytes of UTF-8.
@@ -30,16 +33,16 @@ pub fn read(mut source: impl Read, bytes_max: u64) -> io::Result<String> {
     // Two marks in UTF-8, or three in UTF-16.
     source.by_ref().take(6).read_to_end(&mut bytes)?;
     let head = bytes.len() as u64;
-    let left = match utf16(&bytes) {
+    let left = match Encoding::for_bom(&bytes) {
+        Some((encoding, _)) if encoding == UTF_8 => bytes_max,
         Some(_) => bytes_max.saturating_mul(2),
-        None if bytes.starts_with(MARK.as_bytes()) => bytes_max,
         None => bytes_max.saturating_sub(head),
     };
     // A terminal would wait for a second end of input.
     if head == 6 {
         source.take(left).read_to_end(&mut bytes)?;
     }
-    String::from_utf8(decode(bytes)?).map_err(|_| invalid("UTF-8"))
+    decode(&bytes)
 }
 
 /// Reads a whole file.
@@ -49,21 +52,7 @@ pub fn read_file(path: &Path) -> io::Result<String> {
 
 /// Reads a whole file, and replaces what is not UTF-8, such as a comment in GBK.
 pub fn read_file_lossy(path: &Path) -> io::Result<String> {
-    Ok(String::from_utf8_lossy(&decode(std::fs::read(path)?)?).into_owned())
-}
-
-/// How to read a code unit, if `bytes` begin with a UTF-16 byte order mark.
-fn utf16(bytes: &[u8]) -> Option<fn([u8; 2]) -> u16> {
-    match bytes {
-        [0xff, 0xfe, ..] => Some(u16::from_le_bytes),
-        [0xfe, 0xff, ..] => Some(u16::from_be_bytes),
-        _ => None,
-    }
-}
-
-fn invalid(encoding: &str) -> io::Error {
-    let message = format!("the text is not valid {encoding}; save it as UTF-8");
-    io::Error::new(ErrorKind::InvalidData, message)
+    Ok(decode_lossy(&std::fs::read(path)?))
 }
 
 #[cfg(test)]
@@ -86,6 +75,7 @@ mod tests {
         for text in ["", "a", "密钥 🔑\r\nsecond line\r\n"] {
             for bytes in encodings(text) {
                 assert_eq!(read(&bytes[..], 100).unwrap(), text);
+                assert_eq!(decode_lossy(&bytes), text);
             }
         }
     }

@@ -114,7 +114,7 @@ impl TransferState {
         self
     }
 
-    /// Whether a text file is clearly in an encoding other than UTF-8.
+    /// Whether the start of a text file is not valid UTF-8.
     pub async fn has_legacy_charset(&self, record: &FileRecord) -> bool {
         self.charsets.of(&self.door.files, record).await == Charset::Other
     }

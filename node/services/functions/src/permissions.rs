@@ -51,9 +51,7 @@ pub(crate) fn read(file: &Path) -> std::io::Result<String> {
     let mut bytes = Vec::new();
     let mut file = std::fs::File::open(file)?.take(FILE_BYTES_MAX);
     file.read_to_end(&mut bytes)?;
-    // Invalid UTF-16 is treated like any other invalid content.
-    let bytes = yunbase_base::text::decode(bytes).unwrap_or_default();
-    Ok(String::from_utf8_lossy(&bytes).into_owned())
+    Ok(yunbase_base::text::decode_lossy(&bytes))
 }
 
 /// The listed methods, as many as fit into a key. Calling any other fails with an error that names it.

@@ -42,11 +42,11 @@ impl CertificateFiles {
         let contents = [
             tokio::fs::read(&self.chain)
                 .await
-                .and_then(yunbase_base::text::decode)
+                .map(|bytes| yunbase_base::text::decode_lossy(&bytes).into_bytes())
                 .with_context(|| format!("failed to read tls_cert_file {chain}"))?,
             tokio::fs::read(&self.key)
                 .await
-                .and_then(yunbase_base::text::decode)
+                .map(|bytes| yunbase_base::text::decode_lossy(&bytes).into_bytes())
                 .with_context(|| format!("failed to read tls_key_file {key}"))?,
         ];
         if contents != **self.loaded.load() || self.https.validity().is_none() {

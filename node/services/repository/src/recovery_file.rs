@@ -90,7 +90,7 @@ impl RecoveryFile {
     /// Decrypts what [`seal`](Self::seal) returned. [`Error::WrongPassword`] also means that the text was altered.
     pub async fn open(text: &str, passphrase: &str) -> Result<Self> {
         let malformed = || Error::Invalid("it is not a recovery file, or is damaged".to_owned());
-        let text = text.trim_start_matches('\u{feff}').trim_start();
+        let text = text.trim_start();
         let mut words = text.strip_prefix(MAGIC).ok_or_else(malformed)?.split_whitespace();
         let format = words.next().and_then(|word| word.parse::<u32>().ok());
         let format = format.ok_or_else(malformed)?;

@@ -33,16 +33,21 @@ const OWN: &[(&str, &str)] = &[
     ("no response within {time}", "{{time}} 内没有响应"),
     ("the cluster did not answer in time; check `yunbase status`, or raise --timeout", "集群没有及时响应；请查看 `yunbase status`，或调大 --timeout"),
     // Project files.
-    ("{cause} at line {line} column {column}", "{{cause}}（第 {{line}} 行第 {{column}} 列）"),
+    ("{cause} on line {line} column {column}", "{{cause}}（第 {{line}} 行第 {{column}} 列）"),
     ("unknown field `{name}`, expected one of {names}", "未知字段 `{{name}}`，可用的字段有 {{names}}"),
     ("unknown field `{name}`, expected {first} or {second}", "未知字段 `{{name}}`，应为 {{first}} 或 {{second}}"),
     ("unknown variant `{name}`, expected {first} or {second}", "未知的值 `{{name}}`，应为 {{first}} 或 {{second}}"),
     ("missing field `{name}`", "缺少字段 `{{name}}`"),
     ("duplicate field `{name}`", "字段 `{{name}}` 重复"),
-    ("expected `,` or `{end}`", "这里应为 `,` 或 `{{end}}`"),
-    ("expected `:`", "这里应为 `:`"),
-    ("expected value", "这里应为一个值"),
-    ("key must be a string", "字段名必须放在英文双引号中"),
+    ("Expected comma", "这里应为 `,`"),
+    ("Expected colon after the string or word in object property", "这里应为 `:`"),
+    ("Expected value after colon in object property", "这里应为一个值"),
+    ("Expected string for object property", "字段名必须放在英文双引号中"),
+    ("Single-quoted strings are not allowed", "字符串必须放在英文双引号中"),
+    ("Unexpected token", "这里有无效的字符；请检查是否误用了中文标点"),
+    ("Unexpected word", "这里应为一个值；字符串必须放在英文双引号中"),
+    ("Unterminated object", "缺少 `}`"),
+    ("Unterminated array", "缺少 `]`"),
     ("unknown policy setting `{name}`; use {rule} or one of {names}", "未知的策略设置 `{{name}}`；请使用 {{rule}} 或以下之一：{{names}}"),
     // Access rules.
     ("collection '{collection}' does not allow `{action}` by end users ({mode})", "集合 {{collection}} 的安全规则（{{mode}}）不允许用户执行 {{action}}"),
@@ -152,7 +157,7 @@ mod tests {
     #[test]
     fn codes_commands_and_unknown_words_are_kept() {
         let text = |message| chinese(message, DEPTH_MAX);
-        let log = "failed at line 1 column 2\nand more";
+        let log = "failed on line 1 column 2\nand more";
         assert_eq!(text(log), log);
         assert_eq!(
             text("INVALID_ENV: environment `{{id}}` does not exist [request r1]"),
@@ -160,6 +165,6 @@ mod tests {
         );
         assert_eq!(text("ACTION_FORBIDDEN: something new"), "ACTION_FORBIDDEN: 不允许执行此操作。something new");
         assert!(text("the session has ended; run `yunbase login` again").contains("yunbase login"));
-        assert!(text("FUNCTION_INVOCATION_FAILED: expected value").ends_with("expected value"));
+        assert!(text("FUNCTION_INVOCATION_FAILED: Expected comma").ends_with("Expected comma"));
     }
 }

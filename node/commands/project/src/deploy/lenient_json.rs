@@ -3,9 +3,9 @@
 use std::io::ErrorKind;
 use std::path::Path;
 
-use serde::de::DeserializeOwned;
+use serde::de::{Deserialize, DeserializeOwned, Deserializer, Error as _, IgnoredAny};
 use serde_json::Value;
-use yunbase_base::lenient_json::{parse, strict};
+use yunbase_base::lenient_json::{self, ParseError, parse};
 
 use yunbase_cli::failure::CliError;
 use yunbase_cli::language::translated;
@@ -19,13 +19,25 @@ pub(super) fn read(path: &Path) -> Result<Option<Value>, CliError> {
 
 /// Parses the text of a file that has a fixed form. An error names the member that is wrong.
 pub(super) fn parse_as<T: DeserializeOwned>(path: &Path, text: &str) -> Result<T, CliError> {
-    let json = strict(text.trim_start_matches(yunbase_base::text::MARK));
-    serde_json::from_slice::<Value>(&json).map_err(|error| not_json(path, &error))?;
-    let read = serde_path_to_error::deserialize(&mut serde_json::Deserializer::from_slice(&json));
-    read.map_err(|error| {
-        let (file, member) = (path.display(), error.path());
-        CliError::usage(say!("{file}, `{member}`: {}", "{file} 的 `{member}`：{}", translated(error.inner())))
-    })
+    let file = path.display();
+    if lenient_json::parse_as::<Option<IgnoredAny>>(text).map_err(|error| not_json(path, &error))?.is_none() {
+        return Err(CliError::usage(say!("{file} is empty; write {{}} in it", "{file} 是空的；请写入 {{}}")));
+    }
+    match lenient_json::parse_as(text) {
+        Ok(NamingMembers(read)) => Ok(read),
+        Err(error) => Err(CliError::usage(say!("{file}, {}", "{file} 的 {}", error.kind()))),
+    }
+}
+
+/// A `T` whose errors begin with the path of the member that is wrong.
+struct NamingMembers<T>(T);
+
+impl<'de, T: Deserialize<'de>> Deserialize<'de> for NamingMembers<T> {
+    fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
+        serde_path_to_error::deserialize(deserializer)
+            .map(Self)
+            .map_err(|error| D::Error::custom(say!("`{}`: {}", "`{}`：{}", error.path(), translated(error.inner()))))
+    }
 }
 
 /// The text of a file; `None` when there is none.
@@ -40,6 +52,6 @@ pub(super) fn text(path: &Path) -> Result<Option<String>, CliError> {
     }
 }
 
-fn not_json(path: &Path, error: &serde_json::Error) -> CliError {
+fn not_json(path: &Path, error: &ParseError) -> CliError {
     CliError::usage(say!("{} is not valid JSON: {}", "{} 不是有效的 JSON：{}", path.display(), translated(error)))
 }

@@ -123,8 +123,8 @@ impl UploadArgs {
 /// The path of the key, or of a private copy if the key is not in plain UTF-8, which is all that `miniprogram-ci` reads.
 fn readable_key(key: &Path) -> std::io::Result<(PathBuf, Option<TempPath>)> {
     let bytes = std::fs::read(key)?;
-    let decoded = yunbase_base::text::decode(bytes.clone())?;
-    if decoded == bytes {
+    let decoded = yunbase_base::text::decode_lossy(&bytes);
+    if decoded.as_bytes() == bytes {
         return Ok((crate::paths::canonical(key)?, None));
     }
     let copy = NamedTempFile::new()?.into_temp_path();

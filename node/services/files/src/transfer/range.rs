@@ -16,39 +16,13 @@ pub enum Wanted {
 /// Reads a `Range` header for a file of `size` bytes. What is not understood, and several ranges at once, mean the whole
 /// file, which is always a right answer.
 pub fn parse(header: Option<&str>, size: u64) -> Wanted {
-    let Some(spec) = header.and_then(|header| header.trim().strip_prefix("bytes=")) else {
+    let ranges = header.and_then(|header| http_range_header::parse_range_header(header).ok());
+    let Some(ranges) = ranges.filter(|ranges| ranges.len() == 1) else {
         return Wanted::Whole;
     };
-    let Some((first, last)) = spec.split_once('-') else {
-        return Wanted::Whole;
-    };
-    let (first, last) = (first.trim(), last.trim());
-    let number = |text: &str| {
-        let is_number = !text.is_empty() && text.bytes().all(|byte| byte.is_ascii_digit());
-        // Longer numbers are beyond the end of any file.
-        is_number.then(|| text.parse::<u64>().unwrap_or(u64::MAX))
-    };
-    match (first.is_empty(), last.is_empty()) {
-        (true, true) => Wanted::Whole,
-        // The last so many bytes.
-        (true, false) => match number(last) {
-            None => Wanted::Whole,
-            Some(0) => Wanted::Nothing,
-            Some(_) if size == 0 => Wanted::Nothing,
-            Some(count) => Wanted::Part(size.saturating_sub(count)..size),
-        },
-        (false, open) => {
-            let end = if open { Some(u64::MAX) } else { number(last) };
-            match (number(first), end) {
-                (Some(start), Some(end)) if start <= end => {
-                    if start >= size {
-                        return Wanted::Nothing;
-                    }
-                    Wanted::Part(start..end.saturating_add(1).min(size))
-                }
-                _ => Wanted::Whole,
-            }
-        }
+    match ranges.validate(size).as_deref() {
+        Ok([range]) => Wanted::Part(*range.start()..range.end() + 1),
+        _ => Wanted::Nothing,
     }
 }
 
