@@ -262,16 +262,7 @@ impl Group {
     }
 
     /// Changes the members, if they are still the `expected` ones. Only on the leader.
-    pub async fn change_members(
-        &self,
-        change: MembershipChange,
-        expected: MembershipVersion,
-        deadline: Instant,
-    ) -> Result<Members, MembershipError> {
-        self.change_members_boxed(change, expected, deadline).await
-    }
-
-    fn change_members_boxed(
+    pub fn change_members(
         &self,
         change: MembershipChange,
         expected: MembershipVersion,

@@ -20,7 +20,7 @@ use tokio::task::JoinSet;
 use tonic::client::Grpc;
 use tonic::transport::{Channel, Endpoint};
 use tonic_prost::ProstCodec;
-use yunbase::cli::bench::{Report, Usage, histogram, usage};
+use yunbase_bench::{Report, Usage, histogram, usage};
 
 /// Puts of the filling at once.
 const FILL_IN_FLIGHT: u64 = 256;

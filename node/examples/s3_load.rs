@@ -29,7 +29,7 @@ use rand::{Rng, RngCore, SeedableRng};
 use serde_json::json;
 use sha2::{Digest as _, Sha256};
 use tokio::task::JoinSet;
-use yunbase::cli::bench::{Report, Usage, histogram, usage};
+use yunbase_bench::{Report, Usage, histogram, usage};
 
 /// Objects at once while those to be read are put.
 const FILL_IN_FLIGHT: usize = 4;

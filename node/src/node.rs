@@ -48,7 +48,7 @@ use self::opened::Opened;
 use self::ports::Ports;
 use self::replication::Replication;
 use self::services::Services;
-use crate::config::NodeConfig;
+use crate::config::Config;
 
 /// Longest wait for the current cluster map before clients are served. Without a majority, it does not arrive.
 const MAP_WAIT: Duration = Duration::from_secs(3);
@@ -67,11 +67,7 @@ type Failed = watch::Receiver<Option<String>>;
 
 impl Node {
     /// Starts a node and returns once its ports are open; it becomes ready by and by. `None` when `cancelled` came first.
-    pub async fn start(
-        config: impl Into<NodeConfig>,
-        cancelled: impl Future<Output = ()>,
-    ) -> anyhow::Result<Option<Self>> {
-        let config = config.into();
+    pub async fn start(config: Config, cancelled: impl Future<Output = ()>) -> anyhow::Result<Option<Self>> {
         let (mut opened, data_dir) = (None, config.data_dir.clone());
         let outcome = tokio::select! {
             started = Box::pin(Self::try_start(config, &mut opened)) => started.map(Some),
@@ -92,7 +88,7 @@ impl Node {
 
     /// Puts into `opened` what must be closed, as soon as there is anything.
     async fn try_start(
-        config: NodeConfig,
+        config: Config,
         opened: &mut Option<Opened>,
     ) -> anyhow::Result<(Failed, JoinHandle<()>, Draining)> {
         let began = Instant::now();

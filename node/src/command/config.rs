@@ -6,7 +6,7 @@ use clap::{Arg, ArgAction, ArgMatches, Command};
 use yunbase_cli::exit::Exit;
 use yunbase_cli::output::line;
 
-use crate::config::{ConfigError, KEYS, Layers, NodeConfig, Source};
+use crate::config::{Config, ConfigError, KEYS, Layers, Source};
 
 /// Adds `--config` and one flag for each configuration key.
 pub fn with_flags(command: Command) -> Command {
@@ -85,7 +85,7 @@ pub fn explain(matches: &ArgMatches) -> Exit {
             line(format_args!("{:<26} {:<28} {:<12} {}", key.name, key.value, key.source, key.help));
         }
     }
-    match NodeConfig::from_layers(&layers) {
+    match Config::from_layers(&layers) {
         Ok(_) => Exit::Ok,
         Err(error) => {
             eprintln!("error: {error}");

@@ -28,7 +28,7 @@ use self::raft_log::OrderlyStopFilter;
 use self::repeated_lines::RepeatedLines;
 use crate::command::config;
 use crate::command::stop::{PLANNED, StopRequests};
-use crate::config::{LogFormat, NodeConfig};
+use crate::config::{Config, LogFormat};
 use crate::node::Node;
 use crate::node::disk::is_out_of_space;
 use crate::node::preflight::Misconfigured;
@@ -84,7 +84,7 @@ pub fn run(matches: &ArgMatches) -> Exit {
 }
 
 fn run_node(matches: &ArgMatches, development_sign_in: bool) -> Exit {
-    let mut config = match config::layers(matches).and_then(|layers| NodeConfig::from_layers(&layers)) {
+    let mut config = match config::layers(matches).and_then(|layers| Config::from_layers(&layers)) {
         Ok(config) => config,
         Err(error) => {
             eprintln!("error: {error}");
@@ -176,7 +176,7 @@ pub(super) fn exit_of(error: &anyhow::Error) -> Exit {
     }
 }
 
-async fn serve(config: NodeConfig, stops_on_eof: bool, file: Option<PathBuf>) -> anyhow::Result<()> {
+async fn serve(config: Config, stops_on_eof: bool, file: Option<PathBuf>) -> anyhow::Result<()> {
     let mut stop = StopRequests::listen(stops_on_eof, file)?;
     let cancelled = async {
         stop.next().await;
@@ -251,7 +251,7 @@ pub(super) fn end_as_it_is(exit: Exit) -> ! {
 /// what matters.
 const S3S_IS_SILENT: &str = "s3s=off";
 
-fn start_logging(config: &NodeConfig, repeated: RepeatedLines) {
+fn start_logging(config: &Config, repeated: RepeatedLines) {
     let mut filter = EnvFilter::try_new(&config.log_level).unwrap_or_else(|_| EnvFilter::new("info"));
     if let Ok(directive) = S3S_IS_SILENT.parse() {
         filter = filter.add_directive(directive);

@@ -207,14 +207,13 @@ impl Config {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::config::NodeConfig;
 
-    fn config(values: &[(&str, &str)]) -> Result<NodeConfig, ConfigError> {
+    fn config(values: &[(&str, &str)]) -> Result<Config, ConfigError> {
         let mut layers = Layers::defaults();
         for (name, value) in values {
             layers.set(name, (*value).to_owned(), Source::Flag)?;
         }
-        NodeConfig::from_layers(&layers)
+        Config::from_layers(&layers)
     }
 
     #[test]

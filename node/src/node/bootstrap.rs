@@ -14,11 +14,11 @@ use yunbase_docdb::{Database, Options as DatabaseOptions};
 use yunbase_net::peers::PeerAddresses;
 use yunbase_net::tls::{Authority, NewKey, NodeCertificates};
 
-use crate::config::NodeConfig;
+use crate::config::Config;
 
 /// Makes the first node of a new cluster: identity, authority and certificate, durable in an order in which a
 /// crash leaves either nothing that matters or all of it.
-pub(super) fn found(config: &NodeConfig, data: &DataDir) -> anyhow::Result<Identity> {
+pub(super) fn found(config: &Config, data: &DataDir) -> anyhow::Result<Identity> {
     let disk_id = data.claim_new_log()?;
     let cluster_id = random_id();
     let authority = Authority::create(&cluster_id)?;
@@ -33,7 +33,7 @@ pub(super) fn found(config: &NodeConfig, data: &DataDir) -> anyhow::Result<Ident
 }
 
 pub(super) fn start_host(
-    config: &NodeConfig,
+    config: &Config,
     data: &DataDir,
     identity: &Identity,
     addresses: &PeerAddresses,

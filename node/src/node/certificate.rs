@@ -11,13 +11,13 @@ use yunbase_https::acme::Acme;
 use yunbase_https::files::CertificateFiles;
 
 use super::replication::Replication;
-use crate::config::{CertificateSource, NodeConfig};
+use crate::config::{CertificateSource, Config};
 
 /// A certificate with less than this part of its lifetime left should have been renewed: 15 days of 90.
 const OVERDUE_DIVISOR: i64 = 6;
 
 /// Loads the certificate files, if there are any. A node must fail on them before it writes anything.
-pub(super) async fn open_files(config: &NodeConfig) -> anyhow::Result<Option<CertificateFiles>> {
+pub(super) async fn open_files(config: &Config) -> anyhow::Result<Option<CertificateFiles>> {
     let Some(CertificateSource::Files { chain, key }) = &config.security.certificate else {
         return Ok(None);
     };

@@ -18,7 +18,7 @@ use yunbase_router::disk_space::{self, Reserve};
 
 use super::ballast::Ballast;
 use super::replication::Replication;
-use crate::config::NodeConfig;
+use crate::config::Config;
 
 const NO_SPACE: &str = "No space left on device";
 const PAUSE: Duration = Duration::from_secs(1);
@@ -36,7 +36,7 @@ pub(crate) fn is_out_of_space(failure: &str) -> bool {
 }
 
 /// One ballast for the data folder, and one for each chunk disk on another file system.
-fn ballasts(config: &NodeConfig) -> Vec<Ballast> {
+fn ballasts(config: &Config) -> Vec<Ballast> {
     let (reserve, is_development) = (Reserve(config.disk_reserve_bytes), config.development_sign_in);
     let device = |folder: &Path| Some(yunbase_os::links(folder).ok()?.file.device);
     let own = device(&config.data_dir);
@@ -49,7 +49,7 @@ fn ballasts(config: &NodeConfig) -> Vec<Ballast> {
 }
 
 /// Returns once the disk has room for a start, after releasing the ballast if necessary.
-pub(super) async fn make_room(config: &NodeConfig) -> anyhow::Result<()> {
+pub(super) async fn make_room(config: &Config) -> anyhow::Result<()> {
     for ballast in ballasts(config) {
         if let Err(error) = ballast.prepare_start() {
             tracing::warn!(%error, "failed to release the ballast file");
@@ -61,7 +61,7 @@ pub(super) async fn make_room(config: &NodeConfig) -> anyhow::Result<()> {
 }
 
 /// The free space of the data folder.
-pub(super) async fn free_bytes(config: &NodeConfig) -> anyhow::Result<u64> {
+pub(super) async fn free_bytes(config: &Config) -> anyhow::Result<u64> {
     let folder = &config.data_dir;
     let free = disk_space::free_bytes(folder).await;
     free.with_context(|| format!("failed to check the free space of {}", folder.display()))

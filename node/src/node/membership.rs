@@ -16,7 +16,7 @@ use yunbase_net::peer_proto::membership_client::MembershipClient;
 use yunbase_net::peer_proto::{JoinRequest, JoinResponse};
 use yunbase_net::tls::{Authority, JoinToken, NewKey, NodeCertificates};
 
-use crate::config::{Config, NodeConfig};
+use crate::config::Config;
 
 /// Longest that a node tries to join before it gives up with an error.
 const JOIN_TIMEOUT: Duration = Duration::from_secs(60);
@@ -30,7 +30,7 @@ pub(crate) async fn found(
     store: &ClusterStore,
     identity: &Identity,
     authority: Authority,
-    config: &NodeConfig,
+    config: &Config,
     now_ms: i64,
 ) -> Result<(), Failure> {
     for collection in [NODES, ENVIRONMENTS, KEYS, SETTINGS, FEATURE_LEVEL] {
@@ -71,7 +71,7 @@ pub fn node_record(identity: &Identity, config: &Config, now_ms: i64) -> Result<
 }
 
 /// If this node is about to join, waits until it and the members reach each other.
-pub(super) async fn check_links(config: &NodeConfig, data: &DataDir, peer_port: &TcpListener) -> anyhow::Result<()> {
+pub(super) async fn check_links(config: &Config, data: &DataDir, peer_port: &TcpListener) -> anyhow::Result<()> {
     if config.join.is_empty() || data.identity()?.is_some() {
         return Ok(());
     }
@@ -80,7 +80,7 @@ pub(super) async fn check_links(config: &NodeConfig, data: &DataDir, peer_port: 
 }
 
 /// Joins the cluster that `config` names: on return the identity and the certificates are on disk.
-pub(crate) async fn join(config: &NodeConfig, data: &DataDir) -> anyhow::Result<Identity> {
+pub(crate) async fn join(config: &Config, data: &DataDir) -> anyhow::Result<Identity> {
     let token = JoinToken::decode(config.join_token.as_deref().unwrap_or_default())?;
     let disk_id = disk_id(data)?;
     let key = NewKey::generate()?;
@@ -90,7 +90,7 @@ pub(crate) async fn join(config: &NodeConfig, data: &DataDir) -> anyhow::Result<
 
 /// Repeats `attempt` with each member of the configuration, until one accepts or refuses.
 async fn try_members<'a, T, F: Future<Output = Result<T, Status>>>(
-    config: &'a NodeConfig,
+    config: &'a Config,
     attempt: impl Fn(&'a str) -> F,
 ) -> anyhow::Result<T> {
     let given_up = Instant::now() + JOIN_TIMEOUT;
@@ -124,7 +124,7 @@ pub(crate) async fn ask(
     token: &JoinToken,
     disk_id: &str,
     key: &NewKey,
-    config: &NodeConfig,
+    config: &Config,
 ) -> Result<JoinResponse, Status> {
     let channel = links::connect(address, token.client()).await?;
     let mut request = Request::new(JoinRequest {

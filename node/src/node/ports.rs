@@ -3,7 +3,7 @@
 use anyhow::Context as _;
 use tokio::net::TcpListener;
 
-use crate::config::NodeConfig;
+use crate::config::Config;
 
 /// The ports for clients: bound, but not yet served.
 pub(super) struct Ports {
@@ -14,7 +14,7 @@ pub(super) struct Ports {
 
 impl Ports {
     /// Binds these ports, and the peer port.
-    pub(super) async fn bind(config: &NodeConfig) -> anyhow::Result<(Self, TcpListener)> {
+    pub(super) async fn bind(config: &Config) -> anyhow::Result<(Self, TcpListener)> {
         let optional = async |key, address: &Option<String>| match address {
             Some(address) => listen(key, address).await.map(Some),
             None => Ok(None),

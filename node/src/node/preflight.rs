@@ -6,7 +6,7 @@ use yunbase_base::identity::{DataDir, make_private};
 use yunbase_cluster::node_report::Issue;
 use yunbase_workers::sandbox::Isolation;
 
-use crate::config::NodeConfig;
+use crate::config::Config;
 
 /// The most files that one RocksDB, or one chunk disk, keeps open.
 const FILES_PER_STORE: usize = 256;
@@ -31,7 +31,7 @@ pub(super) struct Checked {
 }
 
 /// Raises the limit on open files, makes the folders private, and checks `config`.
-pub(super) fn run(config: &NodeConfig, data: &DataDir) -> anyhow::Result<Checked> {
+pub(super) fn run(config: &Config, data: &DataDir) -> anyhow::Result<Checked> {
     let identity = data.identity()?;
     let mut issues = Vec::new();
     for (key, reason) in config.mistakes() {
@@ -87,7 +87,7 @@ fn connections_within(open_files: usize, reserve: usize) -> usize {
 }
 
 /// What would be unsafe on the internet.
-fn exposure(config: &NodeConfig) -> Vec<Issue> {
+fn exposure(config: &Config) -> Vec<Issue> {
     let security = &config.security;
     let url = config.public_url.as_deref();
     let has_certificate = security.certificate.is_some();

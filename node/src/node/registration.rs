@@ -21,7 +21,7 @@ use yunbase_net::tls::Authority;
 
 use super::chunks::{self, ChunkDisks};
 use super::membership;
-use crate::config::NodeConfig;
+use crate::config::Config;
 
 /// Pause between attempts to write down what a new cluster needs.
 const FOUNDING_PAUSE: Duration = Duration::from_millis(100);
@@ -34,7 +34,7 @@ pub(super) struct Registration {
     pub(super) map: SharedMap,
     pub(super) identity: Identity,
     pub(super) data: DataDir,
-    pub(super) config: NodeConfig,
+    pub(super) config: Config,
     pub(super) disks: ChunkDisks,
     pub(super) issues: Vec<Issue>,
     pub(super) key_is_settled: Arc<AtomicBool>,

@@ -23,13 +23,13 @@ use super::applied_here::AppliedHere;
 use super::bootstrap::{found, start_host};
 use super::opened::Opened;
 use super::{chunks, disk, membership, preflight};
-use crate::config::NodeConfig;
+use crate::config::Config;
 use crate::directory::Directory;
 
 /// The storage and consensus layer that all services are built on.
 #[derive(Clone)]
 pub(super) struct Replication {
-    pub(super) config: NodeConfig,
+    pub(super) config: Config,
     pub(super) data: DataDir,
     pub(super) identity: Identity,
     pub(super) certificates: NodeCertificates,
@@ -49,7 +49,7 @@ pub(super) struct Replication {
 
 impl Replication {
     /// Opens everything but the groups. The caller must close the returned [`Opened`].
-    pub(super) async fn open(config: NodeConfig, data: DataDir, lock: DirLock) -> anyhow::Result<(Self, Opened)> {
+    pub(super) async fn open(config: Config, data: DataDir, lock: DirLock) -> anyhow::Result<(Self, Opened)> {
         let identity = identify(&config, &data).await?;
         let certificates = NodeCertificates::load(&data.tls())?
             .with_context(|| format!("{} contains no certificates", data.tls().display()))?;
@@ -143,7 +143,7 @@ impl Replication {
 }
 
 /// Reads the node's identity, or obtains one by creating or joining a cluster.
-async fn identify(config: &NodeConfig, data: &DataDir) -> anyhow::Result<Identity> {
+async fn identify(config: &Config, data: &DataDir) -> anyhow::Result<Identity> {
     Ok(match data.identity()? {
         Some(identity) => {
             data.claim_log(Some(&identity.disk_id))?;

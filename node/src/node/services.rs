@@ -209,7 +209,7 @@ fn functions(
         files: files.clone(),
         auth: auth.clone(),
         clock: Arc::new(SystemClock),
-        options: EngineOptions::of(&node.config.base, &node.data),
+        options: EngineOptions::of(&node.config, &node.data),
         gateway: inside.clone(),
         timeout: node.config.request_timeout,
     })

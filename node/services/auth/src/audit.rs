@@ -72,11 +72,7 @@ impl Audit {
 
     /// Writes down an act in `env` that has come to `outcome`. That this fails does not undo the act: it goes to the
     /// node's own log.
-    pub async fn record(&self, env: &str, origin: &Origin, act: Act, outcome: &str) {
-        self.record_boxed(env, origin, act, outcome).await;
-    }
-
-    fn record_boxed<'a>(&'a self, env: &'a str, origin: &'a Origin, act: Act, outcome: &'a str) -> BoxFuture<'a, ()> {
+    pub fn record<'a>(&'a self, env: &'a str, origin: &'a Origin, act: Act, outcome: &'a str) -> BoxFuture<'a, ()> {
         Box::pin(async move {
             let mut record = self.record_of(origin, &act, outcome);
             if outcome != OK {

@@ -106,16 +106,8 @@ impl Authenticator {
     }
 
     /// Who makes a call of `method`. A key that this node has not heard of yet gets a second look.
-    pub async fn admit<T>(&self, request: &Request<T>, method: &str) -> Result<Admitted, Status> {
-        self.admit_boxed(request.metadata(), address_of(request), method).await
-    }
-
-    fn admit_boxed<'a>(
-        &'a self,
-        metadata: &'a MetadataMap,
-        address: Option<IpAddr>,
-        method: &'a str,
-    ) -> BoxFuture<'a, Result<Admitted, Status>> {
+    pub fn admit<'a>(&'a self, request: &'a dyn Incoming, method: &'a str) -> BoxFuture<'a, Result<Admitted, Status>> {
+        let (metadata, address) = request.head();
         Box::pin(async move {
             if let Some(token) = operator_token(metadata) {
                 let operator = self.operators.authenticate(token).await.map_err(|error| not_admitted(&error))?;
@@ -166,31 +158,20 @@ impl Authenticator {
     }
 
     /// Who makes a call of `method`, if it may do `action` at `place`; a refused change is written down.
-    pub async fn authorize<T>(
-        &self,
-        request: &Request<T>,
-        method: &str,
-        action: Action,
-        place: Place<'_>,
-    ) -> Result<(Admitted, Origin), Status> {
-        let (metadata, address) = (request.metadata(), address_of(request));
-        self.authorize_boxed(metadata, address, method, action, place).await
-    }
-
-    fn authorize_boxed<'a>(
+    pub fn authorize<'a>(
         &'a self,
-        metadata: &'a MetadataMap,
-        address: Option<IpAddr>,
+        request: &'a dyn Incoming,
         method: &'a str,
         action: Action,
         place: Place<'a>,
     ) -> BoxFuture<'a, Result<(Admitted, Origin), Status>> {
+        let admitting = self.admit(request, method);
         Box::pin(async move {
             // Another node may have created it a moment ago.
             if matches!(place, Place::Environment(env) if !self.keys.has_env(env)) {
                 self.catch_up().await;
             }
-            let admitted = self.admit_boxed(metadata, address, method).await?;
+            let admitted = admitting.await?;
             let origin = admitted.origin(&yunbase_base::ids::request_id());
             if let Err(failure) = admitted.access.check(action, place) {
                 if let Access::Operator(operator) = &admitted.access {
@@ -235,6 +216,18 @@ fn operator_token(metadata: &MetadataMap) -> Option<&str> {
     match Authorization::parse(value).ok()? {
         Authorization::Bearer(token) if is_access_token(token) => Some(token),
         _ => None,
+    }
+}
+
+/// A request with any message. It lets the checks be compiled once instead of once for each method.
+pub trait Incoming {
+    /// Its metadata, and where it came from.
+    fn head(&self) -> (&MetadataMap, Option<IpAddr>);
+}
+
+impl<T> Incoming for Request<T> {
+    fn head(&self) -> (&MetadataMap, Option<IpAddr>) {
+        (self.metadata(), address_of(self))
     }
 }
 

@@ -63,11 +63,7 @@ pub fn extents(collection: &str, document: &RawDocument) -> StorageResult<Vec<Ex
 
 impl Files {
     /// The chunks of one block of an extent. The first block of a list includes the list.
-    pub async fn read_block(&self, extent: &Extent, block: u32) -> StorageResult<Vec<Bytes>> {
-        self.read_block_boxed(extent, block).await
-    }
-
-    fn read_block_boxed<'a>(&'a self, extent: &'a Extent, block: u32) -> BoxFuture<'a, StorageResult<Vec<Bytes>>> {
+    pub fn read_block<'a>(&'a self, extent: &'a Extent, block: u32) -> BoxFuture<'a, StorageResult<Vec<Bytes>>> {
         Box::pin(async move {
             let content = Content { pieces: extent.pieces.to_vec(), are_lists: extent.is_list };
             self.blobs().note_backup(0);
@@ -92,11 +88,7 @@ impl Files {
     }
 
     /// Stores chunks. They are kept for the grace period, within which a document must reference them.
-    pub async fn write_chunks(&self, chunks: Vec<Bytes>) -> StorageResult<()> {
-        self.write_chunks_boxed(chunks).await
-    }
-
-    fn write_chunks_boxed(&self, chunks: Vec<Bytes>) -> BoxFuture<'_, StorageResult<()>> {
+    pub fn write_chunks(&self, chunks: Vec<Bytes>) -> BoxFuture<'_, StorageResult<()>> {
         Box::pin(async move {
             self.blobs().note_staged(RESTORES);
             let pinned = self.blobs().begin();
@@ -111,11 +103,7 @@ impl Files {
     }
 
     /// Keeps the chunks that a document references until the result is dropped. Fails if one is missing.
-    pub async fn pin_document(&self, collection: &str, document: &RawDocument) -> StorageResult<Option<PinnedContent>> {
-        self.pin_document_boxed(collection, document).await
-    }
-
-    fn pin_document_boxed<'a>(
+    pub fn pin_document<'a>(
         &'a self,
         collection: &'a str,
         document: &'a RawDocument,

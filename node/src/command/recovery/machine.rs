@@ -21,7 +21,7 @@ use yunbase_repository::RecoveryFile;
 
 use super::owner::Owner;
 use super::{absolute, addresses, cannot, misconfigured};
-use crate::config::{KEYS, Layers, NodeConfig, is_for_first_start, to_toml};
+use crate::config::{Config, KEYS, Layers, is_for_first_start, to_toml};
 
 const PROGRESS: &str = "recovery-progress";
 /// The configuration that the package installs. It is the one file that is moved aside, because nobody wrote it.
@@ -219,11 +219,11 @@ impl Machine {
     }
 
     /// Writes the files that the configuration names, creates its folders, and returns it.
-    pub(super) fn prepare(&self) -> Result<NodeConfig, CliError> {
+    pub(super) fn prepare(&self) -> Result<Config, CliError> {
         for (path, (content, is_shared)) in self.files.iter().filter(|(path, _)| !path.exists()) {
             self.owner.create_file(path, content, *is_shared).map_err(cannot("write", path))?;
         }
-        let config = Layers::of(&self.settings).and_then(|layers| NodeConfig::from_layers(&layers));
+        let config = Layers::of(&self.settings).and_then(|layers| Config::from_layers(&layers));
         let config = config.map_err(misconfigured)?;
         for folder in config.chunk_dirs.iter().map(Path::new) {
             self.owner.create_own(&absolute(folder)?).map_err(cannot("create", folder))?;

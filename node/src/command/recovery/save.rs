@@ -18,7 +18,7 @@ use yunbase_repository::{Access, Receipt, RecoveryFile};
 use super::owner::{Owner, partial_of};
 use super::{PACKAGED_CONFIG, absolute, cannot, misconfigured, open};
 use crate::command::config;
-use crate::config::{Layers, NodeConfig, Saved};
+use crate::config::{Config, Layers, Saved};
 
 /// More than the command line reads of a secret.
 const OPERATOR_FILE_BYTES_MAX: u64 = 64 << 10;
@@ -98,7 +98,7 @@ impl Draft {
         let saved = layers.saved().map_err(misconfigured)?;
         let configuration = saved.digest();
         let Saved { mut settings, files } = saved;
-        let config = NodeConfig::from_layers(&Layers::of(&settings).map_err(misconfigured)?).map_err(misconfigured)?;
+        let config = Config::from_layers(&Layers::of(&settings).map_err(misconfigured)?).map_err(misconfigured)?;
         let data_dir = config.data_dir.clone();
         let no_node = || {
             let message = format!(

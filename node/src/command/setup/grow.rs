@@ -29,7 +29,7 @@ use super::token::Token;
 use super::{SetupArgs, inherited, settings};
 use crate::command::recovery::owner::partial_of;
 use crate::command::recovery::{PACKAGED_CONFIG, cannot};
-use crate::config::{NodeConfig, to_toml};
+use crate::config::{Config, to_toml};
 
 /// An address that only the default route covers. Nothing is sent to it.
 const ELSEWHERE: ([u8; 4], u16) = ([192, 0, 2, 1], 9);
@@ -111,7 +111,7 @@ pub(super) async fn run(
 }
 
 /// The keys that make the node reachable at `given`, or else at this machine's private address.
-fn new_addresses(config: &NodeConfig, given: Option<IpAddr>) -> Result<Settings, CliError> {
+fn new_addresses(config: &Config, given: Option<IpAddr>) -> Result<Settings, CliError> {
     let advertised = &config.peer_advertise;
     let present = advertised.parse::<SocketAddr>().ok();
     let ip = match (given, present) {
@@ -248,7 +248,7 @@ mod tests {
     #[test]
     fn growing_replaces_only_the_addresses_that_others_cannot_use() {
         let changed = |written: &str, given: &str| {
-            let config = NodeConfig::from_layers(&Layers::of(&settings(written)).unwrap()).unwrap();
+            let config = Config::from_layers(&Layers::of(&settings(written)).unwrap()).unwrap();
             new_addresses(&config, given.parse().ok()).map_err(|error| error.exit)
         };
         let both = settings("peer_address=127.0.0.2:7601 http_advertise=127.0.0.2:443");

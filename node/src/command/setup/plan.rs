@@ -24,7 +24,7 @@ use crate::command::recovery::lineage::Lineage;
 use crate::command::recovery::machine::set_sample_aside;
 use crate::command::recovery::owner::Owner;
 use crate::command::recovery::{self, absolute, cannot, misconfigured};
-use crate::config::{KEYS, Layers, NodeConfig, is_for_first_start, to_toml};
+use crate::config::{Config, KEYS, Layers, is_for_first_start, to_toml};
 
 /// The id of the key whose secret is in [`SECRET_KEY`].
 pub(super) const SECRET_ID: &str = "AKIDadmin";
@@ -40,15 +40,15 @@ pub(super) struct Plan {
     pub(super) added: Settings,
     /// All its keys after that.
     pub(super) settings: Settings,
-    pub(super) config: NodeConfig,
+    pub(super) config: Config,
     /// Where this machine reaches the node.
     pub(super) address: SocketAddr,
     /// The key files to create, and whether the node reads each.
     keys: BTreeMap<PathBuf, bool>,
 }
 
-pub(super) fn parse(settings: &Settings) -> Result<NodeConfig, CliError> {
-    let config = Layers::of(settings).and_then(|layers| NodeConfig::from_layers(&layers));
+pub(super) fn parse(settings: &Settings) -> Result<Config, CliError> {
+    let config = Layers::of(settings).and_then(|layers| Config::from_layers(&layers));
     config.map_err(misconfigured)
 }
 
@@ -123,7 +123,7 @@ fn refuse_first_start_keys(settings: &Settings) -> Result<(), CliError> {
 }
 
 /// Returns the address at which this machine reaches the node.
-fn check_config(host: &Host, config: &NodeConfig) -> Result<SocketAddr, CliError> {
+fn check_config(host: &Host, config: &Config) -> Result<SocketAddr, CliError> {
     if let Some((name, reason)) = config.mistakes().first().filter(|_| host.is_new) {
         return Err(CliError::usage(format!("{name}: {reason}")));
     }
@@ -174,7 +174,7 @@ impl Plan {
         Ok(plan)
     }
 
-    fn without_answers(host: Host, added: Settings, settings: Settings, config: NodeConfig) -> Result<Self, CliError> {
+    fn without_answers(host: Host, added: Settings, settings: Settings, config: Config) -> Result<Self, CliError> {
         let is_https = config.public_url.as_ref().is_some_and(|url| url.starts_with("https://"));
         Ok(Self {
             answers: Answers {

@@ -8,9 +8,9 @@ use rand::Rng as _;
 use rand::rngs::StdRng;
 use tonic::transport::Endpoint;
 use tonic::{Code, Request};
-use yunbase::peer_proto::membership_client::MembershipClient;
-use yunbase::peer_proto::{InspectRequest, JoinRequest};
-use yunbase::tls::JoinToken;
+use yunbase_net::peer_proto::membership_client::MembershipClient;
+use yunbase_net::peer_proto::{InspectRequest, JoinRequest};
+use yunbase_net::tls::JoinToken;
 
 use super::bytes;
 use super::rpc::send_raw;

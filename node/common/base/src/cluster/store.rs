@@ -98,11 +98,7 @@ impl ClusterStore {
 
     /// Carries out all of `changes`, in one commit; `false`, and nothing has happened, when something is not as they
     /// expect it to be. Makes collections that are missing.
-    pub async fn commit(&self, changes: Changes) -> Result<bool, Failure> {
-        self.commit_boxed(changes).await
-    }
-
-    fn commit_boxed(&self, changes: Changes) -> BoxFuture<'_, Result<bool, Failure>> {
+    pub fn commit(&self, changes: Changes) -> BoxFuture<'_, Result<bool, Failure>> {
         Box::pin(async move {
             let collections = changes.collections();
             let (scope, op) = (scope(), changes.into_commit());
