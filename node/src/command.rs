@@ -1,7 +1,7 @@
 //! The `yunbase` command: the list of subcommands, and those that run or describe a node.
 
 mod chinese;
-pub mod config;
+pub(crate) mod config;
 mod examples;
 mod groups;
 mod local;
@@ -9,7 +9,7 @@ mod local;
 mod recover;
 #[cfg(target_os = "linux")]
 mod recovery;
-pub mod serve;
+pub(crate) mod serve;
 #[cfg_attr(not(target_os = "linux"), path = "command/no_server.rs")]
 mod server;
 #[cfg(target_os = "linux")]

@@ -18,15 +18,15 @@ use std::path::{Path, PathBuf};
 use std::str::FromStr;
 
 use ipnet::IpNet;
-pub use keys::{KEYS, Key};
+pub(crate) use keys::KEYS;
 #[cfg(target_os = "linux")]
 pub(crate) use saved::{Saved, is_for_first_start, to_toml};
-pub use security::{CertificateSource, Security};
-pub use typed::{Config, LogFormat};
+pub(crate) use security::{CertificateSource, PRIVATE_METRICS_ADDRESS, Security};
+pub(crate) use typed::{Config, LogFormat};
 
 /// Where a value came from.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Source {
+pub(crate) enum Source {
     /// Built in.
     Default,
     /// The TOML file.
@@ -50,7 +50,7 @@ impl fmt::Display for Source {
 
 /// What is wrong with a configuration.
 #[derive(Debug, thiserror::Error)]
-pub enum ConfigError {
+pub(crate) enum ConfigError {
     /// The file cannot be read.
     #[error("cannot read configuration {path}: {reason}")]
     Read {
@@ -84,7 +84,7 @@ pub enum ConfigError {
 
 /// Raw values with their sources, before they are given types.
 #[derive(Debug, Default)]
-pub struct Layers {
+pub(crate) struct Layers {
     values: BTreeMap<&'static str, (String, Source)>,
     /// The file that was read.
     path: Option<PathBuf>,
@@ -92,7 +92,7 @@ pub struct Layers {
 
 impl Layers {
     /// Starts from the defaults.
-    pub fn defaults() -> Self {
+    pub(crate) fn defaults() -> Self {
         Self {
             values: KEYS.iter().map(|key| (key.name, (key.default.to_owned(), Source::Default))).collect(),
             path: None,
@@ -100,7 +100,7 @@ impl Layers {
     }
 
     /// Lays the keys of a TOML file over what is there.
-    pub fn with_file(mut self, path: &Path) -> Result<Self, ConfigError> {
+    pub(crate) fn with_file(mut self, path: &Path) -> Result<Self, ConfigError> {
         let text = yunbase_base::text::read_file(path)
             .map_err(|reason| ConfigError::Read { path: path.to_owned(), reason })?;
         let table: toml::Table = text.parse().map_err(|error: toml::de::Error| ConfigError::Parse {
@@ -130,7 +130,7 @@ impl Layers {
     }
 
     /// Lays `YUNBASE_*` variables over what is there; `lookup` reads the environment.
-    pub fn with_environment(mut self, lookup: impl Fn(&str) -> Option<String>) -> Result<Self, ConfigError> {
+    pub(crate) fn with_environment(mut self, lookup: impl Fn(&str) -> Option<String>) -> Result<Self, ConfigError> {
         for key in KEYS {
             if let Some(value) = lookup(&key.variable()) {
                 self.set(key.name, value, Source::Environment)?;
@@ -140,7 +140,7 @@ impl Layers {
     }
 
     /// Sets one key.
-    pub fn set(&mut self, name: &str, value: String, source: Source) -> Result<(), ConfigError> {
+    pub(crate) fn set(&mut self, name: &str, value: String, source: Source) -> Result<(), ConfigError> {
         let key = KEYS.iter().find(|key| key.name == name).ok_or_else(|| ConfigError::UnknownKey(name.to_owned()))?;
         self.values.insert(key.name, (value, source));
         Ok(())
@@ -185,7 +185,7 @@ impl Layers {
     }
 
     /// Every key with its value (secrets masked) and source, in table order.
-    pub fn explain(&self) -> Vec<Explained> {
+    pub(crate) fn explain(&self) -> Vec<Explained> {
         KEYS.iter()
             .map(|key| {
                 let (value, source) = self.values.get(key.name).cloned().unwrap_or((String::new(), Source::Default));
@@ -198,7 +198,7 @@ impl Layers {
 
 /// One line of `yunbase config explain`.
 #[derive(Debug, serde::Serialize)]
-pub struct Explained {
+pub(crate) struct Explained {
     /// The key.
     pub name: &'static str,
     /// Its value, masked when secret.

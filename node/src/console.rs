@@ -48,16 +48,6 @@ pub(crate) fn home(has_env: Box<HasEnv>) -> Router {
     except_on_hosts_of_envs(routes, has_env)
 }
 
-/// All routes of the console, for a server without static sites.
-pub fn router(members: MemberOrigins, has_env: Box<HasEnv>) -> Router {
-    let has_env: Arc<HasEnv> = has_env.into();
-    let shared = || -> Box<HasEnv> {
-        let has_env = has_env.clone();
-        Box::new(move |env| has_env(env))
-    };
-    home(shared()).merge(pages(members, shared()))
-}
-
 /// The routes under `/console`. The page may call `members`.
 pub(crate) fn pages(members: MemberOrigins, has_env: Box<HasEnv>) -> Router {
     with_assets(Assets::built(), members, has_env)

@@ -15,7 +15,7 @@ use yunbase_base::functions::keys::FunctionKeys;
 use yunbase_router::Router;
 
 /// The directory of a node.
-pub struct Directory {
+pub(crate) struct Directory {
     map: SharedMap,
     functions: FunctionKeys,
     router: Arc<Router>,
@@ -23,7 +23,7 @@ pub struct Directory {
 
 impl Directory {
     /// Looks up in `map`, and catches up through `router`.
-    pub fn new(map: SharedMap, router: Arc<Router>) -> Self {
+    pub(crate) fn new(map: SharedMap, router: Arc<Router>) -> Self {
         Self { functions: FunctionKeys::of_cluster(map.clone()), map, router }
     }
 }

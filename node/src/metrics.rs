@@ -34,7 +34,7 @@ pub(crate) use self::traffic::Traffic;
 const TAKEOVER_LEVEL: u32 = 4;
 
 /// The node as `/readyz` and `/metrics` show it.
-pub struct NodeHealth {
+pub(crate) struct NodeHealth {
     pub(crate) node_id: NodeId,
     pub(crate) router: Arc<Router>,
     pub(crate) map: SharedMap,
@@ -54,7 +54,7 @@ pub struct NodeHealth {
 
 /// What the configuration asks the cluster to have.
 #[derive(Debug, Clone, Default)]
-pub struct Wanted {
+pub(crate) struct Wanted {
     /// An environment.
     pub env: Option<String>,
     /// The public half of a key.

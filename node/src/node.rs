@@ -37,7 +37,6 @@ use std::time::{Duration, Instant};
 
 use tokio::sync::watch;
 use tokio::task::JoinHandle;
-pub use yunbase_base::clock::now_ms;
 use yunbase_base::data_format;
 use yunbase_base::identity::DataDir;
 use yunbase_cluster::standing::WasRemoved;
@@ -54,7 +53,7 @@ use crate::config::Config;
 const MAP_WAIT: Duration = Duration::from_secs(3);
 
 /// A running node.
-pub struct Node {
+pub(crate) struct Node {
     opened: Opened,
     data_dir: PathBuf,
     failure: Failed,
@@ -67,7 +66,7 @@ type Failed = watch::Receiver<Option<String>>;
 
 impl Node {
     /// Starts a node and returns once its ports are open; it becomes ready by and by. `None` when `cancelled` came first.
-    pub async fn start(config: Config, cancelled: impl Future<Output = ()>) -> anyhow::Result<Option<Self>> {
+    pub(crate) async fn start(config: Config, cancelled: impl Future<Output = ()>) -> anyhow::Result<Option<Self>> {
         let (mut opened, data_dir) = (None, config.data_dir.clone());
         let outcome = tokio::select! {
             started = Box::pin(Self::try_start(config, &mut opened)) => started.map(Some),
@@ -145,7 +144,7 @@ impl Node {
     }
 
     /// Returns the reason if the node cannot continue.
-    pub async fn failed(&self) -> String {
+    pub(crate) async fn failed(&self) -> String {
         let mut failure = self.failure.clone();
         match failure.wait_for(Option::is_some).await {
             Ok(reason) => reason.clone().unwrap_or_default(),
@@ -160,12 +159,6 @@ impl Node {
         matches!(removed, Ok(Some(_)))
     }
 
-    /// Lets calls and requests in progress finish, closes the ports, hands leadership over, and flushes.
-    pub async fn stop(self) {
-        self.drain().await;
-        self.stop_quickly().await;
-    }
-
     /// Gives each call and request a minute to finish, unless the node fails meanwhile.
     pub(crate) async fn drain(&self) {
         tokio::select! {
@@ -174,8 +167,8 @@ impl Node {
         }
     }
 
-    /// Like [`Self::stop`], but work in progress has only `drain_timeout_ms`.
-    pub(crate) async fn stop_quickly(self) {
+    /// Closes the ports, hands leadership over, and flushes. Work in progress has `drain_timeout_ms` to finish.
+    pub(crate) async fn stop(self) {
         self.draining.map.fitness().begin_stop();
         let drain_timeout = self.draining.timeout;
         // It holds the databases.

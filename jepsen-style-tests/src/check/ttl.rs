@@ -79,7 +79,8 @@ impl Checker for Ttl {
                     }
                 }
                 _ => {
-                    findings.strange(operation.invoke, "an insert of [id life_ms], a read of [id nil], or a final-read")
+                    findings
+                        .strange(operation.invoke, "an insert of [id life_ms], a read of [id nil], or a final-read");
                 }
             }
         }

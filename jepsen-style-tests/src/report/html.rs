@@ -184,7 +184,7 @@ fn sentence(run: &Run) -> String {
     match unproven.count() as u64 {
         0 => {}
         unproven => {
-            sentence.push_str(&format!("; {} cannot be shown to have happened", text::plural(unproven, "fault")))
+            sentence.push_str(&format!("; {} cannot be shown to have happened", text::plural(unproven, "fault")));
         }
     }
     sentence.push('.');

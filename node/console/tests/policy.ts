@@ -16,7 +16,7 @@ const SETTINGS = [
   ['user.file_bytes', 'bytes', '104857600'],
   ['user.calls_per_day', 'count', '20000'],
   ['env.stored_bytes', 'bytes', 'unlimited'],
-  ['compatibility', 'release', 'none'],
+  ['compatibility', 'release', '0.6'],
 ] as const;
 
 export function policy(preset: string, overrides: Record<string, string> = {}): Policy {

@@ -9,7 +9,7 @@ use yunbase_cli::output::line;
 use crate::config::{Config, ConfigError, KEYS, Layers, Source};
 
 /// Adds `--config` and one flag for each configuration key.
-pub fn with_flags(command: Command) -> Command {
+pub(crate) fn with_flags(command: Command) -> Command {
     let command = command.arg(
         Arg::new("config")
             .long("config")
@@ -34,7 +34,7 @@ pub fn with_flags(command: Command) -> Command {
 }
 
 /// The layers that the command line, the environment and the file make.
-pub fn layers(matches: &ArgMatches) -> Result<Layers, ConfigError> {
+pub(crate) fn layers(matches: &ArgMatches) -> Result<Layers, ConfigError> {
     layers_of(matches.get_one::<PathBuf>("config").map(PathBuf::as_path), matches)
 }
 
@@ -54,7 +54,7 @@ pub(super) fn layers_of(file: Option<&Path>, matches: &ArgMatches) -> Result<Lay
 }
 
 /// The `config` command.
-pub fn command() -> Command {
+pub(crate) fn command() -> Command {
     let explain = with_flags(Command::new("explain").about("Print every configuration key with its value and source"))
         .arg(
             Arg::new("output").short('o').value_parser(["table", "json"]).default_value("table").help("output format"),
@@ -63,7 +63,7 @@ pub fn command() -> Command {
 }
 
 /// Runs `config explain`.
-pub fn explain(matches: &ArgMatches) -> Exit {
+pub(crate) fn explain(matches: &ArgMatches) -> Exit {
     let layers = match layers(matches) {
         Ok(layers) => layers,
         Err(error) => {

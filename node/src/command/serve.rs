@@ -39,7 +39,7 @@ const START_PAUSE: Duration = Duration::from_secs(5);
 const LOWERED_THREADS_TIMEOUT: Duration = Duration::from_secs(2);
 
 /// The `serve` command.
-pub fn command() -> Command {
+pub(crate) fn command() -> Command {
     config::with_flags(Command::new("serve").about("Run one node"))
         .arg(
             Arg::new("exit-with-parent")
@@ -79,7 +79,7 @@ pub(super) fn run_for_development(matches: &ArgMatches) -> Exit {
 }
 
 /// Runs the node, and ends the process with it. Returns only when it does not get that far.
-pub fn run(matches: &ArgMatches) -> Exit {
+pub(crate) fn run(matches: &ArgMatches) -> Exit {
     run_node(matches, false)
 }
 
@@ -218,7 +218,7 @@ async fn serve(config: Config, stops_on_eof: bool, file: Option<PathBuf>) -> any
             () = interrupted => {}
         }
     }
-    node.stop_quickly().await;
+    node.stop().await;
     tracing::info!("stopped");
     Ok(())
 }

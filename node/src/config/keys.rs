@@ -2,7 +2,7 @@
 
 /// One configuration key.
 #[derive(Debug)]
-pub struct Key {
+pub(crate) struct Key {
     /// Its name in the TOML file; the flag and the variable follow from it.
     pub name: &'static str,
     /// The default, in the form that the file would carry.
@@ -15,12 +15,12 @@ pub struct Key {
 
 impl Key {
     /// The environment variable of this key.
-    pub fn variable(&self) -> String {
+    pub(crate) fn variable(&self) -> String {
         format!("YUNBASE_{}", self.name.to_uppercase())
     }
 
     /// The command line flag of this key, without dashes in front.
-    pub fn flag(&self) -> String {
+    pub(crate) fn flag(&self) -> String {
         self.name.replace('_', "-")
     }
 }
@@ -34,7 +34,7 @@ const fn secret(name: &'static str, help: &'static str) -> Key {
 }
 
 /// Every key of a node.
-pub const KEYS: &[Key] = &[
+pub(crate) const KEYS: &[Key] = &[
     key("data_dir", "/var/lib/yunbase", "directory for all durable state; only one process can use it at a time"),
     key("http_address", "127.0.0.1:7600", "listen address for HTTP and public gRPC"),
     key("peer_address", "127.0.0.1:7601", "listen address for other nodes (mutual TLS)"),
@@ -63,7 +63,11 @@ pub const KEYS: &[Key] = &[
         "false",
         "only owners and keys of the whole cluster may choose a base URL for WeChat or WeChat Pay",
     ),
-    key("metrics_address", "", "separate listen address for /metrics; empty = served on http_address"),
+    key(
+        "metrics_address",
+        "",
+        "listen address for /metrics; empty = http_address with a metrics_token, otherwise 127.0.0.1:7603",
+    ),
     secret("metrics_token", "bearer token that /metrics requires"),
     key("metrics_token_file", "", "file that contains metrics_token"),
     key(
@@ -80,7 +84,7 @@ pub const KEYS: &[Key] = &[
     key("replicas", "3", "replicas per data group: 1, 3 or 5; limited by the number of nodes"),
     key("zone", "", "failure domain of this node; replicas are spread across zones"),
     key("bootstrap_env", "", "environment to create if it does not exist"),
-    key("bootstrap_preset", "open", "policy preset of bootstrap_env when it is created: `open` or `production`"),
+    key("bootstrap_preset", "production", "policy preset of bootstrap_env when it is created: `open` or `production`"),
     key("bootstrap_secret_id", "", "secret id of a key to create, unless it exists or was revoked"),
     secret("bootstrap_secret_key", "secret of the key given by bootstrap_secret_id"),
     key("bootstrap_secret_key_file", "", "file that contains bootstrap_secret_key"),

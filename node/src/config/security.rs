@@ -10,9 +10,12 @@ use yunbase_https::acme::{AcmeOptions, ExternalAccount};
 
 use super::{Config, ConfigError, KEYS, Layers, Source};
 
+/// Where `/metrics` is served without a token. The HTTP port cannot tell a local client from one behind a local proxy.
+pub(crate) const PRIVATE_METRICS_ADDRESS: &str = "127.0.0.1:7603";
+
 /// Where the certificate of the public ports comes from.
 #[derive(Debug, Clone)]
-pub enum CertificateSource {
+pub(crate) enum CertificateSource {
     /// Files on this node.
     Files {
         /// The chain.
@@ -26,7 +29,7 @@ pub enum CertificateSource {
 
 /// The typed form of these keys.
 #[derive(Debug, Clone, Default)]
-pub struct Security {
+pub(crate) struct Security {
     /// `None` = plain HTTP.
     pub certificate: Option<CertificateSource>,
     /// Encrypts the cluster's secrets.
@@ -170,9 +173,14 @@ impl Layers {
 }
 
 impl Config {
+    /// `/metrics` names environments and functions, so it needs a token there. A development cluster admits anybody anyway.
+    pub(crate) fn has_metrics_on_http_port(&self) -> bool {
+        self.security.metrics_address.is_none() && (self.security.metrics_token.is_some() || self.development_sign_in)
+    }
+
     /// Keys whose values are wrong, each with the reason. A new node refuses them. Release 0.1.0 accepted them, so an
     /// existing node only warns.
-    pub fn mistakes(&self) -> Vec<(&'static str, String)> {
+    pub(crate) fn mistakes(&self) -> Vec<(&'static str, String)> {
         let mut mistakes = Vec::new();
         for (key, address) in [("peer_advertise", &self.peer_advertise), ("http_advertise", &self.http_advertise)] {
             if address.contains('/') {
@@ -257,6 +265,15 @@ mod tests {
         }
         let acme = [("acme_domains", "API.example.com, b.example"), ("http_address", "[::]:443")];
         assert_eq!(config(&acme).unwrap().public_url.unwrap(), "https://api.example.com");
+    }
+
+    #[test]
+    fn metrics_are_on_the_http_port_only_behind_a_token() {
+        let (token, address) = (("metrics_token", "t"), ("metrics_address", "10.0.0.1:9000"));
+        for (values, expected) in [(&[][..], false), (&[token], true), (&[address], false), (&[token, address], false)]
+        {
+            assert_eq!(config(values).unwrap().has_metrics_on_http_port(), expected, "{values:?}");
+        }
     }
 
     #[test]

@@ -20,7 +20,7 @@ use super::{ConfigError, Layers, Security, memory};
 
 /// How log lines are written.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum LogFormat {
+pub(crate) enum LogFormat {
     /// For people.
     Text,
     /// One JSON object a line.
@@ -60,7 +60,7 @@ impl FromStr for LeastIsolation {
 
 /// The typed form of every configuration key.
 #[derive(Debug, Clone)]
-pub struct Config {
+pub(crate) struct Config {
     /// Folder of all durable state.
     pub data_dir: PathBuf,
     /// Where HTTP and public gRPC listen.
@@ -179,7 +179,7 @@ pub struct Config {
 
 impl Config {
     /// Parses and validates all keys.
-    pub fn from_layers(layers: &Layers) -> Result<Self, ConfigError> {
+    pub(crate) fn from_layers(layers: &Layers) -> Result<Self, ConfigError> {
         let millis = |name| layers.parse::<u64>(name).map(Duration::from_millis);
         let seconds = |name| {
             let seconds = layers.parse::<u32>(name)?;

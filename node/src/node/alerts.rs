@@ -10,7 +10,7 @@ use yunbase_alerts::{Alerts, Condition, Dependencies, Kind, Observation, Voters}
 use yunbase_backups::Age;
 use yunbase_base::call::ReadLevel;
 use yunbase_base::clock::now_ms;
-use yunbase_base::cluster::map::ClusterMap;
+use yunbase_base::cluster::map::{ClusterMap, SharedMap};
 use yunbase_base::cluster::store::ClusterStore;
 use yunbase_base::system_store::{Scope, SystemStore};
 use yunbase_consensus::GroupId;
@@ -116,6 +116,9 @@ pub(super) fn start(node: &Replication, services: &Services) {
         observe_timers(functions.clone(), environments)
     });
 
+    let map = node.map.clone();
+    alerts.probe("probe-callers", &[Kind::CallersUnconfirmed], move || ready(observe_callers(&map)));
+
     let wechat = services.wechat.clone();
     alerts.probe("probe-payments", &PAYMENT_KINDS, move || {
         let wechat = wechat.clone();
@@ -142,6 +145,15 @@ async fn observe_timers(functions: NodeFunctions, environments: Vec<String>) -> 
         }));
     }
     found
+}
+
+fn observe_callers(map: &SharedMap) -> Observation {
+    let unconfirmed = |env: &String| {
+        let policy = map.policy(env).filter(|policy| !policy.unconfirmed().is_empty())?;
+        let names = Vec::from_iter(policy.unconfirmed().iter().map(String::as_str));
+        Some(Condition::of_env(Kind::CallersUnconfirmed, env, names.len() as i64).with_detail(&names.join(", ")))
+    };
+    map.get().environments.keys().filter_map(unconfirmed).collect()
 }
 
 fn observe_backups(ages: &[Age]) -> Observation {

@@ -55,7 +55,7 @@ pub(crate) async fn found(
 }
 
 /// This node's own record.
-pub fn node_record(identity: &Identity, config: &Config, now_ms: i64) -> Result<NodeRecord, Failure> {
+pub(crate) fn node_record(identity: &Identity, config: &Config, now_ms: i64) -> Result<NodeRecord, Failure> {
     Ok(NodeRecord {
         id: i64::try_from(identity.node_id)
             .map_err(|_| Failure::new(ErrorCode::SysErr, "the node id is out of range", Retry::Never))?,

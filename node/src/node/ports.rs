@@ -3,7 +3,7 @@
 use anyhow::Context as _;
 use tokio::net::TcpListener;
 
-use crate::config::Config;
+use crate::config::{Config, PRIVATE_METRICS_ADDRESS};
 
 /// The ports for clients: bound, but not yet served.
 pub(super) struct Ports {
@@ -22,7 +22,16 @@ impl Ports {
         let http = listen("http_address", &config.http_address).await?;
         let peer = listen("peer_address", &config.peer_address).await?;
         let s3 = optional("s3_address", &config.s3_address).await?;
-        let metrics = optional("metrics_address", &config.security.metrics_address).await?;
+        let mut metrics = optional("metrics_address", &config.security.metrics_address).await?;
+        if metrics.is_none() && !config.has_metrics_on_http_port() {
+            // Nobody has asked for this port, and another node on the machine may have it.
+            let listening = listen("the default metrics_address", PRIVATE_METRICS_ADDRESS).await;
+            let warn = |error: &anyhow::Error| {
+                let error = format!("{error:#}");
+                tracing::warn!(error, "/metrics is not served; set metrics_address or metrics_token_file");
+            };
+            metrics = listening.inspect_err(warn).ok();
+        }
         Ok((Self { http, s3, metrics }, peer))
     }
 }

@@ -105,12 +105,6 @@ fn exposure(config: &Config) -> Vec<Issue> {
             "set public_url",
         ),
         (
-            security.metrics_address.is_none() && security.metrics_token.is_none(),
-            "metrics_public",
-            "/metrics shows the names of environments and functions to anybody",
-            "set metrics_address or metrics_token_file",
-        ),
-        (
             // Other systems have no stronger level, and report that they have no sandbox.
             cfg!(target_os = "linux") && config.functions_isolation < Isolation::Namespaces,
             "weak_isolation",

@@ -10,11 +10,10 @@ use yunbase_auth::operators::Operators;
 use yunbase_base::audit::record::Origin;
 use yunbase_base::clock::now_ms;
 use yunbase_base::cluster::map::SharedMap;
-use yunbase_base::cluster::records::{ENVIRONMENTS, EnvRecord, NODES, NodeRecord};
+use yunbase_base::cluster::records::{NODES, NodeRecord};
 use yunbase_base::cluster::store::ClusterStore;
 use yunbase_base::durable_file;
 use yunbase_base::identity::{DataDir, Identity};
-use yunbase_base::policy::Preset;
 use yunbase_cluster::founding;
 use yunbase_cluster::node_report::{Issue, NodeReport};
 use yunbase_net::tls::Authority;
@@ -116,12 +115,7 @@ async fn try_register(registration: &Registration) -> anyhow::Result<()> {
     if let Some(env) = &config.bootstrap_env
         && store.kept_one::<DeletedEnv>(DELETED, env).await?.is_none()
     {
-        let preset = config.security.bootstrap_preset;
-        // Before the environment, which must never be open.
-        if preset != Preset::Open && store.kept_one::<EnvRecord>(ENVIRONMENTS, env).await?.is_none() {
-            founding::ensure_preset(store, env, preset).await?;
-        }
-        founding::ensure_env(store, map, env, now_ms(), None).await?;
+        founding::ensure_env(store, map, env, config.security.bootstrap_preset, now_ms(), None).await?;
         // Refused until this node has heard of the environment; the caller repeats this until it has.
         let scope = auth.scope(env, "start", config.request_timeout, None)?;
         auth.prepare(&scope).await?;

@@ -98,7 +98,7 @@ pub(super) fn serve(node: &Replication, services: &Services, ports: Ports) -> an
     let metrics = health::metrics(health.clone(), config.security.metrics_token.as_deref());
     let probes = health::probes(health);
     let monitoring = probes.clone().merge(metrics);
-    let on_http_port = if ports.metrics.is_some() { probes } else { monitoring.clone() };
+    let on_http_port = if config.has_metrics_on_http_port() { monitoring.clone() } else { probes };
     let web = routes(node, services, on_http_port)?;
     let web = web.merge(echo::routes()).merge(crate::costs::routes(node.router.clone()));
     let web = with_response_defaults(services.tunnels.clone().beside(web));

@@ -20,7 +20,7 @@ use yunbase_cluster::monitor::Reachability;
 use yunbase_cluster::peer::PeerCalls;
 use yunbase_files::Files;
 use yunbase_files::status::StatusBoard;
-use yunbase_functions::{EngineOptions, FunctionDependencies, NodeFunctions};
+use yunbase_functions::{FunctionDependencies, NodeFunctions};
 use yunbase_https::Https;
 use yunbase_https::files::CertificateFiles;
 use yunbase_insight::InsightPeers;
@@ -99,6 +99,9 @@ impl Services {
             Auth::new(node.fail_fast_applied(), map.clone(), clock.clone(), Arc::new(SystemRandom), limits)?
                 .with_development_sign_in(config.development_sign_in),
         );
+        if config.development_sign_in {
+            map.advice().enable();
+        }
         node.router.recorder().traces.configure(map.clone(), config.development_sign_in);
         let inside = Inside::with_public_url(&config.http_advertise, config.public_url.clone());
         let functions = functions(node, &files, &auth, &inside)?;
@@ -209,7 +212,7 @@ fn functions(
         files: files.clone(),
         auth: auth.clone(),
         clock: Arc::new(SystemClock),
-        options: EngineOptions::of(&node.config, &node.data),
+        options: node.config.engine_options(&node.data),
         gateway: inside.clone(),
         timeout: node.config.request_timeout,
     })

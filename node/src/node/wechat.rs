@@ -37,6 +37,7 @@ pub(super) fn new(
         keys: keys.clone(),
         map: node.map.clone(),
         functions: functions.door().calls,
+        declarations: functions.declarations(),
         secrets: SecretBox::of_cluster(node.map.clone()),
         clock: Arc::new(SystemClock),
         public_url: config.public_url.clone().or(own_url),

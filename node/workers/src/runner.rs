@@ -97,8 +97,6 @@ pub struct Runner {
     group: Option<Group>,
     /// How many running calls are above those made through this handle.
     depth: u32,
-    /// The policy setting `hold_connections`, for the calls made through this handle.
-    holds_connections: bool,
     is_urgent: bool,
     caller: Option<Weak<()>>,
 }
@@ -133,15 +131,7 @@ impl Runner {
         let limits = Arc::new(options.limits.clone());
         let prewarmed = Prewarmed::start(options, &limits).await?;
         let pool = Pool::start(prewarmed, limits);
-        Ok(Self {
-            shared: Shared::start(pool.clone()),
-            pool,
-            group: None,
-            depth: 0,
-            holds_connections: false,
-            is_urgent: false,
-            caller: None,
-        })
+        Ok(Self { shared: Shared::start(pool.clone()), pool, group: None, depth: 0, is_urgent: false, caller: None })
     }
 
     /// Bounds the memory of this process and its workers together. Call it before any function runs.
@@ -203,13 +193,6 @@ impl Runner {
         runner
     }
 
-    /// The same runner. If `is_on`, its calls keep their instances while a connection may still reply to them.
-    #[must_use]
-    pub fn holding_connections(mut self, is_on: bool) -> Self {
-        self.holds_connections = is_on;
-        self
-    }
-
     /// Why a version does not run in shared workers, once that has been tried.
     pub fn why_alone(&self, version_id: &str) -> Option<String> {
         self.shared.why_alone(version_id)
@@ -224,7 +207,6 @@ impl Runner {
         let (mut job, answer) = Job::new(deadline);
         (job.is_nested, job.depth) = (self.depth > 0, self.depth);
         (job.is_urgent, job.caller) = (self.is_urgent, self.caller.clone());
-        job.holds_connections = self.holds_connections;
         (job, answer)
     }
 

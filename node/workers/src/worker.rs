@@ -116,8 +116,8 @@ enum Over {
 }
 
 /// What comes before the event of a call: a byte of flags (`js/holds.js`), two lengths, then the identity and the context.
-fn head(job: &Job, invocation: &Invocation, timers: Timers, may_reuse: bool) -> Vec<u8> {
-    let flags = [u8::from(timers.was_late) | (u8::from(may_reuse) << 1) | (u8::from(job.holds_connections) << 2)];
+fn head(invocation: &Invocation, timers: Timers, may_reuse: bool) -> Vec<u8> {
+    let flags = [u8::from(timers.was_late) | (u8::from(may_reuse) << 1)];
     let mut identity = Vec::with_capacity(IDENTITY_BYTES);
     // Strings can always be written to memory.
     let _ = serde_json::to_writer(&mut identity, &invocation.identity);
@@ -438,7 +438,7 @@ impl Worker {
                 job.answer(Ok(Completion::default()));
                 continue;
             };
-            let head = head(&job, invocation, place.timers(), true);
+            let head = head(invocation, place.timers(), true);
             let event = invocation.event.clone();
             let taken = Instant::now();
             self.answered.until = Some(taken + version.timeout);

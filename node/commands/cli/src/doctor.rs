@@ -29,8 +29,7 @@ use crate::sharing;
 use crate::target::{Target, TargetArgs};
 
 /// The checks that find functions which are open to callers that they were not written for.
-const OPEN_FUNCTION_CHECKS: [&str; 4] =
-    ["openid_function_open", "code_sender_open", "push_handler_open", "functions_unknown"];
+const OPEN_FUNCTION_CHECKS: [&str; 3] = ["openid_function_open", "code_sender_open", "functions_unknown"];
 const WARNING_TIME_MAX: Duration = Duration::from_secs(10);
 /// The check that every development cluster fails.
 const DEVELOPMENT: &str = "development_cluster";
@@ -223,18 +222,9 @@ async fn print_notes(management: &mut Management, target: &Target, language: Lan
         }
     }
     for environment in environments {
-        let env = &environment.env;
-        let policy = management.policy(env).await.unwrap_or_default();
         let functions = sharing::list(&environment).await.unwrap_or_default();
-        let notes = [
-            sharing::note(&policy, &functions, env),
-            sharing::closed_note(&functions),
-            declarations::receivers_note(&functions),
-            // An environment without functions will get the value of the project that is deployed to it.
-            declarations::newest_note(&policy, env).filter(|_| !functions.is_empty()),
-        ];
-        for note in notes.iter().flatten() {
-            print_about(env, note, language);
+        if let Some(note) = declarations::receivers_note(&functions) {
+            print_about(&environment.env, &note, language);
         }
         if let Ok(client) = environment.builder().connect_lazily()
             && let Some(note) = hidden_documents::note(&client, &[]).await

@@ -2,12 +2,12 @@
 
 use clap::{Args, Subcommand};
 use serde_json::{Value, json};
-use yunbase_base::policy::names::{COMPATIBILITY, OUTSIDE_CALLS, TRIGGERS};
+use yunbase_base::policy::names::{OUTSIDE_CALLS, TRIGGERS};
 use yunbase_base::policy::{INVOKE_PREFIX, callers};
 use yunbase_client::proto::policies_client::PoliciesClient;
 use yunbase_client::proto::{GetPolicyRequest, Policy, PolicyOverride, UpdatePolicyRequest};
 
-use crate::declarations::{compatibility, newest_note, setting, warn_of_widened_lists};
+use crate::declarations::{setting, warn_of_widened_lists};
 use crate::environment::{Environment, EnvironmentArgs};
 use crate::exit::Exit;
 use crate::failure::{CliError, conclude};
@@ -41,7 +41,7 @@ enum Verb {
     #[command(after_help = "Examples:
   yunbase policy set sign_in.anonymous=true user.bytes_per_day=50MiB
   yunbase policy set invoke.report=\"auth.openid in ['o1', 'o2']\"
-  yunbase policy set compatibility=0.6 callers.pay_callback=@wechat")]
+  yunbase policy set callers.pay_callback=@wechat")]
     Set {
         /// Settings and their values
         #[arg(required = true, value_name = "NAME=VALUE", value_parser = parse_override)]
@@ -80,9 +80,6 @@ impl PolicyCommand {
                 let names: Vec<_> = before.settings.iter().map(|one| one.name.clone()).collect();
                 note_unknown_functions(&environment, &names).await;
                 self.output.printed(Printed::Rows(rows(&before)))?;
-                if let Some(note) = newest_note(&before, &environment.env) {
-                    print_note(note.localized());
-                }
                 return Ok(());
             }
             Verb::Preset { name, change } => {
@@ -164,12 +161,12 @@ async fn note_unknown_functions(environment: &Environment, settings: &[String]) 
 }
 
 fn rows(policy: &Policy) -> Vec<Value> {
-    let compatibility = compatibility(policy).unwrap_or_default();
     let rows = policy.settings.iter().map(|setting| {
         let source = if setting.overridden {
             "override"
-        } else if compatibility.defaults().any(|(name, _)| name == setting.name) {
-            COMPATIBILITY
+        } else if setting.name.starts_with(callers::PREFIX) {
+            // Only the conversion of an earlier release's policy makes a list that is no override.
+            "upgrade"
         } else {
             &policy.preset
         };

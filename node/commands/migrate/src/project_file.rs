@@ -3,7 +3,7 @@
 //! Only the first migration writes members that can refuse a request. Later ones offer them, because the project may be in service.
 
 use serde_json::{Value, json};
-use yunbase_base::policy::Compatibility;
+use yunbase_base::policy::compatibility;
 use yunbase_base::policy::names::COMPATIBILITY;
 use yunbase_cli::failure::CliError;
 use yunbase_cli::language::Text;
@@ -112,7 +112,7 @@ fn merge(
     if saved.is_first_run() {
         add(&["httpPaths"], json!("relative"))?;
         add(&["preset"], json!("production"))?;
-        add(&["policy", COMPATIBILITY], json!(Compatibility::NEWEST.as_str()))?;
+        add(&["policy", COMPATIBILITY], json!(compatibility::OF_NEW_PROJECTS))?;
     }
     for (name, list) in &survey.lists {
         add(&["functions", name, "callers"], list.clone())?;

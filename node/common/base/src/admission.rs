@@ -1,5 +1,7 @@
 //! The interface through which files and functions ask whether an environment's policy admits a request.
 
+use std::sync::Arc;
+
 use futures::future::BoxFuture;
 use yunbase_load::{Late, Share, Work};
 
@@ -53,9 +55,12 @@ pub trait ModelAdmission: Admission {
     ) -> BoxFuture<'a, Result<TokenMeter, Failure>>;
 }
 
-/// Compares a change of policy with the deployed functions. `yunbase-functions` implements it.
+/// Relates a policy to the deployed functions. `yunbase-functions` implements it.
 pub trait Declarations: Send + Sync + 'static {
-    /// Refuses a change after which a receiver of WeChat's events would have neither a guard nor a list of callers.
+    /// The policy of `env`, which is first converted if an earlier release has stored it. A failure can be retried.
+    fn converted_policy<'a>(&'a self, env: &'a str) -> BoxFuture<'a, Result<Arc<Policy>, Failure>>;
+
+    /// Refuses a change after which a receiver of WeChat's events would have no list of callers.
     fn check_change<'a>(
         &'a self,
         scope: &'a Scope,

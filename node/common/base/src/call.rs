@@ -203,9 +203,13 @@ pub trait Execute: Send + Sync + 'static {
 /// A read of a system collection by `_id`.
 #[derive(Clone, Copy)]
 pub struct Lookup<'a> {
+    /// The environment.
     pub env: &'a str,
+    /// The system collection.
     pub collection: &'a str,
+    /// The `_id` of the document.
     pub id: &'a str,
+    /// How current the answer must be.
     pub level: ReadLevel,
 }
 

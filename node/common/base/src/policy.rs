@@ -1,17 +1,21 @@
 //! The policy of an environment: who may sign in, who may call functions, and the quotas.
 //!
-//! A setting has the value of its override, else the default of the policy's [`Compatibility`], else that of its preset. Settings
-//! are text, as in the API and on the command line. They are stored in group 0, so every node reads them from its cluster map.
-//! `yunbase-policy` enforces them.
+//! A setting has the value of its override, else that of the preset. Settings are text, as in the API and on the command line.
+//! They are stored in group 0, so every node reads them from its cluster map. `yunbase-policy` enforces them.
 
+pub mod advice;
 pub mod callers;
+pub mod compatibility;
+mod stored;
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Bound;
 
 use serde::{Deserialize, Serialize};
 
 use self::callers::Callers;
+use self::stored::Form;
+pub use self::stored::PolicyRecord;
 
 /// Policies, in environment `_cluster`: [`PolicyRecord`].
 pub const POLICIES: &str = "policies";
@@ -27,14 +31,6 @@ pub const UNLIMITED: &str = "unlimited";
 /// The value of a URL setting that names no URL.
 pub const NO_URL: &str = "none";
 
-/// The feature level of release 0.4.0, the only one that behaved as if [`IMPLIED_SWITCHES`] were on.
-pub const IMPLYING_LEVEL: u32 = 3;
-/// Switches that are off in both presets, but on by default at [`IMPLYING_LEVEL`].
-const IMPLIED_SWITCHES: [&str; 2] = [names::PREFIX_REDIRECTS, names::INFER_CSV_TYPES];
-
-/// The feature level from which every node applies `compatibility` and the lists of [`callers`].
-pub const DECLARATIONS_LEVEL: u32 = 5;
-
 /// Most overrides of one environment. Every node holds all policies in memory.
 const OVERRIDES_MAX: usize = 512;
 const VALUE_BYTES_MAX: usize = 1024;
@@ -44,10 +40,10 @@ const FUNCTION_NAME_BYTES_MAX: usize = 64;
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "lowercase")]
 pub enum Preset {
-    /// Everything is allowed and nothing is limited, as in release 0.1.0.
-    #[default]
+    /// Anybody can sign in and call functions, and users have no quotas.
     Open,
     /// Strangers can neither sign in nor call functions, and users have quotas.
+    #[default]
     Production,
 }
 
@@ -68,54 +64,6 @@ impl Preset {
     }
 }
 
-/// The release whose behaviour a project has chosen. A change that could stop a legitimate program applies only from a new value on.
-#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, PartialOrd, Ord)]
-pub enum Compatibility {
-    /// Only the preset and the overrides apply.
-    #[default]
-    Unset,
-    /// The switches that release 0.5.0 gave to new projects.
-    V0_5,
-    /// Declarations decide who may call a function and which of its queries run, and its source text does not.
-    V0_6,
-}
-
-/// Each default, with the first value that supplies it, in ascending order.
-const COMPATIBILITY_DEFAULTS: &[(Compatibility, &str, &str)] = &[
-    (Compatibility::V0_5, names::SHARED_WORKERS, "true"),
-    (Compatibility::V0_5, names::AUTO_INDEXES, "true"),
-    (Compatibility::V0_5, names::PREFIX_REDIRECTS, "true"),
-    (Compatibility::V0_5, names::STRICT_CALLBACKS, "true"),
-    (Compatibility::V0_5, names::HOLD_CONNECTIONS, "true"),
-    (Compatibility::V0_5, names::ENV_RESULT_BYTES, "4294967296"),
-];
-
-impl Compatibility {
-    /// What new projects get.
-    pub const NEWEST: Self = Self::V0_6;
-    const ALL: [Self; 3] = [Self::Unset, Self::V0_5, Self::V0_6];
-
-    /// The value of the setting.
-    pub const fn as_str(self) -> &'static str {
-        match self {
-            Self::Unset => "none",
-            Self::V0_5 => "0.5",
-            Self::V0_6 => "0.6",
-        }
-    }
-
-    /// The inverse of [`Self::as_str`].
-    pub fn parse(value: &str) -> Option<Self> {
-        Self::ALL.into_iter().find(|one| one.as_str() == value)
-    }
-
-    /// The names and values of the defaults that it supplies.
-    pub fn defaults(self) -> impl DoubleEndedIterator<Item = (&'static str, &'static str)> {
-        let rows = COMPATIBILITY_DEFAULTS.iter();
-        rows.filter_map(move |&(since, name, value)| (since <= self).then_some((name, value)))
-    }
-}
-
 /// The form of a setting's value.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Kind {
@@ -129,7 +77,7 @@ pub enum Kind {
     Count,
     /// A scheme, a host and perhaps a port, or [`NO_URL`].
     Url,
-    /// A [`Compatibility`].
+    /// A release; see [`compatibility`].
     Release,
     /// A list of [`callers`].
     Callers,
@@ -168,7 +116,7 @@ macro_rules! settings {
     };
 }
 
-// The last two columns are the values under `open` and `production`. Both must keep the behaviour of the release before a setting.
+// The last two columns are the values under `open` and `production`.
 // The production quotas are far above what a person does in an app, and far below what fills a disk in a day.
 settings! {
     ANONYMOUS = "sign_in.anonymous", Switch, "true", "false";
@@ -186,12 +134,8 @@ settings! {
     OUTSIDE_CALLS = "outside_calls", Switch, "true", "true";
     TRACES = "traces", Switch, "true", "true";
     TRACE_PAYLOADS = "trace_payloads", Switch, "false", "false";
-    SHARED_WORKERS = "shared_workers", Switch, "false", "false";
-    HOLD_CONNECTIONS = "hold_connections", Switch, "false", "false";
-    AUTO_INDEXES = "auto_indexes", Switch, "false", "false";
-    PREFIX_REDIRECTS = "prefix_redirects", Switch, "false", "false";
-    INFER_CSV_TYPES = "infer_csv_types", Switch, "false", "false";
-    STRICT_CALLBACKS = "strict_callbacks", Switch, "false", "false";
+    SHARED_WORKERS = "shared_workers", Switch, "true", "true";
+    AUTO_INDEXES = "auto_indexes", Switch, "true", "true";
     DEFAULT_RULE = super::INVOKE_DEFAULT, Rule, "true", "auth.loginType != 'ANONYMOUS'";
     TRIGGERED_RULE = super::INVOKE_TRIGGERED, Rule, "true", "false";
     USER_FILE_BYTES = "user.file_bytes", Bytes, UNLIMITED, "104857600";
@@ -202,48 +146,29 @@ settings! {
     USER_TOKENS = "user.ai_tokens_per_day", Count, UNLIMITED, "200000";
     ENV_FILE_BYTES = "env.file_bytes", Bytes, UNLIMITED, UNLIMITED;
     ENV_BYTES = "env.stored_bytes", Bytes, UNLIMITED, UNLIMITED;
-    ENV_RESULT_BYTES = "env.result_bytes", Bytes, UNLIMITED, UNLIMITED;
+    ENV_RESULT_BYTES = "env.result_bytes", Bytes, "4294967296", "4294967296";
     ENV_DOCUMENTS = "env.documents", Count, UNLIMITED, UNLIMITED;
     ENV_REQUESTS = "env.requests_per_minute", Count, UNLIMITED, UNLIMITED;
     ENV_CALLS = "env.calls_per_day", Count, UNLIMITED, UNLIMITED;
     ENV_TOKENS = "env.ai_tokens_per_day", Count, UNLIMITED, UNLIMITED;
-    COMPATIBILITY = "compatibility", Release, "none", "none";
-}
-
-/// The policy of one environment, as it is stored.
-#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
-pub struct PolicyRecord {
-    /// The environment.
-    #[serde(rename = "_id")]
-    pub env: String,
-    /// The preset.
-    pub preset: Preset,
-    /// Names and values. A list, because the names contain dots.
-    pub overrides: Vec<(String, String)>,
+    COMPATIBILITY = "compatibility", Release, stored::TAG, stored::TAG;
 }
 
 /// The policy of one environment.
-#[derive(Debug, Clone, Default, PartialEq, Eq)]
+#[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Policy {
     /// The preset.
     pub preset: Preset,
     overrides: BTreeMap<String, String>,
-}
-
-impl From<PolicyRecord> for Policy {
-    fn from(record: PolicyRecord) -> Self {
-        Self { preset: record.preset, overrides: record.overrides.into_iter().collect() }
-    }
+    /// The functions whose lists the conversion has made, until the owner sets or unsets them.
+    unconfirmed: BTreeSet<String>,
+    form: Form,
 }
 
 impl Policy {
-    /// The stored form.
-    pub fn record(&self, env: &str) -> PolicyRecord {
-        PolicyRecord {
-            env: env.to_owned(),
-            preset: self.preset,
-            overrides: self.overrides.clone().into_iter().collect(),
-        }
+    /// The policy of a new environment.
+    pub fn new(preset: Preset) -> Self {
+        Self { preset, overrides: BTreeMap::new(), unconfirmed: BTreeSet::new(), form: Form::Converted }
     }
 
     /// The settings that override the preset.
@@ -261,17 +186,7 @@ impl Policy {
 
     /// The value that a setting has without an override.
     pub fn default_value(&self, name: &str) -> &'static str {
-        let mut rows = COMPATIBILITY_DEFAULTS.iter();
-        match rows.rfind(|(since, one, _)| *one == name && *since <= self.compatibility()) {
-            Some((_, _, value)) => value,
-            None => setting(name).map_or("", |setting| setting.value(self.preset)),
-        }
-    }
-
-    /// The release whose behaviour applies.
-    pub fn compatibility(&self) -> Compatibility {
-        let value = self.overrides.get(names::COMPATIBILITY);
-        value.map_or(Compatibility::Unset, |value| Compatibility::parse(value).unwrap_or(Compatibility::NEWEST))
+        setting(name).map_or("", |setting| setting.value(self.preset))
     }
 
     /// The list that `function` has declared.
@@ -286,19 +201,26 @@ impl Policy {
         settings.map_while(|(name, list)| Some((name.strip_prefix(callers::PREFIX)?, Callers(list))))
     }
 
+    /// The functions whose lists the conversion has made, and the owner has not set or unset since.
+    pub fn unconfirmed(&self) -> &BTreeSet<String> {
+        &self.unconfirmed
+    }
+
     /// Takes over the lists of `present`, as a restored policy does. Other functions keep the lists that they had.
     #[must_use]
     pub fn with_lists_of(mut self, present: &Self) -> Self {
-        let lists = present.lists();
-        self.overrides.extend(lists.map(|(function, list)| (callers::setting(function), list.0.to_owned())));
+        for (function, list) in present.lists() {
+            self.overrides.insert(callers::setting(function), list.0.to_owned());
+            self.unconfirmed.remove(function);
+        }
+        self.unconfirmed.extend(present.unconfirmed.iter().cloned());
         self
     }
 
     /// Refuses to make `function` the receiver of payment notices or pushed messages, unless it has declared that.
     pub fn check_receiver(&self, function: &str) -> Result<(), String> {
         let list = self.callers(function);
-        let is_undeclared_allowed = self.compatibility() < Compatibility::V0_6;
-        if list.map_or(is_undeclared_allowed, |list| list.admits(callers::WECHAT)) {
+        if list.is_some_and(|list| list.admits(callers::WECHAT)) {
             return Ok(());
         }
         let entries = list.into_iter().flat_map(Callers::entries);
@@ -309,48 +231,9 @@ impl Policy {
         ))
     }
 
-    /// The form in which every node at the feature level `level` applies the policy. Fails if one would ignore a part of it.
-    pub fn for_nodes_at(mut self, level: u32) -> Result<Self, String> {
-        if level >= DECLARATIONS_LEVEL {
-            return Ok(self);
-        }
-        if self.compatibility() >= Compatibility::V0_6 || self.lists().next().is_some() {
-            return Err(format!(
-                "`callers` and `compatibility` 0.6 need feature level {DECLARATIONS_LEVEL}, but the cluster is at {level}; finalize the upgrade first"
-            ));
-        }
-        for (name, value) in self.compatibility().defaults().rev() {
-            self.overrides.entry(name.to_owned()).or_insert_with(|| value.to_owned());
-        }
-        Ok(self)
-    }
-
     /// Whether a switch is on.
     pub fn allows(&self, name: &str) -> bool {
         self.value(name) == "true"
-    }
-
-    /// Whether a switch is on in a cluster at the feature level `level`.
-    pub fn allows_at(&self, level: u32, name: &str) -> bool {
-        let is_implied = level == IMPLYING_LEVEL && IMPLIED_SWITCHES.contains(&name);
-        self.allows(name) || (is_implied && !self.overrides.contains_key(name))
-    }
-
-    /// Turns what the feature level `level` implies into overrides, so that the policy means the same at later levels.
-    #[must_use]
-    pub fn at_level(mut self, level: u32) -> Self {
-        for name in IMPLIED_SWITCHES {
-            if self.allows_at(level, name) && !self.allows(name) {
-                self.overrides.insert(name.to_owned(), "true".to_owned());
-            }
-        }
-        self
-    }
-
-    /// The policy in a backup. Release 0.4.0 was the first to record an `origin`, and the last to record no `level`.
-    pub fn from_backup(record: PolicyRecord, level: Option<u32>, origin: &str) -> Self {
-        let unrecorded = if origin.is_empty() { 0 } else { IMPLYING_LEVEL };
-        Self::from(record).at_level(level.unwrap_or(unrecorded))
     }
 
     /// The limit of a quota, if it has one.
@@ -377,8 +260,11 @@ impl Policy {
         (name, self.value(name))
     }
 
-    /// Overrides a setting. The caller must check the syntax of a rule.
+    /// Overrides a setting. The caller must check the syntax of a rule. A value of `compatibility` is only checked.
     pub fn set(&mut self, name: &str, value: &str) -> Result<(), String> {
+        if name == names::COMPATIBILITY {
+            return compatibility::level_of(value).map(drop);
+        }
         let value = normalized(kind_of(name)?, value.trim())
             .map_err(|expected| format!("`{name}` is `{value}`; expected {expected}"))?;
         if name == names::ANONYMOUS_IDLE_DAYS && value == "0" {
@@ -390,14 +276,24 @@ impl Policy {
             ));
         }
         self.overrides.insert(name.to_owned(), value);
+        self.confirm(name);
         Ok(())
     }
 
     /// Returns a setting to its default.
     pub fn unset(&mut self, name: &str) -> Result<(), String> {
-        kind_of(name)?;
+        if kind_of(name)? == Kind::Release {
+            return Err(format!("`{name}` cannot be unset, because every environment has the same rules; omit it"));
+        }
         self.overrides.remove(name);
+        self.confirm(name);
         Ok(())
+    }
+
+    fn confirm(&mut self, name: &str) {
+        if let Some(function) = name.strip_prefix(callers::PREFIX) {
+            self.unconfirmed.remove(function);
+        }
     }
 }
 
@@ -405,7 +301,8 @@ fn setting(name: &str) -> Option<&'static Setting> {
     SETTINGS.iter().find(|setting| setting.name == name)
 }
 
-fn is_function_name(name: &str) -> bool {
+/// Whether a function can have this name.
+pub fn is_function_name(name: &str) -> bool {
     let is_plain = |byte: u8| byte.is_ascii_alphanumeric() || b"-_".contains(&byte);
     (1..=FUNCTION_NAME_BYTES_MAX).contains(&name.len()) && name.bytes().all(is_plain)
 }
@@ -416,6 +313,9 @@ pub fn kind_of(name: &str) -> Result<Kind, String> {
         if name.strip_prefix(prefix).is_some_and(is_function_name) {
             return Ok(kind);
         }
+    }
+    if let Some(remedy) = stored::remedy_for_removed(name) {
+        return Err(format!("the policy setting `{name}` no longer exists; remove it, because {remedy}"));
     }
     setting(name).map(|setting| setting.kind).ok_or_else(|| {
         let names: Vec<&str> = SETTINGS.iter().map(|setting| setting.name).collect();
@@ -446,8 +346,7 @@ fn normalized(kind: Kind, value: &str) -> Result<String, String> {
         Kind::Bytes | Kind::Count if value == UNLIMITED => Ok(value.to_owned()),
         Kind::Bytes => bytes().ok_or(format!("a size such as 500MiB or 2GiB, or {UNLIMITED}")),
         Kind::Count => number(value, 0).ok_or(format!("a whole number, or {UNLIMITED}")),
-        Kind::Release if Compatibility::parse(value).is_some() => Ok(value.to_owned()),
-        Kind::Release => Err(format!("one of {}", Compatibility::ALL.map(Compatibility::as_str).join(", "))),
+        Kind::Release => compatibility::level_of(value).map(|_| value.to_owned()),
         Kind::Callers => callers::stored(value.split(',').map(str::trim)),
         Kind::Url if value == NO_URL => Ok(value.to_owned()),
         Kind::Url => origin(value).ok_or(format!("a URL without a path, such as https://img.example.com, or {NO_URL}")),

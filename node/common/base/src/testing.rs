@@ -80,11 +80,15 @@ impl Fixture {
 
     /// Sets the policy of [`ENV`].
     pub fn set_policy(&self, preset: Preset, overrides: &[(&str, &str)]) {
-        let mut policy = Policy::default();
-        policy.preset = preset;
+        let mut policy = Policy::new(preset);
         for (name, value) in overrides {
             policy.set(name, value).unwrap();
         }
+        self.store_policy(&policy);
+    }
+
+    /// Makes `policy` that of [`ENV`].
+    pub fn store_policy(&self, policy: &Policy) {
         let collection = || POLICIES.to_owned();
         let record = bson::serialize_to_raw_document_buf(&policy.record(ENV)).unwrap();
         if self.map.policy(ENV).is_some() {

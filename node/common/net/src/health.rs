@@ -27,11 +27,6 @@ pub trait Health: Send + Sync + 'static {
     fn metrics(&self) -> String;
 }
 
-/// The routes, with `/metrics` open to everybody.
-pub fn router(health: Arc<dyn Health>) -> Router {
-    probes(health.clone()).merge(metrics(health, None))
-}
-
 /// `/healthz` and `/readyz`.
 pub fn probes(health: Arc<dyn Health>) -> Router {
     Router::new()

@@ -10,10 +10,11 @@ use yunbase_base::call::{Failure, Retry};
 use yunbase_base::cluster::lifecycle::{FEATURE_LEVEL, FIRST_LEVEL, LevelRecord};
 use yunbase_base::cluster::store::ClusterStore;
 use yunbase_base::error_code::ErrorCode;
-use yunbase_base::policy::names::{ANONYMOUS_IDLE_DAYS, FILES_URL, OUTSIDE_CALLS};
-use yunbase_base::policy::{INVOKE_PREFIX, Kind, POLICIES, Policy, PolicyRecord, Preset, SETTINGS, callers, kind_of};
+use yunbase_base::policy::names::COMPATIBILITY;
+use yunbase_base::policy::{
+    INVOKE_PREFIX, Kind, POLICIES, Policy, PolicyRecord, Preset, SETTINGS, callers, compatibility, kind_of,
+};
 use yunbase_base::roles::Action;
-use yunbase_base::state;
 use yunbase_base::system_store::{Changes, Scope};
 use yunbase_protocol::proto::policies_server::{Policies, PoliciesServer};
 use yunbase_protocol::proto::{self, GetPolicyRequest, PolicySetting, UpdatePolicyRequest};
@@ -43,18 +44,24 @@ impl PolicyService {
         PoliciesServer::new(self).max_decoding_message_size(MESSAGE_BYTES_MAX)
     }
 
-    async fn level(&self) -> Result<u32, Failure> {
-        let kept = self.store.kept_one::<LevelRecord>(FEATURE_LEVEL, FEATURE_LEVEL);
-        Ok(kept.await?.map_or(FIRST_LEVEL, |kept| kept.record.level))
+    /// Refuses a project that needs a later release than the cluster has been finalized to.
+    async fn check_compatibility(&self, request: &UpdatePolicyRequest) -> Result<(), Failure> {
+        for release in request.set.iter().filter(|one| one.name == COMPATIBILITY).map(|one| &one.value) {
+            let needed = compatibility::level_of(release).map_err(invalid)?;
+            let kept = self.store.kept_one::<LevelRecord>(FEATURE_LEVEL, FEATURE_LEVEL).await?;
+            let level = kept.map_or(FIRST_LEVEL, |kept| kept.record.level);
+            if level < needed {
+                return Err(invalid(format!(
+                    "`compatibility` {release} needs feature level {needed}, but the cluster is at {level}; finalize the upgrade first"
+                )));
+            }
+        }
+        Ok(())
     }
 
     /// Returns the new policy, and whether it was stored.
-    async fn update(
-        &self,
-        scope: &Scope,
-        request: &UpdatePolicyRequest,
-        level: u32,
-    ) -> Result<(Policy, bool), Failure> {
+    async fn update(&self, scope: &Scope, request: &UpdatePolicyRequest) -> Result<(Policy, bool), Failure> {
+        self.check_compatibility(request).await?;
         let env = &request.env;
         for _ in 0..ATTEMPTS_MAX {
             let kept = self.store.kept_one::<PolicyRecord>(POLICIES, env).await?;
@@ -64,12 +71,13 @@ impl PolicyService {
                 None => changes.expect_none(POLICIES, env),
             }
             let before: Policy = kept.map(|kept| kept.record).unwrap_or_default().into();
-            let after = changed(before.clone(), request)
-                .and_then(|policy| policy.for_nodes_at(level))
-                .map_err(|message| Failure::new(ErrorCode::InvalidParam, message, Retry::Never))?
-                .at_level(level);
+            if !before.is_converted() {
+                self.declarations.converted_policy(env).await?;
+                continue;
+            }
+            let after = changed(before.clone(), request).map_err(invalid)?;
             self.declarations.check_change(scope, &before, &after).await?;
-            if request.dry_run || after == before.at_level(level) {
+            if request.dry_run || after == before {
                 return Ok((after, false));
             }
             changes.put(POLICIES, env, &after.record(env))?;
@@ -80,6 +88,10 @@ impl PolicyService {
         let message = "the policy is being modified concurrently; retry";
         Err(Failure::new(ErrorCode::ServerTimeout, message, Retry::Safe))
     }
+}
+
+fn invalid(message: String) -> Failure {
+    Failure::new(ErrorCode::InvalidParam, message, Retry::Never)
 }
 
 fn changed(mut policy: Policy, request: &UpdatePolicyRequest) -> Result<Policy, String> {
@@ -131,8 +143,11 @@ fn described(policy: &Policy) -> proto::Policy {
     let functions = policy.overrides().keys();
     let functions = functions.filter(|name| name.starts_with(INVOKE_PREFIX));
     let functions = functions.map(|name| describe(name, Kind::Rule, ""));
-    let lists = policy.lists().map(|(function, _)| callers::setting(function));
-    let lists = lists.map(|name| describe(&name, Kind::Callers, ""));
+    // A list that the conversion has made is not the owner's choice, so a deploy that declares the same list is a change.
+    let lists = policy.lists().map(|(function, _)| PolicySetting {
+        overridden: !policy.unconfirmed().contains(function),
+        ..describe(&callers::setting(function), Kind::Callers, "")
+    });
     proto::Policy { preset: policy.preset.as_str().to_owned(), settings: fixed.chain(lists).chain(functions).collect() }
 }
 
@@ -141,28 +156,16 @@ impl Policies for PolicyService {
     async fn get_policy(&self, request: Request<GetPolicyRequest>) -> Result<Response<proto::Policy>, Status> {
         let env = &request.get_ref().env;
         let call = self.authenticator.begin(&request, "Policies/GetPolicy", Action::SchemaView, env).await?;
-        let level = self.level().await.map_err(|failure| call.status(failure))?;
         let kept = self.store.kept_one::<PolicyRecord>(POLICIES, env).await;
         let kept = kept.map_err(|failure| call.status(failure))?;
         let policy = Policy::from(kept.map(|kept| kept.record).unwrap_or_default());
-        Ok(Response::new(described(&policy.at_level(level))))
+        Ok(Response::new(described(&policy)))
     }
 
     async fn update_policy(&self, request: Request<UpdatePolicyRequest>) -> Result<Response<proto::Policy>, Status> {
         let env = &request.get_ref().env;
         let call = self.authenticator.begin(&request, "Policies/UpdatePolicy", Action::RulesChange, env).await?;
-        let level = self.level().await.map_err(|failure| call.status(failure))?;
-        // Nodes of earlier releases would ignore these.
-        let mut names = request.get_ref().set.iter().map(|one| one.name.as_str());
-        if let Some(name) = names.find(|name| [OUTSIDE_CALLS, FILES_URL, ANONYMOUS_IDLE_DAYS].contains(name))
-            && level < state::FEATURE_LEVEL
-        {
-            return Err(Status::failed_precondition(format!(
-                "`{name}` needs feature level {}; finalize the upgrade first",
-                state::FEATURE_LEVEL
-            )));
-        }
-        let updated = self.update(&call.scope, request.get_ref(), level).await;
+        let updated = self.update(&call.scope, request.get_ref()).await;
         let is_audited = match &updated {
             Ok((_, is_stored)) => *is_stored,
             Err(_) => !request.get_ref().dry_run,

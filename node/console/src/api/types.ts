@@ -1628,7 +1628,7 @@ export interface FunctionSharing {
   reason: string;
   /** The reason as an English clause, such as "it loads the native module sharp.node". */
   detail: string;
-  /** The role for which `invoke_triggered` applies to it: `pay_callback`, `push_handler` or `code_sender`. Otherwise empty. */
+  /** The role for which `invoke_triggered` applies to it: `code_sender`. Otherwise empty. */
   closedAs: string;
   /** Its policy setting `callers.NAME`; empty if it has declared no callers. */
   callers: string;

@@ -109,14 +109,14 @@ test('the settings say why a function does not share a worker, and why it is clo
   await fake(page, {
     ...answers,
     'Workers/ListSharing': ({ name = '' }) => ({
-      functions: [{ name, shared: false, reason: 'code', detail, closedAs: 'pay_callback', callers: '', getsNotices: true }],
+      functions: [{ name, shared: false, reason: 'code', detail, closedAs: 'code_sender', callers: '', getsNotices: true }],
     }),
   });
   await asOperator(page);
   await page.goto('demo/functions/pay-order/settings');
   await expect(page.getByText('Its own processes')).toBeVisible();
   await expect(page.getByText(`This node keeps it alone because ${detail}.`)).toBeVisible();
-  await expect(page.getByText('its code does not tell them from the events of users')).toBeVisible();
+  await expect(page.getByText('It sends sign-in codes')).toBeVisible();
 });
 
 test('dead letters are retried in order and discarded', async ({ page }) => {

@@ -5,7 +5,6 @@ const overrides = {
   sign_up: 'true',
   'user.file_bytes': '2147483648',
   'invoke.webhook': 'true',
-  compatibility: '0.6',
   'callers.paid': '@wechat,payFromBalance',
 };
 

@@ -4,7 +4,7 @@ use tonic::{Request, Response, Status};
 use yunbase_auth::grpc::Authenticator;
 use yunbase_base::cluster::map::SharedMap;
 use yunbase_base::roles::Action;
-use yunbase_functions::{Alone, Handler, NodeFunctions};
+use yunbase_functions::{Alone, NodeFunctions};
 use yunbase_server_proto::workers_server::{Workers, WorkersServer};
 use yunbase_server_proto::{FunctionSharing, ListSharingRequest, ListSharingResponse};
 
@@ -40,8 +40,8 @@ impl Workers for WorkersService {
         let policy = self.map.policy(&call.scope.env).unwrap_or_default();
         let mut functions = Vec::new();
         for (name, alone) in listed {
-            let closed_as = Box::pin(self.functions.closed_as(&call.scope, &name)).await;
-            let closed_as = closed_as.map_err(|failure| call.status(failure))?;
+            let is_closed = Box::pin(self.functions.is_closed_as_sender(&call.scope, &name)).await;
+            let is_closed = is_closed.map_err(|failure| call.status(failure))?;
             let (reason, detail) = alone.map(Alone::described).unwrap_or_default();
             functions.push(FunctionSharing {
                 callers: policy.callers(&name).map_or("", |list| list.0).to_owned(),
@@ -50,7 +50,7 @@ impl Workers for WorkersService {
                 shared: reason.is_empty(),
                 reason: reason.to_owned(),
                 detail,
-                closed_as: closed_as.map_or("", Handler::as_str).to_owned(),
+                closed_as: if is_closed { "code_sender" } else { "" }.to_owned(),
             });
         }
         Ok(Response::new(ListSharingResponse { functions }))

@@ -12,7 +12,6 @@ mod transaction;
 pub(crate) mod update;
 pub(crate) mod user_info;
 
-use std::sync::OnceLock;
 use std::time::Instant;
 
 use bson::{Bson, RawBsonRef, RawDocument, RawDocumentBuf};
@@ -23,7 +22,6 @@ use yunbase_base::transact::{Step, Transact};
 use yunbase_docdb_core::op::{Op, OpReply};
 use yunbase_net::large::LARGE_BODY_BYTES;
 
-use crate::GatewayState;
 use crate::envelope::Answer;
 use crate::params::{Params, wrong};
 
@@ -40,22 +38,18 @@ pub(super) struct Action<'a> {
     pub(super) context: &'a CallContext<'a>,
     /// The transaction that it is part of.
     transaction: Option<String>,
-    /// Returned beside the data. A function's worker writes it to the log.
-    warning: OnceLock<String>,
 }
 
 impl<'a> Action<'a> {
     /// An action on `params`, unless they ask for what no action can do.
     fn new(family: Family, params: Params<'a>, context: &'a CallContext<'a>) -> Result<Self, Failure> {
         check(&params, context)?;
-        Ok(Self { transaction: transaction::id_of(&params)?, warning: OnceLock::new(), params, family, context })
+        Ok(Self { transaction: transaction::id_of(&params)?, params, family, context })
     }
 
     /// Has the node carry out `op`, as part of the action's transaction if there is one.
     pub(super) async fn run(&self, op: Op) -> Result<OpReply, Failure> {
-        if let Some(warning) = empty_branch::check(&op, self.context)? {
-            self.warning.get_or_init(|| warning);
-        }
+        empty_branch::check(&op)?;
         match &self.transaction {
             Some(id) => transaction::step(self.context, id, Step::Run(op)).await,
             None => self.context.run(op).await,
@@ -112,7 +106,6 @@ impl Family {
 
 /// What all calls of one request share.
 pub(super) struct CallContext<'a> {
-    pub(super) state: &'a GatewayState,
     pub(super) execute: &'a dyn Execute,
     pub(super) transactions: &'a dyn Transact,
     pub(super) caller: Caller,
@@ -170,7 +163,7 @@ pub(super) async fn dispatch_as(
     context: &CallContext<'_>,
 ) -> Result<Answer, Failure> {
     let action = Action::new(family, params, context)?;
-    let mut answer = match name {
+    match name {
         "database.addCollection" => {
             context.require_administrator("creating a collection")?;
             collection::create(&action).await
@@ -190,15 +183,7 @@ pub(super) async fn dispatch_as(
         "database.updateDocInTransaction" => transaction::update(&action).await,
         "database.deleteDocInTransaction" => transaction::delete(&action).await,
         _ => Err(unknown(name)),
-    }?;
-    if let Some(warning) = action.warning.get() {
-        if !answer.beside.is_empty() {
-            answer.beside.push(',');
-        }
-        answer.beside.push_str("\"warning\":");
-        ejson::write_json_string(&mut answer.beside, warning);
     }
-    Ok(answer)
 }
 
 /// The one document with an `_id`: a call of the REST that is no action.

@@ -82,7 +82,6 @@ pub(super) async fn answer(
     let access = identity.access.clone();
     let gate = operator::gate(state, parts, identity.access);
     let context = CallContext {
-        state,
         execute: &gate,
         transactions: &gate,
         caller: identity.caller,

@@ -222,8 +222,8 @@ async fn a_write_is_refused_if_only_an_empty_alternative_makes_it_match_everythi
         (json!({"$and": [{}, optional]}), true),
         (json!({"$or": [{"a": 1}, optional]}), true),
         (json!({"$or": [{"$and": [{}, {}]}, {"no": 9}]}), true),
-        (json!({"$and": [{"owner": "a"}, optional]}), false),
-        (json!({"owner": "a", "$or": [{}, {"no": 9}]}), false),
+        (json!({"$and": [{"owner": "a"}, optional]}), true),
+        (json!({"owner": "a", "$or": [{}, {"no": 9}]}), true),
         (json!({"$or": [{"$and": [{}, {"no": 8}]}, {"no": 9}]}), false),
         (json!({"$and": [{}, {"no": 9}]}), false),
         (json!({}), false),
@@ -245,12 +245,11 @@ async fn a_write_is_refused_if_only_an_empty_alternative_makes_it_match_everythi
 }
 
 #[tokio::test]
-async fn a_key_is_warned_of_a_removal_whose_optional_filters_are_all_absent() {
+async fn a_removal_whose_optional_filters_are_all_absent_is_refused() {
     let node = node();
-    for (action, is_warned) in [("modifyDocument", false), ("removeDocument", true)] {
+    for (action, code) in [("modifyDocument", None), ("removeDocument", Some("INVALID_PARAM"))] {
         let body = json!({"action": format!("database.{action}"), "collectionName": "c", "query": {"$and": [{}, {}]}, "multi": true, "data": {"$set": {"a": 1}}});
         let answer = act(&node, body).await;
-        assert_eq!(answer["code"], Value::Null, "{action}");
-        assert_eq!(answer["warning"].is_string(), is_warned, "{action}");
+        assert_eq!(answer["code"].as_str(), code, "{action}");
     }
 }

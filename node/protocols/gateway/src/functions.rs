@@ -104,7 +104,6 @@ pub(super) async fn answer(
     name.clone_into(&mut trace.target);
     let gate = operator::gate(state, parts, identity.access);
     let context = CallContext {
-        state,
         execute: &gate,
         transactions: &gate,
         caller: identity.caller,

@@ -62,7 +62,6 @@ pub(super) async fn answer(
     trace.name_action(address.route.name());
     let gate = operator::gate(state, parts, identity.access);
     let context = CallContext {
-        state,
         execute: &gate,
         transactions: &gate,
         caller: identity.caller,

@@ -23,7 +23,6 @@ use yunbase_base::call::{Caller, Failure, Retry};
 use yunbase_base::cluster::map::SharedMap;
 use yunbase_base::error_code::ErrorCode;
 use yunbase_base::functions::call::{FunctionCall, Source};
-use yunbase_base::policy::names::PREFIX_REDIRECTS;
 use yunbase_base::roles::Action;
 use yunbase_files::caching::make_private;
 use yunbase_net::body::Members;
@@ -225,8 +224,7 @@ impl Stream {
         } else {
             check_path(parts.uri.path())?;
             parts.headers = self.headers(&parts, &*backends.functions).await?;
-            let prefixes_routes = backends.allows(&self.call.env, PREFIX_REDIRECTS);
-            let mount = Mount::new(&parts, &self.target, prefixes_routes);
+            let mount = Mount::new(&parts, &self.target);
             parts.uri = self
                 .target
                 .parse()
@@ -256,13 +254,6 @@ impl Stream {
 }
 
 impl Backends {
-    /// Whether the policy of `env` has the switch `name` on.
-    pub(crate) fn allows(&self, env: &str, name: &str) -> bool {
-        let level = self.map.lifecycle().level();
-        let policy = self.map.policy(env).unwrap_or_default();
-        policy.allows_at(level, name)
-    }
-
     fn slot(&self, call: &FunctionCall) -> Result<Slot, Failure> {
         self.streams.try_admit(call.address).ok_or_else(|| {
             let message = format!(

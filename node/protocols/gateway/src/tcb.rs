@@ -234,7 +234,6 @@ impl Request<'_> {
         trace.identify(&identity);
         let gate = operator::gate(self.state, self.parts, identity.access.clone());
         let context = CallContext {
-            state: self.state,
             execute: &gate,
             transactions: &gate,
             caller: identity.caller,

@@ -113,7 +113,6 @@ impl Service {
         let gate = Gate::new(execute, transactions, state.operators.clone(), access, trial.admitted.address);
         let read_only = ReadOnly(gate.clone());
         let context = CallContext {
-            state,
             execute: if request.dry_run { &read_only } else { &gate },
             transactions: &gate,
             caller,

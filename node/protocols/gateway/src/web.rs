@@ -95,7 +95,6 @@ pub(super) async fn answer(
     };
     let gate = &keyed.inner;
     let context = CallContext {
-        state,
         execute: &keyed,
         transactions: gate,
         caller: identity.caller,

@@ -46,6 +46,8 @@ pub enum Kind {
     NoticesRefused,
     /// The value is the number of orders.
     LookupsFailing,
+    /// The value is the number of functions whose lists of callers the upgrade has made, and the detail names them.
+    CallersUnconfirmed,
     /// The value is the percentage of failed calls, and the detail is the last error code.
     FunctionFailing,
     /// The value is the number of dead letters.

@@ -145,6 +145,12 @@ fn english(condition: &Condition, time: &str) -> (String, String) {
                 "Failed indexes: {detail}. They serve no query and reject no duplicate. Run `yunbase doctor` for the reason."
             ),
         ),
+        Kind::CallersUnconfirmed => (
+            format!("The upgrade has restricted who may call functions of environment {env}"),
+            format!(
+                "Payment callbacks, push handlers and their helpers ({value}): {detail}. Run `yunbase doctor` to see and confirm their `callers`."
+            ),
+        ),
         Kind::NodeOverloaded => (
             format!("Node {node} is overloaded"),
             "It refuses some users so that it can serve the others in time. Run `yunbase doctor`.".into(),
@@ -255,6 +261,12 @@ fn chinese(condition: &Condition, time: &str) -> (String, String) {
         Kind::IndexFailed => (
             format!("环境 {env} 的集合 {subject} 有索引构建失败"),
             format!("失败的索引：{detail}。它们不能加速查询，也不会拒绝重复值。请运行 `yunbase doctor` 查看原因。"),
+        ),
+        Kind::CallersUnconfirmed => (
+            format!("升级已限制环境 {env} 中部分云函数的调用方"),
+            format!(
+                "支付回调、消息推送处理函数及其辅助函数共 {value} 个：{detail}。请运行 `yunbase doctor` 查看并确认它们的 `callers`。"
+            ),
         ),
         Kind::NodeOverloaded => (
             format!("节点 {node} 过载"),

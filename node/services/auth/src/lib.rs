@@ -149,11 +149,6 @@ impl Auth {
         })
     }
 
-    /// The release whose behaviour applies in `env`.
-    pub fn compatibility(&self, env: &str) -> yunbase_base::policy::Compatibility {
-        self.map.compatibility(env)
-    }
-
     /// Whether users of a Mini Program that is not configured may sign in without any proof. For development clusters only.
     pub fn with_development_sign_in(mut self, enabled: bool) -> Self {
         self.development_sign_in = enabled;

@@ -84,9 +84,13 @@ async fn answer(State(door): State<Arc<Endpoint>>, request: HttpRequest) -> Resp
 pub struct Refused {
     /// Empty if the request names no environment that exists.
     pub env: String,
+    /// The id that the response has.
     pub request_id: String,
+    /// The path that was requested.
     pub path: String,
+    /// The code of the error.
     pub code: &'static str,
+    /// The message of the error.
     pub message: String,
 }
 

@@ -16,6 +16,7 @@ use yunbase_base::clock::now_ms;
 use yunbase_base::cluster::lifecycle::{DELETED, FinishedRestore, OpenRestore, RESTORED, RESTORES};
 use yunbase_base::cluster::records::{ENVIRONMENTS, EnvRecord};
 use yunbase_base::error_code::ErrorCode;
+use yunbase_base::policy::{POLICIES, Policy, Preset};
 use yunbase_base::secret_box::SecretBox;
 use yunbase_base::state::{self, Copied, Restore};
 use yunbase_base::system_store::{Changes, Kept, or_empty, raw};
@@ -193,6 +194,9 @@ impl LocalCluster {
                 signing_keys: Vec::new(),
             };
             changes.add(ENVIRONMENTS, env, &record)?;
+            if settings.is_none() {
+                changes.put(POLICIES, env, &Policy::new(Preset::default()).record(env))?;
+            }
             changes.remove(DELETED, env);
         }
         changes.put(RESTORED, env, &finished)

@@ -10,7 +10,7 @@ use yunbase_base::call::{Failure, KeyDirectory as _, Retry};
 use yunbase_base::cluster::records::{KEYS, KeyRecord, REVOKED_KEYS};
 use yunbase_base::error_code::ErrorCode;
 use yunbase_base::policy::names::{APPSECRET, FILES_URL, OUTSIDE_CALLS, TRIGGERS};
-use yunbase_base::policy::{Compatibility, POLICIES, Policy, PolicyRecord};
+use yunbase_base::policy::{POLICIES, Policy, PolicyRecord};
 use yunbase_base::secret_box::SecretBox;
 use yunbase_base::system_store::{Changes, raw};
 use yunbase_repository::CLUSTER;
@@ -39,7 +39,7 @@ pub(super) struct Settings {
     /// The history of the environment; empty in backups of releases before feature level 3.
     #[serde(default)]
     origin: String,
-    /// The feature level at which `policy` applied.
+    /// The feature level at which `policy` applied. It is part of the format, and only earlier releases read it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     level: Option<u32>,
     /// The other documents of the cluster that the table of state declares.
@@ -151,7 +151,7 @@ impl LocalCluster {
     ) -> Result<(), Failure> {
         let (is_own, descends) = (settings.cluster_id == self.cluster_id(), self.descends_from(env, &settings)?);
         let is_same = self.is_same_history(env, &settings).await;
-        let mut policy = Policy::from_backup(settings.policy, settings.level, &settings.origin);
+        let mut policy = Policy::from(settings.policy);
         let is_in_place = created_at_ms.is_none() && source == env;
         let present = self.store().kept_one::<PolicyRecord>(POLICIES, env).await?;
         // A pause that is set meanwhile must not be overwritten.
@@ -168,7 +168,7 @@ impl LocalCluster {
             }
         }
         // The environment gets the merchants and senders of another one. If it had them already, its owner has chosen.
-        if source != env && !descends && policy.compatibility() >= Compatibility::V0_6 {
+        if source != env && !descends {
             policy.set(OUTSIDE_CALLS, "false").map_err(invalid)?;
         }
         match is_in_place && present.allows(TRIGGERS) {
@@ -186,8 +186,6 @@ impl LocalCluster {
                 None => policy.unset(FILES_URL).map_err(invalid)?,
             }
         }
-        let level = self.map.lifecycle().level();
-        let policy = policy.for_nodes_at(level).map_err(invalid)?;
         changes.put(POLICIES, env, &policy.record(env))?;
         let was_purged = self.map.lifecycle().deleted.contains_key(env);
         // What it lacks was removed on purpose.

@@ -13,15 +13,16 @@ use yunbase_base::cluster::store::ClusterStore;
 use yunbase_base::collections::check_env_name;
 use yunbase_base::error_code::ErrorCode;
 use yunbase_base::master_key::{is_encrypted, key_place};
-use yunbase_base::policy::{POLICIES, PolicyRecord, Preset};
+use yunbase_base::policy::{POLICIES, Policy, Preset};
 use yunbase_base::system_store::Changes;
 
-/// Creates an environment unless it exists; returns whether it was created, and its group. The audit entry is written in
-/// the same commit.
+/// Creates an environment unless it exists; returns whether it was created, and its group. Its policy and the audit entry
+/// are written in the same commit, so it is never served without a policy.
 pub async fn ensure_env(
     store: &ClusterStore,
     map: &SharedMap,
     name: &str,
+    preset: Preset,
     now_ms: i64,
     entry: Option<Entry>,
 ) -> Result<(bool, u32), Failure> {
@@ -42,6 +43,7 @@ pub async fn ensure_env(
     let record =
         EnvRecord { name: name.to_owned(), group: i64::from(group), created_at_ms: now_ms, signing_keys: Vec::new() };
     changes.add(ENVIRONMENTS, name, &record)?;
+    changes.put(POLICIES, name, &Policy::new(preset).record(name))?;
     changes.remove(DELETED, name);
     if let Some(entry) = entry {
         changes.tell(entry);
@@ -126,14 +128,6 @@ pub async fn ensure_bootstrap_key(
     Ok(true)
 }
 
-/// Gives an environment a preset, unless it has a policy already.
-pub async fn ensure_preset(store: &ClusterStore, env: &str, preset: Preset) -> Result<(), Failure> {
-    let record = PolicyRecord { env: env.to_owned(), preset, overrides: Vec::new() };
-    let mut changes = Changes::default();
-    changes.add(POLICIES, env, &record)?;
-    store.commit(changes).await.map(drop)
-}
-
 #[cfg(test)]
 mod tests {
     use std::sync::Arc;
@@ -145,6 +139,16 @@ mod tests {
     use yunbase_base::testing::Fixture;
 
     use super::*;
+
+    #[tokio::test]
+    async fn a_new_environment_has_its_policy_from_the_start_and_an_existing_one_keeps_it() {
+        let fixture = Fixture::new();
+        let (store, map) = (ClusterStore::new(fixture.clone(), Duration::from_secs(5)), fixture.map());
+        for (preset, is_created) in [(Preset::Production, true), (Preset::Open, false)] {
+            assert_eq!(ensure_env(&store, &map, "shop", preset, 0, None).await.unwrap().0, is_created);
+            assert_eq!(*map.policy("shop").unwrap(), Policy::new(Preset::Production));
+        }
+    }
 
     #[tokio::test]
     async fn a_revoked_bootstrap_key_is_not_created_again() {

@@ -16,6 +16,7 @@ use yunbase_base::cluster::map::SharedMap;
 use yunbase_base::cluster::records::CLUSTER_ENV;
 use yunbase_base::cluster::store::ClusterStore;
 use yunbase_base::error_code::ErrorCode;
+use yunbase_base::policy::Preset;
 use yunbase_base::roles::{Action, Place};
 use yunbase_consensus::{GroupId, MembershipError};
 use yunbase_net::tls::JoinToken;
@@ -172,9 +173,10 @@ impl Cluster for ClusterService {
         let origin = self.authenticator.authorize_on_cluster(&request, method, Action::EnvironmentChange).await?;
         let name = request.into_inner().name;
         let entry = self.audit().entry(&origin, &Act::new("env.create", &name)).map_err(status_of)?;
-        let (created, group) = founding::ensure_env(&self.store, &self.map, &name, (self.now_ms)(), Some(entry))
-            .await
-            .map_err(status_of)?;
+        let (created, group) =
+            founding::ensure_env(&self.store, &self.map, &name, Preset::default(), (self.now_ms)(), Some(entry))
+                .await
+                .map_err(status_of)?;
         if created && let Err(reason) = self.prepare_login(&name).await {
             // The first sign-in will do it.
             tracing::info!(env = name, reason, "failed to prepare login");

@@ -9,11 +9,10 @@ use tonic::{Request, Response, Status};
 use yunbase_auth::grpc::Authenticator;
 use yunbase_base::audit::record::{Act, Origin};
 use yunbase_base::call::Failure;
-use yunbase_base::cluster::lifecycle::{Deletion, FEATURE_LEVEL, FIRST_LEVEL, LevelRecord};
+use yunbase_base::cluster::lifecycle::{FEATURE_LEVEL, FIRST_LEVEL, LevelRecord};
 use yunbase_base::cluster::map::SharedMap;
 use yunbase_base::cluster::store::ClusterStore;
 use yunbase_base::fitness::{Fault, Verdict, Verdicts};
-use yunbase_base::policy::{IMPLYING_LEVEL, POLICIES, Policy, PolicyRecord};
 use yunbase_base::roles::{Action, Place};
 use yunbase_base::system_store::Changes;
 use yunbase_net::status::status_of;
@@ -98,32 +97,6 @@ impl UpgradeService {
         })
     }
 
-    /// Stores what [`IMPLYING_LEVEL`] implies in each policy. Returns `false` if one was changed concurrently.
-    async fn store_implied_switches(&self) -> Result<bool, Failure> {
-        let (map, lifecycle) = (self.map.get(), self.map.lifecycle());
-        let mut names: Vec<&String> = map.environments.keys().collect();
-        for (name, deleted) in &lifecycle.deleted {
-            if deleted.state == Deletion::Retained {
-                names.push(name);
-            }
-        }
-        for env in names {
-            let kept = self.store.kept_one::<PolicyRecord>(POLICIES, env).await?;
-            let mut changes = Changes::default();
-            match &kept {
-                Some(kept) => changes.expect_id(POLICIES, env, kept),
-                None => changes.expect_none(POLICIES, env),
-            }
-            let before = Policy::from(kept.map(|kept| kept.record).unwrap_or_default());
-            let after = before.clone().at_level(IMPLYING_LEVEL);
-            changes.put(POLICIES, env, &after.record(env))?;
-            if after != before && !self.store.commit(changes).await? {
-                return Ok(false);
-            }
-        }
-        Ok(true)
-    }
-
     /// Returns `false` if the level was changed concurrently.
     async fn raise(&self, origin: &Origin, level: u32) -> Result<bool, Failure> {
         let mut changes = Changes::default();
@@ -173,9 +146,6 @@ impl Upgrades for UpgradeService {
                 "node {} is unreachable or has not been upgraded; upgrade or remove it first",
                 node.id
             )));
-        }
-        if status.level == IMPLYING_LEVEL && !self.store_implied_switches().await.map_err(failed)? {
-            return Err(Status::aborted("a policy was changed concurrently; retry"));
         }
         if !self.raise(&origin, status.available_level).await.map_err(failed)? {
             return Err(Status::aborted("the feature level was changed concurrently; retry"));

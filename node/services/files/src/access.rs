@@ -184,6 +184,14 @@ impl StorageAccess {
         Ok(rules.permission(Action::Read) == Permission::Everyone)
     }
 
+    /// The end of a refusal of an unsigned URL, if the policy refuses those.
+    pub(crate) fn line_for_unsigned_urls(&self, scope: &Scope) -> String {
+        match self.map.allows(&scope.env, UNSIGNED_URLS) {
+            true => String::new(),
+            false => self.map.advice().line(UNSIGNED_URLS, true),
+        }
+    }
+
     /// The current rules.
     pub async fn rules(&self, scope: &Scope) -> StorageResult<Arc<Rules>> {
         let (version, access) = self.read(scope).await?;

@@ -50,7 +50,7 @@ impl<'a> Reader<'a> {
         if let Self::Anyone(access) = self
             && !access.is_public(scope).await?
         {
-            return Err(needs_signature());
+            return Err(needs_signature(&access.line_for_unsigned_urls(scope)));
         }
         let missing = || StorageError::NotFound(path.to_string());
         let record = files.stat(scope, path).await?;
@@ -99,7 +99,7 @@ impl<'a> Reader<'a> {
             Self::Administrator | Self::SignedUrl => Ok(()),
             Self::User(_, user) if record.owner.as_ref() == Some(&user.openid) => Ok(()),
             Self::User(..) => Err(denied("the file is private; create a signed URL for it with a secret key")),
-            Self::LastingLink(..) | Self::Anyone(_) => Err(needs_signature()),
+            Self::LastingLink(..) | Self::Anyone(_) => Err(needs_signature("")),
             Self::FormEditor { .. } => Err(not_for_editors()),
         }
     }
@@ -117,8 +117,8 @@ fn denied(message: &str) -> StorageError {
     StorageError::Denied(message.to_owned())
 }
 
-fn needs_signature() -> StorageError {
-    denied("the file requires a signed URL; call getTempFileURL to get one")
+fn needs_signature(line: &str) -> StorageError {
+    denied(&format!("the file requires a signed URL; call getTempFileURL to get one{line}"))
 }
 
 fn not_for_editors() -> StorageError {

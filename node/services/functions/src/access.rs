@@ -1,20 +1,20 @@
 //! Decides who may call a function, and how far its event is trusted.
 //!
-//! A function declares that with its list of `callers`. This is the only module that sends a call to [`crate::legacy`], and it does
-//! so only below `compatibility` 0.6.
+//! A function declares that with its list of `callers`. Its source text decides nothing.
 
 mod declarations;
 mod exposure;
 mod receivers;
 mod rule;
 
+use std::sync::Arc;
 use std::time::Instant;
 
 use yunbase_base::call::{Failure, Retry};
 use yunbase_base::error_code::ErrorCode;
 use yunbase_base::functions::call::FunctionCall;
 use yunbase_base::policy::callers::{USERS, USERS_ANY_EVENT, WECHAT};
-use yunbase_base::policy::{Compatibility, INVOKE_DEFAULT, INVOKE_TRIGGERED, Policy};
+use yunbase_base::policy::{INVOKE_DEFAULT, INVOKE_TRIGGERED, Policy};
 use yunbase_base::system_store::Scope;
 use yunbase_insight::traces::{CONDITION, USER_INFO};
 
@@ -23,10 +23,9 @@ pub use self::exposure::Exposure;
 pub(crate) use self::receivers::Receivers;
 pub(crate) use self::rule::Initiator;
 use self::rule::{Link, Verdict};
-use crate::calls::{Parts, Resolved, is_client, scope_of};
-use crate::handlers::Handler;
-use crate::identity::{Prepared, is_openid_optional};
-use crate::record::{LogRecord, VersionRecord};
+use crate::calls::{Parts, Resolved, is_client};
+use crate::identity::Prepared;
+use crate::record::LogRecord;
 
 /// Tells the worker that a user calls a handler, so that the members of WeChat's events are undefined; see `openid.js`.
 const WITHOUT_NOTICE: &str = "YUNBASE_CALL_WITHOUT_NOTICE";
@@ -34,11 +33,6 @@ const WITHOUT_NOTICE: &str = "YUNBASE_CALL_WITHOUT_NOTICE";
 const OPENID_REMEDY: &str = "set the variable OPENID_OPTIONAL to true";
 /// `doctor` recognizes these words, and then offers no edit that opens the function.
 const CALLBACK_REASON: &str = ", because it is a callback of WeChat, through which users could forge payments";
-
-/// Whether the source text of `function` decides who may call it.
-fn is_guarded_by_source(policy: &Policy, function: &str) -> bool {
-    policy.compatibility() < Compatibility::V0_6 && policy.callers(function).is_none()
-}
 
 fn denied(message: String) -> Failure {
     Failure::new(ErrorCode::PermissionDenied, message, Retry::Never)
@@ -55,12 +49,15 @@ pub(crate) fn refusal(problem: &str, function: &str, entry: &str) -> Failure {
 }
 
 impl Parts {
-    /// `None` if the function [`is_guarded_by_source`].
-    fn verdict(&self, policy: &Policy, call: &FunctionCall, sender: Option<&str>) -> Option<Verdict> {
-        (!is_guarded_by_source(policy, &call.function)).then(|| {
-            let link = Link { initiator: self.identities.initiator(call), is_nested: call.depth > 0, sender };
-            Verdict::of(link, policy.callers(&call.function))
-        })
+    /// The policy that decides a call, and its verdict. Only a user's chain must wait for the conversion of that policy.
+    async fn verdict(&self, call: &FunctionCall, sender: Option<&str>) -> Result<(Arc<Policy>, Verdict), Failure> {
+        let link = Link { initiator: self.identities.initiator(call), is_nested: call.depth > 0, sender };
+        let policy = match link.initiator {
+            Initiator::User => self.conversions.policy(&call.env).await?,
+            Initiator::Owner | Initiator::Wechat => self.map.policy(&call.env).unwrap_or_default(),
+        };
+        let verdict = Verdict::of(link, policy.callers(&call.function));
+        Ok((policy, verdict))
     }
 
     /// Applies the list of callers, the invoke rule and the quotas, and refuses a forged event.
@@ -71,9 +68,8 @@ impl Parts {
         resolved: &Resolved,
     ) -> Result<(), Failure> {
         let (version, sender) = (&resolved.runnable.version, resolved.sender.as_deref());
-        let (function, policy) = (&call.function, self.map.policy(&call.env).unwrap_or_default());
-        let verdict = self.verdict(&policy, call, sender);
-        if verdict == Some(Verdict::Refused) {
+        let (function, (policy, verdict)) = (&call.function, self.verdict(call, sender).await?);
+        if verdict == Verdict::Refused {
             let caller = sender.map_or("users".to_owned(), |name| format!("`{name}`"));
             let mut problem = format!("`{function}` does not accept calls from {caller}");
             let list = policy.callers(function);
@@ -84,12 +80,9 @@ impl Parts {
         }
         if let Some(admission) = self.admission.get() {
             let is_triggered = version.config.has_triggers()
-                || (is_client(call) && self.closed_as(scope, &policy, version).await?.is_some());
+                || (is_client(call) && self.is_closed_as_sender(scope, &policy, function).await?);
             admission.admit_call(call, is_triggered).await?;
         }
-        let Some(verdict) = verdict else {
-            return self.refuse_forgery(scope, call, sender, version).await;
-        };
         verdict.forbidden_member(&call.event).map_or(Ok(()), |member| {
             let problem = format!(
                 "an event from a client must not have the member `{member}`, because `{function}` could take it for WeChat's"
@@ -98,22 +91,17 @@ impl Parts {
         })
     }
 
-    /// The role for which `version` has the invoke rule of triggered functions instead of the default one.
-    pub(crate) async fn closed_as(
+    /// Whether `function` has the invoke rule of triggered functions, and not the default one, because it sends sign-in codes.
+    pub(crate) async fn is_closed_as_sender(
         &self,
         scope: &Scope,
         policy: &Policy,
-        version: &VersionRecord,
-    ) -> Result<Option<Handler>, Failure> {
-        let function = &version.function;
+        function: &str,
+    ) -> Result<bool, Failure> {
         if policy.allows(INVOKE_TRIGGERED) || policy.invoke_rule(function, false).0 != INVOKE_DEFAULT {
-            return Ok(None);
+            return Ok(false);
         }
-        if is_guarded_by_source(policy, function) {
-            return self.closed_by_source(scope, version).await;
-        }
-        let sends_codes = self.registry.sends_codes(scope, function).await?;
-        Ok(sends_codes.then_some(Handler::CodeSender))
+        self.registry.sends_codes(scope, function).await
     }
 
     /// What a worker is given for an admitted call, with as much of the event's `userInfo` as its author is trusted with.
@@ -124,31 +112,16 @@ impl Parts {
         deadline: Instant,
     ) -> Result<Prepared, Failure> {
         let (runnable, sender) = (&*resolved.runnable, resolved.sender.as_deref());
-        let (function, policy) = (&call.function, self.map.policy(&call.env).unwrap_or_default());
-        let (is_trusted, without_notice) = match self.verdict(&policy, call, sender) {
-            Some(verdict) => {
-                // The branch for failed payments would close every order whose number equals `undefined`.
-                let lacks_notice =
-                    verdict == Verdict::NoImitation && policy.callers(function).is_some_and(|list| list.admits(WECHAT));
-                (verdict == Verdict::Trusted, lacks_notice.then_some("writes"))
-            }
-            None => {
-                let lacks_notice = self.lacks_subject(&scope_of(call), call, &runnable.version).await?;
-                (!self.is_clients_event(call), lacks_notice.then_some("true"))
-            }
-        };
-        let is_older = runnable.compatibility < Compatibility::V0_6;
-        let is_optional = is_openid_optional(&runnable.worker.environment);
-        let keeps_claim = is_trusted || (is_older && is_optional && call.depth > 0);
-        let wraps_info =
-            async { Ok(!is_older || (!is_optional && self.reads_id_in_event(&call.env, &runnable.version).await?)) };
-        let built = self.identities.invocation(call, runnable, keeps_claim, wraps_info, deadline);
-        let mut prepared = built.await?;
+        let (function, (policy, verdict)) = (&call.function, self.verdict(call, sender).await?);
+        let mut prepared = self.identities.invocation(call, runnable, verdict == Verdict::Trusted, deadline).await?;
         if let Some(sender) = sender.filter(|_| prepared.has_lost_claim) {
             let problem = "`openId` and `appId` were removed from `userInfo`, because a user may have chosen them";
             self.trace_refusal(call, USER_INFO, &refusal(problem, function, sender));
         }
-        prepared.invocation.identity.extend(without_notice.map(|value| (WITHOUT_NOTICE, value.to_owned())));
+        // The branch for failed payments would close every order whose number equals `undefined`.
+        if verdict == Verdict::NoImitation && policy.callers(function).is_some_and(|list| list.admits(WECHAT)) {
+            prepared.invocation.identity.insert(WITHOUT_NOTICE, "true".to_owned());
+        }
         Ok(prepared)
     }
 

@@ -32,13 +32,13 @@ use self::masked::Code;
 pub(crate) use self::refusals::Refusals;
 use self::slow::SlowCall;
 use crate::access::{Initiator, Receivers};
+use crate::conversion::Conversions;
 use crate::engine::Engine;
 use crate::fences::{CallFence, Fences};
 use crate::first_attempts::FirstAttempts;
 use crate::hosts::Hosts;
 use crate::identity::{Identities, key_ids};
 use crate::in_use::InUse;
-use crate::legacy;
 use crate::logs::{CallLog, OK};
 use crate::metrics::CallMetrics;
 use crate::packages::Packages;
@@ -82,7 +82,7 @@ pub(crate) struct Parts {
     pub(crate) clock: Arc<dyn Clock>,
     pub(crate) node: u64,
     pub(crate) receivers: Receivers,
-    pub(crate) legacy: legacy::Recent,
+    pub(crate) conversions: Arc<Conversions>,
     pub(crate) admission: OnceLock<Arc<dyn Admission>>,
 }
 

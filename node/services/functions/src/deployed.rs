@@ -3,10 +3,10 @@
 use yunbase_base::call::Failure;
 use yunbase_base::system_store::Scope;
 
+use crate::Exposure;
 use crate::calls::Parts;
 use crate::deploy::Live;
 use crate::identity::is_openid_optional;
-use crate::{Exposure, Handler};
 
 /// A live function.
 #[derive(Debug)]
@@ -38,15 +38,10 @@ pub(crate) async fn describe(
 ) -> Result<Vec<Deployed>, Failure> {
     let mut deployed = Vec::new();
     for live in lives {
-        let mut exposure = match examined.contains(&live.version.function) {
+        let exposure = match examined.contains(&live.version.function) {
             true => parts.exposures(scope, std::slice::from_ref(&live), false).await?.pop(),
             false => None,
         };
-        if let Some(exposure) = &mut exposure
-            && parts.awaits_notices(scope, &live.version).await?
-        {
-            exposure.handler = Some(Handler::Payment);
-        }
         deployed.push(Deployed {
             name: live.version.function,
             created_at_ms: live.version.created_at_ms,

@@ -12,7 +12,6 @@ use std::time::{Duration, Instant};
 use ipnet::IpNet;
 use tokio::sync::Mutex;
 use yunbase_base::cluster::map::SharedMap;
-use yunbase_base::identity::DataDir;
 use yunbase_insight::Recorder;
 use yunbase_net::peer_proto::{FunctionsReport, ProtectionReport};
 use yunbase_workers::egress::{OnBlocked, Policy};
@@ -54,18 +53,7 @@ pub struct EngineOptions {
     pub allowed_networks: Vec<IpNet>,
 }
 
-/// A node configuration that [`EngineOptions`] can be read from.
-pub trait EngineConfig {
-    /// The options of a node whose data folder is `data`.
-    fn engine_options(&self, data: &DataDir) -> EngineOptions;
-}
-
 impl EngineOptions {
-    /// As a node's configuration has them.
-    pub fn of(config: &impl EngineConfig, data: &DataDir) -> Self {
-        config.engine_options(data)
-    }
-
     /// Where packages are unpacked.
     pub(crate) fn packages(&self) -> PathBuf {
         self.folder.join("packages")

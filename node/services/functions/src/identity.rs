@@ -22,9 +22,9 @@ use yunbase_base::clock::Clock;
 use yunbase_base::error_code::ErrorCode;
 use yunbase_base::functions::call::{FunctionCall, Source};
 use yunbase_base::functions::keys::{FunctionKeys, Grant, KeyInUse, Right};
-use yunbase_base::policy::Compatibility;
 use yunbase_workers::Invocation;
 
+pub(crate) use self::payer::UID_PREFIX as PAYER_UID_PREFIX;
 use crate::access::Initiator;
 use crate::permissions::Permissions;
 use crate::registry::{REGION, Runnable};
@@ -88,14 +88,12 @@ impl Identities {
 
     /// Prepares `call`, which may take until `deadline`.
     ///
-    /// With `keeps_claim`, the ids in the `userInfo` of a caller without an OPENID stay. `wraps_info` is asked whether to make an object of a WeChat
-    /// user's `userInfo` that is none.
+    /// With `keeps_claim`, the ids in the `userInfo` of a caller without an OPENID stay.
     pub(crate) async fn invocation(
         &self,
         call: &FunctionCall,
         runnable: &Runnable,
         keeps_claim: bool,
-        wraps_info: impl Future<Output = Result<bool, Failure>>,
         deadline: Instant,
     ) -> Result<Prepared, Failure> {
         let payer = payer::of(call);
@@ -127,7 +125,7 @@ impl Identities {
         let wechat_user = user.filter(|user| user.login_type == LoginType::Wechat);
         let mut identity = variables(call, user, &known, &grant.source);
         // The event cannot hold her ids. A function that has her OPENID would take an undefined id from this one for an optional filter.
-        if wechat_user.is_some() && !text.starts_with(b"{") && runnable.compatibility >= Compatibility::V0_6 {
+        if wechat_user.is_some() && !text.starts_with(b"{") {
             if call.depth > 0 {
                 let message = format!(
                     "`{}` would get no OPENID in its event, which is not an object; pass an object as `data`",
@@ -144,9 +142,8 @@ impl Identities {
             let message = "this node has not loaded the cluster configuration yet; retry later";
             Failure::new(ErrorCode::ResourceNotInitial, message, Retry::Safe)
         })?;
-        let info = match wechat_user.map(|user| with_identity(text, user, &known)) {
-            Some(Identified::Extended(info)) => Some(info),
-            Some(Identified::Wrapped(info)) => wraps_info.await?.then_some(info),
+        let info = match wechat_user {
+            Some(user) => Some(with_identity(text, user, &known)),
             None if keeps_claim => None,
             None => without_claim(text),
         };
@@ -324,21 +321,13 @@ fn user_info(event: &[u8]) -> serde_json::Result<Option<&str>> {
 }
 
 /// A `userInfo` with a WeChat user's true ids. Functions query by them, so a page must not be able to remove them.
-enum Identified {
-    /// They are added to the object that the page sent.
-    Extended(Vec<u8>),
-    /// What the page sent cannot have members, and has moved to the member `value`.
-    Wrapped(Vec<u8>),
-}
-
-fn with_identity(event: &[u8], user: &EndUser, known: &KnownAs) -> Identified {
+///
+/// They are added to the object that the page sent. Any other value moves to the member `value`.
+fn with_identity(event: &[u8], user: &EndUser, known: &KnownAs) -> Vec<u8> {
     let sent = user_info(event).ok().flatten().unwrap_or("{}");
     let appid = json!(known.appid.as_deref().unwrap_or_default());
     let ids = format!(r#""appId":{appid},"openId":{}"#, json!(user.openid));
-    match appended(sent.as_bytes(), ids.as_bytes()) {
-        Some(info) => Identified::Extended(info),
-        None => Identified::Wrapped(format!(r#"{{"value":{sent},{ids}}}"#).into_bytes()),
-    }
+    appended(sent.as_bytes(), ids.as_bytes()).unwrap_or_else(|| format!(r#"{{"value":{sent},{ids}}}"#).into_bytes())
 }
 
 /// The event's `userInfo` with any claimed identity removed; `None` if it claims none.
@@ -459,7 +448,7 @@ mod tests {
         let of = |text: &str, user: Option<&EndUser>| {
             let text = text.trim().as_bytes();
             let info = match user.map(|user| with_identity(text, user, &known)) {
-                Some(Identified::Extended(info) | Identified::Wrapped(info)) => Some(info),
+                Some(info) => Some(info),
                 None => without_claim(text),
             };
             serde_json::from_slice::<Value>(&event(text, info)).expect("JSON")

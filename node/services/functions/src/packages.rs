@@ -38,6 +38,8 @@ const UNUSED_MAX: Duration = Duration::from_secs(86_400);
 const SWEEP_INTERVAL: Duration = Duration::from_secs(3600);
 /// Interval between syncs of new packages. By then the kernel has written most of their files.
 const SYNC_INTERVAL: Duration = Duration::from_secs(60);
+/// Packages for which the result of a search is remembered.
+const SEARCHED_MAX: u64 = 10_000;
 
 /// The unpacked packages of this node.
 #[derive(Clone)]
@@ -54,6 +56,8 @@ struct Inner {
     fetch_locks: Mutex<HashMap<String, Arc<tokio::sync::Mutex<()>>>>,
     /// Limits concurrent source reads and edits.
     source_turns: Semaphore,
+    /// Whether the code of a package reads the openid, by digest.
+    openid_readers: moka::sync::Cache<String, bool>,
 }
 
 impl Packages {
@@ -67,6 +71,7 @@ impl Packages {
             shares_files: isolation_min >= Isolation::Namespaces,
             fetch_locks: Mutex::default(),
             source_turns: Semaphore::new(source::TURNS_MAX),
+            openid_readers: moka::sync::Cache::new(SEARCHED_MAX),
         })))
     }
 

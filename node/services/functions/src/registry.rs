@@ -14,11 +14,9 @@ use std::time::{Duration, Instant};
 use bson::RawDocumentBuf;
 use moka::sync::Cache;
 use yunbase_base::call::{Failure, ReadLevel, Retry};
-use yunbase_base::cluster::map::SharedMap;
 use yunbase_base::collections::VERSIONS;
 use yunbase_base::error_code::ErrorCode;
 use yunbase_base::functions::paths::{PathRecord, Paths};
-use yunbase_base::policy::Compatibility;
 use yunbase_base::system_store::{Scope, SystemStore, record};
 use yunbase_docdb_core::op::FindOp;
 use yunbase_workers::Version;
@@ -34,9 +32,6 @@ const KNOWN_LIFE: Duration = Duration::from_secs(3600);
 /// How long calls rely on the local replica after the start of a linearizable read.
 const REPLICA_TRUST: Duration = Duration::from_secs(2);
 
-/// Tells a worker which rule for undefined conditions applies; see `openid.js`.
-const COMPATIBILITY: &str = "YUNBASE_COMPATIBILITY";
-
 /// A runnable version. Do not log it: it holds secrets.
 pub(crate) struct Runnable {
     /// The stored record.
@@ -45,8 +40,6 @@ pub(crate) struct Runnable {
     pub(crate) worker: Arc<Version>,
     /// Equal for versions that receive the same secrets.
     pub(crate) secrets_digest: String,
-    /// Of [`worker_compatibility`].
-    pub(crate) compatibility: Compatibility,
 }
 
 /// A function document and its live version.
@@ -61,7 +54,6 @@ pub(crate) type HasReplica = Arc<dyn Fn(&str) -> bool + Send + Sync>;
 /// Resolves versions.
 #[derive(Clone)]
 pub(crate) struct Registry {
-    map: SharedMap,
     store: SystemStore,
     paths: Paths,
     secrets: Secrets,
@@ -79,9 +71,8 @@ fn cache<T: Clone + Send + Sync + 'static>() -> Cache<String, T> {
 }
 
 impl Registry {
-    pub(crate) fn new(map: SharedMap, store: SystemStore, secrets: Secrets, has_replica: HasReplica) -> Self {
+    pub(crate) fn new(store: SystemStore, secrets: Secrets, has_replica: HasReplica) -> Self {
         Self {
-            map,
             paths: Paths::new(store.clone()),
             store,
             secrets,
@@ -172,7 +163,6 @@ impl Registry {
         let key = worker_prefix(&scope.env, function);
         if let Some(live) = self.live.get(&key)
             && live.document == document
-            && live.runnable.compatibility == worker_compatibility(&self.map, &scope.env)
         {
             return Ok(live.runnable.clone());
         }
@@ -184,8 +174,7 @@ impl Registry {
     }
 
     async fn runnable(&self, scope: &Scope, function: &FunctionRecord, number: i64) -> Result<Arc<Runnable>, Failure> {
-        let compatibility = worker_compatibility(&self.map, &scope.env);
-        let id = worker_id(&scope.env, function, number, compatibility);
+        let id = worker_id(&scope.env, function, number);
         if let Some(known) = self.known.get(&id) {
             return Ok(known);
         }
@@ -220,15 +209,10 @@ impl Registry {
         {
             environment.insert(name.to_owned(), value.to_owned());
         }
-        let compatibility = worker_compatibility(&self.map, env);
-        match compatibility {
-            Compatibility::Unset => environment.remove(COMPATIBILITY),
-            value => environment.insert(COMPATIBILITY.to_owned(), value.as_str().to_owned()),
-        };
         let small = |value: i64| u32::try_from(value).unwrap_or(u32::MAX);
         Ok(Runnable {
             worker: Arc::new(Version {
-                id: worker_id(env, function, version.number, compatibility),
+                id: worker_id(env, function, version.number),
                 function: function.name.clone(),
                 package: version.digest.clone(),
                 module: config.module.clone(),
@@ -241,7 +225,6 @@ impl Registry {
             }),
             version,
             secrets_digest,
-            compatibility,
         })
     }
 }
@@ -261,20 +244,8 @@ pub(crate) fn version_id(function: &str, number: i64) -> String {
 
 /// The id that distinguishes the workers of a function's versions. Only the generation distinguishes versions with the
 /// same number: a rejected deployment and the next one, or a deleted function and its successor.
-pub(crate) fn worker_id(env: &str, function: &FunctionRecord, number: i64, compatibility: Compatibility) -> String {
-    let (prefix, generation) = (worker_prefix(env, &function.name), function.generation);
-    match compatibility {
-        Compatibility::Unset => format!("{prefix}{number}.{generation}"),
-        value => format!("{prefix}{number}.{generation}-{}", value.as_str()),
-    }
-}
-
-/// The lowest value under which workers behave as those of `env` must. A process cannot change from one to another.
-pub(crate) fn worker_compatibility(map: &SharedMap, env: &str) -> Compatibility {
-    match map.compatibility(env) {
-        Compatibility::Unset | Compatibility::V0_5 => Compatibility::Unset,
-        Compatibility::V0_6 => Compatibility::V0_6,
-    }
+pub(crate) fn worker_id(env: &str, function: &FunctionRecord, number: i64) -> String {
+    format!("{}{number}.{}", worker_prefix(env, &function.name), function.generation)
 }
 
 /// The prefix of a function's worker ids. Neither name can contain `/` or `@`.

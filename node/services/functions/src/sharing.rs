@@ -13,8 +13,7 @@ use moka::sync::Cache;
 use tokio::sync::watch;
 use yunbase_base::cluster::map::SharedMap;
 use yunbase_base::lenient_json;
-use yunbase_base::policy::Compatibility;
-use yunbase_base::policy::names::{HOLD_CONNECTIONS, SHARED_WORKERS};
+use yunbase_base::policy::names::SHARED_WORKERS;
 use yunbase_workers::Runner;
 use yunbase_workers::package::settings::{OVERRIDES_FILE, SHARED_WORKER, shared_worker};
 
@@ -23,7 +22,7 @@ use crate::engine::Engine;
 use crate::held::Held;
 use crate::packages::Packages;
 use crate::permissions;
-use crate::registry::{Runnable, worker_compatibility, worker_id};
+use crate::registry::{Runnable, worker_id};
 
 /// Packages whose setting is remembered.
 const PACKAGES_MAX: u64 = 10_000;
@@ -90,19 +89,12 @@ impl Sharing {
             return None;
         }
         let identity = self.0.map.env_identity(env);
-        let (compatibility, secrets) = (runnable.compatibility.as_str(), &runnable.secrets_digest);
-        Some(format!("{identity}/{secrets}-{compatibility}"))
+        Some(format!("{identity}/{}", runnable.secrets_digest))
     }
 
     /// The handle with which to call or load a version. Its package must be ready.
     pub(crate) async fn runner(&self, runner: &Runner, env: &str, runnable: &Runnable) -> Runner {
-        let runner = runner.sharing(self.group(env, runnable).await.as_deref());
-        let policy = self.0.map.policy(env);
-        runner.holding_connections(policy.is_some_and(|policy| policy.allows(HOLD_CONNECTIONS)))
-    }
-
-    fn compatibility(&self, env: &str) -> Compatibility {
-        worker_compatibility(&self.0.map, env)
+        runner.sharing(self.group(env, runnable).await.as_deref())
     }
 
     /// Unlike most switches, it is off without a policy.
@@ -139,7 +131,7 @@ impl Sharing {
             return Vec::new();
         };
         let late = lives.into_iter().filter(|Live { function, version }| {
-            let id = worker_id(env, function, version.number, self.compatibility(env));
+            let id = worker_id(env, function, version.number);
             runner.has_late_timer(&id, &version.digest)
         });
         late.map(|live| live.function.name).collect()
@@ -169,13 +161,13 @@ impl Sharing {
         if allows == Some(false) {
             return Some(Alone::Setting);
         }
-        let id = worker_id(env, function, version.number, self.compatibility(env));
+        let id = worker_id(env, function, version.number);
         let runner = self.0.engine.started()?;
         let harm = runner.harm_of(&id, &version.digest);
         harm.or_else(|| runner.why_alone(&id)).map(Alone::Code)
     }
 
-    /// Retires the workers of each environment that is deleted or whose settings change, until the node stops.
+    /// Retires the workers of each environment that is deleted or whose setting changes, until the node stops.
     pub(crate) async fn run(self, mut stopping: watch::Receiver<bool>) {
         let mut changes = self.0.map.watch();
         let mut before = self.environments();
@@ -185,9 +177,9 @@ impl Sharing {
                 _ = stopping.wait_for(|stopping| *stopping) => return,
             }
             let now = self.environments();
-            for (env, (was_on, compatibility)) in &before {
-                match now.get(env).filter(|(_, value)| value == compatibility) {
-                    Some((is_on, _)) if is_on == was_on => {}
+            for (env, was_on) in &before {
+                match now.get(env) {
+                    Some(is_on) if is_on == was_on => {}
                     same => self.retire(env, same.is_none()),
                 }
             }
@@ -195,11 +187,11 @@ impl Sharing {
         }
     }
 
-    /// Whether the setting is on, and the compatibility of workers, for each environment.
-    fn environments(&self) -> HashMap<String, (bool, Compatibility)> {
+    /// Whether the setting is on, for each environment.
+    fn environments(&self) -> HashMap<String, bool> {
         let map = self.0.map.get();
         let names = map.environments.keys();
-        names.map(|env| (env.clone(), (self.is_on(env), self.compatibility(env)))).collect()
+        names.map(|env| (env.clone(), self.is_on(env))).collect()
     }
 
     /// Unless `retires_all`, spares the functions that are known to have their own processes in both modes.

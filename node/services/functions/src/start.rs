@@ -9,7 +9,6 @@ use anyhow::Context as _;
 use futures::future::BoxFuture;
 use prometheus_client::registry::Registry as MetricsRegistry;
 use tokio::sync::watch;
-use tokio::task::JoinHandle;
 use yunbase_auth::Auth;
 use yunbase_auth::grpc::Authenticator;
 use yunbase_base::admission::{Admission, Declarations};
@@ -36,6 +35,7 @@ use crate::calls::{self, Calls};
 use crate::catch_up::Progress;
 use crate::clock_steps::{ClockSteps, Earliest, Latest};
 use crate::cluster_clock::ClusterClock;
+use crate::conversion::{Conversions, Evidence};
 use crate::deploy::{self, Deployer, Live, WarmUp};
 use crate::deployed::{Deployed, describe};
 use crate::engine::{Engine, EngineOptions};
@@ -101,7 +101,7 @@ pub struct NodeFunctions {
 type StartJob = fn(NodeFunctions, watch::Receiver<bool>) -> BoxFuture<'static, ()>;
 
 impl NodeFunctions {
-    /// The tasks of [`Self::start`] by name, for a supervisor. Each can be started again after a panic.
+    /// The background tasks by name, for a supervisor. Each can be started again after a panic.
     pub const JOBS: &'static [(&'static str, StartJob)] = &[
         ("function-logs", |this, stop| Box::pin(this.log.run(stop))),
         ("function-log-retention", |this, stop| {
@@ -111,17 +111,14 @@ impl NodeFunctions {
         ("function-packages", |this, stop| Box::pin(this.packages.run(this.engine, stop))),
         ("function-sharing", |this, stop| Box::pin(this.calls.parts().sharing.clone().run(stop))),
         ("function-warm-up", |this, stop| Box::pin(this.keep_warm(stop))),
+        ("policy-conversion", |this, stop| Box::pin(this.calls.parts().conversions.clone().run(stop))),
         ("cluster-clock", |this, stop| Box::pin(this.cluster_clock.run(stop))),
         ("timers", |this, stop| Box::pin(this.run_timers(stop))),
         ("triggers", |this, stop| Box::pin(changes::run(this.background, stop))),
     ];
 
     /// Functions over these parts.
-    pub fn new(parts: impl Into<FunctionDependencies>) -> anyhow::Result<Self> {
-        Self::build(parts.into())
-    }
-
-    fn build(parts: FunctionDependencies) -> anyhow::Result<Self> {
+    pub fn new(parts: FunctionDependencies) -> anyhow::Result<Self> {
         let FunctionDependencies {
             node,
             execute,
@@ -142,7 +139,7 @@ impl NodeFunctions {
             let lead = lead.clone();
             Arc::new(move |env: &str| lead.has_replica_of(env))
         };
-        let registry = Registry::new(map.clone(), store.clone(), secrets.clone(), has_replica);
+        let registry = Registry::new(store.clone(), secrets.clone(), has_replica);
         let permissions = Permissions::new(options.packages());
         let packages = Packages::open(files, options.packages(), options.isolation_min);
         let packages =
@@ -169,14 +166,43 @@ impl NodeFunctions {
             let map = map.clone();
             move |peer| peer != node && map.fitness().is_silent(peer)
         };
-        let calls = Calls::new(calls::Parts {
+        let cluster_clock = ClusterClock::new(Arc::new(Earliest(steps.clone())), others.clone());
+        let reader = execute.clone();
+        let position = Arc::new(move |env: String| -> BoxFuture<'static, _> {
+            let execute = reader.clone();
+            Box::pin(async move {
+                let deadline = Instant::now() + timeout;
+                changes::position(&*execute, &env, deadline).await
+            })
+        });
+        let deployer = Deployer::new(deploy::Parts {
+            map: map.clone(),
             hosts: hosts.clone(),
+            store: store.clone(),
             registry: registry.clone(),
             packages: packages.clone(),
             engine: engine.clone(),
             sharing: sharing.clone(),
+            secrets,
+            others: others.clone(),
+            position,
+            clock: cluster_clock.clone(),
+        });
+        let evidence = Evidence {
+            store: store.clone(),
+            registry: registry.clone(),
+            packages: packages.clone(),
+            deployer: deployer.clone(),
+        };
+        let conversions = Conversions::new((node, map.clone()), (execute, timeout), clock.clone(), evidence);
+        let calls = Calls::new(calls::Parts {
+            hosts,
+            registry,
+            packages: packages.clone(),
+            engine: engine.clone(),
+            sharing,
             in_use,
-            identities: Identities::new(keys.clone(), permissions, Some(auth), Arc::new(Latest(steps.clone()))),
+            identities: Identities::new(keys.clone(), permissions, Some(auth), Arc::new(Latest(steps))),
             runs: Runs::new(store.clone(), clock.clone(), node).with_silence(is_silent),
             fences: Fences::new(store.clone(), isolation_of(node, map.clone())),
             drain: Arc::default(),
@@ -190,37 +216,16 @@ impl NodeFunctions {
             clock,
             node,
             receivers: Receivers::new(store.clone()),
-            legacy: crate::legacy::Recent::default(),
+            conversions,
             admission: OnceLock::new(),
         });
-        let cluster_clock = ClusterClock::new(Arc::new(Earliest(steps)), others.clone());
         let background = Arc::new(Background {
-            store: store.clone(),
+            store,
             functions: Arc::new(calls.clone()),
             lead,
             clock: cluster_clock.clone(),
             payments: OnceLock::new(),
             progress: Progress::default(),
-        });
-        let position = Arc::new(move |env: String| -> BoxFuture<'static, _> {
-            let execute = execute.clone();
-            Box::pin(async move {
-                let deadline = Instant::now() + timeout;
-                changes::position(&*execute, &env, deadline).await
-            })
-        });
-        let deployer = Deployer::new(deploy::Parts {
-            map,
-            hosts,
-            store,
-            registry,
-            packages: packages.clone(),
-            engine: engine.clone(),
-            sharing,
-            secrets,
-            others,
-            position,
-            clock: cluster_clock.clone(),
         });
         Ok(Self { calls, deployer, engine, packages, log, keys, paths, background, cluster_clock, warm_up })
     }
@@ -229,11 +234,6 @@ impl NodeFunctions {
     pub fn admit_with(&self, admission: Arc<dyn Admission>) {
         self.calls.parts().runs.admit_with(admission.clone());
         self.calls.parts().admission.get_or_init(|| admission);
-    }
-
-    /// Starts the background tasks.
-    pub fn start(&self, stopping: &watch::Receiver<bool>) -> Vec<JoinHandle<()>> {
-        Self::JOBS.iter().map(|(_, start)| tokio::spawn(start(self.clone(), stopping.clone()))).collect()
     }
 
     /// Waits for the clock comparison first: times skipped by a wrong clock are lost.
@@ -268,9 +268,9 @@ impl NodeFunctions {
         Box::pin(self.engine.probe()).await;
     }
 
-    /// Whether the node has just started, and is still loading the functions that were in use. This lasts a few seconds at most.
+    /// Whether the node has just started, and is still loading the functions that were in use, or converting policies.
     pub fn is_warming_up(&self) -> bool {
-        self.warm_up.holds_readiness()
+        self.warm_up.holds_readiness() || self.calls.parts().conversions.holds_readiness()
     }
 
     /// The functions of an environment, or `only` that one, each with the reason why it has its own processes on this node.
@@ -323,14 +323,10 @@ impl NodeFunctions {
         Box::pin(describe(self.calls.parts(), scope, lives, examined)).await
     }
 
-    /// The role, such as payment callback, for which a function has the invoke rule of triggered functions.
-    pub async fn closed_as(&self, scope: &Scope, name: &str) -> Result<Option<crate::Handler>, Failure> {
+    /// Whether a function has the invoke rule of triggered functions, because it sends sign-in codes.
+    pub async fn is_closed_as_sender(&self, scope: &Scope, name: &str) -> Result<bool, Failure> {
         let parts = self.calls.parts();
-        let policy = parts.map.policy(&scope.env).unwrap_or_default();
-        match self.deployer.live(scope, name).await? {
-            Some((_, version)) => parts.closed_as(scope, &policy, &version).await,
-            None => Ok(None),
-        }
+        parts.is_closed_as_sender(scope, &parts.map.policy(&scope.env).unwrap_or_default(), name).await
     }
 
     /// The functions that payment notices or pushed messages have reached.
@@ -338,7 +334,7 @@ impl NodeFunctions {
         Box::pin(self.calls.parts().notice_receivers(scope))
     }
 
-    /// Checks changes of policy against the deployed functions.
+    /// Converts policies, and checks their changes against the deployed functions.
     pub fn declarations(&self) -> Arc<dyn Declarations> {
         let (calls, deployer) = (self.calls.clone(), self.deployer.clone());
         Arc::new(DeployedFunctions { calls, deployer })

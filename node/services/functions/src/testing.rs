@@ -23,6 +23,7 @@ use yunbase_workers::limits::RunnerLimits;
 use yunbase_workers::sandbox::Isolation;
 
 use crate::calls::{self, Calls};
+use crate::conversion::{Conversions, Evidence};
 use crate::deploy::{self, Deployer};
 use crate::engine::{Engine, EngineOptions};
 use crate::identity::Identities;
@@ -83,7 +84,7 @@ impl Kit {
         engine.stop(Instant::now()).await;
         let store = store::open(documents.clone(), Duration::from_secs(5));
         let secrets = Secrets::fixed([1; 32]);
-        let registry = Registry::new(SharedMap::default(), store.clone(), secrets.clone(), Arc::new(|_: &str| true));
+        let registry = Registry::new(store.clone(), secrets.clone(), Arc::new(|_: &str| true));
         let nobody = |_: u64| Err("there is one node".to_owned());
         let others = Arc::new(PeerClient::new(1, SharedMap::default(), Arc::new(nobody)));
         let start = |_: String| -> BoxFuture<'static, Result<String, Failure>> {
@@ -100,11 +101,36 @@ impl Kit {
             node: 1,
         }));
         let sharing = Sharing::new(SharedMap::default(), packages.clone(), engine.clone());
-        let calls = Calls::new(calls::Parts {
-            sharing: sharing.clone(),
-            in_use: InUse::open(folder.path().join("in-use")),
+        let deployer = Deployer::new(deploy::Parts {
+            map: SharedMap::default(),
             hosts: hosts.clone(),
             registry: registry.clone(),
+            store: store.clone(),
+            packages: packages.clone(),
+            engine: engine.clone(),
+            sharing: sharing.clone(),
+            secrets,
+            others: others.clone(),
+            position: Arc::new(start),
+            clock: documents.clone(),
+        });
+        let evidence = Evidence {
+            store: store.clone(),
+            registry: registry.clone(),
+            packages: packages.clone(),
+            deployer: deployer.clone(),
+        };
+        let conversions = Conversions::new(
+            (1, documents.map()),
+            (documents.clone(), Duration::from_secs(5)),
+            documents.clone(),
+            evidence,
+        );
+        let calls = Calls::new(calls::Parts {
+            sharing,
+            in_use: InUse::open(folder.path().join("in-use")),
+            hosts,
+            registry,
             packages: packages.clone(),
             engine: engine.clone(),
             identities: Identities::new(keys, permissions, None, documents.clone()),
@@ -121,21 +147,8 @@ impl Kit {
             clock: documents.clone(),
             node: 1,
             receivers: crate::access::Receivers::new(store.clone()),
-            legacy: crate::legacy::Recent::default(),
+            conversions,
             admission: std::sync::OnceLock::new(),
-        });
-        let deployer = Deployer::new(deploy::Parts {
-            map: SharedMap::default(),
-            hosts,
-            registry,
-            store: store.clone(),
-            packages,
-            engine,
-            sharing,
-            secrets,
-            others,
-            position: Arc::new(start),
-            clock: documents.clone(),
         });
         Self { documents, store, deployer, stage, folder, calls }
     }
@@ -143,6 +156,11 @@ impl Kit {
     #[cfg(test)]
     pub(crate) fn registry(&self) -> &Registry {
         &self.calls.parts().registry
+    }
+
+    #[cfg(test)]
+    pub(crate) fn conversions(&self) -> &Arc<Conversions> {
+        &self.calls.parts().conversions
     }
 
     /// The node's gRPC service, which authenticates these operators.

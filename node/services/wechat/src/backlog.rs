@@ -6,7 +6,6 @@ use std::time::{Duration, Instant};
 use bson::{Document, doc};
 use futures::future::BoxFuture;
 use yunbase_base::call::ReadLevel;
-use yunbase_base::policy::Compatibility;
 
 use crate::pay::undelivered::lacks_writes;
 use crate::records::{LOOKUPS, NOTICES};
@@ -46,9 +45,6 @@ pub fn hasten_lookups(wechat: Arc<Wechat>, env: String) -> BoxFuture<'static, ()
 /// Whether timers must wait, because a restore has undone payments that have not been delivered again or discarded.
 pub fn holds_timers(wechat: Arc<Wechat>, env: String) -> BoxFuture<'static, bool> {
     Box::pin(async move {
-        if wechat.map.compatibility(&env) < Compatibility::V0_6 {
-            return false;
-        }
         // The notices that were accepted during a restore are held only at its end.
         if wechat.map.lifecycle().restores.get(&env).is_some_and(|open| open.is_finishing) {
             return true;

@@ -39,6 +39,7 @@ use futures::future::BoxFuture;
 use serde::Serialize;
 use tokio::sync::Semaphore;
 use yunbase_auth::Auth;
+use yunbase_base::admission::Declarations;
 use yunbase_base::call::{EndUser, Execute, KeyDirectory, LoginType};
 use yunbase_base::clock::Clock;
 use yunbase_base::cluster::map::SharedMap;
@@ -72,6 +73,8 @@ pub struct Dependencies {
     pub map: SharedMap,
     /// Runs the functions that receive notices.
     pub functions: Arc<dyn CallFunctions>,
+    /// Knows which functions may receive them.
+    pub declarations: Arc<dyn Declarations>,
     /// Encrypts payment credentials.
     pub secrets: SecretBox,
     /// The time source for signatures and schedules.
@@ -111,6 +114,7 @@ pub struct Wechat {
     auth: Arc<Auth>,
     keys: Arc<dyn KeyDirectory>,
     functions: Arc<dyn CallFunctions>,
+    declarations: Arc<dyn Declarations>,
     secrets: SecretBox,
     clock: Arc<dyn Clock>,
     public_url: Option<String>,
@@ -136,6 +140,7 @@ impl Wechat {
             auth: dependencies.auth,
             keys: dependencies.keys,
             functions: dependencies.functions,
+            declarations: dependencies.declarations,
             secrets: dependencies.secrets,
             clock: dependencies.clock,
             public_url: dependencies.public_url,
@@ -194,10 +199,9 @@ impl Wechat {
     }
 
     /// Refuses to name `function` for new notices or messages unless its callers admit WeChat. Deliveries are never checked.
-    fn check_receiver(&self, context: &Context, function: &str) -> Result<()> {
-        let policy = self.map.policy(&context.env);
-        let checked = policy.map_or(Ok(()), |policy| policy.check_receiver(function));
-        checked.map_err(Error::NotConfigured)
+    async fn check_receiver(&self, context: &Context, function: &str) -> Result<()> {
+        let policy = self.declarations.converted_policy(&context.env).await?;
+        policy.check_receiver(function).map_err(Error::NotConfigured)
     }
 
     fn store(&self, context: &Context) -> (SystemStore, Scope) {

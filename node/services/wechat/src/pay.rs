@@ -135,7 +135,7 @@ impl Wechat {
         let body = arguments.order(appid, mch_id, context.openid(), &notify_url)?;
         let (number, fen) = (arguments.name("out_trade_no")?, arguments.fen("total_fee")?);
         let key = client.order_key(Kind::Payment, number, fen);
-        let function = self.receiver(context, arguments)?;
+        let function = self.receiver(context, arguments).await?;
         self.record_order(context, &key, function).await?;
         let reply = client.post_idempotent("/v3/pay/transactions/jsapi", &body).await?;
         self.withdraw_if_refused(context, &key, &reply).await?;
@@ -152,7 +152,7 @@ impl Wechat {
     }
 
     /// The function that an order or a refund names for its notice.
-    fn receiver(&self, context: &Context, arguments: &Arguments) -> Result<String> {
+    async fn receiver(&self, context: &Context, arguments: &Arguments) -> Result<String> {
         let env = &context.env;
         // A key for one environment must not cause calls in another.
         if let Some(named) = arguments.text("env_id")?
@@ -165,7 +165,7 @@ impl Wechat {
             )));
         }
         let function = arguments.name("function_name")?;
-        self.check_receiver(context, &function)?;
+        self.check_receiver(context, &function).await?;
         Ok(function)
     }
 

@@ -164,7 +164,7 @@ impl Machine {
             match fs::read(path) {
                 Ok(present) if present == content => {}
                 Ok(present) if present == SAMPLE && *path == self.config_path => {
-                    eprintln!("write {}, and keep the package's sample beside it", path.display())
+                    eprintln!("write {}, and keep the package's sample beside it", path.display());
                 }
                 Ok(_) if *path == self.config_path && self.has_same_settings() => {}
                 Ok(_) => conflicts.push(path.display().to_string()),

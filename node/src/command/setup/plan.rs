@@ -24,7 +24,7 @@ use crate::command::recovery::lineage::Lineage;
 use crate::command::recovery::machine::set_sample_aside;
 use crate::command::recovery::owner::Owner;
 use crate::command::recovery::{self, absolute, cannot, misconfigured};
-use crate::config::{Config, KEYS, Layers, is_for_first_start, to_toml};
+use crate::config::{Config, KEYS, Layers, PRIVATE_METRICS_ADDRESS, is_for_first_start, to_toml};
 
 /// The id of the key whose secret is in [`SECRET_KEY`].
 pub(super) const SECRET_ID: &str = "AKIDadmin";
@@ -58,7 +58,7 @@ fn defaults(host: &Host, given: &Settings, is_first: bool) -> Result<Vec<(&'stat
     if is_first {
         defaults.extend([
             ("master_key_file", host.beside_config("master.key").display().to_string()),
-            ("metrics_address", "127.0.0.1:7603".to_owned()),
+            ("metrics_address", PRIVATE_METRICS_ADDRESS.to_owned()),
             ("restrict_wechat_urls", "true".to_owned()),
         ]);
     }

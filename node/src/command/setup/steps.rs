@@ -125,14 +125,7 @@ async fn create_cluster(plan: &Plan, lock: &File) -> Result<(), CliError> {
     }
     let node = TemporaryNode::start(settings, host.owner, lock).await?;
     let client = Client { target: node.url(), variables: plan.key_variables() };
-    let filled = async {
-        let env = format!("--env={env}");
-        for setting in ["shared_workers=true", "auto_indexes=true"] {
-            client.run(&["policy", "set", setting, &env]).await?;
-        }
-        add_owner(plan, &client).await
-    };
-    let filled = Box::pin(filled).await;
+    let filled = Box::pin(add_owner(plan, &client)).await;
     node.stop().await;
     filled?;
     let removed = fs::remove_file(&marker).and_then(|()| files::sync_folder(&host.data_dir));

@@ -45,9 +45,9 @@ const DRIVER: &str = r"
 
 #[derive(Debug, Clone, Copy, PartialEq)]
 enum Setup {
-    /// A known protocol, with or without `hold_connections`.
-    Redis { holds: bool },
-    /// An unknown protocol with `hold_connections`.
+    /// A known protocol.
+    Redis,
+    /// An unknown protocol.
     Held,
 }
 
@@ -64,9 +64,7 @@ async fn with_ann_then_bob(
     check: impl AsyncFn(&str, &str, mpsc::UnboundedReceiver<String>),
 ) {
     let mode = async |is_shared| {
-        let mut kit = at_capacity(is_shared).await;
-        let holds = setup != Setup::Redis { holds: false };
-        kit.runner = kit.runner.clone().holding_connections(holds);
+        let kit = at_capacity(is_shared).await;
         let case = async |at: usize| {
             let text = source(setup != Setup::Held, works[at]);
             let mut version = kit.package(&format!("case{at}"), &[("index.js", &text)]);
@@ -95,7 +93,7 @@ async fn an_outstanding_reply_keeps_the_next_call_out_however_late_it_is() {
             assert_eq!(lines.recv().await.unwrap(), "ann ann", "{setup:?}: {work}");
         })
     };
-    tokio::join!(run(Setup::Redis { holds: false }), run(Setup::Held));
+    tokio::join!(run(Setup::Redis), run(Setup::Held));
 }
 
 #[tokio::test]
@@ -108,7 +106,7 @@ async fn an_idle_connection_holds_nothing_if_its_protocol_is_known_or_the_functi
             await once(require('http2').connect(`http://127.0.0.1:${session.address().port}`), 'localSettings')",
         "await fetch(JSON.parse(process.env.TCB_CONTEXT_CNFG).URL)",
     ];
-    with_ann_then_bob(Setup::Redis { holds: true }, LONG / 4, &known, check).await;
+    with_ann_then_bob(Setup::Redis, LONG / 4, &known, check).await;
     let declared = ["context.callbackWaitsForEmptyEventLoop = false", "socket.unref(); connect().unref().write('a')"];
     with_ann_then_bob(Setup::Held, LONG / 4, &declared, check).await;
 }
@@ -121,7 +119,7 @@ async fn a_connection_that_is_held_at_the_time_limit_ends_with_its_instance() {
         // A driver gives up its connection, and tries again after the time limit.
         "await query(0); socket.destroy(); socket = undefined; setTimeout(report, 60_000)",
     ];
-    let known = with_ann_then_bob(Setup::Redis { holds: false }, timeout, &pending, async |work, result, mut lines| {
+    let known = with_ann_then_bob(Setup::Redis, timeout, &pending, async |work, result, mut lines| {
         assert_eq!(result, "bob 1", "{work}");
         assert!(lines.try_recv().is_err());
     });
@@ -184,12 +182,13 @@ async fn a_message_on_a_connection_that_no_call_has_used_has_no_user() {
 }
 
 #[tokio::test]
-async fn without_the_setting_an_unknown_protocol_is_estimated() {
+async fn an_unknown_protocol_that_is_declared_idle_is_estimated() {
     let kit = Kit::new(|_| {}).await;
     for (name, work) in
         [("left", "send(-1000, finish); await sleep(100)"), ("awaited", "await query(-20); await sleep(1)")]
     {
-        let function = kit.function(name, &source(false, work));
+        let function =
+            kit.function(name, &source(false, &format!("context.callbackWaitsForEmptyEventLoop = false; {work}")));
         let (_, mut lines) = call_as(&kit, &function, "ann").await;
         let bob = invocation(&json!(0), "bob");
         let completion = kit.runner.call(&function, bob).await.unwrap();
@@ -197,7 +196,6 @@ async fn without_the_setting_an_unknown_protocol_is_estimated() {
             assert_eq!(lines.recv().await.unwrap(), "ann ann");
         } else {
             assert_eq!(&completion.result[..], br#""bob 2""#);
-            assert!(completion.ended.lines[0].text.contains("hold_connections"));
         }
     }
 }
@@ -205,8 +203,7 @@ async fn without_the_setting_an_unknown_protocol_is_estimated() {
 #[tokio::test]
 async fn the_runner_tells_an_open_connection_from_work_that_was_not_awaited() {
     for is_shared in [false, true] {
-        let mut kit = at_capacity(is_shared).await;
-        kit.runner = kit.runner.clone().holding_connections(true);
+        let kit = at_capacity(is_shared).await;
         for (name, is_redis, work, expected) in [
             ("open", false, "", Some(Holder::Connection)),
             ("unawaited", true, "send(600000, report)", Some(Holder::Work)),

@@ -5,7 +5,7 @@
 pub enum Holder {
     /// Work or a timer that the call did not await.
     Work,
-    /// With `hold_connections`, something open whose end cannot be recognized.
+    /// Something open whose end cannot be recognized.
     Connection,
 }
 

@@ -27,8 +27,6 @@ pub(crate) struct Job {
     pub(crate) is_nested: bool,
     /// How many running calls are above it.
     pub(super) depth: u32,
-    /// The policy setting `hold_connections`.
-    pub(crate) holds_connections: bool,
     /// Whether it goes before others of its depth.
     pub(super) is_urgent: bool,
     /// Gone once the client has disconnected. `None` if that does not matter.
@@ -54,7 +52,6 @@ impl Job {
             request: None,
             is_nested: false,
             depth: 0,
-            holds_connections: false,
             is_urgent: false,
             caller: None,
             arrived: now,

@@ -142,7 +142,9 @@ impl Groups {
             Priority::Normal => group.weigh(bounds::PROCESSOR_SHARES)?,
             // Linux has the file from 5.15 on.
             Priority::Idle => {
-                group.write(Controller::Cpu, "cpu.idle", "1").or_else(|_| group.weigh(bounds::PROCESSOR_SHARES_BACK))?
+                group
+                    .write(Controller::Cpu, "cpu.idle", "1")
+                    .or_else(|_| group.weigh(bounds::PROCESSOR_SHARES_BACK))?;
             }
         }
         Ok(group)

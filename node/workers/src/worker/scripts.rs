@@ -20,14 +20,10 @@ const FILES: &[(&str, &str)] = &[
     ("estimates.js", include_str!("js/estimates.js")),
     ("frames.js", include_str!("js/frames.js")),
     ("globals.js", include_str!("js/globals.js")),
-    ("guard.js", include_str!("js/guard.js")),
     ("holds.js", include_str!("js/holds.js")),
     ("instances.js", include_str!("js/instances.js")),
     ("intervals.js", include_str!("js/intervals.js")),
     ("intrinsics.js", include_str!("js/intrinsics.js")),
-    ("legacy/authored.js", include_str!("js/legacy/authored.js")),
-    ("legacy/child.js", include_str!("js/legacy/child.js")),
-    ("legacy/openid.js", include_str!("js/legacy/openid.js")),
     ("load.js", include_str!("js/load.js")),
     ("loop.js", include_str!("js/loop.js")),
     ("memory.js", include_str!("js/memory.js")),
@@ -65,10 +61,6 @@ const FILES: &[(&str, &str)] = &[
 
 /// Writes the scripts that are not there yet, or are those of another release.
 pub(crate) fn write(folder: &Path) -> io::Result<()> {
-    let legacy = folder.join("legacy");
-    std::fs::create_dir_all(&legacy)?;
-    #[cfg(target_os = "linux")]
-    crate::sandbox::open_to_workers(&legacy)?;
     for (name, text) in FILES {
         let path = folder.join(name);
         if !std::fs::read(&path).is_ok_and(|present| present == text.as_bytes()) {

@@ -290,7 +290,7 @@ impl Session<'_> {
         if let Some(invocation) = &entry.job.invocation {
             let timers = self.seat.findings().timers(&entry.version);
             let may_reuse = self.room_for(&entry) == Some(Room::Reused);
-            first.extend(head(&entry.job, invocation, timers, may_reuse));
+            first.extend(head(invocation, timers, may_reuse));
             event = &invocation.event;
         }
         self.worker.activity().called(entry.job.arrived);

@@ -24,16 +24,16 @@ pub(super) const LISTED: Text = Text::fixed(
     "这些云函数处理支付通知或推送消息，而用户可以伪造这类事件。只有列出的调用方、私密密钥和触发器可以调用它们",
 );
 const FOR_USERS: Text = Text::fixed(
-    "at `compatibility` 0.6, NO ORDER CAN BE PLACED, and no refund or push route can name these functions, until you apply their `callers`. Users reach them too, so first check that each acts on a notice only if its result is `SUCCESS`, and on a user's order number only after asking `queryOrder`. A listed function must not pass a user's data on as the event",
-    "`compatibility` 为 0.6 时，在应用这些云函数的 `callers` 之前【无法下单】，退款和消息推送也不能指向它们。用户也能调用到它们，因此请先确认它们只在结果为 `SUCCESS` 时处理通知，对用户传来的订单号则先用 `queryOrder` 核实。列出的云函数不得把用户的数据当作事件转发",
+    "NO ORDER CAN BE PLACED, and no refund or push route can name these functions, until you apply their `callers`. Users reach them too, so first check that each acts on a notice only if its result is `SUCCESS`, and on a user's order number only after asking `queryOrder`. A listed function must not pass a user's data on as the event",
+    "在应用这些云函数的 `callers` 之前【无法下单】，退款和消息推送也不能指向它们。用户也能调用到它们，因此请先确认它们只在结果为 `SUCCESS` 时处理通知，对用户传来的订单号则先用 `queryOrder` 核实。列出的云函数不得把用户的数据当作事件转发",
 );
 const WIDER: Text = Text::fixed(
     "these functions act on WeChat's events, and users or functions that users can reach call them too. A list of `callers` refuses those calls unless it has these entries. Before you apply it, check that no listed function passes a user's data on as the event, and that a function with `@users` grants nothing for an order number alone",
     "这些云函数处理微信的事件，而用户或用户可调用的云函数也会调用它们。`callers` 中缺少这些条目时，这类调用会被拒绝。应用之前，请确认列出的云函数不会把用户的数据当作事件转发，且带有 `@users` 的云函数不会仅凭订单号发放任何权益",
 );
 const MISSING: Text = Text::fixed(
-    "these functions act on payment notices or pushed messages; apply their `callers`, which keep users from forging those events. With `\"compatibility\": \"0.6\"` in `policy`, orders, refunds and push routes require them",
-    "这些云函数处理支付通知或推送消息；请应用它们的 `callers`，以防用户伪造这类事件。`policy` 中设置 `\"compatibility\": \"0.6\"` 后，下单、退款和消息推送都要求有该列表",
+    "these functions act on payment notices or pushed messages; apply their `callers`, which keep users from forging those events. Orders, refunds and push routes require them",
+    "这些云函数处理支付通知或推送消息；请应用它们的 `callers`，以防用户伪造这类事件。下单、退款和消息推送都要求有该列表",
 );
 const HELPER: Text = Text::fixed(
     "a payment callback or push handler calls these functions, and users can too, with data that they make up; apply their `callers` unless an app needs to call them",
@@ -44,8 +44,8 @@ const RELAY: Text = Text::fixed(
     "前一个云函数还会调用名称在运行时才确定的云函数，因此不会建议把它列入后一个的 `callers`；如果用户需要该调用，请把它移到单独的云函数中",
 );
 const OPTIONAL: Text = Text::fixed(
-    "web or HTTP callers have no OPENID, so at `compatibility` 0.6 these queries throw if a condition is undefined. The variable `OPENID_OPTIONAL` drops such conditions instead; set it only if all of them are optional filters, and none selects the caller's own documents",
-    "网页或 HTTP 调用方没有 OPENID，因此 `compatibility` 为 0.6 时，这些查询遇到值为 undefined 的条件会抛出异常。环境变量 `OPENID_OPTIONAL` 会改为忽略这类条件；仅当它们都是可选的筛选条件、且都不用于筛选调用方自己的文档时，才可设置",
+    "web or HTTP callers have no OPENID, so these queries throw if a condition is undefined. The variable `OPENID_OPTIONAL` drops such conditions instead; set it only if all of them are optional filters, and none selects the caller's own documents",
+    "网页或 HTTP 调用方没有 OPENID，因此这些查询遇到值为 undefined 的条件会抛出异常。环境变量 `OPENID_OPTIONAL` 会改为忽略这类条件；仅当它们都是可选的筛选条件、且都不用于筛选调用方自己的文档时，才可设置",
 );
 
 /// Who calls a function.

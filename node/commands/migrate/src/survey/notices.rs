@@ -139,8 +139,8 @@ pub(super) fn callbacks<'s>(sources: &'s Sources<'_>, findings: &mut Vec<Finding
         let names = sources.mentions.complete(site.argument(0).member("functionName").strings());
         if !names.is_complete() {
             let message = text!(
-                "the name of the payment callback is computed; orders and refunds fail at `compatibility` 0.6 unless each function that it can name has `\"callers\": [\"@wechat\"]` in `functions`",
-                "支付回调函数的名称在运行时才确定；请在 `functions` 中为它可能指向的每个云函数设置 `\"callers\": [\"@wechat\"]`，否则 `compatibility` 为 0.6 时下单和退款都会失败"
+                "the name of the payment callback is computed; orders and refunds fail unless each function that it can name has `\"callers\": [\"@wechat\"]` in `functions`",
+                "支付回调函数的名称在运行时才确定；请在 `functions` 中为它可能指向的每个云函数设置 `\"callers\": [\"@wechat\"]`，否则下单和退款都会失败"
             );
             findings.push(sources.finding(site, "access", message).to(Task::EditProjectFile));
         }

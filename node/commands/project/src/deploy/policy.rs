@@ -3,14 +3,12 @@
 use std::collections::BTreeMap;
 
 use serde_json::{Value, json};
-use yunbase_base::policy::callers::{self, Callers, USERS};
-use yunbase_base::policy::names::COMPATIBILITY;
-use yunbase_base::policy::{Compatibility, DECLARATIONS_LEVEL, INVOKE_PREFIX, Preset};
+use yunbase_base::policy::{Preset, callers};
 use yunbase_cli::declarations::{setting, warn_of_widened_lists};
 use yunbase_cli::environment::Environment;
 use yunbase_cli::failure::CliError;
 use yunbase_cli::management::Management;
-use yunbase_cli::output::{print_note, print_warning};
+use yunbase_cli::output::print_note;
 use yunbase_cli::{policy, say};
 use yunbase_client::proto::{Policy, PolicyOverride, UpdatePolicyRequest};
 
@@ -36,32 +34,20 @@ impl PolicyPlan {
     pub(super) async fn of(project: &Project, environment: &Environment) -> Result<Self, CliError> {
         let preset = project.file.as_ref().and_then(|file| file.preset);
         let declared = declared(project)?;
-        if preset.is_none() && declared.is_empty() {
-            return Ok(Self::default());
-        }
         let management = Management::of(&environment.cluster).await?;
         let before = management.policy(&environment.env).await?;
         note_undeclared_lists(project, &declared, &before, &environment.env);
-        let trial = |declared: Declared| UpdatePolicyRequest {
+        if preset.is_none() && declared.is_empty() {
+            return Ok(Self::default());
+        }
+        let mut request = UpdatePolicyRequest {
             env: environment.env.clone(),
             preset: preset.map_or("", Preset::as_str).to_owned(),
             set: declared.into_iter().map(|(name, value)| PolicyOverride { name, value }).collect(),
             unset: Vec::new(),
             dry_run: true,
         };
-        let is_too_old = |error: &CliError| {
-            setting(&before, COMPATIBILITY).is_none()
-                || error.message.contains(&format!("feature level {DECLARATIONS_LEVEL}"))
-        };
-        let mut request = trial(declared.clone());
-        let mut tried = management.update_policy(request.clone()).await;
-        if tried.as_ref().is_err_and(is_too_old) {
-            let (known, missing) = for_older_cluster(declared, &before);
-            missing.iter().for_each(print_warning);
-            request = trial(known);
-            tried = management.update_policy(request.clone()).await;
-        }
-        let after = tried?;
+        let after = management.update_policy(request.clone()).await?;
         warn_of_widened_lists(&before, &after);
         request.dry_run = false;
         let text = describe(&before, &after, &environment.env);
@@ -169,70 +155,15 @@ pub(super) fn note_undeclared_optional<'a>(
     }
 }
 
-/// The nearest settings that a cluster below [`DECLARATIONS_LEVEL`] accepts, and what they lack.
-fn for_older_cluster(declared: Declared, live: &Policy) -> (Declared, Vec<String>) {
-    let (mut known, mut substitutes, mut missing) = (Declared::new(), Declared::new(), Vec::new());
-    for (name, value) in declared {
-        if name == COMPATIBILITY {
-            let compatibility = Compatibility::parse(value.trim()).unwrap_or_default();
-            substitutes.extend(compatibility.defaults().map(|(name, value)| (name.to_owned(), value.to_owned())));
-            missing.extend((compatibility >= Compatibility::V0_6).then(|| say!(
-                "the cluster lacks the rules of `compatibility` {value} for callers and undefined conditions, and gets only its switches; upgrade it, finalize the upgrade and deploy again",
-                "集群不支持 `compatibility` {value} 关于调用方和 undefined 条件的规则，只会应用其中的开关；请升级集群、完成升级后重新部署"
-            )));
-        } else if let Some(function) = name.strip_prefix(callers::PREFIX) {
-            if !Callers(&value).admits(USERS) {
-                substitutes.insert(format!("{INVOKE_PREFIX}{function}"), "false".to_owned());
-            }
-            missing.push(say!(
-                "the cluster cannot enforce the `callers` of `{function}`, and an invoke rule keeps out only direct calls; upgrade it, finalize the upgrade and deploy again",
-                "集群无法执行 `{function}` 的 `callers`，调用规则只能阻止直接调用；请升级集群、完成升级后重新部署"
-            ));
-        } else {
-            known.insert(name, value);
-        }
-    }
-    for (name, value) in substitutes {
-        if setting(live, &name).is_none_or(|one| !one.overridden) {
-            known.entry(name).or_insert(value);
-        }
-    }
-    for (name, _) in Compatibility::NEWEST.defaults() {
-        if setting(live, name).is_none() && known.remove(name).is_some() {
-            missing.push(say!(
-                "ignoring `{name}`; upgrade the cluster and deploy again to apply it",
-                "已忽略 `{name}`；升级集群并重新部署后才会生效"
-            ));
-        }
-    }
-    (known, missing)
-}
-
 #[cfg(test)]
 mod tests {
-    use yunbase_client::proto::PolicySetting;
+    use yunbase_base::policy::compatibility::OF_NEW_PROJECTS;
 
     use super::*;
 
     #[test]
-    fn a_new_project_has_the_newest_compatibility() {
+    fn the_sample_has_the_compatibility_of_new_projects() {
         let file: Value = serde_json::from_str(include_str!("../init/sample/yunbase.json")).unwrap();
-        assert_eq!(file["policy"][COMPATIBILITY], Compatibility::NEWEST.as_str());
-    }
-
-    #[test]
-    fn an_older_cluster_gets_the_switches_that_it_knows_and_closed_functions() {
-        let settings = ["shared_workers", "auto_indexes", "prefix_redirects"].map(|name| PolicySetting {
-            name: name.to_owned(),
-            overridden: name == "prefix_redirects",
-            ..PolicySetting::default()
-        });
-        let live = Policy { settings: settings.into(), ..Policy::default() };
-        let declared = json!({ "compatibility": "0.6", "auto_indexes": "false", "callers.paid": "@wechat", "callers.pay": "@users,@wechat" });
-        let (known, missing) = for_older_cluster(serde_json::from_value(declared).unwrap(), &live);
-        assert_eq!(json!(known), json!({ "auto_indexes": "false", "invoke.paid": "false", "shared_workers": "true" }));
-        for name in ["`compatibility`", "`paid`", "`pay`", "`strict_callbacks`"] {
-            assert!(missing.concat().contains(name), "{name}: {missing:?}");
-        }
+        assert_eq!(file["policy"]["compatibility"], OF_NEW_PROJECTS);
     }
 }

@@ -24,6 +24,7 @@ use crate::fitness::Fitness;
 use crate::functions::keys::KeysInUse;
 use crate::master_key::{self, AUTHORITY_PLACE, JOIN_PLACE, MasterKey, MasterKeyError, key_place};
 use crate::policy::Policy;
+use crate::policy::advice::Advice;
 use crate::token_salt::TokenSalt;
 
 /// One state of the cluster's metadata.
@@ -177,6 +178,7 @@ pub struct SharedMap {
     refreshes: Arc<Refreshes>,
     fitness: Fitness,
     keys_in_use: KeysInUse,
+    advice: Advice,
 }
 
 /// This node's master key, and whether the cluster uses one.
@@ -209,6 +211,7 @@ impl Default for SharedMap {
             refreshes: Arc::default(),
             fitness: Fitness::default(),
             keys_in_use: KeysInUse::default(),
+            advice: Advice::default(),
         }
     }
 }
@@ -322,15 +325,14 @@ impl SharedMap {
         format!("{env}/{created_ms}/{restored_ms}")
     }
 
-    /// The policy of `env`; `None` if it has never had one, which means the open preset.
+    /// The policy of `env`; `None` if it has no record, which means [`Policy::default`].
     pub fn policy(&self, env: &str) -> Option<Arc<Policy>> {
         self.policies.load().get(env).cloned()
     }
 
-    /// The release whose behaviour applies in `env`.
-    pub fn compatibility(&self, env: &str) -> crate::policy::Compatibility {
-        let policy = self.policy(env);
-        policy.map(|one| one.compatibility()).unwrap_or_default()
+    /// Words the way to lift a refusal by a policy.
+    pub fn advice(&self) -> &Advice {
+        &self.advice
     }
 
     /// Whether the policy of `env` has the switch `name` on.

@@ -1,28 +1,15 @@
-//! Tests of presets, compatibility, overrides and the forms of values.
+//! Tests of presets, overrides, the forms of values, and stored policies.
 
 use super::names::*;
 use super::*;
 
 #[test]
 fn the_open_preset_allows_everything_and_overrides_outlast_a_change_of_preset() {
-    let mut policy = Policy::default();
+    let mut policy = Policy::new(Preset::Open);
     for setting in SETTINGS {
         let is_open = policy.allows(setting.name) || policy.value(setting.name) == UNLIMITED;
-        assert_eq!(
-            is_open,
-            ![
-                APPSECRET,
-                TRACE_PAYLOADS,
-                SHARED_WORKERS,
-                HOLD_CONNECTIONS,
-                AUTO_INDEXES,
-                STRICT_CALLBACKS,
-                COMPATIBILITY,
-                FILES_URL
-            ]
-            .contains(&setting.name)
-                && !IMPLIED_SWITCHES.contains(&setting.name)
-        );
+        let closed = [APPSECRET, TRACE_PAYLOADS, COMPATIBILITY, FILES_URL, ENV_RESULT_BYTES];
+        assert_eq!(is_open, !closed.contains(&setting.name), "{}", setting.name);
         let production = setting.value(Preset::Production);
         assert_eq!(normalized(setting.kind, production).unwrap(), production);
     }
@@ -32,20 +19,6 @@ fn the_open_preset_allows_everything_and_overrides_outlast_a_change_of_preset() 
     assert_eq!(Policy::from(policy.record("demo")), policy);
     policy.unset(SIGN_UP).unwrap();
     assert!(!policy.allows(SIGN_UP));
-}
-
-#[test]
-fn only_level_3_implies_switches_and_an_override_wins() {
-    let mut policy = Policy::default();
-    policy.set(INFER_CSV_TYPES, "false").unwrap();
-    for (level, origin, is_on) in
-        [(None, "", false), (None, "a", true), (Some(2), "a", false), (Some(3), "a", true), (Some(4), "a", false)]
-    {
-        let restored = Policy::from_backup(policy.record("demo"), level, origin);
-        assert_eq!(restored.allows_at(4, PREFIX_REDIRECTS), is_on, "{level:?}");
-        assert!(!restored.allows_at(3, INFER_CSV_TYPES));
-    }
-    assert!(!policy.allows_at(3, SHARED_WORKERS));
 }
 
 #[test]
@@ -109,28 +82,20 @@ fn the_most_specific_invoke_rule_applies() {
 }
 
 #[test]
-fn compatibility_supplies_defaults_between_the_preset_and_the_overrides() {
-    let mut released = Policy::default();
-    for name in [SHARED_WORKERS, AUTO_INDEXES, PREFIX_REDIRECTS, STRICT_CALLBACKS, HOLD_CONNECTIONS] {
-        released.set(name, "true").unwrap();
+fn compatibility_is_only_checked() {
+    let mut policy = Policy::new(Preset::Production);
+    for release in ["0.6", "0.7"] {
+        policy.set(COMPATIBILITY, release).unwrap();
     }
-    released.set(ENV_RESULT_BYTES, "4GiB").unwrap();
-    assert_eq!(released.compatibility(), Compatibility::Unset);
-    for value in ["0.5", "0.6"] {
-        let mut policy = Policy::default();
-        policy.set(COMPATIBILITY, value).unwrap();
-        assert_eq!(policy.compatibility().as_str(), value);
-        for Setting { name, .. } in SETTINGS.iter().filter(|one| one.name != COMPATIBILITY) {
-            assert_eq!(policy.value(name), released.value(name), "{name} at {value}");
-        }
-        policy.set(SHARED_WORKERS, "false").unwrap();
-        assert!(!policy.allows(SHARED_WORKERS));
-        policy.unset(COMPATIBILITY).unwrap();
-        assert!(!policy.allows(AUTO_INDEXES));
+    for bad in ["", "none", "0.5", "0.6.0", "99.0", "latest"] {
+        assert!(policy.set(COMPATIBILITY, bad).is_err(), "{bad}");
     }
-    for bad in ["", "0.4", "0.6.0", "99.0", "latest"] {
-        assert!(released.set(COMPATIBILITY, bad).is_err(), "{bad}");
-    }
+    assert!(policy.unset(COMPATIBILITY).is_err());
+    assert_eq!(policy.record("demo").overrides, [(COMPATIBILITY.to_owned(), "0.6".to_owned())]);
+
+    let mut unconverted = Policy::default();
+    unconverted.set(COMPATIBILITY, "0.6").unwrap();
+    assert!(!unconverted.is_converted());
 }
 
 #[test]
@@ -153,19 +118,54 @@ fn a_list_of_callers_has_one_stored_form() {
     assert_eq!(policy.callers("pay"), None);
 }
 
+fn stored(overrides: &[(&str, &str)]) -> Policy {
+    let overrides = overrides.iter().map(|&(name, value)| (name.to_owned(), value.to_owned())).collect();
+    PolicyRecord { overrides, ..PolicyRecord::default() }.into()
+}
+
 #[test]
-fn earlier_nodes_get_switches_and_nothing_that_they_would_ignore() {
-    let with = |name, value| {
-        let mut policy = Policy::default();
-        policy.set(name, value).unwrap();
-        policy
-    };
-    let newest = with(COMPATIBILITY, "0.6");
-    assert_eq!(newest.clone().at_level(DECLARATIONS_LEVEL), newest);
-    let expanded = with(COMPATIBILITY, "0.5").for_nodes_at(4).unwrap();
-    assert_eq!(expanded.overrides()[STRICT_CALLBACKS], "true");
-    for policy in [with(COMPATIBILITY, "0.6"), with("callers.paid", "@wechat")] {
-        assert!(policy.clone().for_nodes_at(4).is_err());
-        assert_eq!(policy.clone().for_nodes_at(5), Ok(policy));
+fn a_stored_policy_keeps_its_choices_before_and_after_the_conversion() {
+    let (former, present) = (["false", "false", UNLIMITED], ["true", "true", "4294967296"]);
+    for (overrides, is_converted, is_strict, choices) in [
+        (&[][..], false, false, former),
+        (&[(COMPATIBILITY, "none"), ("strict_callbacks", "true")], false, true, former),
+        (&[(SHARED_WORKERS, "true"), (ENV_RESULT_BYTES, "7")], false, false, ["true", "false", "7"]),
+        (&[(COMPATIBILITY, "0.5")], false, true, present),
+        (&[(COMPATIBILITY, "0.5"), ("strict_callbacks", "false")], false, false, present),
+        (&[(COMPATIBILITY, "0.6"), ("hold_connections", "false")], true, false, present),
+    ] {
+        let policy = stored(overrides);
+        assert_eq!((policy.is_converted(), policy.has_strict_callbacks()), (is_converted, is_strict), "{overrides:?}");
+        // A backup stores it again, possibly before the conversion.
+        assert_eq!(Policy::from(policy.record("demo")), policy, "{overrides:?}");
+        let converted = Policy::from(policy.clone().converted(BTreeMap::new()).record("demo"));
+        assert!(converted.is_converted() && converted.preset == Preset::Open);
+        assert!(converted.overrides().keys().all(|name| kind_of(name).is_ok()), "{overrides:?}");
+        for policy in [policy, converted] {
+            assert_eq!([SHARED_WORKERS, AUTO_INDEXES, ENV_RESULT_BYTES].map(|name| policy.value(name)), choices);
+        }
     }
+}
+
+#[test]
+fn a_removed_switch_is_refused_with_what_replaces_it() {
+    for name in ["hold_connections", "prefix_redirects", "strict_callbacks", "infer_csv_types"] {
+        let error = Policy::new(Preset::Production).set(name, "true").unwrap_err();
+        assert!(error.contains(&format!("`{name}` no longer exists")), "{error}");
+    }
+}
+
+#[test]
+fn a_converted_list_is_unconfirmed_until_the_owner_sets_or_unsets_it() {
+    let names = Vec::from_iter((0..=OVERRIDES_MAX).map(|number| format!("f{number}")));
+    let lists = names.iter().map(|name| (name.clone(), callers::WECHAT.to_owned()));
+    let converted = Policy::from(Policy::default().converted(lists.collect()).record("demo"));
+    assert_eq!((converted.lists().count(), converted.unconfirmed().len()), (names.len(), names.len()));
+
+    let mut present = converted.clone();
+    present.set("callers.f0", callers::WECHAT).unwrap();
+    present.unset("callers.f1").unwrap();
+    let is_unconfirmed = |policy: &Policy| ["f0", "f1", "f2"].map(|name| policy.unconfirmed().contains(name));
+    assert_eq!(is_unconfirmed(&present), [false, false, true]);
+    assert_eq!(is_unconfirmed(&converted.with_lists_of(&present)), [false, true, true]);
 }

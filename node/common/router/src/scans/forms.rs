@@ -46,7 +46,7 @@ fn hash_op(op: &Op, hasher: &mut DefaultHasher, left: &mut usize) {
             }
         }
         Op::Guarded { op, .. } | Op::GuardedJoin { op, .. } | Op::Positioned(op) | Op::Explain(op) => {
-            hash_op(op, hasher, left)
+            hash_op(op, hasher, left);
         }
         _ => {}
     }

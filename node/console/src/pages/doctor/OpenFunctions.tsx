@@ -3,7 +3,7 @@ import { useCall } from '@/api/hooks';
 import { Note } from '@/ui/notes';
 import { Text } from '@/ui/Text';
 
-const CHECKS = ['openid_function_open', 'code_sender_open', 'push_handler_open'] as const;
+const CHECKS = ['openid_function_open', 'code_sender_open'] as const;
 
 /** Warns of the functions of `env` that are open to callers that they were not written for. */
 export function OpenFunctions({ env }: { env: string }) {

@@ -22,13 +22,9 @@ export function placeOfFix({ check, subject }: Finding): Target | undefined {
     case 'triggers_paused':
     case 'outside_calls_paused':
     case 'capacity_setting_off':
-    case 'pay_callback_open':
-    case 'pay_callee_open':
-    case 'callback_relayed':
     case 'callers_missing':
-    case 'source_only_mentioned':
+    case 'callers_unconfirmed':
     case 'code_sender_open':
-    case 'push_handler_open':
     case 'openid_function_open':
       return ['policy'];
     case 'concurrency_unsafe':

@@ -19,13 +19,11 @@ const FORMS: Partial<Record<string, typeof QuotaForm>> = { rule: RuleForm, url: 
 interface SettingRowProps {
   env: string;
   setting: PolicySetting;
-  /** The `compatibility` that supplies its default, if the preset does not. */
-  release: string | undefined;
   refusal: string | undefined;
 }
 
 /** One setting: its value, whether that overrides the default, and the ways to change it. */
-export function SettingRow({ env, setting, release, refusal }: SettingRowProps) {
+export function SettingRow({ env, setting, refusal }: SettingRowProps) {
   const { t } = useTranslation(['policy', 'common']);
   const { name, kind, value, presetValue, overridden } = setting;
   const { title, text } = useSettingWords()(name);
@@ -63,16 +61,20 @@ export function SettingRow({ env, setting, release, refusal }: SettingRowProps) 
         ) : (
           <SettingValue kind={kind} value={value} />
         )}
-        {release && !overridden && <p className={styles.hint}>{t('release.source', { release })}</p>}
+        {kind === 'callers' && !overridden && (
+          <p className={styles.hint}>
+            <Badge tone="warn">{t('callers.unconfirmed')}</Badge> {t('callers.confirm')}
+          </p>
+        )}
         {overridden && !isOfFunction && (
           <p className={styles.hint}>
-            <Badge tone="accent">{t('overridden')}</Badge> {release ? t('release.value', { release }) : t('presetValue')}
+            <Badge tone="accent">{t('overridden')}</Badge> {t('presetValue')}
             <SettingValue kind={kind} value={presetValue} />
           </p>
         )}
       </div>
       <div className={styles.actions}>
-        {overridden && (
+        {(overridden || isOfFunction) && (
           <IconButton
             small
             icon={isOfFunction ? Trash2 : RotateCcw}

@@ -13,12 +13,11 @@ import { ErrorNote, Note } from '@/ui/notes';
 import { Skeleton } from '@/ui/Progress';
 import { OpenFunctions } from '../doctor/OpenFunctions';
 import { CallersForm } from './CallersForm';
-import { Compatibility } from './Compatibility';
 import { NO_CALLERS } from './callers';
 import { Presets } from './Presets';
 import styles from './policy.module.css';
 import { SettingRow } from './SettingRow';
-import { CALLERS_PREFIX, COMPATIBILITY, FUNCTION_NAME, GROUPS, type Group, groupOf, releaseBehind, settingOf } from './settings';
+import { CALLERS_PREFIX, COMPATIBILITY, FUNCTION_NAME, GROUPS, type Group, groupOf, settingOf } from './settings';
 import { RuleForm } from './ValueForms';
 
 /** `callers` is the function whose list is being edited. */
@@ -57,10 +56,9 @@ function Content({ env, policy }: { env: string; policy: Policy }) {
       {refusal && <Note>{refusal}</Note>}
       <OpenFunctions env={env} />
       <Presets env={env} policy={policy} refusal={refusal} />
-      <Compatibility env={env} policy={policy} refusal={refusal} />
       {GROUPS.map((group) => {
         const settings = policy.settings.filter(({ name }) => name !== COMPATIBILITY && groupOf(name) === group);
-        if (group === 'callers' ? !names.includes(COMPATIBILITY) : !settings.length) return null;
+        if (group !== 'callers' && !settings.length) return null;
         return (
           <Section key={group} title={t(`groups.${group}.title`)} actions={addTo(group)}>
             <p className={styles.hint}>{t(`groups.${group}.text`)}</p>
@@ -68,13 +66,7 @@ function Content({ env, policy }: { env: string; policy: Policy }) {
             <ul className={styles.rows}>
               {!settings.length && <li className={styles.hint}>{t('callers.empty')}</li>}
               {settings.map((setting) => (
-                <SettingRow
-                  key={setting.name}
-                  env={env}
-                  setting={setting}
-                  release={releaseBehind(policy, setting.name)}
-                  refusal={refusal}
-                />
+                <SettingRow key={setting.name} env={env} setting={setting} refusal={refusal} />
               ))}
             </ul>
           </Section>

@@ -1,8 +1,7 @@
-import { readFileSync } from 'node:fs';
 import { expect, test } from 'vitest';
 import type { Policy } from '@/api/types';
 import { readCallers, writeCallers } from './callers';
-import { inLargestUnit, invokeRule, RELEASE_DEFAULTS, RELEASES, releaseBehind } from './settings';
+import { inLargestUnit, invokeRule } from './settings';
 
 const policy = (rules: Record<string, string>): Policy => ({
   preset: 'open',
@@ -16,17 +15,6 @@ test('the most specific invoke rule applies', () => {
   expect(invokeRule(closed, 'other', false)?.name).toBe('invoke_default');
   const open = policy({ invoke_default: 'false', invoke_triggered: 'true' });
   expect(invokeRule(open, 'other', true)?.name).toBe('invoke_default');
-});
-
-test("the values of compatibility and their defaults are the node's", () => {
-  const source = readFileSync(new URL('../../../../common/base/src/policy.rs', import.meta.url), 'utf8');
-  const releases = [...source.matchAll(/Self::(?:Unset|V\w+) => "(.+)"/g)].map(([, value]) => value);
-  expect(releases.reverse()).toEqual(RELEASES);
-  const defaults = [...source.matchAll(/\(\s*Compatibility::(V\w+),\s*names::(\w+)/g)].map(([, since, name]) => [since, name]);
-  expect(defaults).toEqual(RELEASE_DEFAULTS.map((name) => ['V0_5', name.replace('.', '_').toUpperCase()]));
-  expect(releaseBehind(policy({ compatibility: '0.6' }), 'auto_indexes')).toBe('0.6');
-  expect(releaseBehind(policy({ compatibility: '0.6' }), 'sign_up')).toBeUndefined();
-  expect(releaseBehind(policy({ compatibility: 'none' }), 'auto_indexes')).toBeUndefined();
 });
 
 test.each([

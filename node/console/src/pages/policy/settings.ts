@@ -7,29 +7,11 @@ export const FUNCTION_NAME = /^[\w-]{1,64}$/;
 export const UNLIMITED = 'unlimited';
 export const NO_URL = 'none';
 
+/** A project declares it, and it changes nothing in the environment. */
 export const COMPATIBILITY = 'compatibility';
-export const NO_RELEASE = 'none';
-export const RELEASES = ['0.6', '0.5', NO_RELEASE] as const;
-export type Release = (typeof RELEASES)[number];
 
 export const settingOf = ({ settings }: Policy, name: string): PolicySetting | undefined =>
   settings.find((setting) => setting.name === name);
-
-/** The API does not say where a default comes from. A test compares this list with the node's table. */
-export const RELEASE_DEFAULTS = [
-  'shared_workers',
-  'auto_indexes',
-  'prefix_redirects',
-  'strict_callbacks',
-  'hold_connections',
-  'env.result_bytes',
-];
-
-/** The policy's `compatibility`, if that supplies the default of this setting. */
-export function releaseBehind(policy: Policy, name: string): string | undefined {
-  const release = settingOf(policy, COMPATIBILITY)?.value;
-  return release !== NO_RELEASE && RELEASE_DEFAULTS.includes(name) ? release : undefined;
-}
 
 export const GROUPS = [
   'signIn',
@@ -43,7 +25,6 @@ export const GROUPS = [
   'invoke',
   'user',
   'env',
-  'conversions',
   'other',
 ] as const;
 export type Group = (typeof GROUPS)[number];
@@ -54,10 +35,9 @@ export function groupOf(name: string): Group {
   if (name === 'appsecret_access') return 'servers';
   if (name === 'unsigned_file_urls' || name === 'files_url') return 'files';
   if (name === 'auto_indexes') return 'database';
-  if (name === 'shared_workers' || name === 'hold_connections') return 'workers';
-  if (name === 'triggers' || name === 'outside_calls' || name === 'strict_callbacks') return 'triggers';
+  if (name === 'shared_workers') return 'workers';
+  if (name === 'triggers' || name === 'outside_calls') return 'triggers';
   if (name === 'traces' || name === 'trace_payloads') return 'traces';
-  if (name === 'prefix_redirects' || name === 'infer_csv_types') return 'conversions';
   if (name.startsWith(CALLERS_PREFIX)) return 'callers';
   if (name.startsWith('invoke')) return 'invoke';
   if (name.startsWith('user.')) return 'user';

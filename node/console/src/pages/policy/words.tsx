@@ -5,7 +5,7 @@ import { useFormat } from '@/ui/format';
 import { Text } from '@/ui/Text';
 import { NO_CALLERS, readCallers } from './callers';
 import styles from './policy.module.css';
-import { CALLERS_PREFIX, functionOf, NO_RELEASE, NO_URL, UNLIMITED } from './settings';
+import { CALLERS_PREFIX, functionOf, NO_URL, UNLIMITED } from './settings';
 
 /** The title and description of a setting. One that only a newer node knows keeps its name. */
 export function useSettingWords(): (name: string) => { title: string; text: string } {
@@ -41,7 +41,6 @@ export function SettingValue({ kind, value }: { kind: string; value: string }) {
   const format = useFormat();
   if (kind === 'switch') return t(value === 'true' ? 'on' : 'off');
   if (kind === 'callers') return <CallerList value={value} />;
-  if (kind === 'release') return value === NO_RELEASE ? t('release.none') : value;
   if (kind === 'url' && value === NO_URL) return t('url.none');
   if (kind !== 'bytes' && kind !== 'count') return <Text code>{value}</Text>;
   if (value === UNLIMITED) return t('unlimited');

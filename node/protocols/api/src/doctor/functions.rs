@@ -4,12 +4,12 @@ use bson::{RawDocumentBuf, rawdoc};
 use yunbase_auth::records::{IDENTITIES, TICKET_KEYS};
 use yunbase_base::call::{Failure, LoginType, ReadLevel};
 use yunbase_base::collections::SESSIONS;
-use yunbase_base::policy::callers::{USERS, WECHAT, declaration};
+use yunbase_base::policy::callers::{Callers, USERS, declaration};
 use yunbase_base::policy::{INVOKE_PREFIX, Policy, names};
 use yunbase_base::system_store::Scope;
 use yunbase_cluster::node_report::Issue;
 use yunbase_docdb_core::op::FindOp;
-use yunbase_functions::{Handler, TimerAhead};
+use yunbase_functions::TimerAhead;
 
 use super::DoctorService;
 
@@ -39,24 +39,20 @@ async fn issues(doctor: &DoctorService, scope: &Scope, policy: &Policy) -> Resul
         if policy.callers(name).is_some_and(|list| !list.admits(USERS)) {
             continue;
         }
-        // An invoke rule does not settle these two, because it does not apply to nested calls.
+        // An invoke rule does not settle this, because it does not apply to nested calls.
         issues.extend(exposure.is_undeclared_receiver.then(|| of_undeclared_receiver(name)));
-        issues.extend(exposure.is_open_by_mention.then(|| of_mention(name)));
-        let is_indirect = exposure.serves_callback || !exposure.relays_to.is_empty();
-        if is_indirect && doctor.enforcer.admits_any(scope, rule, &users).await? {
-            issues.extend(exposure.serves_callback.then(|| of_callee(env, name)));
-            issues.extend(exposure.relays_to.first().map(|to| of_relay(name, to)));
+        if setting.starts_with(INVOKE_PREFIX) {
+            continue;
         }
-        let is_default = !setting.starts_with(INVOKE_PREFIX);
-        if let Some(handler) = exposure.handler
-            && (is_default || handler != Handler::CodeSender)
-            && doctor.enforcer.admits_any(scope, rule, &users).await?
-        {
-            issues.push(of_handler(env, name, handler));
-        } else if is_default && exposure.reads_openid && doctor.enforcer.admits_any(scope, rule, &others).await? {
+        if exposure.sends_codes && doctor.enforcer.admits_any(scope, rule, &users).await? {
+            issues.push(of_code_sender(env, name));
+        } else if exposure.reads_openid && doctor.enforcer.admits_any(scope, rule, &others).await? {
             issues.push(of_openid_reader(env, name));
         }
     }
+    issues.extend(
+        policy.unconfirmed().iter().filter_map(|name| Some(of_converted_list(env, name, policy.callers(name)?))),
+    );
     let timers = doctor.functions.timers_ahead(scope).await?;
     issues.extend(timers.iter().map(of_timer));
     let late = doctor.functions.with_late_timers(scope).await?;
@@ -104,27 +100,22 @@ async fn has_record(
     Ok(!found.await?.0.is_empty())
 }
 
-/// The first advice must not break an app whose pages call the function too.
-fn of_handler(env: &str, name: &str, handler: Handler) -> Issue {
-    let declare = |source: &str| {
-        format!(
-            "if pages call it, trust an event only if SOURCE is `{source}`, and put {} into `functions` of yunbase.json; otherwise list only \"{WECHAT}\"; then deploy",
-            declaration(name, [USERS, WECHAT])
-        )
-    };
-    let (check, role, fix) = match handler {
-        Handler::CodeSender => (
-            "code_sender_open",
-            "code sender",
-            format!(
-                "run `yunbase policy set invoke.{name}=false --env {env}`; if it checks SOURCE, give it a rule of its own"
-            ),
-        ),
-        Handler::Push => ("push_handler_open", "push handler", declare("wx_push")),
-        Handler::Payment => ("pay_callback_open", "payment callback", declare("wx_paycallback")),
-    };
-    let problem = format!("users can call the {role} `{name}` with a forged event");
-    Issue::new(check, problem, fix).about(name)
+fn of_code_sender(env: &str, name: &str) -> Issue {
+    let problem = format!("users can call the code sender `{name}` with a forged event");
+    let fix = format!(
+        "run `yunbase policy set invoke.{name}=false --env {env}`; if it checks SOURCE, give it a rule of its own"
+    );
+    Issue::new("code_sender_open", problem, fix).about(name)
+}
+
+fn of_converted_list(env: &str, name: &str, list: Callers<'_>) -> Issue {
+    let problem = format!("the upgrade has given `{name}` the callers {}, which nobody has confirmed", list.0);
+    let fix = format!(
+        "put {} into `functions` of yunbase.json and deploy, or run `yunbase policy set callers.{name}={} --env {env}`; list \"{USERS}\" only if pages call it and it checks SOURCE, and add each function that calls it for a user",
+        declaration(name, list.entries()),
+        list.0
+    );
+    Issue::new("callers_unconfirmed", problem, fix).about(name)
 }
 
 fn of_undeclared_receiver(name: &str) -> Issue {
@@ -133,33 +124,6 @@ fn of_undeclared_receiver(name: &str) -> Issue {
         "list the function that calls it as its `callers` in yunbase.json, and deploy; add \"{USERS}\" only if it is safe for any user to call it"
     );
     Issue::new("callers_missing", problem, fix).about(name)
-}
-
-fn of_mention(name: &str) -> Issue {
-    let problem = format!(
-        "`{name}` receives WeChat's events, and is open to users only since its code mentions SOURCE, which does not show that it checks it"
-    );
-    let line = declaration(name, [WECHAT]);
-    let fix = format!("put {line} into `functions` of yunbase.json, with \"{USERS}\" if pages call it, and deploy");
-    Issue::new("source_only_mentioned", problem, fix).about(name)
-}
-
-fn of_callee(env: &str, name: &str) -> Issue {
-    let problem = format!("users can call `{name}`, to which a payment callback hands work");
-    let fix = format!(
-        "run `yunbase policy set invoke.{name}=false --env {env}`; if users need it, do that work only if SOURCE begins with `wx_paycallback`"
-    );
-    Issue::new("pay_callee_open", problem, fix).about(name)
-}
-
-fn of_relay(name: &str, handler: &str) -> Issue {
-    let problem =
-        format!("function `{name}` may pass a user's event to `{handler}`, which takes it for one from WeChat");
-    let fix = format!(
-        "put {} into `functions` of yunbase.json, with its other callers, and deploy",
-        declaration(handler, [WECHAT])
-    );
-    Issue::new("callback_relayed", problem, fix).about(name)
 }
 
 fn of_openid_reader(env: &str, name: &str) -> Issue {
@@ -180,7 +144,8 @@ fn of_late_timer(name: String) -> Issue {
     let problem = format!(
         "work that function `{name}` did not await ran during a later call, and may have used the module variables of that call"
     );
-    let fix = "await that work or clear its timer, and deploy again; for replies on connections, turn on the policy setting `hold_connections`; the function's log has a warning in each affected call";
+    let fix =
+        "await that work or clear its timer, and deploy again; the function's log has a warning in each affected call";
     Issue::new("late_timer", problem, fix).about(name)
 }
 

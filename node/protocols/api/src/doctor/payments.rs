@@ -47,7 +47,7 @@ fn of_status(env: &str, status: &PayStatus) -> Vec<Issue> {
     let undone = (count > 0).then(|| {
         Issue::new(
             "pay_undone",
-            format!("a restore has undone the delivery of {count} payment notices, so paid orders may appear unpaid; from `compatibility` 0.6, timers wait for them"),
+            format!("a restore has undone the delivery of {count} payment notices, so paid orders may appear unpaid; timers wait for them"),
             format!("run `yunbase wechat notices --retry undone --env {env}`, or `--discard undone` if their functions do not write to the restored data"),
         )
         .about(count.to_string())

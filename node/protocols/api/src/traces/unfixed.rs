@@ -165,7 +165,7 @@ fn is_of_path(span: &Span) -> bool {
 
 /// Whether a function would trust a forged event.
 pub(super) fn is_handler(exposure: &Exposure) -> bool {
-    exposure.handler.is_some() || exposure.serves_callback || exposure.is_undeclared_receiver
+    exposure.sends_codes || exposure.is_declared_receiver || exposure.is_undeclared_receiver
 }
 
 fn keep_closed_if_handler(span: &mut Span, exposure: &Exposure) {

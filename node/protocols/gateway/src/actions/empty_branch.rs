@@ -1,23 +1,14 @@
-//! Refuses, or warns of, a write that reaches further than intended because a branch of its filter is empty.
+//! Refuses a write that reaches further than intended because a branch of its filter is empty.
 //!
 //! The official SDKs drop undefined values, so they send `_.or([{no: undefined}, {no: 9}])` as `{$or: [{}, {no: 9}]}`.
 
-use std::time::Duration;
-
 use bson::{RawBsonRef, RawDocument};
-use yunbase_base::call::{Caller, Failure, Retry};
+use yunbase_base::call::{Failure, Retry};
 use yunbase_base::error_code::ErrorCode;
-use yunbase_base::policy::Compatibility;
 use yunbase_docdb_core::op::Op;
-use yunbase_insight::traces::{self, Span};
-
-use super::CallContext;
-use crate::functions;
 
 const EMPTY_BRANCH: &str = "an alternative of `or` is empty or has only undefined values, so the write's `or` matches all documents; omit that alternative";
 const EMPTY_CONDITIONS: &str = "every condition of `and` is empty or has only undefined values, so the removal matches all documents; to remove them all, use `where({_id: _.exists(true)})`";
-/// The sources of chains that a secret key, a timer or a change trigger has started. That of a key's access token is empty.
-const OWNERS_SOURCES: [&str; 4] = ["", "server", "wx_trigger", "database"];
 
 /// Which documents a filter matches.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
@@ -46,74 +37,20 @@ impl Scope {
     }
 }
 
-/// Checks the operation of an action, and returns its warning.
-pub(super) fn check(op: &Op, context: &CallContext<'_>) -> Result<Option<String>, Failure> {
-    match fault(op) {
-        None => Ok(None),
-        Some((Scope::AllByEmptyBranch, problem)) => Err(refusal(problem)),
-        Some((Scope::AllByEmptyConditions, problem)) if !is_owner(context) => Err(refusal(problem)),
-        Some((_, problem)) => warn_or_refuse(op, problem, context).map(Some),
-    }
-}
-
-/// Checks a raw command, which is never refused below compatibility 0.6.
-pub(crate) fn check_command(op: &Op, context: &CallContext<'_>) -> Result<(), Failure> {
-    if let Some((_, problem)) = fault(op) {
-        warn_or_refuse(op, problem, context)?;
-    }
-    Ok(())
-}
-
-fn fault(op: &Op) -> Option<(Scope, &'static str)> {
+/// Checks an operation of an action or of a raw command.
+pub(crate) fn check(op: &Op) -> Result<(), Failure> {
     let scope = match op {
         Op::Update { update, .. } => scope(&update.filter),
         Op::Remove { filter, .. } => scope(filter),
-        _ => return None,
+        _ => return Ok(()),
     };
-    match (scope, op) {
-        (Scope::AllByEmptyBranch | Scope::Widened, _) => Some((scope, EMPTY_BRANCH)),
+    let problem = match (scope, op) {
+        (Scope::AllByEmptyBranch | Scope::Widened, _) => EMPTY_BRANCH,
         // An update with optional filters may well be meant for all documents.
-        (Scope::AllByEmptyConditions, Op::Remove { .. }) => Some((scope, EMPTY_CONDITIONS)),
-        _ => None,
-    }
-}
-
-fn refusal(problem: &str) -> Failure {
-    Failure::new(ErrorCode::InvalidParam, problem, Retry::Never)
-}
-
-/// Whether no user, stranger or notice has caused the request.
-fn is_owner(context: &CallContext<'_>) -> bool {
-    let Caller::Administrator { key_id } = &context.caller else {
-        return false;
+        (Scope::AllByEmptyConditions, Op::Remove { .. }) => EMPTY_CONDITIONS,
+        _ => return Ok(()),
     };
-    let functions = context.state.functions.as_ref();
-    let grant = functions.and_then(|functions| functions.keys.grant_of(key_id));
-    grant.is_none_or(|grant| grant.right.user.is_none() && OWNERS_SOURCES.contains(&&*grant.source))
-}
-
-/// Refuses from compatibility 0.6 on. Below it, the warning is listed with the failed requests, because no SDK shows one.
-fn warn_or_refuse(op: &Op, problem: &str, context: &CallContext<'_>) -> Result<String, Failure> {
-    let CallContext { state, env, caller, .. } = context;
-    let auth = state.auth.as_ref();
-    if auth.is_some_and(|auth| auth.compatibility(env) >= Compatibility::V0_6) {
-        return Err(refusal(problem));
-    }
-    let warning = format!("{problem}; this is allowed only below compatibility 0.6");
-    let recorded = &state.recorder.traces;
-    if recorded.is_on(env) {
-        let span = Span {
-            request_id: context.request_id.to_owned(),
-            parent_id: functions::parent_id(state, caller).unwrap_or_default(),
-            action: "database.write".to_owned(),
-            target: op.collection().unwrap_or_default().to_owned(),
-            code: "WARNING".to_owned(),
-            message: warning.clone(),
-            ..traces::span_of(caller)
-        };
-        recorded.add(env, span, Duration::ZERO, state.clock.now_unix_ms());
-    }
-    Ok(warning)
+    Err(Failure::new(ErrorCode::InvalidParam, problem, Retry::Never))
 }
 
 /// The parser of the request has limited the depth.

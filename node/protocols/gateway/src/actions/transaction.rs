@@ -77,7 +77,8 @@ pub(super) async fn get(action: &Action<'_>) -> Result<Answer, Failure> {
     let mut text = String::new();
     match documents.first() {
         Some(document) => {
-            ejson::write_document(&mut text, document, Dialect::Canonical).map_err(|error| super::unreadable(&error))?
+            ejson::write_document(&mut text, document, Dialect::Canonical)
+                .map_err(|error| super::unreadable(&error))?;
         }
         None => text.push_str("null"),
     }

@@ -43,7 +43,7 @@ pub(super) async fn run(params: &Params<'_>, context: &CallContext<'_>) -> Resul
     for command in &commands {
         if let Command::Update(ops) | Command::Delete(ops) = command {
             for op in ops {
-                actions::empty_branch::check_command(op, context)?;
+                actions::empty_branch::check(op)?;
             }
         }
     }

@@ -31,19 +31,9 @@ pub(super) struct Mount {
     prefix: String,
     /// The rest of the caller's path.
     path: String,
-    entry: Entry,
+    /// Whether the caller has reached the server by its name, below `/v1`, and not by a route.
+    is_call: bool,
     is_web_function: bool,
-}
-
-/// How the caller has reached the server.
-#[derive(Clone, Copy, PartialEq, Eq)]
-enum Entry {
-    /// By its name, below `/v1`.
-    Call,
-    /// By a route, with the policy setting `prefix_redirects` on.
-    PrefixedRoute,
-    /// By a route. Any path of the caller's host may be a page that only a proxy serves.
-    Route,
 }
 
 struct Rewritten<'a> {
@@ -54,7 +44,7 @@ struct Rewritten<'a> {
 
 impl Mount {
     /// `parts` has the caller's URI and the headers for the server, which is to see `target`.
-    pub(super) fn new(parts: &Parts, target: &str, prefixes_routes: bool) -> Self {
+    pub(super) fn new(parts: &Parts, target: &str) -> Self {
         let text = |name| head::text(&parts.headers, name).unwrap_or_default();
         let seen = parts.uri.path();
         let is_call = seen.starts_with("/v1/");
@@ -69,11 +59,7 @@ impl Mount {
             is_secure: text("x-forwarded-proto") == "https",
             prefix: segments.take(segments_max).flat_map(|segment| ["/", segment]).collect(),
             path: split_before(target, &['?']).0.to_owned(),
-            entry: match (is_call, prefixes_routes) {
-                (true, _) => Entry::Call,
-                (false, true) => Entry::PrefixedRoute,
-                (false, false) => Entry::Route,
-            },
+            is_call,
             is_web_function: is_call && is_web_function(&parts.uri),
         }
     }
@@ -116,9 +102,6 @@ impl Mount {
             _ if address.starts_with('/') => (String::new(), address, false),
             _ => return self.locate_relative(address, tail),
         };
-        if self.entry == Entry::Route && !is_internal {
-            return None;
-        }
         let path = below(path, server.base_path())?;
         // Frameworks add or remove a final slash by a redirect.
         let is_same_page = path != self.path && path.trim_end_matches('/') == self.path.trim_end_matches('/');
@@ -129,7 +112,7 @@ impl Mount {
         }
         Some(Rewritten {
             location: format!("{origin}{}{path}{}", self.prefix, self.marked(tail)),
-            ambiguous_path: (!is_internal && !is_same_page && self.entry != Entry::Call).then_some(path),
+            ambiguous_path: (!is_internal && !is_same_page && !self.is_call).then_some(path),
         })
     }
 
@@ -140,7 +123,7 @@ impl Mount {
             "" => format!("{}{}", self.prefix, self.path),
             _ => format!("{}{folder}/{address}", self.prefix),
         };
-        (self.entry == Entry::Call && !has_scheme)
+        (self.is_call && !has_scheme)
             .then(|| Rewritten { location: location + &self.marked(tail), ambiguous_path: None })
     }
 

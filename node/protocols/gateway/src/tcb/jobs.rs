@@ -16,7 +16,6 @@ use yunbase_auth::lease::Lease;
 use yunbase_auth::operators::gate::Gate;
 use yunbase_base::call::{Caller, Failure, Retry};
 use yunbase_base::error_code::ErrorCode;
-use yunbase_base::policy::names::INFER_CSV_TYPES;
 use yunbase_base::roles;
 use yunbase_base::system_store::Scope;
 use yunbase_docdb_core::op::{FindOp, Op, OpReply, UpdateOp};
@@ -30,7 +29,7 @@ use super::{Call, Refusal, lenient, wrong};
 use crate::actions::insert::with_id;
 use crate::actions::{CallContext, unexpected_reply, unreadable};
 use crate::params::Params;
-use crate::{Backends, GatewayState, operator, storage};
+use crate::{GatewayState, operator, storage};
 
 const FILE_BYTES_MAX: usize = 64 << 20;
 const TIME_MAX: Duration = Duration::from_secs(1800);
@@ -55,8 +54,6 @@ struct Task {
     /// Checked before each read and write.
     lease: Lease,
     collection: String,
-    /// Whether an import infers types in a CSV file that is not declared as one.
-    infers_types: bool,
     progress: Arc<Progress>,
     /// That of the first row that was skipped.
     first_error: Option<String>,
@@ -171,8 +168,6 @@ impl Call<'_> {
         let holder = state.holder(&scope.env, &caller, self.access).await?;
         let lease = state.leases().grant(&scope.env, holder, roles::Action::DataWrite);
         let gate = operator::gate(&state, self.parts, self.access.clone());
-        let backends = self.parts.extensions.get::<Arc<Backends>>();
-        let infers_types = backends.is_some_and(|node| node.allows(&scope.env, INFER_CSV_TYPES));
         let task = Task {
             state,
             files: self.files()?,
@@ -181,7 +176,6 @@ impl Call<'_> {
             scope,
             lease,
             collection,
-            infers_types,
             progress: Arc::default(),
             first_error: None,
             notes: Vec::new(),
@@ -249,7 +243,6 @@ impl Task {
         // The `#` makes all writes of the job one operation in the history.
         let request_id = format!("{}#", self.scope.request_id);
         let context = CallContext {
-            state: &self.state,
             execute: &self.gate,
             transactions: &self.gate,
             caller: self.caller.clone(),
@@ -270,19 +263,14 @@ impl Task {
         let pieces: Vec<Bytes> = self.files.files.open(file, 0..file.bytes()).try_collect().await?;
         let (sender, mut rows) = tokio::sync::mpsc::channel(BATCH_DOCUMENTS);
         let (notes_sender, notes) = tokio::sync::oneshot::channel();
-        let infers_types = self.infers_types;
         let reading = tokio::task::spawn_blocking(move || {
             let content = Bytes::from(pieces.concat());
-            let mut plan = inspect(&content, is_csv)?;
+            let plan = inspect(&content, is_csv)?;
             let mut notes = Vec::new();
             if !is_csv && plan.findings().format == read::FileFormat::Csv {
-                let advice = if infers_types {
-                    plan = inspect(&content, true)?;
-                    "set `file_type` to 2"
-                } else {
-                    "its cells stay text unless `file_type` is 2"
-                };
-                notes.push(format!("note: the file is not JSON and is imported as CSV; {advice}"));
+                let note =
+                    "note: the file is not JSON and is imported as CSV; its cells stay text unless `file_type` is 2";
+                notes.push(note.to_owned());
             }
             notes.extend(notes_of(plan.findings()));
             notes_sender.send(notes).ok();

@@ -28,9 +28,8 @@ pub(super) const TEMPLATES: &[(&str, &str)] = &[
     ("history_level", "history needs feature level {needed}; finalize the upgrade first"),
     ("history_collection_missing", "collection `{collection}` does not exist; if it was dropped, `yunbase db collection restore` brings it back with its history"),
     // Policies.
-    ("callers_missing", "compatibility {value} needs the callers of each function that gets WeChat's events; put these into `functions` of yunbase.json, and deploy:{lines}also list `@users` if pages call the function, and each function of yours that writes its event; `yunbase migrate` offers such lists"),
     ("callers_required", "`{function}` cannot lose its `callers`, because a push route or an order of the last 90 days names it; change the list instead"),
-    ("declarations_level", "`callers` and `compatibility` 0.6 need feature level {needed}, but the cluster is at {level}; finalize the upgrade first"),
+    ("compatibility_level", "`compatibility` {release} needs feature level {needed}, but the cluster is at {level}; finalize the upgrade first"),
     // Operators.
     ("query_operator_unknown", "unknown query operator '{operator}' in field '{field}'; check its spelling and position"),
     ("top_level_operator_unknown", "unknown query operator '{operator}' at the top level; check its spelling and position"),

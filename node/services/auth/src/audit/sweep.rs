@@ -42,7 +42,7 @@ pub fn run(
                         tracing::info!(env, removed, "removed expired audit log entries");
                     }
                     Err(failure) => {
-                        errors.push(format!("failed to remove expired audit log entries of {env}: {failure}"))
+                        errors.push(format!("failed to remove expired audit log entries of {env}: {failure}"));
                     }
                 }
             }

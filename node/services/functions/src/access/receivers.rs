@@ -8,16 +8,16 @@ use std::time::Duration;
 use bson::doc;
 use moka::sync::Cache;
 use yunbase_base::call::Failure;
-use yunbase_base::policy::DECLARATIONS_LEVEL;
 use yunbase_base::system_store::{Scope, SystemStore};
 use yunbase_docdb_core::op::FindOp;
 
 use crate::calls::Parts;
-use crate::handlers::recent;
 use crate::store::NOTICE_RECEIVERS;
 
 /// A node writes the record of a function at most this often, whether or not that succeeds.
 const RENEWAL_INTERVAL: Duration = Duration::from_secs(3600);
+/// Functions whose last write is remembered. Forgetting one costs only another write.
+const RENEWED_MAX: u64 = 10_000;
 
 pub(crate) struct Receivers {
     store: SystemStore,
@@ -27,7 +27,7 @@ pub(crate) struct Receivers {
 
 impl Receivers {
     pub(crate) fn new(store: SystemStore) -> Self {
-        let renewed = recent(RENEWAL_INTERVAL);
+        let renewed = Cache::builder().max_capacity(RENEWED_MAX).time_to_live(RENEWAL_INTERVAL).build();
         Self { store, renewed }
     }
 }
@@ -36,7 +36,7 @@ impl Parts {
     pub(crate) async fn record_receiver(&self, scope: &Scope, function: &str) {
         let Receivers { store, renewed } = &self.receivers;
         let key = format!("{}/{function}", self.map.env_identity(&scope.env));
-        if self.map.lifecycle().level() < DECLARATIONS_LEVEL || renewed.contains_key(&key) {
+        if renewed.contains_key(&key) {
             return;
         }
         renewed.insert(key, ());

@@ -182,7 +182,7 @@ impl HttpFunctions for Calls {
             };
             let version = &parts.registry.find(&scope, function, None).await?.version;
             let is_triggered =
-                version.config.has_triggers() || parts.closed_as(&scope, &policy, version).await?.is_some();
+                version.config.has_triggers() || parts.is_closed_as_sender(&scope, &policy, function).await?;
             admission.readmit_call(call, is_triggered).await
         })
     }

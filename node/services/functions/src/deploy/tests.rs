@@ -20,10 +20,18 @@ const DEPENDENCY: &str = "node_modules/a.js";
 impl Kit {
     /// Puts a function that returns `result` where deploys find it.
     async fn upload(&self, result: &str) -> Code {
+        self.upload_source(result, &format!("exports.main = async () => '{result}'")).await
+    }
+
+    pub(crate) async fn deploy_source(&self, name: &str, source: &str) {
+        let code = self.upload_source(&format!("source-of-{name}"), source).await;
+        self.deploy_with(name, false, |deployment| (deployment.name, deployment.code) = (name.to_owned(), code)).await;
+    }
+
+    async fn upload_source(&self, result: &str, code: &str) -> Code {
         let source = self.folder.path().join(result);
         std::fs::create_dir_all(source.join("node_modules")).unwrap();
         std::fs::write(source.join(DEPENDENCY), "module.exports = 1").unwrap();
-        let code = format!("exports.main = async () => '{result}'");
         std::fs::write(source.join("index.js"), code).unwrap();
         let mut package = Vec::new();
         pack(&source, &[], &PackageLimits::default(), &mut package).unwrap();

@@ -1,6 +1,4 @@
 //! Recognizes an event that imitates a payment notice or a pushed message.
-//!
-//! The worker's `legacy/authored.js` lists the same members.
 
 use std::collections::BTreeMap;
 
@@ -16,7 +14,6 @@ const STATUSES: [&str; 6] =
 const ORDER_NUMBERS: [&str; 7] =
     ["outTradeNo", "outRefundNo", "transactionId", "refundId", "attach", "out_trade_no", "out_refund_no"];
 const MESSAGE_MEMBERS: [&str; 6] = ["MsgType", "Event", "FromUserName", "OutTradeNo", "GoodsInfo", "WeChatPayInfo"];
-const MEDIA_CHECK_ID: &str = "trace_id";
 /// Members that functions unwrap, as in `event.body ? JSON.parse(event.body) : event`.
 const WRAPPERS: [&str; 4] = ["body", "data", "queryStringParameters", "__proto__"];
 /// An event as a string, with a body as a string, which has `data`.
@@ -29,12 +26,6 @@ pub(crate) struct Shape {
     pub(crate) notice: Option<&'static str>,
     /// A status with any value, beside an order number.
     pub(crate) status: Option<&'static str>,
-    /// A member that says what a notice or a message is about.
-    pub(crate) subject: Option<&'static str>,
-    /// It has a result code and an order number, spelled as only `cloudPay` spells them.
-    pub(crate) is_full_notice: bool,
-    /// A result code or status may have a value that WeChat sends.
-    pub(crate) has_outcome: bool,
     pub(crate) message: Option<&'static str>,
 }
 
@@ -72,7 +63,7 @@ impl Shape {
     /// Reads `text` as JSON and as a form.
     fn read_body(&mut self, text: &str, depth: u8) {
         self.read_json(&well_formed(text), false, depth + 1);
-        let known = [&RESULT_CODES[..], &STATUSES, &ORDER_NUMBERS, &MESSAGE_MEMBERS, &[MEDIA_CHECK_ID]].concat();
+        let known = [&RESULT_CODES[..], &STATUSES, &ORDER_NUMBERS, &MESSAGE_MEMBERS].concat();
         let fields = form_urlencoded::parse(text.as_bytes()).filter(|(_, value)| !value.is_empty());
         let mut found = BTreeMap::new();
         for (name, value) in fields.filter(|(name, _)| known.iter().any(|one| name == one)) {
@@ -94,10 +85,6 @@ impl Shape {
         let notice = success(&RESULT_CODES).or(code).or(success(&STATUSES).filter(|_| has_order));
         self.notice = self.notice.or(notice);
         self.status = self.status.or(status.filter(|_| has_order));
-        self.subject = self.subject.or(first(&ORDER_NUMBERS)).or(first(&[MEDIA_CHECK_ID]));
-        self.is_full_notice |= code.is_some() && has("outTradeNo");
-        let mut statuses = RESULT_CODES.iter().chain(&STATUSES);
-        self.has_outcome |= statuses.any(|name| member(name) > Some(Outcome::Other));
         self.message = self.message.or(first(&MESSAGE_MEMBERS));
     }
 }
@@ -106,7 +93,6 @@ impl Shape {
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 enum Outcome {
     Other,
-    Failure,
     Success,
 }
 
@@ -114,13 +100,7 @@ impl Outcome {
     /// JavaScript also takes `["SUCCESS"]` for that string, and escapes can spell it.
     fn of(value: &str) -> Self {
         let value = value.to_uppercase();
-        if value.contains('\\') || value.contains("SUCCESS") {
-            Self::Success
-        } else if value.contains("FAIL") {
-            Self::Failure
-        } else {
-            Self::Other
-        }
+        if value.contains('\\') || value.contains("SUCCESS") { Self::Success } else { Self::Other }
     }
 }
 

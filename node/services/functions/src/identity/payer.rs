@@ -7,7 +7,7 @@ use serde_json::Value;
 use yunbase_base::call::{Caller, EndUser, LoginType};
 use yunbase_base::functions::call::{FunctionCall, Source};
 
-const UID_PREFIX: &str = "payer:";
+pub(crate) const UID_PREFIX: &str = "payer:";
 
 /// The payer, if `call` delivers a payment notice. The node has written that event itself, so it can be trusted.
 pub(super) fn of(call: &FunctionCall) -> Option<EndUser> {

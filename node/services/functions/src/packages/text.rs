@@ -1,4 +1,4 @@
-//! Reads the text of a function's own code, and finds the libraries that `deploy` and `doctor` warn of.
+//! Reads the text of a function's own code, and finds what `deploy` and `doctor` warn of. No finding decides a call.
 
 use std::fs::{self, File};
 use std::io::{self, Read as _};
@@ -23,6 +23,12 @@ static CONTEXT_LOSER: LazyLock<Regex> = LazyLock::new(|| {
         r#"(?:require\s*\(|from)\s*['"`](bluebird|q|request-promise|when|rsvp|promise|es6-promise|lie|dataloader|p-queue)['"`/]"#,
     )
 });
+/// Code that may read the caller's openid: from the context, the event, the headers or another function.
+static OPENID_READER: LazyLock<Regex> = LazyLock::new(|| {
+    pattern(
+        r"OPENID|x-wx-openid|(?s:userInfo.*openId|openId.*userInfo|callFunction.*\bopenid\b|\bopenid\b.*callFunction)",
+    )
+});
 /// Other packages return its promises, so it also counts as an indirect dependency.
 const BLUEBIRD: &str = "bluebird";
 
@@ -39,6 +45,16 @@ impl Packages {
         on_thread(move || search(&folder).map_err(|error| failed(&error))).await
     }
 
+    /// Whether the code of `version` may need its caller's openid.
+    pub(crate) async fn reads_openid(&self, env: &str, version: &VersionRecord) -> Result<bool, Failure> {
+        if let Some(known) = self.0.openid_readers.get(&version.digest) {
+            return Ok(known);
+        }
+        let found = self.search(env, version, reads_openid).await?;
+        self.0.openid_readers.insert(version.digest.clone(), found);
+        Ok(found)
+    }
+
     /// A library with which the overlapping calls of `version` can run as each other's users.
     pub(crate) async fn context_loser(&self, env: &str, version: &VersionRecord) -> Result<Option<String>, Failure> {
         // A server gets its user from each request.
@@ -47,6 +63,15 @@ impl Packages {
         }
         self.search(env, version, context_loser).await
     }
+}
+
+fn reads_openid(package: &Path) -> io::Result<bool> {
+    for file in source_files(package)? {
+        if OPENID_READER.is_match(&code_of(&file)?) {
+            return Ok(true);
+        }
+    }
+    Ok(false)
 }
 
 fn context_loser(package: &Path) -> io::Result<Option<String>> {
@@ -90,7 +115,7 @@ pub(crate) fn source_files(package: &Path) -> io::Result<Vec<PathBuf>> {
     Ok(files)
 }
 
-/// The text of a file without the comments that begin a line. A check that is commented out protects nothing.
+/// The text of a file without the comments that begin a line.
 pub(crate) fn code_of(file: &Path) -> io::Result<String> {
     static COMMENT: LazyLock<Regex> = LazyLock::new(|| pattern(r"(?m)^[ \t]*(?://.*|/\*(?s:.*?)\*/)"));
     let mut bytes = Vec::new();
@@ -102,6 +127,20 @@ pub(crate) fn code_of(file: &Path) -> io::Result<String> {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn reads_of_the_openid_are_found() {
+        let package = tempfile::tempdir().unwrap();
+        for (source, expected) in [
+            ("const { openId } = event.userInfo || {}", true),
+            ("add({ owner: OPENID })", true),
+            ("(await cloud.callFunction(login)).result.openid", true),
+            ("event.userInfo.nickName", false),
+        ] {
+            fs::write(package.path().join("index.js"), source).unwrap();
+            assert_eq!(reads_openid(package.path()).unwrap(), expected, "{source}");
+        }
+    }
 
     #[test]
     fn libraries_that_lose_the_context_are_found() {

@@ -8,7 +8,7 @@ use serde::Deserialize;
 use yunbase_base::audit::record::CLUSTER_AUDIT;
 use yunbase_base::cluster::records::REVOKED_KEYS;
 use yunbase_base::policy::names::{APPSECRET, FILES_URL, OUTSIDE_CALLS, TRIGGERS};
-use yunbase_base::policy::{Compatibility, Policy, PolicyRecord, SETTINGS};
+use yunbase_base::policy::{Policy, PolicyRecord, SETTINGS};
 use yunbase_base::state::{self, Backup, Copied, ERASURES, Home, State};
 use yunbase_protocol::proto::ReadChangesRequest;
 use yunbase_server_proto::RestoreNote;
@@ -56,7 +56,6 @@ fn limited_note(kind: &str, text: &str, mut subjects: Vec<String>, limit: usize)
 #[derive(Default, Deserialize)]
 pub(super) struct Settings {
     policy: PolicyRecord,
-    level: Option<u32>,
     #[serde(default)]
     origin: String,
     /// In those of [`CLUSTER`], unless release 0.2.0 wrote them.
@@ -77,7 +76,7 @@ pub(super) struct Settings {
 
 impl Settings {
     fn policy(&self) -> Policy {
-        Policy::from_backup(self.policy.clone(), self.level, &self.origin)
+        self.policy.clone().into()
     }
 
     /// Its documents of the cluster that a restore can add, as `COLLECTION/NAME`. A copy gets only some of them.
@@ -168,12 +167,6 @@ impl Restore {
             return self.effects_on_cluster().await;
         }
         let (is_whole, is_new) = (!self.settings.is_empty(), self.plan.creates_environment);
-        // A node of an earlier release would store the declarations and ignore them.
-        let restored = Settings::decode(&self.settings).policy();
-        if restored.compatibility() != Compatibility::Unset || restored.lists().next().is_some() {
-            let level = self.cluster.history(target, &[]).await?.level;
-            restored.clone().for_nodes_at(level).map_err(crate::Error::Unsafe)?;
-        }
         let present = match is_new {
             true => None,
             false => Some(self.present_settings().await?),
@@ -184,11 +177,7 @@ impl Restore {
             notes.extend(Box::pin(self.effects_on_settings(present.as_ref())).await?);
         }
         notes.extend(Box::pin(self.effects_on_payments()).await?);
-        let compatibility = match &present {
-            Some(now) if !is_whole => now.policy().compatibility(),
-            _ => restored.compatibility(),
-        };
-        if compatibility >= Compatibility::V0_6 && notes.iter().any(|one| one.kind == undone::NOTE) {
+        if notes.iter().any(|one| one.kind == undone::NOTE) {
             let text =
                 "timers wait until the held notices are delivered or discarded, so that they cancel no paid order, in";
             notes.extend(note("timers_wait", text, vec![target.clone()]));
@@ -259,7 +248,7 @@ impl Restore {
             let text = "a copy does not know the payments and refunds after the moment, so with outside calls it can refund real money again; to take a shop back, restore it in place instead of using";
             notes.extend(note("copied_payments", text, vec![target.clone()]));
         }
-        if !descends && restored.policy().compatibility() >= Compatibility::V0_6 {
+        if !descends {
             let text = format!(
                 "the copy calls no merchant, sender or service, so its timers may take paid orders for unpaid, until you run `yunbase policy set {OUTSIDE_CALLS}=true` in"
             );

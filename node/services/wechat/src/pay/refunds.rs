@@ -55,7 +55,10 @@ impl Wechat {
         let notify_url = function.map(|_| self.require_notify_url(context)).transpose()?;
         let body = arguments.refund(notify_url.as_deref())?;
         let key = client.order_key(Kind::Refund, arguments.name("out_refund_no")?, arguments.fen("refund_fee")?);
-        let receiver = notify_url.map(|_| self.receiver(context, arguments)).transpose()?;
+        let receiver = match notify_url {
+            Some(_) => Some(self.receiver(context, arguments).await?),
+            None => None,
+        };
         let order = arguments.name(arguments.order_key()?)?;
         let batch = call.map_or_else(Arc::default, |call| {
             let (call, fen) = (call.to_owned(), key.fen);

@@ -20,10 +20,14 @@ use ring::aead::{AES_256_GCM, Aad, LessSafeKey, Nonce, UnboundKey};
 use rsa::pkcs8::{EncodePrivateKey as _, EncodePublicKey as _, LineEnding};
 use serde_json::Value;
 use yunbase_auth::{Auth, AuthLimits, SystemRandom};
+use yunbase_base::admission::Declarations;
 use yunbase_base::call::{Failure, KeyDirectory, Retry, SecretKey};
 use yunbase_base::clock::Clock as _;
+use yunbase_base::cluster::map::SharedMap;
 use yunbase_base::functions::call::{CallFunctions, FunctionAnswer, FunctionCall};
+use yunbase_base::policy::{Policy, Preset};
 use yunbase_base::secret_box::SecretBox;
+use yunbase_base::system_store::Scope;
 use yunbase_base::testing::{ENV, Fixture, OTHER_ENV};
 use yunbase_protocol::proto::SetPayMerchantRequest;
 use yunbase_server_proto::PayStatus;
@@ -125,6 +129,27 @@ struct Shop {
     credentials: SetPayMerchantRequest,
 }
 
+/// The stored policy, in which the function `paid` receives notices unless a test declares other lists.
+struct Declared(SharedMap);
+
+impl Declarations for Declared {
+    fn converted_policy<'a>(&'a self, env: &'a str) -> BoxFuture<'a, std::result::Result<Arc<Policy>, Failure>> {
+        let mut policy = Policy::new(Preset::Open);
+        policy.set("callers.paid", "@wechat").unwrap();
+        let stored = self.0.policy(env).filter(|stored| stored.lists().next().is_some());
+        Box::pin(std::future::ready(Ok(stored.unwrap_or_else(|| Arc::new(policy)))))
+    }
+
+    fn check_change<'a>(
+        &'a self,
+        _: &'a Scope,
+        _: &'a Policy,
+        _: &'a Policy,
+    ) -> BoxFuture<'a, std::result::Result<(), Failure>> {
+        unreachable!("payments change no policy")
+    }
+}
+
 fn context(env: &str) -> Context {
     Context::of_node(env, Instant::now() + Duration::from_secs(60))
 }
@@ -151,6 +176,7 @@ impl Shop {
             auth: Arc::new(auth.unwrap()),
             keys: Arc::new(Environments),
             functions: function.clone(),
+            declarations: Arc::new(Declared(database.map())),
             secrets: SecretBox::fixed([1; 32]),
             clock,
             map: database.map(),

@@ -1,7 +1,6 @@
 //! The states of a stored notice, and how operators change them.
 
 use bson::{Document, doc};
-use yunbase_base::policy::Compatibility;
 use yunbase_base::state::notices::{ALL_UNDONE, PARTLY_UNDONE};
 
 use crate::error::{Error, Result};
@@ -71,14 +70,12 @@ impl Wechat {
     /// Makes the selected notices due now. Returns whether there were any.
     pub(crate) async fn retry_notice(&self, context: &Context, id: &str) -> Result<bool> {
         let notices = self.collection(context, NOTICES);
-        if self.map.compatibility(&context.env) >= Compatibility::V0_6 {
-            let repeating = doc! { "$and": [selected(id), is_partly_undone()] };
-            let count = notices.count(repeating).await?;
-            if count > 0 {
-                return Err(Error::NotConfigured(format!(
-                    "nothing was delivered, because for some notices ({count}) {PARTLY_UNDONE}; then confirm the delivery in the console, with `yunbase wechat notices --retry ID --yes`, or with `Payments/RedeliverPayNotice`"
-                )));
-            }
+        let repeating = doc! { "$and": [selected(id), is_partly_undone()] };
+        let count = notices.count(repeating).await?;
+        if count > 0 {
+            return Err(Error::NotConfigured(format!(
+                "nothing was delivered, because for some notices ({count}) {PARTLY_UNDONE}; then confirm the delivery in the console, with `yunbase wechat notices --retry ID --yes`, or with `Payments/RedeliverPayNotice`"
+            )));
         }
         let update = doc! { "$set": { "due_ms": self.clock.now_unix_ms() } };
         notices.update_all(selected(id), update).await

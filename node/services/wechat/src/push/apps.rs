@@ -129,7 +129,7 @@ impl Wechat {
         };
         record.set_routes(routes)?;
         for function in record.routes.values() {
-            self.check_receiver(context, function)?;
+            self.check_receiver(context, function).await?;
         }
         self.put(context, PUSH_APPS, &record.appid, &record).await
     }

@@ -1,5 +1,5 @@
 'use strict';
-// Reads who is calling from the variables of a call or the headers of a request, for the rules on undefined conditions.
+// Reads who is calling from the variables of a call or the headers of a request, for the rule on undefined conditions.
 const { AsyncLocalStorage } = require('node:async_hooks');
 const http = require('node:http');
 const { includes } = require('./intrinsics');
@@ -14,9 +14,8 @@ const { includes } = require('./intrinsics');
  * @typedef {object} Caller
  * @property {Notes} call
  * @property {string} [openid]
- * @property {string} [uid]
  * @property {string} [withoutNotice] Set if a client calls a payment callback or a push handler, which may query by an absent order
- *   number. It is `writes` if only writes are to be refused.
+ *   number. It must not write by one.
  * @property {boolean} [isPrivileged] An administrator or the node itself, which may see the documents of all users anyway.
  */
 
@@ -31,8 +30,8 @@ const load = require;
  */
 function callerOfVariables(call, identity) {
   const withoutNotice = identity.YUNBASE_CALL_WITHOUT_NOTICE;
-  if (call.hasHiddenId) return { call, withoutNotice, uid: identity.WX_OPENID };
-  return { call, withoutNotice, openid: identity.WX_OPENID, uid: identity.TCB_UUID, isPrivileged: Boolean(identity.YUNBASE_PRIVILEGED_CALL) };
+  if (call.hasHiddenId) return { call, withoutNotice };
+  return { call, withoutNotice, openid: identity.WX_OPENID, isPrivileged: Boolean(identity.YUNBASE_PRIVILEGED_CALL) };
 }
 
 /** @returns {() => Caller | undefined} Gives the caller of the worker's running call. */
@@ -54,17 +53,14 @@ function callerOfHeaders(headers) {
   const caller = { call: {}, openid: headers['x-wx-openid']?.toString() };
   try {
     const { uid, source } = JSON.parse(Buffer.from(String(headers['x-cloudbase-context']), 'base64').toString());
-    return { ...caller, uid, isPrivileged: uid === undefined && !includes(['wx_http', 'wx_unknown'], source) };
+    return { ...caller, isPrivileged: uid === undefined && !includes(['wx_http', 'wx_unknown'], source) };
   } catch {
     return caller;
   }
 }
 
-/**
- * @param {(request: http.IncomingMessage, caller: Caller) => void} [onRequest]
- * @returns {() => Caller | undefined} Gives the caller of an HTTP function's running request.
- */
-function followRequests(onRequest) {
+/** @returns {() => Caller | undefined} Gives the caller of an HTTP function's running request. */
+function followRequests() {
   /** @type {AsyncLocalStorage<Caller>} */
   const storage = new AsyncLocalStorage();
   /** @type {WeakMap<object, Caller>} A server may emit one request again. */
@@ -77,7 +73,6 @@ function followRequests(onRequest) {
     const [request] = values;
     const caller = callers.get(request) ?? callerOfHeaders({ ...request.headers });
     callers.set(request, caller);
-    onRequest?.(request, caller);
     // The events of the body, and of an upgraded connection, come from the socket, which knows no request.
     for (const emitter of values.slice(0, name === 'request' ? 1 : 2)) {
       const own = emitter.emit;

@@ -1,5 +1,5 @@
 'use strict';
-// Runs first in every Node.js process that a function starts from compatibility 0.6 on, and guards its queries.
+// Runs first in every Node.js process that a function starts, and guards its queries.
 
 // A function may bring a release of Node.js that is too old for the guard.
 if (parseInt(process.versions.node, 10) >= 18) require('./openid').startForChild();

@@ -127,4 +127,4 @@ function applyRule(rule) {
   for (const [member, methods] of Object.entries(METHODS)) onAssignment(member, (instance) => guardClass(instance, member, methods, rule));
 }
 
-module.exports = { applyRule, isOfSdk, onAssignment };
+module.exports = { applyRule };

@@ -4,7 +4,7 @@
  * Promises need no correction: each continuation runs in the context of the code that waits.
  *
  * A connection whose protocol `wire.js` follows holds its instance exactly while a reply is outstanding. Any other may reply at any
- * time: with the policy setting `hold_connections` it holds for as long as it is open, and otherwise `estimates.js` decides.
+ * time: it holds for as long as it is open, unless the function declares it idle. Then `estimates.js` decides.
  * Where a callback could also be another call's, it runs without a user.
  */
 const { ChildProcess } = require('node:child_process');
@@ -106,10 +106,9 @@ function noteOpened(socket) {
 }
 
 /** A message of an unknown protocol is sent. @param {State} state */
-function noteMessage({ estimate, isOfFetch }) {
+function noteMessage({ estimate }) {
   if (isInEndless()) return;
   [estimate.awaitsReply, estimate.unanswered] = [true, estimate.unanswered + 1];
-  if (estimate.isReused && !isOfFetch) holds.warnOfUnknownProtocol(estimate.call);
 }
 
 /**

@@ -51,10 +51,10 @@ function isFinal(value) {
 }
 
 /**
- * Every shape has `coordinates`. Assigning `__proto__` runs a setter, and `legacy/openid.js` defines setters for the last two names.
+ * Every shape has `coordinates`. Assigning `__proto__` runs a setter.
  * @param {string} name
  */
-const needsCopy = (name) => name === 'coordinates' || name === '$date' || name === '__proto__' || name === 'SOURCE' || name === 'WX_CONTEXT_KEYS';
+const needsCopy = (name) => name === 'coordinates' || name === '$date' || name === '__proto__';
 
 /** @param {any} value */
 function isFinalObject(value) {

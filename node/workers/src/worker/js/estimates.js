@@ -2,7 +2,7 @@
 /*
  * Estimates whether a connection of an unknown protocol, a child process or a thread may still reply, by counting messages and reads.
  * It works for the call that sent the last message. Pipelined messages and replies in parts can defeat the count, so it is used only
- * without the policy setting `hold_connections`, or where the function has declared that nothing is outstanding.
+ * where the function has declared that nothing is outstanding.
  */
 const { promiseHooks } = require('node:v8');
 const holds = require('./holds');

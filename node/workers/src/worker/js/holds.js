@@ -30,7 +30,6 @@ const frames = load('./frames');
  * @property {() => void} [onEnter] Its code is about to run.
  * @property {(isReusable: boolean) => void} [onRelease]
  * @property {boolean} [hasDatabase] It has had a connection whose protocol is known.
- * @property {boolean} [hasWarned] Of a connection whose protocol is unknown.
  */
 
 /**
@@ -48,7 +47,7 @@ const frames = load('./frames');
  * @property {number} [due] While it is held: `IN_PROGRESS`, or the time for which it waits.
  * @property {number} [waitingSince] When it began to have no work in progress.
  * @property {boolean} [isCheckDue]
- * @property {{callbackWaitsForEmptyEventLoop?: unknown}} [context] The handler's second argument, with `hold_connections`.
+ * @property {{callbackWaitsForEmptyEventLoop?: unknown}} [context] The handler's second argument, at `concurrency` 1.
  * @property {boolean} [hasConnection] At the last check, it had work whose end cannot be recognized.
  * @property {boolean} [isConnectionReported] The node was last told that such work holds it.
  * @property {boolean} [mayBeQueued] At the last check, a driver was about to connect, and may have had a request in its queue.
@@ -59,8 +58,8 @@ const frames = load('./frames');
  */
 
 const [IN_PROGRESS, NONE, ENDED] = [0, Infinity, -1];
-/** The flags of a call: its intervals hold its instance too; it may take an instance that only waits for a timer; `hold_connections` is on. */
-const [HOLDS_INTERVALS, MAY_REUSE, HOLDS_CONNECTIONS] = [1, 2, 4];
+/** The flags of a call: its intervals hold its instance too; it may take an instance that only waits for a timer. */
+const [HOLDS_INTERVALS, MAY_REUSE] = [1, 2];
 /** Most work is checked right after its callback. This finds the rest. */
 const CHECK_EVERY_MS = 25;
 /** A wait of this length that ends without a request suggests a forgotten timer. */
@@ -73,9 +72,6 @@ const FIRST_STEP_MS = 250;
 const PRUNE_AT_MIN = 64;
 const LATE_WARNING = 'a timer or callback of this call sent a request after a later call had begun, and may have used the module '
   + 'variables of that call; await this work, or keep the user in a local variable';
-const SETTING_ADVICE = '; for replies on connections, turn on the policy setting `hold_connections`';
-const PROTOCOL_WARNING = 'several calls use a connection of an unknown protocol, a child process or a thread, so a reply that one of them '
-  + 'does not await can run during another and use its user; await every reply, or turn on the policy setting `hold_connections`';
 const WARN_LEVEL = 2;
 
 const { clearInterval, setInterval } = globalThis;
@@ -87,14 +83,14 @@ let checker;
 
 /**
  * A handler is about to run. It may wait for what its modules have started, so that is its work too.
- * With `hold_connections`, it gets the vendor's switch for a call that leaves a connection open.
+ * It gets the vendor's switch for a call that leaves a connection open.
  * @param {Call} call
  * @param {NonNullable<Call['context']>} context
  */
 function begin(call, context) {
   const { outside } = call.scope;
   if (outside.work) [call.work, outside.work] = [new Map([...outside.work, ...(call.work ?? [])]), undefined];
-  if ((call.flags & HOLDS_CONNECTIONS) === 0 || !call.scope.isOneAtATime) return;
+  if (!call.scope.isOneAtATime) return;
   context.callbackWaitsForEmptyEventLoop = true;
   call.context = context;
 }
@@ -112,13 +108,6 @@ function forConnection(call) {
 const warnOfConnection = (call) => frames.send(frames.LINE + WARN_LEVEL, call.id, 'this call left a connection of an unknown protocol, a child process, a '
   + `thread or a native callback open, so its instance was occupied until the time limit of ${call.scope.timeLimitMs} ms and is not used again; close `
   + 'it, call unref() on a subscription or one-way connection, or await every reply and set `context.callbackWaitsForEmptyEventLoop = false` in the handler');
-
-/** A call uses such a connection after an earlier one. @param {Call | undefined} call */
-function warnOfUnknownProtocol(call) {
-  if (call === undefined || call.context || !call.scope.isOneAtATime || call.scope.hasWarned) return;
-  call.scope.hasWarned = true;
-  frames.send(frames.LINE + WARN_LEVEL, call.id, PROTOCOL_WARNING);
-}
 
 /** @param {Map<unknown, Work> | undefined} all @param {Call} call @param {number} now */
 function earliest(all, call, now) {
@@ -193,7 +182,7 @@ function noteRequest(isOfSdk) {
     if (call.wasLate || !(isOfSdk || call.wasDisplaced)) return;
     call.wasLate = true;
     report(call, { wasLate: true });
-    console.warn(LATE_WARNING + (call.context ? '' : SETTING_ADVICE));
+    console.warn(LATE_WARNING);
   } else if (call.waitingSince !== undefined && held.has(call)) {
     // Rounded, so that the node rarely has a new finding to store.
     report(call, { neededMs: FIRST_STEP_MS * Math.ceil((calls.uptimeMs() - call.waitingSince) / FIRST_STEP_MS) });
@@ -294,5 +283,5 @@ const isEmpty = () => held.size === 0;
 
 module.exports = {
   ENDED, HOLDS_INTERVALS, IN_PROGRESS, MAY_REUSE, NONE,
-  add, answer, begin, checkSoon, displace, expected, forConnection, furthest, holdsConnections, isEmpty, isLoading, noteRequest, warnOfUnknownProtocol,
+  add, answer, begin, checkSoon, displace, expected, forConnection, furthest, holdsConnections, isEmpty, isLoading, noteRequest,
 };

@@ -8,11 +8,11 @@
  * processes.
  */
 const globals = require('./globals');
-const { guard } = require('./guard');
 const holds = require('./holds');
 const { at, includes } = require('./intrinsics');
 const memory = require('./memory');
 const modules = require('./modules');
+const openid = require('./openid');
 const paths = require('./paths');
 const resources = require('./resources');
 const sdkCopies = require('./sdk-copies');
@@ -196,8 +196,7 @@ function extendOthers(version, ms) {
 /** @param {Version} version @returns {Instance} */
 function newInstance(version) {
   const now = calls.uptimeMs();
-  // `legacy/openid.js` watches reads of missing variables through the prototype.
-  const variables = Object.setPrototypeOf({ ...baseVariables, ...version.environment }, Object.getPrototypeOf(process.env));
+  const variables = { ...baseVariables, ...version.environment };
   /** @type {Instance} */
   const instance = Object.assign(calls.newScope(version.concurrency, version.timeoutMs, variables), {
     version,
@@ -299,10 +298,9 @@ function discard(id) {
   calls.end(call);
 }
 
-/** @param {Version} first All versions in a worker have its compatibility. */
-function startGuard(first) {
+function startGuard() {
   isGuarded = true;
-  guard(first.environment).startForCalls(() => calls.instance().version);
+  openid.startForCalls();
   globals.record();
 }
 
@@ -314,7 +312,7 @@ function handle(type, id, payload) {
     const state = { number: id, free: [], lines: [], code: modules.newCode(), loads: 0, isLimited: false, whyAlone: undefined };
     const version = { ...JSON.parse(payload.toString()), ...state };
     versions.set(id, version);
-    if (!isGuarded) startGuard(version);
+    if (!isGuarded) startGuard();
   } else if (type === frames.FORGET) {
     for (const instance of [...(versions.get(id)?.free ?? [])]) close(instance);
     versions.delete(id);

@@ -1,6 +1,6 @@
 'use strict';
 /*
- * The rule on undefined conditions from compatibility 0.6 on. Every SDK drops them, so a function that was written for WeChat users
+ * The rule on undefined conditions. Every SDK drops them, so a function that was written for WeChat users
  * would serve the documents of all users to a caller without an OPENID.
  *
  * In such a call, every undefined condition throws. With the variable `OPENID_OPTIONAL`, only one on an openid field does.
@@ -69,24 +69,22 @@ function variablesForChild(own) {
   };
 }
 
-/** @type {import('./guard').Guard} */
-const guard = {
-  startForCalls: () => start(followCalls()),
-  startForRequests: () => start(followRequests()),
-  startForThread: () => start(() => ({ ...UNKNOWN, withoutNotice: callerOfVariables({}, process.env).withoutNotice })),
-  startForChild() {
-    const caller = JSON.parse(process.env.YUNBASE_CALLER ?? 'null');
-    start(() => caller);
-  },
-  parseEvent(text) {
-    const event = JSON.parse(text);
-    if (typeof event === 'object' && event !== null && !Array.isArray(event)) return event;
-    const { call, openid } = currentCaller();
-    if (openid) call.hasHiddenId = true;
-    return event;
-  },
-  nestedEvent: (text) => text,
-  resultJson: (_, value) => JSON.stringify(value ?? null),
-};
+// Each thread calls one of these four functions, before any code of a function.
+const startForCalls = () => start(followCalls());
+const startForRequests = () => start(followRequests());
+const startForThread = () => start(() => ({ ...UNKNOWN, withoutNotice: callerOfVariables({}, process.env).withoutNotice }));
+function startForChild() {
+  const caller = JSON.parse(process.env.YUNBASE_CALLER ?? 'null');
+  start(() => caller);
+}
 
-module.exports = guard;
+/** @param {string} text The JSON of the current call's event. @returns {unknown} */
+function parseEvent(text) {
+  const event = JSON.parse(text);
+  if (typeof event === 'object' && event !== null && !Array.isArray(event)) return event;
+  const { call, openid } = currentCaller();
+  if (openid) call.hasHiddenId = true;
+  return event;
+}
+
+module.exports = { parseEvent, startForCalls, startForChild, startForRequests, startForThread };

@@ -1,5 +1,5 @@
 'use strict';
-// The field names, errors and warnings that the rules on undefined conditions have in common.
+// The field names, errors and warnings of the rule on undefined conditions.
 
 /** @typedef {import('./conditions').Dropped} Dropped */
 

@@ -9,7 +9,6 @@
 const Module = require('node:module');
 const direct = require('./direct');
 const { acceptObjects, skipCopies } = require('./ejson');
-const { guard } = require('./guard');
 const { endsWith, find, includes, replaceAll, startsWith } = require('./intrinsics');
 
 /** @type {(name: string) => any} This module has no types. */
@@ -52,7 +51,6 @@ const FAMILIES = [
   },
 ];
 
-const REQUESTER = /\/(node-sdk|tcb-admin-node)[^/]*\/\w+\/utils\/(httpRequest|tcbapirequester)\.js$/;
 const HTTP_SETTINGS = ['secretId', 'accessKey', 'sessionToken', 'getCrossAccountInfo', 'serviceUrl', 'proxy', 'retries', 'debug'];
 const DEFAULT_TIMEOUT_MS = 15_000;
 /** A longer body could exceed the size of a frame. */
@@ -105,7 +103,6 @@ function open(module, family) {
     /** @type {(config: any, text: string) => unknown} */
     decode(config, text) {
       const response = JSON.parse(text);
-      if (response.warning) console.warn(response.warning);
       return response.code ? family.fail(utils, config, response) : response;
     },
   };
@@ -163,23 +160,6 @@ function replaceCallTransport(module, family) {
   };
 }
 
-/**
- * Passes the events of nested calls through `guard.js`, in any release of the SDK.
- * @param {NodeJS.Module} module One that `REQUESTER` matches.
- */
-function guardEvents(module) {
-  /** @type {[any, string]} */
-  const [owner, name] = typeof module.exports === 'function' ? [module, 'exports'] : [module.exports, module.exports.default ? 'default' : 'request'];
-  const original = owner[name];
-  if (typeof original !== 'function') return;
-  /** @param {any[]} values */
-  owner[name] = (...values) => {
-    const params = values[0]?.params;
-    if (params?.action === INVOKE && typeof params.request_data === 'string') params.request_data = guard().nestedEvent(params.request_data, String(params.function_name));
-    return original(...values);
-  };
-}
-
 /** Watches the modules that are loaded from now on. */
 function start() {
   ownContext = process.env.TCB_CONTEXT_CNFG ?? '';
@@ -194,7 +174,6 @@ function start() {
     } catch {
       // A modified or incomplete copy of the SDK keeps its own transport.
     }
-    if (REQUESTER.test(name)) guardEvents(this);
   };
 }
 

@@ -26,12 +26,12 @@ function movePort(port) {
 
 // `thread.js` prepares threads.
 if (isMainThread && process.env.YUNBASE_SERVER) {
-  const { network, preload, port, findings } = JSON.parse(process.env.YUNBASE_SERVER);
+  const { network, preload, port } = JSON.parse(process.env.YUNBASE_SERVER);
   // The worker has set these for programs that it cannot route. Libraries that see them often use them incorrectly.
   for (const name of PROXY_VARIABLES) if (process.env[name] === `http://127.0.0.1:${network.proxyPort}`) delete process.env[name];
   load('./removed-apis').start();
   load('./network').start(network);
-  load('./guard').guard().startForRequests(findings);
+  load('./openid').startForRequests();
   load('./tickets').start();
   if (preload !== null) load('./packages').offer({ ...preload, isAhead: false });
   if (port !== VENDOR_PORT) movePort(port);

@@ -65,11 +65,10 @@ function commandOf(file, python, port, env) {
  * @param {Machine} machine
  * @param {Assignment} assignment
  */
-function variablesOf({ network, preload, python }, { folder: own, server }) {
+function variablesOf({ network, preload, python }, { server }) {
   const usual = (process.env.PATH ?? '').split(path.delimiter);
   const programs = [process.execPath, python].flatMap((program) => (program ? [path.dirname(program)] : []));
   const options = [...process.execArgv, `--require=${JSON.stringify(path.join(__dirname, 'server-node.js'))}`];
-  const findings = require('./guard').guard().examineServer?.(own);
   return {
     PYTHONUNBUFFERED: '1',
     ...process.env,
@@ -79,7 +78,7 @@ function variablesOf({ network, preload, python }, { folder: own, server }) {
     NODE_OPTIONS: [...options, process.env.NODE_OPTIONS ?? ''].join(' '),
     // Node.js processes are routed like a worker instead.
     NODE_USE_ENV_PROXY: '0',
-    YUNBASE_SERVER: JSON.stringify({ network, preload, port: server.port, findings }),
+    YUNBASE_SERVER: JSON.stringify({ network, preload, port: server.port }),
   };
 }
 

@@ -1,8 +1,7 @@
 'use strict';
 /*
  * Reads a function's own files before it first runs in a shared worker, for what it might do only during a call, when it is too
- * late to move it to a process of its own. A false match costs only sharing. `legacy/openid.js` also depends on what
- * these files mention.
+ * late to move it to a process of its own. A false match costs only sharing.
  */
 const { readFileSync, readdirSync } = require('node:fs');
 const { createRequire } = require('node:module');
@@ -81,9 +80,6 @@ const ownFiles = (folder, names) => flatMap(readdirSync(folder, { withFileTypes:
   return entry.isFile() && names.test(entry.name) ? [file] : [];
 });
 
-/** @type {(folder: string, pattern: RegExp) => boolean} Whether the source of the function in `folder` has a match. */
-const mentions = (folder, pattern) => ownFiles(folder, /\.[cm]?[jt]sx?$/).some((file) => pattern.test(readFileSync(file, 'latin1')));
-
 /** The files that a source requires by a literal relative path. @param {string} file @param {string} source */
 const requiredBy = (file, source) => flatMap([...source.matchAll(/\brequire\(\s*['"`](\.[^'"`]*)['"`]\s*\)/g)], ([, request]) => {
   try {
@@ -115,4 +111,4 @@ function whyAlone(folder, entry) {
   return undefined;
 }
 
-module.exports = { PROCESS_MODULES, deletedGlobalsIn, guardedAdditionIn, mentions, startsThreads, whyAlone };
+module.exports = { PROCESS_MODULES, deletedGlobalsIn, guardedAdditionIn, startsThreads, whyAlone };

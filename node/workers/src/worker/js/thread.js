@@ -7,5 +7,5 @@ const settings = /** @type {import('./network').Settings | undefined} */ (getEnv
 // A process that the thread forks inherits its arguments, but no settings.
 if (settings !== undefined) {
   require('./network').start(settings);
-  require('./guard').guard().startForThread();
+  require('./openid').startForThread();
 }

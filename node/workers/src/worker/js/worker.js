@@ -11,12 +11,12 @@ const compiled = require('./compiled');
 const connections = require('./connections');
 const direct = require('./direct');
 const frames = require('./frames');
-const { guard } = require('./guard');
 const holds = require('./holds');
 const intervals = require('./intervals');
 const { includes } = require('./intrinsics');
 const { load } = require('./load');
 const network = require('./network');
+const openid = require('./openid');
 const packages = require('./packages');
 const printing = require('./printing');
 const removedApis = require('./removed-apis');
@@ -71,7 +71,7 @@ async function assign(options) {
       await server.start(machine, options);
       return frames.send(frames.LOADED, 0, '');
     }
-    guard().startForCalls(() => options);
+    openid.startForCalls();
     const loaded = compiled.begin();
     target = await load(options);
     frames.send(frames.LOADED, 0, '');
@@ -88,7 +88,7 @@ function succeed(call, value, isAwaited, isUrgent = false) {
   let json;
   let problem = '';
   try {
-    json = guard().resultJson(call, value);
+    json = JSON.stringify(value ?? null);
     if (json === undefined) problem = `a ${typeof value} is not JSON`;
   } catch (error) {
     // A circle, a BigInt, a `toJSON` that throws, or more text than a string can hold.
@@ -139,7 +139,7 @@ function invoke(id, payload, instance) {
       context.environment = environment;
       context.environ = environ(identity);
       const text = payload.toString('utf8', contextEnd);
-      const event = guard().parseEvent(text, identity.TCB_SOURCE);
+      const event = openid.parseEvent(text);
       const { module, member } = instance?.target ?? target;
       const answer = (error, value) => (error ? fail(call, error) : succeed(call, value, false, true));
       holds.begin(call, context);

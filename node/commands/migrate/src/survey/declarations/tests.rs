@@ -62,7 +62,7 @@ fn a_checkout_that_is_its_own_callback_is_the_first_task_whatever_it_mentions() 
         let code = format!("{ORDER}; {CALLS_GRANT}; {test}");
         let project = shop("['paid']", &[("paid", &code), ("grant", "")]);
         let text = project.migrate().to_string();
-        assert!(text.contains(" 1. At `compatibility` 0.6, NO ORDER"), "{text}");
+        assert!(text.contains(" 1. NO ORDER"), "{text}");
         let offered = json!({ "paid": ["@users", "@wechat"], "grant": ["paid"] });
         assert_eq!(declarations(&project), json!([{}, offered]));
     }

@@ -68,7 +68,7 @@ export const ENVIRONMENT_ACTS = {
   collection: ['create', 'rename', 'validator', 'drop', 'restore', 'purge'],
   index: ['create', 'drop'],
   rules: ['set'],
-  policy: ['update'],
+  policy: ['update', 'convert'],
   data: ['import', 'export', 'update_many', 'write_result', 'remove_many', 'delete', 'undo'],
   form: ['set', 'remove', 'add_row', 'change_row', 'remove_row'],
   function: ['deploy', 'configure', 'rollback', 'delete', 'retry_dead_letter', 'discard_dead_letters'],

@@ -224,7 +224,7 @@ impl Compiler {
             }
             Expr::LookAround(inner, kind) => self.look_around(inner, *kind)?,
             Expr::Conditional { condition, true_branch, false_branch } => {
-                self.conditional(condition, true_branch, false_branch)?
+                self.conditional(condition, true_branch, false_branch)?;
             }
             Expr::BackrefExistsCondition { .. } => {
                 return Err(unsupported("a condition on a recursion level"));

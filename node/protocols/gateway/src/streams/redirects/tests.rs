@@ -11,7 +11,7 @@ fn mount(uri: &str, prefix: &str, target: &str) -> Mount {
         .header("host", "shop.test")
         .header("x-forwarded-proto", "https")
         .header("x-forwarded-prefix", prefix);
-    Mount::new(&request.body(()).unwrap().into_parts().0, target, true)
+    Mount::new(&request.body(()).unwrap().into_parts().0, target)
 }
 
 fn located(mount: &Mount, server: &ServerAddress, location: &str) -> String {
@@ -33,15 +33,6 @@ fn a_redirect_to_the_server_gets_the_host_and_the_prefix() {
     }
     let repeated = mount("/http/shop/api/api/a", "/api", "/api/a");
     assert_eq!(located(&repeated, &FUNCTION, "/api/a/"), "/api/api/a/");
-}
-
-#[test]
-fn without_the_setting_a_route_changes_only_the_internal_address() {
-    let route = Mount { entry: Entry::Route, ..mount("/http/shop/oauth/back", "/http/shop/oauth", "/back") };
-    for location in ["/m/index.html", "http://shop.test/m/?a=1", "/back/", "a"] {
-        assert_eq!(located(&route, &FUNCTION, location), location);
-    }
-    assert_eq!(located(&route, &FUNCTION, "http://0.0.0.0:9000/a"), "https://shop.test/http/shop/oauth/a");
 }
 
 #[test]

@@ -7,8 +7,6 @@ use super::holds::ACCEPT;
 use super::*;
 use crate::records::{LOOKUPS, ORDERS, PUSH_APPS, REFUNDS};
 
-const NEWEST: (&str, &str) = ("compatibility", "0.6");
-
 /// Names the function `ship` in each of the three ways.
 async fn name_receiver(shop: &Shop) -> Vec<Result<()>> {
     let context = context(ENV);
@@ -40,7 +38,7 @@ async fn only_new_orders_and_routes_need_a_function_that_admits_wechat() {
     let before = (stored(), shop.requests());
     for (setting, line) in [
         (("callers.ship", "@users"), r#""ship": {"callers": ["@users", "@wechat"]}"#),
-        (NEWEST, r#""ship": {"callers": ["@wechat"]}"#),
+        (("callers.other", "@wechat"), r#""ship": {"callers": ["@wechat"]}"#),
     ] {
         shop.database.set_policy(Preset::Open, &[setting]);
         for outcome in name_receiver(&shop).await {
@@ -54,10 +52,8 @@ async fn only_new_orders_and_routes_need_a_function_that_admits_wechat() {
     shop.attempt(ACCEPT).await;
     assert_eq!(shop.function.calls.lock().len(), 1);
 
-    for settings in [&[NEWEST, ("callers.ship", "@wechat")][..], &[]] {
-        shop.database.set_policy(Preset::Open, settings);
-        let before = shop.requests();
-        assert_eq!(name_receiver(&shop).await, [Ok(()), Ok(()), Ok(())]);
-        assert_eq!(shop.requests(), before + 2);
-    }
+    shop.database.set_policy(Preset::Open, &[("callers.ship", "@wechat")]);
+    let before = shop.requests();
+    assert_eq!(name_receiver(&shop).await, [Ok(()), Ok(()), Ok(())]);
+    assert_eq!(shop.requests(), before + 2);
 }

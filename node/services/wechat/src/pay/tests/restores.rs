@@ -1,7 +1,6 @@
 //! Notices whose delivery a restore has undone.
 
 use bson::doc;
-use yunbase_base::policy::Preset;
 use yunbase_base::state::notices::{ALL_UNDONE, Change, PARTLY_UNDONE, hold, void_attempts};
 
 use super::holds::ACCEPT;
@@ -114,12 +113,11 @@ async fn an_attempt_that_overlaps_a_restore_is_repeated() {
 }
 
 #[tokio::test]
-async fn at_the_newest_compatibility_timers_wait_until_undone_notices_are_delivered_or_discarded() {
+async fn timers_wait_until_undone_notices_are_delivered_or_discarded() {
     let shop = Shop::delivered().await;
     let holds_timers = || crate::holds_timers(shop.wechat.clone(), ENV.to_owned());
-    shop.restore().await;
     assert!(!holds_timers().await);
-    shop.database.set_policy(Preset::Open, &[("compatibility", "0.6")]);
+    shop.restore().await;
     assert!(holds_timers().await);
     shop.retry_undone().await;
     shop.attempt(THROW).await;
@@ -133,9 +131,8 @@ async fn at_the_newest_compatibility_timers_wait_until_undone_notices_are_delive
 }
 
 #[tokio::test]
-async fn at_the_newest_compatibility_only_a_redelivery_repeats_partly_undone_writes() {
+async fn only_a_redelivery_repeats_partly_undone_writes() {
     let (shop, context) = (Shop::delivered().await, context(ENV));
-    shop.database.set_policy(Preset::Open, &[("compatibility", "0.6")]);
     for (id, reason) in [(ALL_UNDONE, ""), (PAYMENT, "; 另一个原因")] {
         shop.restore().await;
         let explain = doc! { "$set": { "last_error": format!("{PARTLY_UNDONE}{reason}") } };

@@ -3,7 +3,6 @@
 use bson::{Document, doc};
 use clap::Args;
 use serde_json::json;
-use yunbase_base::policy::Compatibility;
 use yunbase_base::state::notices::{ALL_UNDONE, PARTLY_UNDONE};
 use yunbase_client::proto::{DiscardPayNoticeRequest, ListPayNoticesRequest, PayNotice, RetryPayNoticeRequest};
 use yunbase_repository::Restore;
@@ -11,11 +10,9 @@ use yunbase_server_proto::{FinishedPayNotice, GetPayStatusRequest, PayItemReques
 
 use super::next_page;
 use crate::connection::Connection;
-use crate::declarations::compatibility;
 use crate::environment::Environment;
 use crate::exit::Exit;
 use crate::failure::CliError;
-use crate::management::Management;
 use crate::output::print_warning;
 use crate::users::{Shared, time};
 
@@ -82,7 +79,7 @@ pub(super) async fn run(
             row.get_bool("abandoned").unwrap_or(false) && (is_all || row.get_str("id").is_ok_and(|own| own == id))
         });
         warn_of_later_orders(&held);
-        is_repetition = check_repetitions(target, &held, yes || shared.dry_run).await?;
+        is_repetition = check_repetitions(&held, yes || shared.dry_run)?;
     }
     if shared.only_say(target, &action) {
         return Ok(());
@@ -147,22 +144,20 @@ fn held_for<'a>(rows: &'a [Document], reason: &str) -> Vec<&'a str> {
         .collect()
 }
 
-/// Warns of the notices whose writes were undone only in part. From `compatibility` 0.6, their delivery needs a confirmation.
+/// Warns of the notices whose writes were undone only in part. Their delivery needs a confirmation.
 /// Returns whether it has one, which the node takes in the form of a redelivery.
-async fn check_repetitions(target: &Environment, rows: &[Document], is_confirmed: bool) -> Result<bool, CliError> {
+fn check_repetitions(rows: &[Document], is_confirmed: bool) -> Result<bool, CliError> {
     let numbers = held_for(rows, PARTLY_UNDONE);
     if numbers.is_empty() {
         return Ok(false);
     }
     print_warning(format_args!("{PARTLY_UNDONE}; this concerns the orders {}", numbers.join(", ")));
-    let management = Management::of(&target.cluster).await?;
-    let policy = management.policy(&target.env).await?;
-    match compatibility(&policy).unwrap_or(Compatibility::NEWEST) >= Compatibility::V0_6 {
-        true if !is_confirmed => Err(CliError::new(
+    match is_confirmed {
+        true => Ok(true),
+        false => Err(CliError::new(
             Exit::Unsafe,
             "nothing was delivered; add --yes once each collection that the callbacks or their triggers write is restored",
         )),
-        needs_confirmation => Ok(needs_confirmation),
     }
 }
 

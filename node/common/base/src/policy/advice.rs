@@ -1,0 +1,61 @@
+//! Names the line of `yunbase.json` that would allow a request which a policy has refused.
+//!
+//! Only a development cluster names it: there the reader of the error is the developer, and the project file is the policy.
+
+use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
+
+use serde_json::{Value, json};
+
+/// The only invoke rule that admits callers who are not signed in.
+pub const ANYBODY: &str = "true";
+
+/// Shared by all parts of a node.
+#[derive(Debug, Clone, Default)]
+pub struct Advice {
+    is_development: Arc<AtomicBool>,
+}
+
+impl Advice {
+    /// Makes refusals name their line from now on.
+    pub fn enable(&self) {
+        self.is_development.store(true, Ordering::Relaxed);
+    }
+
+    /// The end of a refusal that `value` of `setting` would lift. It is empty, except on a development cluster.
+    pub fn line(&self, setting: &str, value: impl Into<Value>) -> String {
+        match self.is_development.load(Ordering::Relaxed) {
+            true => format!(
+                "; to allow this, put {}: {} into `policy` of yunbase.json, and deploy",
+                json!(setting),
+                value.into()
+            ),
+            false => String::new(),
+        }
+    }
+}
+
+/// An invoke rule that admits the callers of `current`, and those of `login_type`. `None` is a caller who is not signed in.
+pub fn rule_admitting(current: &str, login_type: Option<&str>) -> String {
+    match (current, login_type) {
+        (_, None) => ANYBODY.to_owned(),
+        ("false", Some(login_type)) => format!("auth.loginType == '{login_type}'"),
+        (_, Some(login_type)) => format!("({current}) || auth.loginType == '{login_type}'"),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_a_development_cluster_names_the_line() {
+        let advice = Advice::default();
+        assert_eq!(advice.line("sign_up", true), "");
+        advice.clone().enable();
+        assert!(advice.line("sign_up", true).contains(r#" "sign_up": true "#));
+        let rule = rule_admitting(r#"auth.uid == "a""#, Some("ANONYMOUS"));
+        let line = r#" "invoke.f": "(auth.uid == \"a\") || auth.loginType == 'ANONYMOUS'" "#;
+        assert!(advice.line("invoke.f", rule).contains(line));
+    }
+}

@@ -1,5 +1,0 @@
-'use strict';
-// Runs first in every Node.js process that a call without an OPENID starts, and guards its queries.
-
-// A function may bring a release of Node.js that is too old for the guard.
-if (parseInt(process.versions.node, 10) >= 18) require('./openid').startForChild();
