@@ -295,7 +295,6 @@ fn backends(node: &Replication, services: &Services) -> Arc<gateway::Backends> {
         functions: services.functions.http(),
         upstreams,
         streams: services.streams.clone(),
-        map: node.map.clone(),
     })
 }
 

@@ -20,7 +20,6 @@ use axum::http::{HeaderMap, Method, Request, Response, StatusCode, Uri, header};
 use serde_json::json;
 use yunbase_auth::lease::{Holder, Lease, Polls, Target};
 use yunbase_base::call::{Caller, Failure, Retry};
-use yunbase_base::cluster::map::SharedMap;
 use yunbase_base::error_code::ErrorCode;
 use yunbase_base::functions::call::{FunctionCall, Source};
 use yunbase_base::roles::Action;
@@ -57,8 +56,6 @@ pub struct Backends {
     pub upstreams: Arc<Upstreams>,
     /// Limits the open streams, each of which holds a connection to its server.
     pub streams: Arc<Connections>,
-    /// The policies of the environments.
-    pub map: SharedMap,
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]

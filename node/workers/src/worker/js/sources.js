@@ -80,6 +80,9 @@ const ownFiles = (folder, names) => flatMap(readdirSync(folder, { withFileTypes:
   return entry.isFile() && names.test(entry.name) ? [file] : [];
 });
 
+/** @type {(folder: string, pattern: RegExp) => boolean} Whether the source of the function in `folder` has a match. */
+const mentions = (folder, pattern) => ownFiles(folder, /\.[cm]?[jt]sx?$/).some((file) => pattern.test(readFileSync(file, 'latin1')));
+
 /** The files that a source requires by a literal relative path. @param {string} file @param {string} source */
 const requiredBy = (file, source) => flatMap([...source.matchAll(/\brequire\(\s*['"`](\.[^'"`]*)['"`]\s*\)/g)], ([, request]) => {
   try {
@@ -111,4 +114,4 @@ function whyAlone(folder, entry) {
   return undefined;
 }
 
-module.exports = { PROCESS_MODULES, deletedGlobalsIn, guardedAdditionIn, startsThreads, whyAlone };
+module.exports = { PROCESS_MODULES, deletedGlobalsIn, guardedAdditionIn, mentions, startsThreads, whyAlone };
