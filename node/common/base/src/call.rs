@@ -9,6 +9,7 @@ use std::sync::Arc;
 use std::time::Instant;
 
 use serde::{Deserialize, Serialize};
+pub use yunbase_docdb_core::SessionSequence;
 use yunbase_docdb_core::op::{Op, OpReply};
 
 use crate::cluster::records::CLUSTER_ENV;
@@ -88,7 +89,7 @@ impl LoginType {
 }
 
 /// How fresh a read must be.
-#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub enum ReadLevel {
     /// Sees every write acknowledged before it began.
     #[default]
@@ -97,15 +98,6 @@ pub enum ReadLevel {
     Lease,
     /// From this node's replica as it is.
     Stale,
-}
-
-/// Names a mutating request for exactly-once: a retry carries the same pair.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub struct SessionSequence {
-    /// The session, as the state machine gave it out.
-    pub session: u64,
-    /// Grows by one with each new mutating request of the session.
-    pub sequence: u64,
 }
 
 /// One authenticated request.
@@ -128,7 +120,7 @@ pub struct Call {
 }
 
 /// What a caller may do after a failure.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Retry {
     /// The same request fails the same way.
     Never,
@@ -139,7 +131,7 @@ pub enum Retry {
 }
 
 /// A failed request, ready for any surface.
-#[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, thiserror::Error)]
 #[error("{code}: {message}")]
 pub struct Failure {
     /// The code that the CloudBase clients know.

@@ -8,15 +8,15 @@ use yunbase_base::call::{Call, Failure, Found, Lookup, ReadLevel, Retry, Session
 use yunbase_base::error_code::ErrorCode;
 use yunbase_base::fitness::Fitness;
 use yunbase_base::functions::fence;
-use yunbase_consensus::GroupId;
+use yunbase_consensus::{GroupId, NodeId};
 use yunbase_docdb_core::limits::SESSION_WINDOW;
 use yunbase_docdb_core::op::OpReply;
 
 use crate::forward::ForwardError;
-use crate::forward::codec::{ForwardBody, ForwardRequest, ForwardResponse, failure, level_code};
+use crate::forward::codec::{ForwardBody, ForwardRequest, ForwardResponse};
 use crate::group_runtime::{Attempt, GroupRuntime, WriteRequest};
 use crate::outcome::{doubt, settle};
-use crate::{Router, cursors};
+use crate::{Router, author, cursors, requester};
 
 /// First pause after an attempt that found no leader; doubles up to the second. A vote takes some
 /// milliseconds, so the first retries come soon; a watch on the leader cuts the pause short anyway.
@@ -61,7 +61,7 @@ impl Router {
                     () = self.map.fitness().until(Fitness::has_hung_disk), if !is_cursor && call.read_level != ReadLevel::Stale => Attempt::NotLeader(None),
                 }
             } else {
-                let body = ForwardBody::Read { op: (*op).clone(), level: level_code(call.read_level) };
+                let body = ForwardBody::Read { op: (*op).clone(), level: call.read_level };
                 let request = self.request(group, env, body, None, request_id);
                 let attempt = Box::pin(self.attempt_elsewhere(request, call.deadline));
                 self.follow_forwarded(group, env, request_id, attempt).await
@@ -139,11 +139,23 @@ impl Router {
             env: env.to_owned(),
             group: group.0,
             body,
-            key_id: self.forwarded_key(),
-            session: session.map(|name| (name.session, name.sequence)),
+            author: author::current().map(Arc::unwrap_or_clone),
+            requester: requester::current().id(),
+            session,
             remaining_ms: 0,
             request_id: request_id.to_owned(),
         }
+    }
+
+    /// Sends a request to another node, once.
+    pub(crate) fn ask_node<'a>(
+        &'a self,
+        node: NodeId,
+        request: &'a ForwardRequest,
+        deadline: Instant,
+    ) -> impl Future<Output = Result<ForwardResponse, ForwardError>> {
+        let level = self.map.lifecycle().level();
+        self.forward.call(node, level, request, deadline)
     }
 
     /// Sends a read-only request to the leader of the group, retrying until the deadline.
@@ -158,8 +170,8 @@ impl Router {
         let mut pause = Pause::new(self, deadline);
         loop {
             match self.forward_to_leader::<()>(&mut request, deadline).await {
-                Ok(ForwardResponse::Failed { code, message, retry }) => {
-                    if let Attempt::Done(outcome) = settle(failure(code, message, retry)) {
+                Ok(ForwardResponse::Failed(failure)) => {
+                    if let Attempt::Done(outcome) = settle(failure) {
                         return outcome;
                     }
                 }
@@ -174,13 +186,16 @@ impl Router {
     async fn attempt_elsewhere(&self, mut request: ForwardRequest, deadline: Instant) -> Attempt<OpReply> {
         match self.forward_to_leader(&mut request, deadline).await {
             Ok(ForwardResponse::Replied(reply)) => Attempt::Done(Ok(reply)),
-            Ok(ForwardResponse::Failed { code, message, retry }) => settle(failure(code, message, retry)),
+            Ok(ForwardResponse::Failed(failure)) => settle(failure),
             Ok(ForwardResponse::NotLeader { leader }) => Attempt::NotLeader(leader),
             Ok(
                 ForwardResponse::SessionOpened { .. }
                 | ForwardResponse::Watched { .. }
                 | ForwardResponse::Changes { .. }
-                | ForwardResponse::TooOld { .. },
+                | ForwardResponse::TooOld { .. }
+                | ForwardResponse::Turns { .. }
+                | ForwardResponse::ScanHint(_)
+                | ForwardResponse::Map { .. },
             ) => Attempt::Unknown("unexpected reply from the leader".to_owned()),
             Err(attempt) => attempt,
         }
@@ -218,7 +233,7 @@ impl Router {
         };
         // A leader that was paused or cut off answers nobody; once another leads there is no need to wait for it.
         let answer = tokio::select! {
-            answer = self.forward.call(leader, request, attempt_deadline) => answer,
+            answer = self.ask_node(leader, request, attempt_deadline) => answer,
             () = replaced => {
                 let reason = "the leader has changed".to_owned();
                 return Err(Attempt::Unknown(reason));
@@ -250,7 +265,7 @@ impl Router {
                 let mut request = self.request(group, "", ForwardBody::OpenSession, None, &request_id);
                 match self.forward_to_leader(&mut request, deadline).await {
                     Ok(ForwardResponse::SessionOpened { session }) => Attempt::Done(Ok(session)),
-                    Ok(ForwardResponse::Failed { code, message, retry }) => settle(failure(code, message, retry)),
+                    Ok(ForwardResponse::Failed(failure)) => settle(failure),
                     Ok(ForwardResponse::NotLeader { leader }) => Attempt::NotLeader(leader),
                     Ok(_) => Attempt::Unknown("unexpected reply from the leader".to_owned()),
                     Err(attempt) => attempt,

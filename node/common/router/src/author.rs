@@ -8,13 +8,10 @@ use std::sync::Arc;
 use yunbase_base::audit::record::bounded;
 use yunbase_base::call::{Caller, SessionSequence};
 use yunbase_base::functions::keys::FunctionKeys;
-use yunbase_docdb_core::history::{self, Author};
+use yunbase_docdb_core::history::Author;
 
 use crate::Router;
-use crate::forward::codec::ForwardRequest;
 
-/// Marks an author in the `key_id` of a forwarded request. From feature level 5.
-const FORWARDED_PREFIX: &str = "author:";
 /// Every change stores its origin.
 const NAME_BYTES_MAX: usize = 128;
 
@@ -30,14 +27,6 @@ pub(crate) fn current() -> Option<Arc<Author>> {
 /// Makes `author` the current one during `request`.
 pub(crate) fn scope<F: Future>(author: Option<Arc<Author>>, request: F) -> impl Future<Output = F::Output> {
     CURRENT.scope(author, request)
-}
-
-/// Splits the `key_id` of a forwarded request into its author and what names its requester.
-pub(crate) fn of_forwarded(request: &mut ForwardRequest) -> Option<Arc<Author>> {
-    let packed = request.key_id.as_deref()?.strip_prefix(FORWARDED_PREFIX)?;
-    let (author, requester) = serde_json::from_str(packed).ok()?;
-    request.key_id = requester;
-    Some(Arc::new(author))
 }
 
 impl Router {
@@ -78,16 +67,5 @@ impl Router {
             }
             (None, None) => Author::new(origin, &rand::random::<[u8; 16]>()),
         }))
-    }
-
-    /// The `key_id` of a request that is forwarded for the current task.
-    pub(crate) fn forwarded_key(&self) -> Option<String> {
-        let requester = crate::requester::current().forwarded();
-        match current().filter(|_| self.map.lifecycle().level() >= history::LEVEL) {
-            Some(author) => {
-                serde_json::to_string(&(&*author, requester)).ok().map(|packed| format!("{FORWARDED_PREFIX}{packed}"))
-            }
-            None => requester,
-        }
     }
 }

@@ -2,6 +2,7 @@
 
 mod client;
 pub mod codec;
+mod level5;
 mod server;
 
 pub use client::{ForwardError, ForwardPool};

@@ -8,45 +8,31 @@ use yunbase_base::error_code::ErrorCode;
 use yunbase_base::transact::TransactionCall;
 use yunbase_consensus::GroupId;
 
-use crate::forward::codec::{ForwardBody, ForwardRequest, ForwardResponse, level};
+use crate::forward::codec::{ForwardBody, ForwardRequest, ForwardResponse};
 use crate::group_runtime::{Attempt, WriteRequest};
 use crate::outcome::unknown;
-use crate::transaction::TurnRequest;
-use crate::{Router, map_sync, watch_source};
+use crate::{Router, watch_source};
 
 impl Router {
     pub(crate) async fn lead(&self, request: ForwardRequest) -> ForwardResponse {
-        if let Some(turns) = TurnRequest::of(&request.body) {
-            return Box::pin(self.serve_turns(turns)).await;
-        }
-        if let Some(after) = map_sync::requested_after(&request) {
-            return Box::pin(self.serve_map(after)).await;
-        }
         let deadline = Instant::now() + Duration::from_millis(request.remaining_ms).min(self.timeout);
-        let step = match &request.body {
-            ForwardBody::Transaction { id, step } => Some((id, step, None)),
-            ForwardBody::UserTransaction { id, step, user } => Some((id, step, Some(user))),
-            _ => None,
-        };
-        if let Some((id, step, user)) = step {
-            let caller = match user {
-                None => Caller::Administrator { key_id: String::new() },
-                Some(user) => Caller::User(Arc::new(user.user())),
-            };
-            let call = TransactionCall {
-                id: id.clone(),
-                step: step.clone(),
-                caller,
-                env: request.env,
-                deadline,
-                request_id: request.request_id,
-            };
-            return match Box::pin(self.transact_here(call)).await {
-                Ok(reply) => ForwardResponse::Replied(reply),
-                Err(failure) => failure.into(),
-            };
+        match request.body {
+            ForwardBody::Turns(turns) => ForwardResponse::Turns { has_queued: Box::pin(self.use_queues(turns)).await },
+            ForwardBody::Map { after } => Box::pin(self.serve_map(after)).await,
+            ForwardBody::Transaction { id, step, user } => {
+                let caller = match user {
+                    None => Caller::Administrator { key_id: String::new() },
+                    Some(user) => Caller::User(Arc::new(user)),
+                };
+                let ForwardRequest { env, request_id, .. } = request;
+                let call = TransactionCall { id, step, caller, env, deadline, request_id };
+                match Box::pin(self.transact_here(call)).await {
+                    Ok(reply) => ForwardResponse::Replied(reply),
+                    Err(failure) => failure.into(),
+                }
+            }
+            _ => self.lead_group(request, deadline).await,
         }
-        self.lead_group(request, deadline).await
     }
 
     /// Runs a request if this node leads its group.
@@ -60,10 +46,6 @@ impl Router {
             let leader = local.leader().filter(|_| self.lives_here(&local));
             return ForwardResponse::NotLeader { leader };
         }
-        if let Some(response) = self.tell_about(&request) {
-            return response;
-        }
-        let session = request.session();
         let outcome = match request.body {
             ForwardBody::OpenSession => {
                 return match local.open_session(deadline).await {
@@ -73,8 +55,13 @@ impl Router {
                     Attempt::Unknown(reason) => unknown(reason).into(),
                 };
             }
-            ForwardBody::Transaction { .. } | ForwardBody::UserTransaction { .. } => Attempt::Done(Err(unknown_body())),
-            ForwardBody::Write(op) => match session {
+            ForwardBody::ScanHint { stops_scan } => {
+                return ForwardResponse::ScanHint(self.tell_about(&request.env, &request.request_id, stops_scan));
+            }
+            ForwardBody::Transaction { .. } | ForwardBody::Turns(_) | ForwardBody::Map { .. } => {
+                Attempt::Done(Err(unknown_body()))
+            }
+            ForwardBody::Write(op) => match request.session {
                 Some(session) => {
                     let write = WriteRequest { env: request.env, op, session, deadline };
                     local.write(write, &request.request_id).await
@@ -88,9 +75,9 @@ impl Router {
             body @ (ForwardBody::Watch { .. } | ForwardBody::Changes { .. }) => {
                 return watch_source::serve(&local, request.env, body, deadline).await;
             }
-            ForwardBody::Read { op, level: code } => {
+            ForwardBody::Read { op, level } => {
                 let (env, request_id) = (&request.env, &request.request_id);
-                local.read(env, Arc::new(op), level(code), deadline, request_id).await
+                local.read(env, Arc::new(op), level, deadline, request_id).await
             }
         };
         match outcome {
@@ -103,5 +90,5 @@ impl Router {
 }
 
 fn unknown_body() -> Failure {
-    Failure::new(ErrorCode::SysErr, "a transaction step was unexpectedly routed to a group", Retry::Never)
+    Failure::new(ErrorCode::SysErr, "a request for a node was unexpectedly routed to a group", Retry::Never)
 }

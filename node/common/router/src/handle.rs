@@ -79,8 +79,8 @@ impl OpenSessions for RouterHandle {
 impl Leader for RouterHandle {
     fn lead(&self, mut request: ForwardRequest) -> Pin<Box<dyn Future<Output = ForwardResponse> + Send>> {
         let router = self.0.clone();
-        let author = author::of_forwarded(&mut request);
-        let requester = Requester::of_forwarded(&request);
+        let author = request.author.take().map(Arc::new);
+        let requester = request.requester.map_or(Requester::App, Requester::Forwarded);
         let run = requester.scope(async move { router.lead(request).await });
         Box::pin(author::scope(author, run))
     }

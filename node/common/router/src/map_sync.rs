@@ -6,7 +6,6 @@
 
 use std::time::{Duration, Instant};
 
-use bson::{RawArrayBuf, RawDocumentBuf, rawdoc};
 use futures::StreamExt as _;
 use futures::stream::FuturesUnordered;
 use tokio::task::spawn_blocking;
@@ -15,12 +14,10 @@ use yunbase_consensus::{Barrier, GroupId};
 use yunbase_docdb_core::{Database, Position};
 
 use crate::Router;
-use crate::forward::codec::{ForwardBody, ForwardRequest, ForwardResponse};
+use crate::forward::codec::{ForwardBody, ForwardResponse};
 use crate::outcome::unknown;
 
 const CLUSTER: GroupId = GroupId(0);
-/// Marks a request for changes as one for the map. No environment has this name, and earlier releases send no map for it.
-const MAP_ENV: &str = "$map";
 /// A replica that takes longer to catch up is considered to lag.
 const BARRIER_TIMEOUT: Duration = Duration::from_secs(1);
 /// Longest wait for other nodes, including their own barriers.
@@ -79,21 +76,20 @@ impl Router {
             return true;
         }
         let (began, map) = (Instant::now(), self.map.get());
-        let body = ForwardBody::Changes { after: self.map.position(), count_max: 1, bytes_max: 0 };
-        let request = self.request(CLUSTER, MAP_ENV, body, None, "");
+        let request = self.request(CLUSTER, "", ForwardBody::Map { after: self.map.position() }, None, "");
         let mut responses = FuturesUnordered::new();
         for &node in map.nodes.keys().filter(|&&node| node != self.node_id) {
-            responses.push(self.forward.call(node, &request, began + COPY_TIMEOUT));
+            responses.push(self.ask_node(node, &request, began + COPY_TIMEOUT));
         }
         while let Some(response) = responses.next().await {
-            let Some(reply) = response.ok().and_then(Reply::decode) else {
+            let Ok(ForwardResponse::Map { is_confirmed, newer }) = response else {
                 continue;
             };
-            if let Some(documents) = reply.newer
+            if let Some(documents) = newer
                 && let Err(reason) = self.install_map(documents).await
             {
                 tracing::warn!(reason, "failed to read the cluster map of another node");
-            } else if reply.is_confirmed {
+            } else if is_confirmed {
                 *copied_at = Some(began);
                 return true;
             }
@@ -114,61 +110,16 @@ impl Router {
             return ForwardResponse::NotLeader { leader: None };
         };
         match spawn_blocking(move || read_newer(local.database(), after)).await {
-            Ok(Ok(newer)) => Reply { is_confirmed, newer }.encode(),
+            Ok(Ok(newer)) => ForwardResponse::Map { is_confirmed, newer },
             Ok(Err(reason)) => unknown(reason).into(),
             Err(error) => unknown(error.to_string()).into(),
         }
     }
 }
 
-/// The position of the sender's map, if `request` asks for a newer one.
-pub(crate) fn requested_after(request: &ForwardRequest) -> Option<Position> {
-    match request.body {
-        ForwardBody::Changes { after, .. } if request.env == MAP_ENV => Some(after),
-        _ => None,
-    }
-}
-
 fn read_newer(database: &Database, after: Position) -> Result<Option<MapDocuments>, String> {
     let position = database.last_change().map_err(|error| error.to_string())?;
     (position > after).then(|| MapDocuments::read(database)).transpose()
-}
-
-/// The reply to a request for the map. It is sent as a header and one document for each collection.
-struct Reply {
-    /// Whether the sender had every change that was acknowledged before the request.
-    is_confirmed: bool,
-    newer: Option<MapDocuments>,
-}
-
-impl Reply {
-    fn encode(self) -> ForwardResponse {
-        let map = self.newer.unwrap_or_default();
-        let mut documents = vec![rawdoc! { "confirmed": self.is_confirmed }];
-        for (name, records) in map.collections {
-            documents.push(rawdoc! { "name": name, "records": RawArrayBuf::from_iter(records) });
-        }
-        let position = map.position;
-        ForwardResponse::Watched { documents, position }
-    }
-
-    fn decode(response: ForwardResponse) -> Option<Self> {
-        let ForwardResponse::Watched { documents, position } = response else {
-            return None;
-        };
-        let (header, collections) = documents.split_first()?;
-        let mut map = MapDocuments::default();
-        map.position = position;
-        for collection in collections {
-            let mut records: Vec<RawDocumentBuf> = Vec::new();
-            for record in collection.get_array("records").ok()? {
-                records.push(record.ok()?.as_document()?.to_owned());
-            }
-            let name = collection.get_str("name").ok()?;
-            map.collections.insert(name.to_owned(), records);
-        }
-        Some(Self { is_confirmed: header.get_bool("confirmed").ok()?, newer: (!collections.is_empty()).then_some(map) })
-    }
 }
 
 #[cfg(test)]
@@ -179,19 +130,16 @@ mod tests {
 
     use super::*;
 
-    fn received(fixture: &Fixture, map: &SharedMap, is_confirmed: bool) -> Option<MapDocuments> {
-        let newer = read_newer(fixture.database(), map.position()).unwrap();
-        let reply = Reply::decode(Reply { is_confirmed, newer }.encode()).unwrap();
-        assert_eq!(reply.is_confirmed, is_confirmed);
-        reply.newer
+    fn received(fixture: &Fixture, map: &SharedMap) -> Option<MapDocuments> {
+        read_newer(fixture.database(), map.position()).unwrap()
     }
 
     #[test]
     fn a_map_is_sent_only_when_it_is_newer() {
         let (fixture, map) = (Fixture::new(), SharedMap::default());
-        received(&fixture, &map, false).unwrap().install(&map).unwrap();
+        received(&fixture, &map).unwrap().install(&map).unwrap();
         assert_eq!(map.get().group_of(ENV), Some(GroupId(1)));
-        assert!(received(&fixture, &map, true).is_none());
+        assert!(received(&fixture, &map).is_none());
     }
 
     #[test]
@@ -201,7 +149,7 @@ mod tests {
         older.install(&map).unwrap();
         assert!(map.policy(ENV).is_none());
         fixture.set_policy(Preset::Production, &[]);
-        received(&fixture, &map, true).unwrap().install(&map).unwrap();
+        received(&fixture, &map).unwrap().install(&map).unwrap();
         older.install(&map).unwrap();
         assert!(map.policy(ENV).is_some());
     }
@@ -209,7 +157,7 @@ mod tests {
     #[test]
     fn an_incomplete_map_is_refused() {
         let (fixture, map) = (Fixture::new(), SharedMap::default());
-        let mut documents = received(&fixture, &map, true).unwrap();
+        let mut documents = received(&fixture, &map).unwrap();
         documents.collections.pop_last();
         assert!(documents.install(&map).is_err());
         assert_eq!(map.position(), Position::default());

@@ -10,10 +10,6 @@ use yunbase_insight::waste::ANONYMOUS;
 use yunbase_realtime::query::WatchQuery;
 
 use crate::Router;
-use crate::forward::codec::ForwardRequest;
-
-/// Marks a requester in the `key_id` of a forwarded request, which no release uses for anything else.
-const FORWARDED_PREFIX: &str = "requester:";
 
 tokio::task_local! {
     static CURRENT: Requester;
@@ -27,6 +23,7 @@ pub(crate) enum Requester {
     User(Arc<EndUser>),
     /// The key of a function's call, which names its user.
     Function(Arc<Router>, Arc<str>),
+    /// The [`id`](Self::id) that another node has sent.
     Forwarded(u64),
 }
 
@@ -51,17 +48,6 @@ impl Requester {
             Caller::User(user) => Self::User(user.clone()),
             Caller::Administrator { .. } | Caller::System => Self::App,
         }
-    }
-
-    pub(crate) fn of_forwarded(request: &ForwardRequest) -> Self {
-        let parse = |text: &str| text.strip_prefix(FORWARDED_PREFIX)?.parse().ok();
-        let id = request.key_id.as_deref().and_then(parse);
-        id.map_or(Self::App, Self::Forwarded)
-    }
-
-    /// The `key_id` of a request that is forwarded for this requester.
-    pub(crate) fn forwarded(&self) -> Option<String> {
-        self.id().map(|id| format!("{FORWARDED_PREFIX}{id}"))
     }
 
     /// Makes this the current requester during `request`.

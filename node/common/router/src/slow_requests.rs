@@ -1,13 +1,9 @@
 //! Ties a request to its scans, also if they run on another node: they stop with its function, and explain its failure.
-//!
-//! A node asks the leader about a forwarded request with a read at a special level. A leader of an earlier release answers it as a
-//! read of a collection that does not exist.
 
 use std::pin::pin;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
-use bson::rawdoc;
 use yunbase_base::call::{Caller, Failure};
 use yunbase_base::error_code::ErrorCode;
 use yunbase_base::functions::keys::FunctionKeys;
@@ -18,11 +14,8 @@ use yunbase_insight::traces::scans::{CallId, Hint, Waiter};
 
 use crate::Router;
 use crate::attempts::ATTEMPT_TIMEOUT;
-use crate::forward::codec::{ForwardBody, ForwardRequest, ForwardResponse};
+use crate::forward::codec::{ForwardBody, ForwardResponse};
 
-/// The level of a read that asks for the hint of a request, and of one that also stops its scan.
-const LEVEL_ASK: u8 = 254;
-const LEVEL_STOP: u8 = 255;
 /// How often the leader is asked, and how long it may take: less than the grace after the deadline of a request.
 const ASK_INTERVAL: Duration = Duration::from_millis(200);
 /// How the database's errors begin their general advice.
@@ -94,7 +87,7 @@ impl Router {
         if hint.is_none()
             && let Ok(group) = self.group_of(env)
         {
-            hint = self.ask_about(group, env, request_id, LEVEL_ASK).await;
+            hint = self.ask_about(group, env, request_id, false).await;
         }
         let Some(Hint { text, .. }) = hint else {
             return;
@@ -109,40 +102,27 @@ impl Router {
         }
     }
 
-    async fn ask_about(&self, group: GroupId, env: &str, request_id: &str, level: u8) -> Option<Hint> {
+    /// Asks the leader for the hint of a request that was forwarded to it.
+    async fn ask_about(&self, group: GroupId, env: &str, request_id: &str, stops_scan: bool) -> Option<Hint> {
         if self.leading(group).is_some() {
             return None;
         }
-        let op = Op::GetAccess { collection: String::new() };
-        let mut request = self.request(group, env, ForwardBody::Read { op, level }, None, request_id);
+        let mut request = self.request(group, env, ForwardBody::ScanHint { stops_scan }, None, request_id);
         // With a longer deadline of its own, a slow answer does not make this node forget who leads.
         let asked = self.forward_to_leader::<()>(&mut request, Instant::now() + ATTEMPT_TIMEOUT);
-        let Ok(Ok(ForwardResponse::Replied(OpReply::Described { documents }))) =
-            tokio::time::timeout(ASK_INTERVAL, asked).await
-        else {
-            return None;
-        };
-        let hint = documents.first()?;
-        Some(Hint {
-            documents: hint.get_i64("documents").ok()?.unsigned_abs(),
-            text: hint.get_str("text").ok()?.into(),
-        })
+        match tokio::time::timeout(ASK_INTERVAL, asked).await {
+            Ok(Ok(ForwardResponse::ScanHint(hint))) => hint,
+            _ => None,
+        }
     }
 
-    /// The leader's answer, if `request` is from [`Self::ask_about`].
-    pub(crate) fn tell_about(&self, request: &ForwardRequest) -> Option<ForwardResponse> {
-        let ForwardBody::Read { level: level @ (LEVEL_ASK | LEVEL_STOP), .. } = request.body else {
-            return None;
-        };
-        let waiter = self.recorder.traces.waiters.request(&request.env, &request.request_id);
-        if let Some(waiter) = &waiter
-            && level == LEVEL_STOP
-        {
+    /// The leader's answer to [`Self::ask_about`].
+    pub(crate) fn tell_about(&self, env: &str, request_id: &str, stops_scan: bool) -> Option<Hint> {
+        let waiter = self.recorder.traces.waiters.request(env, request_id)?;
+        if stops_scan {
             waiter.stop();
         }
-        let hint = waiter.and_then(|waiter| waiter.hint());
-        let hint = hint.map(|hint| rawdoc! { "documents": hint.documents.cast_signed(), "text": &*hint.text });
-        Some(ForwardResponse::Replied(OpReply::Described { documents: hint.into_iter().collect() }))
+        waiter.hint()
     }
 
     /// Waits for a forwarded attempt. While that of a function is slow, its call gets the hint, and the leader hears of the call's end.
@@ -164,8 +144,8 @@ impl Router {
         let relay = async move {
             let mut waiting = None;
             while let Some(router) = router.upgrade() {
-                let level = call.ended_at().map_or(LEVEL_ASK, |_| LEVEL_STOP);
-                if let Some(hint) = router.ask_about(group, &env, &request_id, level).await {
+                let stops_scan = call.ended_at().is_some();
+                if let Some(hint) = router.ask_about(group, &env, &request_id, stops_scan).await {
                     waiting.get_or_insert_with(|| call.clone().wait()).0.advise(&hint);
                 }
                 drop(router);

@@ -15,6 +15,7 @@ use yunbase_base::clock::now_ms;
 use yunbase_base::collections::SESSIONS;
 use yunbase_base::error_code::ErrorCode;
 use yunbase_base::transact::{Step, TransactionCall};
+use yunbase_consensus::GroupId;
 use yunbase_docdb_core::op::{Op, OpReply};
 use yunbase_docdb_core::transaction::RequiredDocument;
 use yunbase_rules::refusal::DENIED;
@@ -22,10 +23,9 @@ use yunbase_rules::{Denial, subject_of};
 
 use crate::Router;
 use crate::forward::ForwardError;
-use crate::forward::codec::{ForwardBody, ForwardRequest, ForwardResponse, failure};
+use crate::forward::codec::{ForwardBody, ForwardRequest, ForwardResponse};
 use crate::transactions::{CONFLICT, FAIL, Registry, conflict};
 use inside::InTransaction;
-pub(crate) use turns::TurnRequest;
 
 /// The REST protocol appends this to the ids of its transactions. Their writes report a conflict as soon as it is known.
 const EARLY_CONFLICTS: &str = "-e";
@@ -54,25 +54,18 @@ impl Router {
         }
         let is_commit = call.step == Step::Commit;
         let left = call.deadline.saturating_duration_since(Instant::now());
-        let request = ForwardRequest {
-            env: call.env,
-            group: 0,
-            body: match call.caller {
-                Caller::User(user) => {
-                    ForwardBody::UserTransaction { id: call.id, step: call.step, user: (&*user).into() }
-                }
-                Caller::Administrator { .. } | Caller::System => {
-                    ForwardBody::Transaction { id: call.id, step: call.step }
-                }
-            },
-            key_id: self.forwarded_key(),
-            session: None,
-            remaining_ms: u64::try_from(left.as_millis()).unwrap_or(u64::MAX),
-            request_id: call.request_id,
+        let user = match &call.caller {
+            Caller::User(user) => Some(EndUser::clone(user)),
+            Caller::Administrator { .. } | Caller::System => None,
         };
-        match self.forward.call(node, &request, call.deadline).await {
+        let body = ForwardBody::Transaction { id: call.id, step: call.step, user };
+        let request = ForwardRequest {
+            remaining_ms: u64::try_from(left.as_millis()).unwrap_or(u64::MAX),
+            ..self.request(GroupId(0), &call.env, body, None, &call.request_id)
+        };
+        match self.ask_node(node, &request, call.deadline).await {
             Ok(ForwardResponse::Replied(reply)) => Ok(reply),
-            Ok(ForwardResponse::Failed { code, message, retry }) => Err(failure(code, message, retry)),
+            Ok(ForwardResponse::Failed(failure)) => Err(failure),
             Err(ForwardError::Unknown(_)) if is_commit => Err(Failure::new(
                 FAIL,
                 format!(

@@ -30,8 +30,8 @@ use crate::write::Failure;
 /// indexes exist, and writes use the corrected query semantics. From level 2, new text indexes separate letters from
 /// digits, and writes sort place names by their own readings. From level 4, automatic indexes exist. From level 5,
 /// the collections of apps have a history.
-/// Levels 2 to 5 also enable formats outside the database.
-pub const LEVEL: u32 = 5;
+/// Levels 2 to 6 also enable formats outside the database.
+pub const LEVEL: u32 = 6;
 
 /// An insert into this collection carries a [`Management`], because the public [`Op`] cannot gain a variant.
 pub(crate) const COMMANDS: &str = "_sys.$commands";

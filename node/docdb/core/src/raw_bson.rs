@@ -40,6 +40,28 @@ pub mod vec {
     }
 }
 
+/// The same for lists of documents by name.
+pub mod map {
+    use std::collections::BTreeMap;
+
+    use super::{Carried, CarriedRef};
+    use bson::RawDocumentBuf;
+    use serde::{Deserialize, Deserializer, Serializer};
+
+    type Lists = BTreeMap<String, Vec<RawDocumentBuf>>;
+
+    /// Writes a map to sequences of byte strings.
+    pub fn serialize<S: Serializer>(lists: &Lists, serializer: S) -> Result<S::Ok, S::Error> {
+        serializer.collect_map(lists.iter().map(|(name, list)| (name, Vec::from_iter(list.iter().map(CarriedRef)))))
+    }
+
+    /// Reads a map to sequences of byte strings.
+    pub fn deserialize<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Lists, D::Error> {
+        let lists = BTreeMap::<String, Vec<Carried>>::deserialize(deserializer)?;
+        Ok(lists.into_iter().map(|(name, list)| (name, list.into_iter().map(|c| c.0).collect())).collect())
+    }
+}
+
 /// The same for `Option<RawDocumentBuf>`.
 pub mod option {
     use super::{Carried, CarriedRef};

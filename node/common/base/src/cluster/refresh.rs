@@ -11,9 +11,10 @@ use std::sync::Arc;
 
 use bson::RawDocumentBuf;
 use futures::future::BoxFuture;
+use serde::{Deserialize, Serialize};
 use tokio::sync::watch;
 use yunbase_docdb_core::op::{FindOp, Op, OpReply};
-use yunbase_docdb_core::{Budget, Database, ErrorCode, Position};
+use yunbase_docdb_core::{Budget, Database, ErrorCode, Position, raw_bson};
 
 use super::aliases::{ALIASES, Aliases, PINNED_ALIASES};
 use super::map::{ClusterMap, SharedMap, records};
@@ -88,12 +89,12 @@ pub async fn refresh(database: &Arc<Database>, map: &SharedMap) {
 }
 
 /// The stored documents that the map is built from. A node whose own replica lags gets them from another node.
-#[derive(Default)]
-#[non_exhaustive]
+#[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize)]
 pub struct MapDocuments {
     /// They reflect at least the changes of group 0 up to here.
     pub position: Position,
     /// By collection.
+    #[serde(with = "raw_bson::map")]
     pub collections: BTreeMap<String, Vec<RawDocumentBuf>>,
 }
 

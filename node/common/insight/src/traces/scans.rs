@@ -9,6 +9,7 @@ use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use parking_lot::Mutex;
+use serde::{Deserialize, Serialize};
 
 use super::Span;
 
@@ -23,7 +24,7 @@ const KEY_PREFIX_BYTES: usize = 32;
 const CAUSE_DIVISOR: u32 = 3;
 
 /// What a query scans, and the remedy.
-#[derive(Debug, Clone, PartialEq, Eq)]
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Hint {
     /// The size of the collection, or zero if no index can help. Of several hints, the largest is kept.
     pub documents: u64,

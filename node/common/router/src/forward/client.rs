@@ -7,6 +7,7 @@ use std::collections::HashMap;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
+use bytes::Bytes;
 use futures::StreamExt as _;
 use parking_lot::Mutex;
 use tokio::sync::mpsc;
@@ -17,7 +18,7 @@ use yunbase_net::peer_proto::forward_client::ForwardClient;
 use yunbase_net::peer_proto::{ForwardFrame, ForwardItem};
 use yunbase_net::peers::EndpointFactory;
 
-use super::codec::{ForwardRequest, ForwardResponse, decode, encode};
+use super::codec::{ForwardRequest, ForwardResponse, Version, decode_response, encode_request};
 
 /// Longest a connection attempt may take, which is three round trips between distant nodes: a dead host must not hold
 /// calls that another leader could serve.
@@ -52,14 +53,16 @@ impl ForwardPool {
         Self { endpoints, limits: StreamLimits::default(), streams: Mutex::new(HashMap::new()) }
     }
 
-    /// Sends `request` to node `to` and waits for its answer until `deadline`.
+    /// Sends `request` to node `to` and waits for its answer until `deadline`. `level` is the cluster's feature level.
     pub async fn call(
         &self,
         to: u64,
+        level: u32,
         request: &ForwardRequest,
         deadline: Instant,
     ) -> Result<ForwardResponse, ForwardError> {
-        let body = encode(request).map_err(|reason| ForwardError::NotSent(to, reason))?;
+        let body =
+            encode_request(Version::at_level(level), request).map_err(|reason| ForwardError::NotSent(to, reason))?;
         let stream = self.stream(to)?;
         let Ok(answer) = stream.waiting.wait() else {
             self.forget(to, &stream);
@@ -74,7 +77,9 @@ impl ForwardPool {
                 return Err(ForwardError::NotSent(to, "the stream is closed or full".to_owned()));
             }
         }
-        tokio::time::timeout_at(late, answer).await.unwrap_or(Err(ForwardError::Unknown(to)))
+        let answer = tokio::time::timeout_at(late, answer).await.unwrap_or(Err(ForwardError::Unknown(to)))?;
+        // An answer that cannot be read says nothing about what happened.
+        decode_response(&answer, &request.body).map_err(|_| ForwardError::Unknown(to))
     }
 
     fn stream(&self, to: u64) -> Result<Arc<PeerStream>, ForwardError> {
@@ -97,7 +102,7 @@ impl ForwardPool {
 }
 
 /// Calls of one stream that wait for an answer.
-type Waiting = PendingAnswers<ForwardResponse, ForwardError>;
+type Waiting = PendingAnswers<Bytes, ForwardError>;
 
 struct PeerStream {
     outbound: mpsc::Sender<ForwardItem>,
@@ -147,9 +152,7 @@ async fn run(
     };
     while let Some(Ok(frame)) = inbound.next().await {
         for item in frame.items {
-            // An answer that cannot be read says nothing about what happened.
-            let outcome = decode(&item.body).map_err(|_| ForwardError::Unknown(to));
-            waiting.answer(item.id, outcome);
+            waiting.answer(item.id, Ok(item.body));
         }
     }
     ForwardError::Unknown(to)

@@ -1,18 +1,27 @@
-//! The versioned wire format of a forwarded call. It is internal: both ends are nodes of one cluster and run the same
-//! release.
+//! The messages of a forwarded call, and their versioned wire format. Both ends are nodes of one cluster.
+//!
+//! Nodes learn of a new feature level at different moments. A node therefore sends requests in the version of the level that
+//! it knows, reads every version, and responds in the version of the request.
+
+use std::time::Duration;
 
 use bincode::Options as _;
 use bson::RawDocumentBuf;
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
-use yunbase_base::call::{Caller, EndUser, Failure, ReadLevel, Retry, SessionSequence, login_type_of};
+use yunbase_base::call::{EndUser, Failure, ReadLevel, SessionSequence};
+use yunbase_base::cluster::refresh::MapDocuments;
 use yunbase_base::transact::Step;
 use yunbase_docdb_core::change_log::Change;
+use yunbase_docdb_core::history::Author;
 use yunbase_docdb_core::op::{FindOp, Op, OpReply};
 use yunbase_docdb_core::{Position, raw_bson};
+use yunbase_insight::traces::scans::Hint;
+
+use super::level5;
+use crate::transactions::Key;
 
 const MAGIC: u8 = 0xf0;
-const VERSION: u8 = 1;
 /// A document of 16 MiB, its update and their frame.
 const MESSAGE_BYTES_MAX: u64 = 40 << 20;
 
@@ -25,10 +34,12 @@ pub struct ForwardRequest {
     pub group: u32,
     /// What to do there.
     pub body: ForwardBody,
-    /// Names the end user that the request runs for, if any. It grants nothing.
-    pub key_id: Option<String>,
+    /// Who makes a write, for the history. It grants nothing.
+    pub author: Option<Author>,
+    /// A hash of the end user that the request runs for, if any. It grants nothing.
+    pub requester: Option<u64>,
     /// Exactly-once name; always present for calls that change something.
-    pub session: Option<(u64, u64)>,
+    pub session: Option<SessionSequence>,
     /// Time left when the sender sent it.
     pub remaining_ms: u64,
     /// For logs and errors.
@@ -46,8 +57,8 @@ pub enum ForwardBody {
     Read {
         /// A read operation.
         op: Op,
-        /// 0 linearizable, 1 lease, 2 stale; 254 and 255 ask about the scan of another request.
-        level: u8,
+        /// How fresh it must be.
+        level: ReadLevel,
     },
     /// A step of a transaction that lives on the node that this is sent to, whatever it leads.
     Transaction {
@@ -55,6 +66,8 @@ pub enum ForwardBody {
         id: String,
         /// What to do.
         step: Step,
+        /// The caller, as authenticated by the sending node; `None` for an administrator.
+        user: Option<EndUser>,
     },
     /// The first result of a watch that the sender serves without a replica.
     Watch {
@@ -74,47 +87,41 @@ pub enum ForwardBody {
         /// Most bytes; one change may be larger.
         bytes_max: u32,
     },
-    /// A step of the transaction of an end user.
-    UserTransaction {
-        /// Its id.
-        id: String,
-        /// What to do.
-        step: Step,
-        /// The caller, as authenticated by the sending node.
-        user: ForwardUser,
+    /// A request to the queues of the node that this is sent to.
+    Turns(TurnRequest),
+    /// Asks the leader why the request with the same environment and id is slow.
+    ScanHint {
+        /// Whether its scan also stops, because its caller has ended.
+        stops_scan: bool,
+    },
+    /// Asks any replica of group 0 for the cluster map.
+    Map {
+        /// The position of the sender's map.
+        after: Position,
     },
 }
 
-/// An end user on the wire.
+/// A request to the queues of contended documents.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-pub struct ForwardUser {
-    uid: String,
-    openid: String,
-    login_type: String,
-    session: String,
-}
-
-impl From<&EndUser> for ForwardUser {
-    fn from(user: &EndUser) -> Self {
-        Self {
-            uid: user.uid.clone(),
-            openid: user.openid.clone(),
-            login_type: user.login_type.as_str().to_owned(),
-            session: user.session.clone(),
-        }
-    }
-}
-
-impl ForwardUser {
-    /// The user.
-    pub fn user(&self) -> EndUser {
-        EndUser {
-            uid: self.uid.clone(),
-            openid: self.openid.clone(),
-            login_type: login_type_of(&self.login_type),
-            session: self.session.clone(),
-        }
-    }
+pub enum TurnRequest {
+    /// Waits for the turn on each contended document.
+    Take {
+        /// Who waits.
+        transaction: Key,
+        /// In ascending order.
+        documents: Vec<Key>,
+        /// The longest wait.
+        wait: Duration,
+    },
+    /// Ends the turns of a transaction.
+    Leave {
+        /// Who leaves.
+        transaction: Key,
+        /// The documents that it has written.
+        written: Vec<Key>,
+        /// Whether it has lost a conflict, which makes them contended.
+        is_conflict: bool,
+    },
 }
 
 /// What came of it.
@@ -133,14 +140,7 @@ pub enum ForwardResponse {
         leader: Option<u64>,
     },
     /// It failed.
-    Failed {
-        /// As the clients spell it.
-        code: String,
-        /// In words.
-        message: String,
-        /// 0 never, 1 safe, 2 same sequence.
-        retry: u8,
-    },
+    Failed(Failure),
     /// The first result of a watch.
     Watched {
         /// The documents.
@@ -163,56 +163,74 @@ pub enum ForwardResponse {
         /// The smallest position that can be resumed after.
         oldest: Position,
     },
-}
-
-impl ForwardRequest {
-    /// The caller, as authenticated by the sending node.
-    pub fn caller(&self) -> Caller {
-        self.key_id.clone().map_or(Caller::System, |key_id| Caller::Administrator { key_id })
-    }
-
-    /// The exactly-once name.
-    pub fn session(&self) -> Option<SessionSequence> {
-        self.session.map(|(session, sequence)| SessionSequence { session, sequence })
-    }
+    /// The answer of the queues.
+    Turns {
+        /// Whether the transaction has queued.
+        has_queued: bool,
+    },
+    /// What a slow request scans, if that is known.
+    ScanHint(Option<Hint>),
+    /// The cluster map.
+    Map {
+        /// Whether the sender had every change that was acknowledged before the request.
+        is_confirmed: bool,
+        /// `None` unless it is newer than the map of the node that asked.
+        newer: Option<MapDocuments>,
+    },
 }
 
 impl From<Failure> for ForwardResponse {
     fn from(failure: Failure) -> Self {
-        let retry = match failure.retry {
-            Retry::Never => 0,
-            Retry::Safe => 1,
-            Retry::SameSequence => 2,
-        };
-        Self::Failed { code: failure.code.into_owned(), message: failure.message, retry }
+        Self::Failed(failure)
     }
 }
 
-/// The failure that `Failed` carries.
-pub fn failure(code: String, message: String, retry: u8) -> Failure {
-    let retry = match retry {
-        0 => Retry::Never,
-        1 => Retry::Safe,
-        _ => Retry::SameSequence,
-    };
-    Failure::new(code, message, retry)
+/// The second byte of a message.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(super) enum Version {
+    /// The form of release 0.6.0.
+    Level5 = 1,
+    /// The types above, as they are.
+    Level6 = 2,
 }
 
-/// The wire form of a read level.
-pub fn level_code(level: ReadLevel) -> u8 {
-    match level {
-        ReadLevel::Linearizable => 0,
-        ReadLevel::Lease => 1,
-        ReadLevel::Stale => 2,
+impl Version {
+    /// The newest version that all nodes of a cluster at this feature level read.
+    pub(super) fn at_level(level: u32) -> Self {
+        if level < 6 { Self::Level5 } else { Self::Level6 }
+    }
+
+    /// The version in which a message is read and answered. Every node can read the refusal of an unknown one.
+    pub(super) fn of(message: &[u8]) -> Self {
+        if message.get(1) == Some(&(Self::Level6 as u8)) { Self::Level6 } else { Self::Level5 }
     }
 }
 
-/// The read level of a wire form; what is unknown counts as the strictest.
-pub fn level(code: u8) -> ReadLevel {
-    match code {
-        1 => ReadLevel::Lease,
-        2 => ReadLevel::Stale,
-        _ => ReadLevel::Linearizable,
+pub(super) fn encode_request(version: Version, request: &ForwardRequest) -> Result<Vec<u8>, String> {
+    match version {
+        Version::Level5 => level5::encode_request(request),
+        Version::Level6 => encode(version, request),
+    }
+}
+
+pub(super) fn decode_request(bytes: &[u8]) -> Result<ForwardRequest, String> {
+    match Version::of(bytes) {
+        Version::Level5 => level5::decode_request(bytes),
+        Version::Level6 => decode(Version::Level6, bytes),
+    }
+}
+
+pub(super) fn encode_response(version: Version, response: ForwardResponse) -> Result<Vec<u8>, String> {
+    match version {
+        Version::Level5 => level5::encode_response(response),
+        Version::Level6 => encode(version, &response),
+    }
+}
+
+pub(super) fn decode_response(bytes: &[u8], request: &ForwardBody) -> Result<ForwardResponse, String> {
+    match Version::of(bytes) {
+        Version::Level5 => level5::decode_response(bytes, request),
+        Version::Level6 => decode(Version::Level6, bytes),
     }
 }
 
@@ -221,8 +239,8 @@ fn options() -> impl bincode::Options {
 }
 
 /// Encodes a message with its envelope.
-pub fn encode<T: Serialize>(message: &T) -> Result<Vec<u8>, String> {
-    let mut bytes = vec![MAGIC, VERSION];
+pub(super) fn encode<T: Serialize>(version: Version, message: &T) -> Result<Vec<u8>, String> {
+    let mut bytes = vec![MAGIC, version as u8];
     options()
         .serialize_into(&mut bytes, message)
         .map_err(|error| format!("failed to encode a forwarded call: {error}"))?;
@@ -230,14 +248,12 @@ pub fn encode<T: Serialize>(message: &T) -> Result<Vec<u8>, String> {
 }
 
 /// Decodes a message; refuses other versions, damage and trailing bytes.
-pub fn decode<T: DeserializeOwned>(bytes: &[u8]) -> Result<T, String> {
+pub(super) fn decode<T: DeserializeOwned>(version: Version, bytes: &[u8]) -> Result<T, String> {
     match bytes {
-        [MAGIC, VERSION, body @ ..] => {
+        [MAGIC, found, body @ ..] if *found == version as u8 => {
             options().deserialize(body).map_err(|error| format!("failed to decode a forwarded call: {error}"))
         }
-        [MAGIC, version, ..] => {
-            Err(format!("forwarded call has version {version}; this node supports version {VERSION}"))
-        }
+        [MAGIC, found, ..] => Err(format!("forwarded call has version {found}, which this node does not support")),
         _ => Err("not a forwarded call".to_owned()),
     }
 }
@@ -252,18 +268,20 @@ mod tests {
             env: "demo".into(),
             group: 3,
             body: ForwardBody::Write(Op::CreateCollection { collection: "todo".into() }),
-            key_id: Some("AK".into()),
-            session: Some((7, 9)),
+            author: Some(Author::new("key:AK".into(), b"r")),
+            requester: Some(5),
+            session: Some(SessionSequence { session: 7, sequence: 9 }),
             remaining_ms: 100,
             request_id: "r".into(),
         };
-        let bytes = encode(&request).expect("encode");
-        assert_eq!(decode::<ForwardRequest>(&bytes).expect("decode"), request);
-        let mut longer = bytes.clone();
-        longer.push(0);
-        assert!(decode::<ForwardRequest>(&longer).is_err());
-        assert!(decode::<ForwardRequest>(&bytes[..bytes.len() - 1]).is_err());
-        assert!(decode::<ForwardRequest>(&[MAGIC, 99]).is_err());
-        assert!(decode::<ForwardRequest>(&[]).is_err());
+        for version in [Version::at_level(5), Version::at_level(6)] {
+            let bytes = encode_request(version, &request).unwrap();
+            assert_eq!(Version::of(&bytes), version);
+            assert_eq!(decode_request(&bytes).unwrap(), request);
+            assert!(decode_request(&[&bytes[..], &[0]].concat()).is_err());
+            assert!(decode_request(&bytes[..bytes.len() - 1]).is_err());
+            assert!(decode_request(&[&[MAGIC, 99], &bytes[2..]].concat()).is_err());
+        }
+        assert!(decode_request(&[]).is_err());
     }
 }

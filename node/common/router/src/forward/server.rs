@@ -12,7 +12,7 @@ use yunbase_net::multiplex::{StreamLimits, serve};
 use yunbase_net::peer_proto::forward_server::Forward;
 use yunbase_net::peer_proto::{ForwardFrame, ForwardItem};
 
-use super::codec::{ForwardRequest, ForwardResponse, decode, encode};
+use super::codec::{ForwardRequest, ForwardResponse, Version, decode_request, encode_response};
 
 /// Executes forwarded calls on this node.
 pub trait Leader: Send + Sync + 'static {
@@ -52,12 +52,12 @@ impl Forward for ForwardServer {
             move |item: ForwardItem| {
                 let leader = leader.clone();
                 async move {
-                    let response = match decode::<ForwardRequest>(&item.body) {
+                    let response = match decode_request(&item.body) {
                         Ok(request) => leader.lead(request).await,
                         Err(reason) => Failure::new(ErrorCode::InvalidParam, reason, Retry::Never).into(),
                     };
                     // An answer that cannot be encoded is left out; the caller takes it as unknown at its deadline.
-                    let body = encode(&response).unwrap_or_default();
+                    let body = encode_response(Version::of(&item.body), response).unwrap_or_default();
                     ForwardItem { id: item.id, body: body.into() }
                 }
             },

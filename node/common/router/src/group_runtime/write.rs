@@ -6,7 +6,6 @@ use std::time::Instant;
 use yunbase_base::call::{Failure, Retry};
 use yunbase_base::error_code::ErrorCode;
 use yunbase_docdb_core::advice::Finding;
-use yunbase_docdb_core::command::SessionSequence;
 use yunbase_docdb_core::op::OpReply;
 use yunbase_docdb_core::{Database, Examined, Step, WritePlan};
 use yunbase_insight::Ran;
@@ -22,7 +21,6 @@ impl GroupRuntime {
     /// to find its documents.
     pub async fn write(&self, request: WriteRequest, request_id: &str) -> Attempt<OpReply> {
         let WriteRequest { env, op, session, deadline } = request;
-        let session = SessionSequence { session: session.session, sequence: session.sequence };
         if let Some(bytes) = self.database.index_bytes(&env, &op)
             && let Err(failure) = self.recorder.room().check_index(bytes)
         {

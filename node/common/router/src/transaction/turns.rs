@@ -5,55 +5,17 @@
 
 use std::time::{Duration, Instant};
 
-use serde::{Deserialize, Serialize};
-use yunbase_base::transact::{Step, TransactionCall};
+use yunbase_base::transact::TransactionCall;
 use yunbase_consensus::NodeId;
-use yunbase_docdb_core::op::{FindOp, Op, OpReply};
 
 use crate::Router;
-use crate::forward::codec::{ForwardBody, ForwardRequest, ForwardResponse, decode, encode};
-use crate::transactions::{Key, Named, Open, key_of, unknown};
+use crate::forward::codec::{ForwardBody, ForwardRequest, ForwardResponse, TurnRequest};
+use crate::transactions::{Key, Named, Open, key_of};
 
 /// Longest that one transaction waits in all queues together.
 const WAIT_MAX: Duration = Duration::from_secs(8);
 /// Longest wait for the leader's answer, besides the time in a queue.
 const ANSWER_MAX: Duration = Duration::from_millis(500);
-/// `ForwardBody` is released and cannot gain a variant, so a request travels as a step of the transaction with this id, which
-/// an older node refuses. No client can send it, because it names no node.
-const TURNS: &str = "turns";
-
-/// A request to the queues of a node.
-#[derive(Serialize, Deserialize)]
-pub(crate) enum TurnRequest {
-    Take { transaction: Key, documents: Vec<Key>, wait: Duration },
-    Leave { transaction: Key, written: Vec<Key>, is_conflict: bool },
-}
-
-impl TurnRequest {
-    /// The request that a forwarded call carries, if any.
-    pub(crate) fn of(body: &ForwardBody) -> Option<Self> {
-        match body {
-            ForwardBody::Transaction { id, step: Step::Run(Op::Find { find, .. }) } if id == TURNS => {
-                decode(&find.after).ok()
-            }
-            _ => None,
-        }
-    }
-
-    fn forwarded(&self) -> Option<ForwardRequest> {
-        let op =
-            Op::Find { collection: TURNS.to_owned(), find: FindOp { after: encode(self).ok()?, ..FindOp::default() } };
-        Some(ForwardRequest {
-            env: String::new(),
-            group: 0,
-            body: ForwardBody::Transaction { id: TURNS.to_owned(), step: Step::Run(op) },
-            key_id: None,
-            session: None,
-            remaining_ms: 0,
-            request_id: String::new(),
-        })
-    }
-}
 
 /// Takes a transaction out of the queues if its request is cancelled while it waits, so that no turn is wasted on it.
 struct LeaveOnDrop<'a> {
@@ -123,28 +85,28 @@ impl Router {
         }
     }
 
-    /// Answers the request of another node.
-    pub(crate) async fn serve_turns(&self, request: TurnRequest) -> ForwardResponse {
-        match self.use_queues(request).await {
-            true => ForwardResponse::Replied(OpReply::Done),
-            false => unknown().into(),
-        }
-    }
-
     /// Returns whether the transaction has queued, or may have.
     async fn ask_queues(&self, node: NodeId, request: TurnRequest, wait: Duration) -> bool {
         if node == self.node_id {
             return self.use_queues(request).await;
         }
-        let Some(request) = request.forwarded() else {
-            return false;
+        let request = ForwardRequest {
+            env: String::new(),
+            group: 0,
+            body: ForwardBody::Turns(request),
+            author: None,
+            requester: None,
+            session: None,
+            remaining_ms: 0,
+            request_id: String::new(),
         };
         let deadline = Instant::now() + wait + ANSWER_MAX;
-        let answer = Box::pin(self.forward.call(node, &request, deadline)).await;
-        !matches!(answer, Ok(ForwardResponse::Failed { .. }))
+        let answer = Box::pin(self.ask_node(node, &request, deadline)).await;
+        !matches!(answer, Ok(ForwardResponse::Turns { has_queued: false } | ForwardResponse::Failed(_)))
     }
 
-    async fn use_queues(&self, request: TurnRequest) -> bool {
+    /// Carries out a request in the queues of this node. Returns whether the transaction has queued.
+    pub(crate) async fn use_queues(&self, request: TurnRequest) -> bool {
         match request {
             TurnRequest::Take { transaction, documents, wait } => {
                 let until = Instant::now() + wait.min(WAIT_MAX);

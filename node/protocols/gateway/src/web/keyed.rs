@@ -41,6 +41,5 @@ pub(super) fn name_of(parts: &Parts, identity: &Identity, members: &Members<'_>)
         add(value.as_bytes());
     }
     let hash = u64::from_be_bytes(*hasher.finalize().as_bytes().first_chunk()?);
-    let name = yunbase_docdb_core::SessionSequence::of_key(hash);
-    Some(SessionSequence { session: name.session, sequence: name.sequence })
+    Some(SessionSequence::of_key(hash))
 }
