@@ -6,7 +6,7 @@ use std::time::{Duration, Instant};
 use tokio::net::TcpListener;
 use tonic::{Request, Status};
 use yunbase_base::call::{Failure, Retry};
-use yunbase_base::cluster::lifecycle::{FEATURE_LEVEL, LevelRecord};
+use yunbase_base::cluster::lifecycle::{FEATURE_LEVEL, LevelRecord, supported_level};
 use yunbase_base::cluster::records::{ENVIRONMENTS, KEYS, NODES, NodeRecord, SETTINGS, SETTINGS_ID, SettingsRecord};
 use yunbase_base::cluster::store::ClusterStore;
 use yunbase_base::error_code::ErrorCode;
@@ -47,7 +47,8 @@ pub(crate) async fn found(
         authority_key: authority.key,
     };
     let settings = settings.encrypted(config.security.master_key.as_ref());
-    let level = LevelRecord { id: FEATURE_LEVEL.to_owned(), level: yunbase_docdb::manage::LEVEL };
+    let level =
+        LevelRecord { id: FEATURE_LEVEL.to_owned(), level: supported_level().min(yunbase_docdb::manage::LEVEL) };
     store.insert(FEATURE_LEVEL, &level).await?;
     store.insert(SETTINGS, &settings).await?;
     store.insert(NODES, &node_record(identity, config, now_ms)?).await?;

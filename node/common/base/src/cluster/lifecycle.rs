@@ -27,10 +27,10 @@ pub const RECOVERIES: &str = "recoveries";
 pub const FIRST_LEVEL: u32 = 1;
 
 /// The highest feature level that this process supports. Tests of rolling upgrades set `YUNBASE_TEST_LEVELS_AHEAD` to stand
-/// in for a later release.
+/// in for a later release, or with -1 for the previous one.
 pub fn supported_level() -> u32 {
     let ahead = std::env::var("YUNBASE_TEST_LEVELS_AHEAD").unwrap_or_default();
-    manage::LEVEL.saturating_add(ahead.parse().unwrap_or(0))
+    manage::LEVEL.saturating_add_signed(ahead.parse().unwrap_or(0))
 }
 
 /// The active feature level.
