@@ -216,13 +216,18 @@ pub fn is_system(collection: &str) -> bool {
     SYSTEM_PREFIXES.iter().any(|prefix| collection.starts_with(prefix))
 }
 
-/// Whether an operation is about collections of the system.
+/// Whether an operation is about collections of the system, or is one that only the node may issue.
 fn concerns_system(op: &Op) -> bool {
     match op {
         Op::Commit(transaction) => transaction.collections().any(is_system),
         Op::CommitChecked(checked) => checked.collections().any(is_system),
         Op::RenameCollection { collection, to } => is_system(collection) || is_system(to),
         Op::DescribeCollections { collections } => collections.iter().any(|name| is_system(name)),
+        Op::History { .. } | Op::Manage(_) => true,
+        Op::Explain(inner)
+        | Op::Guarded { op: inner, .. }
+        | Op::GuardedJoin { op: inner, .. }
+        | Op::Positioned(inner) => concerns_system(inner),
         op => op.collection().is_some_and(is_system),
     }
 }
@@ -245,7 +250,7 @@ pub fn is_housekeeping(env: &str, op: &Op) -> bool {
 }
 
 /// Refuses system collections to everybody but the node itself: they hold password hashes and signing keys, and what
-/// they say is believed.
+/// they say is believed. The same goes for [`Op::History`] and [`Op::Manage`], which obey no rule or role.
 pub fn check_collection(caller: &Caller, op: &Op) -> Result<(), Failure> {
     // What end users may do with files is for administrators to say, as with any collection of theirs.
     if let (Caller::Administrator { .. }, Op::SetAccess { .. } | Op::GetAccess { .. }) = (caller, op)
@@ -369,6 +374,8 @@ pub const REASON_UNSAFE: &str = "unsafe";
 #[cfg(test)]
 mod tests {
     use bson::rawdoc;
+    use yunbase_docdb_core::history;
+    use yunbase_docdb_core::manage::Management;
 
     use super::*;
 
@@ -411,6 +418,20 @@ mod tests {
             assert!(check_collection(&administrator, &op).is_err());
         }
         assert_eq!(check_collection(&administrator, &rename("a", "b")), Ok(()));
+    }
+
+    #[test]
+    fn histories_and_management_are_for_the_node_alone() {
+        let user = EndUser { uid: "u".into(), openid: "u".into(), login_type: LoginType::Email, session: "s".into() };
+        let read = history::Request::Operations(history::Search::default());
+        for op in [read.into_op("a"), history::Step::Clear.into_op("a"), Management::Discard("a".into()).into_op()] {
+            for op in [Op::Explain(op.clone().into()), Op::Positioned(op.clone().into()), op] {
+                assert_eq!(check_collection(&Caller::System, &op), Ok(()));
+                for caller in [Caller::Administrator { key_id: "k".into() }, Caller::User(user.clone().into())] {
+                    assert_eq!(check_collection(&caller, &op).unwrap_err().code, "DATABASE_PERMISSION_DENIED");
+                }
+            }
+        }
     }
 
     #[test]

@@ -245,7 +245,7 @@ impl Router {
                 Err(failure) if failure.code == ErrorCode::SessionExpired && failure.retry == Retry::Safe => {
                     self.sessions.forget(group, name.session);
                     // The session may have stayed behind in a move. The steps of a move itself name their group.
-                    if !Management::is_in(&call.op) {
+                    if !call.op.is_management() {
                         group = self.current_group(&call.env, group);
                     }
                 }
@@ -274,7 +274,7 @@ impl Router {
             return None;
         }
         let is_area = manage::owner_of(&call.env).is_some();
-        let is_allowed = is_area || call.op.is_read() || Management::is_in(&call.op);
+        let is_allowed = is_area || call.op.is_read() || call.op.is_management();
         is_allowed.then(|| self.map.lifecycle().group_of(&call.env))?
     }
 
@@ -287,7 +287,7 @@ impl Router {
 
     /// Applies a management command in `group`, wherever the cluster map places `env`.
     pub async fn manage(&self, group: GroupId, env: &str, command: Management) -> Result<OpReply, Failure> {
-        let call = system_call(env, command.into_op()?, Instant::now() + self.timeout);
+        let call = system_call(env, command.into_op(), Instant::now() + self.timeout);
         self.run_write(group, &call).await
     }
 

@@ -120,7 +120,7 @@ impl Writing<'_> {
         self.run(Op::CreateCollection { collection }).await?;
         let outcome = self.fill_and_replace(source, &temporary, target).await;
         if outcome.is_err() {
-            let discard = Management::Discard(temporary).into_op()?;
+            let discard = Management::Discard(temporary).into_op();
             if let Err(failure) = self.run_until(discard, Instant::now() + self.router.timeout).await {
                 tracing::warn!(%failure, "failed to remove the temporary collection of '$out'");
             }
@@ -141,7 +141,7 @@ impl Writing<'_> {
             request = next;
         }
         let (from, to) = (temporary.to_owned(), target.to_owned());
-        self.run(Management::Replace { from, to }.into_op()?).await.map(drop)
+        self.run(Management::Replace { from, to }.into_op()).await.map(drop)
     }
 
     async fn merge(&self, source: Op, target: &str, merge: &Merge) -> Result<(), Failure> {

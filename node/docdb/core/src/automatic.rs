@@ -10,19 +10,15 @@ mod equivalence_test;
 #[cfg(test)]
 mod tests;
 
-use bson::spec::BinarySubtype;
-use bson::{RawBinaryRef, RawDocumentBuf, cstr};
 use serde::{Deserialize, Serialize};
 
 use crate::catalog::{self, Catalog, Collection, Index};
-use crate::codec::{self, Magic};
-use crate::command::WriteOp;
 use crate::draft::Draft;
-use crate::error::{Error, Result};
+use crate::error::Result;
 use crate::index_build::new_index;
 use crate::keys;
 use crate::kv::Family;
-use crate::manage::COMMANDS;
+use crate::manage::ManageOp;
 use crate::op::{IndexField, IndexOptions, IndexSpec, Op};
 use crate::state::State;
 use crate::write::Failure;
@@ -94,21 +90,10 @@ pub enum Step {
 }
 
 impl Step {
-    /// The operation that carries the step. Only the node itself may issue it.
-    pub fn into_op(self, collection: &str) -> Result<Op> {
-        let bytes = codec::encode(Magic::Command, &(collection, self)).map_err(Error::internal)?;
-        let mut document = RawDocumentBuf::new();
-        let (subtype, bytes) = (BinarySubtype::Generic, &bytes[..]);
-        document.append(cstr!("automatic"), RawBinaryRef { subtype, bytes });
-        Ok(Op::Insert { collection: COMMANDS.to_owned(), documents: vec![document] })
+    /// The operation that takes the step in `collection`. Only the node itself may issue it.
+    pub fn into_op(self, collection: &str) -> Op {
+        ManageOp::Automatic { collection: collection.to_owned(), step: self }.into()
     }
-}
-
-/// The command of an operation from [`Step::into_op`]; `None` for any other.
-pub(crate) fn command_in(documents: &[RawDocumentBuf]) -> Option<Result<WriteOp>> {
-    let binary = documents.first()?.get_binary("automatic").ok()?;
-    let decoded = codec::decode(Magic::Command, binary.bytes).map_err(Error::internal);
-    Some(decoded.map(|(collection, step)| WriteOp::Automatic { collection, step }))
 }
 
 pub(crate) fn execute(

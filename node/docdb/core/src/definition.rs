@@ -129,7 +129,7 @@ impl Index {
 /// The operations that give an existing `collection` a definition. Indexes whose build had failed are left out.
 pub fn operations(collection: &str, definition: &RawDocument) -> Result<Vec<Op>> {
     let automatic = automatic::describe::restoring(definition)?;
-    let automatic = automatic.map(|step| step.into_op(collection)).transpose()?;
+    let automatic = automatic.map(|step| step.into_op(collection));
     let definition: Definition = bson::deserialize_from_slice(definition.as_bytes())
         .map_err(|error| Error::invalid(format!("invalid collection definition: {error}")))?;
     let collection = || collection.to_owned();

@@ -124,7 +124,7 @@ impl Fixture {
     pub(crate) fn request_index(&self, fields: Vec<IndexField>, requester: Option<u64>) {
         let cause = "find".to_owned();
         let step = crate::automatic::Step::Create { fields, cause, requester };
-        self.write(step.into_op(COLLECTION).unwrap()).unwrap();
+        self.write(step.into_op(COLLECTION)).unwrap();
     }
 
     pub(crate) fn finish_builds(&self) {

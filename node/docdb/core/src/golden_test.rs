@@ -14,6 +14,7 @@ use serde_bytes::ByteBuf;
 use crate::codec::{self, DecodeError, Magic};
 use crate::command::{Change, StepCounts, Target, WriteOne, WriteOp, WriteStep};
 use crate::guard::{Guard, Joined};
+use crate::history;
 use crate::keys::{CollectionId, IndexId, Position};
 use crate::op::{FindOp, IndexField, IndexOptions, IndexSpec, Op, OpReply, UpdateOp, ValidationLevel};
 use crate::transaction::{
@@ -139,10 +140,10 @@ fn write_operations() {
         WriteOp::FailBuild { collection: CollectionId(1), index: IndexId(2), reason: "r".into() },
         WriteOp::Automatic { collection: name(), step: crate::automatic::Step::Used { names: vec![name()] } },
         WriteOp::Authored {
-            author: crate::history::Author { operation: 1, origin: "o".into(), on_behalf: "u".into() },
+            author: history::Author { operation: 1, origin: "o".into(), on_behalf: "u".into() },
             op: Box::new(WriteOp::OpenSession),
         },
-        WriteOp::History { collection: name(), step: crate::history::Step::Trim { before_ms: 2 } },
+        WriteOp::History { collection: name(), step: history::Step::Trim { before_ms: 2 } },
     ];
     check(&variants, include_str!("golden/write_op.txt"));
 }
@@ -204,6 +205,8 @@ fn operations() {
         Op::RenameCollection { collection: name(), to: "t".into() },
         Op::KeepTotal { collection: name(), path: "p".into() },
         Op::DescribeCollections { collections: vec![name()] },
+        history::Request::Document { id: ByteBuf::from([1]), before: 2, limit: 3 }.into_op("c"),
+        Management::Check.into_op(),
     ];
     check(&variants, include_str!("golden/op.txt"));
 }
@@ -219,6 +222,7 @@ fn replies() {
         OpReply::Removed { removed: 1 },
         OpReply::Described { documents: vec![doc(1)] },
         OpReply::Positioned { reply: Box::new(OpReply::Done), as_of: POSITION, now_ms: 9 },
+        OpReply::History(Box::new(history::Answer::Traces(history::Traces::default()))),
     ];
     check(&variants, include_str!("golden/op_reply.txt"));
 }

@@ -9,10 +9,12 @@
 //! | keys and stored records | `layout` |
 //! | the changed parts of a document | `parts` |
 //! | recording, in an apply | `record` |
+//! | the replies to requests and undos | `answer` |
 //! | listing operations and the changes of a document | `list` |
 //! | finding what an undo would write, and writing it | `plan`, `revert`, `undo` |
 //! | the budget of days and bytes; erasure | `trim`, `erasure` |
 
+mod answer;
 mod erasure;
 mod layout;
 mod list;
@@ -28,12 +30,10 @@ mod model_test;
 #[cfg(test)]
 pub(crate) mod tests;
 
-use bson::spec::BinarySubtype;
-use bson::{RawBinaryRef, RawDocument, RawDocumentBuf, cstr};
-use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 use serde_bytes::ByteBuf;
 
+pub use self::answer::Answer;
 pub use self::erasure::{Erased, Person, Traces};
 pub use self::list::{DocumentChange, DocumentChanges, Operation, Operations, Order, Search};
 pub use self::plan::{Candidate, Plan, Selection, Trigger, Undo};
@@ -42,13 +42,11 @@ pub use self::revert::{Conflict, Reason, Resolutions};
 pub(crate) use self::trim::{PendingTrim, pending as pending_trims};
 pub use self::undo::{Counts, Reverted};
 use crate::apply::{Executed, Place};
-use crate::codec::{self, Magic};
-use crate::command::WriteOp;
 use crate::draft::Draft;
-use crate::error::{Error, Result};
+use crate::error::Result;
 use crate::keys::CollectionId;
-use crate::manage::COMMANDS;
-use crate::op::{FindOp, Op, OpReply};
+use crate::manage::ManageOp;
+use crate::op::{Op, OpReply};
 use crate::read::Snapshot;
 use crate::state::State;
 use crate::write::Failure;
@@ -57,8 +55,6 @@ use crate::write::Failure;
 pub const LEVEL: u32 = 5;
 /// The origin of an undo's own changes.
 pub const UNDO: &str = "undo";
-/// A find in this collection carries a [`Request`], because the public [`Op`] cannot gain a variant.
-pub(crate) const REQUESTS: &str = "_sys.$history";
 
 const HOUR_MS: i64 = 60 * 60 * 1000;
 
@@ -157,55 +153,18 @@ pub enum Step {
     Clear,
 }
 
-fn packed<T: Serialize>(value: &T) -> Result<RawDocumentBuf> {
-    let bytes = codec::encode(Magic::Command, value).map_err(Error::internal)?;
-    let mut document = RawDocumentBuf::new();
-    let (subtype, bytes) = (BinarySubtype::Generic, &bytes[..]);
-    document.append(cstr!("history"), RawBinaryRef { subtype, bytes });
-    Ok(document)
-}
-
-fn unpacked<T: DeserializeOwned>(document: &RawDocument) -> Option<Result<T>> {
-    let binary = document.get_binary("history").ok()?;
-    Some(codec::decode(Magic::Command, binary.bytes).map_err(Error::internal))
-}
-
-fn reply<T: Serialize>(value: &T) -> Result<OpReply> {
-    let documents = vec![packed(value)?];
-    Ok(OpReply::Described { documents })
-}
-
-/// The answer to a [`Request`] or a [`Step`].
-pub fn answer<T: DeserializeOwned>(reply: &OpReply) -> Result<T> {
-    let first = match reply {
-        OpReply::Described { documents } => documents.first(),
-        _ => None,
-    };
-    let answer = first.and_then(|document| unpacked(document));
-    answer.unwrap_or_else(|| Err(Error::internal("unexpected reply about a history")))
-}
-
 impl Request {
-    /// The operation that carries the request.
-    pub fn into_op(self, collection: &str) -> Result<Op> {
-        Ok(Op::Find {
-            collection: REQUESTS.to_owned(),
-            find: FindOp { filter: packed(&(collection, self))?, ..FindOp::default() },
-        })
+    /// The operation that asks this of `collection`.
+    pub fn into_op(self, collection: &str) -> Op {
+        Op::History { collection: collection.to_owned(), request: Box::new(self) }
     }
 }
 
 impl Step {
-    /// The operation that carries the step.
-    pub fn into_op(self, collection: &str) -> Result<Op> {
-        Ok(Op::Insert { collection: COMMANDS.to_owned(), documents: vec![packed(&(collection, self))?] })
+    /// The operation that takes the step in `collection`.
+    pub fn into_op(self, collection: &str) -> Op {
+        ManageOp::History { collection: collection.to_owned(), step: self }.into()
     }
-}
-
-/// The command of an operation from [`Step::into_op`]; `None` for any other.
-pub(crate) fn command_in(documents: &[RawDocumentBuf]) -> Option<Result<WriteOp>> {
-    let decoded = unpacked(documents.first()?)?;
-    Some(decoded.map(|(collection, step)| WriteOp::History { collection, step }))
 }
 
 /// Deletes the history of a collection that is deleted permanently.
@@ -213,17 +172,17 @@ pub(crate) fn delete(draft: &mut Draft<'_>, collection: CollectionId) {
     draft.delete_range(layout::FAMILY, layout::everything(collection));
 }
 
-/// Answers an operation from [`Request::into_op`].
-pub(crate) fn read(snapshot: &Snapshot<'_>, env: &str, find: &FindOp) -> Result<OpReply> {
-    let missing = || Err(Error::internal("a read of a history has no request"));
-    let (name, request): (String, Request) = unpacked(&find.filter).unwrap_or_else(missing)?;
-    let collection = snapshot.catalog.require(env, &name)?;
-    match &request {
-        Request::Operations(search) => reply(&list::operations(snapshot, collection, search)?),
-        Request::Document { id, before, limit } => reply(&list::document(snapshot, collection, id, *before, *limit)?),
-        Request::Plan { undo, from } => reply(&plan::page(snapshot, collection, undo, from)?),
-        Request::Traces { person, from } => reply(&erasure::find(snapshot, collection, person, from)?),
-    }
+pub(crate) fn read(snapshot: &Snapshot<'_>, env: &str, name: &str, request: &Request) -> Result<OpReply> {
+    let collection = snapshot.catalog.require(env, name)?;
+    let answer = match request {
+        Request::Operations(search) => Answer::Operations(list::operations(snapshot, collection, search)?),
+        Request::Document { id, before, limit } => {
+            Answer::Document(list::document(snapshot, collection, id, *before, *limit)?)
+        }
+        Request::Plan { undo, from } => Answer::Plan(plan::page(snapshot, collection, undo, from)?),
+        Request::Traces { person, from } => Answer::Traces(erasure::find(snapshot, collection, person, from)?),
+    };
+    Ok(OpReply::History(Box::new(answer)))
 }
 
 pub(crate) fn execute(
@@ -239,7 +198,7 @@ pub(crate) fn execute(
             state.author = Some(author.clone());
             let how = undo::How { fields, resolutions, runs_triggers: *runs_triggers };
             let reverted = undo::apply(state, draft, place, &collection, candidates, &how)?;
-            return Ok(reply(&reverted)?.into());
+            return Ok(reverted.to_reply()?.into());
         }
         Step::Erase(documents) => erasure::apply(draft, collection.id, documents)?,
         Step::Trim { before_ms } => trim::oldest(draft, collection.id, *before_ms)?,

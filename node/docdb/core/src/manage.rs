@@ -5,17 +5,16 @@
 
 use std::sync::Arc;
 
-use bson::spec::BinarySubtype;
-use bson::{RawBinaryRef, RawDocumentBuf, cstr, rawdoc};
+use bson::rawdoc;
 use serde::{Deserialize, Serialize};
 
 use crate::apply::{self, Executed, Place};
+use crate::automatic;
 use crate::catalog::{Catalog, Collection};
 use crate::change_log::{ChangeKind, ChangeRef};
-use crate::codec::{self, Magic};
 use crate::command::{Command, WriteOp};
 use crate::draft::Draft;
-use crate::error::{Error, Result};
+use crate::error::Result;
 use crate::history;
 use crate::kv::StorageResult;
 use crate::limits::{DROPPED_LIFE_MS, DROPPED_PER_ENV_MAX};
@@ -33,8 +32,6 @@ use crate::write::Failure;
 /// Levels 2 to 6 also enable formats outside the database.
 pub const LEVEL: u32 = 6;
 
-/// An insert into this collection carries a [`Management`], because the public [`Op`] cannot gain a variant.
-pub(crate) const COMMANDS: &str = "_sys.$commands";
 const DROPPED_PREFIX: &str = "_dropped/";
 const RESTORE_PREFIX: &str = "_restoring/";
 
@@ -73,6 +70,33 @@ impl<'a> Dropped<'a> {
     pub fn parse(stored: &'a str) -> Option<Self> {
         let mut parts = stored.splitn(3, '.');
         Some(Self { at_ms: parts.next()?.parse().ok()?, id: parts.next()?, name: parts.next()? })
+    }
+}
+
+/// The writes of [`Op::Manage`].
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
+pub enum ManageOp {
+    /// Manages the environment or its group.
+    Command(Management),
+    /// Changes the automatic indexes of a collection.
+    Automatic {
+        /// Target.
+        collection: String,
+        /// What to do.
+        step: automatic::Step,
+    },
+    /// Undoes changes of a collection, or deletes from its history.
+    History {
+        /// Target.
+        collection: String,
+        /// What to do.
+        step: history::Step,
+    },
+}
+
+impl From<ManageOp> for Op {
+    fn from(op: ManageOp) -> Self {
+        Self::Manage(Box::new(op))
     }
 }
 
@@ -125,30 +149,14 @@ pub enum Management {
 }
 
 impl Management {
-    /// The operation that carries the command.
-    pub fn into_op(self) -> Result<Op> {
-        let bytes = codec::encode(Magic::Command, &self).map_err(Error::internal)?;
-        let mut document = RawDocumentBuf::new();
-        let (subtype, bytes) = (BinarySubtype::Generic, &bytes[..]);
-        document.append(cstr!("command"), RawBinaryRef { subtype, bytes });
-        Ok(Op::Insert { collection: COMMANDS.to_owned(), documents: vec![document] })
-    }
-
-    /// Whether `op` carries a command.
-    pub fn is_in(op: &Op) -> bool {
-        op.collection() == Some(COMMANDS)
+    /// The operation that issues the command.
+    pub fn into_op(self) -> Op {
+        ManageOp::Command(self).into()
     }
 
     /// The command for the log, for a leader that proposes it without a session.
     pub fn encode(self, env: &str, now_ms: i64) -> Result<Vec<u8>> {
         command(env, now_ms, WriteOp::Manage(self))
-    }
-
-    pub(crate) fn from_documents(documents: &[RawDocumentBuf]) -> Result<Self> {
-        let first = documents.first();
-        let binary = first.and_then(|document| document.get_binary("command").ok());
-        let bytes = binary.map_or(&[][..], |binary| binary.bytes);
-        codec::decode(Magic::Command, bytes).map_err(Error::internal)
     }
 }
 

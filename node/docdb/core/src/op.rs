@@ -5,7 +5,9 @@ use bson::RawDocumentBuf;
 use serde::{Deserialize, Serialize};
 
 use crate::guard::{Guard, Joined};
+use crate::history;
 use crate::keys::Position;
+use crate::manage::ManageOp;
 use crate::raw_bson;
 use crate::transaction::{CheckedTransaction, Transaction};
 
@@ -263,6 +265,15 @@ pub enum Op {
         /// Their names.
         collections: Vec<String>,
     },
+    /// Reads the history of a collection. Only the node itself may issue it.
+    History {
+        /// Source.
+        collection: String,
+        /// What to read.
+        request: Box<history::Request>,
+    },
+    /// A write that only the node itself may issue.
+    Manage(Box<ManageOp>),
 }
 
 impl Op {
@@ -282,10 +293,16 @@ impl Op {
                 | Self::GetAccess { .. }
                 | Self::GuardedJoin { .. }
                 | Self::DescribeCollections { .. }
+                | Self::History { .. }
         ) || matches!(self, Self::Guarded { op, .. } | Self::Positioned(op) if op.is_read())
     }
 
-    /// The collection concerned, where there is one.
+    /// Whether it is a [`Self::Manage`].
+    pub fn is_management(&self) -> bool {
+        matches!(self, Self::Manage(_))
+    }
+
+    /// The collection whose documents or definition it reads or writes, where there is one. `History` and `Manage` have none.
     pub fn collection(&self) -> Option<&str> {
         match self {
             Self::CreateCollection { collection }
@@ -305,7 +322,12 @@ impl Op {
             | Self::SetValidator { collection, .. }
             | Self::RenameCollection { collection, .. }
             | Self::KeepTotal { collection, .. } => Some(collection),
-            Self::ListCollections | Self::Commit(_) | Self::CommitChecked(_) | Self::DescribeCollections { .. } => None,
+            Self::ListCollections
+            | Self::Commit(_)
+            | Self::CommitChecked(_)
+            | Self::DescribeCollections { .. }
+            | Self::History { .. }
+            | Self::Manage(_) => None,
             Self::Explain(inner)
             | Self::Guarded { op: inner, .. }
             | Self::GuardedJoin { op: inner, .. }
@@ -372,4 +394,6 @@ pub enum OpReply {
         /// What the time was to it.
         now_ms: i64,
     },
+    /// The answer to [`Op::History`].
+    History(Box<history::Answer>),
 }

@@ -34,7 +34,6 @@ impl<'a> Snapshot<'a> {
     pub(crate) fn read(&self, env: &str, op: &Op) -> Result<OpReply> {
         self.catalog.residences.check(env)?;
         match op {
-            Op::Find { collection, find } if collection == history::REQUESTS => history::read(self, env, find),
             Op::Find { collection, find } => {
                 let collection = self.catalog.require(env, collection)?;
                 self.find(collection, &self.query(find)?)
@@ -49,6 +48,7 @@ impl<'a> Snapshot<'a> {
                 self.describe(named.filter_map(|name| self.catalog.get(env, name)))
             }
             Op::ListIndexes { collection } => self.list_indexes(self.catalog.require(env, collection)?),
+            Op::History { collection, request } => history::read(self, env, collection, request),
             Op::Explain(op) => explain::explain(self, env, op),
             Op::Aggregate { collection, pipeline, seed } => {
                 let request = Request {

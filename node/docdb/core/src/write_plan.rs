@@ -8,13 +8,12 @@
 //! in the log by the leader's knowledge; to keep two concurrent ones from both inserting it needs a
 //! unique index, as in MongoDB.
 
-use crate::manage::{COMMANDS, Management};
 use std::collections::VecDeque;
 
 use bson::{RawDocument, RawDocumentBuf};
 use serde_bytes::ByteBuf;
 
-use crate::automatic;
+use crate::advice::Finding;
 use crate::catalog;
 use crate::command::{
     Change, Command, CommandReply, SessionSequence, StepCounts, Target, WriteOne, WriteOp, WriteStep, decode_reply,
@@ -31,6 +30,7 @@ use crate::limits::{
     CANDIDATES_MAX, INSERT_DOCUMENTS_MAX, PLANNED_IDS_MAX, READ_DOCUMENTS_EXAMINED_MAX, REPLANS_MAX, STEP_BYTES_MAX,
     STEP_DOCUMENTS_MAX, STEP_EXAMINED_MAX,
 };
+use crate::manage::ManageOp;
 use crate::op::{Op, OpReply};
 use crate::planner::{self, Access};
 use crate::query::{Budget, Examined, Query, parse_filter};
@@ -335,12 +335,11 @@ fn work(op: Op) -> Result<Work> {
             catalog::check_access(&access)?;
             WriteOp::SetAccess { collection, access }
         }
-        Op::Insert { collection, documents } if collection == COMMANDS => {
-            match automatic::command_in(&documents).or_else(|| history::command_in(&documents)) {
-                Some(command) => command?,
-                None => WriteOp::Manage(Management::from_documents(&documents)?),
-            }
-        }
+        Op::Manage(op) => match *op {
+            ManageOp::Command(command) => WriteOp::Manage(command),
+            ManageOp::Automatic { collection, step } => WriteOp::Automatic { collection, step },
+            ManageOp::History { collection, step } => WriteOp::History { collection, step },
+        },
         Op::Insert { collection, documents } => {
             check_insert(&documents)?;
             WriteOp::Insert { collection, documents }
@@ -381,6 +380,7 @@ fn work(op: Op) -> Result<Work> {
         | Op::Positioned(_)
         | Op::GuardedJoin { .. }
         | Op::DescribeCollections { .. }
+        | Op::History { .. }
         | Op::Guarded { .. } => {
             return Err(Error::internal("a read operation reached the write path"));
         }

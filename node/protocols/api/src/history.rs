@@ -3,7 +3,6 @@
 mod undo;
 
 use bson::RawDocument;
-use serde::de::DeserializeOwned;
 use tonic::{Request, Response, Status};
 use yunbase_auth::grpc::{Authenticator, Call};
 use yunbase_base::audit::record::Act;
@@ -13,6 +12,7 @@ use yunbase_base::error_code::ErrorCode;
 use yunbase_base::roles::{Action, Place};
 use yunbase_base::system_store::{Scope, SystemStore};
 use yunbase_docdb_core::history::{self, DocumentChanges, Kind, Operations, Order, Search};
+use yunbase_docdb_core::op::OpReply;
 use yunbase_docdb_core::transaction::id_key;
 use yunbase_server_proto as proto;
 use yunbase_server_proto::history_server::{History, HistoryServer};
@@ -92,14 +92,14 @@ impl HistoryService {
         Ok(call)
     }
 
-    async fn read<T: DeserializeOwned>(
+    async fn read<T: TryFrom<OpReply, Error = yunbase_docdb_core::Error>>(
         &self,
         scope: &Scope,
         collection: &str,
         request: history::Request,
     ) -> Result<T, Failure> {
-        match self.documents.run(scope, request.into_op(collection)?).await {
-            Ok(reply) => Ok(history::answer(&reply)?),
+        match self.documents.run(scope, request.into_op(collection)).await {
+            Ok(reply) => Ok(reply.try_into()?),
             Err(failure) if failure.code == ErrorCode::DatabaseCollectionNotExist => Err(Failure {
                 message: format!(
                     "collection `{collection:.100}` does not exist; if it was dropped, `yunbase db collection restore` brings it back with its history"

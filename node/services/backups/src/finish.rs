@@ -238,7 +238,7 @@ impl LocalCluster {
                 keep.push(row.name);
             }
             if (has_revoked && row.restore == Restore::Revocable) || (source != area.env && row.copy == Copied::Drop) {
-                store.run(&area.scope, Management::Discard(row.name.to_owned()).into_op()?).await?;
+                store.run(&area.scope, Management::Discard(row.name.to_owned()).into_op()).await?;
             }
         }
         if settings.is_some() {
@@ -262,6 +262,6 @@ impl LocalCluster {
             is_whole: settings.is_some(),
             keep: keep.into_iter().map(str::to_owned).collect(),
         };
-        store.run(&scope(&area.env), adopt.into_op()?).await.map(drop)
+        store.run(&scope(&area.env), adopt.into_op()).await.map(drop)
     }
 }

@@ -14,7 +14,6 @@ use yunbase_base::cluster::records::{ENVIRONMENTS, EnvRecord};
 use yunbase_base::error_code::ErrorCode;
 use yunbase_base::system_store::{Changes, record, unexpected};
 use yunbase_docdb_core::definition;
-use yunbase_docdb_core::manage::Management;
 use yunbase_docdb_core::op::{Op, OpReply};
 use yunbase_docdb_core::transaction::WrittenDocument;
 use yunbase_protocol::proto;
@@ -179,9 +178,9 @@ impl LocalCluster {
         let mut ops = definition::operations(collection, definition)?;
         // The management command restores automatic indexes, which the nodes of an earlier release cannot apply.
         if self.map.lifecycle().level() < automatic_indexes::FEATURE_LEVEL {
-            ops.retain(|op| !Management::is_in(op));
+            ops.retain(|op| !op.is_management());
         }
-        let has_automatic = ops.iter().any(Management::is_in);
+        let has_automatic = ops.iter().any(Op::is_management);
         for op in ops {
             let index = match &op {
                 Op::CreateIndexWith { index, .. } => Some(index.name.clone()),

@@ -280,7 +280,7 @@ impl Indexer {
 
     async fn send(&self, env: &str, collection: &str, step: Step) -> Result<(), Failure> {
         let scope = Scope { env: env.to_owned(), request_id: String::new() };
-        let op = step.into_op(collection)?;
+        let op = step.into_op(collection);
         self.documents.run(&scope, op).await.map(drop)
     }
 

@@ -142,7 +142,6 @@ impl Deletions for DeletionService {
         }
         let act = Act::new("collection.restore", &to);
         let undrop = Management::Undrop { stored, to }.into_op();
-        let undrop = undrop.map_err(|error| failed(&call.origin)(error.into()))?;
         let restored = self.documents.run(&call.scope, undrop).await;
         call.finish(act, restored).await?;
         Ok(Response::new(proto::RestoreCollectionResponse {}))

@@ -12,7 +12,7 @@ use crate::user::tests::{Pair, as_admin, as_user, call, pair};
 
 async fn filled(count: i32) -> Pair {
     let pair = pair().await;
-    let raise = Management::RaiseLevel(LEVEL).into_op().unwrap();
+    let raise = Management::RaiseLevel(LEVEL).into_op();
     call(&pair.near, Caller::System, raise).await.unwrap();
     as_admin(&pair.near, Op::CreateCollection { collection: "c".into() }).await;
     let documents: Vec<_> = (0..count).map(|n| doc! { "_id": n, "n": -n, "k": n % 3 }).collect();

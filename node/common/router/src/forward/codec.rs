@@ -234,7 +234,7 @@ pub(super) fn decode_response(bytes: &[u8], request: &ForwardBody) -> Result<For
     }
 }
 
-fn options() -> impl bincode::Options {
+pub(super) fn options() -> impl bincode::Options {
     bincode::DefaultOptions::new().with_fixint_encoding().reject_trailing_bytes().with_limit(MESSAGE_BYTES_MAX)
 }
 

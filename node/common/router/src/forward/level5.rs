@@ -5,8 +5,11 @@
 //! it, with [`Version`](super::codec::Version), when rolling upgrades from 0.6.0 end.
 
 mod failure;
+mod operation;
 mod request;
 mod response;
+#[cfg(test)]
+mod tests;
 
 pub(super) use request::{decode_request, encode_request};
 pub(super) use response::{decode_response, encode_response};

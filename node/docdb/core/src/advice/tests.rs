@@ -77,7 +77,7 @@ fn no_index_is_advised_where_none_can_help() {
     db.finish_builds();
     let (name, is_unhelpful) = ("auto_gone_1".to_owned(), true);
     assert_eq!(advice(&db, &search), [Advice::Unused(name.clone())]);
-    db.write(Step::Retire { name, is_unhelpful }.into_op(COLLECTION).unwrap()).unwrap();
+    db.write(Step::Retire { name, is_unhelpful }.into_op(COLLECTION)).unwrap();
     assert_eq!(advice(&db, &search), [Advice::Nothing]);
 }
 

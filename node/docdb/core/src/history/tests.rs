@@ -1,6 +1,6 @@
 //! Tests of histories and undos on a database in memory, and the fixture that the model and the moves share.
 
-use bson::{Bson, Document, doc};
+use bson::{Bson, Document, RawDocumentBuf, doc};
 
 use super::*;
 use crate::change_log::ChangeKind;
@@ -88,9 +88,9 @@ impl Shop {
         self.write(operation, update(&doc! { "_id": id }, change)).unwrap();
     }
 
-    fn read<T: DeserializeOwned>(&self, name: &str, request: Request) -> Result<T> {
-        let (op, budget) = (request.into_op(name)?, Budget::new(&|| false));
-        answer(&self.fixture.database.read(ENV, &op, &budget, self.now_ms.get())?)
+    fn read<T: TryFrom<OpReply, Error = crate::Error>>(&self, name: &str, request: Request) -> Result<T> {
+        let (op, budget) = (request.into_op(name), Budget::new(&|| false));
+        self.fixture.database.read(ENV, &op, &budget, self.now_ms.get())?.try_into()
     }
 
     pub(crate) fn documents(&self) -> Vec<Document> {
@@ -111,8 +111,8 @@ impl Shop {
             resolutions: undo.resolutions.clone(),
             runs_triggers: undo.triggers.is_empty(),
         };
-        let reply = self.write(0, step.into_op(COLLECTION).unwrap()).unwrap();
-        let Reverted { counts, conflicts } = answer(&reply).unwrap();
+        let reply = self.write(0, step.into_op(COLLECTION)).unwrap();
+        let Reverted { counts, conflicts } = reply.try_into().unwrap();
         let late = conflicts.into_iter().map(|(at, reason)| Conflict::new(&plan.candidates[at as usize].id, reason));
         for one in plan.conflicts.iter().cloned().chain(late) {
             let (id, _) = decode_value(&one.id, false).unwrap();
@@ -146,7 +146,7 @@ impl Shop {
             let person = person.clone();
             let traces: Traces = self.read(COLLECTION, Request::Traces { person, from }).unwrap();
             let erase = Step::Erase(traces.documents).into_op(COLLECTION);
-            self.write(0, erase.unwrap()).unwrap();
+            self.write(0, erase).unwrap();
             if traces.next.is_empty() {
                 return;
             }
@@ -443,7 +443,7 @@ fn a_history_follows_its_collection_and_not_its_name() {
     shop.fixture.create(COLLECTION);
     assert!(shop.undo(&undo_of(1)).is_err());
     let (from, to) = ("other".to_owned(), COLLECTION.to_owned());
-    shop.write(3, Management::Replace { from, to }.into_op().unwrap()).unwrap();
+    shop.write(3, Management::Replace { from, to }.into_op()).unwrap();
     shop.undo(&undo_of(1)).unwrap();
     assert_eq!(shop.documents(), goods(1));
 }

@@ -1,6 +1,6 @@
 //! Tests of the feature level, dropped collections, restores and definitions.
 
-use bson::RawDocument;
+use bson::{RawDocument, RawDocumentBuf};
 
 use super::*;
 use crate::definition::{DEFINITIONS, operations};
@@ -39,7 +39,7 @@ impl Group {
     }
 
     fn manage(&mut self, management: Management) -> Result<()> {
-        self.write(ENV, management.into_op()?)
+        self.write(ENV, management.into_op())
     }
 
     /// Creates a collection with `count` documents.

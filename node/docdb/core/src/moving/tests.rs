@@ -26,7 +26,7 @@ fn filled(count: i32) -> Fixture {
 }
 
 fn send(group: &Fixture, epoch: u64, step: MoveStep) -> Result<OpReply> {
-    group.write(Management::Move { epoch, step }.into_op()?)
+    group.write(Management::Move { epoch, step }.into_op())
 }
 
 /// Runs a move up to its commit point, and returns that step. `between` runs after each page before the fence.

@@ -24,7 +24,7 @@ impl Fixture {
         let database = Database::open(Box::new(MemoryStore::default()), Options::default());
         let mut fixture = Self { database: database.unwrap(), commands: 0 };
         for op in [
-            Management::RaiseLevel(level).into_op().unwrap(),
+            Management::RaiseLevel(level).into_op(),
             Op::CreateCollection { collection: "c".into() },
             Op::Insert { collection: "c".into(), documents: documents.iter().map(raw).collect() },
         ] {

@@ -104,7 +104,7 @@ fn the_log_is_trimmed_early_from_level_3_and_only_as_far_as_asked() {
     fill(&db, 100..200);
     let trim = |until_ms| db.database.pending_trim(middle, until_ms, db.now()).unwrap();
     assert_eq!(trim(i64::MAX), None);
-    db.write(Management::RaiseLevel(3).into_op().unwrap()).unwrap();
+    db.write(Management::RaiseLevel(3).into_op()).unwrap();
     assert_eq!(trim(0), None);
     db.apply(&[trim(i64::MAX).unwrap()]);
     assert_eq!(trim(i64::MAX), None);

@@ -72,7 +72,7 @@ fn uses_index(db: &Db, op: &Op) -> bool {
 
 fn load(case: &Case) -> Result<Db> {
     let db = memory();
-    db.write(Management::RaiseLevel(LEVEL).into_op()?)?;
+    db.write(Management::RaiseLevel(LEVEL).into_op())?;
     for (collection, indexes) in [("main", "indexes"), ("other", "otherIndexes")] {
         db.create(collection);
         for index in case.indexes(indexes) {

@@ -184,7 +184,8 @@ pub(super) fn read_level(level: proto::ReadLevel) -> ReadLevel {
 pub(super) fn replied(reply: OpReply) -> proto::response::Result {
     use proto::response::Result as Wire;
     match reply {
-        OpReply::Done => Wire::Done(proto::Done {}),
+        // No client can ask for a history here.
+        OpReply::Done | OpReply::History(_) => Wire::Done(proto::Done {}),
         OpReply::Inserted { ids } => Wire::Inserted(proto::Inserted { ids: ids.into_iter().map(bytes).collect() }),
         OpReply::Found { documents, next } => {
             Wire::Found(proto::Found { documents: documents.into_iter().map(bytes).collect(), next: next.into() })

@@ -189,8 +189,8 @@ pub(super) async fn run(
                 resolutions,
                 runs_triggers,
             };
-            let reply = service.documents.run(scope, step.into_op(collection)?).await?;
-            let reverted: Reverted = history::answer(&reply)?;
+            let reply = service.documents.run(scope, step.into_op(collection)).await?;
+            let reverted: Reverted = reply.try_into()?;
             plan.counts = reverted.counts;
             for (at, reason) in reverted.conflicts {
                 let candidate = plan.candidates.get(at as usize);

@@ -60,7 +60,7 @@ impl Contents {
     /// Deletes them. Newer collections stay, so a delayed command cannot harm a successor of the same name.
     pub async fn erase(self, store: &SystemStore) -> Result<(), Failure> {
         let created_until_ms = self.created_until_ms;
-        let erase = Management::Erase { created_until_ms }.into_op()?;
+        let erase = Management::Erase { created_until_ms }.into_op();
         store.run(&self.scope, erase).await.map(drop)
     }
 }

@@ -2,7 +2,7 @@
 
 use yunbase_base::call::{Failure, is_system};
 use yunbase_base::system_store::{SystemStore, or_empty};
-use yunbase_docdb_core::history::{Person, Request, Step, Traces, answer};
+use yunbase_docdb_core::history::{Person, Request, Step, Traces};
 
 use super::{Erasure, Holding};
 
@@ -36,14 +36,14 @@ impl Erasure {
         let (mut from, mut has_found) = (Default::default(), false);
         loop {
             let person = person.clone();
-            let find = Request::Traces { person, from }.into_op(name)?;
-            let Traces { documents, next } = answer(&store.run(scope, find).await?)?;
+            let find = Request::Traces { person, from }.into_op(name);
+            let Traces { documents, next } = store.run(scope, find).await?.try_into()?;
             if !documents.is_empty() {
                 if !deletes {
                     return Ok(true);
                 }
                 has_found = true;
-                store.run(scope, Step::Erase(documents).into_op(name)?).await?;
+                store.run(scope, Step::Erase(documents).into_op(name)).await?;
             }
             if next.is_empty() {
                 return Ok(has_found);

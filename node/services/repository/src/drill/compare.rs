@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, HashSet};
 use bson::RawDocument;
 use futures::stream::{self, StreamExt as _, TryStreamExt as _};
 use yunbase_docdb_core::definition;
-use yunbase_docdb_core::manage::{Management, restore_area};
+use yunbase_docdb_core::manage::restore_area;
 use yunbase_protocol::proto::{Extent, ReadBlockRequest};
 use yunbase_server_proto::DrillResult;
 
@@ -83,7 +83,7 @@ fn defines(found: &[u8], expected: &[u8]) -> bool {
     let found = operations(found).unwrap_or_default();
     // The management command restores automatic indexes. They change no answer, and a restore may omit them.
     expected.is_empty()
-        || operations(expected).is_some_and(|all| all.iter().all(|op| Management::is_in(op) || found.contains(op)))
+        || operations(expected).is_some_and(|all| all.iter().all(|op| op.is_management() || found.contains(op)))
 }
 
 /// Reads a collection from the cluster. With `result`, also compares the content that it references with the repository's.

@@ -9,6 +9,7 @@ use yunbase_docdb_core::Position;
 use yunbase_docdb_core::history::Author;
 use yunbase_docdb_core::op::{FindOp, Op};
 
+use super::operation::{plain_op, wire_op};
 use crate::forward::codec::{ForwardBody, ForwardRequest, Version, decode, encode};
 
 /// A `key_id` with this prefix continues with the JSON of the author and of the `key_id` that names the requester.
@@ -106,7 +107,7 @@ fn split_key_id(key_id: String) -> (Option<Author>, Option<u64>) {
 
 fn wire_body(body: &ForwardBody) -> Result<Body<'_>, String> {
     Ok(match body {
-        ForwardBody::Write(op) => Body::Write(Cow::Borrowed(op)),
+        ForwardBody::Write(op) => Body::Write(wire_op(op)?),
         ForwardBody::OpenSession => Body::OpenSession,
         ForwardBody::Read { op, level } => {
             let level = match level {
@@ -114,7 +115,7 @@ fn wire_body(body: &ForwardBody) -> Result<Body<'_>, String> {
                 ReadLevel::Lease => 1,
                 ReadLevel::Stale => 2,
             };
-            Body::Read { op: Cow::Borrowed(op), level }
+            Body::Read { op: wire_op(op)?, level }
         }
         ForwardBody::Transaction { id, step, user: None } => {
             Body::Transaction { id: id.clone(), step: Cow::Borrowed(step) }
@@ -143,7 +144,7 @@ fn wire_body(body: &ForwardBody) -> Result<Body<'_>, String> {
 
 fn plain_body(body: Body<'_>) -> Result<ForwardBody, String> {
     Ok(match body {
-        Body::Write(op) => ForwardBody::Write(op.into_owned()),
+        Body::Write(op) => ForwardBody::Write(plain_op(op.into_owned())?),
         Body::OpenSession => ForwardBody::OpenSession,
         Body::Read { level: level @ (LEVEL_HINT | LEVEL_STOP), .. } => {
             ForwardBody::ScanHint { stops_scan: level == LEVEL_STOP }
@@ -154,8 +155,9 @@ fn plain_body(body: Body<'_>) -> Result<ForwardBody, String> {
                 2 => ReadLevel::Stale,
                 _ => ReadLevel::Linearizable,
             };
-            ForwardBody::Read { op: op.into_owned(), level }
+            ForwardBody::Read { op: plain_op(op.into_owned())?, level }
         }
+        // A step has not been checked by its sender, so its operation is never unpacked.
         Body::Transaction { id, step } => match step.into_owned() {
             Step::Run(Op::Find { find, .. }) if id == TURNS => {
                 ForwardBody::Turns(decode(Version::Level5, &find.after)?)

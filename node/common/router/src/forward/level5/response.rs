@@ -6,11 +6,12 @@ use yunbase_base::call::{Failure, Retry};
 use yunbase_base::cluster::refresh::MapDocuments;
 use yunbase_base::error_code::ErrorCode;
 use yunbase_docdb_core::change_log::Change;
-use yunbase_docdb_core::op::OpReply;
+use yunbase_docdb_core::op::{Op, OpReply};
 use yunbase_docdb_core::{Position, raw_bson};
 use yunbase_insight::traces::scans::Hint;
 
 use super::failure::WireFailure;
+use super::operation::{plain_answer, wire_answer};
 use crate::forward::codec::{ForwardBody, ForwardResponse, Version, decode, encode};
 
 /// The message of the failure which says that a transaction has not queued.
@@ -44,6 +45,7 @@ enum Response {
 
 pub(in crate::forward) fn encode_response(response: ForwardResponse) -> Result<Vec<u8>, String> {
     let wire = match response {
+        ForwardResponse::Replied(OpReply::History(answer)) => Response::Replied(wire_answer(&answer)?),
         ForwardResponse::Replied(reply) => Response::Replied(reply),
         ForwardResponse::SessionOpened { session } => Response::SessionOpened { session },
         ForwardResponse::NotLeader { leader } => Response::NotLeader { leader },
@@ -73,6 +75,9 @@ pub(in crate::forward) fn decode_response(bytes: &[u8], request: &ForwardBody) -
         }
         (Response::Watched { documents, position }, ForwardBody::Map { .. }) => {
             plain_map(&documents, position).ok_or("failed to decode a forwarded cluster map")?
+        }
+        (Response::Replied(OpReply::Described { documents }), ForwardBody::Read { op: Op::History { request, .. }, .. }) => {
+            ForwardResponse::Replied(plain_answer(request, &documents)?)
         }
         (Response::Replied(reply), _) => ForwardResponse::Replied(reply),
         (Response::SessionOpened { session }, _) => ForwardResponse::SessionOpened { session },
