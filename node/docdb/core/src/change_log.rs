@@ -35,12 +35,16 @@ pub enum ChangeKind {
     SetAccess,
     /// The collection got another name, `to` of `after`; who follows either name reads the documents anew.
     RenameCollection,
+    /// The collection's indexes, rules, schema or total have changed; `after` is its new [`definition`](crate::definition).
+    Define,
+    /// The environment has arrived in this group or left it. The change names no collection.
+    Move,
 }
 
 impl ChangeKind {
-    /// Whether the change is one of a collection as a whole, and its images are no documents of it.
+    /// Whether the change is one of a collection or an environment as a whole, so that its images are no documents.
     pub fn is_of_collection(self) -> bool {
-        matches!(self, Self::CreateCollection | Self::DropCollection | Self::SetAccess | Self::RenameCollection)
+        !matches!(self, Self::Insert | Self::Update | Self::Replace | Self::Remove)
     }
 }
 
@@ -61,6 +65,8 @@ pub struct Change {
     /// The document after, where there is one.
     #[serde(with = "raw_bson::option")]
     pub after: Option<RawDocumentBuf>,
+    /// Whether change triggers see it. They may skip the writes of an undo.
+    pub runs_triggers: bool,
 }
 
 impl Change {
@@ -68,9 +74,64 @@ impl Change {
     pub fn id(&self) -> Option<bson::RawBsonRef<'_>> {
         self.after.as_ref().or(self.before.as_ref()).and_then(|document| document.get("_id").ok().flatten())
     }
+
+    /// The collection that its record names.
+    pub fn stored_collection(&self) -> &str {
+        stored_as(self.kind, &self.collection).1
+    }
 }
 
-/// The same as borrowed parts, to write one without copying documents first.
+const DEFINITIONS: &str = "_sys.$definitions";
+const MOVES: &str = "_sys.$moves";
+
+/// The kind and the collection in the record of a change. Replicas must store the same bytes, and backups keep their
+/// hashes, so two kinds are stored as changes of collections with reserved names.
+fn stored_as(kind: ChangeKind, collection: &str) -> (ChangeKind, &str) {
+    match kind {
+        ChangeKind::Define => (ChangeKind::Replace, DEFINITIONS),
+        ChangeKind::Move => (ChangeKind::CreateCollection, MOVES),
+        kind => (kind, collection),
+    }
+}
+
+/// The body of the record of a [`Change`]. The version of the record says whether triggers see it.
+#[derive(Serialize, Deserialize)]
+pub struct StoredChange {
+    kind: ChangeKind,
+    env: String,
+    collection: String,
+    now_ms: i64,
+    #[serde(with = "raw_bson::option")]
+    before: Option<RawDocumentBuf>,
+    #[serde(with = "raw_bson::option")]
+    after: Option<RawDocumentBuf>,
+}
+
+impl From<Change> for StoredChange {
+    fn from(change: Change) -> Self {
+        let (kind, collection) = stored_as(change.kind, &change.collection);
+        let collection = collection.to_owned();
+        Self { kind, env: change.env, collection, now_ms: change.now_ms, before: change.before, after: change.after }
+    }
+}
+
+impl StoredChange {
+    /// The change that it records.
+    pub fn into_change(self, runs_triggers: bool) -> Change {
+        let Self { kind, env, collection, now_ms, before, after } = self;
+        let (kind, collection) = match (kind, collection.as_str()) {
+            (ChangeKind::Replace, DEFINITIONS) => {
+                let name = after.as_ref().and_then(|definition| definition.get_str("name").ok());
+                (ChangeKind::Define, name.unwrap_or_default().to_owned())
+            }
+            (ChangeKind::CreateCollection, MOVES) => (ChangeKind::Move, String::new()),
+            _ => (kind, collection),
+        };
+        Change { kind, env, collection, now_ms, before, after, runs_triggers }
+    }
+}
+
+/// A [`StoredChange`] as borrowed parts, to write one without copying documents first.
 #[derive(Serialize)]
 pub(crate) struct ChangeRef<'a> {
     pub(crate) kind: ChangeKind,
@@ -83,6 +144,7 @@ pub(crate) struct ChangeRef<'a> {
 
 impl<'a> ChangeRef<'a> {
     pub(crate) fn new(kind: ChangeKind, env: &'a str, collection: &'a str, now_ms: i64) -> Self {
+        let (kind, collection) = stored_as(kind, collection);
         Self { kind, env, collection, now_ms, before: None, after: None }
     }
 
@@ -97,31 +159,32 @@ impl<'a> ChangeRef<'a> {
     }
 
     pub(crate) fn encode_for(&self, runs_triggers: bool) -> StorageResult<Vec<u8>> {
-        encode(self, runs_triggers)
+        encode_body(self, runs_triggers)
     }
 }
 
 /// The version of the record of a change that triggers skip. Its body is the same. From feature level 5.
 const WITHOUT_TRIGGERS: u8 = 2;
 
-/// The record of a [`Change`] or a [`ChangeRef`].
-pub(crate) fn encode(change: &impl Serialize, runs_triggers: bool) -> StorageResult<Vec<u8>> {
+pub(crate) fn encode(change: Change) -> StorageResult<Vec<u8>> {
+    let runs_triggers = change.runs_triggers;
+    encode_body(&StoredChange::from(change), runs_triggers)
+}
+
+fn encode_body(change: &impl Serialize, runs_triggers: bool) -> StorageResult<Vec<u8>> {
     match runs_triggers {
         true => codec::encode_record(Magic::Change, change),
         false => codec::encode_record_as(Magic::Change, WITHOUT_TRIGGERS, change),
     }
 }
 
-/// Whether triggers see the change in this record.
-pub(crate) fn runs_triggers(record: &[u8]) -> bool {
-    codec::record_version(record) != Some(WITHOUT_TRIGGERS)
-}
-
 pub(crate) fn decode(record: &[u8]) -> StorageResult<Change> {
-    match runs_triggers(record) {
-        true => codec::decode_record(Magic::Change, record),
-        false => codec::decode_record_as(Magic::Change, WITHOUT_TRIGGERS, record),
-    }
+    let runs_triggers = codec::record_version(record) != Some(WITHOUT_TRIGGERS);
+    let stored: StoredChange = match runs_triggers {
+        true => codec::decode_record(Magic::Change, record)?,
+        false => codec::decode_record_as(Magic::Change, WITHOUT_TRIGGERS, record)?,
+    };
+    Ok(stored.into_change(runs_triggers))
 }
 
 /// How much of the log is kept. Part of what replicas must agree on: equal on all nodes of a group.
@@ -308,4 +371,33 @@ pub(crate) fn read_page(
         read.next = position;
     }
     Ok(read)
+}
+
+#[cfg(test)]
+mod tests {
+    use bson::rawdoc;
+
+    use super::*;
+
+    #[test]
+    fn definitions_and_moves_are_typed_when_read_and_keep_their_records() {
+        let definition = rawdoc! { "name": "c" };
+        for (kind, collection, after, (stored_kind, stored_collection)) in [
+            (ChangeKind::Define, "c", Some(&*definition), (ChangeKind::Replace, "_sys.$definitions")),
+            (ChangeKind::Move, "", None, (ChangeKind::CreateCollection, "_sys.$moves")),
+            (ChangeKind::Replace, "c", Some(&*definition), (ChangeKind::Replace, "c")),
+        ] {
+            let record = |kind, collection, runs_triggers| {
+                ChangeRef::new(kind, "e", collection, 5).images(None, after).encode_for(runs_triggers).unwrap()
+            };
+            for runs_triggers in [true, false] {
+                let stored = record(stored_kind, stored_collection, runs_triggers);
+                assert_eq!(record(kind, collection, runs_triggers), stored);
+                let read = decode(&stored).unwrap();
+                assert_eq!((read.kind, &*read.collection, read.runs_triggers), (kind, collection, runs_triggers));
+                assert_eq!(read.stored_collection(), stored_collection);
+                assert_eq!(encode(read).unwrap(), stored);
+            }
+        }
+    }
 }

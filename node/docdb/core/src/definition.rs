@@ -18,9 +18,6 @@ use crate::read::{index_document, raw};
 use crate::state::State;
 use crate::statistics;
 
-/// The collection that the change log names for a new definition. `after` is the definition, with the field `name`.
-pub const DEFINITIONS: &str = "_sys.$definitions";
-
 /// Logs the definition that `op` has changed, if it has changed one.
 pub(crate) fn log(
     state: &mut State,
@@ -44,7 +41,8 @@ pub(crate) fn log(
         return Ok(());
     };
     let definition = describe(collection).map_err(|error| StorageError::corrupt(error.message))?;
-    let change = ChangeRef::new(ChangeKind::Replace, env, DEFINITIONS, place.now_ms);
+    let name = collection.name.clone();
+    let change = ChangeRef::new(ChangeKind::Define, env, &name, place.now_ms);
     let change = change.images(None, Some(&definition));
     state.log_change_ref(draft, place.log_index, &change)
 }

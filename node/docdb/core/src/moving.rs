@@ -35,8 +35,6 @@ use crate::op::OpReply;
 use crate::state::{State, Tally};
 use crate::write::Failure;
 
-/// The collection that the change log names when an environment arrives in a group or leaves it.
-pub const MOVES: &str = "_sys.$moves";
 /// The reply to a [`MoveStep::Cancel`] that came after the commit point.
 pub const COMMITTED: OpReply = OpReply::Counted { count: 1 };
 /// Ids reserved for one move; more than an environment can have collections and indexes.
@@ -225,7 +223,7 @@ fn delete_ids(draft: &mut Draft<'_>, first: u64, count: u64) {
 }
 
 fn log_move(state: &mut State, draft: &mut Draft<'_>, place: &Place, env: &str) -> StorageResult<()> {
-    let change = ChangeRef::new(ChangeKind::CreateCollection, env, MOVES, place.now_ms);
+    let change = ChangeRef::new(ChangeKind::Move, env, "", place.now_ms);
     state.log_change_ref(draft, place.log_index, &change)
 }
 

@@ -32,7 +32,7 @@ enum Found {
 /// Backups store these hashes, so the input must never change.
 fn hash(change: &Change) -> blake3::Hash {
     let mut hasher = blake3::Hasher::new();
-    hasher.update(format!("{}\0{}\0{}\0", change.now_ms, change.env, change.collection).as_bytes());
+    hasher.update(format!("{}\0{}\0{}\0", change.now_ms, change.env, change.stored_collection()).as_bytes());
     for image in change.before.iter().chain(&change.after) {
         hasher.update(image.as_bytes());
     }

@@ -12,9 +12,7 @@ use yunbase_base::state::{self, Backup};
 use yunbase_base::system_store::unexpected;
 use yunbase_docdb_core::Position;
 use yunbase_docdb_core::change_log::{Change, ChangeKind, Changes, ChangesError};
-use yunbase_docdb_core::definition::DEFINITIONS;
 use yunbase_docdb_core::manage::restore_area;
-use yunbase_docdb_core::moving::MOVES;
 use yunbase_docdb_core::op::{FindOp, Op, OpReply};
 use yunbase_files::StorageError;
 use yunbase_files::backup::extents;
@@ -220,13 +218,10 @@ fn change(position: Position, change: Change) -> Result<Option<BackupChange>, St
         let value = after.and_then(|after| after.get_str(field).ok());
         value.unwrap_or_default().to_owned()
     };
-    let is_definition = change.collection == DEFINITIONS;
-    let collection = match is_definition {
-        true => text("name"),
-        false => change.collection.clone(),
-    };
+    let collection = change.collection.clone();
     let kind = match change.kind {
-        _ if !is_copied(&change.env, &collection) || collection == MOVES => return Ok(None),
+        _ if !is_copied(&change.env, &collection) => return Ok(None),
+        ChangeKind::Move => return Ok(None),
         // The new definition follows.
         ChangeKind::SetAccess => return Ok(None),
         ChangeKind::CreateCollection => Kind::Created(true),
@@ -238,12 +233,9 @@ fn change(position: Position, change: Change) -> Result<Option<BackupChange>, St
             Kind::Removed(bytes_of(rawdoc! { "": id.unwrap_or(bson::RawBson::Null) }))
         }
         ChangeKind::Insert | ChangeKind::Update | ChangeKind::Replace => {
-            let after = change.after.unwrap_or_default();
-            match is_definition {
-                true => Kind::Defined(bytes_of(after)),
-                false => Kind::Put(document(&collection, after)?),
-            }
+            Kind::Put(document(&collection, change.after.unwrap_or_default())?)
         }
+        ChangeKind::Define => Kind::Defined(bytes_of(change.after.unwrap_or_default())),
     };
     Ok(Some(BackupChange { position: wire(position), at_ms: change.now_ms, collection, kind: Some(kind) }))
 }

@@ -242,7 +242,15 @@ mod tests {
     use super::*;
 
     fn change(kind: ChangeKind, before: Option<RawDocumentBuf>, after: Option<RawDocumentBuf>) -> Images {
-        Images::new(Change { kind, env: "e".into(), collection: "c".into(), now_ms: 0, before, after })
+        Images::new(Change {
+            kind,
+            env: "e".into(),
+            collection: "c".into(),
+            now_ms: 0,
+            before,
+            after,
+            runs_triggers: true,
+        })
     }
 
     fn parsed(event: &Event, number: u64) -> serde_json::Value {

@@ -12,7 +12,6 @@ use yunbase_base::clock::now_ms;
 use yunbase_base::error_code::ErrorCode;
 use yunbase_docdb_core::Position;
 use yunbase_docdb_core::change_log::{Change, ChangeKind, ChangesError};
-use yunbase_docdb_core::moving::MOVES;
 use yunbase_rules::refusal::DENIED;
 
 use crate::ending::Ending;
@@ -236,7 +235,7 @@ impl Follower {
     }
 
     fn change(&mut self, position: Position, change: Change, touched: &mut Vec<u64>) {
-        if change.collection == MOVES {
+        if change.kind == ChangeKind::Move {
             // Their subscribers drop, and resume in the other group.
             let moved = self.registry.values_mut().filter(|(_, shared)| is_move(&change, position, &shared.evaluation));
             for number in moved.map(|(number, _)| number).collect::<Vec<_>>() {
@@ -337,7 +336,7 @@ impl Follower {
 
 /// Whether `change` says that the environment of a query has changed groups since the query's position.
 pub(crate) fn is_move(change: &Change, position: Position, evaluation: &Evaluation) -> bool {
-    change.collection == MOVES && change.env == evaluation.query.query.env && position > evaluation.position
+    change.kind == ChangeKind::Move && change.env == evaluation.query.query.env && position > evaluation.position
 }
 
 /// Whether `subscriber` may have `events` and go on. If not, it has been refused, or resumes once it is dropped.
@@ -369,7 +368,7 @@ pub(crate) fn follow(
     events: &mut Vec<Arc<Event>>,
 ) -> Result<(), Failure> {
     match change.kind {
-        ChangeKind::CreateCollection | ChangeKind::SetAccess => return Ok(()),
+        ChangeKind::CreateCollection | ChangeKind::SetAccess | ChangeKind::Define => return Ok(()),
         // A new name is another collection to those who watch: rules and queries are found by name.
         ChangeKind::DropCollection | ChangeKind::RenameCollection if position > evaluation.position => {
             let message = "the watched collection was dropped or renamed";

@@ -193,7 +193,7 @@ mod tests {
             (None, None) => ChangeKind::DropCollection,
             _ => ChangeKind::Update,
         };
-        Change { kind, env: "e".into(), collection: "c".into(), now_ms: 0, before, after }
+        Change { kind, env: "e".into(), collection: "c".into(), now_ms: 0, before, after, runs_triggers: true }
     }
 
     #[test]

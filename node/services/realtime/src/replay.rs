@@ -11,8 +11,7 @@ use tokio::sync::oneshot;
 use yunbase_base::call::{Failure, Retry};
 use yunbase_base::error_code::ErrorCode;
 use yunbase_docdb_core::Position;
-use yunbase_docdb_core::change_log::{Change, ChangesError};
-use yunbase_docdb_core::moving::MOVES;
+use yunbase_docdb_core::change_log::{Change, ChangeKind, ChangesError};
 
 use crate::evaluation::Evaluation;
 use crate::event::{Event, Images};
@@ -137,7 +136,7 @@ fn take_in(
     position: Position,
     change: Change,
 ) {
-    if change.collection == MOVES {
+    if change.kind == ChangeKind::Move {
         for (_, replaying) in registry.values_mut() {
             replaying.full |= is_move(&change, position, &replaying.evaluation);
         }

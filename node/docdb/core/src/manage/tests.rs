@@ -3,7 +3,7 @@
 use bson::{RawDocument, RawDocumentBuf};
 
 use super::*;
-use crate::definition::{DEFINITIONS, operations};
+use crate::definition::operations;
 use crate::memory::MemoryStore;
 use crate::op::{IndexField, IndexOptions, IndexSpec, ValidationLevel};
 use crate::{Budget, Database, Entry, ErrorCode, Options, Position, Step, WritePlan};
@@ -77,7 +77,7 @@ impl Group {
     fn definitions(&self) -> Vec<RawDocumentBuf> {
         let changes = self.database.changes(Position::default(), 99, 1 << 20);
         let changes = changes.unwrap().changes.into_iter();
-        let changes = changes.filter(|(_, change)| change.collection == DEFINITIONS);
+        let changes = changes.filter(|(_, change)| change.kind == ChangeKind::Define);
         changes.filter_map(|(_, change)| change.after).collect()
     }
 }

@@ -147,8 +147,7 @@ impl Export {
         };
         let since = snapshot.catalog.residences.of(&self.env).since;
         for (position, change) in page.changes {
-            let runs_triggers = history::runs_triggers(snapshot, position, &change)?;
-            let value = change_log::encode(&change, runs_triggers)?;
+            let value = change_log::encode(change)?;
             if self.history_excess > 0 && position < since {
                 self.history_excess = self.history_excess.saturating_sub(value.len() as u64);
                 self.history.trimmed_to = position;

@@ -4,10 +4,10 @@
 //! position that a watch, a trigger, a transaction or a backup took in one group is therefore valid in the next.
 
 use super::residence::Status;
-use crate::change_log::{self, Change, Changes, ChangesError};
+use crate::change_log::{self, Changes, ChangesError};
 use crate::database::Database;
 use crate::keys::{self, Position};
-use crate::kv::{Direction, Family, StorageError, StorageResult};
+use crate::kv::{Direction, Family, StorageError};
 use crate::query::Budget;
 use crate::read::Snapshot;
 use crate::state::Counters;
@@ -41,11 +41,7 @@ impl Database {
                     change_log::read(snapshot.view, after, trimmed_to, count_max, bytes_max)?
                 }
             };
-            for (position, change) in std::mem::take(&mut page.changes) {
-                if runs_triggers(snapshot, position, &change)? {
-                    page.changes.push((position, change));
-                }
-            }
+            page.changes.retain(|(_, change)| change.runs_triggers);
             Ok(page)
         })
     }
@@ -63,19 +59,6 @@ impl Database {
         let residence = self.catalog().residences.of(env);
         residence.status == Status::Serving && residence.since <= after
     }
-}
-
-/// Whether triggers see a change that was read from this snapshot. The public [`Change`] cannot gain a member to say so.
-pub(crate) fn runs_triggers(snapshot: &Snapshot<'_>, position: Position, change: &Change) -> StorageResult<bool> {
-    if change.collection.starts_with("_sys.") {
-        return Ok(true);
-    }
-    let (residence, key) = (snapshot.catalog.residences.of(&change.env), keys::change(position));
-    let record = match residence.history.filter(|_| position < residence.since) {
-        Some((id, _)) => snapshot.view.get(Family::Docs, &keys::document(id, &key))?,
-        None => snapshot.view.get(Family::Changes, &key)?,
-    };
-    Ok(record.is_none_or(|record| change_log::runs_triggers(&record)))
 }
 
 pub(crate) fn read(

@@ -47,7 +47,9 @@ impl<'q> Watch<'q> {
 
     /// Refuses a change that one of the queries would notice.
     fn check(&mut self, position: Position, change: &Change) -> Result<()> {
-        if change.env != self.env || change.kind == ChangeKind::SetAccess {
+        if change.env != self.env
+            || matches!(change.kind, ChangeKind::SetAccess | ChangeKind::Define | ChangeKind::Move)
+        {
             return Ok(());
         }
         for Watched { query, filter } in &self.queries {

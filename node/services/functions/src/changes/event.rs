@@ -78,6 +78,7 @@ mod tests {
             now_ms: 1_700_000_000_500,
             before,
             after,
+            runs_triggers: true,
         };
         let event = event("t", &change);
         assert!(event.len() <= EVENT_BYTES_MAX);

@@ -25,7 +25,9 @@ pub(super) fn kind(change: &Change) -> Option<&'static str> {
         ChangeKind::CreateCollection
         | ChangeKind::DropCollection
         | ChangeKind::SetAccess
-        | ChangeKind::RenameCollection => None,
+        | ChangeKind::RenameCollection
+        | ChangeKind::Define
+        | ChangeKind::Move => None,
     }
 }
 
@@ -151,6 +153,7 @@ mod tests {
             now_ms: 100,
             before: before.map(image),
             after: after.map(image),
+            runs_triggers: true,
         }
     }
 

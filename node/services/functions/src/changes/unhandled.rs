@@ -52,6 +52,7 @@ impl RestoredTrigger {
                 now_ms: at_ms,
                 before: None,
                 after: Some(document.clone()),
+                runs_triggers: true,
             })
         };
         let is_selected = match is_removed {

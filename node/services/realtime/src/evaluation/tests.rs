@@ -29,7 +29,7 @@ fn evaluation(
 }
 
 fn change(kind: ChangeKind, before: Option<RawDocumentBuf>, after: Option<RawDocumentBuf>) -> Images {
-    Images::new(Change { kind, env: "e".into(), collection: "c".into(), now_ms: 0, before, after })
+    Images::new(Change { kind, env: "e".into(), collection: "c".into(), now_ms: 0, before, after, runs_triggers: true })
 }
 
 fn at(log_index: u64) -> Position {

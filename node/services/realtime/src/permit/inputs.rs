@@ -4,7 +4,7 @@ use std::collections::{BTreeSet, HashMap};
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Weak};
 
-use yunbase_docdb_core::change_log::Change;
+use yunbase_docdb_core::change_log::{Change, ChangeKind};
 
 use super::Permit;
 
@@ -37,7 +37,8 @@ impl Inputs {
 
     /// Marks the permits that `change` may affect as stale, and adds the numbers of their queries to `touched`.
     pub(crate) fn invalidate(&mut self, change: &Change, touched: &mut Vec<u64>) {
-        let Some(collections) = self.0.get_mut(&change.env) else {
+        // A definition changes no document, and new rules have a change of their own.
+        let Some(collections) = self.0.get_mut(&change.env).filter(|_| change.kind != ChangeKind::Define) else {
             return;
         };
         let mut affected = Vec::new();

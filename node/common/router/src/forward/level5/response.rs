@@ -5,7 +5,7 @@ use serde::{Deserialize, Serialize};
 use yunbase_base::call::{Failure, Retry};
 use yunbase_base::cluster::refresh::MapDocuments;
 use yunbase_base::error_code::ErrorCode;
-use yunbase_docdb_core::change_log::Change;
+use yunbase_docdb_core::change_log::StoredChange;
 use yunbase_docdb_core::op::{Op, OpReply};
 use yunbase_docdb_core::{Position, raw_bson};
 use yunbase_insight::traces::scans::Hint;
@@ -34,7 +34,7 @@ enum Response {
         position: Position,
     },
     Changes {
-        changes: Vec<(Position, Change)>,
+        changes: Vec<(Position, StoredChange)>,
         next: Position,
         has_more: bool,
     },
@@ -51,7 +51,10 @@ pub(in crate::forward) fn encode_response(response: ForwardResponse) -> Result<V
         ForwardResponse::NotLeader { leader } => Response::NotLeader { leader },
         ForwardResponse::Failed(failure) => Response::Failed(failure.into()),
         ForwardResponse::Watched { documents, position } => Response::Watched { documents, position },
-        ForwardResponse::Changes { changes, next, has_more } => Response::Changes { changes, next, has_more },
+        ForwardResponse::Changes { changes, next, has_more } => {
+            let changes = changes.into_iter().map(|(position, change)| (position, change.into()));
+            Response::Changes { changes: changes.collect(), next, has_more }
+        }
         ForwardResponse::TooOld { oldest } => Response::TooOld { oldest },
         ForwardResponse::Turns { has_queued: true } => Response::Replied(OpReply::Done),
         ForwardResponse::Turns { has_queued: false } => {
@@ -76,15 +79,20 @@ pub(in crate::forward) fn decode_response(bytes: &[u8], request: &ForwardBody) -
         (Response::Watched { documents, position }, ForwardBody::Map { .. }) => {
             plain_map(&documents, position).ok_or("failed to decode a forwarded cluster map")?
         }
-        (Response::Replied(OpReply::Described { documents }), ForwardBody::Read { op: Op::History { request, .. }, .. }) => {
-            ForwardResponse::Replied(plain_answer(request, &documents)?)
-        }
+        (
+            Response::Replied(OpReply::Described { documents }),
+            ForwardBody::Read { op: Op::History { request, .. }, .. },
+        ) => ForwardResponse::Replied(plain_answer(request, &documents)?),
         (Response::Replied(reply), _) => ForwardResponse::Replied(reply),
         (Response::SessionOpened { session }, _) => ForwardResponse::SessionOpened { session },
         (Response::NotLeader { leader }, _) => ForwardResponse::NotLeader { leader },
         (Response::Failed(failure), _) => ForwardResponse::Failed(failure.into()),
         (Response::Watched { documents, position }, _) => ForwardResponse::Watched { documents, position },
-        (Response::Changes { changes, next, has_more }, _) => ForwardResponse::Changes { changes, next, has_more },
+        (Response::Changes { changes, next, has_more }, _) => {
+            // 0.6.0 does not send whether triggers see a change. They read only the replica of their own node.
+            let changes = changes.into_iter().map(|(position, change)| (position, change.into_change(true)));
+            ForwardResponse::Changes { changes: changes.collect(), next, has_more }
+        }
         (Response::TooOld { oldest }, _) => ForwardResponse::TooOld { oldest },
     })
 }
