@@ -152,25 +152,15 @@ impl Report {
 pub struct CostlyQueries(Mutex<Vec<Entry>>);
 
 impl CostlyQueries {
-    /// Records a finished read.
-    pub fn read(&self, ran: &Ran<'_>, op: &Op, outcome: &Result<OpReply, Error>) {
-        self.read_advised(ran, op, outcome, &[]);
-    }
-
-    /// Like [`Self::read`], with the advisor's findings.
-    pub fn read_advised(&self, ran: &Ran<'_>, op: &Op, outcome: &Result<OpReply, Error>, findings: &[Finding]) {
+    /// Records a finished read, with the advisor's findings.
+    pub fn read(&self, ran: &Ran<'_>, op: &Op, outcome: &Result<OpReply, Error>, findings: &[Finding]) {
         if let Some(parts) = QueryParts::by(op) {
             self.note(ran, &parts, outcome.as_ref().map_or(0, found), findings);
         }
     }
 
     /// Records a write whose search found `changed` documents.
-    pub fn write(&self, ran: &Ran<'_>, plan: &WritePlan, changed: u64) {
-        self.write_advised(ran, plan, changed, &[]);
-    }
-
-    /// Like [`Self::write`], with the advisor's findings.
-    pub fn write_advised(&self, ran: &Ran<'_>, plan: &WritePlan, changed: u64, findings: &[Finding]) {
+    pub fn write(&self, ran: &Ran<'_>, plan: &WritePlan, changed: u64, findings: &[Finding]) {
         if let Some(parts) = QueryParts::of_write(plan) {
             self.note(ran, &parts, changed, findings);
         }

@@ -15,14 +15,14 @@ use yunbase_base::call::{Failure, Retry};
 use yunbase_base::error_code::ErrorCode;
 use yunbase_base::scan_threads::ScanError;
 use yunbase_consensus::GroupId;
+use yunbase_docdb_core::Position;
 use yunbase_docdb_core::change_log::{Changes, ChangesError};
 use yunbase_docdb_core::kv::StorageError;
 use yunbase_docdb_core::op::{FindOp, Op};
-use yunbase_docdb_core::{Examined, Position, advice};
 use yunbase_insight::queries::cause_of_read;
 use yunbase_realtime::limits::Limits;
 use yunbase_realtime::query::WatchQuery;
-use yunbase_realtime::source::{ChangeSource, Deliver, Scanner, Sources, find_until};
+use yunbase_realtime::source::{ChangeSource, Deliver, Scanner, Sources, budget_of, find_within};
 
 use crate::forward::codec::{ForwardBody, ForwardResponse};
 use crate::group_runtime::GroupRuntime;
@@ -77,11 +77,11 @@ impl ChangeSource for Replica {
     ) -> Result<(Vec<RawDocumentBuf>, Position), Failure> {
         let (env, collection) = (&query.env, query.collection.clone());
         let (database, op) = (self.group.database(), Op::Find { collection, find });
-        let (expired, examined) = (|| Instant::now() >= deadline, &mut Examined::default());
-        let (found, findings) =
-            advice::observe(|| find_until(database, env, &op, query.now_ms, limits, &expired, examined));
+        let expired = || Instant::now() >= deadline;
+        let budget = budget_of(&op, limits, &expired);
+        let found = find_within(database, env, &op, query.now_ms, limits, &budget);
         let origin = self.group.origin(env, "", Requester::of_watch(query));
-        origin.report(&findings, || cause_of_read(&op));
+        origin.report(&budget.advisor.take(), || cause_of_read(&op));
         found
     }
 

@@ -1,13 +1,13 @@
 //! The index advisor. It measures the work that scans waste, and names the index that would save it.
 //!
 //! Every query ends in a scan, so one place covers finds, counts, the searches of writes, pipelines and joins. Findings are
-//! collected by thread, because the released [`Budget`](crate::Budget) cannot gain a field.
+//! collected in the [`Budget`](crate::Budget) of the read.
 
 mod design;
 #[cfg(test)]
 mod tests;
 
-use std::cell::RefCell;
+use std::cell::{Cell, RefCell};
 use std::sync::Arc;
 
 use bson::{Document, doc};
@@ -64,40 +64,45 @@ pub enum Advice {
     Nothing,
 }
 
-struct Observer {
-    findings: Vec<Finding>,
+/// Collects the findings of scans. Those with equal advice are summed.
+#[derive(Default)]
+pub struct Advisor {
+    findings: RefCell<Vec<Finding>>,
     /// Explain advises on small collections too.
-    reports_all: bool,
+    reports_all: Cell<bool>,
 }
 
-thread_local! {
-    static OBSERVER: RefCell<Option<Observer>> = const { RefCell::new(None) };
-}
-
-/// Runs `work`, and returns the findings of the scans that it ran on this thread. Those with equal advice are summed.
-pub fn observe<T>(work: impl FnOnce() -> T) -> (T, Vec<Finding>) {
-    collect(false, work)
-}
-
-fn collect<T>(reports_all: bool, work: impl FnOnce() -> T) -> (T, Vec<Finding>) {
-    let outer = OBSERVER.replace(Some(Observer { findings: Vec::new(), reports_all }));
-    let result = work();
-    let observer = OBSERVER.replace(outer);
-    (result, observer.map(|it| it.findings).unwrap_or_default())
-}
-
-/// Runs `work`, and describes the indexes that its scans lack. They cause no automatic index.
-pub(crate) fn suggest<T>(work: impl FnOnce() -> T) -> (T, Vec<Document>) {
-    let (result, findings) = collect(true, work);
-    let mut suggested = Vec::new();
-    for finding in findings {
-        if let Advice::Create(indexes) = &finding.advice {
-            suggested.extend(indexes.iter().map(|fields| {
-                doc! { "collection": &*finding.collection, "fields": describe::fields(fields) }
-            }));
-        }
+impl Advisor {
+    /// Removes and returns the findings so far.
+    pub fn take(&self) -> Vec<Finding> {
+        self.findings.take()
     }
-    (result, suggested)
+
+    /// Runs `work`, and discards the findings of its scans.
+    pub(crate) fn ignore<T>(&self, work: impl FnOnce() -> T) -> T {
+        self.collect_apart(false, work).0
+    }
+
+    /// Runs `work`, and describes the indexes that its scans lack. They cause no automatic index.
+    pub(crate) fn suggest<T>(&self, work: impl FnOnce() -> T) -> (T, Vec<Document>) {
+        let (result, findings) = self.collect_apart(true, work);
+        let mut suggested = Vec::new();
+        for finding in findings {
+            if let Advice::Create(indexes) = &finding.advice {
+                suggested.extend(indexes.iter().map(|fields| {
+                    doc! { "collection": &*finding.collection, "fields": describe::fields(fields) }
+                }));
+            }
+        }
+        (result, suggested)
+    }
+
+    fn collect_apart<T>(&self, reports_all: bool, work: impl FnOnce() -> T) -> (T, Vec<Finding>) {
+        let (earlier, reported_all) = (self.take(), self.reports_all.replace(reports_all));
+        let result = work();
+        self.reports_all.set(reported_all);
+        (result, self.findings.replace(earlier))
+    }
 }
 
 /// Describes the geospatial index that a scan lacks. Such an index refuses some documents, so it is never automatic.
@@ -123,7 +128,7 @@ pub(crate) fn note_scan(scan: &Scan<'_>, query: &Query, error: Option<&Error>) {
     let needed = effort.documents_matched.min(query.wanted().unwrap_or(u64::MAX));
     let least = needed * if query.is_count { 1 } else { 1 + FETCH_COST };
     let situation = Situation { collection: scan.collection, query, plan: Some(plan), now_ms: scan.now_ms };
-    note(scan.view, &situation, (spent, least), error);
+    note(&scan.budget.advisor, scan.view, &situation, (spent, least), error);
 }
 
 /// Records that a join has read `documents` documents to answer queries like `query`.
@@ -134,42 +139,46 @@ pub(crate) fn note_join(
     error: Option<&Error>,
 ) {
     let situation = Situation { collection, query, plan: None, now_ms: snapshot.now_ms };
-    note(snapshot.view, &situation, (documents * SCAN_COST, 0), error);
+    note(&snapshot.budget.advisor, snapshot.view, &situation, (documents * SCAN_COST, 0), error);
 }
 
-fn note(view: &dyn crate::kv::View, situation: &Situation<'_>, (spent, least): (u64, u64), error: Option<&Error>) {
-    OBSERVER.with_borrow_mut(|observer| {
-        let collection = situation.collection;
-        let Some(observer) = observer.as_mut().filter(|_| collection.belongs_to_app()) else {
-            return;
-        };
-        let is_cut_off = error.is_some_and(|error| error.code == ErrorCode::ExceedBudget);
-        let sorts = situation.plan.is_some_and(|plan| !plan.ordered);
-        // A sort would have had to read the rest too.
-        let is_wasteful = spent >= least * WASTE_FACTOR || (is_cut_off && sorts);
-        let is_large = spent >= DOCUMENTS_MIN * SCAN_COST;
-        let has_index = situation.plan.is_some_and(|it| it.access.index().is_some());
-        let advice = if (observer.reports_all && !has_index) || (is_large && is_wasteful) {
-            situation.advice()
-        } else if is_large && is_cut_off {
-            Advice::Nothing
-        } else {
-            return;
-        };
-        let (findings, wasted) = (&mut observer.findings, spent.saturating_sub(least) / SCAN_COST);
-        let is_same = |it: &&mut Finding| it.collection_id == collection.id.0 && it.advice == advice;
-        if let Some(known) = findings.iter_mut().find(is_same) {
-            known.wasted += wasted;
-            known.is_cut_off |= is_cut_off;
-        } else if findings.len() < FINDINGS_MAX {
-            findings.push(Finding {
-                collection: collection.name.clone(),
-                collection_id: collection.id.0,
-                documents: load_tally(view, collection.id).map_or(0, |tally| tally.documents),
-                wasted,
-                is_cut_off,
-                advice,
-            });
-        }
-    });
+fn note(
+    advisor: &Advisor,
+    view: &dyn crate::kv::View,
+    situation: &Situation<'_>,
+    (spent, least): (u64, u64),
+    error: Option<&Error>,
+) {
+    let collection = situation.collection;
+    if !collection.belongs_to_app() {
+        return;
+    }
+    let is_cut_off = error.is_some_and(|error| error.code == ErrorCode::ExceedBudget);
+    let sorts = situation.plan.is_some_and(|plan| !plan.ordered);
+    // A sort would have had to read the rest too.
+    let is_wasteful = spent >= least * WASTE_FACTOR || (is_cut_off && sorts);
+    let is_large = spent >= DOCUMENTS_MIN * SCAN_COST;
+    let has_index = situation.plan.is_some_and(|it| it.access.index().is_some());
+    let advice = if (advisor.reports_all.get() && !has_index) || (is_large && is_wasteful) {
+        situation.advice()
+    } else if is_large && is_cut_off {
+        Advice::Nothing
+    } else {
+        return;
+    };
+    let (mut findings, wasted) = (advisor.findings.borrow_mut(), spent.saturating_sub(least) / SCAN_COST);
+    let is_same = |it: &&mut Finding| it.collection_id == collection.id.0 && it.advice == advice;
+    if let Some(known) = findings.iter_mut().find(is_same) {
+        known.wasted += wasted;
+        known.is_cut_off |= is_cut_off;
+    } else if findings.len() < FINDINGS_MAX {
+        findings.push(Finding {
+            collection: collection.name.clone(),
+            collection_id: collection.id.0,
+            documents: load_tally(view, collection.id).map_or(0, |tally| tally.documents),
+            wasted,
+            is_cut_off,
+            advice,
+        });
+    }
 }

@@ -27,7 +27,7 @@ const RANGES_SHOWN_MAX: usize = 20;
 
 /// Explains a find, count, update, remove or aggregate by carrying out its reading part.
 pub(crate) fn explain(snapshot: &Snapshot<'_>, env: &str, op: &Op) -> Result<OpReply> {
-    let (plan, suggested) = advice::suggest(|| execute(snapshot, env, op));
+    let (plan, suggested) = snapshot.budget.advisor.suggest(|| execute(snapshot, env, op));
     let mut plan = plan?;
     if !suggested.is_empty() {
         plan.insert("suggestedIndexes", suggested);

@@ -1,10 +1,11 @@
 //! A database in memory at the current feature level, for tests.
 
-use std::cell::Cell;
+use std::cell::{Cell, RefCell};
 use std::sync::Arc;
 
 use bson::{Document, RawDocumentBuf};
 
+use crate::advice::Finding;
 use crate::manage::{LEVEL, Management};
 use crate::memory::MemoryStore;
 use crate::op::{FindOp, IndexField, IndexOptions, IndexSpec, Op, OpReply};
@@ -17,6 +18,8 @@ pub(crate) const COLLECTION: &str = "c";
 pub(crate) struct Fixture {
     pub(crate) database: Arc<Database>,
     log_index: Cell<u64>,
+    /// The advisor's findings about the last read or write.
+    pub(crate) findings: RefCell<Vec<Finding>>,
 }
 
 pub(crate) fn raw(document: &Document) -> RawDocumentBuf {
@@ -58,6 +61,7 @@ impl Fixture {
         Self {
             database: Database::open(Box::new(MemoryStore::new()), options).unwrap().into(),
             log_index: Cell::new(0),
+            findings: RefCell::default(),
         }
     }
 
@@ -91,8 +95,11 @@ impl Fixture {
 
     pub(crate) fn write_once(&self, op: Op, name: Option<crate::SessionSequence>) -> Result<OpReply> {
         let mut plan = WritePlan::new(ENV, op, name)?.with_documents_examined_max(u64::MAX);
+        self.findings.borrow_mut().clear();
         loop {
-            match plan.next(&self.database, 0, &|| false)? {
+            let step = plan.next(&self.database, 0, &|| false);
+            self.findings.borrow_mut().extend(plan.take_findings());
+            match step? {
                 Step::Done(reply) => return Ok(reply),
                 Step::Propose(command) => plan.feed(&self.apply(&command))?,
             }
@@ -136,7 +143,10 @@ impl Fixture {
     }
 
     pub(crate) fn read(&self, op: &Op) -> Result<OpReply> {
-        self.database.read(ENV, op, &Budget::new(&|| false), 0)
+        let budget = Budget::new(&|| false);
+        let reply = self.database.read(ENV, op, &budget, 0);
+        self.findings.replace(budget.advisor.take());
+        reply
     }
 
     /// The documents of a find, an aggregation or a description.

@@ -4,6 +4,7 @@ use std::cell::Cell;
 
 use bson::{RawDocument, RawDocumentBuf};
 
+use crate::advice::Advisor;
 use crate::error::{Error, ErrorCode, Result};
 use crate::filter::{Filter, FilterContext};
 use crate::keys::IndexId;
@@ -63,6 +64,8 @@ pub struct Budget<'a> {
     pub expired: &'a dyn Fn() -> bool,
     /// What was looked at so far. A document that is asked for by nothing but its `_id` is not counted.
     pub examined: Cell<Examined>,
+    /// Which scans were wasteful so far, and what would help.
+    pub advisor: Advisor,
 }
 
 impl<'a> Budget<'a> {
@@ -79,6 +82,7 @@ impl<'a> Budget<'a> {
             optimize: true,
             expired,
             examined: Cell::default(),
+            advisor: Advisor::default(),
         }
     }
 

@@ -2,6 +2,7 @@
 
 use bson::RawDocument;
 
+use crate::advice::Finding;
 use crate::aggregate::{self, Request};
 use crate::database::Database;
 use crate::error::{Error, Result};
@@ -47,6 +48,11 @@ impl Reader<'_> {
             }
             _ => Err(Error::invalid("a cursor reads a find or an aggregation")),
         }
+    }
+
+    /// Removes and returns the advisor's findings about the reads so far.
+    pub fn take_findings(&self) -> Vec<Finding> {
+        self.0.budget.advisor.take()
     }
 
     fn find(&self, env: &str, collection: &str, find: &FindOp, emit: &mut Emit<'_>) -> Result<()> {

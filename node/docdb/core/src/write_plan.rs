@@ -79,6 +79,7 @@ pub struct WritePlan {
     replans: u32,
     outcome: Option<OpReply>,
     examined: Examined,
+    findings: Vec<Finding>,
     documents_examined_max: u64,
 }
 
@@ -133,6 +134,7 @@ impl WritePlan {
             replans: 0,
             outcome: None,
             examined: Examined::default(),
+            findings: Vec::new(),
             documents_examined_max: READ_DOCUMENTS_EXAMINED_MAX,
         })
     }
@@ -190,6 +192,11 @@ impl WritePlan {
         self.examined
     }
 
+    /// Removes and returns the advisor's findings about the last call of `next`.
+    pub fn take_findings(&mut self) -> Vec<Finding> {
+        std::mem::take(&mut self.findings)
+    }
+
     /// Whether applying it tries patterns on documents, which takes a while on each replica.
     pub fn has_patterns(&self) -> bool {
         match &self.work {
@@ -209,6 +216,7 @@ impl WritePlan {
         let budget = Budget { documents_examined_max: self.documents_examined_max, ..Budget::new(expired) };
         let op = self.plan(database, now_ms, &budget);
         self.examined.add(budget.examined.get());
+        self.findings = budget.advisor.take();
         let op = match &self.guard {
             Some(guard) => WriteOp::Guarded { guard: guard.clone(), op: Box::new(op?) },
             None => op?,

@@ -12,7 +12,7 @@ use yunbase_base::call::{Failure, Retry};
 use yunbase_base::error_code::ErrorCode;
 use yunbase_docdb_core::change_log::{Changes, ChangesError};
 use yunbase_docdb_core::op::{FindOp, Op, OpReply};
-use yunbase_docdb_core::{Budget, Database, Examined, Position};
+use yunbase_docdb_core::{Budget, Database, Position};
 
 use crate::limits::Limits;
 use crate::query::WatchQuery;
@@ -99,21 +99,12 @@ pub fn find_in(
 ) -> Result<(Vec<RawDocumentBuf>, Position), Failure> {
     let expired = || Instant::now() >= deadline;
     let op = Op::Find { collection: collection.to_owned(), find };
-    let examined = &mut Examined::default();
-    find_until(database, env, &op, now_ms, limits, &expired, examined)
+    find_within(database, env, &op, now_ms, limits, &budget_of(&op, limits, &expired))
 }
 
-/// Like [`find_in`], for the find `op`. Sets `examined` even if it fails.
-pub fn find_until(
-    database: &Database,
-    env: &str,
-    op: &Op,
-    now_ms: i64,
-    limits: &Limits,
-    expired: &dyn Fn() -> bool,
-    examined: &mut Examined,
-) -> Result<Found, Failure> {
-    let budget = Budget {
+/// What the find `op` of a watch may spend.
+pub fn budget_of<'a>(op: &Op, limits: &Limits, expired: &'a dyn Fn() -> bool) -> Budget<'a> {
+    Budget {
         result_documents_max: match op {
             Op::Find { find, .. } => find.limit.unwrap_or(0),
             _ => 0,
@@ -121,10 +112,19 @@ pub fn find_until(
         // Twice what is allowed: a result that was cut there is larger than what is allowed.
         result_bytes_max: limits.result_bytes_max * 2,
         ..Budget::new(expired)
-    };
-    let read = database.read_with_position(env, op, &budget, now_ms);
-    *examined = budget.examined.get();
-    let (reply, position) = read?;
+    }
+}
+
+/// Like [`find_in`], for the find `op` and its [`budget_of`], which afterwards says what was examined.
+pub fn find_within(
+    database: &Database,
+    env: &str,
+    op: &Op,
+    now_ms: i64,
+    limits: &Limits,
+    budget: &Budget<'_>,
+) -> Result<Found, Failure> {
+    let (reply, position) = database.read_with_position(env, op, budget, now_ms)?;
     let OpReply::Found { documents, .. } = reply else {
         return Err(Failure::new(ErrorCode::SysErr, "unexpected reply type from the database", Retry::Never));
     };

@@ -25,7 +25,7 @@ fn note(queries: &CostlyQueries, bed: &Fixture, env: &str, op: &Op, took_ms: u64
         took: Duration::from_millis(took_ms),
         examined: Examined::default(),
     };
-    queries.read(&ran, op, &Ok(OpReply::Counted { count: 0 }));
+    queries.read(&ran, op, &Ok(OpReply::Counted { count: 0 }), &[]);
 }
 
 async fn run(bed: &Arc<Fixture>, op: Op) {
@@ -56,7 +56,7 @@ fn look(queries: &CostlyQueries, bed: &Fixture, filter: RawDocumentBuf) -> Exami
         took: Duration::from_millis(1),
         examined,
     };
-    queries.read(&ran, &op, &outcome);
+    queries.read(&ran, &op, &outcome, &[]);
     examined
 }
 
@@ -100,7 +100,7 @@ async fn a_query_that_looks_at_far_more_than_it_finds_is_told_of() {
         examined,
     };
     let op = find("c", rawdoc! { "n": 7 });
-    queries.read(&ran, &op, &Ok(OpReply::Counted { count: 1 }));
+    queries.read(&ran, &op, &Ok(OpReply::Counted { count: 1 }), &[]);
     let reported = queries.of(ENV, START_MS).remove(0);
     assert_eq!((reported.count, reported.index.as_str()), (2, "n_1"));
     assert_eq!((reported.total_us, reported.max_us), (51_000, 50_000));
@@ -122,7 +122,7 @@ fn the_pages_of_a_backup_are_not_slow_queries_and_no_client_can_pass_for_one() {
             examined: Examined::default(),
         };
         let page = find("c", rawdoc! {});
-        queries.read(&ran, &page, &Ok(OpReply::Counted { count: 0 }));
+        queries.read(&ran, &page, &Ok(OpReply::Counted { count: 0 }), &[]);
         assert_eq!(queries.of(ENV, START_MS).len(), recorded);
     }
 }
@@ -155,7 +155,7 @@ fn slow_queries_of_one_form_are_together_and_those_of_the_system_are_its_own() {
         took: Duration::from_millis(65),
         examined: Examined::default(),
     };
-    queries.write(&ran, &WritePlan::new(ENV, update, None).unwrap(), 1);
+    queries.write(&ran, &WritePlan::new(ENV, update, None).unwrap(), 1, &[]);
     let reported = together(queries.of(ENV, START_MS), usize::MAX);
     let reported = reported.iter().map(|query| {
         let max_ms = query.max_us / 1_000;

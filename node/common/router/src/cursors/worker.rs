@@ -13,7 +13,7 @@ use yunbase_base::spill::SpillFolder;
 use yunbase_docdb_core::limits::READ_RESULT_DOCUMENTS_MAX;
 use yunbase_docdb_core::op::{Op, OpReply};
 use yunbase_docdb_core::reader::Reader;
-use yunbase_docdb_core::{Budget, Database, advice};
+use yunbase_docdb_core::{Budget, Database};
 use yunbase_insight::queries::cause_of_read;
 
 use super::request::{Id, Request};
@@ -115,8 +115,8 @@ impl Session<'_> {
             after.clone_into(&mut position);
             Ok(is_wanted)
         };
-        let (outcome, findings) = advice::observe(|| reader.stream(&worker.key.0, &op, &mut add));
-        origin.report(&findings, || cause_of_read(&op));
+        let outcome = reader.stream(&worker.key.0, &op, &mut add);
+        origin.report(&reader.take_findings(), || cause_of_read(&op));
         let last = outcome.map_err(Failure::from).map(|()| OpReply::Found { documents: page, next: Vec::new() });
         let is_complete = is_wanted && self.deliver(query, number, last);
         // A query that was not read to its end has expired, or has been replaced by the pending one.

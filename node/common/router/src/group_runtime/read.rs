@@ -93,6 +93,7 @@ impl GroupRuntime {
             now_ms,
             spill: self.spill.clone(),
             examined: Examined::default(),
+            findings: Vec::new(),
             outcome: Ok(OpReply::Done),
         };
         let mut search = Search::new(query, origin(), profile, deadline);
@@ -111,6 +112,7 @@ struct Query {
     documents_examined_max: u64,
     spill: SpillFolder,
     examined: Examined,
+    findings: Vec<Finding>,
     outcome: Result<OpReply, Error>,
 }
 
@@ -123,7 +125,7 @@ impl Job for Query {
             ..Budget::new(expired).with_spill(&self.spill)
         };
         self.outcome = database.read(env, &self.op, &budget, self.now_ms);
-        self.examined = budget.examined.get();
+        (self.examined, self.findings) = (budget.examined.get(), budget.advisor.take());
         self.outcome.as_ref().map(drop).map_err(|error| error.clone().into())
     }
 
@@ -140,7 +142,11 @@ impl Job for Query {
         self.examined
     }
 
+    fn take_findings(&mut self) -> Vec<Finding> {
+        std::mem::take(&mut self.findings)
+    }
+
     fn record(&self, queries: &CostlyQueries, ran: &Ran<'_>, findings: &[Finding]) {
-        queries.read_advised(ran, &self.op, &self.outcome, findings);
+        queries.read(ran, &self.op, &self.outcome, findings);
     }
 }

@@ -191,8 +191,12 @@ impl Job for Lookup {
         examined
     }
 
+    fn take_findings(&mut self) -> Vec<Finding> {
+        self.plan.take_findings()
+    }
+
     fn record(&self, queries: &CostlyQueries, ran: &Ran<'_>, findings: &[Finding]) {
-        queries.write_advised(ran, &self.plan, self.changed, findings);
+        queries.write(ran, &self.plan, self.changed, findings);
     }
 }
 

@@ -72,6 +72,10 @@ impl Job for Spin {
         Examined::default()
     }
 
+    fn take_findings(&mut self) -> Vec<Finding> {
+        Vec::new()
+    }
+
     fn record(&self, _: &CostlyQueries, _: &Ran<'_>, _: &[Finding]) {}
 }
 

@@ -5,7 +5,7 @@ use std::time::{Duration, Instant};
 
 use yunbase_base::call::Failure;
 use yunbase_base::clock::now_ms;
-use yunbase_docdb_core::advice::{self, Finding};
+use yunbase_docdb_core::advice::Finding;
 use yunbase_docdb_core::{Database, Examined};
 use yunbase_insight::queries::CostlyQueries;
 use yunbase_insight::traces::scans::Hint;
@@ -34,6 +34,9 @@ pub(crate) trait Job: Send + 'static {
     }
 
     fn examined(&self) -> Examined;
+
+    /// Removes and returns the advisor's findings about the last attempt.
+    fn take_findings(&mut self) -> Vec<Finding>;
 
     /// Offers it to the list of slow queries.
     fn record(&self, queries: &CostlyQueries, ran: &Ran<'_>, findings: &[Finding]);
@@ -110,7 +113,8 @@ impl<J: Job> Work<J> {
         cpu: &dyn Fn() -> Duration,
     ) -> (Result<J::Output, Failure>, Duration) {
         let (Origin { scans, env, .. }, began) = (&self.origin, Instant::now());
-        let (outcome, findings) = advice::observe(|| self.job.attempt(&scans.database, env, expired));
+        let outcome = self.job.attempt(&scans.database, env, expired);
+        let findings = self.job.take_findings();
         (self.has_failed, self.is_report_due) = (outcome.is_err(), true);
         // An attempt that is stopped at once knows less than the one before it.
         if outcome.is_ok() || !findings.is_empty() {

@@ -10,7 +10,7 @@ use yunbase_docdb_core::{Database, Examined};
 use yunbase_insight::Ran;
 use yunbase_insight::queries::{CostlyQueries, cause_of_read};
 use yunbase_realtime::limits::Limits;
-use yunbase_realtime::source::{Deliver, Found, find_until};
+use yunbase_realtime::source::{Deliver, Found, budget_of, find_within};
 
 use crate::read_cost::ReadCost;
 use crate::scans::{Job, Origin, Profile, Search};
@@ -21,6 +21,7 @@ struct FirstResult {
     limits: Arc<Limits>,
     deliver: Option<Deliver>,
     examined: Examined,
+    findings: Vec<Finding>,
     count: u64,
 }
 
@@ -34,7 +35,8 @@ pub(super) async fn search(
     deliver: Option<Deliver>,
 ) -> Result<Option<Found>, Failure> {
     let profile = Profile::of(&origin.env, &op, ReadCost::of(&op)).never_inline();
-    let job = FirstResult { op, now_ms, limits, deliver, examined: Examined::default(), count: 0 };
+    let job =
+        FirstResult { op, now_ms, limits, deliver, examined: Examined::default(), findings: Vec::new(), count: 0 };
     Search::new(job, origin, profile, deadline).run().await
 }
 
@@ -47,7 +49,10 @@ impl Job for FirstResult {
         env: &str,
         expired: &dyn Fn() -> bool,
     ) -> Result<Option<Found>, Failure> {
-        let found = find_until(database, env, &self.op, self.now_ms, &self.limits, expired, &mut self.examined)?;
+        let budget = budget_of(&self.op, &self.limits, expired);
+        let found = find_within(database, env, &self.op, self.now_ms, &self.limits, &budget);
+        (self.examined, self.findings) = (budget.examined.get(), budget.advisor.take());
+        let found = found?;
         self.count = found.0.len() as u64;
         let Some(deliver) = self.deliver.take() else {
             return Ok(Some(found));
@@ -68,8 +73,12 @@ impl Job for FirstResult {
         self.examined
     }
 
+    fn take_findings(&mut self) -> Vec<Finding> {
+        std::mem::take(&mut self.findings)
+    }
+
     fn record(&self, queries: &CostlyQueries, ran: &Ran<'_>, findings: &[Finding]) {
         let outcome = Ok(OpReply::Counted { count: self.count });
-        queries.read_advised(ran, &self.op, &outcome, findings);
+        queries.read(ran, &self.op, &outcome, findings);
     }
 }

@@ -20,8 +20,8 @@ fn shop() -> Fixture {
 }
 
 fn advice(db: &Fixture, op: &Op) -> Vec<Advice> {
-    let (_, findings) = observe(|| db.read(op).unwrap());
-    findings.into_iter().map(|finding| finding.advice).collect()
+    db.read(op).unwrap();
+    db.findings.take().into_iter().map(|finding| finding.advice).collect()
 }
 
 fn newest(filter: &Document) -> Op {
@@ -84,7 +84,8 @@ fn no_index_is_advised_where_none_can_help() {
 #[test]
 fn a_scan_that_times_out_has_advice() {
     let (db, budget) = (shop(), Budget::new(&|| true));
-    let (_, findings) = observe(|| db.database.read(ENV, &newest(&doc! {}), &budget, 0));
+    db.database.read(ENV, &newest(&doc! {}), &budget, 0).unwrap_err();
+    let findings = budget.advisor.take();
     assert_eq!((findings[0].is_cut_off, findings[0].documents), (true, 500));
     assert_eq!(findings[0].advice, Advice::Create(vec![fields(&doc! { "at": -1 })]));
 }

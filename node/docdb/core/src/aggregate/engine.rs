@@ -126,7 +126,7 @@ impl<'a> Engine<'a> {
         let examined = || self.snapshot.budget.examined.get().documents;
         let before = examined();
         // The scan's own finding is discarded, since it knows nothing of the join.
-        let (outcome, _) = advice::observe(|| self.run(Some(collection), &[], None, sink));
+        let outcome = self.snapshot.budget.advisor.ignore(|| self.run(Some(collection), &[], None, sink));
         if let Ok(query) = join.and_then(Query::by_filter) {
             let read = (&query, examined() - before);
             advice::note_join(self.snapshot, collection, read, outcome.as_ref().err());

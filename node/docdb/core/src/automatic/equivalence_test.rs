@@ -6,7 +6,7 @@ use rand::rngs::StdRng;
 use rand::seq::{IndexedRandom as _, SliceRandom as _};
 use rand::{Rng as _, SeedableRng as _};
 
-use crate::advice::{self, Advice};
+use crate::advice::Advice;
 use crate::fixture::{COLLECTION, Fixture, aggregate_op, count_op, fields, find, find_op, raw};
 use crate::op::{FindOp, IndexOptions, Op, OpReply, UpdateOp};
 
@@ -148,7 +148,7 @@ fn compare(seed: u64) -> u64 {
                 Op::Insert { .. } | Op::Update { .. } | Op::Remove { .. } => db.write(op.clone()),
                 _ => db.read(&op),
             };
-            let (reply, findings) = advice::observe(|| run(&indexed));
+            let (reply, findings) = (run(&indexed), indexed.findings.take());
             assert!(
                 reply == run(&plain),
                 "seed {seed}, step {step}: {:?}",

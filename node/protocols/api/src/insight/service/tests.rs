@@ -81,7 +81,7 @@ fn busy(bed: &Fixture, map: &SharedMap, node: u64, at_ms: i64) -> Arc<Recorder> 
         examined: Examined::default(),
     };
     let found = Ok(OpReply::Counted { count: 0 });
-    recorder.queries.read(&ran, &op, &found);
+    recorder.queries.read(&ran, &op, &found, &[]);
     let call = EndedCall {
         function: "pay",
         at_ms: at_ms + 3,
