@@ -106,7 +106,7 @@ fn main() {
                 unique,
             },
         });
-        while let Some(command) = bench.database.pending_builds(NOW_MS).unwrap().first() {
+        while let Some(command) = bench.database.pending_builds(true, NOW_MS).unwrap().first() {
             let step = Instant::now();
             bench.apply(command);
             longest = longest.max(step.elapsed().as_secs_f64());

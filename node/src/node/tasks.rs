@@ -222,7 +222,7 @@ fn start_upkeep(jobs: &Spawner) {
     jobs.spawn("quotas", |_, services, stop| services.enforcer.clone().run(stop));
     jobs.spawn("database-maintenance", |node, services, stop| {
         let retention = services.retention.clone();
-        maintenance::run_with(node.router.clone(), retention, node.jobs.failure(), stop)
+        maintenance::run(node.router.clone(), retention, node.jobs.failure(), stop)
     });
     jobs.spawn("automatic-indexes", |node, services, stop| {
         let indexer = Indexer {

@@ -129,7 +129,7 @@ impl Fixture {
     pub fn finish_builds(&self) {
         let _turn = self.writing.lock();
         loop {
-            let pending = self.database.pending_builds(self.now_unix_ms()).unwrap();
+            let pending = self.database.pending_builds(true, self.now_unix_ms()).unwrap();
             if pending.is_empty() {
                 return;
             }

@@ -4,7 +4,7 @@
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 use yunbase_base::call::KeyDirectory as _;
-use yunbase_base::clock::{Clock, SystemClock, now_ms};
+use yunbase_base::clock::{Clock, now_ms};
 use yunbase_base::cluster::drills::is_scratch_area;
 use yunbase_base::cluster::map::SharedMap;
 use yunbase_base::policy::names::TRIGGERS;
@@ -36,16 +36,8 @@ const DRILL_PAUSE_FACTOR: u32 = 5;
 const DRILL_PAUSE_MAX: Duration = Duration::from_secs(2);
 
 /// Runs until `stop` says so; reports a group that cannot continue through `failed`.
+/// By the clock `retention`, documents expire and dropped collections are purged.
 pub fn run(
-    router: Arc<Router>,
-    failed: watch::Sender<Option<String>>,
-    stop: watch::Receiver<bool>,
-) -> BoxFuture<'static, ()> {
-    run_with(router, Arc::new(SystemClock), failed, stop)
-}
-
-/// The same, with the clock by which documents expire and dropped collections are purged.
-pub fn run_with(
     router: Arc<Router>,
     retention: Arc<dyn Clock>,
     failed: watch::Sender<Option<String>>,
@@ -127,7 +119,7 @@ async fn build_indexes(group: &GroupRuntime, room: Room, skips_drills: bool) -> 
     let until = Instant::now() + BUILD_TURN;
     let lines = (0..BUILD_STEPS).map(|_| async {
         loop {
-            let pending = group.database().pending_builds_with(has_room, now_ms());
+            let pending = group.database().pending_builds(has_room, now_ms());
             let pending = pending.map(|mut steps| {
                 steps.retain(|step| !(skips_drills && is_of_drill(step)));
                 steps
@@ -152,7 +144,7 @@ async fn build_for_drill(group: &GroupRuntime, room: Room) -> Duration {
     if room.check_index(0).is_err() || group.group().update_admission() != Admission::All {
         return Duration::ZERO;
     }
-    let pending = group.database().pending_builds(now_ms());
+    let pending = group.database().pending_builds(true, now_ms());
     let Some(step) = pending.into_iter().flatten().find(|step| is_of_drill(step)) else {
         return Duration::ZERO;
     };

@@ -135,7 +135,7 @@ impl Fixture {
     }
 
     pub(crate) fn finish_builds(&self) {
-        while let [commands @ .., last] = &self.database.pending_builds(0).unwrap()[..] {
+        while let [commands @ .., last] = &self.database.pending_builds(true, 0).unwrap()[..] {
             for command in commands.iter().chain([last]) {
                 self.apply(command);
             }

@@ -226,7 +226,7 @@ async fn a_scan_that_cannot_finish_waits_for_its_index_and_then_uses_it() {
     let held = take_all(&scans.long);
     assert!(held.len() == COSTLY_PLACES && !sent.iter().any(|one| one.is_finished()));
     let group = pair.near.router.group(GROUP).unwrap();
-    while let Some(step) = scans.database.pending_builds(now_ms()).unwrap().pop() {
+    while let Some(step) = scans.database.pending_builds(true, now_ms()).unwrap().pop() {
         group.propose(step.into(), Instant::now() + MINUTE).await;
     }
     for request in sent {

@@ -66,7 +66,7 @@ impl Db {
         };
         self.write(Op::CreateIndex { collection: collection.into(), index });
         loop {
-            let commands = self.database.pending_builds(0).unwrap();
+            let commands = self.database.pending_builds(true, 0).unwrap();
             if commands.is_empty() {
                 return;
             }

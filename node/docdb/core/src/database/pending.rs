@@ -14,12 +14,8 @@ use crate::{expiry, history, manage, owner_index};
 impl Database {
     /// Commands that carry on the builds of indexes and of totals, one for each; the leader proposes them again and
     /// again until there are none. More of them than a build needs are harmless.
-    pub fn pending_builds(&self, now_ms: i64) -> Result<Vec<Vec<u8>>> {
-        self.pending_builds_with(true, now_ms)
-    }
-
-    /// Like [`Self::pending_builds`], but automatic indexes wait unless the disk `has_room`.
-    pub fn pending_builds_with(&self, has_room: bool, now_ms: i64) -> Result<Vec<Vec<u8>>> {
+    /// Automatic indexes wait unless the disk `has_room`.
+    pub fn pending_builds(&self, has_room: bool, now_ms: i64) -> Result<Vec<Vec<u8>>> {
         let catalog = self.catalog();
         let documents_max = INDEX_STEP_DOCUMENTS_MAX as u32;
         let mut commands = Vec::new();

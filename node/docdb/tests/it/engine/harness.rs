@@ -113,7 +113,7 @@ impl Db {
     /// Carries all index builds to their end.
     pub fn finish_builds(&self) {
         loop {
-            let commands = self.database.pending_builds(self.now()).unwrap();
+            let commands = self.database.pending_builds(true, self.now()).unwrap();
             if commands.is_empty() {
                 return;
             }

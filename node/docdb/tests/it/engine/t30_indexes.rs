@@ -105,7 +105,7 @@ fn a_large_collection_is_indexed_beside_writes() {
     assert_eq!(db.explain(by_index.clone()).get_str("stage").unwrap(), "collection scan");
     let (mut round, mut progress) = (0, 0.0);
     loop {
-        let commands = db.database.pending_builds(db.now()).unwrap();
+        let commands = db.database.pending_builds(true, db.now()).unwrap();
         let Some(command) = commands.first() else {
             break;
         };

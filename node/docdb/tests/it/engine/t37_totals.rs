@@ -150,7 +150,7 @@ fn a_total_asked_for_late_is_right_whatever_is_written_meanwhile() {
             for _ in 0..writes.0.below(12) {
                 writes.write(&db);
             }
-            let pending = db.database.pending_builds(db.now()).unwrap();
+            let pending = db.database.pending_builds(true, db.now()).unwrap();
             let Some(step) = pending.first() else { break };
             assert_eq!(total(&db, "c"), Some(doc! { "path": "n", "state": "building" }));
             if steps == 0 {

@@ -28,7 +28,7 @@ fn random_log(seed: u64, length: usize) -> Vec<(u64, u32, Vec<u8>)> {
     };
     propose(&mut generator, yunbase_docdb::command::open_session(leader.now()).unwrap());
     while leader.log_index.load(std::sync::atomic::Ordering::Relaxed) < length as u64 {
-        for command in leader.database.pending_builds(leader.now()).unwrap() {
+        for command in leader.database.pending_builds(true, leader.now()).unwrap() {
             propose(&mut generator, command);
         }
         sequence += 1;
