@@ -4,6 +4,8 @@ mod client;
 pub mod codec;
 mod level5;
 mod server;
+#[cfg(test)]
+mod tests;
 
 pub use client::{ForwardError, ForwardPool};
 pub use server::{ForwardServer, Leader};
