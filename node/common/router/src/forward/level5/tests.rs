@@ -170,6 +170,22 @@ fn histories() {
         };
         database.apply(&[Entry { log_index, position: 0, payload: &payload }], &log_index.to_le_bytes()).unwrap();
     }
+    let person = Person { ids: vec!["u".into()], owner_fields: Vec::new() };
+    for (name, asked) in [
+        ("history_operations", history::Request::Operations(Search { limit: 3, ..Search::default() })),
+        ("history_document", history::Request::Document { id: vec![1, 2].into(), before: 8, limit: 3 }),
+        ("history_traces", history::Request::Traces { person, from: Vec::new().into() }),
+    ] {
+        let op = asked.into_op("c");
+        let reply = database.read("shop", &op, &Budget::new(&|| false), 5).unwrap();
+        let request = request(ForwardBody::Read { op, level: ReadLevel::Linearizable });
+        check_request(name, &request);
+        check_response(&format!("{name}_reply"), &request.body, &ForwardResponse::Replied(reply));
+    }
+}
+
+#[test]
+fn plans_of_undos() {
     let undo = Undo {
         operation: 1,
         selection: Selection::Operations(vec![2]),
@@ -179,18 +195,14 @@ fn histories() {
         resolutions: history::Resolutions::default(),
         triggers: Vec::new(),
     };
-    let person = Person { ids: vec!["u".into()], owner_fields: Vec::new() };
-    for (name, asked) in [
-        ("history_operations", history::Request::Operations(Search { limit: 3, ..Search::default() })),
-        ("history_document", history::Request::Document { id: vec![1, 2].into(), before: 8, limit: 3 }),
-        ("history_plan", history::Request::Plan { undo, from: Vec::new().into() }),
-        ("history_traces", history::Request::Traces { person, from: Vec::new().into() }),
-    ] {
-        let op = asked.into_op("c");
-        let reply = database.read("shop", &op, &Budget::new(&|| false), 5).unwrap();
-        let request = request(ForwardBody::Read { op, level: ReadLevel::Linearizable });
-        check_request(name, &request);
-        check_response(&format!("{name}_reply"), &request.body, &ForwardResponse::Replied(reply));
+    let op = history::Request::Plan { undo, from: Vec::new().into() }.into_op("c");
+    let request = request(ForwardBody::Read { op, level: ReadLevel::Linearizable });
+    check_request("history_plan", &request);
+    let plan = history::Answer::Plan(history::Plan { kept: 4, ..history::Plan::default() });
+    let response = ForwardResponse::Replied(OpReply::History(Box::new(plan)));
+    for version in [Version::Level5, Version::Level6] {
+        let bytes = encode_response(version, response.clone()).unwrap();
+        assert_eq!(decode_response(&bytes, &request.body).unwrap(), response);
     }
 }
 
