@@ -2,7 +2,7 @@
 
 use tonic::{Code, Status};
 
-use crate::error::{Error, ErrorKind};
+use crate::error::{Detail, Error, ErrorKind};
 use crate::proto::Retry;
 use crate::status::error_details;
 
@@ -31,7 +31,9 @@ pub(crate) fn decide(class: Class, status: &Status) -> Next {
             _ if details.retry != Retry::Never => ErrorKind::Unavailable,
             code => kind_of(code),
         };
-        let error = Error::new(kind, details.code.to_owned(), status.message()).with_request_id(details.request_id);
+        let error = Error::new(kind, details.code.to_owned(), status.message())
+            .with_request_id(details.request_id)
+            .with_detail(Detail::of(status));
         return match (details.retry, class) {
             (Retry::Never, _) => Next::Fail(error),
             (Retry::Safe, _) | (Retry::SameSequence, Class::Repeatable) => Next::Again(error),
@@ -54,7 +56,7 @@ pub(crate) fn decide(class: Class, status: &Status) -> Next {
             };
             // These two may also come from the transport, after a request has arrived.
             let is_ambiguous = matches!(code, Code::ResourceExhausted | Code::OutOfRange);
-            let error = Error::new(kind_of(code), name, status.message());
+            let error = Error::new(kind_of(code), name, status.message()).with_detail(Detail::of(status));
             Next::Fail(error.with_unknown(class == Class::Once && is_ambiguous))
         }
         Code::Unimplemented => Next::Fail(Error::new(

@@ -180,11 +180,11 @@ impl Endpoint {
                 let pause = RECONNECT_MIN.saturating_mul(1 << state.failures.min(10)).min(RECONNECT_MAX);
                 state.failures = state.failures.saturating_add(1);
                 state.backoff_until = Some(Instant::now() + pause);
-                let (LinkError::Broken(text) | LinkError::Unauthenticated(text)) = &reason;
+                let (LinkError::Broken(text) | LinkError::Unauthenticated(text, _)) = &reason;
                 state.reason.clone_from(text);
                 Err(match reason {
                     LinkError::Broken(text) => LinkError::Broken(format!("{}: {text}", self.uri)),
-                    LinkError::Unauthenticated(text) => LinkError::Unauthenticated(text),
+                    refused @ LinkError::Unauthenticated(..) => refused,
                 })
             }
         }

@@ -5,6 +5,9 @@
 use std::borrow::Cow;
 use std::fmt;
 
+use tonic::{Code, Status};
+use yunbase_protocol::status::kind_json;
+
 /// Result of an SDK call.
 pub type Result<T, E = Error> = std::result::Result<T, E>;
 
@@ -55,11 +58,32 @@ pub struct Error {
     message: String,
     request_id: String,
     unknown: bool,
+    detail: Detail,
+}
+
+/// What the CLI needs of a gRPC status beyond the released code.
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+pub(crate) struct Detail {
+    kind_json: Box<str>,
+    is_forbidden: bool,
+}
+
+impl Detail {
+    pub(crate) fn of(status: &Status) -> Self {
+        Self { kind_json: kind_json(status).into(), is_forbidden: status.code() == Code::PermissionDenied }
+    }
 }
 
 impl Error {
     pub(crate) fn new(kind: ErrorKind, code: impl Into<Cow<'static, str>>, message: impl Into<String>) -> Self {
-        Self { kind, code: code.into(), message: message.into(), request_id: String::new(), unknown: false }
+        Self {
+            kind,
+            code: code.into(),
+            message: message.into(),
+            request_id: String::new(),
+            unknown: false,
+            detail: Detail::default(),
+        }
     }
 
     pub(crate) fn invalid(message: impl Into<String>) -> Self {
@@ -92,6 +116,23 @@ impl Error {
     pub(crate) fn with_unknown(mut self, unknown: bool) -> Self {
         self.unknown = unknown;
         self
+    }
+
+    pub(crate) fn with_detail(mut self, detail: Detail) -> Self {
+        self.detail = detail;
+        self
+    }
+
+    /// The node's kind of the failure, as JSON; empty if it sent none.
+    #[doc(hidden)]
+    pub fn kind_json(&self) -> &str {
+        &self.detail.kind_json
+    }
+
+    /// Whether the credentials are valid but lack a permission. The code can be `UNAUTHENTICATED` all the same.
+    #[doc(hidden)]
+    pub fn is_forbidden(&self) -> bool {
+        self.detail.is_forbidden
     }
 
     /// The error category.

@@ -111,6 +111,7 @@ pub use yunbase_protocol::{auth, proto};
 
 /// Encodes failures as gRPC statuses. The metadata holds the CloudBase error code, the retry advice and the request id.
 pub mod status {
-    pub(crate) use yunbase_protocol::status::error_details;
     pub use yunbase_protocol::status::{CODE, REQUEST_ID, RETRY, advised, failed, is_degraded};
+    #[doc(hidden)]
+    pub use yunbase_protocol::status::{error_details, kind_json, with_kind};
 }

@@ -13,6 +13,7 @@ use tonic::transport::Channel;
 use tonic::{Code, Status, Streaming};
 
 use crate::auth::{self, Credentials};
+use crate::error::Detail;
 use crate::frames::Frames;
 use crate::limits::{MESSAGE_BYTES_MAX, QUEUE_REQUESTS_MAX};
 use crate::proto::data_client::DataClient;
@@ -22,7 +23,7 @@ use crate::proto::{Request, Response, ResponseFrame};
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) enum LinkError {
     /// The endpoint refuses the credentials.
-    Unauthenticated(String),
+    Unauthenticated(String, Detail),
     /// Anything else: another endpoint may do better.
     Broken(String),
 }
@@ -30,7 +31,9 @@ pub(crate) enum LinkError {
 impl From<Status> for LinkError {
     fn from(status: Status) -> Self {
         match status.code() {
-            Code::Unauthenticated | Code::PermissionDenied => Self::Unauthenticated(status.message().to_owned()),
+            Code::Unauthenticated | Code::PermissionDenied => {
+                Self::Unauthenticated(status.message().to_owned(), Detail::of(&status))
+            }
             code => Self::Broken(format!("{code}: {}", status.message())),
         }
     }
@@ -108,6 +111,7 @@ impl Link {
             let value = value.parse().map_err(|_| {
                 LinkError::Unauthenticated(
                     "the credentials contain characters that are not allowed in a header".to_owned(),
+                    Detail::default(),
                 )
             })?;
             request.metadata_mut().insert("authorization", value);

@@ -68,9 +68,10 @@ pub(crate) fn decide(class: Class, was_ambiguous: bool, attempt: Attempt) -> Nex
         Attempt::Answered(None) => {
             Next::Fail(Error::malformed("the node sent an empty response").with_unknown(may_have_happened))
         }
-        Attempt::NotSent(LinkError::Unauthenticated(text)) | Attempt::Lost(LinkError::Unauthenticated(text)) => {
-            Next::Fail(Error::new(ErrorKind::Unauthenticated, "UNAUTHENTICATED", text).with_unknown(unknown))
-        }
+        Attempt::NotSent(LinkError::Unauthenticated(text, detail))
+        | Attempt::Lost(LinkError::Unauthenticated(text, detail)) => Next::Fail(
+            Error::new(ErrorKind::Unauthenticated, "UNAUTHENTICATED", text).with_detail(detail).with_unknown(unknown),
+        ),
         Attempt::NotSent(LinkError::Broken(text)) => {
             Next::Again { because: Error::unavailable(text), hint: None, ambiguous: false }
         }
@@ -182,7 +183,7 @@ mod tests {
         {
             let attempts = [
                 failure("SIGN_PARAM_INVALID", Retry::Never),
-                Attempt::NotSent(LinkError::Unauthenticated("no".into())),
+                Attempt::NotSent(LinkError::Unauthenticated("no".into(), crate::error::Detail::default())),
             ];
             for attempt in attempts {
                 let Next::Fail(error) = decide(class, ambiguous, attempt) else { panic!("must fail") };

@@ -6,6 +6,10 @@ export interface Failure extends Error {
   errCode: number;
   /** The server's name for the failure. */
   code?: string;
+  /** What went wrong, where the code says too little: the server's kind of the failure, or one of the client's. */
+  kind?: string;
+  /** The HTTP status of a response that is not the server's, such as a proxy's. */
+  foreignStatus?: number;
   requestID?: string;
   /** Whether another attempt, or another node, may succeed. */
   transient?: boolean;
@@ -96,8 +100,11 @@ export function failure(errCode: number, message: string, details: Partial<Failu
 export const invalid = (message: string): Failure => failure(-401002, message);
 export const wrongType = (name: string, expected: string): Failure => failure(-401003, `${name} must be ${expected}`);
 export const unreachable = (message: string, unsent?: boolean): Failure => failure(-1, message, { transient: true, unsent });
+export const cannotReach = (base: string, why: string, unsent?: boolean): Failure =>
+  Object.assign(unreachable(`cannot reach ${base}: ${why}`, unsent), { kind: 'unreachable' });
+export const aborted = (): Failure => failure(-1, 'abort', { kind: 'aborted' });
 /** The failure of a `wx.request`. */
-export const requestFailure = (base: string, errMsg: string): Failure => unreachable(`cannot reach ${base}: ${errMsg}`, NOT_CONNECTED.test(errMsg));
+export const requestFailure = (base: string, errMsg: string): Failure => cannotReach(base, errMsg, NOT_CONNECTED.test(errMsg));
 export const unsupported = (name: string): Failure => failure(-1, `${name} is not supported by yunbase`);
 
 export function serverFailure(code: string, message = code, requestID?: string): Failure {
@@ -118,10 +125,13 @@ export function asFailure(error: unknown): Failure {
 
 /** The error that the app receives from the call named `api`. */
 export function nativeError(api: string, error: unknown): Failure & IAPIError {
-  const { errCode, message, requestID } = asFailure(error);
+  const cause = asFailure(error);
+  const { errCode, message, requestID } = cause;
   const detail = errCode === -1 ? message : `errCode: ${errCode} ${TITLES[errCode] ?? 'error'} | errMsg: ${message}`;
-  const errMsg = message === 'abort' ? `${api}:fail abort` : `${api}:fail Error: ${detail}`;
-  return Object.assign(failure(errCode, errMsg, requestID ? { requestID } : {}), { errMsg });
+  const errMsg = cause.kind === 'aborted' ? `${api}:fail abort` : `${api}:fail Error: ${detail}`;
+  const native = Object.assign(failure(errCode, errMsg, requestID ? { requestID } : {}), { errMsg });
+  // The phone check reads it. It is not enumerable, because the native errors have no such member.
+  return Object.defineProperty(native, 'cause', { value: cause });
 }
 
 export function requireText(name: string, value: unknown): string {

@@ -155,6 +155,7 @@ export function uploadContent(session: Session, cloudPath: string, body: string 
 
 function checkTransfer(status: number, xml: string): void {
   if (status >= 200 && status < 300) return;
-  const message = /<Message>([^<]*)/.exec(xml)?.[1] ?? `the transfer failed with HTTP status ${status}`;
-  throw failure(TRANSFER_CODES[status] ?? -503001, message, { transient: status >= 502 && status <= 504 });
+  const message = /<Message>([^<]*)/.exec(xml)?.[1];
+  const details = { transient: status >= 502 && status <= 504, foreignStatus: message === undefined ? status : undefined };
+  throw failure(TRANSFER_CODES[status] ?? -503001, message ?? `the transfer failed with HTTP status ${status}`, details);
 }

@@ -3,7 +3,7 @@
 // With several addresses, a node is silent if it misses a probe both before and after another node has answered one. With one address, a
 // balancer hides which node has the request, so a request is abandoned only while the cluster reports a silent member.
 
-import { failure, type Failure, unreachable } from './errors';
+import { cannotReach, type Failure } from './errors';
 import { probes } from './limiter';
 import { headerOf, type Members } from './objects';
 
@@ -59,8 +59,8 @@ export class Liveness {
   /** Runs a request to `base`, and aborts it if its node is silent. `abandoned` counts the earlier attempts that ended so. */
   guard<T>(base: string, abandoned: number, start: Start<T>): Promise<T> {
     return new Promise((resolve, reject) => {
-      const message = `cannot reach ${base}: the node does not respond`;
-      if (Math.abs(Date.now() - (this.silentAt.get(base) ?? -Infinity)) < SKIP_MS) throw unreachable(message, true);
+      const why = 'the node does not respond';
+      if (Math.abs(Date.now() - (this.silentAt.get(base) ?? -Infinity)) < SKIP_MS) throw cannotReach(base, why, true);
       const isBalanced = this.urls.length === 1;
       const patienceMs = isBalanced ? (PATIENCE_MS[abandoned] ?? Infinity) : PROBE_AFTER_MS;
       const wait: Wait = {
@@ -68,7 +68,7 @@ export class Liveness {
         lateAt: this.now + patienceMs,
         probeAt: 0,
         abandon: () => {
-          fail(failure(-1, message, { transient: true, silent: true }));
+          fail(Object.assign(cannotReach(base, why), { silent: true }));
           task?.abort?.();
         },
       };

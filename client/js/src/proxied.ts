@@ -1,7 +1,7 @@
 // Requests that the cluster passes on to a server: an HTTP function, a service or an AI provider. Unlike other calls, one is
 // repeated only if it cannot have reached that server.
 
-import { asFailure, failure, refusalOf, requestFailure } from './errors';
+import { aborted, asFailure, failure, refusalOf, requestFailure } from './errors';
 import { runSlowRequest } from './limiter';
 import type { Start } from './liveness';
 import { bytesOf, headerOf, type Members } from './objects';
@@ -68,7 +68,7 @@ export function proxied(session: Session, request: Proxied): Promise<Result> {
       },
       fail: ({ errMsg }) => {
         const failed = requestFailure(attempt.base, errMsg);
-        if (/abort/.test(errMsg)) reject(failure(-1, 'abort'));
+        if (/abort/.test(errMsg)) reject(aborted());
         else reject(failed.unsent ? failed : lost(attempt, errMsg));
       },
     });

@@ -2,7 +2,7 @@
 // a transfer is repeated.
 
 import { callApp } from './api';
-import { failure, type Failure, refusalOf, unreachable } from './errors';
+import { aborted, failure, type Failure, refusalOf, unreachable } from './errors';
 import { runSlowRequest, transfers } from './limiter';
 import type { Start } from './liveness';
 import type { Members } from './objects';
@@ -36,7 +36,7 @@ export class Task implements WechatMiniprogram.UploadTask, WechatMiniprogram.Dow
 
   abort(): void {
     this.aborted = true;
-    this.onAbort?.(failure(-1, 'abort'));
+    this.onAbort?.(aborted());
     this.native?.abort();
   }
 
@@ -67,7 +67,7 @@ export class Task implements WechatMiniprogram.UploadTask, WechatMiniprogram.Dow
   /** Runs one transfer, which `start` begins with the given options. There is no `attempt` if it goes to a host for files. */
   transfer<T>(attempt: Attempt | undefined, start: (options: NativeOptions<T>) => NativeTask, isDownload?: boolean): Promise<T> {
     const run: Start<T> = (resolve, reject, progress) => {
-      if (this.aborted) throw failure(-1, 'abort');
+      if (this.aborted) throw aborted();
       const fail = ({ errMsg }: IAPIError) => {
         const local = this.aborted || /no such file|not (found|exist)|permission/i.test(errMsg);
         reject(local ? failure(-1, errMsg) : unreachable(errMsg));

@@ -223,14 +223,14 @@ export function bodyOf(response: Response): Members {
 }
 
 export function failureOf({ status, text, requestID }: Response): Failure {
-  const { code, message, error, error_description: description } = parseObject(text) ?? {};
+  const { code, message, error, error_description: description, error_kind: named } = parseObject(text) ?? {};
   if (typeof code === 'string') return serverFailure(code, String(message), requestID);
   // A proxy in front of a stopped node answers with one of these.
   const transient = [502, 503, 504].includes(status);
-  if (typeof error !== 'string') return failure(-1, `unexpected response with HTTP status ${status}; check the URL`, { transient });
+  if (typeof error !== 'string') return failure(-1, `unexpected response with HTTP status ${status}; check the URL`, { transient, foreignStatus: status });
   const why = String(description).replace('pass `client_id`', 'pass `env` to install() or wx.cloud.init()');
-  const errCode = /environment does not exist|not specify an environment/.test(why) ? -501005 : -1;
-  return failure(errCode, `sign-in failed: ${why}`, { code: error, requestID, transient });
+  const kind = typeof named === 'string' ? named : undefined;
+  return failure(kind === 'environment_unknown' ? -501005 : -1, `sign-in failed: ${why}`, { code: error, kind, requestID, transient });
 }
 
 function parseObject(text: string): Members | undefined {

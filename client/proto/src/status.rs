@@ -2,6 +2,7 @@
 //!
 //! The nodes and the SDK share this module, so encoding and decoding always agree.
 
+use tonic::metadata::MetadataValue;
 use tonic::{Code, Status};
 
 use crate::proto::Retry;
@@ -12,6 +13,9 @@ pub const CODE: &str = "yunbase-code";
 pub const RETRY: &str = "yunbase-retry";
 /// Key of the request's id.
 pub const REQUEST_ID: &str = "yunbase-request-id";
+
+/// Key of the kind of a failure, as JSON.
+const KIND: &str = "yunbase-kind-bin";
 
 const NEVER: &str = "never";
 const SAFE: &str = "safe";
@@ -36,6 +40,20 @@ pub fn advised(mut status: Status, code: &str, retry: Retry, request_id: &str) -
         }
     }
     status
+}
+
+/// Adds the kind of a failure, as JSON. Kinds are internal to the nodes and the CLI.
+#[doc(hidden)]
+pub fn with_kind(mut status: Status, kind: &str) -> Status {
+    status.metadata_mut().insert_bin(KIND, MetadataValue::from_bytes(kind.as_bytes()));
+    status
+}
+
+/// Reads what [`with_kind`] wrote; empty if there is no kind.
+#[doc(hidden)]
+pub fn kind_json(status: &Status) -> String {
+    let bytes = status.metadata().get_bin(KIND).and_then(|value| value.to_bytes().ok());
+    bytes.map(|bytes| String::from_utf8_lossy(&bytes).into_owned()).unwrap_or_default()
 }
 
 /// Error metadata sent by a node.
@@ -65,9 +83,46 @@ pub fn error_details(status: &Status) -> Option<ErrorDetails<'_>> {
     })
 }
 
+/// The state of a cluster. `StatusResponse` cannot gain a field, so its `sentence` has the form `STATE: DETAILS`. The name of the
+/// state is part of the protocol; the details are only for people.
+#[doc(hidden)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Health {
+    Healthy,
+    Repairing,
+    Degraded,
+    Damaged,
+    Electing,
+    Unavailable,
+}
+
+impl Health {
+    fn name(self) -> &'static str {
+        match self {
+            Self::Healthy => "healthy",
+            Self::Repairing => "repairing",
+            Self::Degraded => "degraded",
+            Self::Damaged => "damaged",
+            Self::Electing => "electing",
+            Self::Unavailable => "unavailable",
+        }
+    }
+
+    /// Whether `sentence` reports this state.
+    pub fn is_reported_by(self, sentence: &str) -> bool {
+        sentence.split(':').next() == Some(self.name())
+    }
+}
+
+impl std::fmt::Display for Health {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        f.write_str(self.name())
+    }
+}
+
 /// Whether anything in the cluster needs attention: a node is down, a group has no leader, or files lack copies.
 pub fn is_degraded(status: &crate::proto::StatusResponse) -> bool {
-    !status.sentence.starts_with("healthy")
+    !Health::Healthy.is_reported_by(&status.sentence)
 }
 
 #[cfg(test)]

@@ -18,8 +18,8 @@ const PREFIX: &str = "/v1/database/instances/(default)/databases/(default)";
 /// nobody knows: no room on the disk of the new leader, too many requests, no time, no session.
 const FINAL_CODES: [&str; 3] =
     ["DATABASE_TRANSACTION_CONFLICT", "DATABASE_TRANSACTION_NOT_EXIST", "DATABASE_DUPLICATE_WRITE"];
-/// A part of the message for a revoked session, whose code is that of any invalid token.
-const SESSION_ENDED: &str = "session has ended";
+/// The kind of the failure for a revoked session, whose code is that of any invalid token.
+const SESSION_ENDED: &str = "session_ended";
 
 /// Why a request did not do what it should.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -104,15 +104,16 @@ impl Http {
         let answered = async {
             let response = self.client.request(request).await.map_err(lost)?;
             let is_fine = response.status().is_success();
+            if response.headers().get("x-yunbase-kind").is_some_and(|kind| kind == SESSION_ENDED) {
+                return Err(Failed::Refused(SESSION_ENDED.to_owned()));
+            }
             let body = response.into_body().collect().await.map_err(lost)?;
             let body: Value = serde_json::from_slice(&body.to_bytes()).map_err(lost)?;
             Ok((is_fine, body))
         };
         let failed = match tokio::time::timeout(ANSWER_MAX, answered).await {
             Ok(Ok((true, body))) => return Ok(body),
-            Ok(Ok((false, body))) if body["message"].as_str().is_some_and(|text| text.contains(SESSION_ENDED)) => {
-                return Err(Failed::Refused(SESSION_ENDED.to_owned()));
-            }
+            Ok(Err(refused @ Failed::Refused(_))) => return Err(refused),
             Ok(Ok((false, body))) => match Failed::of_code(body["code"].as_str()) {
                 refused @ Failed::Refused(_) => return Err(refused),
                 unknown => unknown,

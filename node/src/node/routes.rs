@@ -291,11 +291,7 @@ fn backends(node: &Replication, services: &Services) -> Arc<gateway::Backends> {
         services.functions.http(),
         Arc::new(SystemClock),
     );
-    Arc::new(gateway::Backends {
-        functions: services.functions.http(),
-        upstreams,
-        streams: services.streams.clone(),
-    })
+    Arc::new(gateway::Backends { functions: services.functions.http(), upstreams, streams: services.streams.clone() })
 }
 
 fn public_url(node: &Replication) -> Option<PublicUrl> {

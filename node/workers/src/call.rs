@@ -6,6 +6,7 @@ use std::time::{Duration, Instant};
 
 use bytes::Bytes;
 use serde::{Deserialize, Serialize};
+use yunbase_base::failure_kind::LoadFault;
 
 /// One version of one function as workers need it. Two with the same `id` are the same in everything.
 #[derive(Clone, PartialEq, Eq)]
@@ -95,6 +96,8 @@ pub struct Ended {
     pub lines: Vec<LogLine>,
     /// Bytes that it has printed beyond the bound, and that are left out.
     pub cut_bytes: u64,
+    /// Whether the worker refused an undefined condition that `OPENID_OPTIONAL` would allow. The function may have caught that.
+    pub has_undefined_condition: bool,
     /// From when the worker took the call.
     pub took: Duration,
     /// Whether the worker had to load the function first.
@@ -154,7 +157,7 @@ pub enum Reason {
     },
     /// Its module cannot be loaded: a syntax error, a missing dependency, no such member.
     #[error("the function cannot be loaded: {0}")]
-    NotLoaded(String),
+    NotLoaded(String, Option<LoadFault>),
     /// It took longer than it may.
     #[error("the function did not finish within its time limit of {0:?}; raise its timeout or reduce its run time")]
     TimedOut(Duration),

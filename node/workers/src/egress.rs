@@ -37,6 +37,7 @@ use std::sync::{Arc, OnceLock};
 
 use ipnet::IpNet;
 use tokio::net::TcpListener;
+use yunbase_base::failure_kind::Blocked;
 
 use crate::activity::Activity;
 
@@ -58,8 +59,8 @@ pub struct Policy {
     pub doors: Vec<String>,
 }
 
-/// Is told of a blocked connection: the id of the version or the group of the shared worker, the destination, and the reason.
-pub type OnBlocked = Arc<dyn Fn(&str, &str, &str) + Send + Sync>;
+/// Is told of a blocked connection: the id of the version or the group of the shared worker, the destination, the message and the reason.
+pub type OnBlocked = Arc<dyn Fn(&str, &str, &str, &Blocked) + Send + Sync>;
 
 /// What the proxies of a runner's workers share.
 pub(crate) struct Egress {

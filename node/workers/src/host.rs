@@ -16,14 +16,17 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
 use tokio::io::{AsyncRead, AsyncReadExt};
+use yunbase_base::failure_kind::LoadFault;
 
+use crate::call::Reason;
 use crate::sandbox::{Isolation, Launcher, ProtectionState, SandboxOptions, WORKER_SCRIPT};
 pub use directory::{has_runtime, runtime_directory};
 pub(crate) use machine::Machine;
 
 /// Begins the name of every [`Lack`]. In a node's status it tells them from the protections.
 pub const CHECK_PREFIX: &str = "host_";
-/// Begins the warning of a deploy to a cluster in which no node can run functions.
+/// Begins the warning of a deploy to a cluster in which no node can run functions. It is part of the protocol: the CLI looks for
+/// it, because the response cannot gain a field.
 pub const NO_NODE_RUNS: &str = "no node can run functions";
 
 /// A program that takes longer to start is taken to work: the machine is only busy.
@@ -96,10 +99,17 @@ pub fn missing_runtime(folder: &Path) -> Option<String> {
     runtime::check_packages(folder).map(|lack| format!("{}; {}", lack.why, lack.fix))
 }
 
-/// Whether a function's error says that one of those packages was not found.
-pub fn is_about_runtime(error: &str) -> bool {
-    (error.contains("Cannot find") || error.contains("it needs the package"))
-        && runtime::SHARED_PACKAGES.iter().any(|name| error.contains(name))
+/// Whether a call has failed because one of those packages was not found.
+pub fn is_about_runtime(reason: &Reason) -> bool {
+    let names_one = |text: &str| runtime::SHARED_PACKAGES.iter().any(|name| text.contains(name));
+    match reason {
+        Reason::NotLoaded(_, Some(LoadFault::PackageMissing(package))) => names_one(package),
+        // These are the words of Node.js, from a handler or from the output of a server.
+        Reason::Threw { message, .. } | Reason::NotLoaded(message, _) => {
+            message.contains("Cannot find") && names_one(message)
+        }
+        _ => false,
+    }
 }
 
 fn fatal(lack: Lack, lacks: &mut Vec<Lack>) -> String {
@@ -126,7 +136,7 @@ fn of_sandbox(launcher: &Launcher, minimum: Isolation) -> Vec<Lack> {
     };
     let mut lacks = Vec::new();
     // Only namespaces close the network.
-    lacks.extend(absent("network").map(|refused| Machine::read().cause(refused)));
+    lacks.extend(absent("network").map(|refused| Machine::read().cause(refused, launcher.was_filtered)));
     // Without any sandbox, nothing is known of its parts.
     if absent("processes").is_some() {
         return lacks;

@@ -173,6 +173,9 @@ pub enum SandboxError {
     /// The inside said why.
     #[error("cannot create the sandbox: {0}")]
     Refused(String),
+    /// The same, in a way that a system call filter causes and AppArmor does not.
+    #[error("cannot create the sandbox: {0}")]
+    Filtered(String),
 }
 
 /// Starts workers.
@@ -181,6 +184,8 @@ pub struct Launcher {
     options: SandboxOptions,
     isolation: Isolation,
     protections: Vec<Protection>,
+    /// Whether more isolation was refused with [`SandboxError::Filtered`].
+    pub(crate) was_filtered: bool,
     #[cfg(target_os = "linux")]
     groups: std::sync::Arc<groups::Groups>,
     python: Option<PathBuf>,
@@ -247,6 +252,7 @@ impl Launcher {
         let mut launcher = Self {
             isolation: Isolation::None,
             protections: Vec::new(),
+            was_filtered: false,
             #[cfg(target_os = "linux")]
             groups: std::sync::Arc::default(),
             python: None,

@@ -268,11 +268,11 @@ impl Worker {
         let problem = loop {
             let message = tokio::select! {
                 message = self.link.receive() => message,
-                () = &mut late => break Some(format!("its module did not finish loading within {LOAD_MAX:?}")),
+                () = &mut late => break Some((format!("its module did not finish loading within {LOAD_MAX:?}"), None)),
             };
             match message {
                 Ok((_, Message::Loaded)) => return Ok(connector),
-                Ok((_, Message::NotLoaded(why))) => break Some(why),
+                Ok((_, Message::NotLoaded(why, fault))) => break Some((why, fault)),
                 Err(Closed::Gone { is_unread: true }) => {
                     return Err(LoadError::Gone("the worker had already exited".into()));
                 }
@@ -283,9 +283,9 @@ impl Worker {
         let how = self.end(&mut Calls::default(), problem.is_some()).await;
         let reason = match (problem, self.why_gone(how, version)) {
             (Some(_), reason @ Reason::OutOfMemory(_)) if host.is_some() => reason,
-            (Some(why), _) if host.is_some() => Reason::NotLoaded(self.with_last_lines(why)),
-            (Some(why), _) => Reason::NotLoaded(why),
-            (None, Reason::Exited(how)) => Reason::NotLoaded(format!("its process exited while loading ({how})")),
+            (Some((why, fault)), _) if host.is_some() => Reason::NotLoaded(self.with_last_lines(why), fault),
+            (Some((why, fault)), _) => Reason::NotLoaded(why, fault),
+            (None, Reason::Exited(how)) => Reason::NotLoaded(format!("its process exited while loading ({how})"), None),
             (None, reason) => reason,
         };
         let output = std::mem::take(&mut self.strays);
@@ -566,6 +566,7 @@ impl Worker {
         match message {
             Message::Line(level, line) => output.push(*level, line, &self.limits),
             Message::Cut(bytes) => output.cut_bytes = output.cut_bytes.saturating_add(*bytes),
+            Message::UndefinedCondition => output.has_undefined_condition = true,
             _ => {}
         }
     }

@@ -50,7 +50,7 @@ Page({
 
   showPicture(picture: string) {
     return new Promise<void>((resolve, reject) => {
-      if (!('yunbaseFiles' in this.data)) throw new Error('the page has no yunbaseFiles');
+      if (!('yunbaseFiles' in this.data)) throw Object.assign(new Error('the page has no yunbaseFiles'), { kind: 'page_data' });
       this.settlePicture = (problem) => (problem ? reject(new Error(problem)) : resolve());
       this.setData({ picture });
     });

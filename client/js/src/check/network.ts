@@ -14,6 +14,10 @@ export function checkAddresses(urls: string[]): Result {
   return warning(unfit.some((url) => LOOPBACK.test(url)) ? 'loopback' : 'address', unfit.join('\n'));
 }
 
+function unexpected(url: string, status: number): Result {
+  return failed([502, 503, 504].includes(status) ? 'notReady' : 'otherSite', `${url} unexpected response with HTTP status ${status}`);
+}
+
 export function checkServer(url: string): Promise<Result> {
   return new Promise((resolve) => {
     const fail = (error: unknown) => {
@@ -24,7 +28,7 @@ export function checkServer(url: string): Promise<Result> {
       url: `${url}/healthz`,
       timeout: TIMEOUT_MS,
       success: ({ statusCode, data }) =>
-        typeof data === 'string' && data.trim() === 'ok' ? resolve(passed()) : fail(`unexpected response with HTTP status ${statusCode}`),
+        resolve(typeof data === 'string' && data.trim() === 'ok' ? passed() : unexpected(url, statusCode)),
       fail,
     });
   });

@@ -12,6 +12,7 @@ use std::path::PathBuf;
 use bson::{Document, doc};
 use clap::{Args, Subcommand};
 use serde_json::json;
+use yunbase_base::error_code::ErrorCode;
 use yunbase_client::filter::Filter;
 use yunbase_client::proto::note_movement_request::Movement;
 use yunbase_client::{Client, Collection, Cursor, Updated};
@@ -303,14 +304,15 @@ impl Session {
             given => given.to_owned(),
         };
         let stages = ejson::parse_documents("PIPELINE", &text)?;
+        let writes = stages.last().is_some_and(|stage| stage.contains_key("$out") || stage.contains_key("$merge"));
         let aggregate = self.collection(&args.collection).aggregate(stages);
         if args.explain {
             let plan = aggregate.explain().await?;
             return self.print_plan(plan);
         }
         let documents = match aggregate.all().await {
-            // The result is too large for one reply.
-            Err(error) if error.code() == "EXCEED_REQUEST_LIMIT" && error.message().contains("in a result") => {
+            // The result may be too large for one reply. A cursor runs into every other limit too, and reports it.
+            Err(error) if error.code() == ErrorCode::ExceedRequestLimit && !writes => {
                 read_all(aggregate.cursor()?).await?
             }
             outcome => outcome?,

@@ -1,7 +1,10 @@
 //! Command errors and their exit codes.
 
 use yunbase_base::call::{REASON, REASON_UNSAFE};
+use yunbase_base::error_code::ErrorCode;
+use yunbase_base::failure_kind::FailureKind;
 use yunbase_client::ErrorKind;
+use yunbase_client::status::{error_details, kind_json};
 
 use crate::exit::Exit;
 use crate::output::print_error;
@@ -14,12 +17,14 @@ pub struct CliError {
     pub exit: Exit,
     /// One sentence that says what to do.
     pub message: String,
+    /// The code that a node has given the failure, if any.
+    pub code: Option<ErrorCode>,
 }
 
 impl CliError {
     /// Ends with `exit` after saying `message`.
     pub fn new(exit: Exit, message: impl Into<String>) -> Self {
-        Self { exit, message: message.into() }
+        Self { exit, message: message.into(), code: None }
     }
 
     /// The command line makes no sense.
@@ -37,14 +42,13 @@ impl From<yunbase_client::Error> for CliError {
     fn from(error: yunbase_client::Error) -> Self {
         let mut message = error.to_string();
         // The SDK's released code for files and functions is the same for a missing permission as for bad credentials.
-        if let Some(rest) = message.strip_prefix("UNAUTHENTICATED") {
-            if rest.contains("may not perform") || rest.contains("is not authorized for") {
-                message = format!("PERMISSION_DENIED{rest}");
-            } else if rest.contains("no `authorization`") {
-                message.push_str("; run `yunbase login`, or set YUNBASE_SECRET_ID and YUNBASE_SECRET_KEY");
-            }
+        if error.is_forbidden() && error.code() == "UNAUTHENTICATED" {
+            message = message.replacen(error.code(), ErrorCode::PermissionDenied.as_str(), 1);
         }
-        Self::new(exit_of(&error), message)
+        if FailureKind::from_json(error.kind_json()) == Some(FailureKind::CredentialsMissing) {
+            message.push_str("; run `yunbase login`, or set YUNBASE_SECRET_ID and YUNBASE_SECRET_KEY");
+        }
+        Self { code: ErrorCode::parse(error.code()), ..Self::new(exit_of(&error), message) }
     }
 }
 
@@ -59,6 +63,8 @@ impl From<tonic::Status> for CliError {
         }
         let is_unsafe = |value: &tonic::metadata::AsciiMetadataValue| value == REASON_UNSAFE;
         let exit = match status.code() {
+            // What could lock everybody out is unsafe, rather than a conflict.
+            _ if FailureKind::from_json(kind_json(&status)) == Some(FailureKind::LastOwner) => Exit::Unsafe,
             Code::FailedPrecondition if status.metadata().get(REASON).is_some_and(is_unsafe) => Exit::Unsafe,
             Code::Unauthenticated | Code::PermissionDenied => Exit::Auth,
             Code::NotFound => Exit::NotFound,
@@ -70,12 +76,11 @@ impl From<tonic::Status> for CliError {
         };
         // A lost connection says only "transport error"; its cause may name a proxy's refusal.
         let causes = std::iter::successors(status.source(), |&cause| cause.source());
-        match causes.last().map(ToString::to_string) {
-            Some(cause) if !status.message().contains(&cause) => {
-                Self::new(exit, format!("{}: {cause}", status.message()))
-            }
-            _ => Self::new(exit, status.message()),
-        }
+        let message = match causes.last().map(ToString::to_string) {
+            Some(cause) if !status.message().contains(&cause) => format!("{}: {cause}", status.message()),
+            _ => status.message().to_owned(),
+        };
+        Self { exit, message, code: error_details(&status).and_then(|details| ErrorCode::parse(details.code)) }
     }
 }
 
@@ -95,10 +100,8 @@ pub fn conclude(result: Result<(), CliError>) -> Exit {
         Ok(()) => Exit::Ok,
         Err(error) => {
             print_error(crate::permission::name_in(&error.message));
-            if error.message.contains("the disk is nearly full") {
-                eprintln!(
-                    "this is the disk of a node's data_dir; `yunbase status` shows which node, and what uses the space"
-                );
+            if error.code == Some(ErrorCode::ResourceInsufficient) {
+                eprintln!("this is the disk of a node; `yunbase status` shows which node, and what uses the space");
             }
             if error.message.contains("UnknownIssuer") {
                 eprintln!("to trust the authority of this certificate, name it with --ca-file");
@@ -111,6 +114,14 @@ pub fn conclude(result: Result<(), CliError>) -> Exit {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn the_last_owner_is_known_by_its_kind_however_it_is_worded() {
+        let conflict = tonic::Status::failed_precondition("reworded");
+        assert_eq!(CliError::from(conflict.clone()).exit, Exit::Conflict);
+        let last_owner = yunbase_client::status::with_kind(conflict, &FailureKind::LastOwner.to_json());
+        assert_eq!(CliError::from(last_owner).exit, Exit::Unsafe);
+    }
 
     #[test]
     fn the_timeout_of_a_channel_means_unavailable() {

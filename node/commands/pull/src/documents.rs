@@ -147,6 +147,9 @@ impl Documents<'_, '_> {
         match matched {
             Ok(0) => Ok(Applied::Conflict),
             Ok(_) => Ok(Applied::Done),
+            Err(error) if error.code() == ErrorCode::DatabaseDuplicateWrite => {
+                Ok(Applied::Duplicate(error.message().to_owned()))
+            }
             Err(error) if is_about_a_document(&error) => Ok(Applied::Failed(error.message().to_owned())),
             Err(error) => Err(error.into()),
         }

@@ -58,6 +58,8 @@ pub(crate) enum Applied {
     Conflict,
     /// Nothing was changed, for this reason.
     Failed(String),
+    /// A unique index has refused it.
+    Duplicate(String),
 }
 
 /// A collection, or the files, on both sides.
@@ -166,6 +168,7 @@ impl Merge<'_> {
                 }
                 Applied::Conflict => self.tally.conflict(|| S::describe(&item.key)),
                 Applied::Failed(reason) => self.tally.fail(&S::describe(&item.key), &reason),
+                Applied::Duplicate(reason) => self.tally.fail_as_duplicate(&S::describe(&item.key), &reason),
             }
             let entry = Entry::settled(base);
             self.ledger.set(&item.key, entry).map_err(local)?;

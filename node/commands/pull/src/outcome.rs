@@ -61,6 +61,8 @@ pub(crate) struct Tally {
     conflicting: Vec<String>,
     #[serde(skip)]
     failures: BTreeMap<String, Vec<String>>,
+    #[serde(skip)]
+    has_duplicate: bool,
 }
 
 impl Tally {
@@ -74,6 +76,11 @@ impl Tally {
         if self.conflicting.len() < EXAMPLES_MAX {
             self.conflicting.push(key());
         }
+    }
+
+    pub(crate) fn fail_as_duplicate(&mut self, key: &str, reason: &str) {
+        self.has_duplicate = true;
+        self.fail(key, reason);
     }
 
     pub(crate) fn fail(&mut self, key: &str, reason: &str) {
@@ -98,7 +105,7 @@ impl Tally {
             let failures = self.failures.iter();
             let failures = failures.map(|(reason, keys)| format!("{} ({reason})", keys.join(", ")));
             let failures = failures.collect::<Vec<_>>().join(", ");
-            let remedy = match failures.contains("unique index") {
+            let remedy = match self.has_duplicate {
                 true => text!(
                     "; if values were exchanged, drop the index, pull, and deploy again",
                     "；如果是文档之间互换了值，请删除该索引，重新复制，然后再次部署"

@@ -9,12 +9,14 @@ use std::sync::Arc;
 use std::time::Instant;
 
 use serde::{Deserialize, Serialize};
+use yunbase_docdb_core::ErrorKind;
 pub use yunbase_docdb_core::SessionSequence;
 use yunbase_docdb_core::op::{Op, OpReply};
 
 use crate::cluster::records::CLUSTER_ENV;
 use crate::collections::FILES;
 use crate::error_code::ErrorCode;
+use crate::failure_kind::FailureKind;
 use crate::joins::joined_by;
 
 /// The caller, as authenticated by the endpoint.
@@ -136,16 +138,36 @@ pub enum Retry {
 pub struct Failure {
     /// The code that the CloudBase clients know.
     pub code: Cow<'static, str>,
-    /// One sentence that says what to do.
+    /// One sentence that says what to do. It is only for people: decide by the code or the kind.
     pub message: String,
     /// Whether a retry makes sense.
     pub retry: Retry,
+    /// What went wrong, where something decides by more than the code.
+    pub kind: Option<Box<FailureKind>>,
 }
 
 impl Failure {
     /// A failure of class `code`.
     pub fn new(code: impl Into<Cow<'static, str>>, message: impl Into<String>, retry: Retry) -> Self {
-        Self { code: code.into(), message: message.into(), retry }
+        Self { code: code.into(), message: message.into(), retry, kind: None }
+    }
+
+    /// The same failure with a kind.
+    pub fn with_kind(self, kind: impl Into<FailureKind>) -> Self {
+        Self { kind: Some(Box::new(kind.into())), ..self }
+    }
+
+    /// The kind, if it has one.
+    pub fn kind(&self) -> Option<&FailureKind> {
+        self.kind.as_deref()
+    }
+
+    /// The kind, if it is one of the database's.
+    pub fn database_kind(&self) -> Option<&ErrorKind> {
+        match self.kind()? {
+            FailureKind::Database(kind) => Some(kind),
+            _ => None,
+        }
     }
 
     /// The code, if this release knows it.
@@ -173,7 +195,8 @@ impl From<yunbase_docdb_core::Error> for Failure {
             yunbase_docdb_core::ErrorCode::InvalidEnv => Retry::Safe,
             _ => Retry::Never,
         };
-        Self::new(error.code.as_str(), error.message, retry)
+        let kind = error.kind.map(|kind| Box::new(FailureKind::Database(*kind)));
+        Self { kind, ..Self::new(error.code.as_str(), error.message, retry) }
     }
 }
 
@@ -262,8 +285,8 @@ pub fn check_collection(caller: &Caller, op: &Op) -> Result<(), Failure> {
         return Err(Failure::new(
             ErrorCode::DatabasePermissionDenied,
             "collections whose names begin with `_sys.` or `_cluster.` are reserved for the system; use the corresponding management API",
-            Retry::Never,
-        ));
+Retry::Never,
+).with_kind(ErrorKind::NoRuleAllows));
     }
     Ok(())
 }

@@ -19,6 +19,7 @@ use parking_lot::Mutex;
 use yunbase_base::call::{Caller, Failure};
 use yunbase_base::cluster::map::{ClusterMap, SharedMap};
 use yunbase_base::error_code::ErrorCode;
+use yunbase_base::failure_kind::FailureKind;
 use yunbase_base::functions::keys::FunctionKeys;
 use yunbase_base::policy::names;
 use yunbase_base::retention;
@@ -275,4 +276,5 @@ pub fn span_of(caller: &Caller) -> Span {
 pub fn fail(span: &mut Span, failure: &Failure) {
     span.code = failure.code.to_string();
     span.message.clone_from(&failure.message);
+    span.kind = failure.kind().map(FailureKind::to_json).unwrap_or_default();
 }

@@ -3,8 +3,9 @@
 use tonic::{Code, Status};
 use yunbase_base::call::{Failure, Retry};
 use yunbase_base::error_code::ErrorCode;
+use yunbase_base::failure_kind::FailureKind;
 use yunbase_protocol::proto;
-use yunbase_protocol::status::failed;
+use yunbase_protocol::status::{self, failed};
 
 /// A failure as a status of the class that it belongs to, with its code and what may be done about it.
 #[allow(clippy::needless_pass_by_value)] // The shape that `map_err` wants.
@@ -34,5 +35,13 @@ pub fn status_of(failure: Failure, request_id: &str) -> Status {
         Retry::Safe => proto::Retry::Safe,
         Retry::SameSequence => proto::Retry::SameSequence,
     };
-    failed(class, &failure.code, failure.message, retry, request_id)
+    with_kind(failed(class, &failure.code, failure.message, retry, request_id), failure.kind.as_deref())
+}
+
+/// Adds the kind of a failure to its status, for the CLI.
+pub fn with_kind(status: Status, kind: Option<&FailureKind>) -> Status {
+    match kind {
+        Some(kind) => status::with_kind(status, &kind.to_json()),
+        None => status,
+    }
 }

@@ -8,6 +8,7 @@ use moka::sync::Cache;
 use yunbase_base::call::{Caller, EndUser, Failure, ReadLevel, Retry};
 use yunbase_base::clock::Clock;
 use yunbase_base::error_code::ErrorCode;
+use yunbase_base::failure_kind::FailureKind;
 use yunbase_base::functions::call::{FunctionCall, Source};
 use yunbase_base::policy::{INVOKE_PREFIX, Policy};
 use yunbase_base::system_store::{Scope, SystemStore, raw};
@@ -65,10 +66,12 @@ impl InvokeRules {
             return Ok(());
         }
         let caller = user.map_or("a caller who is not signed in", |_| "this user");
+        let problem = format!("the rule `{setting}` does not allow {caller} to call `{function}`");
         let message = format!(
-            "the rule `{setting}` does not allow {caller} to call `{function}`; an administrator can set its rule with `yunbase policy set {INVOKE_PREFIX}{function}=RULE`"
+            "{problem}; an administrator can set its rule with `yunbase policy set {INVOKE_PREFIX}{function}=RULE`"
         );
-        Err(Failure::new(ErrorCode::PermissionDenied, message, Retry::Never))
+        let kind = FailureKind::InvokeRule { function: function.clone(), problem };
+        Err(Failure::new(ErrorCode::PermissionDenied, message, Retry::Never).with_kind(kind))
     }
 
     pub(crate) async fn holds(&self, rule: &str, user: &EndUser, scope: Scope) -> Result<bool, Failure> {

@@ -18,6 +18,7 @@ use yunbase_base::call::{Failure, KeyDirectory as _, Retry};
 use yunbase_base::clock::Clock;
 use yunbase_base::cluster::map::SharedMap;
 use yunbase_base::error_code::ErrorCode;
+use yunbase_base::failure_kind::FailureKind;
 use yunbase_base::policy::{Policy, names};
 use yunbase_base::system_store::SystemStore;
 
@@ -128,7 +129,8 @@ impl Allowance {
             let message = format!(
                 "open requests may use the rest of the quota `{setting}` of {limit}; retry when they have ended"
             );
-            return Err(Failure::new(ErrorCode::ExceedRequestLimit, message, Retry::Never));
+            let kind = FailureKind::Policy { setting: setting.to_owned() };
+            return Err(Failure::new(ErrorCode::ExceedRequestLimit, message, Retry::Never).with_kind(kind));
         }
         Ok(hold)
     }
@@ -145,7 +147,7 @@ impl Allowance {
             Period::Stored => (ErrorCode::ExceedRequestLimit, "delete data or raise the quota"),
         };
         let message = format!("the request exceeds the quota `{setting}` of {limit}; {remedy}");
-        Failure::new(code, message, Retry::Never)
+        Failure::new(code, message, Retry::Never).with_kind(FailureKind::Policy { setting: (*setting).to_owned() })
     }
 }
 

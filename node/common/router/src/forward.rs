@@ -8,4 +8,5 @@ mod server;
 mod tests;
 
 pub use client::{ForwardError, ForwardPool};
+pub use level5::kind_of_peers_span;
 pub use server::{ForwardServer, Leader};

@@ -10,13 +10,12 @@ use bson::{Bson, Document, RawDocument, RawDocumentBuf, rawdoc};
 use futures::future::BoxFuture;
 use yunbase_base::call::{Call, EndUser, Failure};
 use yunbase_base::clock::now_ms;
-use yunbase_docdb_core::Guard;
 use yunbase_docdb_core::op::{FindOp, Op, OpReply};
 use yunbase_docdb_core::value::check_document;
+use yunbase_docdb_core::{ErrorKind, Guard};
 use yunbase_insight::traces::Note;
 use yunbase_rules::implies::Facts;
 use yunbase_rules::owner::OWNER;
-use yunbase_rules::refusal::DENIED;
 use yunbase_rules::{fill_in, subject_of};
 
 use crate::{Router, system_call};
@@ -190,8 +189,7 @@ impl Router {
 /// Whether a request has succeeded, or other rules of its own collection could let it.
 fn is_decided_by_rules(asked: &Asked<'_>, ended: Result<bool, &Failure>) -> bool {
     ended.err().is_none_or(|failure| {
-        let names_rules = failure.message.contains(&format!("collection '{}'", asked.collection));
-        failure.code == DENIED && names_rules && !failure.message.contains("is set by the server")
+        matches!(failure.database_kind(), Some(ErrorKind::RulesRefuse { collection, .. }) if collection == asked.collection)
     })
 }
 

@@ -17,6 +17,7 @@ use yunbase_docdb_core::manage::Management;
 use yunbase_docdb_core::op::{FindOp, Op, OpReply};
 use yunbase_docdb_core::output::{Merge, Output, Unmatched};
 use yunbase_docdb_core::{Error, definition};
+use yunbase_rules::refusal::never_allowed;
 
 use crate::{Router, cursors};
 
@@ -41,10 +42,8 @@ impl Router {
         (source, output): (Op, Output),
     ) -> Result<OpReply, Failure> {
         if matches!(call.caller, Caller::User(_)) {
-            return Err(Failure::new(
-                ErrorCode::DatabasePermissionDenied,
+            return Err(never_allowed(
                 "'$out' and '$merge' are restricted to administrators; use a secret key or a cloud function",
-                Retry::Never,
             ));
         }
         let collection = output.collection.clone();

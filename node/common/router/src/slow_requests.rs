@@ -6,8 +6,10 @@ use std::time::{Duration, Instant};
 
 use yunbase_base::call::{Caller, Failure};
 use yunbase_base::error_code::ErrorCode;
+use yunbase_base::failure_kind::FailureKind;
 use yunbase_base::functions::keys::FunctionKeys;
 use yunbase_consensus::GroupId;
+use yunbase_docdb_core::ErrorKind;
 use yunbase_docdb_core::op::{Op, OpReply};
 use yunbase_insight::Recorder;
 use yunbase_insight::traces::scans::{CallId, Hint, Waiter};
@@ -18,8 +20,6 @@ use crate::forward::codec::{ForwardBody, ForwardResponse};
 
 /// How often the leader is asked, and how long it may take: less than the grace after the deadline of a request.
 const ASK_INTERVAL: Duration = Duration::from_millis(200);
-/// How the database's errors begin their general advice.
-const GENERAL_ADVICE: &str = "; add an index";
 
 tokio::task_local! {
     static CALL: Option<CallId>;
@@ -32,8 +32,7 @@ pub(crate) fn current_call(recorder: &Recorder) -> Option<Arc<Waiter>> {
 
 /// Whether a scan may have caused `failure`.
 pub(crate) fn may_be_scan(failure: &Failure) -> bool {
-    failure.code == ErrorCode::ServerTimeout
-        || (failure.code == ErrorCode::ExceedRequestLimit && failure.message.contains(GENERAL_ADVICE))
+    failure.code == ErrorCode::ServerTimeout || matches!(failure.database_kind(), Some(ErrorKind::ScanLimit { .. }))
 }
 
 /// A client's request that may scan.
@@ -89,16 +88,17 @@ impl Router {
         {
             hint = self.ask_about(group, env, request_id, false).await;
         }
-        let Some(Hint { text, .. }) = hint else {
+        let Some(Hint { text, unindexed, .. }) = hint else {
             return;
         };
-        let full = match failure.message.split_once(GENERAL_ADVICE) {
-            Some((limit, _)) => format!("{limit}; it {text}"),
-            None => format!("{}; the query {text}", failure.message),
+        let full = match failure.database_kind() {
+            Some(ErrorKind::ScanLimit { problem, .. }) => format!("{problem}; it {text}"),
+            _ => format!("{}; the query {text}", failure.message),
         };
+        let kind = unindexed.map(|collection| Box::new(FailureKind::IndexAdvised { collection }));
         match followed.is_owner {
-            true => failure.message = full,
-            false => waiters.open_request(env, request_id).trace_as(&failure.message, &full),
+            true => (failure.message, failure.kind) = (full, kind),
+            false => waiters.open_request(env, request_id).trace_as(&failure.message, &full, kind.as_deref()),
         }
     }
 

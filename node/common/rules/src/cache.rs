@@ -9,7 +9,7 @@ use yunbase_base::call::Failure;
 
 use crate::access::Rules;
 use crate::limits::CACHED_RULES_MAX;
-use crate::refusal::denied;
+use crate::refusal::denied_by_rules;
 
 /// Environment, collection, version.
 type Key = (Box<str>, Box<str>, u64);
@@ -49,7 +49,10 @@ impl RuleCache {
             return Ok(rules);
         }
         let rules = Arc::new(Rules::parse(access).map_err(|error| {
-            denied(format!("this node cannot parse the rules of collection '{collection}': {error}"))
+            denied_by_rules(
+                collection,
+                format!("this node cannot parse the rules of collection '{collection}': {error}"),
+            )
         })?);
         self.compiled.insert(key, (access.as_bytes().into(), rules.clone()));
         Ok(rules)

@@ -13,6 +13,7 @@ use std::sync::Arc;
 use bson::{Bson, Document, RawBsonRef, RawDocument, RawDocumentBuf};
 use futures::future::BoxFuture;
 use yunbase_base::call::{EndUser, Failure, malformed};
+use yunbase_docdb_core::ErrorKind;
 use yunbase_docdb_core::filter::{Filter, FilterContext};
 use yunbase_docdb_core::op::{FindOp, Op, UpdateOp};
 use yunbase_docdb_core::update::{Update, UpdateContext, replace};
@@ -27,7 +28,7 @@ use crate::implies::Facts;
 use crate::limits::REQUEST_GETS_MAX;
 use crate::owner::{OWNER, check_update_for, fill_in, owned};
 use crate::pipeline;
-use crate::refusal::denied;
+use crate::refusal::{denied, denied_by_rules, never_allowed};
 
 /// Reads documents for `get()` in rules: in the same environment, linearizably, with the node's own rights.
 pub trait Documents: Send + Sync {
@@ -74,7 +75,9 @@ pub fn subject_of(op: &Op) -> Result<(Action, &str), Failure> {
         Op::Update { collection, .. } => (Action::Update, collection),
         Op::Remove { collection, .. } => (Action::Delete, collection),
         _ => {
-            return Err(denied("this operation is restricted to administrators; use a secret key or a cloud function"));
+            return Err(never_allowed(
+                "this operation is restricted to administrators; use a secret key or a cloud function",
+            ));
         }
     };
     check_collection(collection)?;
@@ -83,7 +86,7 @@ pub fn subject_of(op: &Op) -> Result<(Action, &str), Failure> {
 
 fn check_collection(collection: &str) -> Result<(), Failure> {
     if is_system(collection) {
-        return Err(denied(format!("collection '{collection}' is reserved for the system")));
+        return Err(never_allowed(format!("collection '{collection}' is reserved for the system")));
     }
     Ok(())
 }
@@ -131,7 +134,7 @@ pub async fn enforce(
             judge.narrow(action, &filter, Data::Nothing, &mut guard).await?;
             Op::Remove { collection, filter, multi }
         }
-        _ => return Err(denied("this operation is restricted to administrators")),
+        _ => return Err(never_allowed("this operation is restricted to administrators")),
     };
     let (op, guard) = (Box::new(op), Box::new(guard));
     Ok(if joined.is_empty() { Op::Guarded { op, guard } } else { Op::GuardedJoin { op, guard, joined } })
@@ -302,11 +305,14 @@ impl<'a> Judge<'a> {
                 Ok(condition) => return Ok(condition),
                 Err(Stop::Fetch(key)) => {
                     if self.fetched.len() >= REQUEST_GETS_MAX {
-                        return Err(denied(format!(
-                            "rule `{}` of collection '{}' reads more than {REQUEST_GETS_MAX} documents for this request; split the request",
-                            action.as_str(),
-                            self.collection
-                        )));
+                        return Err(denied_by_rules(
+                            &self.collection,
+                            format!(
+                                "rule `{}` of collection '{}' reads more than {REQUEST_GETS_MAX} documents for this request; split the request",
+                                action.as_str(),
+                                self.collection
+                            ),
+                        ));
                     }
                     let id = Bson::String(key.id.clone());
                     let found = self.documents.document(&key.collection, &id).await?;
@@ -314,11 +320,14 @@ impl<'a> Judge<'a> {
                 }
                 Err(Stop::Unfixed(path)) => {
                     let Some(id) = fixed.get("_id").cloned() else {
-                        return Err(denied(format!(
-                            "rule `{}` of collection '{}' reads a document identified by `doc.{path}`; the query must have an equality condition on that field",
-                            action.as_str(),
-                            self.collection
-                        )));
+                        return Err(denied_by_rules(
+                            &self.collection,
+                            format!(
+                                "rule `{}` of collection '{}' reads a document identified by `doc.{path}`; the query must have an equality condition on that field",
+                                action.as_str(),
+                                self.collection
+                            ),
+                        ));
                     };
                     // A query for one `_id` fixes what its document has now; the condition then demands it.
                     if !std::mem::replace(&mut asked_document, true)
@@ -330,11 +339,14 @@ impl<'a> Judge<'a> {
                     fixed.to_mut().entry(path).or_insert(Bson::Null);
                 }
                 Err(Stop::Senseless(reason) | Stop::Unclear(reason)) => {
-                    return Err(denied(format!(
-                        "rule `{}` of collection '{}' cannot be evaluated for this request: {reason}",
-                        action.as_str(),
-                        self.collection
-                    )));
+                    return Err(denied_by_rules(
+                        &self.collection,
+                        format!(
+                            "rule `{}` of collection '{}' cannot be evaluated for this request: {reason}",
+                            action.as_str(),
+                            self.collection
+                        ),
+                    ));
                 }
             }
         }
@@ -346,11 +358,14 @@ impl<'a> Judge<'a> {
             Ok(()) => return Ok(()),
             Err(missing) => missing.map_or(source.root.span, |test| test.span),
         };
-        Err(denied(format!(
-            "the query must contain the condition `{}` required by a rule of collection '{}'",
-            missing.of(&source.source),
-            self.collection
-        )))
+        Err(denied_by_rules(
+            &self.collection,
+            format!(
+                "the query must contain the condition `{}` required by a rule of collection '{}'",
+                missing.of(&source.source),
+                self.collection
+            ),
+        ))
     }
 
     /// Documents to insert, each the user's and each allowed.
@@ -457,15 +472,22 @@ impl<'a> Judge<'a> {
             if self.asker.user.is_visitor() { "visitors who are not signed in" } else { "end users" },
             self.rules.mode()
         ))
+        .with_kind(ErrorKind::RulesRefuse {
+            collection: self.collection.clone(),
+            is_admin_only: matches!(*self.rules, Rules::AdminOnly),
+        })
     }
 
     fn refused(&self, action: Action, expression: &Expression) -> Failure {
-        denied(format!(
-            "rule `{}` of collection '{}' is not satisfied by this request: {}",
-            action.as_str(),
-            self.collection,
-            expression.source
-        ))
+        denied_by_rules(
+            &self.collection,
+            format!(
+                "rule `{}` of collection '{}' is not satisfied by this request: {}",
+                action.as_str(),
+                self.collection,
+                expression.source
+            ),
+        )
     }
 }
 

@@ -5,7 +5,7 @@ use yunbase_base::call::{EndUser, Failure, malformed};
 use yunbase_docdb_core::update::{Update, UpdateContext};
 use yunbase_docdb_core::value::check_document;
 
-use crate::refusal::denied;
+use crate::refusal::never_allowed;
 
 /// The field that the server sets on the documents of end users.
 pub const OWNER: &str = "_openid";
@@ -77,7 +77,7 @@ pub(super) fn check_update_for(update: &RawDocument, filter: &RawDocument) -> Re
     let update = Update::parse_for(update, filter, &UpdateContext { now_ms: 0 })?;
     // Neither rules nor quotas can determine from the request what a pipeline writes.
     if update.is_pipeline() {
-        return Err(denied(
+        return Err(never_allowed(
             "pipeline updates are restricted to administrators; use update operators or a cloud function",
         ));
     }
@@ -88,7 +88,7 @@ pub(super) fn check_update_for(update: &RawDocument, filter: &RawDocument) -> Re
 }
 
 fn forged() -> Failure {
-    denied(format!("field `{OWNER}` identifies the document's owner and is set by the server; omit it"))
+    never_allowed(format!("field `{OWNER}` identifies the document's owner and is set by the server; omit it"))
 }
 
 #[cfg(test)]

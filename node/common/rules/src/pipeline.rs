@@ -8,7 +8,7 @@ use yunbase_base::joins::joined_by;
 
 use crate::limits::JOINED_COLLECTIONS_MAX;
 use crate::owner::{fill_in, fill_in_document, mentions_owner};
-use crate::refusal::denied;
+use crate::refusal::never_allowed;
 
 /// A pipeline as an end user may send it.
 pub(super) struct Pipeline {
@@ -21,7 +21,9 @@ pub(super) struct Pipeline {
 pub(super) fn read(pipeline: Vec<RawDocumentBuf>, user: &EndUser) -> Result<Pipeline, Failure> {
     let joined = joined_by(&pipeline)?;
     if joined.len() > JOINED_COLLECTIONS_MAX {
-        return Err(denied(format!("a pipeline joins more than {JOINED_COLLECTIONS_MAX} collections; join fewer")));
+        return Err(never_allowed(format!(
+            "a pipeline joins more than {JOINED_COLLECTIONS_MAX} collections; join fewer"
+        )));
     }
     let stages = pipeline.into_iter().map(|stage| filled(stage, user));
     Ok(Pipeline { stages: stages.collect::<Result<_, _>>()?, joined })

@@ -270,7 +270,7 @@ export interface BackupState {
   env: string;
   /** The last restorable moment, in milliseconds since 1970; 0 if there is none yet. It is updated every 10 seconds. */
   untilMs: number;
-  /** Why the last attempt failed; empty if it succeeded. */
+  /** Why the last attempt failed; empty if it succeeded. While the schedule is paused, it has the fixed value `the schedule is paused`. */
   error: string;
 }
 
@@ -475,7 +475,7 @@ export interface ChunksStatus {
   auditedFiles: number;
   /** Chunks with no replica, as of the last scan. */
   lostChunks: number;
-  /** Disk problems, one sentence each. */
+  /** Disk problems, one sentence each. A node below its reserve has the fixed entry `data_dir: the disk is full`. */
   problems: string[];
 }
 
@@ -854,7 +854,10 @@ export interface DeployFunctionsRequest {
 
 export interface DeployFunctionsResponse {
   functions: FunctionInfo[];
-  /** Nodes where the functions are not ready yet, and other warnings, one sentence each. */
+  /**
+   * Nodes where the functions are not ready yet, and other warnings, one sentence each. If every call would fail, one
+   * begins with the fixed words `no node can run functions`.
+   */
   warnings: string[];
 }
 
@@ -3954,6 +3957,8 @@ export interface Span {
   fix: string;
   /** The collection, function or host that the fix applies to. For a join, it can differ from `target`. */
   subject: string;
+  /** For some failures: their kind and its parameters, as JSON. Unlike `fix`, it may change in any release. */
+  kind: string;
 }
 
 export interface StartRestoreRequest {
@@ -3996,7 +4001,10 @@ export interface StatusResponse {
   clusterId: string;
   /** Whether every group has a leader and a quorum of reachable voters. */
   healthy: boolean;
-  /** A one-sentence summary of the cluster's health. */
+  /**
+   * A one-sentence summary of the cluster's health. Programs may rely on two parts of it. It begins with `healthy`, `repairing`,
+   * `degraded`, `damaged`, `electing` or `unavailable`, and a colon. It names each fault of a node as `node N is unfit (FAULT)`.
+   */
   sentence: string;
   nodes: NodeStatus[];
   groups: GroupStatus[];

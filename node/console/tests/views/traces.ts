@@ -26,6 +26,7 @@ export const span = (own: Partial<Span>): Span => ({
   rules: '',
   fix: '',
   subject: '',
+  kind: '',
   ...own,
 });
 

@@ -102,7 +102,7 @@ pub(crate) fn command(
         &reply,
         Err(error) if matches!(error.code, ErrorCode::Replan | ErrorCode::AccessChanged)
     );
-    let reply = encode_reply(&reply);
+    let stored = encode_reply(&reply);
     if let Some(request) = command.session
         && !is_replan
     {
@@ -110,10 +110,10 @@ pub(crate) fn command(
         state.sessions.used(draft, request, clock_ms)?;
         match progress {
             Some(progress) => session::advance(draft, &command.env, request, progress)?,
-            None => session::finish(draft, &command.env, request, &reply)?,
+            None => session::finish(draft, &command.env, request, &stored)?,
         }
     }
-    Ok(reply)
+    Ok(command::encode_kinded_error(&reply).unwrap_or(stored))
 }
 
 fn check_residence(state: &State, command: &Command) -> Result<()> {

@@ -14,7 +14,7 @@ use bson::{RawDocument, RawDocumentBuf};
 use serde::{Deserialize, Serialize};
 
 use crate::automatic::{Declined, Origin};
-use crate::error::{Error, ErrorCode, Result};
+use crate::error::{Error, ErrorCode, ErrorKind, Result};
 use crate::filter::Filter;
 use crate::index_entries::PAIRED_KEY_ENCODING;
 use crate::index_options;
@@ -252,6 +252,7 @@ impl Catalog {
                 ErrorCode::CollectionNotExist,
                 format!("collection '{name}' does not exist in environment '{env}'; create it first"),
             )
+            .with_kind(ErrorKind::CollectionMissing { collection: name.to_owned() })
         })
     }
 

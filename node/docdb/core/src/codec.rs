@@ -31,6 +31,8 @@ pub(crate) enum Magic {
     HistoryHeader = 0xce,
     HistoryBatch = 0xcf,
     HistoryRevision = 0xd0,
+    /// An error with its kind, on its way from apply to the proposer. It is never stored.
+    KindedError = 0xd1,
 }
 
 /// The version of structures that have only one so far.

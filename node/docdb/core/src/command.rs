@@ -10,7 +10,7 @@ use serde::{Deserialize, Serialize};
 use serde_bytes::ByteBuf;
 
 use crate::codec::{self, Magic};
-use crate::error::{Error, Result};
+use crate::error::{Error, ErrorKind, Result};
 use crate::guard::Guard;
 use crate::history::{self, Author};
 use crate::keys::{CollectionId, IndexId, Position};
@@ -278,8 +278,12 @@ pub fn open_portable_session(random: u64, now_ms: i64) -> Result<Vec<u8>> {
 
 /// Reads the reply of a command as `Database::apply` returned it.
 pub fn decode_reply(bytes: &[u8]) -> Result<CommandReply> {
-    codec::decode::<Result<CommandReply>>(Magic::Reply, bytes)
-        .map_err(|error| Error::internal(format!("undecodable reply: {error}")))?
+    let reply = match bytes.first() == Some(&(Magic::KindedError as u8)) {
+        true => codec::decode::<(Error, ErrorKind)>(Magic::KindedError, bytes)
+            .map(|(error, kind)| Err(error.with_kind(kind))),
+        false => codec::decode(Magic::Reply, bytes),
+    };
+    reply.map_err(|error| Error::internal(format!("undecodable reply: {error}")))?
 }
 
 /// The environment or area that an encoded command applies to.
@@ -287,8 +291,15 @@ pub fn env_of(command: &[u8]) -> Result<String> {
     Ok(Command::decode(command)?.env)
 }
 
+/// The form in which a session stores a reply. It has no room for the kind of an error.
 pub(crate) fn encode_reply(reply: &Result<CommandReply>) -> std::result::Result<Vec<u8>, String> {
     codec::encode(Magic::Reply, reply)
+}
+
+/// The form in which the proposer gets a reply that is an error with a kind; `None` for any other reply.
+pub(crate) fn encode_kinded_error(reply: &Result<CommandReply>) -> Option<Vec<u8>> {
+    let error = reply.as_ref().err()?;
+    codec::encode(Magic::KindedError, &(error, error.kind.as_deref()?)).ok()
 }
 
 #[cfg(test)]
@@ -329,6 +340,14 @@ mod tests {
         let hex: String = bytes.iter().map(|byte| format!("{byte:02x}")).collect();
         assert_eq!(hex, concat!("c201", "01000000", "00000000", "02000000000000006e6f"));
         assert_eq!(decode_reply(&bytes), refused);
+    }
+
+    #[test]
+    fn the_kind_of_an_error_reaches_the_proposer_but_not_the_store() {
+        let plain = Error::invalid("no");
+        let refused = Err(plain.clone().with_kind(ErrorKind::DuplicateKey { index: "a".into() }));
+        assert_eq!(encode_reply(&refused), encode_reply(&Err(plain)));
+        assert_eq!(decode_reply(&encode_kinded_error(&refused).unwrap()), refused);
     }
 
     #[test]

@@ -74,6 +74,50 @@ impl fmt::Display for ErrorCode {
     }
 }
 
+/// What callers decide by where the code says too little. Add a kind only for an error on which something branches.
+///
+/// Kinds travel between nodes as bincode, so append variants. They are never stored.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub enum ErrorKind {
+    /// A collection does not exist.
+    CollectionMissing {
+        /// For a join, this is not the collection of the request.
+        collection: String,
+    },
+    /// The access rules refuse a request that other rules could allow.
+    RulesRefuse {
+        /// The collection that has those rules.
+        collection: String,
+        /// Whether they are the preset `ADMINONLY`.
+        is_admin_only: bool,
+    },
+    /// No access rule can allow the request to an end user.
+    NoRuleAllows,
+    /// A unique index holds the value already.
+    DuplicateKey {
+        /// Its name.
+        index: String,
+    },
+    /// A document violates the schema of its collection.
+    SchemaViolation {
+        /// The path of the value at fault; empty for the whole document.
+        field: String,
+    },
+    /// A query exceeds a limit that an index could help it keep.
+    ScanLimit {
+        /// The message without its general advice.
+        problem: String,
+        /// Whether the limit is that on time, which waiting for other work also uses up.
+        is_time: bool,
+    },
+    /// A query cannot run without a text index or a 2dsphere index.
+    IndexMissing {
+        /// The collection that lacks it.
+        collection: String,
+    },
+}
+
 /// A refusal: what is wrong, where, and what to do about it. Part of replicated replies, so equal on all nodes.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, thiserror::Error)]
 #[error("{code}: {message}")]
@@ -82,12 +126,21 @@ pub struct Error {
     pub code: ErrorCode,
     /// One sentence in lower case that names the field and says what to do.
     pub message: String,
+    /// Not serialized: outcomes and failed indexes store errors, and their bytes are the same in every release. An error that was
+    /// read back from the store therefore has no kind.
+    #[serde(skip)]
+    pub kind: Option<Box<ErrorKind>>,
 }
 
 impl Error {
     /// An error of class `code`.
     pub fn new(code: ErrorCode, message: impl Into<String>) -> Self {
-        Self { code, message: message.into() }
+        Self { code, message: message.into(), kind: None }
+    }
+
+    /// The same error with a kind.
+    pub fn with_kind(self, kind: ErrorKind) -> Self {
+        Self { kind: Some(Box::new(kind)), ..self }
     }
 
     /// A parameter with the wrong type or value.

@@ -10,7 +10,7 @@ use bson::{RawArrayBuf, RawBsonRef, RawDocument, RawDocumentBuf};
 use serde::{Deserialize, Serialize};
 
 use crate::catalog::Collection;
-use crate::error::{Error, ErrorCode, Result};
+use crate::error::{Error, ErrorCode, ErrorKind, Result};
 use crate::filter::{Filter, FilterContext};
 use crate::limits::GUARD_FIELDS_MAX;
 use crate::raw_bson;
@@ -205,6 +205,7 @@ pub(crate) fn denied(what: &str, collection: &str) -> Error {
         ErrorCode::PermissionDenied,
         format!("the access rules of collection '{collection}' do not allow {what}"),
     )
+    .with_kind(ErrorKind::RulesRefuse { collection: collection.to_owned(), is_admin_only: false })
 }
 
 fn fixed(field: &str, collection: &str) -> Error {
@@ -212,6 +213,7 @@ fn fixed(field: &str, collection: &str) -> Error {
         ErrorCode::PermissionDenied,
         format!("field '{field}' of collection '{collection}' is set by the server; remove it from the request"),
     )
+    .with_kind(ErrorKind::NoRuleAllows)
 }
 
 fn both(first: &RawDocument, second: &RawDocument) -> RawDocumentBuf {

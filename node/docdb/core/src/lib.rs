@@ -125,7 +125,7 @@ pub use catalog::Access;
 pub use command::{CommandReply, SessionSequence};
 pub use database::{Database, Entry, Options};
 pub use digest::Checked;
-pub use error::{Error, ErrorCode, Result};
+pub use error::{Error, ErrorCode, ErrorKind, Result};
 pub use guard::{Checks, Guard, Joined};
 pub use keys::{IndexId, Position};
 pub use query::{Budget, Examined};

@@ -5,7 +5,7 @@ use std::cell::Cell;
 use bson::{RawDocument, RawDocumentBuf};
 
 use crate::advice::Advisor;
-use crate::error::{Error, ErrorCode, Result};
+use crate::error::{Error, ErrorCode, ErrorKind, Result};
 use crate::filter::{Filter, FilterContext};
 use crate::keys::IndexId;
 use crate::kv::Direction;
@@ -103,7 +103,7 @@ impl<'a> Budget<'a> {
         if bytes <= self.memory_bytes_max {
             return Ok(());
         }
-        Err(exceeded(
+        Err(scan_exceeded(
             &format!("the limit of {} bytes sorted in memory", self.memory_bytes_max),
             "add an index on the sort fields, narrow the filter or set a limit",
         ))
@@ -119,7 +119,11 @@ impl<'a> Budget<'a> {
 
     pub(crate) fn check_time_now(&self) -> Result<()> {
         if (self.expired)() {
-            return Err(exceeded("the time limit", "add an index, narrow the filter or request fewer documents"));
+            return Err(scan_limit(
+                "the time limit",
+                "add an index, narrow the filter or request fewer documents",
+                true,
+            ));
         }
         Ok(())
     }
@@ -128,6 +132,17 @@ impl<'a> Budget<'a> {
 /// A read that spent too much.
 pub(crate) fn exceeded(limit: &str, advice: &str) -> Error {
     Error::new(ErrorCode::ExceedBudget, format!("the query exceeds {limit}; {advice}"))
+}
+
+/// Like [`exceeded`], for a limit that an index could help the read keep.
+pub(crate) fn scan_exceeded(limit: &str, advice: &str) -> Error {
+    scan_limit(limit, advice, false)
+}
+
+fn scan_limit(limit: &str, advice: &str, is_time: bool) -> Error {
+    let problem = format!("the query exceeds {limit}");
+    Error::new(ErrorCode::ExceedBudget, format!("{problem}; {advice}"))
+        .with_kind(ErrorKind::ScanLimit { problem, is_time })
 }
 
 /// A parsed query.

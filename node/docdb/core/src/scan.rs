@@ -19,7 +19,7 @@ use crate::filter::Filter;
 use crate::keys;
 use crate::kv::{Cursor, Family, View};
 use crate::planner::{Access, Plan};
-use crate::query::{Budget, Examined, Query, exceeded};
+use crate::query::{Budget, Examined, Query, exceeded, scan_exceeded};
 use crate::read::Snapshot;
 use crate::text;
 use crate::value::malformed;
@@ -318,7 +318,7 @@ impl<'a> Scan<'a> {
         let examined_max = self.budget.documents_examined_max;
         if self.examined_before + self.effort.documents_examined > examined_max {
             let limit = format!("the limit of {examined_max} documents examined");
-            return Err(exceeded(&limit, "add an index or narrow the filter"));
+            return Err(scan_exceeded(&limit, "add an index or narrow the filter"));
         }
         match document.len() < LARGE_DOCUMENT_BYTES {
             true => self.budget.check_time(self.effort.documents_examined)?,

@@ -7,11 +7,14 @@ use std::sync::Arc;
 
 use bson::{RawDocument, RawDocumentBuf};
 
-use crate::error::{Error, ErrorCode, Result};
+use crate::error::{Error, ErrorCode, ErrorKind, Result};
 use crate::filter::schema::Schema;
 use crate::limits::VALIDATOR_BYTES_MAX;
 use crate::op::ValidationLevel;
 use crate::value::check_document;
+
+/// A path can be nearly as long as its document, and the replies of one apply share a limit.
+const FIELD_BYTES_MAX: usize = 1 << 10;
 
 /// A collection's schema, parsed, with its level; never `Off`.
 #[derive(Debug, Clone)]
@@ -42,10 +45,12 @@ impl Validator {
         match self.schema.violation(document)? {
             None => Ok(true),
             Some(_) if self.level == ValidationLevel::Warn => Ok(false),
-            Some(violation) => Err(Error::new(
-                ErrorCode::RequestFailed,
-                format!("{violation}, according to the schema of collection '{collection}'; correct the document"),
-            )),
+            Some(violation) => {
+                let message =
+                    format!("{violation}, according to the schema of collection '{collection}'; correct the document");
+                let field = violation.path[..violation.path.floor_char_boundary(FIELD_BYTES_MAX)].to_owned();
+                Err(Error::new(ErrorCode::RequestFailed, message).with_kind(ErrorKind::SchemaViolation { field }))
+            }
         }
     }
 }

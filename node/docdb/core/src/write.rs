@@ -12,7 +12,7 @@ use bson::{RawBsonRef, RawDocument, RawDocumentBuf};
 use crate::catalog::Collection;
 use crate::change_log::{ChangeKind, ChangeRef};
 use crate::draft::Draft;
-use crate::error::{Error, ErrorCode, Result};
+use crate::error::{Error, ErrorCode, ErrorKind, Result};
 use crate::history::Recorder;
 use crate::index_entries::{self, Entries};
 use crate::kv::{Family, StorageError, StorageResult};
@@ -300,13 +300,16 @@ impl<'a, 's> Writer<'a, 's> {
             if index.spec.unique && !mutant::has("unique-outside-apply") {
                 match self.draft.get(Family::Index, key)? {
                     Some(holder) if holder != id => {
-                        return Err(Failure::Refused(Error::new(
-                            ErrorCode::DuplicateWrite,
-                            format!(
-                                "another document of collection '{}' has the same value in unique index '{}'",
-                                self.collection.name, index.spec.name
-                            ),
-                        )));
+                        return Err(Failure::Refused(
+                            Error::new(
+                                ErrorCode::DuplicateWrite,
+                                format!(
+                                    "another document of collection '{}' has the same value in unique index '{}'",
+                                    self.collection.name, index.spec.name
+                                ),
+                            )
+                            .with_kind(ErrorKind::DuplicateKey { index: index.spec.name.clone() }),
+                        ));
                     }
                     Some(_) => continue,
                     None => {}

@@ -11,6 +11,7 @@ use yunbase_base::cluster::map::SharedMap;
 use yunbase_base::error_code::ErrorCode;
 use yunbase_base::roles::{Action, Place};
 use yunbase_base::system_store::{Scope, SystemStore};
+use yunbase_docdb_core::ErrorKind;
 use yunbase_docdb_core::history::{self, DocumentChanges, Kind, Operations, Order, Search};
 use yunbase_docdb_core::op::OpReply;
 use yunbase_docdb_core::transaction::id_key;
@@ -106,17 +107,16 @@ impl HistoryService {
                 ),
                 ..failure
             }),
-            // A page is bounded, so only the wait for other work can use up its time.
-            Err(failure) if failure.code == ErrorCode::ExceedRequestLimit && failure.message.contains("time limit") => {
-                Err(Failure {
-                    message: format!(
-                        "the node was too busy to read the history in time ({}); run the command again, which repeats no finished part of an undo",
-                        failure.message.split(';').next().unwrap_or_default()
-                    ),
-                    ..failure
-                })
-            }
-            Err(failure) => Err(failure),
+            Err(failure) => match failure.database_kind() {
+                // A page is bounded, so only the wait for other work can use up its time.
+                Some(ErrorKind::ScanLimit { problem, is_time: true }) => {
+                    let message = format!(
+                        "the node was too busy to read the history in time ({problem}); run the command again, which repeats no finished part of an undo"
+                    );
+                    Err(Failure::new(failure.code, message, failure.retry))
+                }
+                _ => Err(failure),
+            },
         }
     }
 

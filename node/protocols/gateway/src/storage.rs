@@ -301,8 +301,8 @@ impl<'a> FileCalls<'a> {
 
     /// A request for several files succeeds even if some are denied, so each of those gets its own span.
     fn trace_denial(&self, action: &str, path: &FilePath, error: &StorageError) {
-        if let StorageError::Denied(message) = error {
-            let failure = Failure::new(ErrorCode::StorageExceedAuthority, message, Retry::Never);
+        if let StorageError::Denied(_) | StorageError::DeniedByRules(_) = error {
+            let failure = Failure::from(error.clone());
             let (Scope { env, request_id }, path) = (&self.scope, path.to_string());
             self.state.recorder.traces.add_refusal(env, self.caller, request_id, (action, &path), &failure);
         }

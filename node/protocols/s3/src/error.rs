@@ -15,7 +15,9 @@ pub(super) fn to_s3_error(error: StorageError) -> S3Error {
         StorageError::NotFound(_) => S3ErrorCode::NoSuchKey,
         StorageError::NoSuchUpload(_) => S3ErrorCode::NoSuchUpload,
         StorageError::Exists(_) | StorageError::ConditionFailed(_) => S3ErrorCode::PreconditionFailed,
-        StorageError::Denied(_) | StorageError::Unproven(_) => S3ErrorCode::AccessDenied,
+        StorageError::Denied(_) | StorageError::DeniedByRules(_) | StorageError::Unproven(_) => {
+            S3ErrorCode::AccessDenied
+        }
         StorageError::Invalid(_) => S3ErrorCode::InvalidArgument,
         StorageError::TooLarge { .. } => S3ErrorCode::EntityTooLarge,
         StorageError::BadContent(_) => S3ErrorCode::BadDigest,

@@ -17,6 +17,7 @@ use std::sync::{Arc, Weak};
 use bson::{Document, doc};
 use futures::future::BoxFuture;
 use serde::{Deserialize, Serialize};
+use yunbase_base::log_marks::VERIFICATION_CODE;
 use yunbase_base::policy::names;
 
 pub(crate) use self::accounts::contact_of;
@@ -179,7 +180,7 @@ impl Auth {
         match sender {
             Some((sender, _)) => sender.send(scope, to, &code).await?,
             // `yunbase dev` prints these lines.
-            None => tracing::warn!("verification code for {to} in {}: {code}", scope.env),
+            None => tracing::warn!("{VERIFICATION_CODE}{to} in {}: {code}", scope.env),
         }
         Ok(Sent { id, is_user: owner.is_some(), expires_in_s: LIFE_MS / 1000 })
     }

@@ -3,6 +3,7 @@
 use axum::http::StatusCode;
 use yunbase_base::call::{Failure, Retry};
 use yunbase_base::error_code::ErrorCode;
+use yunbase_base::failure_kind::FailureKind;
 
 /// A reason. The name on `/auth` is what the clients act on.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -142,6 +143,8 @@ pub struct AuthError {
     pub message: String,
     /// When trying again makes sense, where that is known.
     pub retry_after_s: Option<u64>,
+    /// What went wrong, where something decides by more than the reason.
+    pub kind: Option<Box<FailureKind>>,
 }
 
 /// Result of a step of login.
@@ -150,7 +153,12 @@ pub type AuthResult<T> = Result<T, AuthError>;
 impl AuthError {
     /// A refusal for `reason`.
     pub fn new(reason: Reason, message: impl Into<String>) -> Self {
-        Self { reason, message: message.into(), retry_after_s: None }
+        Self { reason, message: message.into(), retry_after_s: None, kind: None }
+    }
+
+    /// The same error with a kind.
+    pub fn with_kind(self, kind: FailureKind) -> Self {
+        Self { kind: Some(Box::new(kind)), ..self }
     }
 
     /// A value is missing or malformed.
@@ -196,6 +204,6 @@ impl From<AuthError> for Failure {
             Reason::Unavailable => Retry::Safe,
             _ => Retry::Never,
         };
-        Self::new(error.reason.action_code(), error.message, retry)
+        Self { kind: error.kind, ..Self::new(error.reason.action_code(), error.message, retry) }
     }
 }

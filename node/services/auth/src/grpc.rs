@@ -13,6 +13,7 @@ use yunbase_base::audit::record::{Act, Origin};
 use yunbase_base::call::{Caller, Failure, KeyDirectory, Retry};
 use yunbase_base::cluster::records::CLUSTER_ENV;
 use yunbase_base::error_code::ErrorCode;
+use yunbase_base::failure_kind::FailureKind;
 use yunbase_base::roles::{Action, Place};
 use yunbase_net::client_address::ClientAddress;
 use yunbase_protocol::auth::Authorization;
@@ -257,10 +258,10 @@ fn key_id(metadata: &MetadataMap) -> Option<&str> {
 
 /// Verifies the `authorization` metadata of a call of `method`.
 pub fn admit(keys: &Arc<dyn KeyDirectory>, metadata: &MetadataMap, method: &str) -> Result<Admitted, Status> {
-    let value = metadata
-        .get("authorization")
-        .and_then(|value| value.to_str().ok())
-        .ok_or_else(|| Status::unauthenticated("the request has no `authorization` metadata"))?;
+    let value = metadata.get("authorization").and_then(|value| value.to_str().ok()).ok_or_else(|| {
+        let status = Status::unauthenticated("the request has no `authorization` metadata");
+        yunbase_net::status::with_kind(status, Some(&FailureKind::CredentialsMissing))
+    })?;
     let parsed = Authorization::parse(value).map_err(|error| Status::unauthenticated(error.to_string()))?;
     let refused = || Status::unauthenticated("the key or its signature is not valid");
     let (key, proven) = match &parsed {

@@ -89,6 +89,7 @@ use yunbase_base::call::{Execute, KeyDirectory as _};
 use yunbase_base::clock::Clock;
 use yunbase_base::cluster::map::SharedMap;
 use yunbase_base::cluster::records::CLUSTER_ENV;
+use yunbase_base::failure_kind::FailureKind;
 use yunbase_base::secret_box::SecretBox;
 
 use records::{AuthSettings, SETTINGS, SETTINGS_ID};
@@ -158,7 +159,8 @@ impl Auth {
     /// A scope for work on `env` that has `timeout` left; refuses environments that do not exist or are not for users.
     pub fn scope(&self, env: &str, request_id: &str, timeout: Duration, address: Option<IpAddr>) -> AuthResult<Scope> {
         if env == CLUSTER_ENV || !self.map.has_env(env) {
-            return Err(AuthError::argument("the environment does not exist; check the client's `env`"));
+            return Err(AuthError::argument("the environment does not exist; check the client's `env`")
+                .with_kind(FailureKind::EnvironmentUnknown));
         }
         Ok(Scope {
             env: env.to_owned(),

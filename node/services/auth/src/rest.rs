@@ -193,6 +193,9 @@ pub fn respond(outcome: AuthResult<Value>, request_id: &str) -> Response<Body> {
             if let Some(seconds) = error.retry_after_s {
                 body["retry_after"] = json!(seconds);
             }
+            if let Some(kind) = &error.kind {
+                body["error_kind"] = json!(kind.name());
+            }
             (error.reason.status(), body, error.retry_after_s)
         }
     };

@@ -12,6 +12,7 @@ use subtle::ConstantTimeEq as _;
 use yunbase_base::call::login_type_of;
 use yunbase_base::call::{EndUser, LoginType};
 use yunbase_base::collections::SESSIONS;
+use yunbase_base::failure_kind::FailureKind;
 
 use crate::access_token::{ANONYMOUS, USER};
 use crate::error::{AuthError, AuthResult, Reason};
@@ -113,7 +114,7 @@ fn invalid_grant() -> AuthError {
 }
 
 pub(super) fn session_ended() -> AuthError {
-    AuthError::unauthenticated("the session has ended; sign in again")
+    AuthError::unauthenticated("the session has ended; sign in again").with_kind(FailureKind::SessionEnded)
 }
 
 impl Auth {
@@ -401,7 +402,7 @@ impl Auth {
         let changed: Option<SessionRecord> = self.store.update(scope, SESSIONS, filter, set).await?;
         match changed {
             Some(_) => Ok(token),
-            None => Err(AuthError::unauthenticated("the session has ended; sign in again")),
+            None => Err(session_ended()),
         }
     }
 

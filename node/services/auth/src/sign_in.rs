@@ -5,6 +5,7 @@
 use std::net::IpAddr;
 
 use yunbase_base::call::LoginType;
+use yunbase_base::failure_kind::FailureKind;
 use yunbase_base::policy::names;
 
 use crate::error::{AuthError, AuthResult, Reason};
@@ -40,7 +41,8 @@ impl Auth {
         let message = format!(
             "`{setting}` is disabled in this environment; an administrator can enable it with `yunbase policy set {setting}=true`"
         );
-        Err(AuthError::new(Reason::ProviderNotEnabled, message))
+        let kind = FailureKind::Policy { setting: setting.to_owned() };
+        Err(AuthError::new(Reason::ProviderNotEnabled, message).with_kind(kind))
     }
 
     /// The same for the method by which a session began.

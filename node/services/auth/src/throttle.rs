@@ -203,6 +203,7 @@ fn wait(wait_ms: i64) -> AuthError {
         reason: Reason::ResourceExhausted,
         message: format!("too many attempts; wait {seconds} s"),
         retry_after_s: Some(seconds),
+        kind: None,
     }
 }
 

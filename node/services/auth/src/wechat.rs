@@ -15,6 +15,7 @@ use sha2::{Digest, Sha256};
 use tokio::sync::Semaphore;
 use yunbase_base::call::LoginType;
 use yunbase_base::collections::SESSIONS;
+use yunbase_base::failure_kind::FailureKind;
 use yunbase_net::outbound::{Outbound, OutboundError};
 
 use crate::contact::Contact;
@@ -110,11 +111,13 @@ impl WechatClient {
         };
         let response = tokio::time::timeout(self.timeout, exchange)
             .await
-            .map_err(|_| unavailable("the request to WeChat timed out; try again"))?
+            .map_err(|_| {
+                unavailable("the request to WeChat timed out; try again").with_kind(FailureKind::WechatUnreachable)
+            })?
             .map_err(|error| match error {
                 OutboundError::Unreachable(cause) => {
                     tracing::warn!(cause, "failed to reach WeChat");
-                    unavailable("WeChat cannot be reached: try again")
+                    unavailable("WeChat cannot be reached: try again").with_kind(FailureKind::WechatUnreachable)
                 }
                 OutboundError::Body => unavailable("the response from WeChat is incomplete or too large"),
             })?;
@@ -139,7 +142,7 @@ fn user_of(answer: Answer) -> AuthResult<WechatUser> {
             Ok(WechatUser { openid, unionid: answer.unionid.filter(|id| !id.is_empty() && id.len() <= 128) })
         }
         (40_029 | CODE_USED | 41_008, _) => {
-            Err(AuthError::argument("the login code is invalid or already used; call wx.login again"))
+            Err(AuthError::argument("the login code is invalid or already used; call wx.login again").with_kind(FailureKind::WechatLoginCode))
         }
         (40_226, _) => Err(AuthError::new(Reason::UserBlocked, "WeChat has blocked this user")),
         (45_011, _) => Err(AuthError::new(
@@ -151,7 +154,7 @@ fn user_of(answer: Answer) -> AuthResult<WechatUser> {
         }
         (40_164, _) => Err(refused_by_wechat(
             "this server's IP address is not on the Mini Program's allowlist (40164); an administrator must add it at WeChat",
-        )),
+).with_kind(FailureKind::WechatAllowlist)),
         (45_009, _) => Err(refused_by_wechat(
             "the Mini Program has used up its daily quota (45009); an administrator must reset or raise it at WeChat",
         )),
@@ -159,7 +162,7 @@ fn user_of(answer: Answer) -> AuthResult<WechatUser> {
             "this appid may not use Mini Program login (48001); an administrator must check the appid and its permissions",
         )),
         (40_243, _) => {
-            Err(refused_by_wechat("the AppSecret is frozen (40243); an administrator must unfreeze it at WeChat"))
+            Err(refused_by_wechat("the AppSecret is frozen (40243); an administrator must unfreeze it at WeChat").with_kind(FailureKind::WechatSecret))
         }
         (-1, _) => Err(unavailable("WeChat is temporarily rejecting requests (-1); try again")),
         (0, _) => Err(unavailable("the response from WeChat has no valid openid")),
@@ -181,6 +184,7 @@ fn misconfigured(what: &str) -> AuthError {
         Reason::FailedPrecondition,
         format!("the Mini Program is misconfigured: {what}; an administrator must run `yunbase wechat set`"),
     )
+    .with_kind(FailureKind::WechatSecret)
 }
 
 /// A refusal that lasts until an administrator acts, so clients must not be told to retry.
@@ -258,7 +262,7 @@ impl Auth {
             AuthError::new(
                 Reason::ProviderNotEnabled,
                 "this Mini Program is not configured in the environment; an administrator must run `yunbase wechat set`",
-            )
+).with_kind(FailureKind::WechatSecret)
         })?;
         self.wechat.code_to_session(&app, code).await
     }

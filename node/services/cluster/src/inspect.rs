@@ -11,6 +11,7 @@ use yunbase_protocol::proto::{
     AttacksStatus, ChunksStatus, FunctionsStatus, GroupStatus, NodeStatus, ProtectionStatus, ReplicaStatus,
     StatusResponse, SucceededAttack,
 };
+use yunbase_protocol::status::Health::{Damaged, Degraded, Electing, Healthy, Repairing, Unavailable};
 
 use super::files_left::files_left;
 
@@ -18,7 +19,7 @@ use super::files_left::files_left;
 const ELECTION_WAIT: Duration = Duration::from_secs(2);
 const ELECTION_POLL_INTERVAL: Duration = Duration::from_millis(50);
 
-/// The disk problem of a node that is below its reserve. Other nodes compare the text, so it must not change.
+/// The disk problem of a node that is below its reserve. It is part of the protocol; see `ChunksStatus`.
 pub(crate) const DISK_FULL: &str = "data_dir: the disk is full";
 
 /// Provides this node's own state.
@@ -79,7 +80,7 @@ where
     }
 }
 
-/// Adds the faults of the nodes to the sentence. The console looks for the words `node N is unfit (FAULT)`.
+/// Adds the faults of the nodes to the sentence. The form `node N is unfit (FAULT)` is part of the protocol; see `StatusResponse`.
 fn with_faults(mut status: StatusResponse, verdicts: &Verdicts) -> StatusResponse {
     let faults = verdicts.nodes.iter().flat_map(|(node, one)| {
         one.faults.iter().map(move |(fault, detail)| format!("node {node} is unfit ({}): {detail}", fault.as_str()))
@@ -92,12 +93,12 @@ fn with_faults(mut status: StatusResponse, verdicts: &Verdicts) -> StatusRespons
     let stalled = status.groups.iter().filter(|group| has_quorum(group) && !has_quorum_of(group, syncs));
     let stalled: Vec<String> = stalled.map(|group| group.id.to_string()).collect();
     status.healthy &= stalled.is_empty();
-    status.sentence = match status.sentence.split_once(": ") {
-        _ if !stalled.is_empty() => {
-            format!("unavailable: too few nodes can store writes in {}; {faults}", named("group", &stalled))
-        }
-        Some(("healthy" | "repairing", _)) => format!("degraded: {faults}"),
-        _ => format!("{}; {faults}", status.sentence),
+    status.sentence = if !stalled.is_empty() {
+        format!("{Unavailable}: too few nodes can store writes in {}; {faults}", named("group", &stalled))
+    } else if [Healthy, Repairing].iter().any(|state| state.is_reported_by(&status.sentence)) {
+        format!("{Degraded}: {faults}")
+    } else {
+        format!("{}; {faults}", status.sentence)
     };
     status
 }
@@ -235,24 +236,24 @@ fn judge(nodes: &[NodeStatus], groups: &[GroupStatus]) -> (bool, String) {
         nodes.iter().filter(|node| node.chunks.as_ref().is_some_and(is_full)).map(|node| node.id.to_string()).collect();
     let sentence = if !without_quorum.is_empty() {
         format!(
-            "unavailable: no quorum in {}; start {}, or run `yunbase cluster recover` on a surviving node if the loss is permanent",
+            "{Unavailable}: no quorum in {}; start {}, or run `yunbase cluster recover` on a surviving node if the loss is permanent",
             named("group", &without_quorum),
             named("node", &down)
         )
     } else if leaderless > 0 {
-        format!("electing: {leaderless} of {} groups currently have no leader", groups.len())
+        format!("{Electing}: {leaderless} of {} groups currently have no leader", groups.len())
     } else if !full.is_empty() {
         format!(
-            "degraded: the disk is full on {}, where new data is refused; delete files outside the data directory, delete and purge data, or enlarge the disk",
+            "{Degraded}: the disk is full on {}, where new data is refused; delete files outside the data directory, delete and purge data, or enlarge the disk",
             named("node", &full)
         )
     } else if !down.is_empty() {
-        format!("degraded: {} cannot be reached; all groups are available, with fewer replicas", named("node", &down))
+        format!("{Degraded}: {} cannot be reached; all groups are available, with fewer replicas", named("node", &down))
     } else if let Some(sentence) = judge_chunks(nodes) {
         sentence
     } else {
         format!(
-            "healthy: {} node{}, {} groups, all with a leader",
+            "{Healthy}: {} node{}, {} groups, all with a leader",
             nodes.len(),
             if nodes.len() == 1 { "" } else { "s" },
             groups.len()
@@ -292,17 +293,17 @@ fn judge_chunks(nodes: &[NodeStatus]) -> Option<String> {
     let missing = with(|chunks| chunks.missing_copies > 0 || chunks.damaged_chunks > 0);
     if lost > 0 {
         return Some(format!(
-            "damaged: {lost} file chunks have no intact copy; run `yunbase storage verify` to list the affected files"
+            "{Damaged}: {lost} file chunks have no intact copy; run `yunbase storage verify` to list the affected files"
         ));
     }
     if !failed.is_empty() {
         return Some(format!(
-            "degraded: the file storage disks of {} accept no new data; all groups are available",
+            "{Degraded}: the file storage disks of {} accept no new data; all groups are available",
             named("node", &failed)
         ));
     }
     if !missing.is_empty() {
-        return Some("repairing: some file chunks are under-replicated; all groups are available".to_owned());
+        return Some(format!("{Repairing}: some file chunks are under-replicated; all groups are available"));
     }
     None
 }

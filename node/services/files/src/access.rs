@@ -113,7 +113,7 @@ impl StorageAccess {
         {
             match &judged {
                 Ok(()) => observer(&scope.env, user, action, record, None),
-                Err(StorageError::Denied(why)) => {
+                Err(StorageError::DeniedByRules(why)) => {
                     observer(&scope.env, user, action, record, Some(why));
                 }
                 Err(_) => {}
@@ -156,7 +156,7 @@ impl StorageAccess {
         if verdict.allowed {
             return Ok(());
         }
-        Err(StorageError::Denied(format!("denied by the storage rules: {}", verdict.reason)))
+        Err(StorageError::DeniedByRules(format!("denied by the storage rules: {}", verdict.reason)))
     }
 
     /// Whether `rules` let every user read `record`, whoever asks and whenever.
@@ -339,7 +339,7 @@ fn raw(document: &Document) -> StorageResult<RawDocumentBuf> {
 /// Refusals of rules are spelt as those of files.
 fn of_rules(failure: Failure) -> StorageError {
     if failure.code == DENIED {
-        return StorageError::Denied(failure.message);
+        return StorageError::DeniedByRules(failure.message);
     }
     failure.into()
 }

@@ -2,6 +2,7 @@
 
 use yunbase_base::call::{Failure, Retry};
 use yunbase_base::error_code::ErrorCode;
+use yunbase_base::failure_kind::FailureKind;
 use yunbase_chunkstore::ChunkHash;
 
 /// Outcome of everything that has to do with files.
@@ -25,6 +26,9 @@ pub enum StorageError {
     /// The caller may not.
     #[error("{0}")]
     Denied(String),
+    /// The storage rules do not allow it, but others could.
+    #[error("{0}")]
+    DeniedByRules(String),
     /// Something in the request is wrong.
     #[error("{0}")]
     Invalid(String),
@@ -73,7 +77,7 @@ impl StorageError {
             Self::NotFound(_) | Self::NoSuchUpload(_) => ErrorCode::StorageFileNonexist.as_str(),
             Self::Exists(_) => ErrorCode::ObjectAlreadyExist.as_str(),
             Self::ConditionFailed(_) => ErrorCode::StorageConditionFailed.as_str(),
-            Self::Denied(_) => ErrorCode::StorageExceedAuthority.as_str(),
+            Self::Denied(_) | Self::DeniedByRules(_) => ErrorCode::StorageExceedAuthority.as_str(),
             Self::Invalid(_) => ErrorCode::InvalidParam.as_str(),
             Self::TooLarge { .. } => ErrorCode::ExceedRequestSizeLimit.as_str(),
             Self::BadContent(_) | Self::Unproven(_) | Self::Aborted(_) => ErrorCode::StorageRequestFail.as_str(),
@@ -99,6 +103,9 @@ impl From<StorageError> for Failure {
     fn from(error: StorageError) -> Self {
         match error {
             StorageError::Database(failure) => failure,
+            StorageError::DeniedByRules(message) => {
+                Self::new(ErrorCode::StorageExceedAuthority, message, Retry::Never).with_kind(FailureKind::FileRules)
+            }
             other => Self::new(other.code().to_owned(), other.to_string(), other.retry()),
         }
     }

@@ -12,6 +12,7 @@ use std::time::Instant;
 
 use yunbase_base::call::{Failure, Retry};
 use yunbase_base::error_code::ErrorCode;
+use yunbase_base::failure_kind::FailureKind;
 use yunbase_base::functions::call::FunctionCall;
 use yunbase_base::policy::callers::{USERS, USERS_ANY_EVENT, WECHAT};
 use yunbase_base::policy::{INVOKE_DEFAULT, INVOKE_TRIGGERED, Policy};
@@ -25,27 +26,29 @@ pub(crate) use self::rule::Initiator;
 use self::rule::{Link, Verdict};
 use crate::calls::{Parts, Resolved, is_client};
 use crate::identity::Prepared;
-use crate::record::LogRecord;
 
 /// Tells the worker that a user calls a handler, so that the members of WeChat's events are undefined; see `openid.js`.
 const WITHOUT_NOTICE: &str = "YUNBASE_CALL_WITHOUT_NOTICE";
-/// The remedy in the worker's error for an undefined condition.
-const OPENID_REMEDY: &str = "set the variable OPENID_OPTIONAL to true";
-/// `doctor` recognizes these words, and then offers no edit that opens the function.
 const CALLBACK_REASON: &str = ", because it is a callback of WeChat, through which users could forge payments";
 
 fn denied(message: String) -> Failure {
     Failure::new(ErrorCode::PermissionDenied, message, Retry::Never)
 }
 
-/// A refusal that names the `entry` with which the list of `function` would admit the call. `doctor` reads that entry.
-pub(crate) fn refusal(problem: &str, function: &str, entry: &str) -> Failure {
+/// A refusal that names the `entry` with which the list of `function` would admit the call. If the call `may_be_forged`, `doctor`
+/// offers no edit that opens the function.
+pub(crate) fn refusal(problem: &str, function: &str, entry: &str, may_be_forged: bool) -> Failure {
     let condition = match entry {
         USERS => "pages need it and it is safe for any user to call it".to_owned(),
         USERS_ANY_EVENT => "it checks SOURCE itself, or never acts on such an event".to_owned(),
         sender => format!("`{sender}` does not pass on a user's data as the event"),
     };
     denied(format!("{problem}; if {condition}, list \"{entry}\" among the `callers` of `{function}` in yunbase.json"))
+        .with_kind(FailureKind::CallerUnlisted {
+            function: function.to_owned(),
+            entry: entry.to_owned(),
+            may_be_forged,
+        })
 }
 
 impl Parts {
@@ -72,11 +75,11 @@ impl Parts {
         if verdict == Verdict::Refused {
             let caller = sender.map_or("users".to_owned(), |name| format!("`{name}`"));
             let mut problem = format!("`{function}` does not accept calls from {caller}");
-            let list = policy.callers(function);
-            if list.is_some_and(|list| list.admits(WECHAT)) {
+            let is_callback = policy.callers(function).is_some_and(|list| list.admits(WECHAT));
+            if is_callback {
                 problem.push_str(CALLBACK_REASON);
             }
-            return Err(refusal(&problem, function, sender.unwrap_or(USERS)));
+            return Err(refusal(&problem, function, sender.unwrap_or(USERS), is_callback));
         }
         if let Some(admission) = self.admission.get() {
             let is_triggered = version.config.has_triggers()
@@ -87,7 +90,7 @@ impl Parts {
             let problem = format!(
                 "an event from a client must not have the member `{member}`, because `{function}` could take it for WeChat's"
             );
-            Err(refusal(&problem, function, sender.unwrap_or(USERS_ANY_EVENT)))
+            Err(refusal(&problem, function, sender.unwrap_or(USERS_ANY_EVENT), true))
         })
     }
 
@@ -116,7 +119,7 @@ impl Parts {
         let mut prepared = self.identities.invocation(call, runnable, verdict == Verdict::Trusted, deadline).await?;
         if let Some(sender) = sender.filter(|_| prepared.has_lost_claim) {
             let problem = "`openId` and `appId` were removed from `userInfo`, because a user may have chosen them";
-            self.trace_refusal(call, USER_INFO, &refusal(problem, function, sender));
+            self.trace_refusal(call, USER_INFO, &refusal(problem, function, sender, false));
         }
         // The branch for failed payments would close every order whose number equals `undefined`.
         if verdict == Verdict::NoImitation && policy.callers(function).is_some_and(|list| list.admits(WECHAT)) {
@@ -125,13 +128,10 @@ impl Parts {
         Ok(prepared)
     }
 
-    /// Lets `doctor` name a function whose undefined condition was refused. The function may have caught and logged the error.
-    pub(crate) fn trace_undefined_condition(&self, call: &FunctionCall, record: &LogRecord) {
-        let lines = record.lines.iter().map(|line| &line.text);
-        if lines.chain([&record.message]).any(|text| text.contains(OPENID_REMEDY)) {
-            let message = "a database condition was undefined in a call without an OPENID";
-            self.trace_refusal(call, CONDITION, &denied(message.to_owned()));
-        }
+    /// Lets `doctor` name a function whose undefined condition was refused. The function may have caught the error.
+    pub(crate) fn trace_undefined_condition(&self, call: &FunctionCall) {
+        let message = "a database condition was undefined in a call without an OPENID";
+        self.trace_refusal(call, CONDITION, &denied(message.to_owned()));
     }
 
     fn trace_refusal(&self, call: &FunctionCall, action: &str, failure: &Failure) {

@@ -237,7 +237,9 @@ impl Calls {
     /// Like [`failure_of`], but names a missing runtime if that is the cause.
     fn explained(&self, reason: &Reason) -> Failure {
         let mut failure = failure_of(reason);
-        self.0.engine.explain(&mut failure.message);
+        if let Some(message) = self.0.engine.blame_runtime(reason) {
+            failure.message = message;
+        }
         failure
     }
 
@@ -319,6 +321,7 @@ impl Calls {
                 (ended, Err(self.explained(&error.reason)))
             }
         };
+        let has_undefined_condition = ended.has_undefined_condition;
         let mut record = match &outcome {
             Ok(_) => completed(begun, ended, OK),
             Err(failure) => {
@@ -337,7 +340,9 @@ impl Calls {
         if !environment.is_current() {
             return Ran::Answered(outcome);
         }
-        parts.trace_undefined_condition(call, &record);
+        if has_undefined_condition {
+            parts.trace_undefined_condition(call);
+        }
         parts.metrics.count(&call.env, &record);
         parts.recorder.function_ended(&call.env, &ended_call(&record));
         if is_logged {
@@ -506,7 +511,7 @@ pub(crate) fn failure_of(reason: &Reason) -> Failure {
         Reason::Threw { .. } | Reason::Exited(_) | Reason::BadResult(_) => {
             (ErrorCode::FunctionInvocationFailed, Retry::Never)
         }
-        Reason::NotLoaded(_) => (ErrorCode::FunctionStatusAbnormal, Retry::Never),
+        Reason::NotLoaded(..) => (ErrorCode::FunctionStatusAbnormal, Retry::Never),
         Reason::TimedOut(_) => (ErrorCode::FunctionTimeLimitExceeded, Retry::Never),
         Reason::OutOfMemory(_) => (ErrorCode::FunctionMemoryLimitExceeded, Retry::Never),
         Reason::EventTooLarge { .. } => (ErrorCode::FunctionParamInvalid, Retry::Never),

@@ -21,6 +21,7 @@ use yunbase_base::call::{Failure, Retry};
 use yunbase_base::clock::Clock;
 use yunbase_base::cluster::map::SharedMap;
 use yunbase_base::collections::VERSIONS;
+use yunbase_base::failure_kind::{FailureKind, RefusedFunction};
 use yunbase_base::functions::limits::{DEPLOYED_MAX, FUNCTIONS_MAX, VERSIONS_MAX};
 use yunbase_base::functions::paths::{AUTH_PREFIX, PATHS, PathRecord, bare, other_form};
 use yunbase_base::functions::server;
@@ -537,7 +538,8 @@ fn conflict(names: &str) -> Failure {
 
 fn about(name: &str, failure: Failure) -> Failure {
     let message = format!("function `{name}`: {}", failure.message);
-    Failure::new(failure.code, message, failure.retry)
+    let function = RefusedFunction { name: name.to_owned(), fault: None };
+    Failure::new(failure.code, message, failure.retry).with_kind(FailureKind::FunctionsRefused(vec![function]))
 }
 
 fn check_all_variables(function: &FunctionRecord) -> Result<(), Failure> {

@@ -12,6 +12,7 @@ use std::time::{Duration, Instant};
 use ipnet::IpNet;
 use tokio::sync::Mutex;
 use yunbase_base::cluster::map::SharedMap;
+use yunbase_base::failure_kind::Blocked;
 use yunbase_insight::Recorder;
 use yunbase_net::peer_proto::{FunctionsReport, ProtectionReport};
 use yunbase_workers::egress::{OnBlocked, Policy};
@@ -147,11 +148,11 @@ impl Engine {
 
     /// Records each blocked connection as a span, because a function may catch the error.
     pub(crate) fn trace_blocked(&self, recorder: Arc<Recorder>) {
-        let tell: OnBlocked = Arc::new(move |worker: &str, host: &str, why: &str| {
+        let tell: OnBlocked = Arc::new(move |worker: &str, host: &str, message: &str, why: &Blocked| {
             // The id of a version is `ENV/FUNCTION@…`, and a group is `ENV/…`.
             let (env, rest) = worker.split_once('/').unwrap_or_default();
             let (function, _) = rest.split_once('@').unwrap_or_default();
-            recorder.traces.add_blocked(env, function, host, why);
+            recorder.traces.add_blocked(env, function, host, message, why);
         });
         self.0.on_blocked.get_or_init(|| tell);
     }

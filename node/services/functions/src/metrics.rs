@@ -271,7 +271,7 @@ mod tests {
         let text = String::new;
         for reason in [
             Reason::Threw { message: text(), stack: text() },
-            Reason::NotLoaded(text()),
+            Reason::NotLoaded(text(), None),
             Reason::TimedOut(Duration::ZERO),
             Reason::OutOfMemory(1),
             Reason::Exited(text()),

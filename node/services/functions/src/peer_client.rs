@@ -14,6 +14,7 @@ use yunbase_base::call::{Caller, Failure, Retry};
 use yunbase_base::clock::Clock;
 use yunbase_base::cluster::map::SharedMap;
 use yunbase_base::error_code::ErrorCode;
+use yunbase_base::failure_kind::FailureKind;
 use yunbase_base::functions::call::{FunctionAnswer, FunctionCall, Source};
 use yunbase_base::functions::limits::BACKGROUND_CALL_TIME;
 use yunbase_net::lanes;
@@ -81,11 +82,9 @@ impl Context {
     }
 }
 
-const NO_NODE: &str = "no node can run functions";
-
 /// Makes it final that no node can run functions. Timers and triggers retry until one can, but a client should not wait for that.
 pub(crate) fn without_waiting(mut failure: Failure) -> Failure {
-    if failure.code == ErrorCode::FunctionStatusAbnormal && failure.message.starts_with(NO_NODE) {
+    if failure.kind() == Some(&FailureKind::NoNodeRuns) {
         failure.retry = Retry::Never;
     }
     failure
@@ -181,8 +180,9 @@ impl PeerClient {
         }
         let outcome = self.run_on(nodes, call, context, &mut reasons).await;
         outcome.unwrap_or_else(|| {
-            let message = format!("{NO_NODE} ({})", reasons.join("; "));
-            Err(Failure::new(ErrorCode::FunctionStatusAbnormal, message, Retry::Safe))
+            let message = format!("no node can run functions ({})", reasons.join("; "));
+            Err(Failure::new(ErrorCode::FunctionStatusAbnormal, message, Retry::Safe)
+                .with_kind(FailureKind::NoNodeRuns))
         })
     }
 
@@ -334,7 +334,7 @@ impl PeerClocks for PeerClient {
 }
 
 fn warning(text: String) -> PrepareFunctionsResponse {
-    PrepareFunctionsResponse { refusals: Vec::new(), warnings: vec![text] }
+    PrepareFunctionsResponse { warnings: vec![text], ..PrepareFunctionsResponse::default() }
 }
 
 /// Whether a call failed to connect, and so was never sent.
@@ -439,7 +439,8 @@ fn ran(response: RunFunctionResponse) -> Ran {
         1 => Retry::Safe,
         _ => Retry::SameSequence,
     };
-    Ran::Answered(Err(Failure::new(response.code, response.message, retry)))
+    let kind = FailureKind::from_json(&response.kind).map(Box::new);
+    Ran::Answered(Err(Failure { kind, ..Failure::new(response.code, response.message, retry) }))
 }
 
 fn to_response(ran: Ran) -> RunFunctionResponse {
@@ -448,6 +449,7 @@ fn to_response(ran: Ran) -> RunFunctionResponse {
             RunFunctionResponse { result: answer.result, version: answer.version, ..RunFunctionResponse::default() }
         }
         Ran::Answered(Err(failure)) => RunFunctionResponse {
+            kind: failure.kind().map(FailureKind::to_json).unwrap_or_default(),
             code: failure.code.into_owned(),
             message: failure.message,
             retry: match failure.retry {

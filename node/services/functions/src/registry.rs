@@ -16,6 +16,7 @@ use moka::sync::Cache;
 use yunbase_base::call::{Failure, ReadLevel, Retry};
 use yunbase_base::collections::VERSIONS;
 use yunbase_base::error_code::ErrorCode;
+use yunbase_base::failure_kind::FailureKind;
 use yunbase_base::functions::paths::{PathRecord, Paths};
 use yunbase_base::system_store::{Scope, SystemStore, record};
 use yunbase_docdb_core::op::FindOp;
@@ -256,13 +257,16 @@ pub(crate) fn worker_prefix(env: &str, function: &str) -> String {
 pub(crate) fn no_function(name: &str) -> Failure {
     let name: String = name.chars().filter(|c| !c.is_control()).take(64).collect();
     // The vendor's SDKs call these built-in functions, which no project has.
-    let message = match name.as_str() {
-        "lowcode-datasource" => "data models are not supported; use the database API".to_owned(),
-        "cloudbase_module" => "cloud modules are not supported; write your own function".to_owned(),
-        "httpOverCallFunction" => "`useWxCloud` is not supported; set it to false".to_owned(),
-        _ => format!("function `{name}` does not exist; deploy it, or check its name"),
+    let built_in = match name.as_str() {
+        "lowcode-datasource" => "data models are not supported; use the database API",
+        "cloudbase_module" => "cloud modules are not supported; write your own function",
+        "httpOverCallFunction" => "`useWxCloud` is not supported; set it to false",
+        _ => {
+            let message = format!("function `{name}` does not exist; deploy it, or check its name");
+            return Failure::new(ErrorCode::FunctionNotFound, message, Retry::Never);
+        }
     };
-    Failure::new(ErrorCode::FunctionNotFound, message, Retry::Never)
+    Failure::new(ErrorCode::FunctionNotFound, built_in, Retry::Never).with_kind(FailureKind::BuiltInFunction)
 }
 
 pub(crate) fn no_version(function: &str, number: &str) -> Failure {

@@ -20,6 +20,7 @@ use yunbase_cluster::standing::WasRemoved;
 use yunbase_net::joining_proto::joining_client::JoiningClient;
 use yunbase_net::joining_proto::{FetchRequest, FetchResponse};
 use yunbase_net::tls::NewKey;
+use yunbase_protocol::status::Health;
 
 use super::host::Host;
 use super::inherited::Keys;
@@ -232,7 +233,7 @@ async fn wait_for_copies(plan: &Plan, ca_file: Option<&Path>) -> Result<Value, C
             shown = progress;
         }
         let sentence = status["sentence"].as_str().unwrap_or_default();
-        Ok(done == all && !sentence.starts_with("repairing"))
+        Ok(done == all && !Health::Repairing.is_reported_by(sentence))
     });
     Box::pin(is_settled).await?;
     Ok(status)

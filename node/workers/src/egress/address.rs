@@ -18,6 +18,10 @@ const fn v6(a: u16, b: u16, c: u16, length: u8) -> Ipv6Net {
 /// Where clouds place their own services. The private ranges of RFC 1918 belong to the customer.
 const CLOUD_SERVICES: [Ipv4Net; 2] = [v4(169, 254, 0, 0, 16), v4(100, 64, 0, 0, 10)];
 
+/// The networks that an operator may want to open to functions.
+const PRIVATE_V4: [Ipv4Net; 3] = [v4(10, 0, 0, 0, 8), v4(172, 16, 0, 0, 12), v4(192, 168, 0, 0, 16)];
+const PRIVATE_V6: [Ipv6Net; 3] = [v6(0x64, 0xff9b, 1, 48), v6(0xfec0, 0, 0, 10), v6(0xfc00, 0, 0, 7)];
+
 /// What the registry of special addresses (RFC 6890) keeps from the internet.
 const SPECIAL_V4: [(Ipv4Net, &str); 16] = [
     (v4(0, 0, 0, 0, 8), "unspecified (this machine)"),
@@ -98,6 +102,16 @@ pub(super) fn refusal(address: IpAddr, policy: &Policy) -> Option<&'static str> 
     }
 }
 
+/// Whether `address` is in a private network, and is neither a metadata service nor the cluster's.
+pub(super) fn is_private(address: IpAddr, policy: &Policy) -> bool {
+    let address = address.to_canonical();
+    let is_listed = match address {
+        IpAddr::V4(address) => PRIVATE_V4.iter().any(|net| net.contains(&address)),
+        IpAddr::V6(address) => PRIVATE_V6.iter().any(|net| net.contains(&address)),
+    };
+    is_listed && !METADATA.contains(&address) && narrowest(&policy.refused, address).is_none()
+}
+
 /// Like [`refusal`], for an address that the name of a cloud's storage has resolved to.
 pub(super) fn storage_refusal(address: IpAddr, policy: &Policy) -> Option<&'static str> {
     let address = address.to_canonical();
@@ -150,6 +164,15 @@ mod tests {
 
     fn is_refused(address: &str, policy: &Policy) -> bool {
         refusal(address.parse().unwrap(), policy).is_some()
+    }
+
+    #[test]
+    fn only_a_network_of_the_customer_is_private() {
+        let policy = Policy { refused: vec!["10.0.0.7/32".parse().unwrap()], ..Policy::default() };
+        let is = |address: &str| is_private(address.parse().unwrap(), &policy);
+        assert!(["10.1.2.3", "::ffff:192.168.0.1", "fd12::1"].into_iter().all(is));
+        assert!(!["10.0.0.7", "127.0.0.1", "100.64.0.1"].into_iter().any(is));
+        assert!(!METADATA.iter().any(|address| is_private(*address, &policy)));
     }
 
     #[test]

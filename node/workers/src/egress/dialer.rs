@@ -13,6 +13,7 @@ use parking_lot::Mutex;
 use tokio::net::TcpStream;
 use tokio::sync::Semaphore;
 use tokio::time::{Instant, timeout_at};
+use yunbase_base::failure_kind::Blocked;
 
 use super::hosts::{Allowed, normal};
 use super::limits::Limits;
@@ -80,6 +81,8 @@ pub(super) struct Refusal {
     pub(super) why: String,
     /// The `code` of the error that the function gets.
     pub(super) code: &'static str,
+    /// Set if the node forbids the connection.
+    blocked: Option<Blocked>,
 }
 
 impl Refusal {
@@ -91,7 +94,7 @@ impl Refusal {
             _ => "EINVAL",
         };
         let why = why.to_string();
-        Self { status, why, code }
+        Self { status, why, code, blocked: None }
     }
 
     fn not_found(target: &Target, why: impl Display) -> Self {
@@ -101,6 +104,7 @@ impl Refusal {
     fn not_listed(target: &Target) -> Self {
         Self::forbidden(
             target,
+            Blocked::HostUnlisted,
             format_args!(
                 "this host is not in the function's allowed hosts; add {:?} to them and deploy again",
                 target.host
@@ -108,8 +112,21 @@ impl Refusal {
         )
     }
 
-    fn forbidden(target: &Target, why: impl Display) -> Self {
-        Self::new(StatusCode::FORBIDDEN, format_args!("the function is not allowed to connect to {target}: {why}"))
+    fn forbidden(target: &Target, blocked: Blocked, why: impl Display) -> Self {
+        let why = format_args!("the function is not allowed to connect to {target}: {why}");
+        Self { blocked: Some(blocked), ..Self::new(StatusCode::FORBIDDEN, why) }
+    }
+
+    /// `rule` says what `address` is.
+    fn address(target: &Target, address: IpAddr, rule: &str, is_private: bool) -> Self {
+        let mut refusal =
+            Self::forbidden(target, Blocked::PrivateNetwork, format_args!("its address is {address}, which is {rule}"));
+        if !is_private {
+            refusal.blocked = Some(Blocked::SpecialAddress { problem: refusal.why.clone() });
+        }
+        let net = IpNet::from(address);
+        refusal.why = format!("{}. An operator can allow it by adding {net} to {ALLOWED_SETTING}", refusal.why);
+        refusal
     }
 
     /// `why`: what came of it.
@@ -230,8 +247,10 @@ impl Dialer {
     }
 
     fn reported(&self, target: &Target, refusal: Refusal) -> Refusal {
-        if let Some((worker, tell)) = &self.observer {
-            tell(worker, &target.to_string(), &refusal.why);
+        if let Some((worker, tell)) = &self.observer
+            && let Some(blocked) = &refusal.blocked
+        {
+            tell(worker, &target.to_string(), &refusal.why, blocked);
         }
         refusal
     }
@@ -251,6 +270,7 @@ impl Dialer {
         if target.port == MAIL_PORT && !matching.any(|allowed| allowed.has_port(MAIL_PORT)) {
             return Err(Refusal::forbidden(
                 target,
+                Blocked::MailPort,
                 format_args!(
                     "port 25 is blocked because spam sent from it can get the whole machine blocklisted; submit mail on port 465 or \
                      587, or add \"{target}\" to the function's allowed hosts, along with every other host that it needs"
@@ -295,13 +315,7 @@ impl Dialer {
             None => Err(Refusal::not_found(target, "the host name does not resolve to any address")),
             Some((address, rule)) => {
                 tracing::debug!(%target, %address, rule, "blocked an outbound connection from a function");
-                let net = IpNet::from(address);
-                let refusal = Refusal::forbidden(
-                    target,
-                    format_args!(
-                        "its address is {address}, which is {rule}. An operator can allow it by adding {net} to {ALLOWED_SETTING}"
-                    ),
-                );
+                let refusal = Refusal::address(target, address, rule, address::is_private(address, &self.policy));
                 Err(self.reported(target, refusal))
             }
         }

@@ -71,14 +71,9 @@ impl Machine {
         Some(Lack::new("host_apparmor", why, fix))
     }
 
-    /// Why the sandbox was refused with the message `refused`.
-    pub(crate) fn cause(&self, refused: &str) -> Lack {
-        // AppArmor lets the namespaces be created and denies what follows, or answers EACCES. A filter answers EPERM or kills.
-        let is_by_filter = self.is_filtered
-            && self.namespaces_switch.is_none()
-            && (refused.contains("pidfd")
-                || refused.contains("was killed")
-                || (refused.starts_with("create namespaces") && refused.ends_with("(os error 1)")));
+    /// Why the sandbox was refused with the message `refused`; `was_filtered` if that was a `SandboxError::Filtered`.
+    pub(crate) fn cause(&self, refused: &str, was_filtered: bool) -> Lack {
+        let is_by_filter = was_filtered && self.is_filtered && self.namespaces_switch.is_none();
         let setting = self.forbidding_setting().filter(|_| !is_by_filter);
         let lack = setting.unwrap_or_else(|| {
             if self.is_container && !self.is_service {
@@ -115,23 +110,24 @@ mod tests {
     const FILTER: (&str, &str) = ("proc/self/status", "NoNewPrivs:\t1\nSeccomp:\t2\n");
     const DOCKER: (&str, &str) = (".dockerenv", "");
     const PROFILE: (&str, &str) = ("proc/self/attr/current", "docker-default (enforce)\n");
-    const CLONE: &str = "create namespaces: Operation not permitted (os error 1)";
-    const MAP: &str = "map users: Operation not permitted (os error 1)";
-    const PIDFD: &str = "open a pidfd for the init process: Operation not permitted (os error 1)";
+    /// Whether the failure of each step suggests a filter.
+    const CLONE: bool = true;
+    const MAP: bool = false;
+    const PIDFD: bool = true;
 
-    fn cause(files: &[(&str, &str)], refused: &str) -> Lack {
+    fn cause(files: &[(&str, &str)], was_filtered: bool) -> Lack {
         let root = tempfile::tempdir().unwrap();
         for (name, text) in files {
             let path = root.path().join(name);
             std::fs::create_dir_all(path.parent().unwrap()).unwrap();
             std::fs::write(path, text).unwrap();
         }
-        Machine::below(root.path(), |_| false).cause(refused)
+        Machine::below(root.path(), |_| false).cause("reworded", was_filtered)
     }
 
     #[test]
     fn the_step_that_failed_decides_between_restrictions() {
-        for (files, refused, expected) in [
+        for (files, was_filtered, expected) in [
             (vec![APPARMOR], MAP, "host_apparmor"),
             (vec![APPARMOR, FILTER], MAP, "host_apparmor"),
             (vec![APPARMOR, FILTER], PIDFD, "host_system_call_filter"),
@@ -142,9 +138,9 @@ mod tests {
             (vec![NO_CLONE, FILTER], CLONE, "host_user_namespaces"),
             (vec![], PIDFD, "host_sandbox_fails"),
         ] {
-            let lack = cause(&files, refused);
-            assert_eq!(lack.check, expected, "{files:?} {refused}");
-            assert!(lack.why.contains(refused));
+            let lack = cause(&files, was_filtered);
+            assert_eq!(lack.check, expected, "{files:?} {was_filtered}");
+            assert!(lack.why.contains("reworded"));
         }
     }
 

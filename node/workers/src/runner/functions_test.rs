@@ -5,6 +5,7 @@ use std::time::{Duration, Instant};
 
 use futures::StreamExt;
 use serde_json::{Value, json};
+use yunbase_base::failure_kind::LoadFault;
 
 use super::kit_test::{Kit, LONG, invocation, write};
 use crate::call::{Level, Reason, Version};
@@ -118,18 +119,30 @@ async fn a_result_that_is_not_json_is_told_from_a_failed_function() {
 #[tokio::test]
 async fn what_is_wrong_with_a_package_is_said_in_a_sentence() {
     let kit = Kit::new(|_| {}).await;
-    for (name, text, part) in [
-        ("syntax", "exports.main = async () => {\n  retrun 1;\n};", "index.js:2"),
-        ("missing", "require('left-pad');", r#""npm install left-pad""#),
-        ("member", "exports.handler = () => 1;", r#"no function "main" (it exports handler)"#),
-        ("throws", "throw new Error('no settings');", "no settings"),
-        ("exits", "process.exit(3);", "exit status: 3"),
+    for (name, text, part, expected) in [
+        ("syntax", "exports.main = async () => {\n  retrun 1;\n};", "index.js:2", None),
+        (
+            "missing",
+            "require('left-pad');",
+            r#""npm install left-pad""#,
+            Some(LoadFault::PackageMissing("left-pad".into())),
+        ),
+        ("file", "require('./absent');", "./absent", Some(LoadFault::FileMissing)),
+        (
+            "member",
+            "exports.handler = () => 1;",
+            r#"no function "main" (it exports handler)"#,
+            Some(LoadFault::HandlerMissing("main".into())),
+        ),
+        ("throws", "throw new Error('no settings');", "no settings", None),
+        ("exits", "process.exit(3);", "exit status: 3", None),
     ] {
         let error = kit.call(&kit.function(name, text), json!({})).await.unwrap_err();
-        let Reason::NotLoaded(why) = &error.reason else {
+        let Reason::NotLoaded(why, fault) = &error.reason else {
             panic!("{name}: {error}");
         };
         assert!(why.contains(part), "{name}: {why}");
+        assert_eq!(*fault, expected, "{name}");
     }
     let empty = Arc::new(kit.package("empty", &[("readme.md", "")]));
     let why = kit.runner.prepare(&empty, Instant::now() + LONG).await;

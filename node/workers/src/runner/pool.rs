@@ -182,13 +182,14 @@ impl Pool {
             && group.failures >= LOAD_FAILURES_MAX
             && *until > now
         {
-            let Reason::NotLoaded(why) = reason else {
+            let Reason::NotLoaded(why, fault) = reason else {
                 return Err(reason.clone());
             };
             let (failures, left) = (group.failures, (*until - now).as_secs() + 1);
-            return Err(Reason::NotLoaded(format!(
-                "{why} (failed {failures} times in a row; next attempt in {left} s)"
-            )));
+            return Err(Reason::NotLoaded(
+                format!("{why} (failed {failures} times in a row; next attempt in {left} s)"),
+                fault.clone(),
+            ));
         }
         if group.outer_queue().0 >= self.limits.queue_max {
             group.expire(now);

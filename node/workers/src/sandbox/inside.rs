@@ -43,12 +43,18 @@ const REFUSED: i32 = 125;
 struct Refusal {
     what: String,
     error: io::Error,
+    is_filtered: bool,
 }
 
 impl Refusal {
     fn new(what: impl Into<String>, error: io::Error) -> Self {
         let what = what.into();
-        Self { what, error }
+        Self { what, error, is_filtered: false }
+    }
+
+    /// The failure of a call that AppArmor does not restrict.
+    fn filtered(what: &str, error: rustix::io::Errno) -> Self {
+        Self { is_filtered: true, ..Self::new(what, error.into()) }
     }
 }
 
@@ -72,7 +78,8 @@ pub fn inside() -> ExitCode {
 
 /// Tells the host why; if the host is gone, nobody needs to know.
 fn refuse(control: &OwnedFd, refusal: &Refusal) -> i32 {
-    let _ = send(control, &Said::Failed(refusal.to_string()), &[]);
+    let said = if refusal.is_filtered { Said::Filtered } else { Said::Failed };
+    let _ = send(control, &said(refusal.to_string()), &[]);
     REFUSED
 }
 
@@ -105,16 +112,20 @@ fn keep(control: &OwnedFd) -> Result<i32, Refusal> {
         // Without the exit of the program other threads would stay.
         std::process::exit(refuse(control, &refusal));
     })
-    .map_err(|error| Refusal::new("create namespaces", error))?;
+    // AppArmor lets the namespaces be created and denies what follows, or answers EACCES. A filter answers EPERM or kills.
+    .map_err(|error| Refusal {
+        is_filtered: error.raw_os_error() == Some(libc::EPERM),
+        ..Refusal::new("create namespaces", error)
+    })?;
     // As long as somebody else has the worker's standard input, the host does not see that it was closed.
     drop(channel.take());
 
-    let refuse = |error: rustix::io::Errno| Refusal::new("open a pidfd for the init process", error.into());
+    let refuse = |error| Refusal::filtered("open a pidfd for the init process", error);
     let child = Pid::from_raw(child.as_raw()).ok_or_else(|| refuse(rustix::io::Errno::SRCH))?;
     let handle = pidfd_open(child, PidfdFlags::empty()).map_err(refuse)?;
     // The host kills the worker with this call, and could not report a filter that refuses it.
     pidfd_send_signal(&handle, Signal::CONT)
-        .map_err(|error| Refusal::new("signal the init process through its pidfd", error.into()))?;
+        .map_err(|error| Refusal::filtered("signal the init process through its pidfd", error))?;
     send(control, &Said::Born, &[handle.as_fd()]).map_err(lost)?;
     let is_nobody = map_users(child).map_err(|error| Refusal::new("map users", error))?;
     go.write_all(&[u8::from(is_nobody)]).map_err(|error| Refusal::new("start the init process", error))?;

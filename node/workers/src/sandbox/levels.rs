@@ -27,6 +27,7 @@ impl Launcher {
             isolation: self.isolation,
             found: &found,
             refused: refused.as_deref(),
+            was_filtered: self.was_filtered,
             groups: &self.groups,
             no_group: no_group.as_deref(),
         });
@@ -50,7 +51,12 @@ impl Launcher {
                         self.groups = groups;
                         return Ok(found);
                     }
-                    Err(SandboxError::Refused(why)) => *refused = refused.take().or(Some(why)),
+                    Err(SandboxError::Filtered(why)) if refused.is_none() => {
+                        (*refused, self.was_filtered) = (Some(why), true);
+                    }
+                    Err(SandboxError::Refused(why) | SandboxError::Filtered(why)) => {
+                        *refused = refused.take().or(Some(why));
+                    }
                     Err(error) => return Err(error),
                 }
             }

@@ -206,17 +206,18 @@ fn killed(error: SandboxError) -> SandboxError {
             if matches!(error.kind(), ErrorKind::UnexpectedEof | ErrorKind::ConnectionReset) =>
         {
             let why = "the sandbox was killed while it started, probably by a system call filter such as systemd's `SystemCallFilter=`";
-            SandboxError::Refused(why.to_owned())
+            SandboxError::Filtered(why.to_owned())
         }
         _ => error,
     }
 }
 
 fn unexpected(said: Said) -> SandboxError {
-    SandboxError::Refused(match said {
-        Said::Failed(why) => why,
-        said => format!("unexpected message from the sandbox: {said:?}"),
-    })
+    match said {
+        Said::Failed(why) => SandboxError::Refused(why),
+        Said::Filtered(why) => SandboxError::Filtered(why),
+        said => SandboxError::Refused(format!("unexpected message from the sandbox: {said:?}")),
+    }
 }
 
 /// Lets everybody read a folder of ours, where workers are another user. Folders above it may stay closed.

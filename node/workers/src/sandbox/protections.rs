@@ -15,6 +15,7 @@ pub(super) struct Facts<'a> {
     pub(super) found: &'a Found,
     /// Why there is less than was asked for.
     pub(super) refused: Option<&'a str>,
+    pub(super) was_filtered: bool,
     pub(super) groups: &'a Groups,
     /// Why some control group is missing.
     pub(super) no_group: Option<&'a str>,
@@ -57,7 +58,7 @@ fn why_less(facts: Facts<'_>) -> String {
 /// What gives workers namespaces.
 fn remedy(facts: Facts<'_>) -> String {
     match facts.refused {
-        Some(refused) => Machine::read().cause(refused).fix,
+        Some(refused) => Machine::read().cause(refused, facts.was_filtered).fix,
         None => "set the functions' isolation to `full`".to_owned(),
     }
 }
@@ -156,8 +157,14 @@ mod tests {
             (Isolation::Namespaces, false, false),
         ] {
             let found = Found { landlock: Some("incomplete".to_owned()), confines_files, ..Found::default() };
-            let state =
-                files(Facts { isolation, found: &found, refused: None, groups: &Groups::default(), no_group: None });
+            let state = files(Facts {
+                isolation,
+                found: &found,
+                refused: None,
+                was_filtered: false,
+                groups: &Groups::default(),
+                no_group: None,
+            });
             assert_eq!(matches!(state, ProtectionState::Absent { .. }), is_open);
         }
     }
@@ -168,6 +175,7 @@ mod tests {
             isolation: Isolation::None,
             found: &Found::default(),
             refused: None,
+            was_filtered: false,
             groups: &Groups::default(),
             no_group: None,
         });

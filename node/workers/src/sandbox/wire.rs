@@ -62,6 +62,8 @@ pub(super) enum Said {
     Socket,
     /// It ends, for this reason.
     Failed(String),
+    /// Like `Failed`; see `SandboxError::Filtered`.
+    Filtered(String),
 }
 
 /// What the machine could not do for a worker that runs all the same.

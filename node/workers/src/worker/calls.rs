@@ -156,7 +156,8 @@ impl Memory {
 
 /// What is known of a call.
 pub(super) fn ended(output: Output, took: Duration, is_cold: bool, memory_kib: u64) -> Ended {
-    Ended { lines: output.lines, cut_bytes: output.cut_bytes, took, is_cold, memory_kib }
+    let Output { lines, cut_bytes, has_undefined_condition, .. } = output;
+    Ended { lines, cut_bytes, has_undefined_condition, took, is_cold, memory_kib }
 }
 
 /// What the caller is told.

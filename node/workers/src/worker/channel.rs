@@ -9,6 +9,7 @@ use std::time::Duration;
 use bytes::{Buf, Bytes, BytesMut};
 use serde::Deserialize;
 use tokio::io::AsyncReadExt;
+use yunbase_base::failure_kind::LoadFault;
 
 use crate::call::Level;
 use crate::runner::{Holder, Timers};
@@ -60,7 +61,7 @@ pub(super) enum Request {
 pub(super) enum Message {
     Ready,
     Loaded,
-    NotLoaded(String),
+    NotLoaded(String, Option<LoadFault>),
     /// `is_settled`: the call has left no work behind.
     Result {
         json: Bytes,
@@ -81,6 +82,8 @@ pub(super) enum Message {
     /// Bytes of output that the worker has left out.
     Cut(u64),
     Line(Level, Bytes),
+    /// See `Ended::has_undefined_condition`.
+    UndefinedCondition,
     Hold(HoldMessage),
     Shared(SharedMessage),
 }
@@ -254,7 +257,11 @@ fn message(kind: u8, payload: Bytes) -> Result<Message, Closed> {
     Ok(match kind {
         16 => Message::Ready,
         17 => Message::Loaded,
-        18 => Message::NotLoaded(text(&payload)),
+        18 => {
+            let lines = text(&payload);
+            let (fault, why) = lines.split_once('\n').ok_or(Closed::Garbled)?;
+            Message::NotLoaded(why.to_owned(), serde_json::from_str(fault).ok())
+        }
         19 | 25 => Message::Result { json: payload, is_settled: kind == 25 },
         20 => Message::BadResult(text(&payload)),
         21 => Message::Threw(serde_json::from_slice(&payload).map_err(|_| Closed::Garbled)?),
@@ -273,6 +280,7 @@ fn message(kind: u8, payload: Bytes) -> Result<Message, Closed> {
         33 => Message::Line(Level::Info, payload),
         34 => Message::Line(Level::Warn, payload),
         35 => Message::Line(Level::Error, payload),
+        36 => Message::UndefinedCondition,
         64 => Message::Shared(SharedMessage::Begun),
         65 => Message::Shared(SharedMessage::Loading),
         66 => Message::Shared(SharedMessage::Pong),

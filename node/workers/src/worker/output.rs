@@ -24,6 +24,7 @@ const LAST_WORDS: Duration = Duration::from_millis(100);
 pub(super) struct Output {
     pub(super) lines: Vec<LogLine>,
     pub(super) cut_bytes: u64,
+    pub(super) has_undefined_condition: bool,
     bytes: usize,
     /// Lines that [`Output::take`] has removed.
     taken: usize,
@@ -68,6 +69,7 @@ impl Output {
         Self {
             lines: std::mem::take(&mut self.lines),
             cut_bytes: std::mem::take(&mut self.cut_bytes),
+            has_undefined_condition: std::mem::take(&mut self.has_undefined_condition),
             ..Self::default()
         }
     }
@@ -76,6 +78,7 @@ impl Output {
     pub(super) fn merge(&mut self, other: Self) {
         // A function can say that it has left out any number.
         self.cut_bytes = self.cut_bytes.saturating_add(other.cut_bytes);
+        self.has_undefined_condition |= other.has_undefined_condition;
         if !other.lines.is_empty() {
             self.bytes += other.bytes;
             self.lines.extend(other.lines);

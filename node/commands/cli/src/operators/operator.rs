@@ -151,8 +151,7 @@ async fn carry_out(verb: Verb, connection: &mut Connection) -> Result<Printed, C
                 return Ok(would(format!("change the roles of operator {name} from {before} to {after}")));
             }
             let request = SetOperatorRolesRequest { name, roles };
-            let changed = connection.set_operator_roles(request).await;
-            let changed = changed.map_err(unsafe_for_last_owner)?.operator;
+            let changed = connection.set_operator_roles(request).await?.operator;
             Ok(Printed::Value(row(&changed.unwrap_or_default())))
         }
         Verb::Password { name, password_file, present_password_file, change } => {
@@ -179,8 +178,7 @@ async fn carry_out(verb: Verb, connection: &mut Connection) -> Result<Printed, C
                 return Ok(would(format!("remove operator {name}")));
             }
             let request = RemoveOperatorRequest { name: name.clone() };
-            let removed = connection.remove_operator(request).await;
-            removed.map_err(unsafe_for_last_owner)?;
+            connection.remove_operator(request).await?;
             Ok(Printed::Value(json!({ "removed": name })))
         }
         Verb::Sessions { name, end, end_all, change } => sessions(connection, name, end, end_all, change.dry_run).await,
@@ -220,14 +218,6 @@ async fn sessions(
     let request = RevokeOperatorSessionsRequest { name, session: end.unwrap_or_default() };
     let revoked = connection.revoke_operator_sessions(request).await?.revoked;
     Ok(Printed::Value(json!({ "revoked": revoked })))
-}
-
-/// What could lock everybody out is unsafe, rather than a conflict.
-fn unsafe_for_last_owner(error: CliError) -> CliError {
-    if error.message.contains(LAST_OWNER) {
-        return CliError::new(Exit::Unsafe, error.message);
-    }
-    error
 }
 
 async fn operators(connection: &mut Connection) -> Result<Vec<Operator>, CliError> {

@@ -3,6 +3,7 @@
 use std::sync::LazyLock;
 
 use serde_json::Value;
+use yunbase_base::failure_kind::FailureKind;
 use yunbase_server_proto::Span;
 
 use crate::language::Text;
@@ -17,7 +18,7 @@ static CATALOGS: LazyLock<[Value; 2]> = LazyLock::new(|| {
 
 /// The fix of a failed request, as a command where there is one.
 pub(crate) fn of(span: &Span, env: &str) -> Option<Text> {
-    if span.fix == "add_index" && span.message.contains("yunbase db index create") {
+    if span.fix == "add_index" && matches!(FailureKind::from_json(&span.kind), Some(FailureKind::IndexAdvised { .. })) {
         return words("/namedIndex", "", env);
     }
     // An older node names no subject.

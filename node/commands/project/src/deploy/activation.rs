@@ -3,6 +3,7 @@
 use std::path::PathBuf;
 
 use yunbase_base::error_code::ErrorCode;
+use yunbase_base::failure_kind::{FailureKind, RefusedFunction};
 use yunbase_base::functions::limits::DEPLOYED_MAX;
 use yunbase_client::functions::{Deployed, DeployedFunction, Functions};
 use yunbase_client::{Error, ErrorKind};
@@ -60,7 +61,8 @@ impl Activation {
 
     /// Checks by itself each function that a refusal names. Fails if none is at fault alone, as when two have the same path.
     async fn set_aside(&mut self, batch: &[DeployedFunction], refusal: Error) -> Result<(), CliError> {
-        let is_named = |one: &DeployedFunction| refusal.message().contains(&format!("`{}`", one.name));
+        let named = refused_functions(&refusal);
+        let is_named = |one: &DeployedFunction| named.iter().any(|function| function.name == one.name);
         let names_any = batch.iter().any(is_named);
         let before = self.broken.len();
         for suspect in batch.iter().filter(|one| !names_any || is_named(one)) {
@@ -74,10 +76,11 @@ impl Activation {
                 Err(error) => return Err(self.explained(error, batch).await),
             };
             let reason = error.message().to_owned();
+            let fault = refused_functions(&error).into_iter().find_map(|function| function.fault);
             let exit = CliError::from(error).exit;
             for due in self.due.extract_if(.., |due| due.request.name == suspect.name) {
                 let error = CliError::new(exit, &reason);
-                self.broken.push(Broken::new(&suspect.name, &due.folder, error));
+                self.broken.push(Broken::new(&suspect.name, &due.folder, error).with_fault(fault.clone()));
             }
         }
         match self.broken.len() > before {
@@ -110,6 +113,13 @@ impl Activation {
             }
         }
         error.into()
+    }
+}
+
+fn refused_functions(refusal: &Error) -> Vec<RefusedFunction> {
+    match FailureKind::from_json(refusal.kind_json()) {
+        Some(FailureKind::FunctionsRefused(functions)) => functions,
+        _ => Vec::new(),
     }
 }
 

@@ -3,42 +3,34 @@
 use std::path::{Path, PathBuf};
 
 use crate::functions::printable;
+use yunbase_base::failure_kind::LoadFault;
 use yunbase_cli::failure::CliError;
 use yunbase_cli::language::{Text, translated};
 use yunbase_cli::output::print_warning;
 use yunbase_cli::say;
 
-/// Parts of load errors, and remedies that a node cannot know because they concern the project.
-static REMEDIES: [(&str, Text); 4] = [
-    (
-        "`yunbase fn setup",
-        Text::fixed(
+/// The remedy that a node cannot know, because it concerns the project.
+fn remedy(fault: &LoadFault) -> Option<Text> {
+    Some(match fault {
+        LoadFault::RuntimeMissing => Text::fixed(
             "to restart a development cluster, run `yunbase dev stop` and then `yunbase dev`",
             "要重启开发集群，请依次运行 `yunbase dev stop` 和 `yunbase dev`",
         ),
-    ),
-    (
-        "has no function \"main\"",
-        Text::fixed(
+        LoadFault::HandlerMissing(handler) if handler == "main" => Text::fixed(
             "if it is a web server that scf_bootstrap starts, set \"type\": \"HTTP\" in its config.json",
             "如果它是由 scf_bootstrap 启动的 Web 服务，请在它的 config.json 中设置 \"type\": \"HTTP\"",
         ),
-    ),
-    (
-        "which is not in its node_modules",
-        Text::fixed(
+        LoadFault::HandlerMissing(_) => return None,
+        LoadFault::PackageMissing(_) => Text::fixed(
             "if package.json or a dependency already lists the package, delete the function's node_modules so that the deploy installs all of it",
             "如果 package.json 或某个依赖已经列出了这个包，请删除该云函数的 node_modules，部署时会完整安装",
         ),
-    ),
-    (
-        "Error: Cannot find module '.",
-        Text::fixed(
+        LoadFault::FileMissing => Text::fixed(
             "check the path and its case, and that neither `ignore` nor .yunbaseignore leaves the file out",
             "请检查路径及其大小写，并确认 `ignore` 和 .yunbaseignore 没有排除该文件",
         ),
-    ),
-];
+    })
+}
 
 /// A function that cannot be configured, installed, packed or loaded.
 #[derive(Debug)]
@@ -46,20 +38,24 @@ pub(super) struct Broken {
     pub(super) name: String,
     folder: PathBuf,
     pub(super) error: CliError,
+    fault: Option<LoadFault>,
 }
 
 impl Broken {
     pub(super) fn new(name: &str, folder: &Path, error: CliError) -> Self {
-        Self { name: name.to_owned(), folder: folder.to_owned(), error }
+        Self { name: name.to_owned(), folder: folder.to_owned(), error, fault: None }
+    }
+
+    pub(super) fn with_fault(self, fault: Option<LoadFault>) -> Self {
+        Self { fault, ..self }
     }
 
     fn describe(&self) -> String {
         let own = format!("function `{}`: ", self.name);
         let reason = &self.error.message;
         let reason = reason.strip_prefix(&own).unwrap_or(reason);
-        let remedy = REMEDIES.iter().find(|(sign, _)| reason.contains(sign));
-        let remedy =
-            remedy.map_or_else(String::new, |(_, remedy)| say!("\nhint: {}", "\n建议：{}", remedy.localized()));
+        let remedy = self.fault.as_ref().and_then(remedy);
+        let remedy = remedy.map_or_else(String::new, |remedy| say!("\nhint: {}", "\n建议：{}", remedy.localized()));
         let reason = translated(&reason);
         let (name, folder) = (&self.name, self.folder.display());
         printable(&say!(

@@ -4,12 +4,12 @@ use std::fs::File;
 use std::io::{BufRead as _, BufReader, Seek as _, SeekFrom};
 use std::time::Duration;
 
+use yunbase_base::log_marks::VERIFICATION_CODE;
 use yunbase_cli::dev_layout::Layout;
 use yunbase_cli::language::Language;
 
 use crate::functions::printable;
 
-const MARK: &str = "verification code for ";
 const POLL: Duration = Duration::from_millis(200);
 
 /// Never returns.
@@ -29,10 +29,10 @@ pub(super) async fn follow(layout: &Layout, nodes: u16) {
                 let _ = log.rewind();
             }
             while log.read_until(b'\n', line).is_ok() && line.ends_with(b"\n") {
-                if let Some((_, rest)) = String::from_utf8_lossy(line).split_once(MARK) {
+                if let Some((_, rest)) = String::from_utf8_lossy(line).split_once(VERIFICATION_CODE) {
                     // A log in JSON goes on after the message.
                     let code = rest.split('"').next().unwrap_or_default().trim_end();
-                    let label = Language::of_markers().pick(MARK, "验证码：");
+                    let label = Language::of_markers().pick(VERIFICATION_CODE, "验证码：");
                     eprintln!("{label}{}", printable(code));
                 }
                 line.clear();

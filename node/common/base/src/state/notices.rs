@@ -13,7 +13,10 @@ pub const ABANDONED_MS: i64 = 253_370_764_800_000;
 pub const ALL_UNDONE: &str = "undone";
 /// With a number from 0, the id of a document in a restore's marker that lists the `ids` of undone notices.
 pub const MARKER_PREFIX: &str = "undone-notices/";
-/// Begins the `last_error` of a notice that the restore of one collection has held.
+/// Begins the `last_error` of a notice that the restore of one collection has held. Stored notices are recognized by it, so it is part
+/// of the stored format.
+pub const PARTLY_UNDONE_MARK: &str = "only one collection was restored";
+/// The whole reason. Only the words after the mark may change.
 pub const PARTLY_UNDONE: &str = "only one collection was restored, so a delivery repeats what the callback wrote to the others, such as a credit to a wallet; first restore those to the same moment too, or restore the whole environment";
 
 const REASON: &str = "held because a restore may have undone what its function wrote; `yunbase wechat notices --retry undone` delivers all such notices";

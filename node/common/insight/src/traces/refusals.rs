@@ -6,6 +6,7 @@ use std::time::Duration;
 use yunbase_base::call::{Caller, Failure};
 use yunbase_base::clock::now_ms;
 use yunbase_base::error_code::ErrorCode;
+use yunbase_base::failure_kind::{Blocked, FailureKind};
 use yunbase_base::{ids, retention};
 
 use super::{FUNCTION, LIFE_MS, Span, Traces, fail, span_of};
@@ -63,7 +64,7 @@ impl Traces {
     }
 
     /// Records a blocked connection. `function` is empty if it came from a shared worker.
-    pub fn add_blocked(&self, env: &str, function: &str, host: &str, message: &str) {
+    pub fn add_blocked(&self, env: &str, function: &str, host: &str, message: &str, why: &Blocked) {
         if !self.is_on(env) {
             return;
         }
@@ -75,6 +76,7 @@ impl Traces {
             caller: function.to_owned(),
             code: BLOCKED.to_owned(),
             message: message.to_owned(),
+            kind: FailureKind::Blocked(why.clone()).to_json(),
             ..Span::default()
         };
         self.add(env, span, Duration::ZERO, now_ms());

@@ -10,6 +10,7 @@ use std::time::{Duration, Instant};
 
 use parking_lot::Mutex;
 use serde::{Deserialize, Serialize};
+use yunbase_base::failure_kind::FailureKind;
 
 use super::Span;
 
@@ -30,6 +31,8 @@ pub struct Hint {
     pub documents: u64,
     /// Continues a sentence whose subject is the query.
     pub text: Arc<str>,
+    /// The collection for which `text` has the command that creates an index.
+    pub unindexed: Option<String>,
 }
 
 /// The scans of one call or request.
@@ -47,8 +50,15 @@ struct State {
     /// The scans in progress, and since when there have been any.
     running: Option<(u32, Instant)>,
     waited: Duration,
-    /// The message that the caller got, and the one for its span.
-    messages: Option<(String, String)>,
+    explained: Option<Explained>,
+}
+
+/// A failure whose span says more than its caller was told.
+struct Explained {
+    /// Tells this failure from others of the same request id.
+    told: String,
+    full: String,
+    kind: String,
 }
 
 /// A scan in progress.
@@ -84,9 +94,10 @@ impl Waiter {
         self.state.lock().hint.clone()
     }
 
-    /// Makes the span of a request that fails with the message `told` show `full`.
-    pub fn trace_as(&self, told: &str, full: &str) {
-        self.state.lock().messages = Some((told.to_owned(), full.to_owned()));
+    /// Makes the span of a request that fails with the message `told` show `full` and `kind`.
+    pub fn trace_as(&self, told: &str, full: &str, kind: Option<&FailureKind>) {
+        let kind = kind.map(FailureKind::to_json).unwrap_or_default();
+        self.state.lock().explained = Some(Explained { told: told.to_owned(), full: full.to_owned(), kind });
     }
 }
 
@@ -187,10 +198,11 @@ impl Waiters {
     pub(super) fn explain(&self, env: &str, span: &mut Span) {
         let id = if span.call_id.is_empty() { &span.request_id } else { &span.call_id };
         if let Some(waiter) = self.request(env, id)
-            && let Some((told, full)) = &waiter.state.lock().messages
+            && let Some(Explained { told, full, kind }) = &waiter.state.lock().explained
             && *told == span.message
         {
             span.message.clone_from(full);
+            span.kind.clone_from(kind);
         }
     }
 }
@@ -248,7 +260,7 @@ mod tests {
             let open = waiters.open_call(["fn-a"].into_iter(), limit);
             let scan = waiters.call(waiters.call_id("fn-a")).unwrap().wait();
             for documents in [1, 9, 5] {
-                scan.0.advise(&Hint { documents, text: "scans".into() });
+                scan.0.advise(&Hint { documents, text: "scans".into(), unindexed: None });
             }
             std::thread::sleep(took);
             assert_eq!(open.time_out(limit).map(|hint| hint.documents), expected);

@@ -11,5 +11,6 @@ mod response;
 #[cfg(test)]
 mod tests;
 
+pub use failure::kind_of_peers_span;
 pub(super) use request::{decode_request, encode_request};
 pub(super) use response::{decode_response, encode_response};

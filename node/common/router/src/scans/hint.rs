@@ -30,13 +30,17 @@ pub(super) fn of_findings(env: &str, findings: &[Finding]) -> Option<Hint> {
     Some(Hint {
         documents: weight(finding),
         text: format!("scans collection `{collection}` ({documents} documents); {remedy}").into(),
+        unindexed: matches!(advice, Advice::Create(_)).then(|| collection.to_string()),
     })
 }
 
 /// The hint for a long query that needs all that it reads.
 pub(super) fn without_waste(collection: &str) -> Option<Hint> {
-    (!is_system(collection))
-        .then(|| Hint { documents: 0, text: format!("processes much of collection `{collection}`; {NO_INDEX}").into() })
+    (!is_system(collection)).then(|| Hint {
+        documents: 0,
+        text: format!("processes much of collection `{collection}`; {NO_INDEX}").into(),
+        unindexed: None,
+    })
 }
 
 fn command(env: &str, collection: &str, fields: &[IndexField]) -> String {

@@ -12,6 +12,7 @@ use parking_lot::Mutex;
 use yunbase_base::call::{Failure, Retry};
 use yunbase_base::error_code::ErrorCode;
 use yunbase_base::ids::BACKUP_REQUEST_ID;
+use yunbase_docdb_core::ErrorKind;
 use yunbase_docdb_core::advice::Advice;
 use yunbase_docdb_core::op::Op;
 use yunbase_insight::traces::scans::Waiter;
@@ -406,6 +407,8 @@ impl Limit<'_> {
 }
 
 fn call_ended() -> Failure {
-    let message = "the query exceeds the time limit of its function; add an index or narrow the filter";
+    let problem = "the query exceeds the time limit of its function".to_owned();
+    let message = format!("{problem}; add an index or narrow the filter");
     Failure::new(ErrorCode::ExceedRequestLimit, message, Retry::Never)
+        .with_kind(ErrorKind::ScanLimit { problem, is_time: true })
 }

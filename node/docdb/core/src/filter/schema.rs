@@ -72,8 +72,29 @@ enum Dependency {
     Schema(Box<Schema>),
 }
 
-/// What a value does wrong: a sentence's end behind the name of the field.
-type Violation = Option<String>;
+/// How a document violates a schema.
+#[derive(Debug, PartialEq, Eq)]
+pub(crate) struct Violation {
+    /// The path of the value at fault; empty for the whole document.
+    pub(crate) path: String,
+    /// The end of a sentence whose subject is that value.
+    problem: String,
+}
+
+impl Violation {
+    fn new(path: &str, problem: &str) -> Self {
+        Self { path: path.to_owned(), problem: problem.to_owned() }
+    }
+}
+
+impl std::fmt::Display for Violation {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        match self.path.as_str() {
+            "" => write!(f, "the document {}", self.problem),
+            path => write!(f, "field '{path}' {}", self.problem),
+        }
+    }
+}
 
 impl Schema {
     /// Parses a schema; refuses keywords that are unknown or not supported, by name.
@@ -83,12 +104,12 @@ impl Schema {
     }
 
     /// What is wrong with a document, naming the field; `None`: nothing.
-    pub(crate) fn violation(&self, document: &RawDocument) -> Result<Violation> {
+    pub(crate) fn violation(&self, document: &RawDocument) -> Result<Option<Violation>> {
         self.of_value("", RawBsonRef::Document(document))
     }
 
-    fn of_value(&self, path: &str, value: RawBsonRef<'_>) -> Result<Violation> {
-        let wrong = |what: &str| Ok(Some(format!("{} {what}", named(path))));
+    fn of_value(&self, path: &str, value: RawBsonRef<'_>) -> Result<Option<Violation>> {
+        let wrong = |what: &str| Ok(Some(Violation::new(path, what)));
         if let Some(types) = &self.types
             && !types.contains(&value.element_type())
         {
@@ -151,10 +172,6 @@ fn passed(schemas: &[Schema], path: &str, value: RawBsonRef<'_>) -> Result<usize
     Ok(count)
 }
 
-fn named(path: &str) -> String {
-    if path.is_empty() { "the document".to_owned() } else { format!("field '{path}'") }
-}
-
 fn inside(path: &str, name: &str) -> String {
     if path.is_empty() { name.to_owned() } else { format!("{path}.{name}") }
 }
@@ -169,11 +186,11 @@ fn count_violation((least, most): (Option<u64>, Option<u64>), count: usize, what
 }
 
 impl ObjectRules {
-    fn violation(&self, path: &str, document: &RawDocument) -> Result<Violation> {
+    fn violation(&self, path: &str, document: &RawDocument) -> Result<Option<Violation>> {
         for name in &self.required {
             if document.get(name).map_err(malformed)?.is_none() {
                 let path = inside(path, name);
-                return Ok(Some(format!("field '{path}' is missing")));
+                return Ok(Some(Violation::new(&path, "is missing")));
             }
         }
         let mut count = 0;
@@ -199,7 +216,7 @@ impl ObjectRules {
             }
             match &self.additional {
                 Some(Additional::None) if !is_known => {
-                    return Ok(Some(format!("field '{at}' is not allowed")));
+                    return Ok(Some(Violation::new(&at, "is not allowed")));
                 }
                 Some(Additional::Like(schema)) if !is_known => {
                     if let Some(violation) = schema.of_value(&at, value)? {
@@ -210,7 +227,7 @@ impl ObjectRules {
             }
         }
         if let Some(what) = count_violation(self.count, count, "fields") {
-            return Ok(Some(format!("{} {what}", named(path))));
+            return Ok(Some(Violation::new(path, &what)));
         }
         for (name, dependency) in &self.dependencies {
             if document.get(name).map_err(malformed)?.is_none() {
@@ -221,7 +238,7 @@ impl ObjectRules {
                     for field in fields {
                         if document.get(field).map_err(malformed)?.is_none() {
                             let (path, name) = (inside(path, field), inside(path, name));
-                            return Ok(Some(format!("field '{path}' is missing but is required by '{name}'")));
+                            return Ok(Some(Violation::new(&path, &format!("is missing but is required by '{name}'"))));
                         }
                     }
                 }
@@ -238,7 +255,7 @@ impl ObjectRules {
 }
 
 impl ArrayRules {
-    fn violation(&self, path: &str, array: &RawArray) -> Result<Violation> {
+    fn violation(&self, path: &str, array: &RawArray) -> Result<Option<Violation>> {
         let mut count = 0;
         let mut keys = Vec::new();
         for element in array {
@@ -249,7 +266,7 @@ impl ArrayRules {
                 (None, Some(place), _) => Some(place),
                 (None, None, Some(Additional::Like(schema))) => Some(&**schema),
                 (None, None, Some(Additional::None)) => {
-                    return Ok(Some(format!("field '{at}' is an additional array element, which is not allowed")));
+                    return Ok(Some(Violation::new(&at, "is an additional array element, which is not allowed")));
                 }
                 (None, None, None) => None,
             };
@@ -261,20 +278,19 @@ impl ArrayRules {
             count += 1;
             if self.unique {
                 if count > SCHEMA_UNIQUE_ITEMS_MAX {
-                    return Ok(Some(format!(
-                        "{} has more than {SCHEMA_UNIQUE_ITEMS_MAX} elements, too many for 'uniqueItems'",
-                        named(path)
-                    )));
+                    let problem =
+                        format!("has more than {SCHEMA_UNIQUE_ITEMS_MAX} elements, too many for 'uniqueItems'");
+                    return Ok(Some(Violation::new(path, &problem)));
                 }
                 keys.push(encoded(value)?);
             }
         }
         if let Some(what) = count_violation(self.count, count, "elements") {
-            return Ok(Some(format!("{} {what}", named(path))));
+            return Ok(Some(Violation::new(path, &what)));
         }
         keys.sort_unstable();
         let is_twice = keys.windows(2).any(|pair| pair[0] == pair[1]);
-        Ok(is_twice.then(|| format!("{} contains duplicate elements", named(path))))
+        Ok(is_twice.then(|| Violation::new(path, "contains duplicate elements")))
     }
 }
 

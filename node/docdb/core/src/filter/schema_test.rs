@@ -129,7 +129,7 @@ fn each_keyword_passes_and_names_what_breaks_it() {
         let parsed = schema(&rules);
         assert_eq!(parsed.violation(&raw(&good)).unwrap(), None, "{rules} {good}");
         if !part.is_empty() {
-            let violation = parsed.violation(&raw(&bad)).unwrap().expect("a violation");
+            let violation = parsed.violation(&raw(&bad)).unwrap().expect("a violation").to_string();
             assert!(violation.contains(part), "{rules} {bad}: {violation}");
         }
     }

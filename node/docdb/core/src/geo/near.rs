@@ -8,7 +8,7 @@ use bson::{RawBsonRef, RawDocument};
 use super::geometry::{Cap, Geometry, Point};
 use super::sphere::EARTH_RADIUS_METRES;
 use crate::catalog::Collection;
-use crate::error::{Error, ErrorCode, Result};
+use crate::error::{Error, ErrorCode, ErrorKind, Result};
 use crate::value::{Path, values_at};
 
 /// Within a distance of a point, and not nearer than another.
@@ -57,12 +57,13 @@ pub(crate) fn only_path(collection: &Collection) -> Result<&str> {
         .filter(|index| index.is_ready())
         .filter_map(|index| Some(index.spec.fields.get(index.geo_field()?)?.path.as_str()));
     let refused =
-        |what: &str| Err(Error::new(ErrorCode::RequestFailed, format!("collection '{}' has {what}", collection.name)));
+        |what: &str| Error::new(ErrorCode::RequestFailed, format!("collection '{}' has {what}", collection.name));
     let Some(first) = paths.next() else {
-        return refused("no 2dsphere index that is ready; create one on the GeoJSON field");
+        let kind = ErrorKind::IndexMissing { collection: collection.name.to_string() };
+        return Err(refused("no 2dsphere index that is ready; create one on the GeoJSON field").with_kind(kind));
     };
     if paths.any(|other| other != first) {
-        return refused("2dsphere indexes on several fields; select one with 'key'");
+        return Err(refused("2dsphere indexes on several fields; select one with 'key'"));
     }
     Ok(first)
 }

@@ -5,7 +5,7 @@ use std::cmp::Reverse;
 use super::bounds::{Bounds, covers, extended, intervals, is_too_large};
 use super::{Access, Plan, automatic, holds_all_matches, id_access, usable, whole};
 use crate::catalog::Collection;
-use crate::error::{Error, ErrorCode, Result};
+use crate::error::{Error, ErrorCode, ErrorKind, Result};
 use crate::filter::Filter;
 use crate::keys;
 use crate::kv::{Direction, Family, KeyRange, View};
@@ -117,9 +117,9 @@ pub(super) fn near(collection: &Collection, path: &str, query: &Query) -> Result
         ErrorCode::RequestFailed,
         format!(
             "a query by distance needs a 2dsphere index on '{path}' that is ready, and collection '{}' has none; create one",
-            collection.name
-        ),
-    ))
+collection.name
+),
+).with_kind(ErrorKind::IndexMissing { collection: collection.name.to_string() }))
 }
 
 /// A plan that returns at least one match for each distinct value at `path`, if an index allows skipping the others.

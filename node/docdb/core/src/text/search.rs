@@ -7,7 +7,7 @@ use bson::{RawBsonRef, RawDocument};
 use super::tokens::{self, Needle, Normalized, Tokenizer};
 use super::{strings, tokenizer};
 use crate::catalog::Collection;
-use crate::error::{Error, ErrorCode, Result};
+use crate::error::{Error, ErrorCode, ErrorKind, Result};
 use crate::filter::WorkScope;
 use crate::kv::KeyRange;
 use crate::limits::TEXT_SEARCH_BYTES_MAX;
@@ -142,7 +142,8 @@ impl Search {
                     "'$text' needs a text index that is ready, and collection '{}' has none; create one",
                     collection.name
                 ),
-            ));
+            )
+            .with_kind(ErrorKind::IndexMissing { collection: collection.name.to_string() }));
         };
         let tokenizer = tokenizer(&collection.indexes[at]);
         self.bound.get_or_init(|| Bound {

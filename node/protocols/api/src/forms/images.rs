@@ -213,7 +213,9 @@ impl Rows<'_> {
         };
         let file = match reader.open(files, &self.scope(), &id.path).await {
             Err(StorageError::NotFound(_)) => return Err(missing()),
-            Err(StorageError::Denied(why)) => return Err(Status::permission_denied(why)),
+            Err(StorageError::Denied(why) | StorageError::DeniedByRules(why)) => {
+                return Err(Status::permission_denied(why));
+            }
             file => file.map_err(storage_failed)?,
         };
         let (media_type, content) = if request.preview || file.bytes() > IMAGE_BYTES_MAX {

@@ -8,6 +8,7 @@ use yunbase_base::audit::record::Origin;
 use yunbase_base::call::{Call, Caller, Failure, ReadLevel};
 use yunbase_base::error_code::ErrorCode;
 use yunbase_base::system_store::{raw, unexpected};
+use yunbase_docdb_core::ErrorKind;
 use yunbase_docdb_core::op::{FindOp, Op, OpReply};
 use yunbase_docdb_core::value::check_document;
 use yunbase_net::status::status_of;
@@ -87,23 +88,9 @@ impl Rows<'_> {
         self.execute(op).await.map_err(|failure| self.refusal(failure))
     }
 
-    /// A document's errors can quote any of its values, so only those about a field of the form are passed on.
     pub(super) fn refusal(&self, failure: Failure) -> Status {
-        let is_shown = |field: &Field| failure.message.starts_with(&format!("field '{}' ", field.name));
-        match failure.known_code() {
-            Some(ErrorCode::DatabaseDuplicateWrite) => {
-                Status::already_exists("another row already has a value that must be unique; enter a different one")
-            }
-            Some(ErrorCode::DatabaseRequestFailed) if failure.message.contains("according to the schema") => {
-                match self.form.fields.iter().any(is_shown) {
-                    true => Status::invalid_argument(failure.message),
-                    false => Status::failed_precondition(
-                        "the row violates the collection's schema outside this form's fields; ask a developer to correct it",
-                    ),
-                }
-            }
-            _ => status_of(failure, &self.origin.request_id),
-        }
+        let fields = Vec::from_iter(self.form.fields.iter().map(|field| field.name.as_str()));
+        refusal(&fields, failure, &self.origin.request_id)
     }
 
     pub(super) fn collection(&self) -> String {
@@ -184,5 +171,43 @@ impl Rows<'_> {
         let (rows, total) = tokio::try_join!(self.find(&filter, request.offset, limit), self.count(&filter))?;
         let rows = rows.into_iter().map(|row| row.into_bytes().into()).collect();
         Ok(proto::ListFormRowsResponse { rows, total, typical })
+    }
+}
+
+/// A document's errors can quote any of its values, so only those about one of the form's `fields` are passed on.
+fn refusal(fields: &[&str], failure: Failure, request_id: &str) -> Status {
+    match (failure.known_code(), failure.database_kind()) {
+        (Some(ErrorCode::DatabaseDuplicateWrite), _) => {
+            Status::already_exists("another row already has a value that must be unique; enter a different one")
+        }
+        (_, Some(ErrorKind::SchemaViolation { field })) => match fields.contains(&field.as_str()) {
+            true => Status::invalid_argument(failure.message),
+            false => Status::failed_precondition(
+                "the row violates the collection's schema outside this form's fields; ask a developer to correct it",
+            ),
+        },
+        // This includes a violation that was replayed from a stored outcome, and so has lost its kind.
+        (Some(ErrorCode::DatabaseRequestFailed), _) => {
+            Status::failed_precondition("the database refused the request; try again, or ask a developer")
+        }
+        _ => status_of(failure, request_id),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use yunbase_base::call::Retry;
+
+    use super::*;
+
+    #[test]
+    fn only_a_violation_of_a_shown_field_is_quoted_however_it_is_worded() {
+        let fields = ["price"];
+        let failure = Failure::new(ErrorCode::DatabaseRequestFailed, "reworded: 42", Retry::Never);
+        let of = |field: &str| failure.clone().with_kind(ErrorKind::SchemaViolation { field: field.into() });
+        assert_eq!(refusal(&fields, of("price"), "r").message(), "reworded: 42");
+        for hidden in [of("cost"), failure.clone()] {
+            assert!(!refusal(&fields, hidden, "r").message().contains("42"));
+        }
     }
 }

@@ -7,6 +7,7 @@ use yunbase_base::audit::record::Act;
 use yunbase_base::clock::now_ms;
 use yunbase_base::error_code::ErrorCode;
 use yunbase_base::ids::document_id;
+use yunbase_docdb_core::ErrorKind;
 use yunbase_docdb_core::op::{Op, OpReply, UpdateOp};
 use yunbase_server_proto as proto;
 
@@ -20,8 +21,8 @@ impl Rows<'_> {
             Ok(reply) => return Ok(reply),
             Err(failure) => failure,
         };
-        if failure.code == ErrorCode::DatabaseDuplicateWrite
-            && let Some(labels) = self.unique_labels(&failure.message).await
+        if let Some(ErrorKind::DuplicateKey { index }) = failure.database_kind()
+            && let Some(labels) = self.unique_labels(index).await
         {
             return Err(Status::already_exists(format!(
                 "another row has the same `{labels}`; enter a different value"
@@ -30,11 +31,10 @@ impl Rows<'_> {
         Err(self.refusal(failure))
     }
 
-    /// The labels of the form's fields in the index that `message` names.
-    async fn unique_labels(&self, message: &str) -> Option<String> {
+    /// The labels of the form's fields in the index `name`.
+    async fn unique_labels(&self, name: &str) -> Option<String> {
         let indexes = self.indexes().await.ok()?;
-        let is_named = |name: &str| message.contains(&format!("unique index '{name}'"));
-        let index = indexes.iter().find(|index| index.get_str("name").is_ok_and(is_named))?;
+        let index = indexes.iter().find(|index| index.get_str("name").is_ok_and(|own| own == name))?;
         let labels = index.get_array("fields").ok()?.iter().filter_map(|key| {
             let path = key.as_document()?.get_str("path").ok()?;
             Some(self.form.field(path).ok()?.label())

@@ -176,7 +176,7 @@ fn class_of(error: &StorageError) -> Code {
         StorageError::NotFound(_) | StorageError::NoSuchUpload(_) => Code::NotFound,
         StorageError::Exists(_) => Code::AlreadyExists,
         StorageError::ConditionFailed(_) | StorageError::Unproven(_) => Code::FailedPrecondition,
-        StorageError::Denied(_) => Code::PermissionDenied,
+        StorageError::Denied(_) | StorageError::DeniedByRules(_) => Code::PermissionDenied,
         StorageError::Invalid(_) => Code::InvalidArgument,
         StorageError::TooLarge { .. } | StorageError::TooMany(_) | StorageError::Full(_) => Code::ResourceExhausted,
         StorageError::BadContent(_) => Code::Aborted,

@@ -60,10 +60,10 @@ pub(super) fn of_span(span: &Span, policy: &Policy, deployed: &[Deployed]) -> Op
             vec![invoke(name, &rule)]
         }
         fix::DECLARE_CALLER => {
-            let (name, entry) = fix::missing_caller(&span.message)?;
+            let (name, entry) = fix::missing_caller(span)?;
             // A first list would shut out every caller that it does not name.
-            let entries = Vec::from_iter(policy.callers(name)?.entries().chain([entry]));
-            vec![edit(&["functions", name, "callers"], &json!(entries))]
+            let entries = Vec::from_iter(policy.callers(&name)?.entries().chain([entry.as_str()]));
+            vec![edit(&["functions", &name, "callers"], &json!(entries))]
         }
         fix::OPENID_OPTIONAL => {
             let path = ["functions", name, "envVariables", "OPENID_OPTIONAL"];

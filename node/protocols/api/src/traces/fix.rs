@@ -4,7 +4,9 @@
 use yunbase_base::call::is_system;
 use yunbase_base::collections::FILES;
 use yunbase_base::error_code::ErrorCode;
-use yunbase_insight::traces::{CONDITION, CONNECT, FUNCTION, PATH, SITE_PATH, THROWN};
+use yunbase_base::failure_kind::{Blocked, FailureKind};
+use yunbase_docdb_core::ErrorKind;
+use yunbase_insight::traces::{CONDITION, FUNCTION, PATH, SITE_PATH, THROWN};
 use yunbase_server_proto::Span;
 
 pub(super) const CREATE_COLLECTION: &str = "create_collection";
@@ -23,22 +25,14 @@ pub(super) const KEEP_BLOCKED: &str = "keep_blocked";
 pub(super) const REPAIR_FUNCTION: &str = "repair_function";
 pub(super) const FUNCTION_PATH: &str = "add_function_path";
 pub(super) const SITE_FILE: &str = "add_site_path";
-
-/// Parts of the messages with which the database asks for an index. These errors have no code of their own.
-const INDEX_HINTS: [&str; 3] = ["add an index", "2dsphere index", "text index"];
-/// Parts of the messages of denials that no rule can lift.
-const UNCONDITIONAL: [&str; 3] = ["is set by the server", "restricted to administrators", "a pipeline joins more than"];
-/// How the part of a message begins that says how to allow the request.
-const WAYS_TO_OPEN: [&str; 2] = ["; an administrator can set", ". An operator can allow"];
-/// The refusals of calls that could pass for one of WeChat's.
-const FORGERIES: [&str; 3] = ["an event from a client", "from other events", "is a callback of WeChat"];
+const ADD_INDEX: &str = "add_index";
 
 /// Sets `fix` and `subject`.
 pub(super) fn name(span: &mut Span) {
     let (fix, subject) = of(span).unwrap_or_default();
-    (span.fix, span.subject) = (fix.to_owned(), subject.to_owned());
+    (span.fix, span.subject) = (fix.to_owned(), subject);
     if fix == KEEP_BLOCKED {
-        cut_way_to_open(&mut span.message);
+        cut_way_to_open(span);
     }
 }
 
@@ -54,82 +48,93 @@ pub(super) fn name_failure(span: &mut Span) {
     (span.fix, span.subject) = (fix.to_owned(), span.target.clone());
 }
 
-pub(super) fn cut_way_to_open(message: &mut String) {
-    if let Some(end) = WAYS_TO_OPEN.iter().find_map(|way| message.find(way)) {
-        message.truncate(end);
+pub(super) fn kind_of(span: &Span) -> Option<FailureKind> {
+    FailureKind::from_json(&span.kind)
+}
+
+/// The message without the part that says how to allow the request, if it has such a part.
+pub(super) fn problem_of(span: &Span) -> Option<String> {
+    match kind_of(span)? {
+        FailureKind::InvokeRule { problem, .. } | FailureKind::Blocked(Blocked::SpecialAddress { problem }) => {
+            Some(problem)
+        }
+        _ => None,
+    }
+}
+
+pub(super) fn cut_way_to_open(span: &mut Span) {
+    if let Some(problem) = problem_of(span) {
+        span.message = problem;
     }
 }
 
 /// The function whose list of callers would admit a refused call, and the entry that it lacks.
-pub(super) fn missing_caller(message: &str) -> Option<(&str, &str)> {
-    between(message, "among the `callers` of `", '`').zip(between(message, ", list \"", '"'))
-}
-
-fn between<'a>(text: &'a str, before: &str, after: char) -> Option<&'a str> {
-    Some(text.split_once(before)?.1.split_once(after)?.0)
-}
-
-fn of(span: &Span) -> Option<(&'static str, &str)> {
-    let (target, message) = (span.target.as_str(), span.message.as_str());
-    if span.action == CONNECT && span.caller_kind == FUNCTION {
-        return Some((of_connection(message)?, target));
+pub(super) fn missing_caller(span: &Span) -> Option<(String, String)> {
+    match kind_of(span)? {
+        FailureKind::CallerUnlisted { function, entry, .. } => Some((function, entry)),
+        _ => None,
     }
-    let says = |parts: &[&str]| parts.iter().any(|part| message.contains(part));
-    let is_app = matches!(span.caller_kind.as_str(), "user" | "visitor");
-    // For a join, the message names another collection than the target.
-    let collection = match message.contains(&format!("collection '{target}'")) {
-        true => target,
-        false => between(message, "collection '", '\'')
-            .or_else(|| between(message, "scans collection `", '`'))
-            .unwrap_or(target),
-    };
-    let is_collection = span.action.starts_with("database.") && !collection.is_empty() && !is_system(collection);
-    Some(match ErrorCode::parse(&span.code)? {
-        ErrorCode::DatabaseCollectionNotExist if is_collection => (CREATE_COLLECTION, collection),
-        ErrorCode::DatabasePermissionDenied if is_app && is_collection => match says(&UNCONDITIONAL) {
-            true => (CHANGE_REQUEST, collection),
-            false => (RULES, collection),
-        },
-        // Private files and expired links have the same code.
-        ErrorCode::StorageExceedAuthority if is_app && message.contains("rule") => (FILE_RULES, FILES),
-        ErrorCode::PermissionDenied if message.starts_with("the rule `") => {
-            (INVOKE_RULE, between(message, "to call `", '`')?)
-        }
-        ErrorCode::PermissionDenied if span.action == FUNCTION && says(&FORGERIES) => (KEEP_CLOSED, target),
-        ErrorCode::PermissionDenied if span.action == CONDITION => (OPENID_OPTIONAL, target),
-        ErrorCode::PermissionDenied => (DECLARE_CALLER, missing_caller(message)?.0),
-        // No deploy adds a built-in function of the vendor. The message has the remedy.
-        ErrorCode::FunctionNotFound if !message.contains(" not supported") => (DEPLOY_FUNCTION, target),
-        ErrorCode::InvalidEnv => ("name_environment", ""),
-        ErrorCode::ExceedRequestLimit | ErrorCode::ExceedRatelimit if says(&["`user.", "`env."]) => ("raise_quota", ""),
-        _ if is_collection && says(&INDEX_HINTS) => ("add_index", collection),
-        _ => return None,
-    })
 }
 
-/// A user may have chosen the host, so nothing advises opening this machine, the cluster or a metadata service.
-fn of_connection(message: &str) -> Option<&'static str> {
-    let fixes = [
-        ("this host is not in", ALLOW_HOST),
-        ("port 25 is blocked", MAIL_PORT),
-        ("which is private", ALLOW_NETWORK),
-        ("its address is", KEEP_BLOCKED),
-    ];
-    let found = fixes.into_iter().find(|(part, _)| message.contains(part));
-    found.map(|(_, fix)| fix)
+fn of(span: &Span) -> Option<(&'static str, String)> {
+    let (code, target) = (ErrorCode::parse(&span.code), span.target.clone());
+    let is_app = matches!(span.caller_kind.as_str(), "user" | "visitor");
+    let of_collection = |fix, collection: String| {
+        (span.action.starts_with("database.") && !collection.is_empty() && !is_system(&collection))
+            .then_some((fix, collection))
+    };
+    let Some(kind) = kind_of(span) else {
+        return match code? {
+            ErrorCode::DatabaseCollectionNotExist => of_collection(CREATE_COLLECTION, target),
+            ErrorCode::DatabasePermissionDenied if is_app => of_collection(RULES, target),
+            ErrorCode::PermissionDenied if span.action == CONDITION => Some((OPENID_OPTIONAL, target)),
+            ErrorCode::FunctionNotFound => Some((DEPLOY_FUNCTION, target)),
+            ErrorCode::InvalidEnv => Some(("name_environment", String::new())),
+            _ => None,
+        };
+    };
+    match kind {
+        FailureKind::Database(ErrorKind::CollectionMissing { collection })
+            if code? == ErrorCode::DatabaseCollectionNotExist =>
+        {
+            of_collection(CREATE_COLLECTION, collection)
+        }
+        FailureKind::Database(ErrorKind::RulesRefuse { collection, .. }) if is_app => of_collection(RULES, collection),
+        FailureKind::Database(ErrorKind::NoRuleAllows) if is_app => of_collection(CHANGE_REQUEST, target),
+        FailureKind::Database(ErrorKind::ScanLimit { .. }) => of_collection(ADD_INDEX, target),
+        FailureKind::Database(ErrorKind::IndexMissing { collection }) | FailureKind::IndexAdvised { collection } => {
+            of_collection(ADD_INDEX, collection)
+        }
+        FailureKind::FileRules if is_app => Some((FILE_RULES, FILES.to_owned())),
+        FailureKind::InvokeRule { function, .. } => Some((INVOKE_RULE, function)),
+        FailureKind::CallerUnlisted { may_be_forged: true, .. } if span.action == FUNCTION => {
+            Some((KEEP_CLOSED, target))
+        }
+        FailureKind::CallerUnlisted { function, .. } => Some((DECLARE_CALLER, function)),
+        FailureKind::Policy { .. } if matches!(code?, ErrorCode::ExceedRequestLimit | ErrorCode::ExceedRatelimit) => {
+            Some(("raise_quota", String::new()))
+        }
+        FailureKind::Blocked(Blocked::HostUnlisted) => Some((ALLOW_HOST, target)),
+        FailureKind::Blocked(Blocked::MailPort) => Some((MAIL_PORT, target)),
+        FailureKind::Blocked(Blocked::PrivateNetwork) => Some((ALLOW_NETWORK, target)),
+        // A user may have chosen the host, so nothing advises opening this machine, the cluster or a metadata service.
+        FailureKind::Blocked(Blocked::SpecialAddress { .. }) => Some((KEEP_BLOCKED, target)),
+        _ => None,
+    }
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
 
-    fn named(action: &str, caller_kind: &str, code: &str, message: &str) -> Span {
+    fn named(action: &str, code: &str, kind: Option<FailureKind>) -> Span {
         let mut span = Span {
             action: action.into(),
-            target: "it's".into(),
-            caller_kind: caller_kind.into(),
+            target: "own".into(),
+            caller_kind: "user".into(),
             code: code.into(),
-            message: message.into(),
+            message: "reworded".into(),
+            kind: kind.map(|kind| kind.to_json()).unwrap_or_default(),
             ..Span::default()
         };
         name(&mut span);
@@ -137,35 +142,55 @@ mod tests {
     }
 
     #[test]
-    fn the_fix_applies_to_the_collection_that_failed() {
+    fn the_fix_applies_to_the_collection_that_failed_however_the_error_is_worded() {
         let denied = ErrorCode::DatabasePermissionDenied;
-        for (code, message, expected) in [
-            (denied, "collection 'it's' does not allow", (RULES, "it's")),
-            (denied, "collection 'users' does not allow", (RULES, "users")),
-            (denied, "collection '_sys.users' is reserved", ("", "")),
-            (denied, "`_openid` is set by the server", (CHANGE_REQUEST, "it's")),
-            (
-                ErrorCode::ServerTimeout,
-                "it scans collection `users` (9 documents); add an index",
-                ("add_index", "users"),
-            ),
+        let rules = |name: &str| Some(ErrorKind::RulesRefuse { collection: name.into(), is_admin_only: false }.into());
+        let missing = ErrorKind::CollectionMissing { collection: "joined".into() };
+        let advised = FailureKind::IndexAdvised { collection: "joined".into() };
+        for (code, kind, expected) in [
+            (denied, None, (RULES, "own")),
+            (denied, rules("joined"), (RULES, "joined")),
+            (denied, rules("_sys.users"), ("", "")),
+            (denied, Some(ErrorKind::NoRuleAllows.into()), (CHANGE_REQUEST, "own")),
+            (ErrorCode::DatabaseCollectionNotExist, Some(missing.into()), (CREATE_COLLECTION, "joined")),
+            (ErrorCode::ServerTimeout, Some(advised), (ADD_INDEX, "joined")),
+            (ErrorCode::ServerTimeout, None, ("", "")),
         ] {
-            let span = named("database.aggregate", "user", code.as_str(), message);
-            assert_eq!((&*span.fix, &*span.subject), expected, "{message}");
+            let span = named("database.aggregate", code.as_str(), kind);
+            assert_eq!((&*span.fix, &*span.subject), expected, "{}", span.kind);
+        }
+    }
+
+    #[test]
+    fn the_fix_of_a_call_follows_its_kind() {
+        let denied = ErrorCode::PermissionDenied;
+        let unlisted = |may_be_forged| {
+            Some(FailureKind::CallerUnlisted { function: "pay".into(), entry: "@users".into(), may_be_forged })
+        };
+        let rule = FailureKind::InvokeRule { function: "pay".into(), problem: String::new() };
+        let quota = FailureKind::Policy { setting: "env.calls_per_day".into() };
+        for (code, kind, expected) in [
+            (denied, unlisted(false), (DECLARE_CALLER, "pay")),
+            (denied, unlisted(true), (KEEP_CLOSED, "own")),
+            (denied, Some(rule), (INVOKE_RULE, "pay")),
+            (denied, None, ("", "")),
+            (ErrorCode::ExceedRequestLimit, Some(quota), ("raise_quota", "")),
+            (ErrorCode::FunctionNotFound, None, (DEPLOY_FUNCTION, "own")),
+            (ErrorCode::FunctionNotFound, Some(FailureKind::BuiltInFunction), ("", "")),
+        ] {
+            let span = named(FUNCTION, code.as_str(), kind);
+            assert_eq!((&*span.fix, &*span.subject), expected, "{}", span.kind);
         }
     }
 
     #[test]
     fn only_a_private_network_is_offered_to_be_opened() {
-        for (address, expected) in [
-            ("private (RFC 1918)", ALLOW_NETWORK),
-            ("a cloud metadata service", KEEP_BLOCKED),
-            ("an address of the cluster itself", KEEP_BLOCKED),
+        for (blocked, expected) in [
+            (Blocked::PrivateNetwork, (ALLOW_NETWORK, "reworded")),
+            (Blocked::SpecialAddress { problem: "no way to open".into() }, (KEEP_BLOCKED, "no way to open")),
         ] {
-            let message = format!("its address is A, which is {address}. An operator can allow it");
-            let span = named(CONNECT, FUNCTION, "EACCES", &message);
-            assert_eq!(span.fix, expected);
-            assert_eq!(span.message == message, expected == ALLOW_NETWORK);
+            let span = named("connect", "EACCES", Some(FailureKind::Blocked(blocked)));
+            assert_eq!((&*span.fix, &*span.message), expected);
         }
     }
 }

@@ -5,6 +5,8 @@ use std::collections::BTreeMap;
 
 use yunbase_base::audit::record::bounded;
 use yunbase_base::call::LoginType;
+use yunbase_base::failure_kind::FailureKind;
+use yunbase_docdb_core::ErrorKind;
 use yunbase_insight::traces::FUNCTION;
 use yunbase_server_proto::{ProjectEdit, Refusal, Span};
 
@@ -79,9 +81,7 @@ impl Refused {
         if self.is_missing() || [fix::FUNCTION_PATH, fix::SITE_FILE].contains(&self.latest.fix.as_str()) {
             return String::new();
         }
-        let mut reason = bounded(&self.latest.message, REASON_BYTES_MAX);
-        fix::cut_way_to_open(&mut reason);
-        reason
+        bounded(fix::problem_of(&self.latest).as_ref().unwrap_or(&self.latest.message), REASON_BYTES_MAX)
     }
 
     fn edits(&self) -> Vec<ProjectEdit> {
@@ -97,9 +97,13 @@ impl Refused {
     fn caution(&self) -> &'static str {
         let span = &self.latest;
         let operation = span.action.strip_prefix("database.").unwrap_or_default();
+        let is_admin_only = matches!(
+            fix::kind_of(span),
+            Some(FailureKind::Database(ErrorKind::RulesRefuse { is_admin_only: true, .. }))
+        );
         match (span.fix.as_str(), self.who()) {
             (fix::INVOKE_RULE, _) if self.is_closed => "closed_function",
-            (fix::RULES, _) if span.message.ends_with("(ADMINONLY)") => "closed_collection",
+            (fix::RULES, _) if is_admin_only => "closed_collection",
             (fix::RULES | fix::FILE_RULES | fix::INVOKE_RULE, Who::Anybody) => "anonymous",
             (fix::RULES, _) if WRITES.iter().any(|verb| operation.starts_with(verb)) => "write",
             (fix::FUNCTION_PATH, _) if !self.edits().is_empty() => "anonymous",

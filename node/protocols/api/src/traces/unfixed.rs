@@ -81,8 +81,8 @@ impl TraceService {
                 fix::FILE_RULES => has_same_rules,
                 fix::CHANGE_REQUEST => collections.contains(&span.subject),
                 fix::KEEP_CLOSED | fix::DECLARE_CALLER => {
-                    let is_listed = fix::missing_caller(&span.message)
-                        .and_then(|(function, entry)| Some(policy.callers(function)?.admits(entry)));
+                    let is_listed = fix::missing_caller(&span)
+                        .and_then(|(function, entry)| Some(policy.callers(&function)?.admits(&entry)));
                     is_deployed && is_listed != Some(true)
                 }
                 fix::OPENID_OPTIONAL => deployed.iter().any(|one| {
@@ -171,7 +171,7 @@ pub(super) fn is_handler(exposure: &Exposure) -> bool {
 fn keep_closed_if_handler(span: &mut Span, exposure: &Exposure) {
     if is_handler(exposure) {
         fix::KEEP_CLOSED.clone_into(&mut span.fix);
-        fix::cut_way_to_open(&mut span.message);
+        fix::cut_way_to_open(span);
     }
 }
 

@@ -10,6 +10,7 @@ use parking_lot::Mutex;
 use yunbase_auth::{AuthError, Reason};
 use yunbase_base::call::{Failure, Retry};
 use yunbase_base::error_code::ErrorCode;
+use yunbase_base::failure_kind::FailureKind;
 use yunbase_load::Bottleneck;
 use yunbase_net::head;
 use yunbase_net::limits::Limits;
@@ -84,12 +85,12 @@ pub(super) fn failure(protocol: Protocol, parts: &Parts, bottleneck: Bottleneck)
         Bottleneck::Node => OF_NODE,
         Bottleneck::Function => OF_FUNCTION,
     };
-    Failure::new(code, message, Retry::Safe)
+    Failure::new(code, message, Retry::Safe).with_kind(FailureKind::Overloaded)
 }
 
 /// Whether it is from [`failure`].
 pub(crate) fn is_refusal(failure: &Failure) -> bool {
-    failure.message == OF_NODE || failure.message.starts_with(OF_FUNCTION)
+    failure.kind() == Some(&FailureKind::Overloaded)
 }
 
 /// Counts a request that no handler has seen, and responds as its handler would.

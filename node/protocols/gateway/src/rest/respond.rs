@@ -9,8 +9,12 @@ use crate::envelope::{Answer, body_of_failure};
 
 const REQUEST_ID: HeaderName = HeaderName::from_static("x-request-id");
 
+/// The header with the name of a failure's kind. The body keeps the members that the official SDKs know.
+const KIND: &str = "x-yunbase-kind";
+
 /// The HTTP response of an outcome.
 pub(crate) fn respond(outcome: Result<Answer, Failure>, request_id: &str) -> Response<Body> {
+    let kind = outcome.as_ref().err().and_then(|failure| HeaderValue::try_from(failure.kind()?.name()).ok());
     let (status, body) = match outcome.map_err(as_rest_spells_it) {
         Ok(answer) => (StatusCode::OK, answer.data),
         Err(failure) => (status_of(&failure.code), body_of_failure(&failure, request_id)),
@@ -18,6 +22,9 @@ pub(crate) fn respond(outcome: Result<Answer, Failure>, request_id: &str) -> Res
     let mut response = Response::new(Body::from(body));
     *response.status_mut() = status;
     let headers = response.headers_mut();
+    if let Some(kind) = kind {
+        headers.insert(KIND, kind);
+    }
     headers.insert(header::CONTENT_TYPE, HeaderValue::from_static("application/json; charset=utf-8"));
     if let Ok(value) = HeaderValue::from_str(request_id) {
         headers.insert(REQUEST_ID, value);

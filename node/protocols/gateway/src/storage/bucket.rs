@@ -51,7 +51,7 @@ fn check_bucket(calls: &FileCalls<'_>, bucket: &str) -> Result<(), Failure> {
 /// What went wrong with a file as the failure of the request, with the codes that the clients of the REST know.
 fn failure_of(error: StorageError) -> Failure {
     match super::rest::code_of(&error) {
-        Some(code) => Failure::new(code, error.to_string(), error.retry()),
+        Some(code) => Failure { code: code.into(), ..error.into() },
         None => error.into(),
     }
 }

@@ -242,7 +242,7 @@ pub(super) fn code_of(error: &StorageError) -> Option<&'static str> {
     Some(match error {
         StorageError::NotFound(_) | StorageError::NoSuchUpload(_) => ErrorCode::ObjectNotExist.as_str(),
         StorageError::Exists(_) => ErrorCode::ObjectAlreadyExist.as_str(),
-        StorageError::Denied(_) => ErrorCode::StorageExceedAuthority.as_str(),
+        StorageError::Denied(_) | StorageError::DeniedByRules(_) => ErrorCode::StorageExceedAuthority.as_str(),
         StorageError::Invalid(_) => ErrorCode::InvalidParam.as_str(),
         _ => return None,
     })

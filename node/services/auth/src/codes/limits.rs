@@ -24,6 +24,7 @@ fn exhausted(message: &str, wait_ms: i64) -> AuthError {
         reason: Reason::ResourceExhausted,
         message: format!("{message}; wait {seconds} s"),
         retry_after_s: Some(seconds),
+        kind: None,
     }
 }
 

@@ -5,6 +5,7 @@
 use bson::doc;
 use yunbase_base::audit::record::{Act, Origin};
 use yunbase_base::call::KeyDirectory;
+use yunbase_base::failure_kind::FailureKind;
 use yunbase_base::roles::{Grant, LAST_OWNER, Role};
 use yunbase_base::system_store::{Changes, Kept};
 
@@ -200,6 +201,7 @@ impl Operators {
 
 fn last_owner() -> AuthError {
     AuthError::new(Reason::FailedPrecondition, format!("{LAST_OWNER}: make another operator an owner first"))
+        .with_kind(FailureKind::LastOwner)
 }
 
 fn no_such(name: &str) -> AuthError {

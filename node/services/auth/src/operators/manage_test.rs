@@ -85,7 +85,7 @@ async fn the_last_owner_stays_whoever_else_tries_at_the_same_time() {
     ] {
         let refused = refused.unwrap_err();
         assert_eq!(refused.reason, Reason::FailedPrecondition);
-        assert!(refused.message.starts_with(yunbase_base::roles::LAST_OWNER));
+        assert_eq!(refused.kind.as_deref(), Some(&yunbase_base::failure_kind::FailureKind::LastOwner));
     }
     operators.newcomer(&bed, "second", vec![grant(Role::Owner, None)]).await;
     // Each has read that the other is an owner when the other's commit comes.

@@ -5,6 +5,7 @@ use std::sync::Arc;
 use tonic::{Code, Request, Response, Status};
 use yunbase_base::audit::record::Origin;
 use yunbase_base::roles::{Action, Grant, Place, Role};
+use yunbase_net::status::with_kind;
 use yunbase_protocol::proto;
 use yunbase_protocol::proto::operators_server::{Operators as OperatorsRpc, OperatorsServer};
 
@@ -94,7 +95,7 @@ pub(super) fn status_of(error: AuthError) -> Status {
         Reason::InvalidUsernameOrPassword | Reason::InvalidPassword => Code::Unauthenticated,
         reason => Code::from_i32(reason.number()),
     };
-    Status::new(code, error.message)
+    with_kind(Status::new(code, error.message), error.kind.as_deref())
 }
 
 fn shown_roles(grants: &[Grant]) -> Vec<proto::Role> {

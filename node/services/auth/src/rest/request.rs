@@ -11,6 +11,7 @@ use serde::de::DeserializeOwned;
 use serde_json::{Map, Value};
 use yunbase_base::call::EndUser;
 use yunbase_base::ejson::well_formed;
+use yunbase_base::failure_kind::FailureKind;
 use yunbase_net::client_address::ClientAddress;
 
 use crate::access_token::claimed_env;
@@ -181,9 +182,10 @@ fn env_of(
     let Some(bearer) = bearer else {
         let named = named.or(published.map(str::to_owned));
         let env = named.map(|name| resolved(name, None));
-        return env
-            .or_else(|| directory.only_env())
-            .ok_or_else(|| AuthError::argument("the request does not specify an environment; pass `client_id`"));
+        return env.or_else(|| directory.only_env()).ok_or_else(|| {
+            AuthError::argument("the request does not specify an environment; pass `client_id`")
+                .with_kind(FailureKind::EnvironmentUnknown)
+        });
     };
     let Some(claimed) = claimed_env(bearer) else {
         return Err(AuthError::unauthenticated("the access token is malformed: sign in again"));

@@ -59,7 +59,7 @@ async fn may(access: &StorageAccess, asker: &Caller, record: &FileRecord) -> [bo
         let record = (action != Action::Create).then_some(record);
         match access.check(&scope(), asker, action, &path, record).await {
             Ok(()) => allowed[at] = true,
-            Err(StorageError::Denied(_)) => {}
+            Err(StorageError::DeniedByRules(_)) => {}
             Err(other) => panic!("{action:?}: {other}"),
         }
     }
@@ -129,7 +129,7 @@ async fn rules_read_documents_of_the_environment() {
         async move { access.check(&scope(), &caller(who), Action::Read, &path, Some(&record)).await }
     };
     assert_eq!(read("chief").await, Ok(()));
-    assert!(matches!(read("me").await, Err(StorageError::Denied(_))));
+    assert!(matches!(read("me").await, Err(StorageError::DeniedByRules(_))));
 }
 
 #[tokio::test]

@@ -71,7 +71,9 @@ fn shape(error: &StorageError) -> (StatusCode, &'static str) {
         StorageError::Exists(_) | StorageError::ConditionFailed(_) => {
             (StatusCode::PRECONDITION_FAILED, "PreconditionFailed")
         }
-        StorageError::Denied(_) | StorageError::Unproven(_) => (StatusCode::FORBIDDEN, "AccessDenied"),
+        StorageError::Denied(_) | StorageError::DeniedByRules(_) | StorageError::Unproven(_) => {
+            (StatusCode::FORBIDDEN, "AccessDenied")
+        }
         StorageError::Invalid(_) => (StatusCode::BAD_REQUEST, "InvalidArgument"),
         StorageError::TooLarge { .. } => (StatusCode::PAYLOAD_TOO_LARGE, "EntityTooLarge"),
         StorageError::BadContent(_) => (StatusCode::BAD_REQUEST, "BadDigest"),

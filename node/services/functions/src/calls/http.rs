@@ -175,7 +175,7 @@ impl HttpFunctions for Calls {
             let callers = policy.callers(function);
             if callers.is_some_and(|list| !list.admits(USERS)) {
                 let problem = format!("`{function}` no longer accepts calls from users");
-                return Err(refusal(&problem, function, USERS));
+                return Err(refusal(&problem, function, USERS, false));
             }
             let Some(admission) = parts.admission.get() else {
                 return Ok(());

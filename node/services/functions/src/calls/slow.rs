@@ -44,7 +44,7 @@ impl SlowCall {
         record: &mut LogRecord,
     ) {
         let request = waiters.open_request(&call.env, &call.request_id);
-        request.trace_as(&self.told, &self.full);
+        request.trace_as(&self.told, &self.full, None);
         record.message = self.full;
         if let Err(failure) = outcome {
             failure.message = self.told;

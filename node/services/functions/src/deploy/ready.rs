@@ -5,6 +5,7 @@ use std::time::{Duration, Instant};
 use futures::{FutureExt as _, StreamExt as _};
 use yunbase_base::call::{Failure, Retry};
 use yunbase_base::error_code::ErrorCode;
+use yunbase_base::failure_kind::{FailureKind, LoadFault, RefusedFunction};
 use yunbase_base::system_store::Scope;
 use yunbase_net::peer_proto::PrepareFunctionsResponse;
 use yunbase_workers::host::NO_NODE_RUNS;
@@ -18,10 +19,10 @@ use crate::registry::worker_prefix;
 
 /// How long a node waits for a version to load: the 30 seconds that a worker allows a module, and time to get a worker.
 const LOAD_MAX: Duration = Duration::from_secs(45);
-/// Begins the warning of a node without a runner. Nodes of other releases send the same text.
-const NO_RUNNER: &str = "a node cannot run functions";
 /// Bytes of a refusal. It travels percent-encoded in a gRPC header, and clients accept 16 KiB of headers.
 const REFUSAL_BYTES_MAX: usize = 4 << 10;
+/// The functions that the kind of a refusal names, so that it fits beside the message. A deploy that goes on learns of the others.
+const NAMED_FUNCTIONS_MAX: usize = 8;
 
 /// What versions need before they go live.
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -70,13 +71,16 @@ impl Deployer {
         let prepared =
             lives.iter().map(|live| Prepared { function: live.function.clone(), version: live.version.clone() });
         let prepared: Vec<Prepared> = prepared.collect();
-        let here = self.prepare_here(&scope.env, &prepared).await;
-        if !here.refusals.is_empty() {
-            return Err(refused(joined(&here.refusals)));
+        verdict(self.ask_nodes(scope, &prepared).await, requirement)
+    }
+
+    /// The responses of all nodes, or only this node's if it refuses a version.
+    async fn ask_nodes(&self, scope: &Scope, prepared: &[Prepared]) -> Vec<PrepareFunctionsResponse> {
+        let mut responses = vec![self.prepare_here(&scope.env, prepared).await];
+        if responses[0].refusals.is_empty() {
+            responses.extend(self.0.others.prepare(&scope.env, prepared).await);
         }
-        let mut responses = vec![here];
-        responses.extend(self.0.others.prepare(&scope.env, &prepared).await);
-        verdict(responses, requirement)
+        responses
     }
 
     /// The warnings of any deploy to a cluster in which no node can run functions; otherwise none.
@@ -84,11 +88,11 @@ impl Deployer {
         if self.runner().await.is_ok() {
             return Ok(Vec::new());
         }
-        let mut warnings = self.prepare(scope, &[], Requirement::NotRefused).await?;
-        if !warnings.iter().any(|text| text.starts_with(NO_NODE_RUNS)) {
-            warnings.clear();
+        let responses = self.ask_nodes(scope, &[]).await;
+        match responses.iter().all(|one| one.has_no_runner) {
+            true => verdict(responses, Requirement::NotRefused),
+            false => Ok(Vec::new()),
         }
-        Ok(warnings)
     }
 
     /// The runner, unless this node forwards its calls. What it lacks must not count against a version.
@@ -105,7 +109,8 @@ impl Deployer {
         let runner = match self.runner().await {
             Ok(runner) => runner,
             Err(why) => {
-                report.warnings.push(format!("{NO_RUNNER}: {why}"));
+                report.warnings.push(format!("a node cannot run functions: {why}"));
+                report.has_no_runner = true;
                 return report;
             }
         };
@@ -124,10 +129,14 @@ impl Deployer {
             };
             match loaded.map_err(|error| error.reason) {
                 Ok(()) => {}
-                Err(reason @ (Reason::NotLoaded(_) | Reason::OutOfMemory(_))) => {
-                    let mut reason = reason.to_string();
-                    self.0.engine.explain(&mut reason);
-                    report.refusals.push(format!("function `{name}`: {reason}"));
+                Err(reason @ (Reason::NotLoaded(..) | Reason::OutOfMemory(_))) => {
+                    let (why, fault) = match (self.0.engine.blame_runtime(&reason), &reason) {
+                        (Some(why), _) => (why, Some(LoadFault::RuntimeMissing)),
+                        (None, Reason::NotLoaded(_, fault)) => (reason.to_string(), fault.clone()),
+                        (None, _) => (reason.to_string(), None),
+                    };
+                    report.refusals.push(format!("function `{name}`: {why}"));
+                    report.refused.extend(serde_json::to_string(&RefusedFunction { name: name.to_owned(), fault }));
                 }
                 Err(reason) => {
                     report.warnings.push(format!("`{name}` is not loaded yet: {reason}"));
@@ -166,20 +175,24 @@ impl Deployer {
 /// Decides from the responses of all nodes whether versions may go live, and returns the warnings.
 fn verdict(responses: Vec<PrepareFunctionsResponse>, requirement: Requirement) -> Result<Vec<String>, Failure> {
     let is_loaded = responses.iter().any(|one| one.warnings.is_empty());
-    let (mut refusals, mut warnings) = (Vec::new(), Vec::new());
+    // Where no node runs functions, there is no working version to lose.
+    let has_no_runner = responses.iter().all(|one| one.has_no_runner);
+    let (mut refusals, mut functions, mut warnings) = (Vec::new(), Vec::<String>::new(), Vec::new());
     for response in responses {
         refusals.extend(response.refusals);
+        functions.extend(response.refused);
         warnings.extend(response.warnings);
     }
     refusals.sort();
     refusals.dedup();
     warnings.dedup();
     if !refusals.is_empty() {
-        return Err(refused(joined(&refusals)));
+        functions.sort();
+        functions.dedup();
+        let functions = functions.iter().filter_map(|json| serde_json::from_str(json).ok()).take(NAMED_FUNCTIONS_MAX);
+        return Err(refused(joined(&refusals)).with_kind(FailureKind::FunctionsRefused(functions.collect())));
     }
-    // Where no node runs functions, there is no working version to lose.
-    let has_no_runner = warnings.iter().all(|text| text.starts_with(NO_RUNNER));
-    if has_no_runner && !is_loaded {
+    if has_no_runner {
         warnings.push(format!(
             "{NO_NODE_RUNS}, so EVERY CALL WILL FAIL until a node is fixed; run `yunbase doctor` for the remedy"
         ));
@@ -216,7 +229,7 @@ mod tests {
         let loaded = PrepareFunctionsResponse::default;
         let warning = |text: &str| PrepareFunctionsResponse { warnings: vec![text.to_owned()], ..loaded() };
         let busy = || warning("`f` is not loaded yet");
-        let unable = || warning("a node cannot run functions: no Node.js");
+        let unable = || PrepareFunctionsResponse { has_no_runner: true, ..warning("reworded") };
         let broken = PrepareFunctionsResponse { refusals: vec!["syntax error".to_owned()], ..loaded() };
         let unconfirmed = Some(ErrorCode::FunctionStatusAbnormal);
         for (responses, expected) in [

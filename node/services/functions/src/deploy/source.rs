@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 
 use yunbase_base::call::Failure;
 use yunbase_base::collections::VERSIONS;
+use yunbase_base::failure_kind::{FailureKind, LoadFault};
 use yunbase_base::system_store::Scope;
 use yunbase_protocol::proto;
 use yunbase_workers::package::SourceFiles;
@@ -121,16 +122,22 @@ fn lacking(missing: &[String]) -> Option<String> {
     })
 }
 
-/// Adds advice to a load failure caused by a missing dependency. The worker's message names it, possibly with a subpath (`load.js`).
+/// Adds advice to a load failure caused by a missing dependency.
 fn explained(failure: Failure, missing: &[String]) -> Failure {
-    let is_reason = missing.iter().any(|name| {
-        let needed = |end| format!("it needs the package {name}{end}");
-        failure.message.contains(&needed(',')) || failure.message.contains(&needed('/'))
+    let Some(FailureKind::FunctionsRefused(functions)) = failure.kind() else {
+        return failure;
+    };
+    let is_reason = functions.iter().any(|function| match &function.fault {
+        // The import may have a subpath.
+        Some(LoadFault::PackageMissing(imported)) => missing.iter().any(|name| {
+            imported.strip_prefix(name.as_str()).is_some_and(|rest| rest.is_empty() || rest.starts_with('/'))
+        }),
+        _ => false,
     });
     match lacking(missing) {
         Some(lacking) if is_reason => {
             let message = format!("{}. {lacking}", failure.message);
-            Failure::new(failure.code, message, failure.retry)
+            Failure { message, ..failure }
         }
         _ => failure,
     }

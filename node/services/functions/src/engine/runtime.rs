@@ -3,6 +3,8 @@
 use std::time::Duration;
 
 use tokio::time::{Instant, sleep};
+use yunbase_base::failure_kind::LoadFault;
+use yunbase_workers::call::Reason;
 use yunbase_workers::host;
 
 use super::{Engine, RETRY_PAUSE};
@@ -16,16 +18,18 @@ impl Engine {
         self.0.missing_runtime.lock().clone()
     }
 
-    /// Adds the real cause to an error about a package of the runtime.
-    pub(crate) fn explain(&self, message: &mut String) {
-        if host::is_about_runtime(message)
-            && let Some(why) = self.missing_runtime()
-        {
-            self.0.map.fitness().need_runtime();
-            // The rest advises to change the function.
-            message.truncate(message.find(", which is not in").unwrap_or(message.len()));
-            *message = format!("{why}. The function reported: {message}");
-        }
+    /// The message for `reason`, if its real cause is that this node lacks a package of the runtime.
+    pub(crate) fn blame_runtime(&self, reason: &Reason) -> Option<String> {
+        let why = host::is_about_runtime(reason).then(|| self.missing_runtime()).flatten()?;
+        self.0.map.fitness().need_runtime();
+        let reported = match reason {
+            // The worker's own message advises changing the function.
+            Reason::NotLoaded(_, Some(LoadFault::PackageMissing(package))) => {
+                Reason::NotLoaded(format!("it needs the package {package}"), None).to_string()
+            }
+            reason => reason.to_string(),
+        };
+        Some(format!("{why}. The function reported: {reported}"))
     }
 
     /// Only before the runner starts: its workers keep the packages that it found.

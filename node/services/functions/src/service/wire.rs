@@ -4,6 +4,7 @@ use tonic::{Code as Class, Status};
 use yunbase_base::call::{Failure, Retry};
 use yunbase_base::error_code::ErrorCode;
 use yunbase_base::ids::adopt_request_id;
+use yunbase_net::status::with_kind;
 use yunbase_protocol::proto;
 use yunbase_protocol::status::failed;
 use yunbase_workers::Level;
@@ -250,5 +251,5 @@ pub(super) fn status_of(failure: Failure, request_id: &str) -> Status {
         Retry::Safe => proto::Retry::Safe,
         Retry::SameSequence => proto::Retry::SameSequence,
     };
-    failed(class, &failure.code, failure.message, retry, request_id)
+    with_kind(failed(class, &failure.code, failure.message, retry, request_id), failure.kind.as_deref())
 }

@@ -106,7 +106,9 @@ impl Deliveries {
 }
 
 impl Restore {
-    /// The `last_error` of a held payment whose order was placed after the restored moment.
+    /// Is in the `last_error` of a held payment whose order was placed after the restored moment. It is part of the stored format.
+    pub const LATER_ORDER_MARK: &'static str = "the order was placed after the restored moment";
+    /// The whole reason. Only the words after the mark may change.
     pub const LATER_ORDER: &'static str = "the order was placed after the restored moment; if the app no longer has it, enter it again and deliver the notice, or refund it";
 
     /// How many payment notices the plan undoes.

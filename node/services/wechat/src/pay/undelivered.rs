@@ -1,7 +1,7 @@
 //! The states of a stored notice, and how operators change them.
 
 use bson::{Document, doc};
-use yunbase_base::state::notices::{ALL_UNDONE, PARTLY_UNDONE};
+use yunbase_base::state::notices::{ALL_UNDONE, PARTLY_UNDONE, PARTLY_UNDONE_MARK};
 
 use crate::error::{Error, Result};
 use crate::records::{ABANDONED_MS, NOTICES};
@@ -33,7 +33,7 @@ pub(crate) fn lacks_writes() -> Document {
 /// The filter for held notices whose writes were undone in only one collection.
 fn is_partly_undone() -> Document {
     let mut filter = is_undone();
-    let reasons = doc! { "$gte": PARTLY_UNDONE, "$lt": format!("{PARTLY_UNDONE}{}", char::MAX) };
+    let reasons = doc! { "$gte": PARTLY_UNDONE_MARK, "$lt": format!("{PARTLY_UNDONE_MARK}{}", char::MAX) };
     filter.insert("last_error", reasons);
     filter
 }

@@ -6,6 +6,8 @@ const { includes } = require('./intrinsics');
 
 /**
  * @typedef {object} Notes What is noted for one call.
+ * @property {number} [id]
+ * @property {boolean} [hasReportedCondition]
  * @property {boolean} [hasWarnedOfId]
  * @property {boolean} [hasHiddenId] A WeChat user's event cannot hold her id. She counts as a user without an OPENID.
  */

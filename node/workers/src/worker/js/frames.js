@@ -175,6 +175,7 @@ module.exports = {
   // To the host.
   READY: 16,
   LOADED: 17,
+  /** A line with a `LoadFault` as JSON, and then the message. */
   NOT_LOADED: 18,
   RESULT: 19,
   BAD_RESULT: 20,
@@ -191,6 +192,7 @@ module.exports = {
   TIMERS: 31,
   /** A printed line; its level is added: 0 debug, 1 info, 2 warn, 3 error. */
   LINE: 32,
+  UNDEFINED_CONDITION: 36,
   // To the host, from a shared worker.
   BEGUN: 64,
   LOADING: 65,

@@ -11,6 +11,9 @@ const { endsWith, replaceAll, startsWith } = require('./intrinsics');
 const { searchLast } = require('./root');
 const { provideTmp } = require('./windows');
 
+// The function may replace it.
+const { stringify } = JSON;
+
 /** The errors with which `require` refuses ES modules. */
 const IS_ES_MODULE = new Set(['ERR_REQUIRE_ESM', 'ERR_REQUIRE_ASYNC_MODULE', 'ERR_REQUIRE_CYCLE_MODULE']);
 
@@ -35,16 +38,32 @@ function locate(folder, name) {
   throw new Error(`${name}.js was not found in its package, which contains: ${files}`);
 }
 
+/** What `error` says is not found: a package, or a path. */
+function missingModule(error) {
+  if (error?.code !== 'MODULE_NOT_FOUND' && error?.code !== 'ERR_MODULE_NOT_FOUND') return undefined;
+  return /Cannot find (?:module|package) '([^']+)'/.exec(String(error.message))?.[1];
+}
+
+const isPackage = (name) => Boolean(name) && !startsWith(name, '.') && !path.isAbsolute(name);
+
+/** The `LoadFault` of `error`, if it has one. */
+function faultOf(error) {
+  const name = advise(error) === undefined ? missingModule(error) : undefined;
+  if (isPackage(name)) return { package_missing: name };
+  return name && startsWith(name, '.') ? 'file_missing' : undefined;
+}
+
+/** An error with a message for people, and a fault as JSON for the node. */
+const failure = (message, fault) => Object.assign(new Error(message), { fault: stringify(fault) });
+
 /** What went wrong while loading, with what to do. */
 function explain(error, folder) {
   const advice = advise(error);
   if (advice !== undefined) return advice;
   const text = String(error?.message ?? error);
-  if (error?.code === 'MODULE_NOT_FOUND' || error?.code === 'ERR_MODULE_NOT_FOUND') {
-    const [, name] = /Cannot find (?:module|package) '([^']+)'/.exec(text) ?? [];
-    if (name && !startsWith(name, '.') && !path.isAbsolute(name)) {
-      return `it needs the package ${name}, which is not in its node_modules: add it with "npm install ${name}" and deploy again`;
-    }
+  const name = missingModule(error);
+  if (isPackage(name)) {
+    return `it needs the package ${name}, which is not in its node_modules: add it with "npm install ${name}" and deploy again`;
   }
   // The stack of a syntax error begins with its file, its line and the text there.
   const stack = replaceAll(String(error?.stack ?? text), folder + path.sep, '');
@@ -71,14 +90,15 @@ async function load({ folder, module: name, member }) {
       loaded = await import(pathToFileURL(file));
     }
   } catch (error) {
-    throw new Error(explain(error, folder).slice(0, 4096));
+    throw failure(explain(error, folder).slice(0, 4096), faultOf(error));
   }
   for (const module of [loaded, loaded?.default]) {
     if (typeof module?.[member] === 'function') return { module, member };
   }
   const exported = Object.keys(loaded ?? {}).slice(0, 10).join(', ') || 'nothing';
-  throw new Error(
+  throw failure(
     `${path.relative(folder, file)} has no function "${member}" (it exports ${exported}); write exports.${member} = async (event, context) => { … }`,
+    { handler_missing: member },
   );
 }
 

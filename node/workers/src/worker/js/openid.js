@@ -11,7 +11,7 @@ const { callerOfVariables, followCalls, followRequests } = require('./caller');
 const children = require('./children');
 const { applyRule } = require('./conditions');
 const { find } = require('./intrinsics');
-const { LACKS, isOnOpenid, isOnUnionid, refusal, warn } = require('./refusals');
+const { LACKS, isOnOpenid, isOnUnionid, refusal, report, warn } = require('./refusals');
 
 /** @typedef {import('./caller').Caller & {isUnknown?: boolean}} Caller */
 
@@ -40,7 +40,10 @@ function rule(dropped) {
   const refused = onId ?? (caller.openid || isDeclared() ? undefined : dropped[0]);
   if (!refused) return caller.withoutNotice ? refusal(dropped[0], LACKS.notice) : undefined;
   const error = refusal(refused, lackOf(caller), !onId);
-  if (!caller.isPrivileged) throw error;
+  if (!caller.isPrivileged) {
+    if (!onId) report(caller.call);
+    throw error;
+  }
   warn(refused, caller.call);
   return error;
 }

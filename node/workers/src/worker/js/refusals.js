@@ -3,7 +3,9 @@
 
 /** @typedef {import('./conditions').Dropped} Dropped */
 
-/** The node looks for these words in a failed call, for `doctor`. */
+/** @type {(name: string) => any} The module that it loads has no types. */
+const load = require;
+
 const DECLARE = ', or set the variable OPENID_OPTIONAL to true';
 const RUN_AS_USER = 'to run the function as a user, use `yunbase fn invoke --as USER`';
 /** What a call lacks, and the remedy. */
@@ -41,4 +43,13 @@ function warn(dropped, call) {
   call.hasWarnedOfId = true;
 }
 
-module.exports = { LACKS, isOnOpenid, isOnUnionid, refusal, warn };
+/** @type {(call: import('./caller').Notes) => void} Tells the node, for `doctor`, that `OPENID_OPTIONAL` would allow a refused condition. */
+function report(call) {
+  // Only the calls of a worker's main thread have an id, and only that thread may load its channel.
+  if (call.id === undefined || call.hasReportedCondition) return;
+  call.hasReportedCondition = true;
+  const frames = load('./frames');
+  frames.send(frames.UNDEFINED_CONDITION, call.id, '');
+}
+
+module.exports = { LACKS, isOnOpenid, isOnUnionid, refusal, report, warn };

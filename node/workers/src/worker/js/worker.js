@@ -78,7 +78,7 @@ async function assign(options) {
     // The first calls do not wait for this.
     setTimeout(loaded, STORE_COMPILED_AFTER_MS).unref();
   } catch (error) {
-    frames.send(frames.NOT_LOADED, 0, error.message);
+    frames.send(frames.NOT_LOADED, 0, `${error.fault ?? ''}\n${error.message}`);
   }
 }
 

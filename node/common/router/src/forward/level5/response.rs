@@ -10,7 +10,7 @@ use yunbase_docdb_core::op::{Op, OpReply};
 use yunbase_docdb_core::{Position, raw_bson};
 use yunbase_insight::traces::scans::Hint;
 
-use super::failure::WireFailure;
+use super::failure::{WireFailure, unindexed_in};
 use super::operation::{plain_answer, wire_answer};
 use crate::forward::codec::{ForwardBody, ForwardResponse, Version, decode, encode};
 
@@ -98,7 +98,8 @@ pub(in crate::forward) fn decode_response(bytes: &[u8], request: &ForwardBody) -
 }
 
 fn plain_hint(hint: &RawDocument) -> Option<Hint> {
-    Some(Hint { documents: hint.get_i64("documents").ok()?.unsigned_abs(), text: hint.get_str("text").ok()?.into() })
+    let (documents, text) = (hint.get_i64("documents").ok()?.unsigned_abs(), hint.get_str("text").ok()?);
+    Some(Hint { documents, text: text.into(), unindexed: unindexed_in(text) })
 }
 
 /// The map is sent as the first result of a watch: a header, and one document for each collection.

@@ -221,7 +221,7 @@ fn turns() {
 
 #[test]
 fn hints_of_scans() {
-    let hint = Hint { documents: 900, text: "scans".into() };
+    let hint = Hint { documents: 900, text: "scans".into(), unindexed: None };
     for (name, stops_scan, response, hint) in
         [("scan_hint", false, "hint", Some(hint)), ("stop_scan", true, "no_hint", None)]
     {

@@ -1,16 +1,18 @@
 import { RotateCw } from 'lucide-react';
 import { useTranslation } from 'react-i18next';
 import type { OperationInput } from '@/api/database';
+import { isError } from '@/api/error';
 import { usePlace } from '@/app/place';
 import { Button } from '@/ui/Button';
 import { CopyAs } from '@/ui/Copy';
 import { useFormat } from '@/ui/format';
 import { ErrorNote } from '@/ui/notes';
 import { Skeleton } from '@/ui/Progress';
+import { decode } from '@/values/value';
 import styles from './explain.module.css';
 import { IndexBuilds, NeededIndex } from './NeededIndex';
 import { OtherPlans, PlanTree } from './PlanTree';
-import { judge, missingGeoPath } from './plan';
+import { judge, nearPath } from './plan';
 import { type Explained, useExplain } from './useExplain';
 
 export interface ExplainPanelProps {
@@ -25,7 +27,8 @@ export function ExplainPanel({ collection, find }: ExplainPanelProps) {
   const { env } = usePlace();
   const operation = { find: { ...find, collection } };
   const { data, error, refetch, isFetching } = useExplain(operation);
-  const geoPath = error && missingGeoPath(error.message);
+  // A query by distance has no plan without its index.
+  const geoPath = isError(error, 'DATABASE_REQUEST_FAILED') && find.filter && nearPath(decode(find.filter));
   return (
     <div className={styles.panel}>
       <div className={styles.tools}>

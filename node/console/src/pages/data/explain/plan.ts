@@ -2,7 +2,7 @@
 
 import type { BsonDocument } from '@/api/types';
 import type { NeededField } from '@/values/indexFields';
-import { decode, type Value } from '@/values/value';
+import { at, decode, type Value } from '@/values/value';
 import { itemsAt, numberAt, textAt } from '../indexes/answers';
 import { fieldsOf } from '../indexes/describe';
 
@@ -119,9 +119,13 @@ export function readPlan(document: BsonDocument, isCounted = false): Plan {
   };
 }
 
-/** A query by distance has no plan without its index; its error names the field. */
-export const missingGeoPath = (message: string): string | undefined =>
-  /needs a 2dsphere index on '(.+?)' that is ready/.exec(message)?.[1];
+/** The field by whose distance a filter sorts, if any. */
+export function nearPath(filter: Value): string | undefined {
+  if (filter.type !== 'object') return undefined;
+  const isNear = (test: Value) => at(test, '$near') !== undefined || at(test, '$nearSphere') !== undefined;
+  const own = filter.fields.find(([, test]) => isNear(test))?.[0];
+  return own ?? itemsAt(filter, '$and').map(nearPath).find(Boolean);
+}
 
 /** So many documents for each one that is returned are no waste yet: by an index, and without one. */
 const WASTE_FACTOR = 10;

@@ -22,8 +22,8 @@ function sharedKey({ fields, isSparse, partial }: IndexInfo): BsonDocument[] {
 export function BuildError({ collection, index }: { collection: string; index: IndexInfo }) {
   const { t } = useTranslation(['dataTools', 'ui']);
   const { env } = usePlace();
-  // The error is stored in the description of the index, as a message without a cause.
-  const isDuplicate = index.isUnique && index.error.includes('same value in unique index');
+  // The error is stored in the description of the index, as `CODE: MESSAGE`.
+  const isDuplicate = index.isUnique && index.error.startsWith('DATABASE_DUPLICATE_WRITE:');
   const { data } = useDatabase(env, 'aggregate', isDuplicate ? { collection, pipeline: sharedKey(index) } : undefined);
   if (!isDuplicate) return <Text>{index.error}</Text>;
   const shared = data?.documents[0];

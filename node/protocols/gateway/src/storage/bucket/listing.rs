@@ -100,7 +100,9 @@ async fn of_user(calls: &FileCalls<'_>, user: &EndUser, mut query: ListQuery) ->
     match rules.permission(Action::Read) {
         Permission::Everyone | Permission::Owner => {}
         Permission::Nobody => {
-            return Err(StorageError::Denied("the storage rules do not allow any user to read files".to_owned()));
+            return Err(StorageError::DeniedByRules(
+                "the storage rules do not allow any user to read files".to_owned(),
+            ));
         }
         // Each file is a question of its own, for which documents may have to be read.
         Permission::When(_) => query.limit = query.limit.min(FILES_MAX),
@@ -113,7 +115,7 @@ async fn of_user(calls: &FileCalls<'_>, user: &EndUser, mut query: ListQuery) ->
         let read = Action::Read;
         match access.judge(scope, rules, user, read, &path, Some(&record)).await {
             Ok(()) => Ok(Some(record)),
-            Err(StorageError::Denied(_)) => Ok(None),
+            Err(StorageError::Denied(_) | StorageError::DeniedByRules(_)) => Ok(None),
             Err(error) => Err(error),
         }
     });

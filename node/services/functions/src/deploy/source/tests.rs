@@ -124,8 +124,10 @@ async fn a_zip_file_takes_the_place_of_everything() {
 fn code_that_lacks_a_dependency_is_refused_with_what_to_do() {
     let missing: Vec<String> = (0..7).map(|number| format!("p{number}")).collect();
     let refused = |what: &str| {
-        let message = format!("function `pay`: it needs the package {what}, which is not there");
-        explained(Failure::new("INVALID_PARAM", message, Retry::Never), &missing).message
+        let fault = Some(LoadFault::PackageMissing(what.to_owned()));
+        let function = yunbase_base::failure_kind::RefusedFunction { name: "pay".into(), fault };
+        let failure = Failure::new("INVALID_PARAM", "reworded", Retry::Never);
+        explained(failure.with_kind(FailureKind::FunctionsRefused(vec![function])), &missing).message
     };
     let error_text = refused("p1/plugin");
     assert!(

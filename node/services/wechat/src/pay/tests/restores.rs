@@ -1,7 +1,7 @@
 //! Notices whose delivery a restore has undone.
 
 use bson::doc;
-use yunbase_base::state::notices::{ALL_UNDONE, Change, PARTLY_UNDONE, hold, void_attempts};
+use yunbase_base::state::notices::{ALL_UNDONE, Change, PARTLY_UNDONE_MARK, hold, void_attempts};
 
 use super::holds::ACCEPT;
 use super::*;
@@ -135,7 +135,7 @@ async fn only_a_redelivery_repeats_partly_undone_writes() {
     let (shop, context) = (Shop::delivered().await, context(ENV));
     for (id, reason) in [(ALL_UNDONE, ""), (PAYMENT, "; 另一个原因")] {
         shop.restore().await;
-        let explain = doc! { "$set": { "last_error": format!("{PARTLY_UNDONE}{reason}") } };
+        let explain = doc! { "$set": { "last_error": format!("{PARTLY_UNDONE_MARK}{reason}") } };
         shop.change((doc! {}, explain)).await;
         let refusal = shop.wechat.retry_notice(&context, id).await.unwrap_err();
         assert!(refusal.to_string().contains("RedeliverPayNotice"));

@@ -3,7 +3,7 @@
 use bson::{Document, doc};
 use clap::Args;
 use serde_json::json;
-use yunbase_base::state::notices::{ALL_UNDONE, PARTLY_UNDONE};
+use yunbase_base::state::notices::{ALL_UNDONE, PARTLY_UNDONE, PARTLY_UNDONE_MARK};
 use yunbase_client::proto::{DiscardPayNoticeRequest, ListPayNoticesRequest, PayNotice, RetryPayNoticeRequest};
 use yunbase_repository::Restore;
 use yunbase_server_proto::{FinishedPayNotice, GetPayStatusRequest, PayItemRequest, PayPageRequest, RefusedPayNotice};
@@ -136,10 +136,10 @@ async fn list(service: &mut Connection, env: &str, args: &Mode) -> Result<Vec<Do
     }
 }
 
-/// The order numbers of the notices that are held for `reason`.
-fn held_for<'a>(rows: &'a [Document], reason: &str) -> Vec<&'a str> {
+/// The order numbers of the notices whose reason has `mark`.
+fn held_for<'a>(rows: &'a [Document], mark: &str) -> Vec<&'a str> {
     rows.iter()
-        .filter(|row| row.get_str("last_error").is_ok_and(|error| error.contains(reason)))
+        .filter(|row| row.get_str("last_error").is_ok_and(|error| error.contains(mark)))
         .filter_map(|row| row.get_str("out_trade_no").ok())
         .collect()
 }
@@ -147,7 +147,7 @@ fn held_for<'a>(rows: &'a [Document], reason: &str) -> Vec<&'a str> {
 /// Warns of the notices whose writes were undone only in part. Their delivery needs a confirmation.
 /// Returns whether it has one, which the node takes in the form of a redelivery.
 fn check_repetitions(rows: &[Document], is_confirmed: bool) -> Result<bool, CliError> {
-    let numbers = held_for(rows, PARTLY_UNDONE);
+    let numbers = held_for(rows, PARTLY_UNDONE_MARK);
     if numbers.is_empty() {
         return Ok(false);
     }
@@ -163,7 +163,7 @@ fn check_repetitions(rows: &[Document], is_confirmed: bool) -> Result<bool, CliE
 
 /// A function that finds no order usually accepts the notice all the same.
 fn warn_of_later_orders(rows: &[Document]) {
-    let numbers = held_for(rows, Restore::LATER_ORDER);
+    let numbers = held_for(rows, Restore::LATER_ORDER_MARK);
     if !numbers.is_empty() {
         print_warning(format_args!(
             "these paid orders were placed after the restored moment; if the app no longer has one, enter it again and --redeliver its notice, or refund it: {}",

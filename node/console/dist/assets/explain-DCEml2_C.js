@@ -1,0 +1,1 @@
+export{t as ExplainPanel}from"./explain-DP1avf5r.js";
