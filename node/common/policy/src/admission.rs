@@ -6,7 +6,7 @@ use yunbase_base::call::{Caller, Failure, Retry};
 use yunbase_base::error_code::ErrorCode;
 use yunbase_base::functions::call::{FunctionCall, Source};
 use yunbase_base::functions::results::KeyKind;
-use yunbase_base::policy::names;
+use yunbase_base::policy::{UNLIMITED, names};
 use yunbase_load::{Share, Work};
 
 use crate::requests::{BYTES, REQUESTS, user_of};
@@ -62,12 +62,13 @@ impl Admission for Enforcer {
             let settings = [owner.map(|_| names::USER_FILE_BYTES), Some(names::ENV_FILE_BYTES)];
             let limits = settings.into_iter().flatten();
             let lowest = limits.filter_map(|name| Some((policy.limit(name)?, name))).min();
-            let mut size = 0_u64;
+            let (mut size, advice) = (0_u64, self.map.advice().clone());
             Ok(Box::new(move |bytes| {
                 size = size.saturating_add(bytes);
                 if let Some((limit, setting)) = lowest.filter(|(limit, _)| size > *limit) {
                     let message =
                         format!("the file exceeds the limit `{setting}` of {limit} bytes; upload a smaller file");
+                    let message = advice.with_line(message, setting, UNLIMITED);
                     let code = ErrorCode::ExceedRequestSizeLimit;
                     return Err(Failure::new(code, message, Retry::Never));
                 }

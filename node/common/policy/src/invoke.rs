@@ -10,6 +10,7 @@ use yunbase_base::clock::Clock;
 use yunbase_base::error_code::ErrorCode;
 use yunbase_base::failure_kind::FailureKind;
 use yunbase_base::functions::call::{FunctionCall, Source};
+use yunbase_base::policy::advice::{Advice, rule_admitting};
 use yunbase_base::policy::{INVOKE_PREFIX, Policy};
 use yunbase_base::system_store::{Scope, SystemStore, raw};
 use yunbase_docdb_core::op::FindOp;
@@ -40,12 +41,13 @@ pub(crate) fn scope_of(call: &FunctionCall) -> Scope {
 pub(crate) struct InvokeRules {
     store: SystemStore,
     clock: Arc<dyn Clock>,
+    advice: Advice,
     compiled: Cache<String, Result<Arc<Rules>, String>>,
 }
 
 impl InvokeRules {
-    pub(crate) fn new(store: SystemStore, clock: Arc<dyn Clock>) -> Self {
-        Self { store, clock, compiled: Cache::new(COMPILED_MAX) }
+    pub(crate) fn new(store: SystemStore, clock: Arc<dyn Clock>, advice: Advice) -> Self {
+        Self { store, clock, advice, compiled: Cache::new(COMPILED_MAX) }
     }
 
     /// Refuses a client's call that the policy does not allow. Administrators, triggers and other functions are not clients.
@@ -67,9 +69,11 @@ impl InvokeRules {
         }
         let caller = user.map_or("a caller who is not signed in", |_| "this user");
         let problem = format!("the rule `{setting}` does not allow {caller} to call `{function}`");
+        let admitting = rule_admitting(rule, user.map(|user| user.login_type.as_str()));
         let message = format!(
             "{problem}; an administrator can set its rule with `yunbase policy set {INVOKE_PREFIX}{function}=RULE`"
         );
+        let message = self.advice.with_line(message, &format!("{INVOKE_PREFIX}{function}"), admitting);
         let kind = FailureKind::InvokeRule { function: function.clone(), problem };
         Err(Failure::new(ErrorCode::PermissionDenied, message, Retry::Never).with_kind(kind))
     }

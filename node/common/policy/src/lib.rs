@@ -55,7 +55,7 @@ impl Enforcer {
         let store = SystemStore::new(execute, timeout, Arc::new(|_| Layout::default()));
         Arc::new(Self {
             map: map.clone(),
-            invoke_rules: invoke::InvokeRules::new(store.clone(), clock.clone()),
+            invoke_rules: invoke::InvokeRules::new(store.clone(), clock.clone(), map.advice().clone()),
             tallies: tallies::Tallies::new(map, store, clock),
             result_totals: results::Totals::default(),
             shares: Shares::default(),

@@ -19,7 +19,8 @@ use yunbase_base::clock::Clock;
 use yunbase_base::cluster::map::SharedMap;
 use yunbase_base::error_code::ErrorCode;
 use yunbase_base::failure_kind::FailureKind;
-use yunbase_base::policy::{Policy, names};
+use yunbase_base::policy::advice::Advice;
+use yunbase_base::policy::{Policy, UNLIMITED, names};
 use yunbase_base::system_store::SystemStore;
 
 use crate::usage;
@@ -84,6 +85,7 @@ pub(crate) struct Allowance {
     setting: &'static str,
     limit: u64,
     tally: Arc<Tally>,
+    advice: Advice,
 }
 
 impl Allowance {
@@ -147,6 +149,7 @@ impl Allowance {
             Period::Stored => (ErrorCode::ExceedRequestLimit, "delete data or raise the quota"),
         };
         let message = format!("the request exceeds the quota `{setting}` of {limit}; {remedy}");
+        let message = self.advice.with_line(message, setting, UNLIMITED);
         Failure::new(code, message, Retry::Never).with_kind(FailureKind::Policy { setting: (*setting).to_owned() })
     }
 }
@@ -228,7 +231,7 @@ impl Tallies {
     }
 
     pub(crate) async fn allowance(&self, key: &Key, limit: u64) -> Result<Allowance, Failure> {
-        Ok(Allowance { setting: key.setting, limit, tally: self.tally(key).await? })
+        Ok(Allowance { setting: key.setting, limit, tally: self.tally(key).await?, advice: self.map.advice().clone() })
     }
 
     async fn tally(&self, key: &Key) -> Result<Arc<Tally>, Failure> {

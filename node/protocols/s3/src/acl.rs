@@ -177,6 +177,6 @@ fn unsupported(what: &str) -> S3Error {
 fn not_public() -> S3Error {
     s3_error!(
         AccessControlListNotSupported,
-        "public-read needs storage rules that let everyone read; change the rules of the environment, or use presigned URLs"
+        "public-read needs storage rules that let everyone read, and the policy setting `unsigned_file_urls`; change those, or use presigned URLs"
     )
 }

@@ -41,6 +41,7 @@ impl Auth {
         let message = format!(
             "`{setting}` is disabled in this environment; an administrator can enable it with `yunbase policy set {setting}=true`"
         );
+        let message = self.map.advice().with_line(message, setting, true);
         let kind = FailureKind::Policy { setting: setting.to_owned() };
         Err(AuthError::new(Reason::ProviderNotEnabled, message).with_kind(kind))
     }

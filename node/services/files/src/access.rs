@@ -184,11 +184,11 @@ impl StorageAccess {
         Ok(rules.permission(Action::Read) == Permission::Everyone)
     }
 
-    /// The end of a refusal of an unsigned URL, if the policy refuses those.
-    pub(crate) fn line_for_unsigned_urls(&self, scope: &Scope) -> String {
+    /// The message with which an unsigned URL is refused. If the policy is the reason, it may name the way to change that.
+    pub(crate) fn unsigned_refusal(&self, scope: &Scope, message: &str) -> String {
         match self.map.allows(&scope.env, UNSIGNED_URLS) {
-            true => String::new(),
-            false => self.map.advice().line(UNSIGNED_URLS, true),
+            true => message.to_owned(),
+            false => self.map.advice().with_line(message.to_owned(), UNSIGNED_URLS, true),
         }
     }
 

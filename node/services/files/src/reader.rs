@@ -15,6 +15,8 @@ use crate::lasting::VerifiedLink;
 use crate::path::FilePath;
 use crate::record::FileRecord;
 
+const NEEDS_SIGNATURE: &str = "the file requires a signed URL; call getTempFileURL to get one";
+
 /// Who asks for a file.
 #[derive(Clone, Copy)]
 pub enum Reader<'a> {
@@ -50,7 +52,7 @@ impl<'a> Reader<'a> {
         if let Self::Anyone(access) = self
             && !access.is_public(scope).await?
         {
-            return Err(needs_signature(&access.line_for_unsigned_urls(scope)));
+            return Err(denied(&access.unsigned_refusal(scope, NEEDS_SIGNATURE)));
         }
         let missing = || StorageError::NotFound(path.to_string());
         let record = files.stat(scope, path).await?;
@@ -99,7 +101,7 @@ impl<'a> Reader<'a> {
             Self::Administrator | Self::SignedUrl => Ok(()),
             Self::User(_, user) if record.owner.as_ref() == Some(&user.openid) => Ok(()),
             Self::User(..) => Err(denied("the file is private; create a signed URL for it with a secret key")),
-            Self::LastingLink(..) | Self::Anyone(_) => Err(needs_signature("")),
+            Self::LastingLink(..) | Self::Anyone(_) => Err(denied(NEEDS_SIGNATURE)),
             Self::FormEditor { .. } => Err(not_for_editors()),
         }
     }
@@ -115,10 +117,6 @@ impl<'a> Reader<'a> {
 
 fn denied(message: &str) -> StorageError {
     StorageError::Denied(message.to_owned())
-}
-
-fn needs_signature(line: &str) -> StorageError {
-    denied(&format!("the file requires a signed URL; call getTempFileURL to get one{line}"))
 }
 
 fn not_for_editors() -> StorageError {

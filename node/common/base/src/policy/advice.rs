@@ -22,16 +22,13 @@ impl Advice {
         self.is_development.store(true, Ordering::Relaxed);
     }
 
-    /// The end of a refusal that `value` of `setting` would lift. It is empty, except on a development cluster.
-    pub fn line(&self, setting: &str, value: impl Into<Value>) -> String {
-        match self.is_development.load(Ordering::Relaxed) {
-            true => format!(
-                "; to allow this, put {}: {} into `policy` of yunbase.json, and deploy",
-                json!(setting),
-                value.into()
-            ),
-            false => String::new(),
+    /// The message of a refusal that `value` of `setting` would lift. Only a development cluster adds to `message`.
+    pub fn with_line(&self, message: String, setting: &str, value: impl Into<Value>) -> String {
+        if !self.is_development.load(Ordering::Relaxed) {
+            return message;
         }
+        let line = format!("{}: {}", json!(setting), value.into());
+        format!("{message}; to allow this, put {line} into `policy` of yunbase.json, and deploy")
     }
 }
 
@@ -51,11 +48,11 @@ mod tests {
     #[test]
     fn only_a_development_cluster_names_the_line() {
         let advice = Advice::default();
-        assert_eq!(advice.line("sign_up", true), "");
+        assert_eq!(advice.with_line("no".into(), "sign_up", true), "no");
         advice.clone().enable();
-        assert!(advice.line("sign_up", true).contains(r#" "sign_up": true "#));
+        assert!(advice.with_line("no".into(), "sign_up", true).contains(r#" "sign_up": true "#));
         let rule = rule_admitting(r#"auth.uid == "a""#, Some("ANONYMOUS"));
         let line = r#" "invoke.f": "(auth.uid == \"a\") || auth.loginType == 'ANONYMOUS'" "#;
-        assert!(advice.line("invoke.f", rule).contains(line));
+        assert!(advice.with_line("no".into(), "invoke.f", rule).contains(line));
     }
 }

@@ -2,14 +2,12 @@
 
 use serde_json::{Value, json};
 use yunbase_base::collections::FILES;
+use yunbase_base::policy::advice::{ANYBODY, rule_admitting};
 use yunbase_base::policy::{INVOKE_PREFIX, Policy};
 use yunbase_functions::Deployed;
 use yunbase_server_proto::{ProjectEdit, Span};
 
 use super::fix;
-
-/// The only invoke rule that admits callers without an account.
-const ANYBODY: &str = "true";
 
 fn edit(path: &[&str], value: &Value) -> ProjectEdit {
     ProjectEdit { path: path.iter().map(|&name| name.to_owned()).collect(), json: value.to_string() }
@@ -51,12 +49,8 @@ pub(super) fn of_span(span: &Span, policy: &Policy, deployed: &[Deployed]) -> Op
     let invoke = |name: &str, rule: &str| edit(&["policy", &format!("{INVOKE_PREFIX}{name}")], &json!(rule));
     Some(match span.fix.as_str() {
         fix::INVOKE_RULE => {
-            let (current, own) = (rule_of(function(name)?), format!("auth.loginType == '{}'", span.login_type));
-            let rule = match current.as_str() {
-                _ if span.login_type.is_empty() => ANYBODY.to_owned(),
-                "false" => own,
-                _ => format!("({current}) || {own}"),
-            };
+            let login_type = Some(span.login_type.as_str()).filter(|name| !name.is_empty());
+            let rule = rule_admitting(&rule_of(function(name)?), login_type);
             vec![invoke(name, &rule)]
         }
         fix::DECLARE_CALLER => {

@@ -7,6 +7,8 @@ use std::collections::BTreeMap;
 /// Kinds and their message templates; the first match counts. A kind and its parameter names are part of the API.
 #[rustfmt::skip]
 pub(super) const TEMPLATES: &[(&str, &str)] = &[
+    // It ends other messages on a development cluster.
+    ("policy_line", "{cause}; to allow this, put {line} into `policy` of yunbase.json, and deploy"),
     // Documents, collections and indexes.
     ("duplicate_key", "another document of collection '{collection}' has the same value in unique index '{index}'"),
     ("duplicate_id", "a document with this _id already exists in collection '{collection}'; choose another _id"),

@@ -117,7 +117,7 @@ fn every_template_matches_a_message_of_the_server() {
         assert_eq!(json!([found.kind, found.parameters]), expected, "{message}");
     }
     let mut sources = String::new();
-    let crates = "common/base common/insight common/net common/policy common/router common/rules docdb/core functions \
+    let crates = "common/base common/insight common/net common/policy common/router common/rules docdb/core workers \
         protocols/api protocols/json-api services/auth services/backups services/cluster \
         services/functions services/files";
     for name in crates.split(' ') {

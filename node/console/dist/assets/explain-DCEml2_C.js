@@ -1,1 +1,0 @@
-export{t as ExplainPanel}from"./explain-DP1avf5r.js";
