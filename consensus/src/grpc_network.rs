@@ -21,7 +21,7 @@ use crate::peer_network::{Lane, Parties, PeerError, PeerNetwork, PeerRequest, Pe
 use crate::pending_answers::{PendingAnswer, PendingAnswers};
 use crate::types::NodeId;
 use crate::wire::proto::peer_client::PeerClient;
-use crate::wire::{PROTOCOL, PROTOCOL_MISMATCH_REMEDY, Reason, RequestBody, ResponseBody, proto};
+use crate::wire::{PROTOCOL, RequestBody, ResponseBody, proto};
 
 /// Largest message between peers: an append carries at most its entries' limit plus one command of
 /// the largest size; the same bound guards the receiver's memory.
@@ -270,7 +270,7 @@ impl Link {
                 Ok(Some(response)) => match response.body {
                     Some(ResponseBody::Welcome(_)) => *welcomed = true,
                     Some(ResponseBody::Refused(refused)) if response.id == 0 => {
-                        let detail = explain(refused);
+                        let detail = refused.detail;
                         tracing::warn!(peer = to, detail, "peer rejected the connection");
                         return PeerError::Refused { to, detail };
                     }
@@ -283,14 +283,6 @@ impl Link {
     }
 }
 
-/// The reason for a refused connection. Release 0.1.0 gives no remedy for a protocol mismatch, so it is added here.
-fn explain(refused: proto::Refused) -> String {
-    if refused.reason() == Reason::WrongProtocol && !refused.detail.contains(PROTOCOL_MISMATCH_REMEDY) {
-        return format!("{}: {PROTOCOL_MISMATCH_REMEDY}", refused.detail);
-    }
-    refused.detail
-}
-
 /// The transport's own message says only "transport error"; the cause is further down.
 fn with_causes(error: &dyn std::error::Error) -> String {
     let mut text = error.to_string();
@@ -301,20 +293,4 @@ fn with_causes(error: &dyn std::error::Error) -> String {
         cause = error.source();
     }
     text
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn a_protocol_mismatch_gives_the_upgrade_step_once() {
-        let refusal = |reason: Reason, detail: &str| {
-            explain(proto::Refused { reason: reason.into(), detail: detail.to_owned(), leader: 0 })
-        };
-        let explained = refusal(Reason::WrongProtocol, "protocol 1, not 2");
-        assert!(explained.contains("stop all nodes"), "{explained}");
-        assert_eq!(refusal(Reason::WrongProtocol, &explained), explained);
-        assert_eq!(refusal(Reason::WrongNode, "node 1, not 2"), "node 1, not 2");
-    }
 }

@@ -20,6 +20,7 @@ use prometheus_client::metrics::gauge::{ConstGauge, Gauge};
 use prometheus_client::registry::{Registry, Unit};
 use yunbase_base::cluster::map::{ClusterMap, SharedMap};
 use yunbase_cluster::peer::resident_bytes;
+use yunbase_cluster::upgrade::Hold;
 use yunbase_consensus::{DiskRoom, Host, LogEngine, NodeId};
 use yunbase_files::status::StatusBoard;
 use yunbase_functions::NodeFunctions;
@@ -30,14 +31,12 @@ use yunbase_router::Router;
 
 pub(crate) use self::traffic::Traffic;
 
-/// From this feature level, a call can be repeated while its first node is silent.
-const TAKEOVER_LEVEL: u32 = 4;
-
 /// The node as `/readyz` and `/metrics` show it.
 pub(crate) struct NodeHealth {
     pub(crate) node_id: NodeId,
     pub(crate) router: Arc<Router>,
     pub(crate) map: SharedMap,
+    pub(crate) hold: Hold,
     pub(crate) host: Host,
     pub(crate) log: LogEngine,
     pub(crate) realtime: Arc<Counters>,
@@ -102,6 +101,9 @@ impl Health for NodeHealth {
         if map.settings.is_none() {
             return Err("the cluster map has not been received yet".to_owned());
         }
+        if self.hold.is_active() {
+            return Err(self.hold.reason());
+        }
         if !map.nodes.contains_key(&self.node_id) {
             return Err("this node is not in the cluster map yet".to_owned());
         }
@@ -138,8 +140,7 @@ impl Health for NodeHealth {
 
     fn has_silent_peer(&self) -> bool {
         let verdicts = self.map.fitness().verdicts();
-        self.map.lifecycle().level() >= TAKEOVER_LEVEL
-            && !self.map.fitness().is_withdrawn()
+        !self.map.fitness().is_withdrawn()
             && verdicts.nodes.values().any(|one| one.is_silent && !one.is_heard_by_others)
     }
 

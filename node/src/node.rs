@@ -15,6 +15,7 @@ mod draining;
 mod entrance;
 pub(crate) mod functions;
 mod groups;
+mod hold;
 pub(crate) mod membership;
 mod notes;
 mod opened;

@@ -16,6 +16,7 @@ use yunbase_net::relay::{self, Relay};
 use yunbase_sites::SiteServer;
 use yunbase_wechat::Wechat;
 
+use super::hold::Gate;
 use super::notes::MissingPaths;
 
 /// Applies the defaults of all responses of a port: no cache stores them, and those that allow it are compressed.
@@ -30,8 +31,9 @@ pub(super) fn with_response_defaults(routes: Router) -> Router {
     })
 }
 
-/// Decides who serves a request: another node, a function at the root of its host, a site, or the routes for apps.
+/// Decides who serves a request: nobody during an upgrade, another node, a function at the root of its host, a site, or the routes for apps.
 pub(super) struct Entrance {
+    pub(super) gate: Gate,
     pub(super) relay: Arc<Relay>,
     pub(super) hosts: FunctionHosts,
     pub(super) sites: Arc<SiteServer>,
@@ -46,6 +48,9 @@ impl Entrance {
     }
 
     async fn serve(self: Arc<Self>, request: Request, next: Next) -> Response {
+        if self.gate.hold.is_active() {
+            return self.gate.refuse(request).await;
+        }
         if let Some(peer) = self.relay.target(&request) {
             return Box::pin(self.relay.send(peer, request)).await;
         }

@@ -10,6 +10,7 @@ use yunbase_base::cluster::map::SharedMap;
 use yunbase_base::direct_io;
 use yunbase_base::identity::{DataDir, DirLock, Identity};
 use yunbase_base::scan_threads::ScanThreads;
+use yunbase_cluster::upgrade::Hold;
 use yunbase_consensus::{Admission, Host, LogEngine, LogOptions};
 use yunbase_docdb::rocks_options::RocksShared;
 use yunbase_jobs::Supervisor;
@@ -22,7 +23,7 @@ use yunbase_router::{FailFast, Router, RouterHandle};
 use super::applied_here::AppliedHere;
 use super::bootstrap::{found, start_host};
 use super::opened::Opened;
-use super::{chunks, disk, membership, preflight};
+use super::{chunks, disk, hold, membership, preflight};
 use crate::config::Config;
 use crate::directory::Directory;
 
@@ -34,6 +35,7 @@ pub(super) struct Replication {
     pub(super) identity: Identity,
     pub(super) certificates: NodeCertificates,
     pub(super) map: SharedMap,
+    pub(super) hold: Hold,
     pub(super) addresses: PeerAddresses,
     pub(super) endpoints: EndpointFactory,
     pub(super) log: LogEngine,
@@ -83,6 +85,8 @@ impl Replication {
         let (stop, stopping) = watch::channel(false);
         let faulty = std::env::var("YUNBASE_TEST_PANIC_JOB").ok();
         let jobs = Supervisor::new(stopping.clone(), faulty);
+        let hold = Hold::new(map.clone());
+        hold::delay_jobs(&jobs, hold.clone());
         for (name, task) in host.take_tasks() {
             jobs.adopt_critical(name, task);
         }
@@ -111,6 +115,7 @@ impl Replication {
             identity,
             certificates,
             map,
+            hold,
             addresses,
             endpoints,
             log,

@@ -55,6 +55,7 @@ use yunbase_sites::SiteServer;
 use yunbase_upstreams::Upstreams;
 
 use super::entrance::{Admission, Entrance, Needs, with_response_defaults};
+use super::hold::{self, Gate};
 use super::ports::Ports;
 use super::replication::Replication;
 use super::services::Services;
@@ -108,7 +109,8 @@ pub(super) fn serve(node: &Replication, services: &Services, ports: Ports) -> an
         let service = S3Service::new(files, keys, node.map.clone(), Arc::new(SystemClock));
         let mut port = port("s3");
         port.limits.header_bytes_max = S3_READ_BYTES_MAX;
-        jobs.push(serve("s3-port", listener, s3::router_with_cors(service, &config.cors_origins), port));
+        let gate = gate(node, |_, failure| s3::refuse_unserved(failure));
+        jobs.push(serve("s3-port", listener, gate.around(s3::router_with_cors(service, &config.cors_origins)), port));
     }
     if let Some(listener) = ports.metrics {
         let port = Port { connections: Connections::new(METRICS_CONNECTIONS_MAX, 0), tls: None, ..port("metrics") };
@@ -186,11 +188,7 @@ fn routes(node: &Replication, services: &Services, monitoring: axum::Router) -> 
         authenticator: authenticator.clone(),
         timeout: node.config.request_timeout,
     };
-    let history = HistoryService {
-        documents: services.documents.clone(),
-        map: node.map.clone(),
-        authenticator: authenticator.clone(),
-    };
+    let history = HistoryService { documents: services.documents.clone(), authenticator: authenticator.clone() };
     let space = SpaceService {
         recorder: node.router.recorder().clone(),
         others: InsightPeers::new(node.identity.node_id, node.map.clone(), node.endpoints.clone()),
@@ -222,6 +220,7 @@ fn routes(node: &Replication, services: &Services, monitoring: axum::Router) -> 
         )?
         .merge(transfers.into_routes())
         .merge(operators::http::router(services.operators.clone()));
+    let for_operators = hold::around_operators(node.hold.clone(), for_operators);
     let for_operators = yunbase_sites::closed_to_sites(for_operators, Arc::new(node.map.clone()))
         .merge(monitoring)
         .layer(cors::for_operators(members.clone()));
@@ -252,6 +251,7 @@ fn for_apps(
     // Merged last, `with_cors` keeps its response for unknown paths.
     let routes = gateway::with_named_errors(home).reset_fallback().merge(with_cors.clone());
     let entrance = Entrance {
+        gate: gate(node, gateway::refuse_unserved),
         relay: services.relay.clone(),
         hosts: gateway::FunctionHosts {
             with_sites: sites.clone().around(routes.clone()).with_state(()),
@@ -267,6 +267,11 @@ fn for_apps(
     let routes = entrance.around(routes);
     services.relay.offer(routes.clone());
     routes
+}
+
+fn gate(node: &Replication, respond: hold::Respond) -> Gate {
+    let cors = cors::for_apps(&node.config.cors_origins, MemberOrigins::new(node.map.clone()));
+    Gate { hold: node.hold.clone(), refusals: hold::refusals(node.hold.clone(), respond).layer(cors) }
 }
 
 fn overload(node: &Replication, services: &Services, state: gateway::GatewayState) -> gateway::Overload {
@@ -314,7 +319,15 @@ fn grpc_services(node: &Replication, services: &Services, files: Arc<FileService
     let https = services.https.clone();
     let others = InsightPeers::new(node.identity.node_id, map.clone(), node.endpoints.clone());
     let cluster = ClusterServices {
-        cluster: ClusterService::new(store.clone(), map.clone(), peers.clone(), auth.clone(), authenticator(), now_ms),
+        cluster: ClusterService::new(
+            store.clone(),
+            map.clone(),
+            node.hold.clone(),
+            peers.clone(),
+            auth.clone(),
+            authenticator(),
+            now_ms,
+        ),
         join_tokens: JoinTokenService::new(store.clone(), map.clone(), authenticator()),
         deletions: DeletionService {
             store: store.clone(),
@@ -433,6 +446,7 @@ fn node_health(node: &Replication, services: &Services) -> NodeHealth {
         node_id: node.identity.node_id,
         router: node.router.clone(),
         map: node.map.clone(),
+        hold: node.hold.clone(),
         host: node.host.clone(),
         log: node.log.clone(),
         realtime: services.realtime.counters(),

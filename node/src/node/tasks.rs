@@ -22,6 +22,7 @@ use yunbase_cluster::fitness::FitnessJob;
 use yunbase_cluster::node_report::Issue;
 use yunbase_cluster::peer_port::PeerPort;
 use yunbase_cluster::standing::{self};
+use yunbase_cluster::upgrade::RequiredUpgrade;
 use yunbase_cluster::{encryption, join, monitor, reconcile, removal};
 use yunbase_files::blobs::server::ChunkService;
 use yunbase_functions::NodeFunctions;
@@ -48,7 +49,7 @@ pub(super) fn serve_peers(
     listener: TcpListener,
     opened: &Opened,
 ) -> anyhow::Result<()> {
-    let port = PeerPort::new(&node.certificates, node.map.clone(), opened.stop_peers.subscribe())?;
+    let port = PeerPort::new(&node.certificates, node.map.clone(), node.hold.clone(), opened.stop_peers.subscribe())?;
     let (lanes, listeners) = lanes::split_extensible(listener);
     let membership = join::MembershipService::new(
         services.store.clone(),
@@ -119,6 +120,7 @@ pub(super) fn start(node: &Replication, services: &Arc<Services>, disks: ChunkDi
     start_checks(&jobs);
     start_upkeep(&jobs);
     start_registration(&jobs, disks, issues);
+    start_required_upgrade(&jobs);
     chunks::start(&jobs);
     for &(name, start) in NodeFunctions::JOBS {
         let (functions, stop) = (services.functions.clone(), node.stopping.clone());
@@ -181,6 +183,9 @@ fn start_checks(jobs: &Spawner) {
         monitor::run(services.peers.clone(), services.reachability.clone(), stop)
     });
     jobs.spawn("log-check", |node, _, _| Box::pin(maintenance::watch_log(node.log.clone(), node.jobs.failure())));
+    jobs.spawn("group-check", |node, _, stop| {
+        maintenance::watch_groups(node.router.clone(), node.jobs.failure(), stop)
+    });
     jobs.spawn("statistics", |node, services, stop| {
         let views = sampler::Views {
             router: node.router.clone(),
@@ -221,8 +226,7 @@ fn start_upkeep(jobs: &Spawner) {
     jobs.spawn("retention-clock", |_, services, stop| services.retention.clone().run(stop));
     jobs.spawn("quotas", |_, services, stop| services.enforcer.clone().run(stop));
     jobs.spawn("database-maintenance", |node, services, stop| {
-        let retention = services.retention.clone();
-        maintenance::run(node.router.clone(), retention, node.jobs.failure(), stop)
+        maintenance::run(node.router.clone(), services.retention.clone(), stop)
     });
     jobs.spawn("automatic-indexes", |node, services, stop| {
         let indexer = Indexer {
@@ -253,6 +257,21 @@ fn start_upkeep(jobs: &Spawner) {
             node.config.audit_retention_days,
             stop,
         )
+    });
+}
+
+fn start_required_upgrade(jobs: &Spawner) {
+    let Spawner { node, services } = jobs.clone();
+    jobs.node.jobs.spawn_finite("required-upgrade", move || {
+        let upgrade = RequiredUpgrade {
+            node: node.identity.node_id,
+            hold: node.hold.clone(),
+            map: node.map.clone(),
+            store: services.store.clone(),
+            peers: services.peers.clone(),
+            audit: services.audit.clone(),
+        };
+        upgrade.run()
     });
 }
 

@@ -7,6 +7,8 @@ use std::path::PathBuf;
 use std::process::{Child, Command, ExitStatus, Output, Stdio};
 use std::time::{Duration, Instant};
 
+use yunbase_docdb::manage::LEVEL;
+
 /// Longest a node may take to be ready on a busy machine.
 const READY_MAX: Duration = Duration::from_secs(60);
 /// Longest any process may take to end by itself.
@@ -21,11 +23,13 @@ pub(crate) struct Hosts {
     running: Vec<(u16, Child)>,
     /// The limit on open files of the nodes that are started, as `SOFT:HARD`.
     pub(crate) open_files: Option<&'static str>,
+    /// The feature level of the release that they stand in for.
+    pub(crate) level: u32,
 }
 
 impl Hosts {
     pub(crate) fn new(port: u16) -> Self {
-        Self { dir: tempfile::tempdir().unwrap(), port, running: Vec::new(), open_files: None }
+        Self { dir: tempfile::tempdir().unwrap(), port, running: Vec::new(), open_files: None, level: LEVEL }
     }
 
     pub(crate) fn http(&self, k: u16) -> String {
@@ -92,6 +96,7 @@ impl Hosts {
             .args(self.open_files.map(|limit| format!("--nofile={limit}")))
             .arg(env!("CARGO_BIN_EXE_yunbase"))
             .args(["serve", "--config", self.config(k).to_str().unwrap()])
+            .env("YUNBASE_TEST_LEVELS_AHEAD", (i64::from(self.level) - i64::from(LEVEL)).to_string())
             .stdin(Stdio::null())
             .stdout(log.try_clone().unwrap())
             .stderr(log)
@@ -99,11 +104,16 @@ impl Hosts {
             .unwrap()
     }
 
+    /// Starts host `k`, and does not wait for it.
+    pub(crate) fn launch(&mut self, k: u16) {
+        let child = self.spawn(k);
+        self.running.push((k, child));
+    }
+
     /// Starts host `k` and waits until it is ready.
     pub(crate) fn start(&mut self, k: u16) {
         // Known before it is waited for, so that it ends with the test even when the test fails here.
-        let child = self.spawn(k);
-        self.running.push((k, child));
+        self.launch(k);
         let given_up = Instant::now() + READY_MAX;
         while !self.is_ready(k) {
             let ended = self.running.last_mut().unwrap().1.try_wait().unwrap().is_some();

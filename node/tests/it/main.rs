@@ -11,6 +11,7 @@ mod t25_movement;
 mod t30_cluster;
 mod t35_removal;
 mod t36_divergence;
+mod t37_required_upgrade;
 mod t40_files;
 mod t45_departure;
 mod t50_kill;

@@ -48,7 +48,7 @@ mod round_trip_test;
 use std::fmt::Display;
 use std::io::ErrorKind;
 
-pub use dependencies::{PROCESSOR_HEADER, local_processor};
+pub use dependencies::local_processor;
 pub use dependencies::{missing_dependencies, needed_dependencies};
 pub use edit::{Edits, pack_edited};
 pub use handler::check_function;

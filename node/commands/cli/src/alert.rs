@@ -104,7 +104,7 @@ impl Verb {
             Self::Set(args) => {
                 let dry_run = args.change.dry_run;
                 let request = management.signed("Alerts/SetAlertReceiver", args.into_request()?)?;
-                let receiver = response(client.set_alert_receiver(request).await)?;
+                let receiver = client.set_alert_receiver(request).await?.into_inner();
                 Ok(match dry_run {
                     true => would(format!("set the alert receiver {}", receiver.name)),
                     false => Printed::Value(receiver_to_json(&receiver)),
@@ -113,7 +113,7 @@ impl Verb {
             Self::Test { name } => {
                 let delivered = json!({ "delivered": name });
                 let request = management.signed("Alerts/TestAlertReceiver", TestAlertReceiverRequest { name })?;
-                let error = response(client.test_alert_receiver(request).await)?.error;
+                let error = client.test_alert_receiver(request).await?.into_inner().error;
                 match error.is_empty() {
                     true => Ok(Printed::Value(delivered)),
                     false => Err(CliError::failed(error)),
@@ -121,13 +121,13 @@ impl Verb {
             }
             Self::List => {
                 let request = management.signed("Alerts/ListAlertReceivers", ListAlertReceiversRequest {})?;
-                let receivers = response(client.list_alert_receivers(request).await)?.receivers;
+                let receivers = client.list_alert_receivers(request).await?.into_inner().receivers;
                 Ok(Printed::Rows(receivers.iter().map(receiver_to_json).collect()))
             }
             Self::Remove { name, change } => {
                 let request = RemoveAlertReceiverRequest { name: name.clone(), dry_run: change.dry_run };
                 let request = management.signed("Alerts/RemoveAlertReceiver", request)?;
-                response(client.remove_alert_receiver(request).await)?;
+                client.remove_alert_receiver(request).await?;
                 Ok(match change.dry_run {
                     true => would(format!("remove the alert receiver {name}")),
                     false => Printed::Value(json!({ "removed": name })),
@@ -135,19 +135,10 @@ impl Verb {
             }
             Self::Firing { language } => {
                 let request = management.signed("Alerts/ListAlerts", ListAlertsRequest { language })?;
-                let alerts = response(client.list_alerts(request).await)?.alerts;
+                let alerts = client.list_alerts(request).await?.into_inner().alerts;
                 Ok(Printed::Rows(alerts.iter().map(alert_to_json).collect()))
             }
         }
-    }
-}
-
-fn response<T>(outcome: Result<tonic::Response<T>, tonic::Status>) -> Result<T, CliError> {
-    match outcome {
-        Err(status) if status.code() == tonic::Code::Unimplemented => {
-            Err(CliError::failed("this node's release does not support alerts; upgrade it or use another node"))
-        }
-        outcome => Ok(outcome?.into_inner()),
     }
 }
 

@@ -5,7 +5,6 @@ use std::collections::BTreeSet;
 use clap::Args;
 use serde_json::{Value, json};
 use tonic::transport::Channel;
-use tonic::{Code, Status};
 use yunbase_base::functions::limits::BACKGROUND_CALL_TIME;
 use yunbase_server_proto::dead_letters_client::DeadLettersClient;
 use yunbase_server_proto::{DeadLetter, DiscardDeadLettersRequest, ListDeadLettersRequest, RetryDeadLetterRequest};
@@ -119,7 +118,7 @@ impl Service {
                 ListDeadLettersRequest { env: self.env.clone(), function: function.to_owned(), after, limit: 0 };
             let request = self.connection.signed("DeadLetters/ListDeadLetters", request)?;
             let page = self.client().list_dead_letters(request).await;
-            let page = page.map_err(explained)?.into_inner();
+            let page = page?.into_inner();
             for mut letter in page.letters {
                 if !with_events {
                     letter.event = String::new();
@@ -172,16 +171,6 @@ impl Service {
             discarded += self.client().discard_dead_letters(request).await?.into_inner().discarded;
         }
         Ok(discarded)
-    }
-}
-
-fn explained(status: Status) -> CliError {
-    match status.code() {
-        Code::Unimplemented => CliError::failed(say!(
-            "this node's release cannot list dead letters; upgrade it",
-            "该节点的版本无法列出死信；请先升级"
-        )),
-        _ => status.into(),
     }
 }
 

@@ -45,8 +45,6 @@ async fn request(target: &Environment, paths: &[String]) -> Result<Vec<String>, 
     let mut client = FileLinksClient::new(connection.channel());
     match client.get_lasting_links(request).await {
         Ok(response) => Ok(response.into_inner().links),
-        // A node of release 0.2.0.
-        Err(status) if status.code() == Code::Unimplemented => Ok(vec![String::new(); paths.len()]),
         // The connection broke.
         Err(status) if status.code() == Code::Unknown => Err(CliError::new(Exit::Unavailable, status.message())),
         Err(status) => Err(status.into()),

@@ -1,6 +1,5 @@
 //! Searches the function log within a period, for `fn logs`.
 
-use tonic::Code;
 use yunbase_client::functions::LogQuery;
 use yunbase_client::proto::FunctionLogEntry;
 use yunbase_server_proto::SearchFunctionLogsRequest;
@@ -33,8 +32,8 @@ pub fn parse_moment(text: &str) -> Result<i64, String> {
     }
 }
 
-/// The latest calls that were logged before `until_ms`. `None` from a node of an earlier release, which has no such search.
-pub async fn search(target: &Environment, query: &LogQuery, until_ms: Option<i64>) -> Result<Option<Found>, CliError> {
+/// The latest calls that were logged before `until_ms`.
+pub async fn search(target: &Environment, query: &LogQuery, until_ms: Option<i64>) -> Result<Found, CliError> {
     let connection = Connection::of_environment(target).await?;
     let request = SearchFunctionLogsRequest {
         env: target.env.clone(),
@@ -49,15 +48,11 @@ pub async fn search(target: &Environment, query: &LogQuery, until_ms: Option<i64
     let request = connection.signed("Traces/SearchFunctionLogs", request)?;
     let client = TracesClient::new(connection.channel());
     let mut client = client.max_decoding_message_size(ENTRY_BYTES_MAX);
-    let mut messages = match client.search_function_logs(request).await {
-        Ok(response) => response.into_inner(),
-        Err(status) if status.code() == Code::Unimplemented => return Ok(None),
-        Err(status) => return Err(status.into()),
-    };
+    let mut messages = client.search_function_logs(request).await?.into_inner();
     let mut found = Found::default();
     while let Some(message) = messages.message().await? {
         found.calls.extend(message.entry);
         found.continue_until_ms = Some(message.continue_until_ms).filter(|ms| *ms > 0);
     }
-    Ok(Some(found))
+    Ok(found)
 }

@@ -154,7 +154,7 @@ fn builds(collections: &[Value]) -> Vec<String> {
     names
 }
 
-/// The note of `doctor` for an environment whose slow queries lack indexes. A node of an earlier release suggests none.
+/// The note of `doctor` for an environment whose slow queries lack indexes.
 pub(crate) async fn note(management: &Management, target: &Environment) -> Option<Text> {
     let env = &target.env;
     let request = SlowQueriesRequest { env: env.clone(), limit: QUERIES_MAX };
@@ -176,8 +176,8 @@ pub(crate) async fn note(management: &Management, target: &Environment) -> Optio
     let setting = settings.iter().find(|one| one.name == AUTO_INDEXES)?;
     Some(match setting.value == "true" {
         true => crate::text!(
-            "slow queries lack indexes; `{AUTO_INDEXES}` builds one only once it pays off, within its limits, after an upgrade is finalized, and while no disk is nearly full; check `yunbase status`, or create them now:\n  {commands}",
-            "慢查询缺少索引；`{AUTO_INDEXES}` 只在收益超过开销、未达上限、升级已完成且磁盘空间充足时才会创建；请查看 `yunbase status`，或立即创建：\n  {commands}"
+            "slow queries lack indexes; `{AUTO_INDEXES}` builds one only once it pays off, within its limits, and while no disk is nearly full; check `yunbase status`, or create them now:\n  {commands}",
+            "慢查询缺少索引；`{AUTO_INDEXES}` 只在收益超过开销、未达上限且磁盘空间充足时才会创建；请查看 `yunbase status`，或立即创建：\n  {commands}"
         ),
         false => crate::text!(
             "slow queries lack indexes; have them built with `yunbase policy set {AUTO_INDEXES}=true --env {env}`, or create those that your app needs:\n  {commands}",

@@ -1,7 +1,7 @@
 //! The plan of `fn rollback` and `site rollback`: what differs between the live version and the one that returns.
 
 use serde_json::{Map, Value, json};
-use tonic::{Code, Response, Status};
+use tonic::{Response, Status};
 use yunbase_server_proto::function_rollbacks_client::FunctionRollbacksClient;
 use yunbase_server_proto::site_rollbacks_client::SiteRollbacksClient;
 use yunbase_server_proto::{PlanFunctionRollbackRequest, PlanSiteRollbackRequest, RollbackDifference, RollbackPlan};
@@ -23,8 +23,8 @@ pub struct Plan {
 }
 
 impl Plan {
-    /// The plan for `function`, or for the site. `None` from a node of an earlier release.
-    pub async fn of(target: &Environment, function: Option<&str>, to: Option<u64>) -> Result<Option<Self>, CliError> {
+    /// The plan for `function`, or for the site.
+    pub async fn of(target: &Environment, function: Option<&str>, to: Option<u64>) -> Result<Self, CliError> {
         let connection = Connection::of(&target.cluster).await?;
         let (env, number) = (target.env.clone(), to.unwrap_or_default());
         let answer: Result<Response<RollbackPlan>, Status> = match function {
@@ -42,15 +42,11 @@ impl Plan {
                 client.plan_site_rollback(request).await
             }
         };
-        match answer {
-            Ok(plan) => Ok(Some(Self {
-                plan: plan.into_inner(),
-                env: target.env.clone(),
-                function: function.unwrap_or_default().to_owned(),
-            })),
-            Err(status) if status.code() == Code::Unimplemented => Ok(None),
-            Err(status) => Err(status.into()),
-        }
+        Ok(Self {
+            plan: answer?.into_inner(),
+            env: target.env.clone(),
+            function: function.unwrap_or_default().to_owned(),
+        })
     }
 
     /// The numbers of the live version and of the one that returns.
@@ -120,9 +116,9 @@ impl Plan {
 
 /// Prints `plan` on standard error, and adds it to `result` unless that is a table. A rollback goes ahead without a plan, which
 /// may have failed for the same reason as the live version.
-pub fn report(plan: Result<Option<Plan>, CliError>, mut result: Printed, output: OutputArgs) -> Printed {
+pub fn report(plan: Result<Plan, CliError>, mut result: Printed, output: OutputArgs) -> Printed {
     match plan {
-        Ok(Some(plan)) => {
+        Ok(plan) => {
             plan.print();
             if let Printed::Value(Value::Object(members)) = &mut result
                 && output.format() != Format::Table
@@ -130,10 +126,6 @@ pub fn report(plan: Result<Option<Plan>, CliError>, mut result: Printed, output:
                 plan.add_to(members);
             }
         }
-        Ok(None) => print_note(say!(
-            "this node's release cannot compare the versions; settings go back with the version",
-            "该节点的版本无法对比两个版本；各项设置会随版本一起恢复"
-        )),
         Err(error) => print_warning(say!("cannot compare the versions: {error}", "无法对比两个版本：{error}")),
     }
     result

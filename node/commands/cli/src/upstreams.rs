@@ -252,7 +252,6 @@ impl SetArgs {
         }
         let stored = stored.unwrap_or_default();
         let keeps_models = self.model.is_empty() && !self.all_models;
-        let sets_body = self.max_tokens_member.is_some() || self.extra_body.is_some();
         let provider = AiProvider {
             name: self.provider,
             base_url: self.base_url.unwrap_or(stored.base_url),
@@ -270,15 +269,6 @@ impl SetArgs {
             key: self.key_file.as_deref().map(secret::read).transpose()?.unwrap_or_default(),
             dry_run: self.change.dry_run,
         };
-        if sets_body {
-            // A node of an earlier release would store the other settings and ignore these.
-            let trial = SetAiProviderRequest { dry_run: true, ..request.clone() };
-            if connection.set_ai_provider(trial).await?.extra_body.is_none() {
-                return Err(CliError::usage(
-                    "this cluster does not support --max-tokens-member and --extra-body; upgrade it first",
-                ));
-            }
-        }
         let provider = connection.set_ai_provider(request).await?;
         if provider.models.is_empty() {
             print_note("apps may use every model of this provider; choose some with --model");

@@ -94,30 +94,14 @@ async fn rollback(
     let plan = Plan::of(target, None, to).await;
     if change.dry_run {
         let plan = plan?;
-        let (live, number) = match &plan {
-            Some(plan) => plan.versions(),
-            None => versions_on_older_node(target, to).await?,
-        };
+        let (live, number) = plan.versions();
         let what = format!("make version {number} live instead of version {live}");
         return Ok(report(Ok(plan), would(what), output));
     }
-    let planned = plan.iter().flatten().next().map(|plan| plan.versions().1);
+    let planned = plan.as_ref().ok().map(|plan| plan.versions().1);
     let site = target.connect().await?.sites().rollback(planned.or(to)).await?;
     let result = json!({ "url": url_of(&site), "version": site.live });
     Ok(report(plan, Printed::Value(result), output))
-}
-
-/// The live version, and the one that a node of release 0.5.0 or earlier would return to.
-async fn versions_on_older_node(target: &Environment, to: Option<u64>) -> Result<(u64, u64), CliError> {
-    let SiteInfo { live, versions, .. } = target.connect().await?.sites().describe().await?;
-    if live == 0 {
-        return Err(no_site(target));
-    }
-    let mut numbers = versions.iter().map(|version| version.number);
-    let found = numbers.find(|&number| to.map_or(number < live, |to| number == to));
-    let message = "the site has no such version; see `yunbase site versions`";
-    let number = found.ok_or_else(|| CliError::new(Exit::NotFound, message))?;
-    Ok((live, number))
 }
 
 async fn delete(target: &Environment, yes: bool, change: ChangeArgs) -> Result<Printed, CliError> {

@@ -19,8 +19,6 @@ pub const ERASURES: &str = "_sys.erasures";
 pub const REMOVED_USERS: &str = "_sys.removed_users";
 /// Begins the name of the collection that holds the progress of a restore. It has no row, because no restore adopts it.
 pub const RESTORE_MARKER_PREFIX: &str = "_sys.restore.";
-/// The feature level from which all nodes follow the table.
-pub const FEATURE_LEVEL: u32 = 3;
 
 /// One system collection.
 #[derive(Debug, Clone, Copy)]

@@ -8,9 +8,6 @@ use serde::{Deserialize, Serialize};
 /// Salts, in environment `_cluster`: [`TokenSalt`].
 pub const TOKEN_SALTS: &str = "token_salts";
 
-/// The feature level from which all nodes sign with salts.
-pub const TOKEN_SALT_LEVEL: u32 = 2;
-
 /// The salt of one environment name.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct TokenSalt {

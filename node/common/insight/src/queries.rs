@@ -123,28 +123,11 @@ struct Entry {
     suggested_indexes: Vec<SuggestedIndex>,
 }
 
-impl From<SlowQuery> for Entry {
-    fn from(query: SlowQuery) -> Self {
-        Self { query, suggested_indexes: Vec::new() }
-    }
-}
-
-/// What a node reports to another. Release 0.4.0 reads and writes only `queries`, as a `SlowQueriesResponse`.
+/// What a node reports to another. Tag 1 is reserved.
 #[derive(prost::Message)]
 pub(crate) struct Report {
-    #[prost(message, repeated, tag = "1")]
-    queries: Vec<SlowQuery>,
     #[prost(message, repeated, tag = "2")]
     entries: Vec<Entry>,
-}
-
-impl Report {
-    fn into_entries(self) -> Vec<Entry> {
-        match self.entries.is_empty() {
-            true => self.queries.into_iter().map(Entry::from).collect(),
-            false => self.entries,
-        }
-    }
 }
 
 /// The costly queries of a node.
@@ -211,7 +194,7 @@ impl CostlyQueries {
 
     /// Those of an environment, or all if `env` is empty.
     pub fn of(&self, env: &str, now_ms: i64) -> Vec<SlowQuery> {
-        self.report(env, now_ms).queries
+        self.report(env, now_ms).entries.into_iter().map(|entry| entry.query).collect()
     }
 
     pub(crate) fn report(&self, env: &str, now_ms: i64) -> Report {
@@ -219,9 +202,7 @@ impl CostlyQueries {
         let matching = all.iter().filter(|Entry { query, .. }| {
             (env.is_empty() || query.env == env) && query.last_at_ms > now_ms - QUERY_LIFE_MS
         });
-        let entries: Vec<Entry> = matching.cloned().collect();
-        let queries = entries.iter().map(|entry| entry.query.clone()).collect();
-        Report { queries, entries }
+        Report { entries: matching.cloned().collect() }
     }
 }
 
@@ -292,7 +273,7 @@ fn add(queries: &mut Vec<Entry>, entry: Entry) {
 
 /// Merges the reports of several nodes: queries grouped by form, the costliest first.
 pub fn together(reports: impl IntoIterator<Item = SlowQuery>, limit: usize) -> Vec<SlowQuery> {
-    let merged = merge(reports.into_iter().map(Entry::from), limit);
+    let merged = merge(reports.into_iter().map(|query| Entry { query, suggested_indexes: Vec::new() }), limit);
     merged.into_iter().map(|entry| entry.query).collect()
 }
 
@@ -313,7 +294,7 @@ pub async fn of_cluster(
         .into_iter()
         .filter_map(|(_, response)| Report::decode(response.answer).ok())
         .chain([recorder.queries.report(env, now_ms)])
-        .flat_map(Report::into_entries);
+        .flat_map(|report| report.entries);
     let advised = merge(entries, limit)
         .into_iter()
         .map(|entry| AdvisedQuery { query: Some(entry.query), suggested_indexes: entry.suggested_indexes });

@@ -2,7 +2,7 @@
 
 use std::any::Any;
 use std::panic::{AssertUnwindSafe, resume_unwind};
-use std::sync::Arc;
+use std::sync::{Arc, OnceLock};
 
 use futures::FutureExt as _;
 use futures::future::BoxFuture;
@@ -14,6 +14,7 @@ use tokio_util::task::AbortOnDropHandle;
 use crate::record::{CURRENT, Record, State, Status};
 
 type Run = BoxFuture<'static, ()>;
+type Delay = Box<dyn Fn(&'static str) -> Run + Send + Sync>;
 
 /// The jobs of one node.
 #[derive(Clone)]
@@ -25,6 +26,7 @@ struct Shared {
     stopping: watch::Receiver<bool>,
     failure: watch::Sender<Option<String>>,
     faulty: Option<String>,
+    delay: OnceLock<Delay>,
 }
 
 impl Supervisor {
@@ -36,7 +38,13 @@ impl Supervisor {
             stopping,
             failure: watch::Sender::new(None),
             faulty,
+            delay: OnceLock::new(),
         }))
+    }
+
+    /// Makes each job that is spawned from now on await `delay` of its name before its first start. Only the first call counts.
+    pub fn delay_starts(&self, delay: impl Fn(&'static str) -> Run + Send + Sync + 'static) {
+        self.0.delay.get_or_init(|| Box::new(delay));
     }
 
     /// The reason why the node cannot continue. A job may set it and then return.
@@ -105,7 +113,15 @@ impl Supervisor {
     fn spawn_restarting(&self, name: &'static str, is_finite: bool, mut start: Box<dyn FnMut() -> Run + Send>) {
         let (this, record) = (self.clone(), self.register(name, false));
         let mut stopping = self.0.stopping.clone();
+        let delay = self.0.delay.get().map(|delay| delay(name));
         let job = CURRENT.scope(record.clone(), async move {
+            if let Some(delay) = delay {
+                tokio::select! {
+                    biased;
+                    () = delay => {}
+                    _ = stopping.wait_for(|stopping| *stopping) => return record.lock().enter(State::Finished),
+                }
+            }
             while let Err(reason) = this.attempt(name, is_finite, &mut start).await {
                 let pause = record.lock().fail();
                 let pause_s = pause.as_secs();

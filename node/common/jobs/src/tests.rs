@@ -26,6 +26,25 @@ fn states(jobs: &Supervisor) -> Vec<(State, u64, bool)> {
 }
 
 #[tokio::test(start_paused = true)]
+async fn a_delayed_job_starts_after_its_delay_unless_the_node_stops() {
+    let (jobs, stop) = supervisor();
+    let (began, starts) = (Instant::now(), Arc::new(Mutex::new(Vec::new())));
+    jobs.delay_starts(|name| Box::pin(pass(if name == "a" { 5 } else { 50 })));
+    for name in ["a", "b"] {
+        let seen = starts.clone();
+        jobs.spawn(name, move || {
+            seen.lock().push((name, began.elapsed().as_secs()));
+            Box::pin(pending())
+        });
+    }
+    pass(10).await;
+    stop.send_replace(true);
+    pass(100).await;
+    assert_eq!(*starts.lock(), [("a", 5)]);
+    assert_eq!(states(&jobs)[1], (State::Finished, 0, false));
+}
+
+#[tokio::test(start_paused = true)]
 async fn a_job_that_panics_is_restarted_with_growing_pauses_and_recovers() {
     let (jobs, _stop) = supervisor();
     let (began, starts) = (Instant::now(), Arc::new(Mutex::new(Vec::new())));

@@ -35,14 +35,8 @@ const BUILD_STEPS: usize = 2;
 const DRILL_PAUSE_FACTOR: u32 = 5;
 const DRILL_PAUSE_MAX: Duration = Duration::from_secs(2);
 
-/// Runs until `stop` says so; reports a group that cannot continue through `failed`.
-/// By the clock `retention`, documents expire and dropped collections are purged.
-pub fn run(
-    router: Arc<Router>,
-    retention: Arc<dyn Clock>,
-    failed: watch::Sender<Option<String>>,
-    mut stop: watch::Receiver<bool>,
-) -> BoxFuture<'static, ()> {
+/// Runs until `stop` says so. `retention` is the clock by which documents expire and dropped collections are purged.
+pub fn run(router: Arc<Router>, retention: Arc<dyn Clock>, mut stop: watch::Receiver<bool>) -> BoxFuture<'static, ()> {
     Box::pin(async move {
         let mut next_expiry = Instant::now();
         let mut next_drill_step = Instant::now();
@@ -56,16 +50,10 @@ pub fn run(
             }
             let mut builds = false;
             for group in router.groups() {
-                // A group that has left the router was closed on purpose.
-                if let Some(reason) = broken(&group)
-                    && router.group(group.id()).is_some()
-                {
-                    // Storage that failed once is not trusted again: the process ends, and a restart recovers from the log.
-                    failed.send_replace(Some(format!("group {} has stopped: {reason}", group.id())));
-                    return;
-                }
                 if group.is_leader() {
-                    raise_level(&group, router.map.lifecycle().level()).await;
+                    if group.group().update_admission() == Admission::All {
+                        raise_level(&group, router.map.lifecycle().level()).await;
+                    }
                     let has_calls = router.recorder().cluster_has_calls();
                     builds |= build_indexes(&group, router.recorder().room(), has_calls).await;
                     if has_calls && Instant::now() >= next_drill_step {
@@ -93,6 +81,32 @@ pub async fn watch_log(log: LogEngine, failed: watch::Sender<Option<String>>) {
     failed.send_replace(Some(error.to_string()));
 }
 
+/// Reports a group that cannot continue through `failed`. Runs until then, or until `stop` says so.
+pub fn watch_groups(
+    router: Arc<Router>,
+    failed: watch::Sender<Option<String>>,
+    mut stop: watch::Receiver<bool>,
+) -> BoxFuture<'static, ()> {
+    Box::pin(async move {
+        loop {
+            for group in router.groups() {
+                // A group that has left the router was closed on purpose.
+                if let Some(reason) = broken(&group)
+                    && router.group(group.id()).is_some()
+                {
+                    // Storage that failed once is not trusted again: the process ends, and a restart recovers from the log.
+                    failed.send_replace(Some(format!("group {} has stopped: {reason}", group.id())));
+                    return;
+                }
+            }
+            tokio::select! {
+                () = tokio::time::sleep(PAUSE) => {}
+                _ = stop.wait_for(|stopping| *stopping) => return,
+            }
+        }
+    })
+}
+
 fn broken(group: &GroupRuntime) -> Option<String> {
     let status = group.status();
     (status.role == Role::Stopped).then(|| status.failure.unwrap_or_else(|| "no reason given".to_owned()))
@@ -102,7 +116,7 @@ fn broken(group: &GroupRuntime) -> Option<String> {
 /// a build takes what time these leave.
 async fn build_indexes(group: &GroupRuntime, room: Room, skips_drills: bool) -> bool {
     if let Err(failure) = room.check_index(0) {
-        // Until an upgrade is finalized, builds can only wait for room.
+        // In a group that has not recorded the cluster's level yet, builds can only wait for room.
         let Some(failures) = group.database().build_failures(&failure.message, now_ms()) else {
             return false;
         };
@@ -194,8 +208,8 @@ async fn trim_histories(group: &GroupRuntime, at_ms: i64, turn: usize) {
 }
 
 /// Records the cluster's feature level in the group's own log, so that every replica changes its behavior at the same entry.
-async fn raise_level(group: &GroupRuntime, level: u32) {
-    if group.database().level() < level && group.group().update_admission() == Admission::All {
+pub async fn raise_level(group: &GroupRuntime, level: u32) {
+    if group.database().level() < level {
         let command = Management::RaiseLevel(level).encode("", now_ms());
         propose(group, "feature level change", command.map(|one| vec![one])).await;
     }

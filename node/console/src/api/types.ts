@@ -1753,7 +1753,7 @@ export interface GetLastingLinksRequest {
 export interface GetLastingLinksResponse {
   /**
    * For each path, a path and query to append to the address of any node. Empty if the file is missing or private, if the
-   * rules limit who reads files, or until an upgrade from 0.2.0 is finalized.
+   * rules limit who reads files.
    */
   links: string[];
 }

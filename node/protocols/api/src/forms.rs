@@ -44,7 +44,6 @@ const FORMS: &str = "forms";
 const FORMS_PER_ENV_MAX: usize = 100;
 /// Fits three pictures.
 const MESSAGE_BYTES_MAX: usize = 16 << 20;
-const FEATURE_LEVEL: u32 = 2;
 
 type Reply<T> = Result<Response<T>, Status>;
 
@@ -146,11 +145,6 @@ impl FormService {
     }
 
     async fn check_room(&self, form: &Form) -> Result<(), Status> {
-        if self.map.lifecycle().level() < FEATURE_LEVEL {
-            return Err(Status::failed_precondition(format!(
-                "forms need feature level {FEATURE_LEVEL}; finalize the upgrade first"
-            )));
-        }
         let others = self.current(doc! { "env": &form.env, "_id": { "$ne": &form.id } }).await?;
         if others.len() >= FORMS_PER_ENV_MAX {
             return Err(Status::resource_exhausted(format!(

@@ -7,7 +7,6 @@ use tonic::{Request, Response, Status};
 use yunbase_auth::grpc::{Authenticator, Call};
 use yunbase_base::audit::record::Act;
 use yunbase_base::call::{Failure, Retry, is_system};
-use yunbase_base::cluster::map::SharedMap;
 use yunbase_base::error_code::ErrorCode;
 use yunbase_base::roles::{Action, Place};
 use yunbase_base::system_store::{Scope, SystemStore};
@@ -27,8 +26,6 @@ const LIMIT_MAX: u32 = 1000;
 pub struct HistoryService {
     /// The documents of all environments.
     pub documents: SystemStore,
-    /// Has the feature level.
-    pub map: SharedMap,
     /// Identifies callers.
     pub authenticator: Authenticator,
 }
@@ -83,12 +80,6 @@ impl HistoryService {
         if is_system(collection) {
             let message = format!("`{collection:.100}` is a system collection, which has no history");
             return Err(call.status(invalid(message)));
-        }
-        if self.map.lifecycle().level() < history::LEVEL {
-            return Err(Status::failed_precondition(format!(
-                "history needs feature level {}; finalize the upgrade first",
-                history::LEVEL
-            )));
         }
         Ok(call)
     }

@@ -18,10 +18,9 @@ use yunbase_base::ejson::to_relaxed;
 use yunbase_base::error_code::ErrorCode;
 use yunbase_base::ids::document_id;
 use yunbase_base::roles::Action;
-use yunbase_base::state::{ERASURES, FEATURE_LEVEL, Subject};
+use yunbase_base::state::{ERASURES, Subject};
 use yunbase_base::system_store::{Scope, SystemStore, raw};
 use yunbase_cluster::personal_data::{Erasure, Holding, Treatment};
-use yunbase_docdb_core::history;
 use yunbase_functions::record::{CHANGES, ChangeRecord};
 use yunbase_insight::Recorder;
 use yunbase_insight::peers::InsightPeers;
@@ -47,7 +46,7 @@ pub struct PersonalDataService {
     pub recorder: Arc<Recorder>,
     /// The other nodes.
     pub others: Arc<InsightPeers>,
-    /// Lists the nodes, and has the feature level.
+    /// Lists the nodes.
     pub map: SharedMap,
     /// Identifies callers.
     pub authenticator: Authenticator,
@@ -167,8 +166,7 @@ impl PersonalDataService {
         let is_retained = |(holding, _): &(Holding, u64)| matches!(holding.treatment, Treatment::Retain(_));
         let is_mentioned = mentions.iter().any(|one| one.documents > 0);
         if erasure.id.is_empty() && found.iter().all(is_retained) && !is_mentioned {
-            let has_history = counts_history && self.map.lifecycle().level() >= history::LEVEL;
-            for holding in holdings.iter().filter(|_| has_history) {
+            for holding in holdings.iter().filter(|_| counts_history) {
                 let is_known = erasure.is_in_history(&self.documents, holding).await;
                 if is_known.map_err(failed)? {
                     return Ok((found, mentions));
@@ -231,14 +229,10 @@ impl PersonalDataService {
         if let Some(uid) = &uid {
             self.auth.set_disabled(&self.auth_scope(scope)?, uid, true).await?;
         }
-        let has_history = self.map.lifecycle().level() >= history::LEVEL;
         // The history names the origin of these writes by the start of the id.
         let named = Scope { request_id: format!("erasure:{}#{}", erasure.id, scope.request_id), ..scope.clone() };
         for holding in erasure.holdings(store, &named).await? {
-            match has_history {
-                true => erasure.apply_with_history(store, &holding).await?,
-                false => erasure.apply(store, &holding).await?,
-            }
+            erasure.apply_with_history(store, &holding).await?;
         }
         erasure.is_done = true;
         save(&erasure).await?;
@@ -315,11 +309,6 @@ impl PersonalData for PersonalDataService {
         let proto::EraseUserRequest { env, user, keep, dry_run } = request.get_ref();
         // The roles with this permission also have it on documents.
         let call = self.authenticator.begin(&request, "PersonalData/EraseUser", Action::UserChange, env).await?;
-        if self.map.lifecycle().level() < FEATURE_LEVEL {
-            return Err(Status::failed_precondition(format!(
-                "erasing a user needs feature level {FEATURE_LEVEL}; finalize the upgrade first"
-            )));
-        }
         let failed = |failure| call.status(failure);
         let mut person = self.person(&call.scope, user).await.map_err(failed)?;
         person.erasure.keep.clone_from(keep);

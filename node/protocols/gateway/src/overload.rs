@@ -29,8 +29,8 @@ use yunbase_net::middleware::Next;
 
 use self::claim::{Claim, Protocol};
 use self::entrance::{Entrance, JUDGE_AGAIN_AFTER, Sender};
-pub use self::refusal::Refusals;
 pub(crate) use self::refusal::is_refusal;
+pub use self::refusal::{Refusals, refuse_unserved};
 use crate::{GatewayState, functions};
 
 /// The mean first pause of the Mini Program client.

@@ -80,8 +80,6 @@ struct Link {
 enum DefaultLife {
     /// The rules limit who reads files.
     Usual,
-    /// Files are public, and an upgrade is not finalized yet.
-    Longest,
     /// Every user reads files.
     Lasting(LastingLinks),
 }
@@ -241,7 +239,6 @@ impl<'a> FileCalls<'a> {
     async fn default_life(&self) -> StorageResult<DefaultLife> {
         Ok(match LastingLinks::open_or_create(self.door, &self.scope).await? {
             Some(links) => DefaultLife::Lasting(links),
-            None if self.door.access.is_public(&self.scope).await? => DefaultLife::Longest,
             None => DefaultLife::Usual,
         })
     }
@@ -264,7 +261,6 @@ impl<'a> FileCalls<'a> {
                     None => limits.download_link_life.as_secs(),
                 }
             }
-            (_, DefaultLife::Longest) => longest,
             (_, DefaultLife::Lasting(links)) => {
                 return Ok(self.lasting(&path, &links.query(&record), longest));
             }

@@ -16,6 +16,7 @@ use axum::http::{HeaderValue, Method, Response, StatusCode, header};
 use futures::{FutureExt as _, StreamExt as _};
 use s3s::{HttpRequest, HttpResponse, S3Error, S3Result, s3_error};
 use tokio::sync::{Semaphore, SemaphorePermit};
+use yunbase_base::call::Failure;
 use yunbase_base::identity::random_id;
 use yunbase_files::caching::make_private;
 use yunbase_files::transfer::part_head::boundary_of;
@@ -172,6 +173,13 @@ fn shows_stored_caching(request: &Request) -> bool {
         _ => false,
     };
     is_shown && names_object && has(&"authorization")
+}
+
+/// The response to any request while the node serves none.
+pub fn refuse_unserved(failure: Failure) -> Response<Body> {
+    let (error, request_id) =
+        (S3Error::with_message(s3s::S3ErrorCode::ServiceUnavailable, failure.message), random_id());
+    finished(refusal(error, &request_id), &request_id)
 }
 
 /// An error response.

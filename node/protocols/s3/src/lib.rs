@@ -45,5 +45,6 @@ mod upload_body;
 mod uploads;
 mod xml;
 
+pub use front::refuse_unserved;
 pub use server::{router, router_with_cors, serve};
 pub use state::S3Service;

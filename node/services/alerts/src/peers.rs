@@ -84,10 +84,8 @@ impl Peers {
                     Ok(Err(status)) => status.code(),
                     Err(_) => Code::DeadlineExceeded,
                 };
-                if code != Code::Unimplemented {
-                    // The node may have a new address.
-                    self.channels.forget(node);
-                }
+                // The node may have a new address.
+                self.channels.forget(node);
                 (node, Err(code))
             });
         }

@@ -1,7 +1,7 @@
 //! Ends the sessions that an unlinked WeChat account or custom id kept under releases before 0.5.0.
 //!
-//! From [`FEATURE_LEVEL`] on, every node ends them at the unlink. A session that began below that level is checked once, at its
-//! next refresh, so that those of a restored backup are covered too.
+//! An unlink now ends them. A session that was stored without `link_checked` is checked once, at its next
+//! refresh, so that those of a restored backup are covered too.
 
 use bson::{Document, doc};
 use serde::Serialize;
@@ -14,7 +14,6 @@ use crate::records::{IdentityRecord, SessionRecord, USERS, UserRecord};
 use crate::store::{PAGE_MAX, Scope, Search};
 use crate::users::CUSTOM_PREFIX;
 
-const FEATURE_LEVEL: u32 = 4;
 /// Allows for the clocks of nodes, and for concurrent first sign-ins.
 const CLOCK_MARGIN_MS: i64 = 60_000;
 
@@ -23,8 +22,14 @@ const CLOCK_MARGIN_MS: i64 = 60_000;
 pub(crate) struct StoredSession<'a> {
     #[serde(flatten)]
     session: &'a SessionRecord,
-    #[serde(skip_serializing_if = "std::ops::Not::not")]
     link_checked: bool,
+}
+
+impl<'a> StoredSession<'a> {
+    /// The record of a session that begins now.
+    pub(crate) fn new(session: &'a SessionRecord) -> Self {
+        Self { session, link_checked: true }
+    }
 }
 
 /// Whether the user still has an identity that can have begun the session.
@@ -44,11 +49,6 @@ fn has_origin(session: &SessionRecord, user: &UserRecord, identities: &[Identity
 }
 
 impl Auth {
-    /// The record of a session that begins now.
-    pub(crate) fn stored_session<'a>(&self, session: &'a SessionRecord) -> StoredSession<'a> {
-        StoredSession { session, link_checked: self.map.lifecycle().level() >= FEATURE_LEVEL }
-    }
-
     /// Checks the user's sessions before an unlink, whose record would afterwards count against them.
     pub(crate) async fn check_earlier_sessions(&self, scope: &Scope, user: &UserRecord) -> AuthResult<()> {
         let search = Search {
@@ -72,7 +72,7 @@ impl Auth {
         user: &UserRecord,
         session: &SessionRecord,
     ) -> AuthResult<bool> {
-        if user.anonymous || self.map.lifecycle().level() < FEATURE_LEVEL {
+        if user.anonymous {
             return Ok(false);
         }
         let stored: Option<Document> = self.store.get(scope, SESSIONS, &session.id).await?;

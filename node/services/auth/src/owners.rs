@@ -25,8 +25,6 @@ use crate::records::{IDENTITIES, IdentityRecord, SessionRecord, USERS, UserRecor
 use crate::store::{PAGE_MAX, Scope, Search, with_prefix};
 use crate::users::{CUSTOM_PREFIX, OPENID_PREFIX};
 
-/// Earlier nodes leave the documents under the openid when they unlink it.
-const FEATURE_LEVEL: u32 = 3;
 /// Followed by the uid, this is the id of a [`PendingMove`].
 pub const MOVE_PREFIX: &str = "pending_move:";
 /// How long a sign-in waits for its documents.
@@ -84,7 +82,7 @@ impl Auth {
         let Some(&openid) = linked.first() else {
             return Ok(user);
         };
-        if linked.contains(&user.document_owner()) || self.map.lifecycle().level() < FEATURE_LEVEL {
+        if linked.contains(&user.document_owner()) {
             return Ok(user);
         }
         self.give_up_openid(scope, &user).await?;

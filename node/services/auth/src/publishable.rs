@@ -26,8 +26,6 @@ const PREFIX: &str = "pk_";
 /// Of the session's id: the prefix and 32 hexadecimal digits.
 const ID_BYTES: usize = 35;
 const KEYS_MAX: u64 = 16;
-/// A node of release 0.2.0 would refuse the key, and remove it in a restore.
-const FEATURE_LEVEL: u32 = 2;
 
 /// The session and the environment of a publishable key, `pk_DIGITS_ENV`.
 pub fn parse(key: &str) -> Option<(&str, &str)> {
@@ -63,9 +61,6 @@ impl Auth {
 
     async fn create_publishable_key(&self, scope: &Scope) -> AuthResult<SessionRecord> {
         let refused = |message: String| Err(AuthError::new(Reason::FailedPrecondition, message));
-        if self.map.lifecycle().level() < FEATURE_LEVEL {
-            return refused(format!("publishable keys need feature level {FEATURE_LEVEL}; finalize the upgrade first"));
-        }
         if self.publishable_keys(scope).await?.len() as u64 >= KEYS_MAX {
             return refused(format!("an environment can have at most {KEYS_MAX} publishable keys; delete one first"));
         }

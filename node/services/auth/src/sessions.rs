@@ -15,6 +15,7 @@ use yunbase_base::collections::SESSIONS;
 use yunbase_base::failure_kind::FailureKind;
 
 use crate::access_token::{ANONYMOUS, USER};
+use crate::earlier_sessions::StoredSession;
 use crate::error::{AuthError, AuthResult, Reason};
 use crate::records::{SessionRecord, USERS, UserRecord};
 use crate::store::{PAGE_MAX, Scope, Search};
@@ -143,7 +144,7 @@ impl Auth {
             sudo_hash: Vec::new(),
             sudo_until_ms: 0,
         };
-        let stored = self.stored_session(&session);
+        let stored = StoredSession::new(&session);
         self.store.insert(scope, SESSIONS, &stored).await?;
         // A request that disables or deletes the user first changes the user's document and then removes sessions:
         // either it sees this session, or this read sees its change.

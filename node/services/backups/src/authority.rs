@@ -246,7 +246,6 @@ impl Reconciliation<'_> {
     /// Works for [`CALL_TIME`]. Returns the cursor once all steps are done.
     async fn advance(&self) -> Result<Option<Cursor>, Failure> {
         let (area, paused_at) = (self.area, Instant::now() + CALL_TIME);
-        // Earlier releases have other steps, and count them under another id.
         let id = format!("{}.steps", area.run);
         let stored = self.cluster.documents().get(&area.scope, &area.marker, &id).await?;
         let first = Cursor { id, began_ms: now_ms(), ..Cursor::default() };

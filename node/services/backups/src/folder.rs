@@ -55,7 +55,7 @@ pub(super) struct Folder {
     /// Those that have it, the fittest first.
     holders: Vec<u64>,
     lacking: Vec<u64>,
-    /// Those that respond and have no report: they are new, or run an earlier release.
+    /// Those that respond and have no report: they are new.
     unknown: Vec<u64>,
     /// Some lack it, and none that may have it responds.
     pub(super) is_lost: bool,

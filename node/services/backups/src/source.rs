@@ -91,11 +91,8 @@ impl LocalCluster {
         self.catch_up().await;
         let mut begun = proto::BeginBackupResponse { origin: self.readable(&env).await?, ..Default::default() };
         if env == CLUSTER {
-            // An earlier release cannot restore it.
-            if self.map.lifecycle().level() >= state::FEATURE_LEVEL {
-                begun.position = wire(self.collections(&env).await?.1);
-                begun.collections = vec![bytes_of(rawdoc! { "name": CLUSTER_AUDIT })];
-            }
+            begun.position = wire(self.collections(&env).await?.1);
+            begun.collections = vec![bytes_of(rawdoc! { "name": CLUSTER_AUDIT })];
             return Ok(begun);
         }
         let (mut documents, as_of) = self.collections(&env).await?;

@@ -22,7 +22,7 @@ use yunbase_repository::CLUSTER;
 use super::area::{Area, PROGRESS, replaced};
 use super::{LocalCluster, failed, storage_failed};
 use yunbase_cluster::founding::claim_name;
-use yunbase_cluster::{automatic_indexes, moves};
+use yunbase_cluster::moves;
 
 const PINS_AT_ONCE: usize = 16;
 /// How long one call waits for index builds, and how often it checks them.
@@ -175,11 +175,7 @@ impl LocalCluster {
             problems.push(format!("index `{name}` of `{collection}` was not restored: {reason}"));
         };
         let (known, given_up) = (self.indexes(area, collection).await?, Instant::now() + BUILD_WAIT);
-        let mut ops = definition::operations(collection, definition)?;
-        // The management command restores automatic indexes, which the nodes of an earlier release cannot apply.
-        if self.map.lifecycle().level() < automatic_indexes::FEATURE_LEVEL {
-            ops.retain(|op| !op.is_management());
-        }
+        let ops = definition::operations(collection, definition)?;
         let has_automatic = ops.iter().any(Op::is_management);
         for op in ops {
             let index = match &op {

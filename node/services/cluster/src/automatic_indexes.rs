@@ -29,8 +29,8 @@ use yunbase_router::group_runtime::GroupRuntime;
 
 use self::usage::Usage;
 
-/// The feature level from which all nodes understand automatic indexes.
-pub const FEATURE_LEVEL: u32 = 4;
+/// The level from which a group applies the commands of automatic indexes. A new group reaches it a moment after its election.
+const FEATURE_LEVEL: u32 = 4;
 
 /// Calls may be timing out while a demand waits.
 const INTERVAL: Duration = Duration::from_millis(250);

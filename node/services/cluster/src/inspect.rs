@@ -316,15 +316,21 @@ mod tests {
     use super::*;
 
     fn statement(leader: u64) -> InspectResponse {
-        let replica =
-            Replica { group: 1, term: 3, leader, committed: 9, applied: 7, voters: vec![1, 2, 3], learners: vec![] };
+        let replica = Replica {
+            group: 1,
+            term: 3,
+            leader,
+            committed: 9,
+            applied: 7,
+            voters: vec![1, 2, 3],
+            ..Replica::default()
+        };
         InspectResponse {
             version: "0".into(),
             uptime_s: 1,
             resident_bytes: 1,
             replicas: vec![replica],
-            chunks: None,
-            functions: None,
+            ..InspectResponse::default()
         }
     }
 

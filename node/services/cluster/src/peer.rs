@@ -4,6 +4,7 @@ use std::sync::{Arc, OnceLock};
 use std::time::{Duration, Instant};
 
 use tonic::transport::Channel;
+use yunbase_base::cluster::lifecycle::supported_level;
 use yunbase_base::cluster::map::SharedMap;
 use yunbase_base::fitness::Fitness;
 use yunbase_consensus::{DiskRoom, GroupId, NodeId};
@@ -164,9 +165,9 @@ impl Inspect for PeerCalls {
             .router
             .groups()
             .iter()
-            .map(|group| group.status())
-            .filter(|status| !status.members.voters.is_empty())
-            .map(|status| Replica {
+            .map(|group| (group.status(), group.database().level()))
+            .filter(|(status, _)| !status.members.voters.is_empty())
+            .map(|(status, level)| Replica {
                 group: status.group.0,
                 term: status.leadership.term,
                 leader: status.leadership.leader.as_ref().map_or(0, |(node, _)| *node),
@@ -174,6 +175,7 @@ impl Inspect for PeerCalls {
                 applied: status.applied.unwrap_or(0),
                 voters: status.members.voters.iter().copied().collect(),
                 learners: status.members.learners.iter().copied().collect(),
+                level,
             })
             .collect();
         let mut chunks = self.chunks.get();
@@ -188,6 +190,7 @@ impl Inspect for PeerCalls {
             replicas,
             chunks: Some(chunks),
             functions: self.functions.get().map(NodeFunctions::report),
+            supported_level: supported_level(),
         }
     }
 }

@@ -13,6 +13,7 @@ use tokio::sync::watch;
 use tonic::service::Routes;
 use tonic::service::interceptor::InterceptedService;
 use tonic::transport::Server;
+use tonic::{Request, Status};
 use yunbase_base::cluster::map::SharedMap;
 use yunbase_consensus::PeerService;
 use yunbase_files::blobs::server::ChunkService;
@@ -29,6 +30,7 @@ use yunbase_net::tls::NodeCertificates;
 use yunbase_router::forward::ForwardServer;
 
 use crate::join::JoiningService;
+use crate::upgrade::Hold;
 
 /// Largest message between peers.
 const MESSAGE_BYTES_MAX: usize = 64 << 20;
@@ -37,6 +39,7 @@ const MESSAGE_BYTES_MAX: usize = 64 << 20;
 pub struct PeerPort {
     server: Server,
     auth: PeerAuth,
+    hold: Hold,
     stopping: watch::Receiver<bool>,
 }
 
@@ -45,6 +48,7 @@ impl PeerPort {
     pub fn new(
         certificates: &NodeCertificates,
         map: SharedMap,
+        hold: Hold,
         stopping: watch::Receiver<bool>,
     ) -> Result<Self, tonic::transport::Error> {
         let server = Server::builder()
@@ -53,7 +57,7 @@ impl PeerPort {
             .http2_keepalive_timeout(Some(Duration::from_secs(5)))
             .initial_stream_window_size(8 << 20)
             .initial_connection_window_size(16 << 20);
-        Ok(Self { server, auth: PeerAuth::new(map), stopping })
+        Ok(Self { server, auth: PeerAuth::new(map), hold, stopping })
     }
 
     /// Serves Raft, forwarded requests and membership.
@@ -97,6 +101,12 @@ impl PeerPort {
         let functions = functions_server::FunctionsServer::new(functions)
             .max_decoding_message_size(MESSAGE_BYTES_MAX)
             .max_encoding_message_size(MESSAGE_BYTES_MAX);
+        // A member of an earlier release may still serve apps, and forward their calls.
+        let hold = self.hold.clone();
+        let functions = InterceptedService::new(functions, move |request: Request<()>| match hold.is_active() {
+            true => Err(Status::unavailable(hold.reason())),
+            false => Ok(request),
+        });
         let routes = others
             .add_service(self.for_members(chunks))
             .add_service(self.for_members(chunk_activity))

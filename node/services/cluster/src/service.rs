@@ -34,6 +34,7 @@ use super::founding;
 use super::inspect::{best_views, settled_status};
 use super::removal::{self, Removal, RemovalError};
 use crate::peer::PeerCalls;
+use crate::upgrade::Hold;
 
 const TRANSFER_TIMEOUT: Duration = Duration::from_secs(5);
 /// Timeout for preparing a new environment's login.
@@ -43,6 +44,7 @@ const PREPARE_TIMEOUT: Duration = Duration::from_secs(5);
 pub struct ClusterService {
     store: ClusterStore,
     map: SharedMap,
+    hold: Hold,
     keys: Arc<dyn KeyDirectory>,
     peers: Arc<PeerCalls>,
     auth: Arc<Auth>,
@@ -55,13 +57,14 @@ impl ClusterService {
     pub fn new(
         store: ClusterStore,
         map: SharedMap,
+        hold: Hold,
         peers: Arc<PeerCalls>,
         auth: Arc<Auth>,
         authenticator: Authenticator,
         now_ms: fn() -> i64,
     ) -> Self {
         let keys: Arc<dyn KeyDirectory> = Arc::new(map.clone());
-        Self { store, map, keys, peers, auth, authenticator, now_ms }
+        Self { store, map, hold, keys, peers, auth, authenticator, now_ms }
     }
 
     /// The service as tonic mounts it.
@@ -142,6 +145,14 @@ impl Cluster for ClusterService {
         let mut status = settled_status(&self.map.get(), self.map.fitness(), || self.peers.inspect_all()).await;
         for group in &mut status.groups {
             group.environments.retain(|env| sees(&access, env));
+        }
+        if self.hold.is_active() {
+            let reason = self.hold.reason();
+            status.sentence = match status.healthy {
+                true => format!("unavailable: {reason}"),
+                false => format!("{}; {reason}", status.sentence),
+            };
+            status.healthy = false;
         }
         Ok(Response::new(status))
     }

@@ -1,11 +1,16 @@
 //! The gRPC service `Upgrades`: the feature level, and whether a node can be stopped.
 //!
 //! Each node records the highest level that it supports when it starts. Finalizing stores the lowest of them in group 0,
-//! and the leader of each group then writes it to the group's log.
+//! and the leader of each group then writes it to the group's log. A cluster below the required level is not finalized, but
+//! held (`hold`) until its level has risen by itself (`required`).
+
+mod hold;
+mod required;
 
 use std::sync::Arc;
 
 use tonic::{Request, Response, Status};
+use yunbase_auth::audit::Audit;
 use yunbase_auth::grpc::Authenticator;
 use yunbase_base::audit::record::{Act, Origin};
 use yunbase_base::call::Failure;
@@ -19,6 +24,8 @@ use yunbase_net::status::status_of;
 use yunbase_protocol::proto::upgrades_server::{Upgrades, UpgradesServer};
 use yunbase_protocol::proto::{self, NodeUpgrade, ReplicaStatus, StatusResponse, UpgradeStatus};
 
+pub use self::hold::Hold;
+pub use self::required::RequiredUpgrade;
 use super::inspect::settled_status;
 use super::node_report::reports_of;
 use crate::peer::PeerCalls;
@@ -96,21 +103,21 @@ impl UpgradeService {
             nodes,
         })
     }
+}
 
-    /// Returns `false` if the level was changed concurrently.
-    async fn raise(&self, origin: &Origin, level: u32) -> Result<bool, Failure> {
-        let mut changes = Changes::default();
-        match self.store.kept_one::<LevelRecord>(FEATURE_LEVEL, FEATURE_LEVEL).await? {
-            Some(kept) if kept.record.level >= level => return Ok(false),
-            Some(kept) => changes.expect_id(FEATURE_LEVEL, FEATURE_LEVEL, &kept),
-            None => changes.expect_none(FEATURE_LEVEL, FEATURE_LEVEL),
-        }
-        let id = FEATURE_LEVEL.to_owned();
-        changes.put(FEATURE_LEVEL, FEATURE_LEVEL, &LevelRecord { id, level })?;
-        let act = Act::new("cluster.finalize_upgrade", format!("level {level}"));
-        changes.tell(self.authenticator.operators().audit().entry(origin, &act)?);
-        self.store.commit(changes).await
+/// Raises the cluster's level. Returns `false` if it was changed concurrently.
+async fn store_level(store: &ClusterStore, audit: &Audit, origin: &Origin, level: u32) -> Result<bool, Failure> {
+    let mut changes = Changes::default();
+    match store.kept_one::<LevelRecord>(FEATURE_LEVEL, FEATURE_LEVEL).await? {
+        Some(kept) if kept.record.level >= level => return Ok(false),
+        Some(kept) => changes.expect_id(FEATURE_LEVEL, FEATURE_LEVEL, &kept),
+        None => changes.expect_none(FEATURE_LEVEL, FEATURE_LEVEL),
     }
+    let id = FEATURE_LEVEL.to_owned();
+    changes.put(FEATURE_LEVEL, FEATURE_LEVEL, &LevelRecord { id, level })?;
+    let act = Act::new("cluster.finalize_upgrade", format!("level {level}"));
+    changes.tell(audit.entry(origin, &act)?);
+    store.commit(changes).await
 }
 
 #[tonic::async_trait]
@@ -147,7 +154,8 @@ impl Upgrades for UpgradeService {
                 node.id
             )));
         }
-        if !self.raise(&origin, status.available_level).await.map_err(failed)? {
+        let audit = self.authenticator.operators().audit();
+        if !store_level(&self.store, audit, &origin, status.available_level).await.map_err(failed)? {
             return Err(Status::aborted("the feature level was changed concurrently; retry"));
         }
         self.authenticator.catch_up().await;

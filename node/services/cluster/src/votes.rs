@@ -10,17 +10,11 @@ use yunbase_base::cluster::placement::Placement;
 use yunbase_consensus::{GroupId, NodeId};
 use yunbase_router::Router;
 
-/// A second node of an earlier release is not ready until it votes.
-const FEATURE_LEVEL: u32 = 4;
-
 /// Where `group` belongs, given its present `voters`.
 pub(crate) fn target(map: &SharedMap, group: GroupId, voters: &BTreeSet<NodeId>) -> Option<Placement> {
     let current = map.get();
     let placement = current.placement(group)?.clone();
-    Some(match map.lifecycle().level() >= FEATURE_LEVEL {
-        true => keep_sole_voter(placement, current.candidates().len(), voters),
-        false => placement,
-    })
+    Some(keep_sole_voter(placement, current.candidates().len(), voters))
 }
 
 /// With fewer than three nodes, the only voter of a group keeps its vote for as long as it has a replica.
@@ -43,9 +37,6 @@ pub fn awaits_vote(map: &SharedMap, group: GroupId, voters: &BTreeSet<NodeId>, n
 
 /// The node that is the only voter of every group, as the replicas of `router` know it. It needs no other node to commit.
 pub fn sole_voter(router: &Router, map: &SharedMap) -> Option<NodeId> {
-    if map.lifecycle().level() < FEATURE_LEVEL {
-        return None;
-    }
     common_voter((0..map.get().placements.len() as u32).map(|id| {
         let members = router.group(GroupId(id))?.status().members;
         (!members.changing).then_some(members.voters)

@@ -28,7 +28,7 @@ pub trait Issuers: Send + Sync + 'static {
     fn check<'a>(&'a self, env: &'a str, issuer: Issuer<'a>) -> BoxFuture<'a, StorageResult<()>>;
 }
 
-/// The payload of an upload token. Nodes of release 0.3.0 issue it without `issuer`, and ignore that member.
+/// The payload of an upload token.
 #[derive(Serialize, Deserialize)]
 pub(crate) struct IssuedTicket {
     #[serde(flatten)]

@@ -26,10 +26,6 @@ pub(crate) const VERSION: &str = "v";
 
 const KEYS: &str = "_sys.file_link_keys";
 const KEY_ID: &str = "current";
-/// Nodes of release 0.2.0 do not accept these links.
-const FEATURE_LEVEL: u32 = 2;
-/// Nodes of release 0.3.0 do not accept links that name an owner.
-const OWNER_LEVEL: u32 = 3;
 /// Hexadecimal digits of a signature. The tag of the owner follows them.
 const SIGNATURE_DIGITS: usize = 32;
 const OWNER_DIGITS: usize = 16;
@@ -49,8 +45,6 @@ struct KeyRecord {
 /// Signs the lasting links of one environment.
 pub struct LastingLinks {
     key: [u8; 32],
-    /// Whether new links name the owner.
-    names_owners: bool,
 }
 
 /// A link whose signature is valid.
@@ -105,14 +99,13 @@ impl VerifiedLink {
 impl LastingLinks {
     /// `None` if the environment cannot have such links at present. The first call creates the key.
     pub async fn open_or_create(service: &FileService, scope: &Scope) -> StorageResult<Option<Self>> {
-        let level = service.files.inner().map.lifecycle().level();
-        if level < FEATURE_LEVEL || !everyone_reads(service, scope).await? {
+        if !everyone_reads(service, scope).await? {
             return Ok(None);
         }
         Self::read_or_create(service, scope).await.map(Some)
     }
 
-    /// The same whatever the rules and the feature level are.
+    /// The same whatever the rules are.
     pub(crate) async fn read_or_create(service: &FileService, scope: &Scope) -> StorageResult<Self> {
         if let Some(links) = Self::read(service, scope).await? {
             return Ok(links);
@@ -127,8 +120,7 @@ impl LastingLinks {
     /// `None` if the environment has never had a link. The caller must check the rules.
     pub(crate) async fn read(service: &FileService, scope: &Scope) -> StorageResult<Option<Self>> {
         let kept = service.files.inner().store.get::<KeyRecord>(scope, KEYS, KEY_ID).await?;
-        let names_owners = service.files.inner().map.lifecycle().level() >= OWNER_LEVEL;
-        Ok(kept.map(|kept| Self { key: kept.record.key, names_owners }))
+        Ok(kept.map(|kept| Self { key: kept.record.key }))
     }
 
     /// A key for another purpose, which `context` names. It does not reveal the key of lasting links.
@@ -138,10 +130,7 @@ impl LastingLinks {
 
     /// The query of the link to `record`, with its `?`.
     pub fn query(&self, record: &FileRecord) -> String {
-        let tag = match self.names_owners {
-            true => owner_tag(&self.key, record),
-            false => String::new(),
-        };
+        let tag = owner_tag(&self.key, record);
         let (signature, version) = (self.sign(&record.path, &tag), version_of(record));
         format!("?{SIGNATURE}={signature}{tag}&{VERSION}={version}")
     }
@@ -203,22 +192,18 @@ mod tests {
     }
 
     #[test]
-    fn a_link_names_its_owner_only_after_the_upgrade_and_released_links_stay_valid() {
+    fn a_link_names_its_owner_and_links_without_one_stay_valid() {
         let (key, path) = ([7; 32], FilePath::parse("a.png").unwrap());
-        let links = |names_owners| LastingLinks { key, names_owners };
-        let text_of = |names_owners| {
-            let query = links(names_owners).query(&file_of(Some("ann")));
-            query.split(['=', '&']).nth(1).unwrap().to_owned()
-        };
-        let released = hex::encode(&blake3::keyed_hash(&key, b"a.png").as_bytes()[..16]);
-        assert_eq!(text_of(false), released);
+        let links = LastingLinks { key };
+        let unowned = hex::encode(&blake3::keyed_hash(&key, b"a.png").as_bytes()[..16]);
         let opens = |text: &str| {
-            let link = links(true).verify(&path, text)?;
+            let link = links.verify(&path, text)?;
             Some([Some("ann"), None, Some("bob")].map(|owner| link.is_for(&file_of(owner))))
         };
-        assert_eq!(opens(&released), Some([true; 3]));
-        let new = text_of(true);
-        assert_eq!(opens(&new), Some([true, true, false]));
+        assert_eq!(opens(&unowned), Some([true; 3]));
+        let query = links.query(&file_of(Some("ann")));
+        let new = query.split(['=', '&']).nth(1).unwrap();
+        assert_eq!(opens(new), Some([true, true, false]));
         let signature = &new[..SIGNATURE_DIGITS];
         assert_eq!(opens(signature), None);
         let of_bob = owner_tag(&key, &file_of(Some("bob")));

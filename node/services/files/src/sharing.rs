@@ -21,8 +21,6 @@ use crate::record::FileRecord;
 /// The query parameter with the signature of a view link.
 pub(crate) const VIEW_SIGNATURE: &str = "view";
 
-/// Nodes of release 0.3.0 accept neither view links nor lasting links under a custom rule.
-const FEATURE_LEVEL: u32 = 3;
 /// How long the view links of an environment stay the same.
 const PERIOD_S: i64 = 30 * 86_400;
 /// How long a view link is accepted after its period.
@@ -42,15 +40,10 @@ pub struct ViewKey {
     pub private_paths: Vec<String>,
 }
 
-fn is_active(service: &FileService) -> bool {
-    service.files.inner().map.lifecycle().level() >= FEATURE_LEVEL
-}
-
-/// The policy setting `files_url` of `env`, if it is in effect.
+/// The policy setting `files_url` of `env`, if it is set.
 pub fn files_url(service: &FileService, env: &str) -> Option<String> {
     let policy = service.files.inner().map.policy(env)?;
-    let url = policy.files_url().filter(|_| is_active(service));
-    url.map(str::to_owned)
+    policy.files_url().map(str::to_owned)
 }
 
 /// The query of the lasting link to `record`, if the environment has a host for files and every user may read this file.
@@ -80,7 +73,7 @@ pub async fn view_key(
         // A publishable key can be revoked, and other accounts may be hard to get.
         false => user.login_type == LoginType::Wechat,
     };
-    if !is_wanted || !is_active(service) {
+    if !is_wanted {
         return Ok(None);
     }
     let Some(links) = LastingLinks::open_or_create(service, scope).await? else {

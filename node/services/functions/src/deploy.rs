@@ -23,8 +23,7 @@ use yunbase_base::cluster::map::SharedMap;
 use yunbase_base::collections::VERSIONS;
 use yunbase_base::failure_kind::{FailureKind, RefusedFunction};
 use yunbase_base::functions::limits::{DEPLOYED_MAX, FUNCTIONS_MAX, VERSIONS_MAX};
-use yunbase_base::functions::paths::{AUTH_PREFIX, PATHS, PathRecord, bare, other_form};
-use yunbase_base::functions::server;
+use yunbase_base::functions::paths::{PATHS, PathRecord, bare, other_form};
 use yunbase_base::system_store::{Changes, Kept, Scope, SystemStore};
 
 use crate::config::{PathOwners, check_name, check_variables, refused};
@@ -126,9 +125,6 @@ impl Deployer {
         let mut owners = PathOwners::default();
         for Deployment { name, config, .. } in &deployments {
             owners.add(name, &config.http_paths)?;
-        }
-        if self.0.map.lifecycle().level() < server::FEATURE_LEVEL {
-            deployments.iter().try_for_each(check_level_1)?;
         }
         let position = (self.0.position)(scope.env.clone()).await?;
         let mut commit = Changes::default();
@@ -518,17 +514,6 @@ impl Deployer {
 /// never went live, or that was deleted, would then run.
 fn new_generation() -> i64 {
     rand::random_range(1..=i64::MAX)
-}
-
-/// Refuses a path that two functions of one deploy claim: neither would find the other's record before the commit.
-fn check_level_1(Deployment { name, config, .. }: &Deployment) -> Result<(), Failure> {
-    let is_closed = |path: &String| path.starts_with(AUTH_PREFIX);
-    if config.is_server() || config.http_paths.iter().any(is_closed) {
-        return Err(refused(format!(
-            "function `{name}`: HTTP functions and paths with `auth` need feature level 2; finalize the upgrade first"
-        )));
-    }
-    Ok(())
 }
 
 fn conflict(names: &str) -> Failure {

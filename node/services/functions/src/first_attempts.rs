@@ -13,8 +13,6 @@ use moka::sync::Cache;
 use parking_lot::Mutex;
 use tokio::sync::watch;
 
-/// The cluster's feature level from which every node asks the others before it repeats a call.
-pub(crate) const FEATURE_LEVEL: u32 = 2;
 /// About 6 MiB.
 const CLOSED_MAX: u64 = 20_000;
 /// Longer than a request can be delayed on its way.

@@ -62,7 +62,7 @@ pub(crate) enum Ran {
     Unable(String),
 }
 
-/// What the released message of a forwarded call lacks. Earlier releases neither send nor read it.
+/// What a forwarded call carries beside its message.
 #[derive(Default, Serialize, Deserialize)]
 pub(crate) struct Context {
     pub(crate) attempt: Option<Attempt>,

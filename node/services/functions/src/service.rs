@@ -14,7 +14,6 @@ use std::time::{Duration, Instant};
 
 use futures::Stream;
 use futures::stream::{self, StreamExt as _};
-use tonic::metadata::MetadataValue;
 use tonic::{Request, Response, Status};
 use yunbase_auth::grpc::{Authenticator, Call, address_of};
 use yunbase_base::audit::record::Act;
@@ -26,7 +25,6 @@ use yunbase_base::roles::{Action, Place};
 use yunbase_base::system_store::Scope;
 use yunbase_protocol::proto;
 use yunbase_protocol::proto::functions_server::{Functions, FunctionsServer};
-use yunbase_workers::package::{PROCESSOR_HEADER, local_processor};
 
 use crate::calls::{Calls, Parts};
 use crate::config::refused;
@@ -225,8 +223,6 @@ impl Functions for FunctionService {
             function
         });
         let mut response = Response::new(proto::ListFunctionsResponse { functions: shown.collect() });
-        let processor = MetadataValue::from_static(local_processor());
-        response.metadata_mut().insert(PROCESSOR_HEADER, processor);
         let node = self.calls.parts().engine.node_binary();
         if let Ok(platform) = self.platform.with(node).await.to_string().parse() {
             response.metadata_mut().insert(PLATFORM_HEADER, platform);

@@ -28,10 +28,7 @@ use crate::call_output::{self, discard_numbered};
 use crate::chain::Chain;
 use crate::cluster::{Cluster, Retrying, position};
 use crate::error::{Error, Result};
-use crate::format::{
-    Collection, Event, Head, Item, Kind, Layout, Lineage, OUTPUT_VERSION, PATCHES_VERSION, Segment, TakenBy,
-    WRITERS_VERSION, encode, version_at,
-};
+use crate::format::{Collection, Event, Head, Item, Kind, Layout, Lineage, Segment, TakenBy, encode};
 use crate::inventory::Inventory;
 use crate::lock::Lock;
 use crate::merge::{Unmerged, merge};
@@ -63,8 +60,6 @@ pub struct Archive {
     changed_ms: i64,
     /// Names the segments that this value writes.
     writer: u64,
-    /// The format that it writes. The repository has been raised to it.
-    version: u32,
     unmerged: Unmerged,
     is_unverified: bool,
     backlog: Arc<Backlog>,
@@ -84,8 +79,7 @@ impl Archive {
             saved: (chain.head.clone(), chain.lineage.clone()),
             observed_at: Instant::now(),
             changed_ms: now_ms(),
-            writer: 0,
-            version: 1,
+            writer: rand::random_range(1..=u64::MAX),
             unmerged: Unmerged::default(),
             is_unverified: chain.lineage.taken_by == TakenBy::Unknown,
             backlog: Arc::default(),
@@ -134,7 +128,6 @@ impl Archive {
                 branch: timeline::present_branch(&cluster, &inventory.chains).await?,
                 ..Lineage::default()
             };
-            let defers_files = defers_files && version_at(cluster.history(env, &[]).await?.level) >= PATCHES_VERSION;
             let lock = Lock::for_backup(repository, env).await?;
             let mut pace = Pace::start(cluster.0.clone(), yield_time.min(YIELD_TIME_MAX));
             let mut attempts = 1..FULL_ATTEMPTS_MAX;
@@ -188,6 +181,7 @@ impl Archive {
             }
             archive.chain.lineage.taken_by = TakenBy::Schedule;
             archive.unmerged.is_inherited = true;
+            repository.raise_format().await?;
             archive.anchor().await?;
             archive.backlog.load(&archive.chain).await?;
             archive.upload_backlog();
@@ -206,9 +200,8 @@ impl Archive {
         let (head, start) = (&mut self.chain.head, position(begun.position));
         (head.origin, head.start, head.archived, head.read) = (begun.origin, start, start, start);
         let (done, is_done) = watch::channel(false);
-        let version = self.version;
         let copy = async move {
-            let base = copy_all(&copier, begun.collections, version).await;
+            let base = copy_all(&copier, begun.collections).await;
             done.send_replace(true);
             base
         };
@@ -225,11 +218,9 @@ impl Archive {
         repository.check().await?;
         lock.check()?;
         let mut record = encode(&(&base, head, lineage));
-        if self.version >= PATCHES_VERSION {
-            let pages = base.iter().flat_map(|collection| &collection.pages);
-            let layouts: Vec<Layout> = pages.map(|page| page.layout).collect();
-            record.extend(encode(&layouts));
-        }
+        let pages = base.iter().flat_map(|collection| &collection.pages);
+        let layouts: Vec<Layout> = pages.map(|page| page.layout).collect();
+        record.extend(encode(&layouts));
         repository.put(&self.chain.path("base"), record).await?;
         self.write_head().await
     }
@@ -237,13 +228,8 @@ impl Archive {
     /// Finds what the full copy need not store again.
     async fn read_earlier(&mut self, lock: &Lock, others: &[Chain]) -> Result<Earlier> {
         let live = self.copier.cluster.history(&self.chain.env, &[]).await?;
-        let mut previous = None;
-        if version_at(live.level) >= PATCHES_VERSION {
-            previous = others.iter().rfind(|one| one.head.origin == live.origin);
-        }
-        if previous.is_some() || version_at(live.level) >= OUTPUT_VERSION {
-            self.raise_format(live.level).await?;
-        }
+        let previous = others.iter().rfind(|one| one.head.origin == live.origin);
+        self.chain.repository.raise_format().await?;
         let listing = Listing::read(&self.chain.repository, &self.chain.env, lock).await?;
         Earlier::read(&self.copier.cluster, listing, previous).await
     }
@@ -251,7 +237,7 @@ impl Archive {
     /// The merge of the stored segments, if at least `segments_min` or many bytes were written since the last one. It can run
     /// beside any other use of the backup, and be dropped at any time.
     pub fn merge(&mut self, segments_min: u32) -> Option<BoxFuture<'static, Result<()>>> {
-        if self.version < PATCHES_VERSION || !self.unmerged.is_due(segments_min) {
+        if !self.unmerged.is_due(segments_min) {
             return None;
         }
         self.unmerged = Unmerged::default();
@@ -276,11 +262,10 @@ impl Archive {
         }
     }
 
-    /// From now on, changes do not wait for large files. A node of an earlier release would not go on uploading them, so it
-    /// needs the format that such a node cannot open.
+    /// From now on, changes do not wait for large files.
     fn upload_backlog(&mut self) {
         let is_scheduled = self.chain.lineage.taken_by == TakenBy::Schedule;
-        if self.uploader.is_none() && is_scheduled && self.version >= PATCHES_VERSION {
+        if self.uploader.is_none() && is_scheduled {
             let (chain, cluster) = (self.chain.clone(), self.copier.cluster.clone());
             self.uploader = Some(self.backlog.clone().upload(chain, cluster));
             self.copier.backlog = Some(self.backlog.clone());
@@ -401,25 +386,13 @@ impl Archive {
         is_intact.then_some(()).ok_or(Error::Superseded)
     }
 
-    /// Notes the hashes that identify the history so far, and switches to a newer format when the cluster allows it.
+    /// Notes the hashes that identify the history so far.
     async fn anchor(&mut self) -> Result<()> {
         let Chain { env, head, lineage, .. } = &mut self.chain;
         let mut live = self.copier.cluster.history(env, &[head.archived]).await?;
         if live.origin == head.origin {
             lineage.last_of_group = live.last.and_then(timeline::anchor);
             lineage.last_archived = live.hashes.pop().and_then(timeline::anchor);
-        }
-        self.raise_format(live.level).await
-    }
-
-    async fn raise_format(&mut self, level: u32) -> Result<()> {
-        let version = version_at(level);
-        if version > self.version {
-            self.chain.repository.raise_format(version).await?;
-            self.version = version;
-        }
-        if self.writer == 0 && version >= WRITERS_VERSION {
-            self.writer = rand::random_range(1..=u64::MAX);
         }
         Ok(())
     }
@@ -471,7 +444,7 @@ impl Archive {
             head.settings.push((read.began_ms, id));
         }
         let mut events = self.events(read.changes, read.ended_ms).await?;
-        if self.version >= OUTPUT_VERSION && self.chain.lineage.taken_by == TakenBy::Schedule {
+        if self.chain.lineage.taken_by == TakenBy::Schedule {
             let output = match self.output.take() {
                 Some(output) => output,
                 None => {
@@ -498,9 +471,7 @@ impl Archive {
         let documents = changes.iter().filter_map(|change| match &change.kind {
             Some(Changed::Put(document)) => {
                 let mut document = document.clone();
-                if self.version >= OUTPUT_VERSION {
-                    discard_numbered(&change.collection, &mut document);
-                }
+                discard_numbered(&change.collection, &mut document);
                 Some(document)
             }
             _ => None,
@@ -564,13 +535,12 @@ async fn delays_changes(copier: &Copier, definition: &[u8]) -> bool {
     copier.backlog.is_some() && !repository.line.is_quick(&*repository.store, bytes).await
 }
 
-async fn copy_all(copier: &Copier, definitions: Vec<bytes::Bytes>, version: u32) -> Result<Vec<Collection>> {
+async fn copy_all(copier: &Copier, definitions: Vec<bytes::Bytes>) -> Result<Vec<Collection>> {
     let mut base = Vec::new();
     for definition in definitions {
         let name = RawDocument::from_bytes(&definition).and_then(|one| one.get_str("name"));
         let name = name.map_err(|error| tonic::Status::internal(error.to_string()))?;
-        let is_left_out =
-            name == FUNCTION_LOGS && version >= OUTPUT_VERSION && delays_changes(copier, &definition).await;
+        let is_left_out = name == FUNCTION_LOGS && delays_changes(copier, &definition).await;
         let mut copier = copier.clone();
         // Without its functions and its site, a restored environment would not run.
         if !name.starts_with(FILES) {
@@ -580,7 +550,7 @@ async fn copy_all(copier: &Copier, definitions: Vec<bytes::Bytes>, version: u32)
             name: name.to_owned(),
             pages: match is_left_out {
                 true => Vec::new(),
-                false => copier.collection(name, version).await?,
+                false => copier.collection(name).await?,
             },
             definition: ByteBuf::from(definition),
         });

@@ -7,11 +7,12 @@ use std::time::{Duration, Instant};
 use bson::RawDocumentBuf;
 use futures::stream::{self, BoxStream, StreamExt as _};
 use tonic::{Code, Status};
+use yunbase_base::cluster::lifecycle::REQUIRED_LEVEL;
 use yunbase_docdb_core::Position;
 use yunbase_protocol::proto::{self, BackupDocument, BeginBackupRequest, ChangePosition, ReadDocumentsRequest};
 use yunbase_server_proto::{DescribeHistoryRequest, DescribeHistoryResponse};
 
-use crate::error::Result;
+use crate::error::{Error, Result};
 
 /// The name under which the operators and the keys for all environments are backed up.
 pub const CLUSTER: &str = "_cluster";
@@ -86,27 +87,22 @@ pub(crate) struct Retrying(pub(crate) Arc<dyn Cluster>);
 with_backup_methods!(declare);
 
 impl Retrying {
-    /// Describes the history of `env`. A node of release 0.2.0 reports only its origin, at level 0.
+    /// Describes the history of `env`. Fails for a cluster that an earlier release serves below the required level, because
+    /// its nodes could not read what a backup writes, and would ignore parts of a restore.
     pub(crate) async fn history(&self, env: &str, positions: &[Position]) -> Result<DescribeHistoryResponse> {
         let request = DescribeHistoryRequest {
             env: env.to_owned(),
             positions: positions.iter().copied().map(wire).collect(),
             wants_room: false,
         };
-        match self.describe_history(request).await {
-            Err(error) if error.has_code(Code::Unimplemented) => {}
-            outcome => return outcome,
+        let live = self.describe_history(request).await?;
+        if live.level < REQUIRED_LEVEL {
+            return Err(Error::Unsafe(format!(
+                "the cluster is at feature level {}, and this release needs level {REQUIRED_LEVEL}; upgrade the cluster, or use the command line of its release",
+                live.level
+            )));
         }
-        let env = env.to_owned();
-        let origin = match self.begin_backup(BeginBackupRequest { env }).await {
-            Err(error) if error.has_code(Code::NotFound) => String::new(),
-            begun => begun?.origin,
-        };
-        Ok(DescribeHistoryResponse {
-            cluster: cluster_of(&origin).to_owned(),
-            origin,
-            ..DescribeHistoryResponse::default()
-        })
+        Ok(live)
     }
 
     /// The description of each collection of `env`, by name.

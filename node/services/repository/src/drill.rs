@@ -61,9 +61,6 @@ pub fn drill(
         let mut result = DrillResult { env: selected.env.clone(), ..DrillResult::default() };
         let retrying = Retrying(cluster.clone());
         let live = retrying.history(&result.env, &[]).await?;
-        if live.level == 0 {
-            return Err(Error::Invalid("the node runs a release without drills; upgrade it first".to_owned()));
-        }
         // A drill tests this cluster's own backups, even if the repository also has those of its predecessor.
         if is_latest && request.cluster.is_empty() && request.timeline.is_empty() {
             let chains = Inventory::read(repository, &result.env).await?.chains;

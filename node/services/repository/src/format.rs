@@ -20,25 +20,6 @@ use yunbase_docdb_core::Position;
 
 /// The newest format.
 pub(crate) const VERSION: u32 = 5;
-/// The format from which segments are named after their writer.
-pub(crate) const WRITERS_VERSION: u32 = 2;
-/// The format from which pages are patched and segments are merged.
-pub(crate) const PATCHES_VERSION: u32 = 3;
-/// The format from which the results and logs of calls can be left out or uploaded later.
-pub(crate) const OUTPUT_VERSION: u32 = 4;
-/// The format from which policies can have `compatibility` and `callers`. Earlier releases would ignore them, and open functions.
-const DECLARATIONS_VERSION: u32 = 5;
-
-/// The newest format that all nodes of a cluster at a feature level can read.
-pub(crate) fn version_at(level: u32) -> u32 {
-    match level {
-        0 | 1 => 1,
-        2 => WRITERS_VERSION,
-        3 => PATCHES_VERSION,
-        4 => OUTPUT_VERSION,
-        _ => DECLARATIONS_VERSION,
-    }
-}
 
 /// The name of an object.
 pub(crate) type Id = [u8; 32];

@@ -9,7 +9,6 @@ use object_store::local::LocalFileSystem;
 use object_store::prefix::PrefixStore;
 use object_store::{ObjectStore, ObjectStoreExt as _, PutPayload, RetryConfig};
 use serde::{Deserialize, Serialize};
-use tonic::Code;
 use yunbase_server_proto::FindObjectRequest;
 
 use crate::cluster::{Cluster, Retrying};
@@ -73,10 +72,8 @@ impl Location {
             key: object_store::path::Path::from(format!("{prefix}/{name}")).into(),
         };
         let cluster = Retrying(cluster);
-        match cluster.find_object(request.clone()).await {
-            Ok(found) if found.has_bucket => {}
-            Err(error) if !error.has_code(Code::Unimplemented) => return Err(error),
-            _ => return Ok(()),
+        if !cluster.find_object(request.clone()).await?.has_bucket {
+            return Ok(());
         }
         let (store, probe) = (self.open(true)?, name.into());
         store.put(&probe, PutPayload::new()).await?;

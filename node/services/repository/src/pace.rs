@@ -7,7 +7,7 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError, Weak};
 use std::time::Duration;
 
 use tokio::time::{Instant, sleep, sleep_until};
-use tonic::{Code, Status};
+use tonic::Status;
 use yunbase_protocol::proto;
 use yunbase_server_proto::DescribeHistoryRequest;
 
@@ -89,7 +89,6 @@ async fn watch_calls(cluster: Arc<dyn Cluster>, state: Weak<Mutex<State>>) {
                 let previous = last_bytes.replace(live.call_bytes);
                 previous.is_some_and(|bytes| live.call_bytes.abs_diff(bytes) > IDLE_BYTES_MAX)
             }
-            Err(status) if status.code() == Code::Unimplemented => return,
             // The node may be overloaded.
             Err(_) => true,
         };

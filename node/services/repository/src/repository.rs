@@ -150,11 +150,11 @@ impl Repository {
         self.config().await.map(drop)
     }
 
-    /// Marks the repository as having at least format `version`. Releases that do not know the format refuse it.
-    pub(crate) async fn raise_format(&self, version: u32) -> Result<()> {
+    /// Marks the repository as having the newest format. Releases that do not know the format refuse it.
+    pub(crate) async fn raise_format(&self) -> Result<()> {
         let mut config = self.config().await?;
-        if config.version < version {
-            config.version = version;
+        if config.version < VERSION {
+            config.version = VERSION;
             self.store.put(&Path::from(CONFIG), config.encode().into()).await?;
         }
         Ok(())

@@ -33,7 +33,7 @@ use futures::stream::{self, StreamExt as _, TryStreamExt as _};
 use serde_bytes::ByteBuf;
 use tonic::Code;
 use yunbase_base::call::is_system;
-use yunbase_base::state::{self, ERASURES, REMOVED_USERS, RESTORE_MARKER_PREFIX};
+use yunbase_base::state::{self, ERASURES, RESTORE_MARKER_PREFIX};
 use yunbase_docdb_core::Position;
 use yunbase_protocol::proto::{
     BeginRestoreRequest, CollectionPlan, DefineCollectionRequest, FinishRestoreRequest, RestoreId, RestorePlan,
@@ -53,7 +53,7 @@ pub use self::everything::Everything;
 pub use self::kept::{KEPT, KEPT_SECRETS};
 use self::load::Loader;
 use self::losses::Losses;
-use self::notes::{USERS, Users, documents_of, text_of};
+use self::notes::{USERS, Users, documents_of};
 use self::payments::Payments;
 pub use self::payments::{ORDERS, REFUNDS};
 pub use self::revocations::GAVE_UP_OPENID;
@@ -118,7 +118,6 @@ impl Restore {
     ) -> BoxFuture<'a, Result<Self>> {
         Box::pin(async move {
             let (mut restore, users) = Self::read(repository, Retrying(cluster), request).await?;
-            Box::pin(restore.require_owner_moves()).await?;
             Box::pin(restore.revoke_in_settings()).await?;
             // A drill never finishes its restore.
             if restore.chain.env != CLUSTER && !crate::drill::is_scratch(&restore.plan.target) {
@@ -201,7 +200,7 @@ impl Restore {
         };
         let names: Vec<String> = links.iter().filter_map(|link| Some(link.segment?.name())).collect();
         let mut content = encode(&(&chain.env, &chain.id, names, end, only, &settings));
-        // Earlier releases load no users, so their steps differ.
+        // Loading the users adds steps.
         content.extend(owners.map(|_| 1_u8));
         // Such a restore is never resumed, because it could not report what the earlier run had left out.
         if options.skips_damaged || pending.is_some() {
@@ -231,33 +230,6 @@ impl Restore {
             unhandled: if only.is_empty() { backlog.into_changes() } else { Vec::new() },
         };
         Ok((restore, users))
-    }
-
-    /// Below the feature level, a node of an earlier release may adopt one collection without giving it its present owners.
-    async fn require_owner_moves(&self) -> Result<()> {
-        if self.owners.is_none() {
-            return Ok(());
-        }
-        let mut envs = vec![self.chain.env.as_str(), self.plan.target.as_str()];
-        envs.dedup();
-        for env in envs {
-            let live = self.cluster.history(env, &[]).await?;
-            if live.level >= state::FEATURE_LEVEL || live.origin.is_empty() {
-                continue;
-            }
-            for collection in [USERS, REMOVED_USERS] {
-                let mut pages = self.cluster.documents(env, collection);
-                while let Some(page) = pages.try_next().await? {
-                    if page.iter().any(|one| text_of(&one.document, "former_openid").is_some()) {
-                        return Err(Error::Unsafe(format!(
-                            "a user of environment `{env}` has unlinked a WeChat account, and below feature level {} the user's documents could be restored to its next user; finish the upgrade of the cluster first",
-                            state::FEATURE_LEVEL
-                        )));
-                    }
-                }
-            }
-        }
-        Ok(())
     }
 
     /// The plan, with its source and its notes.
@@ -384,13 +356,7 @@ impl Restore {
             source: self.chain.env.clone(),
             settings: self.settings.clone(),
         };
-        loop {
-            match self.cluster.reconcile_restore(request.clone()).await {
-                Ok(reconciled) if !reconciled.is_done => {}
-                Err(error) if !error.has_code(Code::Unimplemented) => return Err(error),
-                _ => break,
-            }
-        }
+        while !self.cluster.reconcile_restore(request.clone()).await?.is_done {}
         let ReconcileRestoreRequest { restore, source, settings } = request;
         let finish = FinishRestoreRequest { restore, steps, source, settings };
         self.cluster.finish_restore(finish).await.map(drop)

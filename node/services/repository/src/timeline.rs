@@ -93,7 +93,7 @@ pub(crate) async fn present_branch(cluster: &Retrying, chains: &[Chain]) -> Resu
 
 /// Whether the cluster that a backup is from lacks its environment without having deleted it.
 pub(crate) fn is_lost(chain: &Chain, live: &DescribeHistoryResponse) -> bool {
-    live.level > 0 && live.cluster == chain.cluster() && live.origin.is_empty() && live.deletion.is_empty()
+    live.cluster == chain.cluster() && live.origin.is_empty() && live.deletion.is_empty()
 }
 
 /// The last backup of each timeline that `env` has left through a rollback, a clone or a recovery.

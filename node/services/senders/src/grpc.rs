@@ -17,8 +17,6 @@ use crate::record::{SENDERS, Sender};
 use crate::{Senders, invalid, no_sender};
 
 const MESSAGE_BYTES_MAX: usize = 32 << 10;
-/// A node of release 0.2.0 would refuse the codes, and would replace the senders in a restore.
-const FEATURE_LEVEL: u32 = 2;
 const TEST_CODE: &str = "123456";
 
 type Reply<T> = Result<Response<T>, Status>;
@@ -37,9 +35,6 @@ pub fn grpc_routes(senders: Arc<Senders>, authenticator: Authenticator) -> axum:
 
 impl Senders {
     async fn set(&self, scope: &Scope, asked: proto::SetCodeSenderRequest) -> Result<proto::CodeSender, Failure> {
-        if self.map.lifecycle().level() < FEATURE_LEVEL {
-            return Err(invalid("senders need feature level 2; finalize the upgrade first"));
-        }
         let mut sender = Sender::checked(asked.sender.unwrap_or_default(), self.clock.now_unix_ms())?;
         let channel = sender.channel.clone();
         sender.encrypted_secret = match (sender.needs_secret(), asked.secret.as_str()) {

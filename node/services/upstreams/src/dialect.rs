@@ -25,7 +25,7 @@ pub(crate) struct Dialect {
 }
 
 impl Dialect {
-    /// Applies the settings that `given` has. Clients of earlier releases send none, and must not reset them.
+    /// Applies the settings that `given` has. The others keep their values.
     pub(crate) fn updated(mut self, given: &AiProvider) -> Result<Self, Failure> {
         match given.max_tokens_member.as_deref() {
             None => {}

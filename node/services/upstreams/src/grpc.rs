@@ -23,10 +23,6 @@ const MESSAGE_BYTES_MAX: usize = 64 << 10;
 const RECORDS_MAX: usize = 100;
 const KEY_BYTES_MAX: usize = 4096;
 const DEFAULT_DAYS: u32 = 30;
-/// A node of release 0.2.0 would not serve them, and would replace them in a restore.
-const FEATURE_LEVEL: u32 = 2;
-/// A node of release 0.3.0 would ignore a provider's dialect.
-const DIALECT_LEVEL: u32 = 3;
 const SET_ADDRESS: &str = "set the address of a service or an AI provider";
 
 type Reply<T> = Result<Response<T>, Status>;
@@ -58,9 +54,6 @@ impl Rpc {
         record: &impl Serialize,
         dry_run: bool,
     ) -> Result<(), Failure> {
-        if self.upstreams.map.lifecycle().level() < FEATURE_LEVEL {
-            return Err(invalid("services and AI providers need feature level 2; finalize the upgrade first"));
-        }
         let mut others = self.list::<Document>(&call.scope, collection).await?;
         others.retain(|other| other.get_str("_id").ok() != Some(name));
         if others.len() >= RECORDS_MAX {
@@ -98,17 +91,12 @@ impl Rpc {
 
     /// The provider of a request, with the given key or the stored one.
     async fn provider(&self, scope: &Scope, request: &proto::SetAiProviderRequest) -> Result<Provider, Failure> {
-        let Upstreams { store, secrets, admission, clock, map, .. } = &*self.upstreams;
+        let Upstreams { store, secrets, admission, clock, .. } = &*self.upstreams;
         let given = request.provider.clone().unwrap_or_default();
         let mut provider = Provider::checked(given.clone(), clock.now_unix_ms())?;
         let stored = store.get::<Provider>(scope, PROVIDERS, &provider.name).await?;
         let dialect = stored.as_ref().map(|stored| stored.record.dialect.clone());
         provider.dialect = dialect.unwrap_or_default().updated(&given)?;
-        if !provider.dialect.is_default() && map.lifecycle().level() < DIALECT_LEVEL {
-            return Err(invalid(
-                "the extra body and the choice of the member for the token limit need feature level 3; finalize the upgrade first",
-            ));
-        }
         let rule = admission.check_rule(&provider.rule);
         rule.map_err(|why| invalid(format!("invalid rule: {why}")))?;
         let key = request.key.trim();

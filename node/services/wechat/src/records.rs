@@ -227,7 +227,7 @@ pub(crate) struct Notice {
     /// Since when it has been unknown whether the order has a refund.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(crate) postponed_at_ms: Option<i64>,
-    /// Whether the route of a pushed message is strict.
+    /// Set for every pushed message, because a node of 0.6.0 would otherwise confirm a virtual payment without `ErrCode`.
     #[serde(default)]
     pub(crate) is_strict: bool,
     /// The function's answer to a pushed message, as JSON. Repetitions of the message get it too.

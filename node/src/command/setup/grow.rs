@@ -198,18 +198,17 @@ async fn invite(plan: &Plan, changed: &Settings) -> Result<(Vec<String>, Vec<u64
         let tls = certificates.client(&identity.cluster_id, identity.node_id);
         JoiningClient::new(links::connect(&address, tls).await?).invite(request).await
     };
-    let response = invited.await.map_err(|status| {
-        let reason = status.message();
-        let message = say!("{reason}", "节点无法邀请其他服务器：{reason}");
-        match status.code() {
-            Code::Unimplemented => CliError::new(Exit::Conflict, say!(
-                "the node still runs an earlier release; restart it, and run `yunbase cluster upgrade finalize`",
-                "节点仍在运行旧版本；请重启它，再运行 `yunbase cluster upgrade finalize`",
-            )),
-            Code::FailedPrecondition | Code::InvalidArgument => CliError::new(Exit::Conflict, message),
-            _ => CliError::new(Exit::Unavailable, message),
-        }
-    })?.into_inner();
+    let response = invited
+        .await
+        .map_err(|status| {
+            let reason = status.message();
+            let message = say!("{reason}", "节点无法邀请其他服务器：{reason}");
+            match status.code() {
+                Code::FailedPrecondition | Code::InvalidArgument => CliError::new(Exit::Conflict, message),
+                _ => CliError::new(Exit::Unavailable, message),
+            }
+        })?
+        .into_inner();
     tokens.truncate(response.accepted as usize);
     Ok((tokens, response.silent))
 }

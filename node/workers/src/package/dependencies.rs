@@ -10,9 +10,6 @@ use super::{PackageError, names};
 /// Packages that every node has loaded already, with the major version that it has: `yunbase fn setup` gets them.
 const PRELOADED: [(&str, &str); 2] = [("wx-server-sdk", "4"), ("@cloudbase/node-sdk", "3")];
 
-/// The header of the response to `Functions/List` that holds the node's [`local_processor`]. Release 0.2.0 does not send it.
-pub const PROCESSOR_HEADER: &str = "yunbase-processor";
-
 /// The processor of this machine, as npm names it.
 pub fn local_processor() -> &'static str {
     match std::env::consts::ARCH {

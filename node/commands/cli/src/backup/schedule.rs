@@ -4,7 +4,6 @@ mod set;
 
 use clap::Subcommand;
 use serde_json::{Value, json};
-use tonic::{Code, Response, Status};
 use yunbase_client::proto::backups_client::BackupsClient;
 use yunbase_client::proto::{
     BackupSchedule, GetBackupScheduleRequest, GetBackupScheduleResponse, RemoveBackupScheduleRequest,
@@ -38,14 +37,6 @@ pub(super) enum Verb {
 
 fn default_schedule() -> BackupSchedule {
     BackupSchedule { every_s: DAY_S, keep_s: 7 * DAY_S, continuous: true, ..BackupSchedule::default() }
-}
-
-/// Treats a node of an earlier release, which lacks the method, as one with the default settings.
-fn or_default<T: Default>(outcome: Result<Response<T>, Status>) -> Result<T, Status> {
-    match outcome {
-        Err(status) if status.code() == Code::Unimplemented => Ok(T::default()),
-        outcome => outcome.map(Response::into_inner),
-    }
 }
 
 impl Verb {
@@ -114,13 +105,13 @@ pub(crate) async fn resume(management: &Management, access: Option<&Access>) -> 
 async fn drills(management: &Management) -> Result<ListDrillsResponse, CliError> {
     let request = management.signed("Restores/ListDrills", ListDrillsRequest {})?;
     let mut client = RestoresClient::new(management.channel());
-    Ok(or_default(client.list_drills(request).await)?)
+    Ok(client.list_drills(request).await?.into_inner())
 }
 
 async fn transfer(management: &Management) -> Result<GetTransferSettingsResponse, CliError> {
     let request = management.signed("Restores/GetTransferSettings", GetTransferSettingsRequest {})?;
     let mut client = RestoresClient::new(management.channel());
-    Ok(or_default(client.get_transfer_settings(request).await)?)
+    Ok(client.get_transfer_settings(request).await?.into_inner())
 }
 
 async fn show(management: &Management) -> Result<Printed, CliError> {

@@ -88,7 +88,7 @@ struct Good {
 }
 
 impl Good {
-    /// Whether inserting this row results in `stored`. Nodes of earlier releases do not move `_id` to the front.
+    /// Whether inserting this row results in `stored`. An insert moves `_id` to the front, but did not in early releases.
     fn is_stored_as(&self, stored: &[u8]) -> bool {
         let moved = || with_id_first(RawDocument::from_bytes(&self.bytes).ok()?);
         self.bytes == stored || moved().is_some_and(|moved| moved.as_bytes() == stored)

@@ -54,7 +54,7 @@ impl Room {
         }
     }
 
-    /// Only a refusal counts: an earlier release does not know the request, and the import can go on through other nodes.
+    /// Only a refusal counts: the import can go on through other nodes.
     async fn check(&mut self, import_bytes: u64) -> Result<(), CliError> {
         let env = self.env.clone();
         let message = CheckRoomRequest { env, import_bytes, sent_bytes: self.sent_bytes };

@@ -1,7 +1,7 @@
 //! The background jobs in `yunbase status`.
 
 use serde_json::{Value, json};
-use tonic::{Code, Status};
+use tonic::Status;
 use yunbase_server_proto::jobs_client::JobsClient;
 use yunbase_server_proto::{ListJobsRequest, NodeJobs};
 
@@ -18,12 +18,10 @@ impl Jobs {
         async move { Ok(Self(client.list_jobs(request?).await?.into_inner().nodes)) }
     }
 
-    /// The rest of the status is useful without the jobs, and an earlier release does not report them.
+    /// The rest of the status is useful without the jobs.
     pub(super) fn or_none(fetched: Result<Self, Status>) -> Self {
         fetched.unwrap_or_else(|status| {
-            if status.code() != Code::Unimplemented {
-                eprintln!("warning: cannot list the background jobs: {}", status.message());
-            }
+            eprintln!("warning: cannot list the background jobs: {}", status.message());
             Self(Vec::new())
         })
     }

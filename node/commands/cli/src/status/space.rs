@@ -2,7 +2,7 @@
 
 use indicatif::HumanBytes;
 use serde_json::{Map, Value, json};
-use tonic::{Code, Status};
+use tonic::Status;
 use yunbase_server_proto::space_client::SpaceClient;
 use yunbase_server_proto::{BytesOfKind, DiskUse, GetSpaceRequest, NodeSpace};
 
@@ -22,12 +22,10 @@ impl Space {
         async move { Ok(Self(client.get_space(request?).await?.into_inner().nodes)) }
     }
 
-    /// The rest of the status is useful without the disks, and an earlier release does not report them.
+    /// The rest of the status is useful without the disks.
     pub(super) fn or_none(fetched: Result<Self, Status>) -> Self {
         fetched.unwrap_or_else(|status| {
-            if status.code() != Code::Unimplemented {
-                eprintln!("warning: cannot read the disk use: {}", status.message());
-            }
+            eprintln!("warning: cannot read the disk use: {}", status.message());
             Self(Vec::new())
         })
     }

@@ -199,16 +199,8 @@ impl Session {
         }
         let uids: Vec<_> = page.users.iter().map(|user| user.uid.clone()).collect();
         let request = ListUserContactsRequest { env: self.env(), uids: uids.clone() };
-        let contacts = match self.connection.list_user_contacts(request).await {
-            // A node of an earlier release.
-            Err(status) if status.code() == tonic::Code::Unimplemented => Vec::new(),
-            found => found?.contacts,
-        };
-        let visits = match self.connection.get_last_visits(GetLastVisitsRequest { env: self.env(), uids }).await {
-            // A node of an earlier release.
-            Err(status) if status.code() == tonic::Code::Unimplemented => Vec::new(),
-            found => found?.visits,
-        };
+        let contacts = self.connection.list_user_contacts(request).await?.contacts;
+        let visits = self.connection.get_last_visits(GetLastVisitsRequest { env: self.env(), uids }).await?.visits;
         let users = page.users.iter().map(|user| {
             let visit = visits.iter().find(|visit| visit.uid == user.uid);
             shown(user, visit, contacts.iter().find(|one| one.uid == user.uid))

@@ -61,7 +61,7 @@ impl<'a> Installer<'a> {
     /// The platform of the nodes.
     pub(super) async fn platform(&mut self) -> Result<Platform, CliError> {
         let platform = match &self.target {
-            Target::Of(environment) => platform::of(environment, self.npm).await?,
+            Target::Of(environment) => platform::of(environment).await?,
             Target::Known(platform) => platform.clone(),
         };
         self.target = Target::Known(platform.clone());

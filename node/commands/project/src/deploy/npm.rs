@@ -226,12 +226,6 @@ async fn setting(npm: &str, name: &str) -> Option<String> {
     output.status.success().then_some(value)
 }
 
-/// The `cpu` in the user's settings.
-pub(super) async fn configured_processor(npm: &str) -> Option<String> {
-    let value = setting(npm, "cpu").await;
-    value.filter(|value| !matches!(value.as_str(), "null" | "undefined"))
-}
-
 /// Whether [`install`] gets the packages for `platform`. Old releases of npm ignore the flags and install for this machine.
 pub(super) async fn can_install_for(platform: &Platform, npm: &str) -> bool {
     let is_local = platform.system == LOCAL_SYSTEM && platform.processor == local_processor();

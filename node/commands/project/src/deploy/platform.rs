@@ -3,44 +3,27 @@
 use std::path::Path;
 
 use serde_json::Value;
-use yunbase_base::functions::platform::{PLATFORM_HEADER, Platform, is_name};
+use yunbase_base::functions::platform::{PLATFORM_HEADER, Platform};
 use yunbase_cli::environment::Environment;
 use yunbase_cli::failure::CliError;
 use yunbase_cli::function_headers;
-use yunbase_cli::output::print_note;
 use yunbase_cli::say;
-use yunbase_workers::package::{PROCESSOR_HEADER, local_processor};
 
 use super::lenient_json;
-use super::npm::configured_processor;
 use super::package_cache::packages;
 
 /// One of these is in the name of a package that holds the binaries of another package for one platform.
 const SYSTEMS: [&str; 3] = ["linux", "darwin", "win32"];
 
-/// Asks the cluster. An older one runs on Linux and reports at most its processor.
-pub(super) async fn of(environment: &Environment, npm: &str) -> Result<Platform, CliError> {
+/// Asks the cluster.
+pub(super) async fn of(environment: &Environment) -> Result<Platform, CliError> {
     let reported = function_headers::read(environment, PLATFORM_HEADER).await?;
-    if let Some(platform) = reported.as_deref().and_then(Platform::parse) {
-        return Ok(platform);
-    }
-    let reported = function_headers::read(environment, PROCESSOR_HEADER).await?;
-    Ok(Platform::new("linux", &choose(reported, npm).await, None))
-}
-
-/// The processor. If the cluster does not say, the program `npm` chooses as it does by itself.
-async fn choose(reported: Option<String>, npm: &str) -> String {
-    // It becomes part of a file name.
-    if let Some(processor) = reported.filter(|name| is_name(name)) {
-        return processor;
-    }
-    let configured = configured_processor(npm).await.filter(|name| is_name(name));
-    let processor = configured.unwrap_or_else(|| local_processor().to_owned());
-    print_note(say!(
-        "the cluster does not report its processor, so dependencies are installed for {processor}; if the nodes have another, upgrade them or set `cpu` in ~/.npmrc",
-        "集群没有报告处理器架构，因此按 {processor} 安装依赖；如果节点不是这种架构，请升级节点，或在 ~/.npmrc 中设置 `cpu`"
-    ));
-    processor
+    reported.as_deref().and_then(Platform::parse).ok_or_else(|| {
+        CliError::failed(say!(
+            "the node did not report its platform, so dependencies cannot be installed; upgrade it, or let the proxy pass the header `{PLATFORM_HEADER}`",
+            "节点没有报告其平台，因此无法安装依赖；请升级节点，或让代理转发响应头 `{PLATFORM_HEADER}`"
+        ))
+    })
 }
 
 /// The manifests of the packages in a `node_modules` that hold binaries for one platform, such as `@img/sharp-win32-x64`.
@@ -65,23 +48,5 @@ impl Natives {
         let allows =
             |list: &Value, name: &str| list.as_array().is_none_or(|list| list.iter().any(|entry| entry == name));
         !self.0.iter().any(|own| allows(&own["os"], &platform.system) && allows(&own["cpu"], &platform.processor))
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use super::super::npm::stand_in;
-    use super::*;
-
-    #[tokio::test]
-    async fn the_cluster_comes_before_npmrc_and_this_machine() {
-        let folder = tempfile::tempdir().unwrap();
-        let npm = stand_in(folder.path(), "echo s390x");
-        assert_eq!(choose(Some("arm64".into()), &npm).await, "arm64");
-        assert_eq!(choose(None, &npm).await, "s390x");
-        assert_eq!(choose(Some("../x".into()), &npm).await, "s390x");
-        let unset = stand_in(folder.path(), "echo null");
-        assert_eq!(choose(None, &unset).await, local_processor());
-        assert_eq!(choose(None, "/absent/npm").await, local_processor());
     }
 }

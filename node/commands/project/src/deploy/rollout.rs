@@ -161,7 +161,7 @@ impl Rollout<'_> {
         let mut answer = self.activation.submit(self.how.dry_run).await?;
         self.refuse_broken()?;
         if self.activation.due.is_empty() && !self.steps.is_empty() {
-            // Nodes of earlier releases refuse this question.
+            // Its answer has only warnings, so a failure does not stop the deploy.
             let asked = Box::pin(self.activation.functions.deploy(Vec::new(), true));
             if let Ok(Ok(checked)) = tokio::time::timeout(RUN_CHECK_MAX, asked).await {
                 answer.warnings = checked.warnings;

@@ -49,17 +49,12 @@ impl LogArgs {
             print_note(format_args!("function `{name}` does not exist"));
         }
         let query = self.query();
-        let found = match follow {
-            true => None,
-            false => search(&session.target, &query, until).await?,
-        };
-        let rest = found.as_ref().and_then(|found| found.continue_until_ms);
-        let entries = match found {
-            Some(found) => stream::iter(found.calls).map(Ok).left_stream(),
-            None if until.is_some() => {
-                return Err(CliError::failed("this node does not support --until; upgrade it"));
+        let (entries, rest) = match follow {
+            true => (session.functions.logs(query).right_stream(), None),
+            false => {
+                let found = search(&session.target, &query, until).await?;
+                (stream::iter(found.calls).map(Ok).left_stream(), found.continue_until_ms)
             }
-            None => session.functions.logs(query).right_stream(),
         };
         let mut entries = std::pin::pin!(entries);
         let format = output.format();

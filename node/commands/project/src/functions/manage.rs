@@ -31,30 +31,16 @@ impl RollbackArgs {
         let plan = Plan::of(&session.target, Some(&name), to).await;
         if change.dry_run {
             let plan = plan?;
-            let (live, number) = match &plan {
-                Some(plan) => plan.versions(),
-                None => versions_on_older_node(session, &name, to).await?,
-            };
+            let (live, number) = plan.versions();
             let what = format!("make version {number} of `{name}` live instead of version {live}");
             return Ok(report(Ok(plan), would(what), output));
         }
-        let planned = plan.iter().flatten().next().map(|plan| plan.versions().1);
+        let planned = plan.as_ref().ok().map(|plan| plan.versions().1);
         let function = session.functions.rollback(&name, planned.or(to)).await?;
         let number = function.version.map(|version| version.number);
         let result = Printed::Value(json!({ "function": name, "version": number }));
         Ok(report(plan, result, output))
     }
-}
-
-/// The live version, and the one that a node of release 0.5.0 or earlier would return to.
-async fn versions_on_older_node(session: &Session, name: &str, to: Option<u64>) -> Result<(u64, u64), CliError> {
-    let detail = session.functions.describe(name).await?;
-    let live = detail.function.and_then(|function| function.version);
-    let live = live.map_or(0, |version| version.number);
-    let mut numbers = detail.versions.iter().map(|version| version.number);
-    let found = numbers.find(|number| to.map_or(*number < live, |to| *number == to));
-    let message = format!("`{name}` has no such version; see `yunbase fn versions {name}`");
-    Ok((live, found.ok_or_else(|| CliError::new(Exit::NotFound, message))?))
 }
 
 #[derive(Debug, Args)]

@@ -23,11 +23,14 @@ pub const FEATURE_LEVEL: &str = "feature_level";
 /// One document for each run of `yunbase cluster recover`.
 pub const RECOVERIES: &str = "recoveries";
 
-/// The level of a cluster without a [`LevelRecord`]. Upgrading from 0.1.0 stops all nodes, so it needs no finalizing.
+/// The level of a cluster without a [`LevelRecord`].
 pub const FIRST_LEVEL: u32 = 1;
 
-/// The highest feature level that this process supports. Tests of rolling upgrades set `YUNBASE_TEST_LEVELS_AHEAD` to stand
-/// in for a later release, or with -1 for the previous one.
+/// The lowest level at which a node serves apps and runs background jobs. Only an apply may test for a level up to this one.
+pub const REQUIRED_LEVEL: u32 = 5;
+
+/// The highest feature level that this process supports. Tests of upgrades set `YUNBASE_TEST_LEVELS_AHEAD` to stand in for a
+/// later release, or with a negative number for an earlier one.
 pub fn supported_level() -> u32 {
     let ahead = std::env::var("YUNBASE_TEST_LEVELS_AHEAD").unwrap_or_default();
     manage::LEVEL.saturating_add_signed(ahead.parse().unwrap_or(0))

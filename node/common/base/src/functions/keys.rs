@@ -63,7 +63,7 @@ pub struct Grant {
 struct Payload<T> {
     #[serde(flatten)]
     content: T,
-    /// Missing in keys from nodes of an earlier release.
+    /// When the environment was created.
     #[serde(rename = "ec", skip_serializing_if = "Option::is_none")]
     env_created_at_ms: Option<i64>,
     /// The request id of the call, for traces.
@@ -86,9 +86,9 @@ pub struct KeyHolder {
     pub right: Right,
     /// The request id of the call.
     pub call_id: Option<String>,
-    /// The function; empty in keys from nodes of an earlier release.
+    /// The function; empty if the key was issued to none.
     pub function: String,
-    /// When the call arrived; missing in keys from nodes of an earlier release.
+    /// When the call arrived.
     pub issued_at_ms: Option<i64>,
 }
 

@@ -2,7 +2,7 @@
 
 use std::fmt;
 
-/// The header of the response to `Functions/List` that holds the node's [`Platform`]. Release 0.3.0 does not send it.
+/// The header of the response to `Functions/List` that holds the node's [`Platform`].
 pub const PLATFORM_HEADER: &str = "yunbase-platform";
 /// The operating system of this machine, as npm names it.
 pub const LOCAL_SYSTEM: &str = if cfg!(windows) {
@@ -55,7 +55,7 @@ impl fmt::Display for Platform {
 }
 
 /// Whether `name` can be that of a system or a processor.
-pub fn is_name(name: &str) -> bool {
+fn is_name(name: &str) -> bool {
     (1..=32).contains(&name.len()) && name.bytes().all(|byte| byte.is_ascii_alphanumeric())
 }
 

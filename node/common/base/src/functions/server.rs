@@ -6,5 +6,3 @@ pub const BOOTSTRAP: &str = "scf_bootstrap";
 pub const TIMEOUT_S: u32 = 60;
 /// Open requests of one process, by default and at most. Each takes one of its 1,024 files, and may need another.
 pub const CONCURRENCY: u32 = 500;
-/// A node of release 0.2.0 cannot start a server, and would serve a path that needs credentials to everybody.
-pub const FEATURE_LEVEL: u32 = 2;

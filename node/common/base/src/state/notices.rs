@@ -1,7 +1,6 @@
 //! What a restore does to stored payment notices. It keeps them, but undoes what their functions wrote.
 //!
-//! Such a notice is held: `finished_at`, by which it would expire, becomes `undone_finish`. To a node of an earlier release it is
-//! an abandoned notice.
+//! Such a notice is held: `finished_at`, by which it would expire, becomes `undone_finish`.
 
 use bson::{Document, doc};
 

@@ -203,16 +203,3 @@ fn what_nodes_tell_is_added_up() {
     assert_eq!(all[0].last_request_id, "9");
     assert_eq!(together(all, 1).len(), 1);
 }
-
-#[test]
-fn reports_are_compatible_with_nodes_that_know_no_suggestions() {
-    use yunbase_protocol::proto::SlowQueriesResponse;
-
-    let queries = CostlyQueries::default();
-    note(&queries, &Fixture::new(), ENV, &find("c", rawdoc! { "a": 1 }), 100);
-    let report = queries.report(ENV, START_MS);
-    let older = SlowQueriesResponse::decode(&*report.encode_to_vec()).unwrap();
-    assert_eq!(older.queries.len(), 1);
-    let received = Report::decode(&*older.encode_to_vec()).unwrap();
-    assert_eq!(received.into_entries(), report.entries);
-}

@@ -31,17 +31,12 @@ pub async fn of_peers(peers: &InsightPeers, query: &SpansRequest) -> Vec<(u64, T
     answers.map(|(node, trace, _)| (node, trace)).collect()
 }
 
-/// [`super::Traces::refusals`] and the notes of the other nodes that respond. An older node returns other failures too.
+/// [`super::Traces::refusals`] and the notes of the other nodes that respond.
 pub async fn refusals_of_peers(peers: &InsightPeers, env: &str) -> Vec<(u64, Counted, Notes)> {
     let query = SpansRequest { env: env.to_owned(), refusals: true, ..SpansRequest::default() };
     let answers = ask(peers, &query).await.into_iter();
-    let counted = answers.map(|(node, mut trace, response)| {
-        let (mut counts, notes) = (response.counts, response.notes.unwrap_or_default());
-        if counts.is_empty() {
-            // An older node returns both the call of a function and its request.
-            trace.spans.retain(|span| !span.action.starts_with("functions."));
-            counts.resize(trace.spans.len(), 1);
-        }
+    let counted = answers.map(|(node, trace, response)| {
+        let (counts, notes) = (response.counts, response.notes.unwrap_or_default());
         (node, trace.spans.into_iter().zip(counts).collect(), notes)
     });
     counted.collect()

@@ -96,9 +96,7 @@ pub(super) fn claims(hashes: &[u8], proofs: &[u8]) -> StorageResult<Vec<Claim>> 
     let proofs = match proofs.as_chunks::<PROOF_BYTES>() {
         (proofs, []) if proofs.len() == hashes.len() => proofs,
         _ => {
-            return Err(StorageError::Invalid(format!(
-                "each chunk requires a proof of {PROOF_BYTES} bytes, which older clients do not send"
-            )));
+            return Err(StorageError::Invalid(format!("each chunk requires a proof of {PROOF_BYTES} bytes")));
         }
     };
     let claims =

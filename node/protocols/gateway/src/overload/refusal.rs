@@ -3,7 +3,9 @@
 use std::time::{Duration, Instant};
 
 use axum::body::Body;
+use axum::extract::Request;
 use axum::http::request::Parts;
+use axum::http::{HeaderValue, StatusCode, header};
 use axum::response::Response;
 use futures::StreamExt as _;
 use parking_lot::Mutex;
@@ -12,8 +14,8 @@ use yunbase_base::call::{Failure, Retry};
 use yunbase_base::error_code::ErrorCode;
 use yunbase_base::failure_kind::FailureKind;
 use yunbase_load::Bottleneck;
-use yunbase_net::head;
 use yunbase_net::limits::Limits;
+use yunbase_net::{head, relay};
 
 use super::claim::Protocol;
 use crate::{GatewayState, envelope, functions, rest, streams};
@@ -106,12 +108,31 @@ pub(super) fn respond(
         Protocol::Functions => functions::request_id(parts, state.limits.request_id_bytes_max),
         _ => head::request_id(parts, state.limits.request_id_bytes_max),
     };
+    in_form_of(protocol, parts, failure, &id)
+}
+
+/// The response to any request of an app while the node serves none. `failure` must be safe to retry.
+pub fn refuse_unserved(parts: &Parts, failure: Failure) -> Response {
+    let id = head::request_id(parts, Limits::default().request_id_bytes_max);
+    let protocol = Protocol::of(&Request::from_parts(parts.clone(), Body::empty()));
+    let mut response = in_form_of(protocol.unwrap_or(Protocol::Http), parts, failure, &id);
+    // Unlike a timeout, this status tells a proxy that the request has had no effect.
+    if response.status() == StatusCode::GATEWAY_TIMEOUT {
+        *response.status_mut() = StatusCode::SERVICE_UNAVAILABLE;
+    }
+    let headers = response.headers_mut();
+    headers.insert(relay::REFUSED, HeaderValue::from_static("upgrade"));
+    headers.insert(header::RETRY_AFTER, HeaderValue::from_static(super::RETRY_AFTER_S));
+    response
+}
+
+fn in_form_of(protocol: Protocol, parts: &Parts, failure: Failure, id: &str) -> Response {
     match protocol {
-        Protocol::Admin | Protocol::Web => envelope::respond(&Err(failure), &id, &parts.headers),
-        Protocol::Database => rest::respond_to_failure(parts, failure, &id),
-        Protocol::Storages | Protocol::Functions => rest::respond(Err(failure), &id),
-        Protocol::Stream | Protocol::Http => streams::error_response(failure, &id),
-        Protocol::SignIn => yunbase_auth::rest::respond(Err(AuthError::new(Reason::Unavailable, failure.message)), &id),
+        Protocol::Admin | Protocol::Web => envelope::respond(&Err(failure), id, &parts.headers),
+        Protocol::Database => rest::respond_to_failure(parts, failure, id),
+        Protocol::Storages | Protocol::Functions => rest::respond(Err(failure), id),
+        Protocol::Stream | Protocol::Http => streams::error_response(failure, id),
+        Protocol::SignIn => yunbase_auth::rest::respond(Err(AuthError::new(Reason::Unavailable, failure.message)), id),
     }
 }
 

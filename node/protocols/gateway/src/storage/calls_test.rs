@@ -210,7 +210,7 @@ async fn the_rest_answers_in_its_own_words() {
     let wanted = json!([{ "cloudObjectId": id("a/图.png") }, { "cloudObjectId": id("none") }]);
     let links = call(&stage, &ann, "get-objects-download-info", &wanted).await;
     let unescaped = links[0]["downloadUrl"].as_str().unwrap();
-    assert!(unescaped.contains("/a/图.png?sign="), "{unescaped}");
+    assert!(unescaped.contains("/a/图.png?link="), "{unescaped}");
     let escaped = links[0]["downloadUrlEncoded"].as_str().unwrap();
     let target = escaped.strip_prefix("http://files.example:7600").unwrap();
     let request = Request::get(target).body(Body::empty()).unwrap();

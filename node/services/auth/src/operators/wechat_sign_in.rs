@@ -31,7 +31,6 @@ pub(super) const WECHAT_SCANS: &str = "operator_wechat_scans";
 const LINKS: &str = "operator_wechat_links";
 const SETTINGS: &str = "operator_wechat_settings";
 const SETTINGS_ID: &str = "app";
-const FEATURE_LEVEL: u32 = 2;
 
 /// Asks WeChat for Mini Program codes.
 pub trait CodeImages: Send + Sync {
@@ -76,7 +75,7 @@ struct Link {
     #[serde(rename = "_id")]
     id: String,
     operator: String,
-    /// A new password ends the link, even if a node of an earlier release has set it.
+    /// A new password ends the link.
     credential_version: i64,
     linked_at_ms: i64,
 }
@@ -141,11 +140,6 @@ impl Operators {
         app: yunbase_server_proto::WechatSignInApp,
     ) -> AuthResult<Settings> {
         let yunbase_server_proto::WechatSignInApp { env, appid, page, version } = app;
-        if self.auth.map.lifecycle().level() < FEATURE_LEVEL {
-            return Err(precondition(format!(
-                "sign-in with WeChat needs feature level {FEATURE_LEVEL}; finalize the upgrade first"
-            )));
-        }
         let version = match version.as_str() {
             "" => "release".to_owned(),
             "release" | "trial" | "develop" => version,

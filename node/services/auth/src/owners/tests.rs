@@ -3,9 +3,9 @@
 use std::sync::Arc;
 
 use bson::{Document, rawdoc};
-use yunbase_base::cluster::lifecycle::{self, LevelRecord};
+use yunbase_base::cluster::lifecycle;
 use yunbase_base::cluster::records::CLUSTER_ENV;
-use yunbase_base::collections::FILES;
+use yunbase_base::collections::{FILES, SESSIONS};
 use yunbase_base::testing::{ENV, Fixture};
 use yunbase_docdb_core::op::{IndexField, IndexSpec, Op};
 
@@ -25,7 +25,7 @@ struct Shop {
 }
 
 impl Shop {
-    /// A user without WeChat, in a cluster whose upgrade is not finalized.
+    /// A user without WeChat.
     async fn new() -> Self {
         let fixture = Fixture::new();
         let auth = auth_node(&fixture);
@@ -37,14 +37,13 @@ impl Shop {
         self.auth.at(ENV)
     }
 
-    async fn finalize_upgrade(&self) {
-        self.raise_level(FEATURE_LEVEL).await;
-    }
-
-    async fn raise_level(&self, level: u32) {
-        let cluster = Scope { env: CLUSTER_ENV.to_owned(), ..self.at() };
-        let record = LevelRecord { id: lifecycle::FEATURE_LEVEL.to_owned(), level };
-        self.auth.store.put(&cluster, lifecycle::FEATURE_LEVEL, &record.id, &record).await.unwrap();
+    /// Makes all sessions look like those that releases before 0.5.0 stored.
+    async fn unmark_sessions(&self) {
+        for mut session in self.fixture.documents(ENV, SESSIONS) {
+            session.remove("link_checked");
+            let id = session.get_str("_id").unwrap();
+            self.auth.store.put(&self.at(), SESSIONS, id, &session).await.unwrap();
+        }
     }
 
     async fn refresh(&self, session: &Credentials) -> Result<(), Reason> {
@@ -120,7 +119,6 @@ impl Shop {
 #[tokio::test]
 async fn a_finishing_restore_refuses_an_unlink_until_its_hold_ends() {
     let shop = Shop::new().await;
-    shop.finalize_upgrade().await;
     let (auth, uid) = (&shop.auth, shop.alice.sub.as_str());
     shop.add("orders", doc! { "_id": 1, "_openid": uid }).await;
     shop.link().await;
@@ -154,7 +152,6 @@ async fn a_finishing_restore_refuses_an_unlink_until_its_hold_ends() {
 #[tokio::test]
 async fn documents_and_files_follow_a_link_and_an_unlink() {
     let shop = Shop::new().await;
-    shop.finalize_upgrade().await;
     let uid = shop.alice.sub.as_str();
     for n in 0..150 {
         shop.add("orders", doc! { "_id": n, "_openid": uid }).await;
@@ -186,7 +183,6 @@ async fn documents_and_files_follow_a_link_and_an_unlink() {
     let linked: Vec<_> = identities.iter().filter(|one| one.provider.is_some()).collect();
     let other_phone = shop.sign_in_by_wechat().await;
     let caller = by_wechat.refresh_token.split('.').next();
-    shop.raise_level(4).await;
     shop.auth.unlink(&shop.at(), &user, &linked, caller).await.unwrap();
     for (session, continues) in [(&other_phone, false), (&renewed, true)] {
         let refreshed = shop.auth.refresh(&shop.at(), &session.refresh_token).await;
@@ -221,15 +217,13 @@ async fn unlinking_a_custom_id_ends_only_its_sessions() {
 }
 
 #[tokio::test]
-async fn a_session_that_an_earlier_unlink_relabelled_ends_at_level_4() {
+async fn a_session_that_an_earlier_unlink_relabelled_ends_at_its_next_refresh() {
     let shop = Shop::new().await;
-    shop.finalize_upgrade().await;
     shop.link().await;
     let other_phone = shop.sign_in_by_wechat().await;
     shop.unlink_and_keep_sessions().await;
-    assert_eq!(shop.refresh(&other_phone).await, Ok(()));
 
-    shop.raise_level(4).await;
+    shop.unmark_sessions().await;
     assert_eq!(shop.refresh(&other_phone).await, Err(Reason::InvalidGrant));
     let by_password = shop.begin(LoginType::Username).await;
     assert_eq!(shop.refresh(&by_password).await, Ok(()));
@@ -244,7 +238,7 @@ async fn an_earlier_session_needs_the_identity_that_began_it() {
     shop.link().await;
     let of_present_account = shop.sign_in_by_wechat().await;
 
-    shop.raise_level(4).await;
+    shop.unmark_sessions().await;
     for ended in [&without_custom_id, &of_previous_account] {
         assert_eq!(shop.refresh(ended).await, Err(Reason::InvalidGrant));
     }
@@ -261,7 +255,7 @@ async fn an_anonymous_session_that_linked_wechat_survives_the_upgrade() {
     shop.alice = shop.auth.sign_in_anonymously(&shop.at(), None, true).await.unwrap();
     shop.fixture.pass(120_000);
     shop.link().await;
-    shop.raise_level(4).await;
+    shop.unmark_sessions().await;
     assert_eq!(shop.refresh(&shop.alice).await, Ok(()));
 }
 
@@ -270,11 +264,12 @@ async fn a_link_from_before_the_upgrade_gets_its_openid_at_the_next_refresh() {
     let shop = Shop::new().await;
     let uid = shop.alice.sub.as_str();
     shop.add("orders", doc! { "_id": 1, "_openid": uid }).await;
-    shop.link().await;
-    let earlier = shop.sign_in_by_wechat().await;
+    // Releases before 0.4.0 stored only the identity.
+    let identity = Identity::Openid { appid: "wx1".to_owned(), openid: OPENID.to_owned() };
+    assert!(shop.auth.claim(&shop.at(), &identity, uid).await.unwrap());
+    let earlier = shop.begin(LoginType::Wechat).await;
     assert_eq!(shop.openid_of(&earlier).await.unwrap(), uid);
 
-    shop.finalize_upgrade().await;
     let renewed = shop.auth.refresh(&shop.at(), &earlier.refresh_token).await.unwrap();
     assert_eq!(shop.openid_of(&renewed).await.unwrap(), OPENID);
     assert_eq!(shop.owners("orders"), [OPENID]);
@@ -283,7 +278,6 @@ async fn a_link_from_before_the_upgrade_gets_its_openid_at_the_next_refresh() {
 #[tokio::test]
 async fn the_sweep_moves_late_and_refused_documents() {
     let shop = Shop::new().await;
-    shop.finalize_upgrade().await;
     let uid = shop.alice.sub.as_str();
     shop.add("cards", doc! { "_id": 1, "_openid": uid }).await;
     shop.add("cards", doc! { "_id": 2, "_openid": OPENID }).await;
@@ -306,7 +300,6 @@ async fn the_sweep_moves_late_and_refused_documents() {
 #[tokio::test]
 async fn the_next_user_of_an_openid_gains_nothing_of_one_who_has_lost_the_link() {
     let shop = Shop::new().await;
-    shop.finalize_upgrade().await;
     let uid = shop.alice.sub.as_str();
     shop.link().await;
     shop.add("orders", doc! { "_id": 1, "_openid": OPENID }).await;

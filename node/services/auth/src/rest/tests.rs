@@ -337,7 +337,7 @@ async fn wechat_is_linked_to_a_user_and_taken_away_again() {
     let (_, signed_in) = client.post("/v1/signin/with/provider", grant().await).await;
     assert_eq!(signed_in["sub"], alice["sub"]);
     let caller = client.auth.end_user(&client.auth.at(ENV), token(&signed_in)).await.unwrap();
-    assert_eq!(json!(caller.openid), alice["sub"], "its `_openid` stays until the upgrade is finalized");
+    assert_ne!(json!(caller.openid), alice["sub"], "its `_openid` is now that of WeChat");
     let unbind = "/v1/user/provider/wx1";
     let done = client.call("DELETE", unbind, Some(token(&alice)), "").await;
     assert_eq!(done, (StatusCode::OK, json!({})));

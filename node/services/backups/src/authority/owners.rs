@@ -97,7 +97,7 @@ fn claimed_by(accounts: &Accounts) -> BTreeSet<String> {
 }
 
 impl Reconciliation<'_> {
-    /// The marker's document that earlier releases of the command line do not write. They load no users for one collection.
+    /// The marker's document which says that the command line has loaded the users for one collection.
     async fn loaded(&self) -> Result<Option<Document>, Failure> {
         let (store, area) = (self.cluster.documents(), self.area);
         let found = store.get::<Document>(&area.scope, &area.marker, ERASURES_LOADED);

@@ -18,7 +18,7 @@ use yunbase_base::identity::random_id;
 use yunbase_base::leadership::Lead;
 use yunbase_base::state::{self, Home};
 use yunbase_base::system_store::{Changes, Scope, SystemStore, unexpected};
-use yunbase_base::token_salt::{TOKEN_SALT_LEVEL, TOKEN_SALTS, TokenSalt};
+use yunbase_base::token_salt::{TOKEN_SALTS, TokenSalt};
 use yunbase_consensus::GroupId;
 use yunbase_docdb_core::limits::DROPPED_LIFE_MS;
 use yunbase_docdb_core::manage::{self, Management, dropped_area, restore_area};
@@ -202,10 +202,8 @@ impl Purger {
             let pin = PinnedAlias { alias, env };
             changes.put(PINNED_ALIASES, &pin.alias, &pin)?;
         }
-        if self.map.lifecycle().level() >= TOKEN_SALT_LEVEL {
-            let salt = TokenSalt { env: env.to_owned(), salt: random_id() };
-            changes.put(TOKEN_SALTS, env, &salt)?;
-        }
+        let salt = TokenSalt { env: env.to_owned(), salt: random_id() };
+        changes.put(TOKEN_SALTS, env, &salt)?;
         Ok(())
     }
 

@@ -62,10 +62,10 @@ impl Peer {
         (self.vitals, self.unheard_ticks) = (Some(vitals), 0);
     }
 
-    pub(super) fn responded(&mut self, vitals: Option<Vitals>, at_ms: i64, has_lost_packet: bool) {
-        self.clock_offset_ms = vitals.as_ref().map(|vitals| vitals.unix_ms.saturating_sub(at_ms));
+    pub(super) fn responded(&mut self, vitals: Vitals, at_ms: i64, has_lost_packet: bool) {
+        self.clock_offset_ms = Some(vitals.unix_ms.saturating_sub(at_ms));
         self.losses = self.losses << 1 | u64::from(has_lost_packet);
-        (self.vitals, self.silent_ticks, self.unheard_ticks) = (vitals, 0, 0);
+        (self.vitals, self.silent_ticks, self.unheard_ticks) = (Some(vitals), 0, 0);
     }
 
     fn is_silent(&self) -> bool {

@@ -7,7 +7,7 @@ use std::time::Duration;
 use parking_lot::Mutex;
 use tokio::sync::watch;
 use tokio::time::timeout;
-use tonic::{Code, Request, Response, Status};
+use tonic::{Request, Response, Status};
 use yunbase_base::clock::{machine_ms, monotonic_ms};
 use yunbase_consensus::NodeId;
 use yunbase_net::peer_proto::Vitals;
@@ -58,15 +58,13 @@ impl Pulses {
             };
             let (repeated, began_ms) = (retransmissions.count(), monotonic_ms());
             let mut client = PulseClient::new(channel.clone());
-            let vitals = match timeout(EXCHANGE_TIMEOUT, client.exchange(self.current())).await {
-                Ok(Ok(response)) => Some(response.into_inner()),
-                Ok(Err(status)) if status.code() == Code::Unimplemented => None,
-                _ => continue,
+            let Ok(Ok(response)) = timeout(EXCHANGE_TIMEOUT, client.exchange(self.current())).await else {
+                continue;
             };
             // A response can have waited for as long as this process was paused.
             let is_current = u128::from(monotonic_ms().abs_diff(began_ms)) <= EXCHANGE_TIMEOUT.as_millis();
             if let Some(peer) = self.peers.lock().get_mut(&node).filter(|_| is_current) {
-                peer.responded(vitals, monotonic_ms(), retransmissions.count() > repeated);
+                peer.responded(response.into_inner(), monotonic_ms(), retransmissions.count() > repeated);
             }
             connection = Some((channel, retransmissions));
         }

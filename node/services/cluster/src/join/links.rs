@@ -12,7 +12,7 @@ use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
 use tokio::net::{TcpListener, TcpStream};
 use tokio::time::timeout;
 use tonic::transport::{Channel, ClientTlsConfig, Endpoint};
-use tonic::{Code, Request, Status};
+use tonic::{Request, Status};
 use yunbase_base::identity::random_id;
 use yunbase_net::joining_proto::DialBackRequest;
 use yunbase_net::joining_proto::joining_client::JoiningClient;
@@ -63,11 +63,7 @@ pub fn check<'a>(
         super::add_protocol(request.metadata_mut());
         let both_directions = async {
             let mut client = JoiningClient::new(connect(member, token.client()).await?);
-            let members = match client.dial_back(request).await {
-                // Members of release 0.4.0 and earlier.
-                Err(status) if status.code() == Code::Unimplemented => return Ok(()),
-                response => response?.into_inner().members,
-            };
+            let members = client.dial_back(request).await?.into_inner().members;
             let connections = members.iter().map(|address| connect(address, token.client()));
             try_join_all(connections).await.map(drop)
         };

@@ -21,8 +21,6 @@ use yunbase_net::tls::node_of;
 
 use super::{MembershipService, check_level, check_protocol, links, unavailable};
 
-/// Below this feature level, the second node of a cluster gets the only vote of some groups.
-const GROWTH_LEVEL: u32 = 4;
 const NODES_WANTED: usize = 3;
 
 /// The service.
@@ -109,12 +107,7 @@ impl Joining for JoiningService {
             return Err(Status::unauthenticated("this node's own certificate is required"));
         }
         let (mut request, member) = (request.into_inner(), &self.membership);
-        let (is_alone, level) = (member.map.get().nodes.len() == 1, member.map.lifecycle().level());
-        if is_alone && level < GROWTH_LEVEL {
-            return Err(Status::failed_precondition(format!(
-                "the cluster is at feature level {level}, and growing safely needs level {GROWTH_LEVEL}; run `yunbase cluster upgrade finalize` first"
-            )));
-        }
+        let is_alone = member.map.get().nodes.len() == 1;
         if !request.peer_address.is_empty() {
             if !is_alone {
                 return Err(Status::failed_precondition(

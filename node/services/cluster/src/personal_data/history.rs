@@ -7,7 +7,7 @@ use yunbase_docdb_core::history::{Person, Request, Step, Traces};
 use super::{Erasure, Holding};
 
 impl Erasure {
-    /// Erases the person from one collection and from its history. Needs the feature level of histories.
+    /// Erases the person from one collection and from its history.
     pub async fn apply_with_history(&self, store: &SystemStore, holding: &Holding) -> Result<(), Failure> {
         loop {
             self.apply(store, holding).await?;

@@ -50,6 +50,7 @@ fn picture(count: u64, voters: &[u64]) -> Picture {
         applied: 9,
         voters: voters.to_vec(),
         learners: (1..=count).filter(|id| !voters.contains(id)).collect(),
+        ..Replica::default()
     };
     let statement = || InspectResponse { replicas: vec![replica(0), replica(1)], ..InspectResponse::default() };
     let statements = (1..=count).map(|id| (id, Some(statement()))).collect();

@@ -10,7 +10,6 @@ use yunbase_workers::call::Observed;
 
 use super::{Calls, Incarnation, Resolved, scope_of};
 use crate::fences::{Attempt, CallFence, TAKEOVER_WAIT};
-use crate::first_attempts::FEATURE_LEVEL;
 use crate::runs::{self, Claimed};
 
 impl Calls {
@@ -25,8 +24,9 @@ impl Calls {
         let mut has_first_ended = true;
         if let Some(attempt) = arrival.attempt {
             let key = format!("{}/{}", call.env, runs::id_of(call));
-            let is_first = attempt.get() == 1 && parts.map.lifecycle().level() >= FEATURE_LEVEL;
-            if is_first && let Some(first) = parts.first_attempts.begin(&key) {
+            if attempt.get() == 1
+                && let Some(first) = parts.first_attempts.begin(&key)
+            {
                 let fence = self.fence(call, runs::UNCLAIMED);
                 // The request may have waited in a socket buffer while another node ran the call.
                 let may_start = match &fence {

@@ -13,7 +13,7 @@ use crate::backlog::Backlog;
 use crate::call_output::discard_numbered;
 use crate::cluster::Retrying;
 use crate::error::Result;
-use crate::format::{Content, Id, Item, Layout, OUTPUT_VERSION, Page, encode, object_path};
+use crate::format::{Content, Id, Item, Layout, Page, encode, object_path};
 use crate::repository::Repository;
 
 /// A page ends after one document in this many, chosen by its `_id`. A write therefore changes one page, and the next
@@ -47,14 +47,12 @@ impl Copier {
         }
     }
 
-    /// Copies a collection in the format `version`.
-    pub(super) async fn collection(&self, name: &str, version: u32) -> Result<Vec<Page>> {
+    /// Copies a collection.
+    pub(super) async fn collection(&self, name: &str) -> Result<Vec<Page>> {
         let mut cutter = Cutter::default();
         let reads = self.cluster.documents(&self.env, name).map_ok(move |mut documents| {
-            if version >= OUTPUT_VERSION {
-                for one in &mut documents {
-                    discard_numbered(name, one);
-                }
+            for one in &mut documents {
+                discard_numbered(name, one);
             }
             (documents, false)
         });

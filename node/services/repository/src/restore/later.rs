@@ -15,8 +15,6 @@ use super::payments::{ORDERS, REFUNDS};
 use super::undone::{Notice, Order};
 use crate::error::Result;
 
-/// From this level, every node holds the notice of an order that a restore has marked.
-const FEATURE_LEVEL: u32 = 5;
 /// How far the clock of a node may be ahead of this one.
 const CLOCK_MARGIN_MS: i64 = 60_000;
 
@@ -43,7 +41,7 @@ impl Refund {
 
 impl Restore {
     pub(super) async fn later_payments(&self) -> Result<Vec<RestoreNote>> {
-        let (at_ms, target) = (self.plan.at_ms, &self.plan.target);
+        let at_ms = self.plan.at_ms;
         // The node marks no record from the future, which a wrong clock has dated.
         let later = at_ms + 1..=now_ms() + CLOCK_MARGIN_MS;
         let (mut unaccepted, mut discarded) = (BTreeSet::new(), HashSet::new());
@@ -77,10 +75,6 @@ impl Restore {
 
         let text = "these open orders were placed after the moment, so the app may lose them; if one is paid, its notice is held until you enter the order again and --retry the notice, or refund it";
         let mut notes = Vec::from_iter(full_note("open_orders", text, open));
-        if !notes.is_empty() && self.cluster.history(target, &[]).await?.level < FEATURE_LEVEL {
-            let text = "a node of an earlier release does not hold the notices of open orders; finish the upgrade first, or close those orders in";
-            notes.extend(full_note("unheld_orders", text, [target.clone()]));
-        }
         let text = "these notices arrived after the moment, and were discarded or have not been accepted yet; repeat what you entered for them by hand";
         notes.extend(full_note("unaccepted_notices", text, unaccepted));
         let text = "these refunds were requested after the moment, so the app may forget them; enter them again after the held notices are delivered, and until the app queries one, the same refund is refused under another number";

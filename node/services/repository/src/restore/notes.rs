@@ -185,7 +185,7 @@ impl Restore {
         if is_whole && self.collections.contains_key(USERS) {
             let live = self.cluster.history(if is_new { source } else { target }, &[]).await?;
             let exists = !live.origin.is_empty();
-            if live.level == 0 || live.cluster != self.chain.cluster() || !(exists || live.deletion == "retained") {
+            if live.cluster != self.chain.cluster() || !(exists || live.deletion == "retained") {
                 let text = "disabled users, sessions, passwords and ticket keys are those of the newest backup; repeat any later revocation in";
                 notes.extend(note(OLD_CREDENTIALS, text, vec![target.clone()]));
             }

@@ -6,7 +6,7 @@ use bson::RawDocument;
 use futures::TryStreamExt as _;
 use futures::future::BoxFuture;
 use object_store::path::Path;
-use tonic::{Code, Status};
+use tonic::Status;
 use yunbase_server_proto::{DescribeHistoryRequest, NodeRoom};
 
 use super::Restore;
@@ -86,10 +86,7 @@ impl Restore {
                 return Ok(());
             }
             let request = DescribeHistoryRequest { env: self.id.env.clone(), positions: Vec::new(), wants_room: true };
-            let live = match self.cluster.describe_history(request).await {
-                Err(error) if error.has_code(Code::Unimplemented) => return Ok(()),
-                live => live?,
-            };
+            let live = self.cluster.describe_history(request).await?;
             let sample = self.blocks.sample.as_ref();
             if live.is_being_restored && sample.is_none() {
                 return Ok(());

@@ -20,8 +20,6 @@ use crate::format::{Event, Kind};
 
 /// The kind of the note that counts the notices.
 pub(super) const NOTE: &str = "payments";
-/// From this level, every node holds the notices.
-const FEATURE_LEVEL: u32 = 4;
 /// The node holds the notices of one document with one update.
 const IDS_PER_DOCUMENT: usize = 500;
 /// How long a node keeps a finished notice.
@@ -224,10 +222,6 @@ impl Restore {
         }
         let text = "these paid orders were placed after the moment, so the app may lose them; enter them again before you deliver their notices, or refund them";
         notes.extend(full_note("later_orders", text, later));
-        if !notes.is_empty() && self.cluster.history(target, &[]).await?.level < FEATURE_LEVEL {
-            let text = "a node of an earlier release does not hold those notices; finish the upgrade first, or repeat each with `yunbase wechat notices --redeliver ID` in";
-            notes.extend(note("unheld_payments", text, vec![target.clone()]));
-        }
         let text =
             "notices expire after seven days, so enter these later payments and refunds from the merchant's bill";
         notes.extend(full_note("expired_payments", text, self.expired_numbers().await?));

@@ -15,7 +15,7 @@ use yunbase_insight::traces::{Span, span_of};
 
 use super::undelivered::finish;
 use crate::error::{Result, excerpt};
-use crate::push::acceptance::{Acceptance, is_answer, is_shipping_reminder};
+use crate::push::acceptance::{is_accepted, is_answer, is_shipping_reminder};
 use crate::records::{ABANDONED_MS, Notice};
 use crate::{Context, Wechat};
 
@@ -60,7 +60,7 @@ impl Wechat {
         };
         let function = function.unwrap_or_default();
         let (refusal, period_ms) = match &outcome {
-            Ok(result) => (refusal_in(env, notice, result), RETURNING_MS_MAX),
+            Ok(result) => (refusal_in(notice, result), RETURNING_MS_MAX),
             Err(failure) => (Some(failure.clone()), FAILING_MS_MAX),
         };
         let result = outcome.ok();
@@ -152,22 +152,12 @@ fn no_route(kind: &str) -> String {
 }
 
 /// Why `result` does not accept `notice`; `None` if it does.
-fn refusal_in(env: &str, notice: &Notice, result: &Value) -> Option<String> {
+fn refusal_in(notice: &Notice, result: &Value) -> Option<String> {
     let refusal = |member: &str| format!("the function did not return {{{member}: 0}} but {result}");
     if !notice.is_push() {
         return (result["errcode"] != 0).then(|| refusal("errcode"));
     }
-    let acceptance = Acceptance::of(&notice.out_trade_no, notice.is_strict, result);
-    if acceptance == Acceptance::Assumed {
-        let (function, notice) = (&notice.function, &notice.id);
-        tracing::warn!(
-            env,
-            notice,
-            function,
-            "confirmed a virtual payment although its function returned no ErrCode; return ErrCode 0 after the delivery, and another code after a failure"
-        );
-    }
-    (acceptance == Acceptance::Refused).then(|| refusal("ErrCode"))
+    (!is_accepted(&notice.out_trade_no, result)).then(|| refusal("ErrCode"))
 }
 
 fn backoff_ms(earlier_attempts: u32) -> i64 {

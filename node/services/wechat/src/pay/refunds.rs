@@ -19,8 +19,6 @@ use crate::error::Error;
 use crate::records::{Kind, OrderKey, REFUNDS, RefundNumbers};
 use crate::{Context, Wechat};
 
-/// Below this level, a node may fail the lookup of a refund that names no function.
-const FEATURE_LEVEL: u32 = 4;
 /// WeChat Pay allows 50 refunds of an order. The rest is for requests with an unknown outcome.
 const ORDER_REFUNDS_MAX: usize = 100;
 /// Refunds in one result, as in API v2.
@@ -75,10 +73,9 @@ impl Wechat {
         if let Some(earlier) = Box::pin(self.find_possibly_made(client, &known)).await {
             return Ok(Err(blocker.insert(earlier).refusal(&key)));
         }
-        let is_followed = receiver.is_some() || self.map.lifecycle().level() >= FEATURE_LEVEL;
         if let Some(function) = receiver {
             self.record_order(context, &key, function).await?;
-        } else if is_followed {
+        } else {
             self.schedule_lookup(context, &key).await?;
         }
         // Stored first, because a function is most likely to query a refund whose response was lost.
@@ -93,9 +90,7 @@ impl Wechat {
             Some(other) => Err(other.refusal(&key)),
             None => Box::pin(request_refund(client, &body, context.deadline)).await?,
         };
-        if is_followed {
-            self.withdraw_if_refused(context, &key, &reply).await?;
-        }
+        self.withdraw_if_refused(context, &key, &reply).await?;
         let recorded = match &reply {
             Ok(refund) => Box::pin(self.record_acceptance(context, &key, refund)).await,
             Err(_) if blocker.is_some() && created_ms.is_some() => {

@@ -10,14 +10,6 @@ const RECOMMENDATION_MEMBERS: [&str; 2] = ["IosRefundQueryResponse", "result_cod
 /// WeChat withholds a shop's money if these are ignored.
 const TRADE_PREFIXES: [&str; 2] = ["trade_manage_remind_", "wxa_trade_controlled"];
 
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Acceptance {
-    Accepted,
-    /// The event of a virtual payment has no `ErrCode`, which only a route that is not strict allows.
-    Assumed,
-    Refused,
-}
-
 pub(super) fn is_virtual_payment(kind: &str) -> bool {
     kind.starts_with(VIRTUAL_PAYMENT_PREFIX)
 }
@@ -40,17 +32,10 @@ pub(crate) fn is_answer(result: &Value) -> bool {
     has_any(result, &["MsgType", "ErrCode"]) || has_any(result, &RECOMMENDATION_MEMBERS)
 }
 
-impl Acceptance {
-    pub(crate) fn of(kind: &str, is_strict: bool, result: &Value) -> Self {
-        let suggests_success =
-            result.is_null() || result == "success" || result["errcode"] == 0 || result["errCode"] == 0;
-        match result.get("ErrCode") {
-            Some(code) if code == 0 => Self::Accepted,
-            Some(_) => Self::Refused,
-            None if !is_virtual_payment(kind) => Self::Accepted,
-            None if kind == REFUND_QUERY && has_any(result, &RECOMMENDATION_MEMBERS) => Self::Accepted,
-            None if suggests_success && !is_strict => Self::Assumed,
-            None => Self::Refused,
-        }
+/// Whether `result` accepts a message of `kind`.
+pub(crate) fn is_accepted(kind: &str, result: &Value) -> bool {
+    match result.get("ErrCode") {
+        Some(code) => code == 0,
+        None => !is_virtual_payment(kind) || (kind == REFUND_QUERY && has_any(result, &RECOMMENDATION_MEMBERS)),
     }
 }

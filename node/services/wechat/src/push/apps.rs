@@ -1,6 +1,6 @@
 //! The push settings of an environment's Mini Programs. The token and the key are stored encrypted, and never returned.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 
 use bson::doc;
 use serde::{Deserialize, Serialize};
@@ -17,8 +17,6 @@ const APPS_MAX: usize = 20;
 const ROUTES_MAX: usize = 64;
 const NAME_BYTES_MAX: usize = 64;
 const OTHER_KINDS: &str = "*";
-/// A node of release 0.2.0 would deliver a stored message as a payment notice.
-const FEATURE_LEVEL: u32 = 2;
 
 #[derive(Serialize, Deserialize)]
 pub(crate) struct PushApp {
@@ -28,35 +26,13 @@ pub(crate) struct PushApp {
     encrypted_aes_key: String,
     /// The function for each kind of message.
     pub(crate) routes: BTreeMap<String, String>,
-    /// The keys of `routes` whose function must return `ErrCode` for a virtual payment. Release 0.3.0 did not require that,
-    /// so its routes are not among them.
-    #[serde(default)]
-    strict_routes: BTreeSet<String>,
     pub(crate) updated_at_ms: i64,
 }
 
-#[derive(Clone, Copy)]
-pub(super) struct Route<'a> {
-    pub(super) function: &'a str,
-    pub(super) is_strict: bool,
-}
-
 impl PushApp {
-    pub(super) fn route_for(&self, kind: &str) -> Option<Route<'_>> {
-        let own = self.routes.get_key_value(kind);
-        let (key, function) = own.or_else(|| self.routes.get_key_value(OTHER_KINDS))?;
-        Some(Route { function, is_strict: self.strict_routes.contains(key) })
-    }
-
-    /// Replaces the routes. One that is new or has another function is strict.
-    pub(crate) fn set_routes(&mut self, listed: Vec<PushRoute>) -> Result<()> {
-        let routes = routes_of(listed)?;
-        let strict = routes
-            .iter()
-            .filter(|&(kind, function)| self.strict_routes.contains(kind) || self.routes.get(kind) != Some(function));
-        self.strict_routes = strict.map(|(kind, _)| kind.clone()).collect();
-        self.routes = routes;
-        Ok(())
+    /// The function for messages of `kind`.
+    pub(super) fn route_for(&self, kind: &str) -> Option<&str> {
+        self.routes.get(kind).or_else(|| self.routes.get(OTHER_KINDS)).map(String::as_str)
     }
 }
 
@@ -97,9 +73,6 @@ impl Wechat {
     pub(crate) async fn set_push_app(&self, context: &Context, request: SetPushAppRequest) -> Result<()> {
         let SetPushAppRequest { appid, token, aes_key, routes, .. } = request;
         let refuse = |message: &str| Err(Error::Argument(message.to_owned()));
-        if self.map.lifecycle().level() < FEATURE_LEVEL {
-            return refuse("message push needs feature level 2; finalize the upgrade first");
-        }
         check_name("appid", &appid)?;
         if !aes_key.is_empty() && decode_key(&aes_key).is_none() {
             return refuse("the EncodingAESKey must be the 43 letters and digits that WeChat shows");
@@ -119,15 +92,13 @@ impl Wechat {
             ))),
             _ => Ok(self.secrets.encrypt(&context.env, &place(&appid, name), given)?),
         };
-        let mut record = PushApp {
+        let record = PushApp {
             encrypted_token: encrypted("token", &token, stored.map(|app| &app.encrypted_token))?,
             encrypted_aes_key: encrypted("aes_key", &aes_key, stored.map(|app| &app.encrypted_aes_key))?,
             appid,
-            routes: stored.map(|app| app.routes.clone()).unwrap_or_default(),
-            strict_routes: stored.map(|app| app.strict_routes.clone()).unwrap_or_default(),
+            routes: routes_of(routes)?,
             updated_at_ms: self.clock.now_unix_ms(),
         };
-        record.set_routes(routes)?;
         for function in record.routes.values() {
             self.check_receiver(context, function).await?;
         }

@@ -6,7 +6,7 @@ use std::time::{Duration, Instant};
 use serde_json::{Value, json};
 use tokio::sync::OwnedSemaphorePermit;
 
-use super::acceptance::{Acceptance, is_virtual_payment, needs_route};
+use super::acceptance::{is_accepted, is_virtual_payment, needs_route};
 use super::apps::PushApp;
 use super::{Message, text};
 use crate::error::{Error, Result, excerpt};
@@ -64,7 +64,7 @@ impl Wechat {
             out_trade_no: excerpt(kind),
             out_refund_no: String::new(),
             amount: 0,
-            function: route.map_or_else(String::new, |route| route.function.to_owned()),
+            function: route.unwrap_or_default().to_owned(),
             event: Value::from(event).to_string(),
             received_at_ms: now_ms,
             attempts: 0,
@@ -74,7 +74,7 @@ impl Wechat {
             ignores_refunds: false,
             ignores_loss: false,
             postponed_at_ms: None,
-            is_strict: route.is_none_or(|route| route.is_strict),
+            is_strict: true,
             answer: None,
             undone_finish: None,
             restores: None,
@@ -106,8 +106,7 @@ impl Wechat {
         let attempt = tokio::spawn(async move {
             let _permit = permit;
             let result = wechat.attempt(&env, &notice).await.ok()??;
-            let acceptance = Acceptance::of(&notice.out_trade_no, notice.is_strict, &result);
-            (acceptance != Acceptance::Refused || result["ErrCode"].is_i64()).then_some(result)
+            (is_accepted(&notice.out_trade_no, &result) || result["ErrCode"].is_i64()).then_some(result)
         });
         let deadline = context.deadline - RESPONSE_TIME;
         let ended = tokio::time::timeout_at(deadline.into(), attempt).await;
@@ -137,6 +136,6 @@ impl Wechat {
         let appid = notice.id.split('/').nth(1).unwrap_or_default();
         let app: Option<PushApp> = self.collection(context, PUSH_APPS).get(appid).await?;
         let route = app.as_ref().and_then(|app| app.route_for(&notice.out_trade_no));
-        Ok(route.map(|route| route.function.to_owned()))
+        Ok(route.map(str::to_owned))
     }
 }

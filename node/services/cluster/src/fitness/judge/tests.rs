@@ -55,7 +55,7 @@ impl Cluster {
                 let (request, response) = (self.vitals(own), self.vitals(other));
                 let is_lossy = [Some(own), Some(other)].contains(&self.lossy);
                 self.peer(other, own).called(request);
-                self.peer(own, other).responded(Some(response), 0, is_lossy);
+                self.peer(own, other).responded(response, 0, is_lossy);
             }
         }
     }

@@ -45,7 +45,7 @@ impl Execute for Interleaved {
 
 impl Shop {
     async fn interleaved() -> Self {
-        let mut shop = Self::upgraded().await;
+        let mut shop = Self::with_paid_order().await;
         // This creates the collections, which would put one request behind the others.
         shop.respond(200, refund("r0", "PROCESSING"));
         shop.assert_sent(&request("r0")).await;
@@ -117,7 +117,7 @@ impl Shop {
 
 #[tokio::test]
 async fn a_new_number_is_refused_until_a_result_has_the_earlier_refund() {
-    let shop = Shop::upgraded().await;
+    let shop = Shop::with_paid_order().await;
     let by_order = json!({ "out_trade_no": "n1" });
     for (earlier, method, arguments) in [
         ("r1", "queryRefund", by_order.clone()),
@@ -147,7 +147,7 @@ async fn a_new_number_is_refused_until_a_result_has_the_earlier_refund() {
 
 #[tokio::test]
 async fn a_request_with_both_numbers_of_its_order_blocks_a_retry_with_either() {
-    let shop = Shop::upgraded().await;
+    let shop = Shop::with_paid_order().await;
     let both = |number| with(request(number), "transaction_id", "t1");
     shop.lose(&both("r1")).await;
     for omitted in ["out_trade_no", "transaction_id"] {
@@ -158,7 +158,7 @@ async fn a_request_with_both_numbers_of_its_order_blocks_a_retry_with_either() {
 
 #[tokio::test]
 async fn only_an_accepted_notice_answers_a_refund() {
-    let shop = Shop::upgraded().await;
+    let shop = Shop::with_paid_order().await;
     shop.attempt(ACCEPT).await;
     shop.lose(&with(request("r1"), "function_name", "paid")).await;
     shop.respond(200, refund("r1", "SUCCESS"));
@@ -172,7 +172,7 @@ async fn only_an_accepted_notice_answers_a_refund() {
 
 #[tokio::test]
 async fn a_missing_refund_blocks_until_its_last_request_cannot_arrive() {
-    let shop = Shop::upgraded().await;
+    let shop = Shop::with_paid_order().await;
     for _ in 0..2 {
         shop.lose(&request("r1")).await;
         shop.database.pass(599_999);
@@ -186,7 +186,7 @@ async fn a_missing_refund_blocks_until_its_last_request_cannot_arrive() {
 
 #[tokio::test]
 async fn a_refund_blocks_for_a_day_unless_it_is_closed() {
-    let shop = Shop::upgraded().await;
+    let shop = Shop::with_paid_order().await;
     shop.lose(&request("r1")).await;
     shop.respond(200, refund("r1", "CLOSED"));
     shop.assert_sent(&request("r2")).await;
@@ -200,7 +200,7 @@ async fn a_refund_blocks_for_a_day_unless_it_is_closed() {
 
 #[tokio::test]
 async fn other_refunds_are_sent_without_a_query() {
-    let shop = Shop::upgraded().await;
+    let shop = Shop::with_paid_order().await;
     let of_release_0_4_0 = doc! {
         "_id": "19/old", "mch_id": "19", "out_refund_no": "old", "refund_id": "", "out_trade_no": "n1",
         "transaction_id": "", "requested_at": bson::DateTime::from_millis(shop.database.now_unix_ms()),
@@ -231,7 +231,7 @@ async fn other_refunds_are_sent_without_a_query() {
 
 #[tokio::test]
 async fn only_one_of_two_concurrent_retries_is_sent() {
-    let shop = Shop::upgraded().await;
+    let shop = Shop::with_paid_order().await;
     shop.lose(&request("r1")).await;
     shop.database.pass(600_000);
     // Both wait for the query of `r1` before either is stored.
@@ -249,7 +249,7 @@ async fn only_one_of_two_concurrent_retries_is_sent() {
 
 #[tokio::test]
 async fn an_interrupted_request_blocks_a_new_number_and_does_not_exempt_its_own() {
-    let shop = Shop::upgraded().await;
+    let shop = Shop::with_paid_order().await;
     shop.respond_not_found();
     // The call is dropped while it waits for WeChat Pay.
     assert!(shop.call("refund", &request("r1")).now_or_never().is_none());
@@ -292,7 +292,7 @@ async fn one_of_several_simultaneous_calls_sends_its_refund() {
 
 #[tokio::test]
 async fn a_call_that_stops_waiting_cannot_retry_under_a_new_number() {
-    let shop = Shop::upgraded().await;
+    let shop = Shop::with_paid_order().await;
     shop.respond(200, refund("r1", "PROCESSING"));
     let first = request("r1");
     let mut slow = Box::pin(shop.call("refund", &first));

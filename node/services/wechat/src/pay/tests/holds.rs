@@ -1,8 +1,5 @@
 //! Orders that are refunded before their function has accepted the payment.
 
-use yunbase_base::cluster::lifecycle::{FEATURE_LEVEL, LevelRecord};
-use yunbase_base::cluster::records::CLUSTER_ENV;
-
 use super::*;
 use crate::records::{LOOKUPS, REFUNDS};
 
@@ -23,12 +20,9 @@ impl Shop {
         self.send(ENV, &self.notice(&payment, API_V3_KEY)).await.unwrap();
     }
 
-    /// A shop with a paid order, in a cluster that follows all refunds.
-    pub(super) async fn upgraded() -> Self {
+    /// A shop with a paid order.
+    pub(super) async fn with_paid_order() -> Self {
         let shop = Self::new().await;
-        let (id, level) = (FEATURE_LEVEL.to_owned(), 4);
-        let levels = shop.wechat.collection(&context(CLUSTER_ENV), FEATURE_LEVEL);
-        assert!(levels.insert(&LevelRecord { id, level }).await.unwrap());
         shop.notify().await;
         shop
     }
@@ -166,7 +160,7 @@ async fn only_a_refund_with_an_unknown_outcome_is_repeated() {
 
 #[tokio::test]
 async fn a_payment_is_delivered_until_its_refunds_reach_the_total() {
-    let shop = Shop::upgraded().await;
+    let shop = Shop::with_paid_order().await;
     shop.database.pass(60_000);
     for (fen, expected) in [(100, (1, 0)), (100, (2, 0)), (889, (3, 0)), (1, (3, 1))] {
         shop.respond(200, accepted());
@@ -180,7 +174,7 @@ async fn a_payment_is_delivered_until_its_refunds_reach_the_total() {
 
 #[tokio::test]
 async fn a_lookup_confirms_a_rate_limited_refund_that_names_no_function() {
-    let shop = Shop::upgraded().await;
+    let shop = Shop::with_paid_order().await;
     shop.database.pass(60_000);
     shop.respond(429, json!({ "code": "FREQUENCY_LIMITED" }));
     shop.request_part("transaction_id", "t1", 300).await;
@@ -196,7 +190,7 @@ async fn a_lookup_confirms_a_rate_limited_refund_that_names_no_function() {
 
 #[tokio::test]
 async fn a_refund_that_was_never_made_is_reported_until_it_is_repeated() {
-    let shop = Shop::upgraded().await;
+    let shop = Shop::with_paid_order().await;
     shop.respond(403, json!({ "code": "NOT_ENOUGH" }));
     shop.request_refund("out_trade_no", "n1").await;
     assert_eq!(shop.look_up().await, None);

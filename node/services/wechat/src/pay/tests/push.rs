@@ -1,7 +1,6 @@
 //! The events of virtual payments, which are delivered as notices.
 
 use tokio::sync::Semaphore;
-use yunbase_server_proto::PushRoute;
 
 use super::*;
 use crate::push::apps::PushApp;
@@ -11,27 +10,15 @@ const DELIVER: &str = "xpay_goods_deliver_notify";
 const REFUND_QUERY: &str = "xpay_subscribe_ios_refund_query_notify";
 
 impl Shop {
-    /// Stores the settings as release 0.3.0 does.
-    async fn set_released_route(&self, kind: &str) {
-        let record = bson::doc! {
-            "_id": "wx1", "encrypted_token": "", "encrypted_aes_key": "", "routes": { kind: "paid" }, "updated_at_ms": 0_i64,
-        };
-        let context = context(ENV);
-        let stored = self.wechat.put(&context, PUSH_APPS, "wx1", &record);
-        stored.await.unwrap();
-    }
-
     async fn push_app(&self) -> Option<PushApp> {
         self.wechat.push_apps(&context(ENV)).await.unwrap().pop()
     }
 
     async fn set_routes(&self, kinds: &[&str]) {
-        if self.push_app().await.is_none() {
-            self.set_released_route("text").await;
-        }
-        let routes = kinds.iter().map(|&kind| PushRoute { kind: kind.into(), function: "paid".into() });
-        let mut app = self.push_app().await.unwrap();
-        app.set_routes(routes.collect()).unwrap();
+        let routes: bson::Document = kinds.iter().map(|&kind| (kind.to_owned(), "paid".into())).collect();
+        let app = bson::doc! {
+            "_id": "wx1", "encrypted_token": "", "encrypted_aes_key": "", "routes": routes, "updated_at_ms": 0_i64,
+        };
         let context = context(ENV);
         let stored = self.wechat.put(&context, PUSH_APPS, "wx1", &app);
         stored.await.unwrap();
@@ -66,22 +53,6 @@ async fn a_virtual_payment_is_confirmed_only_by_err_code_zero() {
     let answer = shop.push(DELIVER, "refused", r#"{"ErrCode":-1}"#).await;
     assert_eq!(answer, Some(json!({ "ErrCode": -1 })));
     assert_eq!(shop.status().await.undelivered_notices, 1);
-}
-
-#[tokio::test]
-async fn a_released_route_accepts_an_empty_result_until_it_is_replaced() {
-    let shop = Shop::new().await;
-    shop.set_released_route(DELIVER).await;
-    assert_eq!(shop.push(DELIVER, "1", "null").await, Some(Value::Null));
-    assert_eq!(shop.push(DELIVER, "2", r#"{"errcode":-1}"#).await, None);
-
-    shop.set_routes(&[DELIVER, "*"]).await;
-    assert_eq!(shop.push(DELIVER, "3", "null").await, Some(Value::Null));
-    assert_eq!(shop.push("xpay_refund_notify", "4", "null").await, None);
-    assert_eq!(shop.push("wxa_media_check", "5", "null").await, Some(Value::Null));
-
-    shop.set_routes(&["*"]).await;
-    assert_eq!(shop.push(DELIVER, "6", "null").await, None);
 }
 
 #[tokio::test]

@@ -32,7 +32,7 @@ async fn name_receiver(shop: &Shop) -> Vec<Result<()>> {
 
 #[tokio::test]
 async fn only_new_orders_and_routes_need_a_function_that_admits_wechat() {
-    let shop = Shop::upgraded().await;
+    let shop = Shop::with_paid_order().await;
     shop.respond(200, json!({ "prepay_id": "p", "refund_id": "50" }));
     let stored = || [ORDERS, LOOKUPS, REFUNDS, PUSH_APPS].map(|name| shop.database.documents(ENV, name));
     let before = (stored(), shop.requests());

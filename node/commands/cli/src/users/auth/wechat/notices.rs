@@ -172,7 +172,7 @@ fn warn_of_later_orders(rows: &[Document]) {
     }
 }
 
-/// An empty list must not suggest that every payment has arrived. A node of an earlier release has no status.
+/// An empty list must not suggest that every payment has arrived.
 async fn warn_of_other_lists(service: &mut Connection, env: String) {
     let Ok(status) = service.get_pay_status(GetPayStatusRequest { env }).await else {
         return;
