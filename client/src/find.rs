@@ -278,9 +278,7 @@ impl<T> PageReader<T> {
         } else {
             // Positions are in primary key order, so sorted results page by offset.
             self.find.skip = self.find.skip.saturating_add(count);
-            // An older node gives no position even if there are more documents.
-            let is_full = count >= self.find.page_documents.min(PAGE_DOCUMENTS);
-            self.ended = count == 0 || (self.ended && !is_full);
+            self.ended |= count == 0;
         }
         Ok(())
     }

@@ -8,8 +8,6 @@ import type { Attempt } from '../session';
 const HEARTBEAT_MS = 3000;
 /** A socket from which nothing arrives for this long is dead, even if its node answers probes. */
 const SILENCE_MS_MAX = 15_000;
-/** That time doubles with each socket that was lost before its results arrived, because older nodes send a result in one message. */
-const DOUBLINGS_MAX = 3;
 /** Each part of a long message begins with one of these. */
 const MORE_PARTS = '+';
 const LAST_PART = '.';
@@ -63,7 +61,7 @@ export class Socket {
     });
     this.heartbeat = setInterval(() => {
       silenceMs += HEARTBEAT_MS;
-      this.timedOut = silenceMs >= SILENCE_MS_MAX * 2 ** Math.min(this.losses ?? 0, DOUBLINGS_MAX);
+      this.timedOut = silenceMs >= SILENCE_MS_MAX;
       if (this.timedOut) lost('no response');
       else if (hasAnswered) this.send({ requestId: 'ping', msgType: 'PING', msgData: null });
       this.expectMessage();

@@ -117,20 +117,18 @@ for (const [entry, urls] of [['several addresses', URLS], ['a balancer', [BALANC
   });
 
   test(`${entry}: a watch of 830 kB starts at 40 kB/s`, async () => {
-    for (const [isOld, sockets, limitMs] of [[false, 1, 22000], [true, 2, 38000]]) {
-      const { net, cloud } = await start(urls, { isOld, resultBytes: 830000, bytesPerMs: 40 });
-      const { snapshots } = watching(items(cloud));
-      within(await net.until(() => snapshots.length > 0), limitMs);
-      assert.deepEqual([net.sockets.length, snapshots[0].docs[0].text.length], [sockets, 830000]);
-      // Its node still answers probes.
-      net.sockets.at(-1).isDead = true;
-      within(await net.until(() => net.sockets.length > sockets), 16000);
-    }
+    const { net, cloud } = await start(urls, { resultBytes: 830000, bytesPerMs: 40 });
+    const { snapshots } = watching(items(cloud));
+    within(await net.until(() => snapshots.length > 0), 22000);
+    assert.deepEqual([net.sockets.length, snapshots[0].docs[0].text.length], [1, 830000]);
+    // Its node still answers probes.
+    net.sockets[0].isDead = true;
+    within(await net.until(() => net.sockets.length > 1), 16000);
   });
 }
 
 test('a watch whose result never arrives fails', async () => {
-  const { net, cloud } = await start(URLS, { isOld: true, resultBytes: 830000, bytesPerMs: 1 });
+  const { net, cloud } = await start(URLS, { resultBytes: 830000, bytesPerMs: 0.1 });
   const { errors } = watching(items(cloud));
   within(await net.until(() => errors.length > 0), 240000);
   assert.deepEqual([errors[0].errCode, net.sockets.length], [-402002, 4]);

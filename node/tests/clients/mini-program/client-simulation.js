@@ -44,8 +44,6 @@ class Simulation {
   /** The size of a watch's result, and the speed at which it arrives. */
   resultBytes = 10;
   bytesPerMs = 1000;
-  /** Whether the nodes are of release 0.4.0, which neither reports silent members nor sends parts. */
-  isOld = false;
   /** @type {number[]} The balancer's next choices. After them it takes all nodes in turn, whatever their state. */
   choices = [];
   /** @type {Members[]} */
@@ -172,7 +170,7 @@ class Simulation {
       if (this.states[node] === 'silent') return;
       if (this.states[node] === 'dead') return end(fail, { errMsg: 'net::ERR_CONNECTION_REFUSED' });
       const isRefused = this.states[node] === 'unfit' && !url.endsWith('/healthz');
-      const header = isRefused ? { 'X-Yunbase-Refused': 'unfit' } : this.states.includes('silent') && !this.isOld ? { 'X-Yunbase-Silent': '1' } : {};
+      const header = isRefused ? { 'X-Yunbase-Refused': 'unfit' } : this.states.includes('silent') ? { 'X-Yunbase-Silent': '1' } : {};
       listeners.headers?.({ header });
       if (this.invalidCodes.some((code) => String(options.data).includes(`"${code}"`))) {
         return end(success, { statusCode: 400, header, data: '{"error":"invalid_argument","error_description":"invalid code"}' });
@@ -212,7 +210,7 @@ class Simulation {
       // Each socket has another result, so that the app hears of it.
       const Doc = JSON.stringify({ _id: 'a', socket: this.sockets.length, text: 'x'.repeat(this.resultBytes) });
       const text = JSON.stringify({ watchId, requestId, msgType: 'INIT_EVENT', msgData: { queryID: 'q', currEvent: 1, events: [{ ID: 1, DocID: 'a', Doc }] } });
-      if (this.isOld || !url.endsWith('?parts')) return emit('onMessage', text);
+      if (!url.endsWith('?parts')) return emit('onMessage', text);
       text.match(/.{1,8192}/g)?.forEach((part, index, all) => emit('onMessage', (index + 1 < all.length ? '+' : '.') + part));
     };
     const events = ['onOpen', 'onError', 'onClose', 'onMessage'].map((event) => [event, (/** @type {Function} */ listener) => (socket[event] = listener)]);
