@@ -3,9 +3,8 @@ import type { Page } from '@playwright/test';
 import type { UndoRequest, UndoResponse } from '../../src/api/types.ts';
 import { expect, expectAccessible, expectFits, prefer, test } from '../console.ts';
 import { documentAnswers } from '../documents.ts';
-import { type Answers, asOperator, Failure, fake, holdBack } from '../fake.ts';
+import { asOperator, Failure, fake, holdBack } from '../fake.ts';
 import { history, MISTAKE, NOW_MS, undoPart } from '../history.ts';
-import { upgrade } from '../lifecycle.ts';
 
 test.use({ timezoneId: 'Asia/Shanghai' });
 
@@ -14,12 +13,10 @@ async function open(
   page: Page,
   path = 'history',
   answer: (request: UndoRequest) => UndoResponse | Failure = undoPart,
-  others: Answers = {},
 ): Promise<UndoRequest[]> {
   const asked: UndoRequest[] = [];
   await fake(page, {
     ...history,
-    ...others,
     'History/Undo': (request) => {
       asked.push(request);
       return answer(request);
@@ -173,17 +170,12 @@ test("a document's change leads to the undo of its operation", async ({ page }) 
   expect(writes(asked)[0]).toMatchObject({ operations: [MISTAKE], filter: { _id: '00000003' } });
 });
 
-for (const [level, remedy] of [
-  [4, 'This cannot be undone.'],
-  [5, 'You can undo this on the History tab'],
-] as const) {
-  test(`at feature level ${level}, a deletion says: ${remedy}`, async ({ page }) => {
-    await open(page, 'documents', undoPart, { 'Upgrades/GetUpgradeStatus': () => upgrade(level, [5, 5, 5]) });
-    await page.getByRole('gridcell', { name: 'Select row 1', exact: true }).click();
-    await page.getByRole('button', { name: 'Delete', exact: true }).click();
-    await expect(page.getByRole('alertdialog')).toContainText(remedy);
-  });
-}
+test('a deletion says that it can be undone', async ({ page }) => {
+  await open(page, 'documents');
+  await page.getByRole('gridcell', { name: 'Select row 1', exact: true }).click();
+  await page.getByRole('button', { name: 'Delete', exact: true }).click();
+  await expect(page.getByRole('alertdialog')).toContainText('You can undo this on the History tab');
+});
 
 test('a viewer sees no history, and asks for none', async ({ page }) => {
   // A request for it would get a 404, which fails the test.

@@ -1,6 +1,5 @@
-import type { AdvisedQueries } from '../../src/api/types.ts';
 import { expect, expectAccessible, test } from '../console.ts';
-import { asOperator, Failure, fake } from '../fake.ts';
+import { asOperator, fake } from '../fake.ts';
 import { status } from '../status.ts';
 import { views } from '../views/home.ts';
 
@@ -31,22 +30,10 @@ test('a slow query proposes the index that it needs', async ({ page }) => {
   await expect(page.getByRole('dialog')).toBeVisible();
 });
 
-test('a node of an earlier release that has just started lists slow queries, and says since when it counts', async ({
-  page,
-  allowed,
-}) => {
-  allowed.push(/404/);
-  const unknown = () => new Failure(404, { code: 'unimplemented', message: 'no such method' });
-  const advised = answers?.['QueryAdvice/ListAdvisedQueries']?.({}) as AdvisedQueries;
+test('the slow queries say since when they count if a node has just started', async ({ page }) => {
   const cluster = status();
   Object.assign(cluster.nodes[1] ?? {}, { uptimeS: 300 });
-  await fake(page, {
-    ...answers,
-    'Cluster/Status': () => cluster,
-    'Traces/ListRefusals': unknown,
-    'QueryAdvice/ListAdvisedQueries': unknown,
-    'Insight/SlowQueries': () => ({ queries: advised.queries.flatMap(({ query }) => query ?? []) }),
-  });
+  await fake(page, { ...answers, 'Cluster/Status': () => cluster });
   await asOperator(page);
   await page.clock.setFixedTime(new Date(2024, 11, 19, 16, 5));
   await page.goto('demo/home');

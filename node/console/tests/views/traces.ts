@@ -46,6 +46,7 @@ const refused = span({
   message: 'the rules of `orders` do not allow this read',
   rules: '{"mode":"CUSTOM","rule":{"read":"doc._openid == auth.openid","write":false}}',
   fix: 'change_rules',
+  subject: 'orders',
 });
 const output: FunctionLogEntry = {
   requestId: REQUEST,

@@ -87,8 +87,7 @@ function Item({ refusal }: { refusal: Refusal }) {
         <p className={styles.caution}>{t(`caution.${caution as 'write'}`)}</p>
       )}
       {subject && <FixText span={refusal} />}
-      {/* An older node has no such list. */}
-      {edits?.map((edit) => (
+      {edits.map((edit) => (
         <Edit key={edit.path.join()} edit={edit} />
       ))}
     </li>

@@ -2,7 +2,6 @@ import { useQuery } from '@tanstack/react-query';
 import { Gauge } from 'lucide-react';
 import { useTranslation } from 'react-i18next';
 import { call } from '@/api/call';
-import { isError } from '@/api/error';
 import type { SlowQueriesRequest } from '@/api/types';
 import { useAccess } from '@/app/access';
 import { Link } from '@/app/Link';
@@ -20,16 +19,9 @@ import { Quiet } from './Quiet';
 const SHOWN_MAX = 6;
 const EVERY_MS = 30_000;
 
-/** A node of an earlier release lists the queries without advice. */
 async function slowQueries(request: SlowQueriesRequest, signal: AbortSignal): Promise<AdvisedRow[]> {
-  try {
-    const { queries } = await call('QueryAdvice/ListAdvisedQueries', request, { signal });
-    return queries.flatMap(({ query, suggestedIndexes }) => (query ? { ...query, suggestedIndexes } : []));
-  } catch (error) {
-    if (!isError(error, 'unimplemented', 'not_found')) throw error;
-    const { queries } = await call('Insight/SlowQueries', request, { signal });
-    return queries.map((query) => ({ ...query, suggestedIndexes: [] }));
-  }
+  const { queries } = await call('QueryAdvice/ListAdvisedQueries', request, { signal });
+  return queries.flatMap(({ query, suggestedIndexes }) => (query ? { ...query, suggestedIndexes } : []));
 }
 
 /** The forms of queries that have cost the most time, and the indexes that they lack. */

@@ -27,7 +27,6 @@ pub(super) const TEMPLATES: &[(&str, &str)] = &[
     ("geo_index_missing", "a query by distance needs a 2dsphere index on '{field}' that is ready, and collection '{collection}' has none; create one"),
     // History.
     ("history_reach", "{what} the history of collection '{collection}', which begins at {since}; a drop, a restore or a full disk begins it anew; check the selection with `yunbase db history`, or for older changes restore a copy with `yunbase backup restore --as NEW --at TIME` and export the documents from it"),
-    ("history_level", "history needs feature level {needed}; finalize the upgrade first"),
     ("history_collection_missing", "collection `{collection}` does not exist; if it was dropped, `yunbase db collection restore` brings it back with its history"),
     // Policies.
     ("callers_required", "`{function}` cannot lose its `callers`, because a push route or an order of the last 90 days names it; change the list instead"),

@@ -8,7 +8,6 @@ import { type Selection, selectedCount } from '@/ui/grid/selection';
 import { Text } from '@/ui/Text';
 import { toLine } from '@/values/text';
 import { encode, encodeDocument, type Value } from '@/values/value';
-import { useRemedy } from '../history/useRemedy';
 import { idOf } from './id';
 import { findOf, type Query } from './query';
 import { startTask } from './tasks';
@@ -37,7 +36,7 @@ export function useRemove({ env, query, refresh, onRemoved, onStart }: RemoveOpt
   const { t } = useTranslation('data');
   const [asked, setAsked] = useState<{ selection: Selection; count: number; isExact: boolean }>();
   const { collection } = query;
-  const remedy = useRemedy(asked !== undefined);
+  const remedy = useTranslation('history').t('remedy');
 
   const restore = useChange((document: Value) => database(env).insert({ collection, documents: [encodeDocument(document)] }), {
     refreshes: ['Data/Execute'],

@@ -8,7 +8,7 @@ import { Facts } from '@/ui/Facts';
 const LOOK_MS = 10_000;
 const TRANSLATED = ['policy', 'http', 'setting'] as const;
 
-/** Whether the function runs in a shared worker, and if not, why. A node of an earlier release does not say. */
+/** Whether the function runs in a shared worker, and if not, why. */
 export function Sharing({ env, name }: { env: string; name: string }) {
   const { t } = useTranslation('functions');
   const sharing = useCall('Workers/ListSharing', { env, name }, { everyMs: LOOK_MS, staleMs: 0 }).data?.functions[0];

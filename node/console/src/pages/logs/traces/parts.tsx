@@ -38,10 +38,7 @@ export function TraceLink({ requestId }: { requestId: string }) {
   return <Link to={traceOf(requestId)}>{t('view')}</Link>;
 }
 
-type Fixable = Pick<Span, 'fix' | 'subject'> & { target?: string };
-
-/** An older node names no subject. */
-const subjectOf = ({ subject, target = '' }: Fixable) => subject || target;
+type Fixable = Pick<Span, 'fix' | 'subject'>;
 
 export const hasFixLink = ({ fix }: Fixable) => Object.hasOwn(FIXES, fix);
 
@@ -50,7 +47,7 @@ export function FixText({ span }: { span: Fixable }) {
   const { t, i18n } = useTranslation('fixes');
   const { env } = usePlace();
   if (!span.fix || !i18n.exists(`fixes:fix.${span.fix}`)) return null;
-  const name = /^[\p{L}\p{N}][\p{L}\p{N}_-]*$/u.exec(subjectOf(span))?.[0] ?? 'NAME';
+  const name = /^[\p{L}\p{N}][\p{L}\p{N}_-]*$/u.exec(span.subject)?.[0] ?? 'NAME';
   const [words, command] = t(`fix.${span.fix as 'add_index'}`, { name, env }).split(/(yunbase .*)/);
   return (
     <p>
@@ -67,7 +64,7 @@ export function FixLink({ span }: { span: Fixable }) {
   if (!hasFixLink(span)) return null;
   const fix = span.fix as keyof typeof FIXES;
   return (
-    <Link to={FIXES[fix](subjectOf(span))} search={fix === 'change_file_rules' ? { tab: 'rules' } : {}} className={styles.fix}>
+    <Link to={FIXES[fix](span.subject)} search={fix === 'change_file_rules' ? { tab: 'rules' } : {}} className={styles.fix}>
       {t(`fixes.${fix}`)}
     </Link>
   );

@@ -35,8 +35,7 @@ export async function exportUser(env: string, user: string): Promise<{ archive: 
       lines.push(`{"collection":${JSON.stringify(page.collection)},"document":${document}}\n`);
       if (page.collection === '_sys.files') files.push(JSON.parse(document));
     }
-    // A node of an earlier release sends none.
-    mentions.push(...(page.mentions ?? []));
+    mentions.push(...page.mentions);
     after = page.next;
   } while (after);
   if (files.reduce((bytes, { size }) => bytes + size, 0) > FILE_BYTES_MAX) throw new ExportTooLarge();

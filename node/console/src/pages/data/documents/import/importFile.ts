@@ -19,7 +19,7 @@ const LARGE_IMPORT_DOCUMENTS = 10_000;
 /** As often as a node reads its free space. */
 const ROOM_CHECK_MS = 1_000;
 
-/** Throws if the disks have no room. Other failures do not stop an import: an earlier release does not know the request. */
+/** Throws if the disks have no room. Other failures do not stop an import. */
 async function checkRoom(request: { env: string; importBytes?: number; sentBytes?: number }): Promise<void> {
   try {
     await call('Space/CheckRoom', request);

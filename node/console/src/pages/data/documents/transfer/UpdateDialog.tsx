@@ -7,7 +7,6 @@ import { Note } from '@/ui/notes';
 import { JsonError } from '@/values/json';
 import { fromText } from '@/values/parse';
 import { encodeDocument } from '@/values/value';
-import { useRemedy } from '../../history/useRemedy';
 import { startTask } from '../tasks';
 import { updateDocuments } from './updateDocuments';
 import type { Chosen } from './walk';
@@ -40,7 +39,7 @@ export function UpdateDialog({ chosen, count, isExact, onStart, onClose }: Updat
   const { t } = useTranslation('data');
   const [text, setText] = useState('{\n  \n}');
   const update = updateOf(text);
-  const remedy = useRemedy();
+  const remedy = useTranslation('history').t('remedy');
   const start = async () => {
     if (!update) return;
     onStart();

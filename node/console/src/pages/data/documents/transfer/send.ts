@@ -43,9 +43,7 @@ export function send(
       nodes.answered(origin);
       if (response.ok) return response.blob();
       last = await errorOf(response);
-      // A node of an earlier release does not have the endpoints.
-      const tryNext =
-        last instanceof Refusal ? OF_ONE_NODE.has(last.problem.code) : isError(last, 'unavailable', 'unimplemented');
+      const tryNext = last instanceof Refusal ? OF_ONE_NODE.has(last.problem.code) : isError(last, 'unavailable');
       if (!tryNext) break;
     }
     throw last;

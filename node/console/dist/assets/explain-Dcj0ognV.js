@@ -1,1 +1,0 @@
-export{t as ExplainPanel}from"./explain-zW7u-ipU.js";
