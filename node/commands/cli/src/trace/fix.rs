@@ -21,9 +21,7 @@ pub(crate) fn of(span: &Span, env: &str) -> Option<Text> {
     if span.fix == "add_index" && matches!(FailureKind::from_json(&span.kind), Some(FailureKind::IndexAdvised { .. })) {
         return words("/namedIndex", "", env);
     }
-    // An older node names no subject.
-    let subject = if span.subject.is_empty() { &span.target } else { &span.subject };
-    words(&format!("/fix/{}", span.fix), subject, env)
+    words(&format!("/fix/{}", span.fix), &span.subject, env)
 }
 
 /// The text at a JSON pointer. An app chose `subject`, so only a plain name is put into a command that may be pasted.
