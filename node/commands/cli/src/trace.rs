@@ -221,6 +221,7 @@ mod tests {
         let span = Span {
             action: "database.getDocument".into(),
             target: "a; rm\u{1b}[2J".into(),
+            subject: "a; rm\u{1b}[2J".into(),
             fix: "create_collection".into(),
             ..Span::default()
         };
