@@ -1,7 +1,7 @@
 //! Replies on connections that a handler did not await. `node/tests/functions/wire.test.js` has the protocols themselves.
 
 use std::sync::Arc;
-use std::time::Duration;
+use std::time::Instant;
 
 use futures::future::join_all;
 use serde_json::json;
@@ -59,7 +59,6 @@ fn source(is_redis: bool, work: &str) -> String {
 /// of Bob's callback with the number of calls that his instance has served, and what Ann's call prints after its answer.
 async fn with_ann_then_bob(
     setup: Setup,
-    timeout: Duration,
     works: &[&str],
     check: impl AsyncFn(&str, &str, mpsc::UnboundedReceiver<String>),
 ) {
@@ -68,7 +67,7 @@ async fn with_ann_then_bob(
         let case = async |at: usize| {
             let text = source(setup != Setup::Held, works[at]);
             let mut version = kit.package(&format!("case{at}"), &[("index.js", &text)]);
-            version.timeout = timeout;
+            version.timeout = LONG / 4;
             let version = Arc::new(version);
             let (_, lines) = call_as(&kit, &version, "ann").await;
             let result = call_as(&kit, &version, "bob").await.0;
@@ -89,7 +88,7 @@ async fn an_outstanding_reply_keeps_the_next_call_out_however_late_it_is() {
         "socket.on('close', () => { queue.shift(); setTimeout(finish, 100); }); send('close')",
     ];
     let run = |setup| {
-        with_ann_then_bob(setup, LONG / 4, &works, async move |work, _, mut lines| {
+        with_ann_then_bob(setup, &works, async move |work, _, mut lines| {
             assert_eq!(lines.recv().await.unwrap(), "ann ann", "{setup:?}: {work}");
         })
     };
@@ -106,31 +105,42 @@ async fn an_idle_connection_holds_nothing_if_its_protocol_is_known_or_the_functi
             await once(require('http2').connect(`http://127.0.0.1:${session.address().port}`), 'localSettings')",
         "await fetch(JSON.parse(process.env.TCB_CONTEXT_CNFG).URL)",
     ];
-    with_ann_then_bob(Setup::Redis, LONG / 4, &known, check).await;
+    with_ann_then_bob(Setup::Redis, &known, check).await;
     let declared = ["context.callbackWaitsForEmptyEventLoop = false", "socket.unref(); connect().unref().write('a')"];
-    with_ann_then_bob(Setup::Held, LONG / 4, &declared, check).await;
+    with_ann_then_bob(Setup::Held, &declared, check).await;
 }
 
 #[tokio::test]
 async fn a_connection_that_is_held_at_the_time_limit_ends_with_its_instance() {
-    let timeout = Duration::from_secs(2);
-    let pending = [
-        "send(3500, report)",
+    let cases = [
+        (true, "send(600_000, report)"),
         // A driver gives up its connection, and tries again after the time limit.
-        "await query(0); socket.destroy(); socket = undefined; setTimeout(report, 60_000)",
+        (true, "await query(0); socket.destroy(); socket = undefined; setTimeout(report, 600_000)"),
+        (false, "send(600_000, report)"),
+        (false, ""),
     ];
-    let known = with_ann_then_bob(Setup::Redis, timeout, &pending, async |work, result, mut lines| {
-        assert_eq!(result, "bob 1", "{work}");
-        assert!(lines.try_recv().is_err());
-    });
-    let works = ["send(3500, report)", ""];
-    let unknown = with_ann_then_bob(Setup::Held, timeout, &works, async |work, result, mut lines| {
-        assert_eq!(result, "bob 1", "{work}");
-        let warning = lines.recv().await.unwrap();
-        assert!(warning.contains("time limit of 2000 ms"), "{warning}");
-        assert!(lines.try_recv().is_err(), "{work}");
-    });
-    tokio::join!(known, unknown);
+    for ((is_redis, work), is_shared) in cases.into_iter().flat_map(|case| [(case, false), (case, true)]) {
+        let case = format!("Redis: {is_redis}, shared: {is_shared}, {work}");
+        let mut kit = Kit::with_clock(|options| options.limits.workers_per_version_max = 1).await;
+        kit.runner = kit.runner.sharing(is_shared.then_some("all"));
+        let mut version = kit.package("held", &[("index.js", &source(is_redis, work))]);
+        version.timeout = LONG / 4;
+        let version = Arc::new(version);
+        let is_held = || kit.runner.has_unawaited_work(Instant::now() + LONG);
+
+        let (_, mut lines) = call_as(&kit, &version, "ann").await;
+        until(is_held).await;
+        kit.pass_time();
+        until(|| !is_held()).await;
+        // With that finding, a call that was already waiting could have taken the instance before its end.
+        assert!(!kit.runner.pool.findings().timers(&version).are_forgotten, "{case}");
+        assert_eq!(call_as(&kit, &version, "bob").await.0, r#""bob 1""#, "{case}");
+        if !is_redis {
+            let warning = lines.recv().await.unwrap();
+            assert!(warning.contains("time limit of 30000 ms"), "{case}: {warning}");
+        }
+        assert!(lines.try_recv().is_err(), "{case}");
+    }
 }
 
 #[tokio::test]

@@ -1,6 +1,7 @@
 //! What the tests of the runner share: a runner of plain Node.js processes, and functions from a few lines of text.
 
 use std::collections::BTreeMap;
+use std::os::unix::fs::PermissionsExt;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::time::{Duration, Instant};
@@ -27,6 +28,10 @@ exports.main = async (event) => {
     else while (require('fs').existsSync(event)) await sleep(5);
     return process.pid;
 };";
+
+/// Loaded before the worker's own modules, which keep the function that they find.
+const CLOCK: &str = "const [{ existsSync }, { uptime }] = [require('fs'), process];
+process.uptime = () => uptime() + (existsSync(`${__dirname}/later`) ? 60 : 0);";
 
 /// A call with the path of this file as its event runs for as long as the file exists.
 pub(super) type Hold = tempfile::NamedTempFile;
@@ -74,9 +79,27 @@ pub(super) fn write(folder: &Path, files: &[(&str, &str)]) {
 impl Kit {
     /// A runner with few workers; `change` sets what a test is about.
     pub(super) async fn new(change: impl FnOnce(&mut RunnerOptions)) -> Self {
+        Self::start(tempfile::tempdir().unwrap(), node(), change).await
+    }
+
+    /// The same with workers whose clock [`Self::pass_time`] can advance.
+    pub(super) async fn with_clock(change: impl FnOnce(&mut RunnerOptions)) -> Self {
         let folder = tempfile::tempdir().unwrap();
+        let (clock, program) = (folder.path().join("clock.js"), folder.path().join("node"));
+        let script = format!("#!/bin/sh\nexec '{}' --require '{}' \"$@\"\n", node().display(), clock.display());
+        write(folder.path(), &[("clock.js", CLOCK), ("node", &script)]);
+        std::fs::set_permissions(&program, PermissionsExt::from_mode(0o755)).unwrap();
+        Self::start(folder, program, change).await
+    }
+
+    /// Advances the clock by which workers measure time limits by a minute. Their timers do not fire sooner.
+    pub(super) fn pass_time(&self) {
+        write(self.folder.path(), &[("later", "")]);
+    }
+
+    async fn start(folder: TempDir, node: PathBuf, change: impl FnOnce(&mut RunnerOptions)) -> Self {
         let launcher = Launcher::new(SandboxOptions {
-            node: node(),
+            node,
             launcher: Vec::new(),
             scripts: folder.path().join("scripts"),
             packages: folder.path().join("packages"),

@@ -221,9 +221,11 @@ function check(call) {
   if (call.scope.isEnded) return forget(call);
   const [due, now] = [dueOf(call), calls.uptimeMs()];
   if (due !== NONE && now < call.until) return hold(call, due);
+  const isReusable = due !== IN_PROGRESS && !call.mayBeQueued;
   if (call.hasConnection) warnOfConnection(call);
-  else if (!call.hasResumed && now - (call.waitingSince ?? now) >= FORGOTTEN_AFTER_MS) report(call, { areForgotten: true });
-  release(call, due !== IN_PROGRESS && !call.mayBeQueued);
+  // The node may answer this report by sending a waiting call here, before it has read that the instance must end.
+  if (isReusable && !call.hasResumed && now - (call.waitingSince ?? now) >= FORGOTTEN_AFTER_MS) report(call, { areForgotten: true });
+  release(call, isReusable);
 }
 
 function checkAll() {
