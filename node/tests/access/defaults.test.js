@@ -60,11 +60,11 @@ const WAYS = {
     await client.rpc('Cluster/CreateEnvironment', { name: client.env }, accessToken);
     return client;
   },
-  async 'a restore of a backup without a policy'() {
+  async 'a restore of one collection, which brings no policy'() {
     const repository = fs.mkdtempSync(path.join(scratch, 'repository-'));
     await succeed('tar', ['-xzf', path.join(__dirname, '../formats/backup-format-3/repository.tar.gz'), '--no-same-owner', '-C', repository]);
     const source = ['--repo', repository, '--password-file', write('password', oldBackup.PASSWORD), '--env', oldBackup.ENV];
-    await served.cli('backup', 'restore', ...source, '--as', 'restored', '--yes');
+    await served.cli('backup', 'restore', ...source, '--collection', 'orders', '--as', 'restored', '--yes');
     return clientOf(served, 'restored');
   },
   async '`setup`'() {
