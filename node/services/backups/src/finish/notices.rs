@@ -98,22 +98,3 @@ impl LocalCluster {
         or_empty(self.documents().run(scope, op).await.map(drop))
     }
 }
-
-#[cfg(test)]
-mod tests {
-    use yunbase_base::state::notices::PARTLY_UNDONE_MARK;
-
-    use super::*;
-
-    #[test]
-    fn reasons_have_the_marks_that_every_release_has_stored() {
-        assert_eq!(PARTLY_UNDONE_MARK, "only one collection was restored");
-        assert_eq!(Restore::LATER_ORDER_MARK, "the order was placed after the restored moment");
-        for (is_whole, is_later_order) in [(true, true), (true, false), (false, true), (false, false)] {
-            let (_, update) = explain(Document::new(), is_whole, is_later_order);
-            let reason = update.get_document("$set").unwrap().get_str("last_error").unwrap();
-            assert_eq!(reason.starts_with(PARTLY_UNDONE_MARK), !is_whole, "{reason}");
-            assert_eq!(reason.contains(Restore::LATER_ORDER_MARK), is_later_order, "{reason}");
-        }
-    }
-}

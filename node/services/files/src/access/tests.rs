@@ -59,7 +59,7 @@ async fn may(access: &StorageAccess, asker: &Caller, record: &FileRecord) -> [bo
         let record = (action != Action::Create).then_some(record);
         match access.check(&scope(), asker, action, &path, record).await {
             Ok(()) => allowed[at] = true,
-            Err(StorageError::DeniedByRules(_)) => {}
+            Err(StorageError::Denied(_) | StorageError::DeniedByRules(_)) => {}
             Err(other) => panic!("{action:?}: {other}"),
         }
     }

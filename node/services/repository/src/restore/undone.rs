@@ -240,3 +240,18 @@ impl Restore {
         Ok(parts.collect())
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use yunbase_base::state::notices::{PARTLY_UNDONE, PARTLY_UNDONE_MARK};
+
+    use super::Restore;
+
+    #[test]
+    fn reasons_begin_with_the_marks_that_every_release_has_stored() {
+        assert_eq!(PARTLY_UNDONE_MARK, "only one collection was restored");
+        assert_eq!(Restore::LATER_ORDER_MARK, "the order was placed after the restored moment");
+        assert!(PARTLY_UNDONE.starts_with(PARTLY_UNDONE_MARK));
+        assert!(Restore::LATER_ORDER.starts_with(Restore::LATER_ORDER_MARK));
+    }
+}
