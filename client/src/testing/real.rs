@@ -14,6 +14,9 @@ const READY_MAX: Duration = Duration::from_secs(60);
 /// How long it may take to end by itself before it is killed.
 const STOP_MAX: Duration = Duration::from_secs(5);
 
+/// Starts, each on other ports, before a failure is reported.
+const START_ATTEMPTS_MAX: usize = 3;
+
 /// Ports that one node uses, and the distance from node to node.
 const PORTS_A_NODE: u16 = 10;
 
@@ -31,14 +34,23 @@ impl DevServer {
         let binary = binary().ok_or_else(|| {
             Error::invalid("no yunbase binary: build it with `cargo build --release` or name it in YUNBASE_BIN")
         })?;
+        // Another test can take the ports between their choice and the start.
+        let mut started = Self::start_on(&binary, nodes, free_port(nodes));
+        for _ in 1..START_ATTEMPTS_MAX {
+            started = started.or_else(|_| Self::start_on(&binary, nodes, free_port(nodes)));
+        }
+        started
+    }
+
+    fn start_on(binary: &Path, nodes: u16, port: u16) -> Result<Self> {
         let name = format!("yunbase-test-{}-{:08x}", std::process::id(), rand::random::<u32>());
         let folder = std::env::temp_dir().join(name);
         let failed = |what: &str, error: io::Error| Error::unavailable(format!("cannot {what}: {error}"));
         std::fs::create_dir_all(&folder).map_err(|error| failed("make a folder", error))?;
         let log = std::fs::File::create(folder.join("dev.log")).map_err(|error| failed("make a log", error))?;
         let errors = log.try_clone().map_err(|error| failed("share the log", error))?;
-        let process = Command::new(&binary)
-            .args(["dev", "--ephemeral", "--nodes", &nodes.to_string(), "--port", &free_port(nodes).to_string()])
+        let process = Command::new(binary)
+            .args(["dev", "--ephemeral", "--nodes", &nodes.to_string(), "--port", &port.to_string()])
             .arg("--dir")
             .arg(&folder)
             .stdin(Stdio::null())

@@ -101,14 +101,22 @@ impl Cluster {
     }
 
     /// Keeps a copy of what a dead node has on disk.
-    pub fn back_up(&self, node: NodeId) {
+    pub async fn back_up(&self, node: NodeId) {
+        self.await_closed_log(node).await;
         copy_folder(&self.node_dir(node), &self.backup_dir(node));
     }
 
     /// Puts that copy in the place of what a dead node has on disk.
-    pub fn restore(&self, node: NodeId) {
+    pub async fn restore(&self, node: NodeId) {
+        self.await_closed_log(node).await;
         std::fs::remove_dir_all(self.node_dir(node)).unwrap();
         copy_folder(&self.backup_dir(node), &self.node_dir(node));
+    }
+
+    /// The database of a killed node can still compact, until its last task is gone.
+    async fn await_closed_log(&self, node: NodeId) {
+        let lock = self.node_dir(node).join("log/LOCK");
+        until(|| !is_open(&lock)).await;
     }
 
     fn backup_dir(&self, node: NodeId) -> PathBuf {
@@ -228,6 +236,12 @@ async fn open_log(dir: &Path) -> LogEngine {
         }
         tokio::time::sleep(Duration::from_millis(20)).await;
     }
+}
+
+/// Whether this process has the file open. RocksDB's lock cannot be tested from the process that holds it.
+fn is_open(file: &Path) -> bool {
+    let descriptors = std::fs::read_dir("/proc/self/fd").unwrap();
+    descriptors.flatten().any(|one| std::fs::read_link(one.path()).is_ok_and(|target| target == file))
 }
 
 fn copy_folder(from: &Path, to: &Path) {

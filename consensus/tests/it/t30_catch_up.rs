@@ -69,7 +69,7 @@ async fn a_follower_whose_log_went_back_catches_up_again() {
     let leader = cluster.leader(group).await;
     let follower = 1 + leader % 3;
     cluster.kill(follower).await;
-    cluster.back_up(follower);
+    cluster.back_up(follower).await;
     cluster.start_node(follower).await;
     for number in 0..100 {
         cluster.put(group, &format!("k{number}={number}")).await;
@@ -80,7 +80,7 @@ async fn a_follower_whose_log_went_back_catches_up_again() {
     until(|| leading.status().followers[&follower].matched == last).await;
 
     cluster.kill(follower).await;
-    cluster.restore(follower);
+    cluster.restore(follower).await;
     cluster.start_node(follower).await;
     assert_eq!(cluster.converge(group).await.len(), 101);
     cluster.put(group, "after=1").await;
