@@ -154,8 +154,9 @@ async fn a_refresh_loop_or_a_socket_without_replies_keeps_no_call_waiting_for_th
         const request = () => require('http').get(JSON.parse(process.env.TCB_CONTEXT_CNFG).URL);
         const refresh = () => { request(); setTimeout(refresh, 200); };
         let [calls, socket] = [0];
-        exports.main = async (event) => {
+        exports.main = async (event, context) => {
             await listening;
+            context.callbackWaitsForEmptyEventLoop = false;
             if (event === 'writes') (socket ??= require('net').connect(sink.address().port, '127.0.0.1')).write('a');
             if (calls === 0) setTimeout(event === 'loops' ? refresh : request, 10);
             return ++calls;

@@ -81,7 +81,7 @@ fn a_later_run_only_offers_what_could_refuse_a_request() {
     for file in [
         r#"{"preset": "production"}"#,
         r#"{"preset": "open"}"#,
-        r#"{"preset": "production", "policy": {"compatibility": "0.5"}}"#,
+        r#"{"preset": "production", "policy": {"sign_up": true}}"#,
         "{}",
     ] {
         let project = crate::testing::Project::with(&[

@@ -34,12 +34,12 @@ impl PolicyPlan {
     pub(super) async fn of(project: &Project, environment: &Environment) -> Result<Self, CliError> {
         let preset = project.file.as_ref().and_then(|file| file.preset);
         let declared = declared(project)?;
-        let management = Management::of(&environment.cluster).await?;
-        let before = management.policy(&environment.env).await?;
-        note_undeclared_lists(project, &declared, &before, &environment.env);
         if preset.is_none() && declared.is_empty() {
             return Ok(Self::default());
         }
+        let management = Management::of(&environment.cluster).await?;
+        let before = management.policy(&environment.env).await?;
+        note_undeclared_lists(project, &declared, &before, &environment.env);
         let mut request = UpdatePolicyRequest {
             env: environment.env.clone(),
             preset: preset.map_or("", Preset::as_str).to_owned(),

@@ -32,6 +32,7 @@ fn composed_errors() -> Vec<(String, Value)> {
     world.run(Op::CreateIndex { collection, index }).unwrap();
     let properties = doc! {
         "n": { "bsonType": "int", "minimum": 1, "maximum": 5 }, "e": { "enum": [1] }, "p": { "pattern": "^a" },
+        "r": { "required": ["a"] }, "o": { "additionalProperties": false },
     };
     world
         .run(Op::SetValidator {
@@ -62,6 +63,9 @@ fn composed_errors() -> Vec<(String, Value)> {
         (add(doc! { "n": 6 }), json!(["field_maximum", { "field": "n", "value": "6", "limit": "5" }])),
         (add(doc! { "e": 2 }), json!(["field_enum", { "field": "e" }])),
         (add(doc! { "p": "b" }), json!(["field_pattern", { "field": "p" }])),
+        (add(doc! { "r": {} }), json!(["field_missing", { "field": "r.a" }])),
+        (add(doc! { "o": { "a": 1 } }), json!(["field_not_allowed", { "field": "o.a" }])),
+        (rule("doc.a == 'x"), json!(["rule_string_open", {}])),
         (rule("doc.a = 1"), json!(["rule_symbol", { "expected": "==", "found": "=" }])),
         (rule("(doc.a == 1"), json!(["rule_symbol_missing", { "expected": ")" }])),
         (rule("doc.a == 1 2"), json!(["rule_operator_expected", { "found": "a number" }])),

@@ -264,10 +264,10 @@ async fn a_link_from_before_the_upgrade_gets_its_openid_at_the_next_refresh() {
     let shop = Shop::new().await;
     let uid = shop.alice.sub.as_str();
     shop.add("orders", doc! { "_id": 1, "_openid": uid }).await;
+    let earlier = shop.begin(LoginType::Wechat).await;
     // Releases before 0.4.0 stored only the identity.
     let identity = Identity::Openid { appid: "wx1".to_owned(), openid: OPENID.to_owned() };
     assert!(shop.auth.claim(&shop.at(), &identity, uid).await.unwrap());
-    let earlier = shop.begin(LoginType::Wechat).await;
     assert_eq!(shop.openid_of(&earlier).await.unwrap(), uid);
 
     let renewed = shop.auth.refresh(&shop.at(), &earlier.refresh_token).await.unwrap();
