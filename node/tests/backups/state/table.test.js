@@ -30,7 +30,7 @@ async function restore(...words) {
 }
 
 /** Checks that exactly these payments are held and missing from the data, and delivers them. `later` were also ordered after the moment. */
-async function deliverUndone(numbers, later = numbers) {
+async function deliverUndone(numbers, later = numbers, ...flags) {
   const { site } = shop;
   const held = async () => (await shop.rpc('Wechat/ListPayNotices', { env: site.env })).notices.map(({ outTradeNo }) => outTradeNo);
   const paid = async () => (await read(shop, 'payments')).map(({ _id }) => _id).filter((id) => numbers.includes(id));
@@ -38,7 +38,7 @@ async function deliverUndone(numbers, later = numbers) {
   const status = await site.value('wechat', 'pay', 'status');
   assert.deepEqual([status.undone_notices, status.abandoned_notices], [numbers.length, numbers.length]);
   assert.deepEqual(await site.findings(/pay_und/), ['pay_undone']);
-  await site.refuses(['wechat', 'notices', '--retry', 'undone'], 0, new RegExp(`or refund it: ${later.join(', ')}\n`));
+  await site.refuses(['wechat', 'notices', '--retry', 'undone', ...flags], 0, new RegExp(`or refund it: ${later.join(', ')}\n`));
   await retry(async () => assert.deepEqual([await held(), await paid()], [[], numbers]));
 }
 
@@ -63,12 +63,10 @@ test('a drill calls no merchant, sender or service', async () => {
 });
 
 test('a copy', async () => {
-  const plan = await restore('--as', 'copy', '--at', at);
-  const [warning] = plan.match(/outside_calls=false --env copy.*/) ?? assert.fail(plan);
-  for (const party of ['senders', 'server APIs', 'services', 'AI providers', 'merchants']) assert.ok(warning.includes(party), warning);
+  assert.match(await restore('--as', 'copy', '--at', at), /calls no merchant.*outside_calls=true` in: copy/);
   assertRows(await stateOf(shop, 'copy'), ({ name, home, copy, emptied }) => {
     if (home === 'Cluster') return first[name];
-    if (name === 'policies') return withSettings(first[name], { triggers: 'false' });
+    if (name === 'policies') return withSettings(first[name], { triggers: 'false', outside_calls: 'false' });
     if (name === 'aliases') return [...first[name], { _id: 'prod' }];
     if (copy === 'Without') return first[name].map((document) => ({ ...document, [emptied]: [] }));
     return copy === 'Drop' ? [] : first[name];
@@ -91,11 +89,15 @@ test('outside_calls=false keeps a copy from every outside party, also after anot
     '/ai/chat/completions Bearer test-only-ai-key': () => shop.ask(token, 'copy'),
   };
   const count = (call) => callsOutside().filter((one) => one === call).length;
+  await shop.site.cli('policy', 'set', 'outside_calls=true', '--env', 'copy');
   for (const [call, attempt] of Object.entries(attempts)) {
     const before = count(call);
     const outcome = await attempt();
     assert.equal(count(call), before + 1, `${call}: ${JSON.stringify(outcome)}`);
   }
+  const plan = await restore('--as', 'copy', '--at', at, '--dry-run');
+  const [warning] = plan.match(/outside_calls=false --env copy.*/) ?? assert.fail(plan);
+  for (const party of ['senders', 'server APIs', 'services', 'AI providers', 'merchants']) assert.ok(warning.includes(party), warning);
   await shop.site.cli('policy', 'set', 'outside_calls=false', '--env', 'copy');
   await restore('--as', 'copy', '--at', at);
   for (const [call, attempt] of Object.entries(attempts)) {
@@ -160,7 +162,8 @@ test('the restore of one collection holds the later payments', async () => {
   for (const number of later) await shop.pay(await shop.order(clients.customer.session, number));
   await settled();
   assert.match(await restore(...repo, '--collection', 'payments'), /notices \(3\) are held[^]*or refund them: \S+undone-2, \S+undone-3\n/);
-  await deliverUndone(['undone-1', ...later], later);
+  await shop.site.refuses(['wechat', 'notices', '--retry', 'undone'], 6, /only one collection was restored/);
+  await deliverUndone(['undone-1', ...later], later, '--yes');
 });
 
 test("a user's deletion", async () => {
