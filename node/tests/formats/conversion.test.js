@@ -28,7 +28,8 @@ const CLOSED = ['barred', 'byNumber', 'kiosk', 'paid', 'receiver', 'refunded'];
 const SHARED = ['byStatus', 'ruled', 'shop'];
 const HELPERS = ['settle', 'ticket'];
 const PRODUCTION_LISTS = { ...listsOf('@wechat', CLOSED), ...listsOf('@users,@wechat', SHARED) };
-const OPEN_LISTS = listsOf('@users,@wechat', [...CLOSED, ...SHARED]);
+/** Under `open`, only a rule of `false` closed a callback. That also held when another function passed a user's event on. */
+const OPEN_LISTS = { ...listsOf('@users,@wechat', [...CLOSED, ...SHARED]), barred: '@wechat' };
 
 /** The lists that the conversion adds, and the values of CHOICES. Helpers get a list where `strict_callbacks` was on. */
 const RESULTS = {
@@ -145,15 +146,23 @@ describe('the data folder', () => {
     await retry(async () => assert.match(JSON.stringify(await client.cli(KEY, env, 'fn', 'logs', 'receiver')), /pushed hello/), { intervalMs: 200 });
   });
 
-  test('the alert ends when the owner has confirmed each list, and a restart converts nothing again', async () => {
+  test('the owner confirms each list by setting or unsetting it', async () => {
     await rpc('Policies/UpdatePolicy', { env, unset: ['callers.ticket'] });
     for (const [name, list] of Object.entries(RESULTS[env].lists)) if (name !== 'ticket') await setPolicy(env, `callers.${name}`, list);
-    await retry(async () => assert.deepEqual(await alertsOf(env), []));
-    const confirmed = await rpc('Policies/GetPolicy', { env });
-    await server.kill();
-    server = await start(CONFIGURATION);
-    assert.deepEqual([await rpc('Policies/GetPolicy', { env }), (await conversionsOf(env)).length], [confirmed, 1]);
+    const { settings } = await rpc('Policies/GetPolicy', { env });
+    assert.deepEqual(settings.filter(({ name, kind, overridden }) => name === 'callers.ticket' || (kind === 'callers' && !overridden)), []);
   });
+
+  // It waits for the next round of alerts.
+  if (IS_FULL) {
+    test('the alert then ends, and a restart converts nothing again', async () => {
+      await retry(async () => assert.deepEqual(await alertsOf(env), []));
+      const confirmed = await rpc('Policies/GetPolicy', { env });
+      await server.kill();
+      server = await start(CONFIGURATION);
+      assert.deepEqual([await rpc('Policies/GetPolicy', { env }), (await conversionsOf(env)).length], [confirmed, 1]);
+    });
+  }
 
   test('an undeleted environment is converted, although it has the most overrides that a policy may have', () => withOutside(async () => {
     await rpc('Deletions/RestoreEnvironment', { name: DELETED_ENV });

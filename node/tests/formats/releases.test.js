@@ -130,6 +130,10 @@ function testEach(checks) {
 }
 
 for (const [release, added] of Object.entries(RELEASES)) {
+  // The gate reads everything of each release. Further restores, and backups into its repository, take seconds each.
+  const isThorough = process.env.YUNBASE_TEST_FULL || release === Object.keys(RELEASES).at(-1);
+  const slowTest = isThorough ? test : () => {};
+
   describe(`the data folder of ${release}`, () => {
     let server;
     before(async () => {
@@ -175,7 +179,7 @@ for (const [release, added] of Object.entries(RELEASES)) {
       await assertConverted(DELETED_ENV, 'open');
     });
 
-    test('the schedule stores new changes in its repository', async () => {
+    slowTest('the schedule stores new changes in its repository', async () => {
       await insert(ENV, 'added', { _id: 'today' });
       await archived(Date.now());
       await backup('restore', '--as', 'today', '--yes');
@@ -183,7 +187,7 @@ for (const [release, added] of Object.entries(RELEASES)) {
       assert.deepEqual(await find('today', 'added'), [{ _id: 'added' }, { _id: 'today' }]);
     });
 
-    test('an earlier moment is restored in place, without the key that was revoked later', async () => {
+    slowTest('an earlier moment is restored in place, without the key that was revoked later', async () => {
       await backup('restore', '--at', expected.moments.earlier, '--yes');
       await assertStage(ENV, 'earlier');
       await assertKeys();
@@ -227,7 +231,7 @@ for (const [release, added] of Object.entries(RELEASES)) {
     testEach({ ...added.environment, ...added.expiring, ...added.payments, ...added.backedUp });
 
     for (const [stage, moment] of Object.entries(require(`./release-${release}/expected.json`).moments)) {
-      test(`the moment "${stage}" is restored as a copy`, async () => {
+      (stage === 'full' ? slowTest : test)(`the moment "${stage}" is restored as a copy`, async () => {
         await backup('restore', '--as', stage, '--at', moment, '--yes');
         await assertStage(stage, stage);
         await added.assertCopy?.(stage, expected);
@@ -239,7 +243,7 @@ for (const [release, added] of Object.entries(RELEASES)) {
       assert.deepEqual([await find('unpurged', 'things'), await download('unpurged', 'name.txt')], [[{ _id: 'things' }], PURGED_ENV]);
     });
 
-    test('a new backup is added, and is restored after older ones are pruned', async () => {
+    slowTest('a new backup is added, and is restored after older ones are pruned', async () => {
       await insert(ENV, 'added', { _id: 'today' });
       const [{ from }] = await backup('create');
       assert.deepEqual(await verified(), [...expected.backups.map(() => true), true]);
