@@ -200,6 +200,8 @@ fn add_callees(receivers: &mut BTreeSet<String>, code: &BTreeMap<String, Names>)
 
 /// Whether the owner's rules kept the guards of earlier releases from closing `function` to users.
 fn is_open_by_rule(policy: &Policy, function: &str) -> bool {
-    let (setting, rule) = policy.invoke_rule(function, false);
-    policy.allows(INVOKE_TRIGGERED) || (setting != INVOKE_DEFAULT && rule != "false")
+    match policy.invoke_rule(function, false) {
+        (INVOKE_DEFAULT, _) => policy.allows(INVOKE_TRIGGERED),
+        (_, own_rule) => own_rule != "false",
+    }
 }

@@ -50,7 +50,7 @@ async fn receivers_are_closed_unless_a_rule_had_opened_them() {
     let own = [("invoke.paid", "auth != null"), ("invoke.pushed", "false"), ("callers.refunded", "checkout")];
     for (preset, overrides, expected) in [
         (Preset::Production, none, &closed[..]),
-        (Preset::Open, none, &[("paid", BOTH), ("pushed", BOTH), ("refunded", BOTH)]),
+        (Preset::Open, &own[1..2], &[("paid", BOTH), ("pushed", WECHAT), ("refunded", BOTH)]),
         (Preset::Production, &[("compatibility", "0.5")], &with_helpers),
         (Preset::Production, &own, &[("paid", BOTH), ("pushed", WECHAT), ("refunded", "checkout")]),
         (Preset::Production, &[("compatibility", "0.6")], &[]),
