@@ -144,11 +144,6 @@ impl GroupRuntime {
         self.group.status()
     }
 
-    /// Unanswered writes that a session may have.
-    pub fn session_window(&self) -> u32 {
-        u32::from(limits::SESSION_WINDOW)
-    }
-
     /// Where reads run that may take long.
     pub fn scan_threads(&self) -> &ScanThreads {
         &self.scans.threads
