@@ -30,7 +30,7 @@ function checksIn(file) {
 }
 
 test('every check in the code and in the manual has a Chinese text', () => {
-  const files = ['src', 'functions/src', 'commands', 'common', 'protocols', 'services'].flatMap((folder) =>
+  const files = ['src', 'workers/src', 'commands', 'common', 'protocols', 'services'].flatMap((folder) =>
     fs.readdirSync(path.join(NODE, folder), { recursive: true, encoding: 'utf8' }).map((file) => `${folder}/${file}`));
   const coded = files.filter((file) => /(?<!_test|tests)\.rs$/.test(file)).flatMap(checksIn);
   const [, section] = fs.readFileSync(path.join(NODE, '../docs/operate/monitoring.md'), 'utf8').split(/^## Doctor$/m);
