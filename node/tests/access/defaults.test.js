@@ -132,7 +132,7 @@ for (const [way, make] of Object.entries(WAYS)) {
 test('on `dev`, a refusal by the preset names the line of yunbase.json that allows the request', async () => {
   const { auth, call, cli, env, rpc } = devClient('advised');
   await cli('env', 'create', env);
-  const project = path.dirname(write('project/nightly/index.js', SOURCE));
+  write('project/nightly/index.js', SOURCE);
   write('project/nightly/config.json', JSON.stringify({ timeout: 60, triggers: TRIGGERS.nightly }));
   const policy = {};
   /** Deploys the project with the member of `policy` that a refusal names. */
@@ -142,7 +142,7 @@ test('on `dev`, a refusal by the preset names the line of yunbase.json that allo
     const [, name, value] = /"([a-z_.]+)": (true|"[^"]+")/.exec(text) ?? assert.fail(text);
     policy[name] = JSON.parse(value);
     write('project/yunbase.json', JSON.stringify({ functionRoot: '.', policy }));
-    await cli('deploy', project);
+    await cli('deploy', path.join(scratch, 'project'));
   }
   await follow(await auth('signin/anonymously'));
   const { access_token: token } = (await auth('signin/anonymously')).body;

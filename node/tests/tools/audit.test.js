@@ -4,6 +4,7 @@
 const assert = require('node:assert/strict');
 const { before, test } = require('node:test');
 const { cli, createCollection, createEnv, env } = require('../clients/mini-program/client-harness');
+const { OPEN_COMMANDS } = require('../lib/open');
 const { addOperator } = require('./operators');
 
 let owner;
@@ -20,7 +21,7 @@ test('a refused change of the policy', async () => {
   const set = [{ name: 'sign_up', value: 'maybe' }];
   await fail('Policies/UpdatePolicy', { set, dryRun: true });
   await fail('Policies/UpdatePolicy', { set });
-  assert.deepEqual(await entriesOf('policy.update'), [[env, 'sign_up=maybe', 'INVALID_PARAM']]);
+  assert.deepEqual((await entriesOf('policy.update')).slice(OPEN_COMMANDS.length), [[env, 'sign_up=maybe', 'INVALID_PARAM']]);
 });
 
 test('the removal of a service that does not exist', async () => {

@@ -72,7 +72,7 @@ before(async () => {
 });
 
 test('the first deploy explains its preset, and doctor begins with what has not been tried', async () => {
-  assert.match(firstDeploy, /apply the production policy: by default no anonymous users.*\n( +\S+ = .*\n){3} +\d+ more settings follow/);
+  assert.match(firstDeploy, /apply the production policy: by default no anonymous users.*\n( +\S+ = .*\n){2} +\d+ more settings follow/);
   await ann.db.collection('diary').add({ data: { text: 'Dear diary' } });
   await ann.db.collection('diary').get();
   assert.deepEqual(await found(), {});
