@@ -4,7 +4,7 @@
 
 const assert = require('node:assert/strict');
 const { PRELUDE } = require('../../backups/state/shop');
-const { retry } = require('../../lib/wait');
+const { retry, until } = require('../../lib/wait');
 
 /** @typedef {import('../../lib/operator').Site} Site */
 
@@ -116,15 +116,16 @@ class Probe {
  */
 async function assertForwarding(site, user, { entry, leader }) {
   const [probe, reader] = [new Probe(site, entry, user), new Probe(site, leader, user)];
-  const { group: own } = (await site.rows('env', 'list')).find(({ name }) => name === site.env);
-  const leaders = async () => {
-    const { groups } = JSON.parse(await site.cli('status', '-o', 'json'));
-    return [0, own].map((group) => groups[group].leader);
-  };
-  await retry(async () => {
-    for (const group of [0, own]) await site.cli('cluster', 'transfer', String(group), String(leader));
-    assert.deepEqual(await leaders(), [leader, leader]);
-  }, { intervalMs: 500 });
+  const { environments } = await probe.post('/yunbase.v1.Cluster/ListEnvironments', probe.key, {});
+  const { group: own } = environments.find((/** @type {any} */ { name }) => name === site.env);
+  for (const group of [0, own]) {
+    await until(async () => {
+      const present = JSON.parse(await site.cli('status', '-o', 'json')).groups[group].leader;
+      // Only the present leader can hand over.
+      if (present !== leader) await site.cli('cluster', 'transfer', String(group), String(leader), '--target', site.urls()[present - 1]);
+      return present === leader;
+    }, { intervalMs: 200 });
+  }
   await probe.assertTransactionsAndUndo();
   await probe.assertManagement();
   await probe.assertCauses();
