@@ -6,7 +6,6 @@ const assert = require('node:assert/strict');
 const fs = require('node:fs');
 const path = require('node:path');
 const { after, before, describe, test } = require('node:test');
-const oldBackup = require('../formats/backup-format-3/content');
 const { Cluster } = require('../lib/cluster');
 const { BINARY } = require('../lib/processes');
 const { run, scratch, start, succeed, write } = require('../lib/programs');
@@ -60,12 +59,13 @@ const WAYS = {
     await client.rpc('Cluster/CreateEnvironment', { name: client.env }, accessToken);
     return client;
   },
-  async 'a restore of one collection, which brings no policy'() {
-    const repository = fs.mkdtempSync(path.join(scratch, 'repository-'));
-    await succeed('tar', ['-xzf', path.join(__dirname, '../formats/backup-format-3/repository.tar.gz'), '--no-same-owner', '-C', repository]);
-    const source = ['--repo', repository, '--password-file', write('password', oldBackup.PASSWORD), '--env', oldBackup.ENV];
-    await served.cli('backup', 'restore', ...source, '--collection', 'orders', '--as', 'restored', '--yes');
-    return clientOf(served, 'restored');
+  // The command line always sends the policy of its backup, so only these requests can leave it out.
+  async 'a restore without a policy'() {
+    const client = clientOf(served, 'restored');
+    const restore = { env: client.env, plan: 'ab', run: 1 };
+    await client.rpc('BackupData/BeginRestore', { restore, createsEnvironment: true });
+    await client.rpc('BackupData/FinishRestore', { restore, source: client.env });
+    return client;
   },
   async '`setup`'() {
     const [url, etc] = [`http://127.0.0.1:${SETUP_PORT}`, path.join(scratch, 'setup/etc')];

@@ -32,7 +32,7 @@ describe('the successor of a purged environment', () => {
     await inShop('db', 'collection', 'create', 'pay');
     await inShop('rules', 'set', 'pay', mode);
     await inShop('db', 'collection', 'create', 'notes');
-    await inShop('policy', 'set', 'sign_in.anonymous=true', 'invoke_default=true', 'env.calls_per_day=1');
+    await inShop('policy', 'set', 'sign_in.anonymous=true', 'invoke_default=true', 'unsigned_file_urls=true', 'env.calls_per_day=1');
     await inShop('storage', 'cp', write('a.txt', mode), ':a.txt');
     await inShop('rules', 'set', '_sys.files', mode);
     const source = 'exports.main = async () => ({ secretId: process.env.TENCENTCLOUD_SECRETID, secretKey: process.env.TENCENTCLOUD_SECRETKEY });';

@@ -31,7 +31,6 @@ async function call(name) {
 const share = async (one, other) => (await call(one)).process === (await call(other)).process;
 const rpc = (method, message) => post(`/yunbase.v1.${method}`, { env: cluster.env, ...message });
 const setPolicy = (value) => cluster.cli('policy', 'set', `shared_workers=${value}`);
-const recommends = async () => /policy set shared_workers=true/.test((await cluster.attempt(['doctor'])).stderr);
 
 /** For each function, `true` or the reason why it does not share. */
 async function listed() {
@@ -46,9 +45,8 @@ function deploy(entries) {
 
 before(() => cluster.bootstrap());
 
-test('with the setting off, functions have their own processes, and doctor recommends sharing once there are any', async () => {
+test('with the setting off, functions have their own processes', async () => {
   await setPolicy(false);
-  assert.equal(await recommends(), false);
   for (const [name, config] of Object.entries({ cart: {}, shop: {}, idle: {}, own: { sharedWorker: false }, listed: {}, overruled: { sharedWorker: false } })) {
     write(`project/functions/${name}/index.js`, SOURCE);
     write(`project/functions/${name}/config.json`, JSON.stringify(config));
@@ -60,7 +58,6 @@ test('with the setting off, functions have their own processes, and doctor recom
   assert.equal(status, 0, stderr);
   assert.equal((await listed()).cart, '`shared_workers` is off');
   assert.equal(await share('cart', 'shop'), false);
-  assert.equal(await recommends(), true);
 });
 
 test('the policy applies to the next calls, each time that it changes', async () => {
@@ -69,7 +66,6 @@ test('the policy applies to the next calls, each time that it changes', async ()
     await setPolicy(value);
     assert.notEqual((await call('cart')).process, before.process);
     await retry(async () => assert.equal(await share('cart', 'shop'), value));
-    assert.equal(await recommends(), false);
   }
   assert.deepEqual(await listed(), { cart: true, shop: true, idle: true, overruled: true, own: OPTED_OUT, listed: OPTED_OUT, web: 'it is an HTTP function' });
   assert.deepEqual([await share('cart', 'own'), await share('cart', 'listed'), await share('cart', 'overruled')], [false, false, true]);

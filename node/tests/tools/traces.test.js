@@ -158,7 +158,7 @@ test('doctor lists the refusals of all nodes until they are fixed, and never off
   await cli('rules', 'set', 'r-goods', 'adminonly');
   await cli('rules', 'set', '_sys.files', 'private');
   await cli('policy', 'preset', 'production');
-  await cli('policy', 'set', 'invoke.r-paid=false', 'invoke.r-order=false');
+  await cli('policy', 'set', 'callers.r-paid=@wechat', 'invoke.r-order=false');
 
   for (const { db } of urls.map(() => launch())) await errorOf(db.collection('r-likes').get());
   await new Promise((onError) => phone.db.collection('r-goods').where({}).watch({ onChange() {}, onError }));
