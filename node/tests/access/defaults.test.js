@@ -6,6 +6,7 @@ const assert = require('node:assert/strict');
 const fs = require('node:fs');
 const path = require('node:path');
 const { after, before, describe, test } = require('node:test');
+const oldBackup = require('../formats/backup-format-3/content');
 const { Cluster } = require('../lib/cluster');
 const { BINARY } = require('../lib/processes');
 const { run, scratch, start, succeed, write } = require('../lib/programs');
@@ -58,6 +59,13 @@ const WAYS = {
     const { accessToken } = await client.rpc('Operators/SignIn', { name: operator.username, password: operator.password }, '');
     await client.rpc('Cluster/CreateEnvironment', { name: client.env }, accessToken);
     return client;
+  },
+  async 'a copy of an environment that had no policy'() {
+    const repository = fs.mkdtempSync(path.join(scratch, 'repository-'));
+    await succeed('tar', ['-xzf', path.join(__dirname, '../formats/backup-format-3/repository.tar.gz'), '--no-same-owner', '-C', repository]);
+    const source = ['--repo', repository, '--password-file', write('password', oldBackup.PASSWORD), '--env', oldBackup.ENV];
+    await served.cli('backup', 'restore', ...source, '--as', 'copy', '--yes');
+    return clientOf(served, 'copy');
   },
   // The command line always sends the policy of its backup, so only these requests can leave it out.
   async 'a restore without a policy'() {

@@ -13,7 +13,7 @@ use yunbase_base::policy::names::{APPSECRET, FILES_URL, OUTSIDE_CALLS, TRIGGERS}
 use yunbase_base::policy::{POLICIES, Policy, PolicyRecord};
 use yunbase_base::secret_box::SecretBox;
 use yunbase_base::system_store::{Changes, raw};
-use yunbase_repository::CLUSTER;
+use yunbase_repository::{CLUSTER, restored_policy};
 
 use super::LocalCluster;
 use super::aliases::Precedence;
@@ -151,7 +151,7 @@ impl LocalCluster {
     ) -> Result<(), Failure> {
         let (is_own, descends) = (settings.cluster_id == self.cluster_id(), self.descends_from(env, &settings)?);
         let is_same = self.is_same_history(env, &settings).await;
-        let mut policy = Policy::from(settings.policy);
+        let mut policy = restored_policy(settings.policy, source != env);
         let is_in_place = created_at_ms.is_none() && source == env;
         let present = self.store().kept_one::<PolicyRecord>(POLICIES, env).await?;
         // A pause that is set meanwhile must not be overwritten.

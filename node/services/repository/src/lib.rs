@@ -57,7 +57,7 @@ pub use self::restore::{
     ERASURE_PREFIX, ERASURES_LOADED, GAVE_UP_OPENID, KEPT_BY, ORDERS, OTHER_HISTORY, REFUNDS, Returning,
     UNHANDLED_FIELD, UNHANDLED_PREFIX, Unhandled, records_of_ban, trigger_position,
 };
-pub use self::restore::{Everything, Restore};
+pub use self::restore::{Everything, Restore, restored_policy};
 pub use archive::Archive;
 pub use cluster::{CLUSTER, Cluster, MESSAGE_BYTES_MAX, PAUSED};
 pub use drill::sample::SAMPLE_BYTES;

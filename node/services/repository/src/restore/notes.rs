@@ -13,6 +13,7 @@ use yunbase_base::state::{self, Backup, Copied, ERASURES, Home, State};
 use yunbase_protocol::proto::ReadChangesRequest;
 use yunbase_server_proto::RestoreNote;
 
+use super::policy::{is_no_policy, restored_policy};
 use super::{Restore, erasures, is_system, undone};
 use crate::chain::Chain;
 use crate::cluster::CLUSTER;
@@ -244,6 +245,10 @@ impl Restore {
         if source == target {
             return Ok(notes);
         }
+        if is_no_policy(&restored.policy) {
+            let text = "the backup has no policy, so the preset `production` applies to";
+            notes.extend(note("production_preset", text, vec![target.clone()]));
+        }
         if self.has_merchants() {
             let text = "a copy does not know the payments and refunds after the moment, so with outside calls it can refund real money again; to take a shop back, restore it in place instead of using";
             notes.extend(note("copied_payments", text, vec![target.clone()]));
@@ -324,9 +329,10 @@ impl Restore {
 
     /// The subjects are the names of the settings, and the text also has their values.
     fn policy_changes(&self, present: &Policy) -> Option<RestoreNote> {
-        let mut record = Settings::decode(&self.settings).policy().with_lists_of(present).record(&self.plan.target);
-        // A copy starts without administrator credentials.
         let is_copy = self.chain.env != self.plan.target;
+        let restored = restored_policy(Settings::decode(&self.settings).policy, is_copy);
+        let mut record = restored.with_lists_of(present).record(&self.plan.target);
+        // A copy starts without administrator credentials.
         record.overrides.retain(|(name, _)| !(is_copy && name == APPSECRET));
         let restored = Policy::from(record);
         let overridden = present.overrides().keys().chain(restored.overrides().keys());
