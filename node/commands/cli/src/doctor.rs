@@ -29,7 +29,8 @@ use crate::sharing;
 use crate::target::{Target, TargetArgs};
 
 /// The checks that find functions which are open to callers that they were not written for.
-const OPEN_FUNCTION_CHECKS: [&str; 3] = ["openid_function_open", "code_sender_open", "functions_unknown"];
+const OPEN_FUNCTION_CHECKS: [&str; 4] =
+    ["openid_function_open", "code_sender_open", "callers_unconfirmed", "functions_unknown"];
 const WARNING_TIME_MAX: Duration = Duration::from_secs(10);
 /// The check that every development cluster fails.
 const DEVELOPMENT: &str = "development_cluster";

@@ -105,6 +105,11 @@ impl PolicyCommand {
         let names: Vec<_> = request.set.into_iter().map(|one| one.name).collect();
         note_unknown_functions(&environment, &names).await;
         warn_of_widened_lists(&before, &after);
+        for name in names.iter().filter(|name| name.starts_with(callers::PREFIX) && !change.dry_run) {
+            if setting(&before, name).is_some_and(|list| !list.overridden) {
+                print_note(format_args!("`{name}`, which the upgrade had set, is now confirmed"));
+            }
+        }
         let is = |name, value| setting(&after, name).is_some_and(|one| one.value == value);
         if names.iter().chain(&request.unset).any(|name| name == TRIGGERS)
             && is(TRIGGERS, "true")

@@ -158,7 +158,11 @@ impl Policies for PolicyService {
         let call = self.authenticator.begin(&request, "Policies/GetPolicy", Action::SchemaView, env).await?;
         let kept = self.store.kept_one::<PolicyRecord>(POLICIES, env).await;
         let kept = kept.map_err(|failure| call.status(failure))?;
-        let policy = Policy::from(kept.map(|kept| kept.record).unwrap_or_default());
+        let mut policy = Arc::new(Policy::from(kept.map(|kept| kept.record).unwrap_or_default()));
+        if !policy.is_converted() {
+            // Just after a restore, the lists would be missing. The owner must see her policy even if the conversion fails.
+            policy = self.declarations.converted_policy(env).await.unwrap_or(policy);
+        }
         Ok(Response::new(described(&policy)))
     }
 

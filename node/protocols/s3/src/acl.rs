@@ -41,7 +41,7 @@ impl S3Service {
             Some(Acl::PublicRead) if self.is_public(context, bucket).await? => {
                 metadata.remove(ACL);
             }
-            Some(Acl::PublicRead) => return Err(not_public()),
+            Some(Acl::PublicRead) => return Err(self.not_public(context, bucket)),
         }
         Ok(())
     }
@@ -76,12 +76,17 @@ impl S3Service {
             (Acl::Private, false) if policy.is_some() => return Ok(PutObjectAclOutput::default()),
             (Acl::Private, _) => Some(PRIVATE),
             (Acl::PublicRead, true) => None,
-            (Acl::PublicRead, false) => return Err(not_public()),
+            (Acl::PublicRead, false) => return Err(self.not_public(context, bucket)),
         };
         let (scope, path) = (context.scope(bucket), error::existing_path(&input.key)?);
         let set = self.files.set_system_entry(&scope, &path, ACL, value);
         set.await.map_err(error::to_s3_error)?;
         Ok(PutObjectAclOutput::default())
+    }
+
+    fn not_public(&self, context: &RequestContext, bucket: &str) -> S3Error {
+        let message = "public-read needs storage rules that let everyone read, and the policy setting `unsigned_file_urls`; change those, or use presigned URLs";
+        s3_error!(AccessControlListNotSupported, "{}", self.files.unsigned_refusal(&context.scope(bucket).env, message))
     }
 
     async fn is_public(&self, context: &RequestContext, bucket: &str) -> S3Result<bool> {
@@ -171,12 +176,5 @@ fn unsupported(what: &str) -> S3Error {
     s3_error!(
         AccessControlListNotSupported,
         "{what} is not supported; use presigned URLs, or grant access in the storage rules of the environment"
-    )
-}
-
-fn not_public() -> S3Error {
-    s3_error!(
-        AccessControlListNotSupported,
-        "public-read needs storage rules that let everyone read, and the policy setting `unsigned_file_urls`; change those, or use presigned URLs"
     )
 }

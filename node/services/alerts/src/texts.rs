@@ -146,7 +146,7 @@ fn english(condition: &Condition, time: &str) -> (String, String) {
             ),
         ),
         Kind::CallersUnconfirmed => (
-            format!("The upgrade has restricted who may call functions of environment {env}"),
+            format!("The upgrade has set who may call functions of environment {env}"),
             format!(
                 "Payment callbacks, push handlers and their helpers ({value}): {detail}. Run `yunbase doctor` to see and confirm their `callers`."
             ),
@@ -263,7 +263,7 @@ fn chinese(condition: &Condition, time: &str) -> (String, String) {
             format!("失败的索引：{detail}。它们不能加速查询，也不会拒绝重复值。请运行 `yunbase doctor` 查看原因。"),
         ),
         Kind::CallersUnconfirmed => (
-            format!("升级已限制环境 {env} 中部分云函数的调用方"),
+            format!("升级已设置环境 {env} 中部分云函数的调用方"),
             format!(
                 "支付回调、消息推送处理函数及其辅助函数共 {value} 个：{detail}。请运行 `yunbase doctor` 查看并确认它们的 `callers`。"
             ),

@@ -184,12 +184,9 @@ impl StorageAccess {
         Ok(rules.permission(Action::Read) == Permission::Everyone)
     }
 
-    /// The message with which an unsigned URL is refused. If the policy is the reason, it may name the way to change that.
+    /// See [`unsigned_refusal`].
     pub(crate) fn unsigned_refusal(&self, scope: &Scope, message: &str) -> String {
-        match self.map.allows(&scope.env, UNSIGNED_URLS) {
-            true => message.to_owned(),
-            false => self.map.advice().with_line(message.to_owned(), UNSIGNED_URLS, true),
-        }
+        unsigned_refusal(&self.map, &scope.env, message)
     }
 
     /// The current rules.
@@ -239,7 +236,12 @@ impl Files {
         Ok(is_allowed && self.everyone_reads(scope).await?)
     }
 
-    /// The same for signed-in users, whom the policy on unsigned URLs does not concern.
+    /// The message with which a request is refused because the files of `env` are not public.
+    pub fn unsigned_refusal(&self, env: &str, message: &str) -> String {
+        unsigned_refusal(&self.inner().map, env, message)
+    }
+
+    /// Like [`Self::is_public`], for signed-in users, whom the policy on unsigned URLs does not concern.
     pub(crate) async fn everyone_reads(&self, scope: &Scope) -> StorageResult<bool> {
         let (version, access) = access_document(self.inner().store.run(scope, get_access()).await)?;
         if access.is_empty() {
@@ -247,6 +249,14 @@ impl Files {
         }
         let rules = RuleCache::default().compiled(&scope.env, FILES, version, &access);
         Ok(rules.map_err(of_rules)?.permission(Action::Read) == Permission::Everyone)
+    }
+}
+
+/// If the policy is what keeps files from being public, a development cluster adds the way to change that to `message`.
+fn unsigned_refusal(map: &SharedMap, env: &str, message: &str) -> String {
+    match map.allows(env, UNSIGNED_URLS) {
+        true => message.to_owned(),
+        false => map.advice().with_line(message.to_owned(), UNSIGNED_URLS, true),
     }
 }
 

@@ -163,6 +163,11 @@ impl Kit {
         &self.calls.parts().conversions
     }
 
+    #[cfg(test)]
+    pub(crate) fn declarations(&self) -> crate::access::DeployedFunctions {
+        crate::access::DeployedFunctions { calls: self.calls.clone(), deployer: self.deployer.clone() }
+    }
+
     /// The node's gRPC service, which authenticates these operators.
     pub fn service(&self, operators: Arc<Operators>) -> FunctionService {
         let authenticator = Authenticator::new(Arc::new(self.documents.map()), operators);

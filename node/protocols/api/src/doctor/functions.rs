@@ -4,7 +4,7 @@ use bson::{RawDocumentBuf, rawdoc};
 use yunbase_auth::records::{IDENTITIES, TICKET_KEYS};
 use yunbase_base::call::{Failure, LoginType, ReadLevel};
 use yunbase_base::collections::SESSIONS;
-use yunbase_base::policy::callers::{Callers, USERS, declaration};
+use yunbase_base::policy::callers::{Callers, USERS, WECHAT, declaration};
 use yunbase_base::policy::{INVOKE_PREFIX, Policy, names};
 use yunbase_base::system_store::Scope;
 use yunbase_cluster::node_report::Issue;
@@ -111,9 +111,8 @@ fn of_code_sender(env: &str, name: &str) -> Issue {
 fn of_converted_list(env: &str, name: &str, list: Callers<'_>) -> Issue {
     let problem = format!("the upgrade has given `{name}` the callers {}, which nobody has confirmed", list.0);
     let fix = format!(
-        "put {} into `functions` of yunbase.json and deploy, or run `yunbase policy set callers.{name}={} --env {env}`; list \"{USERS}\" only if pages call it and it checks SOURCE, and add each function that calls it for a user",
-        declaration(name, list.entries()),
-        list.0
+        "put {} into `functions` of yunbase.json and deploy, or run `yunbase policy set callers.{name}={WECHAT} --env {env}`; add \"{USERS}\" if pages call it, and then make it check SOURCE; also add each function that calls it for a user",
+        declaration(name, [WECHAT])
     );
     Issue::new("callers_unconfirmed", problem, fix).about(name)
 }

@@ -5,6 +5,8 @@ use std::collections::{BTreeMap, BTreeSet};
 use bson::{doc, rawdoc};
 use futures::{StreamExt as _, TryStreamExt as _};
 use serde::Deserialize;
+use yunbase_auth::audit;
+use yunbase_base::audit::record::ENV_AUDIT;
 use yunbase_base::call::{Failure, ReadLevel};
 use yunbase_base::functions::call::Source;
 use yunbase_base::policy::callers::{USERS, WECHAT};
@@ -51,13 +53,20 @@ struct Batch {
 struct LoggedCall {
     request_id: String,
     function: String,
+    version: i64,
     started_at_ms: i64,
+    took_us: i64,
     outcome: String,
     source: Source,
     user: Option<String>,
 }
 
 impl LoggedCall {
+    /// Rounded up, because the call that places the first order must count as later than that order.
+    fn ended_at_ms(&self) -> i64 {
+        self.started_at_ms + self.took_us / 1_000 + 2
+    }
+
     /// A nested call runs as the user too. Most SDKs give it the id of its parent, followed by a time, `_` and a number.
     fn may_be_users_own(&self) -> bool {
         let is_user = self.user.as_ref().is_some_and(|uid| !uid.starts_with(PAYER_UID_PREFIX));
@@ -69,10 +78,14 @@ impl Evidence {
     /// The list, in its stored form, for each receiver that has none in `policy`.
     pub(super) async fn lists(&self, scope: &Scope, policy: &Policy) -> Result<BTreeMap<String, String>, Failure> {
         // This also brings the local replica up to date for the push routes.
-        let code = self.names_in_code(scope, self.deployer.list(scope).await?).await?;
+        let functions = self.deployer.list(scope).await?;
+        let versions = functions.iter().map(|live| (live.function.name.clone(), live.version.number));
+        let versions = BTreeMap::from_iter(versions);
+        let code = self.names_in_code(scope, functions).await?;
+        let first_orders = self.first_orders(scope, &code).await?;
         let mut named = Vec::from_iter(self.registry.push_handlers(scope).await?);
         named.extend(code.values().flat_map(|names| names.callbacks.iter().cloned()));
-        named.extend(self.named_by_orders(scope, &code).await?);
+        named.extend(first_orders.keys().cloned());
         let (mut receivers, mut undeployed) = (BTreeSet::new(), 0);
         for name in named.into_iter().filter(|name| is_function_name(name)) {
             if code.contains_key(&name) {
@@ -86,7 +99,18 @@ impl Evidence {
         }
         let mut lists = BTreeMap::new();
         for function in receivers.into_iter().filter(|name| policy.callers(name).is_none()) {
-            let list = match is_open_by_rule(policy, &function) || self.has_served_a_user(scope, &function).await? {
+            let (version, first_order_ms) = (versions.get(&function), first_orders.get(&function));
+            // Another version, a first order or a change of policy may have closed the function since that call.
+            let is_open = is_open_by_rule(policy, &function)
+                || match self.last_users_call(scope, &function).await? {
+                    Some(call) => {
+                        version == Some(&call.version)
+                            && first_order_ms.is_none_or(|at_ms| *at_ms <= call.ended_at_ms())
+                            && !self.has_policy_changed(scope, call.started_at_ms).await?
+                    }
+                    None => false,
+                };
+            let list = match is_open {
                 true => format!("{USERS},{WECHAT}"),
                 false => WECHAT.to_owned(),
             };
@@ -111,35 +135,38 @@ impl Evidence {
         searches.buffer_unordered(SEARCHES_MAX).try_collect().await
     }
 
-    /// Reads every order, because only those of release 0.4.0 and later come with a record of their callback.
-    async fn named_by_orders(
+    /// The functions that orders name, each with the time of its first order. This reads every order, because only those of
+    /// release 0.4.0 and later come with a record of their callback.
+    async fn first_orders(
         &self,
         scope: &Scope,
         code: &BTreeMap<String, Names>,
-    ) -> Result<BTreeSet<String>, Failure> {
+    ) -> Result<BTreeMap<String, i64>, Failure> {
         #[derive(Deserialize)]
         struct Order {
             function: String,
+            placed_at: bson::DateTime,
         }
 
-        let (mut names, mut after) = (BTreeSet::new(), Vec::new());
+        let (mut first, mut after) = (BTreeMap::new(), Vec::new());
         loop {
             let page = self.store.page::<Order>(scope, ORDERS, doc! {}, &[], after, ORDERS_PER_PAGE).await?;
-            for Order { function } in page.records {
-                if code.contains_key(&function) || names.len() < code.len() + UNDEPLOYED_MAX {
-                    names.insert(function);
+            for Order { function, placed_at } in page.records {
+                if code.contains_key(&function) || first.len() < code.len() + UNDEPLOYED_MAX {
+                    let at_ms = first.entry(function).or_insert(i64::MAX);
+                    *at_ms = placed_at.timestamp_millis().min(*at_ms);
                 }
             }
             if page.next.is_empty() {
-                return Ok(names);
+                return Ok(first);
             }
             after = page.next;
         }
     }
 
-    /// Whether the log has a user's own call of `function` that succeeded. A nested call does not count: `@users` would
-    /// also admit the direct calls that were refused until now.
-    async fn has_served_a_user(&self, scope: &Scope, function: &str) -> Result<bool, Failure> {
+    /// The newest logged call of `function` that a user made herself, and that succeeded. A nested call does not count:
+    /// `@users` would also admit the direct calls that were refused until now.
+    async fn last_users_call(&self, scope: &Scope, function: &str) -> Result<Option<LoggedCall>, Failure> {
         let (mut before, mut batches_read, mut candidates) = ("~".to_owned(), 0, 0);
         while batches_read < LOG_BATCHES_MAX && candidates < CANDIDATES_MAX {
             let batches = self.batches(scope, doc! { "functions": function, "_id": { "$lt": &before } }).await?;
@@ -148,18 +175,24 @@ impl Evidence {
             };
             before.clone_from(&oldest.id);
             batches_read += batches.len();
-            let calls = batches.iter().flat_map(|batch| &batch.calls);
-            let mut served = Vec::from_iter(calls.filter(|call| call.function == function && call.outcome == OK));
-            served.retain(|call| call.may_be_users_own());
+            let mut served = Vec::from_iter(batches.into_iter().flat_map(|batch| batch.calls));
+            served.retain(|call| call.function == function && call.outcome == OK && call.may_be_users_own());
+            served.sort_by_key(|call| std::cmp::Reverse(call.started_at_ms));
             served.truncate(CANDIDATES_MAX - candidates);
             candidates += served.len();
             for call in served {
-                if !self.has_parent_with_same_id(scope, call).await? {
-                    return Ok(true);
+                if !self.has_parent_with_same_id(scope, &call).await? {
+                    return Ok(Some(call));
                 }
             }
         }
-        Ok(false)
+        Ok(None)
+    }
+
+    async fn has_policy_changed(&self, scope: &Scope, since_ms: i64) -> Result<bool, Failure> {
+        let filter = rawdoc! { "at_ms": { "$gte": since_ms }, "action": "policy.update", "outcome": audit::OK };
+        let find = FindOp { filter, limit: Some(1), ..FindOp::default() };
+        Ok(!self.store.find(scope, ENV_AUDIT, find, ReadLevel::Linearizable).await?.0.is_empty())
     }
 
     /// Early releases of the SDK give a nested call the id of its parent unchanged.

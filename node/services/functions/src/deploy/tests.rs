@@ -24,7 +24,7 @@ impl Kit {
     }
 
     pub(crate) async fn deploy_source(&self, name: &str, source: &str) {
-        let code = self.upload_source(&format!("source-of-{name}"), source).await;
+        let code = self.upload_source(&format!("{name}-{}", source.len()), source).await;
         self.deploy_with(name, false, |deployment| (deployment.name, deployment.code) = (name.to_owned(), code)).await;
     }
 

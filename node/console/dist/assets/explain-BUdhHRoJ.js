@@ -1,1 +1,0 @@
-export{t as ExplainPanel}from"./explain-Bg2_VsdK.js";
