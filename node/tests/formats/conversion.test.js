@@ -23,9 +23,12 @@ const CHOICES = ['shared_workers', 'auto_indexes', 'env.result_bytes'];
 const FOUR_GIB = String(4 * 2 ** 30);
 
 const listsOf = (list, names) => Object.fromEntries(names.map((name) => [name, list]));
-/** Under `production`, users keep only a callback that has a rule of its own or that one of them has called with success. */
-const CLOSED = ['barred', 'byNumber', 'kiosk', 'paid', 'receiver', 'refunded'];
-const SHARED = ['byStatus', 'ruled', 'shop'];
+/**
+ * Under `production`, users keep only a callback that has a rule of its own or that one of them has called with success. They lose
+ * `byStatus` all the same, because `@users` would admit the bare order number that 0.6.0 refused.
+ */
+const CLOSED = ['barred', 'byNumber', 'byStatus', 'kiosk', 'paid', 'receiver', 'refunded'];
+const SHARED = ['ruled', 'shop'];
 const HELPERS = ['settle', 'ticket'];
 const PRODUCTION_LISTS = { ...listsOf('@wechat', CLOSED), ...listsOf('@users,@wechat', SHARED) };
 /** Under `open`, only a rule of `false` closed a callback. That also held when another function passed a user's event on. */
@@ -79,8 +82,7 @@ async function assertRefusals(env, entries) {
   const user = await signIn(env);
   const [refused, earlier] = [{}, {}];
   for (const [way, events] of Object.entries(expected.refused[env]).filter(([one]) => entries.test(one))) {
-    // A list cannot say that users may call a function with anything but a bare order number. The changelog names this case.
-    earlier[way] = events.split(' ').filter((event) => !(way.startsWith('byStatus') && event === 'number'));
+    earlier[way] = events.split(' ');
     refused[way] = await refusedEvents(user, way, earlier[way]);
   }
   assert.deepEqual(refused, earlier);
@@ -132,7 +134,7 @@ describe('the data folder', () => {
 
   test('users keep a checkout that they have called, and the refusal by another names the entry to add', () => withOutside(async () => {
     const user = await signIn(env);
-    for (const name of ['byStatus', 'page']) assert.equal(await call(user, name, { action: 'list' }), 'listed');
+    assert.equal(await call(user, 'page', { action: 'list' }), 'listed');
     const buy = (name) => call(user, name, { action: 'buy', number: `later-${name}` });
     assert.ok((await buy('shop')).payment);
     assert.ok((await buy('checkout')).payment);

@@ -51,7 +51,6 @@ async function writeOrders(env) {
   const user = await signIn(env);
   await call({ env, token: client.apiKey(KEY) }, 'kiosk', { action: 'list' });
   await assert.rejects(call(user, 'kiosk', {}));
-  for (const name of ['byStatus', 'page', 'shop']) await call(user, name, { action: 'list' });
 
   // Workers have the real clock, so the node would refuse the signature of an order that a function places.
   for (const name of ORDERED) {
@@ -60,6 +59,8 @@ async function writeOrders(env) {
     assert.ok(placed.payment, JSON.stringify(placed));
   }
   assert.equal((await openOrders(env)).length, ORDERED.length);
+  // The conversion ignores a call that precedes the first order.
+  for (const name of ['byStatus', 'page', 'shop']) await call(user, name, { action: 'list' });
   // Logs are stored in the background, and this call was the last.
   await until(() => isLogged(env, 'shop'));
 }
