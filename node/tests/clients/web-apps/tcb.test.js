@@ -125,14 +125,13 @@ test('CSV that is not declared stays text, `file_type` 2 infers types, and the n
   await cloud('db_add_collection', 'stock');
   await cli('storage', 'cp', path.join(write({ 'stock.csv': '_id;size\n1;1.10\n' }), 'stock.csv'), ':stock.csv');
   const send = (method, members) => post(`/tcb/${method}?access_token=${token}`, { env, ...members });
-  const imports = async (file_type, size) => {
+  const imports = async (file_type, size, notes) => {
     const { job_id } = await send('databasemigrateimport', { collection_name: 'stock', file_path: 'stock.csv', file_type, conflict_mode: 2 });
-    await retry(async () => assert.match((await send('databasemigratequeryinfo', { job_id })).err_msg, /imported as CSV.*--separator.*`yunbase db import`/s));
+    await retry(async () => assert.match((await send('databasemigratequeryinfo', { job_id })).err_msg, notes));
     assert.deepEqual((await send('databasequery', { query: 'db.collection("stock").get()' })).data, [JSON.stringify({ _id: '1', size })]);
   };
-  await imports(undefined, '1.10');
-  await imports(1, '1.10');
-  await imports(2, 1.1);
+  for (const undeclared of [undefined, 1]) await imports(undeclared, '1.10', /imported as CSV.*--separator.*`yunbase db import`/s);
+  await imports(2, 1.1, /^note: the separator.*--separator.*`yunbase db import`/s);
 });
 
 test('functions', async () => {
