@@ -13,6 +13,10 @@ const { BACKED_UP, read, stateOf } = require('./table');
 
 const idsOf = (documents) => documents.map(({ _id }) => _id);
 
+const acceptPayments = (shop, tag) => Promise.all([
+  shop.connectWechat(), shop.deploy(tag), shop.site.cli('db', 'collection', 'create', 'payments'), shop.site.cli('policy', 'set', 'callers.events=@users,@wechat'),
+]);
+
 test('a restore into a fresh environment that is in use adds what the lost one had, once', async (t) => {
   const shop = new Shop(Shop.site(26320));
   t.after(() => {
@@ -25,7 +29,7 @@ test('a restore into a fresh environment that is in use adds what the lost one h
 
   await shop.replace();
   const { site, rpc, site: { env } } = shop;
-  await Promise.all([shop.connectWechat(), shop.deploy('fresh'), site.cli('db', 'collection', 'create', 'payments')]);
+  await acceptPayments(shop, 'fresh');
   await shop.pay(await shop.order(await shop.signIn('o-early'), 'test-payment'));
   const fresh = await stateOf(shop);
   const restore = ['backup', 'restore', '--all', '--cluster', cluster, '--yes'];
@@ -69,7 +73,7 @@ test('a restore to an earlier moment keeps the later payments, and a copy gets n
   });
   await shop.site.bootstrap();
   shop.outside = await startOutside();
-  await Promise.all([shop.connectWechat(), shop.deploy('first'), shop.site.cli('db', 'collection', 'create', 'payments')]);
+  await acceptPayments(shop, 'first');
   const ann = await shop.signIn('o-ann');
   const early = await shop.order(ann, 'placed-before');
   await shop.site.cli('backup', 'schedule', 'set', '--all');
