@@ -39,7 +39,11 @@ const README: View[] = [
   { name: 'backups', path: '{env}/backups' },
   { name: 'alerts', path: '{env}/alerts' },
   { name: 'policy', path: '{env}/policy' },
-  { name: 'doctor', path: '{env}/doctor' },
+  {
+    name: 'doctor',
+    path: '{env}/doctor',
+    prepare: (page) => page.getByRole('button', { name: /^(Show them|显示)$/ }).click(),
+  },
   {
     name: 'first-app',
     path: '{env}/functions/summary/code',
