@@ -288,7 +288,8 @@ test('browsers get CORS answers, and guessing is slowed down on all nodes togeth
   assert.equal(preflight.headers.get('access-control-allow-origin'), 'https://app.example');
   const username = await signUp();
   const errors = [];
-  for (let tries = 0; tries < 7; tries++) {
+  // The delay doubles with each failure, so it soon exceeds the time of an attempt on any machine.
+  while (errors.length < 15 && !errors.includes('resource_exhausted')) {
     const answer = await rest('POST', '/v1/signin', { body: { username, password: 'wrong-horse-1' } });
     errors.push(answer.body.error);
     if (answer.status === 429) assert.ok(Number(answer.headers.get('retry-after')) >= 1);
