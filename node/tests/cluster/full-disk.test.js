@@ -106,7 +106,7 @@ async function servesFromTheReserve({ site, shop, order, leave, clear, signIn, r
   await retry(order);
   shop.outside = await startOutside();
   await Promise.all([shop.connectWechat(), shop.deploy('only')]);
-  await shop.rpc('Policies/UpdatePolicy', { env, set: [{ name: 'sign_in.anonymous', value: 'true' }] });
+  await shop.rpc('Policies/UpdatePolicy', { env, set: [{ name: 'sign_in.anonymous', value: 'true' }, { name: 'callers.events', value: '@wechat' }] });
   const [customer, deleted, erased] = await Promise.all(['o-ann', 'o-bob', 'o-cat'].map(shop.signIn));
   const payment = await shop.order(customer, 'order-1');
   const key = await site.value('key', 'create', '-o', 'jsonl');
@@ -121,7 +121,7 @@ async function servesFromTheReserve({ site, shop, order, leave, clear, signIn, r
   await refuses(order);
   // With this timeout, a command that kept retrying would outlast the test.
   const writes = [['db', 'insert', 'shipments', '{}'], ['storage', 'cp', 'first.txt', ':third.txt']];
-  await Promise.all(writes.map((words) => assert.rejects(site.cli(...words, '--timeout=3600'), /the disk is nearly full[^]*data_dir/)));
+  await Promise.all(writes.map((words) => assert.rejects(site.cli(...words, '--timeout=3600'), /the disk is nearly full[^]*the disk of a node/)));
   await shop.auth('signin/anonymously');
   await shop.renew(await shop.signIn('o-dan'));
   await assert.rejects(shop.order(customer, 'order-2'));
