@@ -53,6 +53,9 @@ test('the function plugin of CloudBase Framework is applied, and a path that nee
   const folder = write({ 'cloudbaserc.json': { framework: { plugins } }, 'server/report/index.js': SHOWING, 'server/admin/index.js': SHOWING });
   const { value: rows, stderr } = await yunbase.ok('deploy', folder);
   assert.equal(rows.find((row) => row.function === 'report').next_runs.length, 3);
+  // A function with a timer needs a rule of its own.
+  assert.equal((await (await get('/report/day')).json()).code, 'PERMISSION_DENIED');
+  await yunbase.ok('policy', 'set', 'invoke.report=true');
   assert.deepEqual(await (await get('/report/day')).json(), { ms: 30000, mib: 256, a: 'tea', path: '/report/day' });
   assert.equal((await get('/admin')).status, 401);
   assert.match(stderr, /yunbase site deploy/);
