@@ -79,6 +79,7 @@ error_codes! {
     ObjectBatchTooLarge = "OBJECT_BATCH_TOO_LARGE",
     ObjectNotExist = "OBJECT_NOT_EXIST",
     OperationFail = "OPERATION_FAIL",
+    OutcomeUnknown = "OUTCOME_UNKNOWN",
     PathNotFound = "PATH_NOT_FOUND",
     PermissionDenied = "PERMISSION_DENIED",
     QueryidInvalidError = "QUERYID_INVALID_ERROR",

@@ -288,6 +288,10 @@ impl Fence for CallFence {
             self.is_confirmed().map(drop)
         })
     }
+
+    fn mark(self: Arc<Self>) -> BoxFuture<'static, Result<(), Failure>> {
+        Box::pin(async move { self.check().await })
+    }
 }
 
 fn cut_off() -> Failure {

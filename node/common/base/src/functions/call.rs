@@ -89,6 +89,19 @@ pub struct FunctionAnswer {
     pub version: i64,
 }
 
+/// What a call has left behind, which decides whether its work may be tried again under a new request id.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Effect {
+    /// It has had no effect, and can no longer have one.
+    None,
+    /// It has had an effect, but the live version of its function is declared `repeatable`.
+    Repeatable,
+    /// It has had an effect, and then its own code returned or threw.
+    Finished,
+    /// It has had an effect, and was cut off, timed out, crashed or met an error of the cluster.
+    Interrupted,
+}
+
 /// Runs functions. Implemented by this node, and by fakes in tests.
 pub trait CallFunctions: Send + Sync + 'static {
     /// Runs a function and answers by the deadline. Failures have the codes of the gateway's functions, for example
@@ -109,6 +122,12 @@ pub trait CallFunctions: Send + Sync + 'static {
         arrival: Arrival,
     ) -> BoxFuture<'_, Result<FunctionAnswer, Failure>> {
         self.call_as(call, arrival)
+    }
+
+    /// Gives up the request id of an idempotent call that has returned, or failed with [`Retry::Never`](crate::call::Retry::Never).
+    /// Ask before trying its work again under another id. Asking twice is harmless.
+    fn retire<'a>(&'a self, _call: &'a FunctionCall) -> BoxFuture<'a, Result<Effect, Failure>> {
+        Box::pin(std::future::ready(Ok(Effect::None)))
     }
 
     /// How long calls of a function are waiting for a worker on this node.

@@ -14,6 +14,10 @@ use crate::call::Failure;
 pub trait Fence: Any + Send + Sync {
     /// Fails if the call has been taken over, or if this node cannot find out.
     fn check(&self) -> BoxFuture<'_, Result<(), Failure>>;
+
+    /// Records durably that this attempt has an effect, so that no other attempt runs. An effect outside the database must wait for
+    /// it, and must not happen if it fails. It costs one write, or nothing if the attempt has already written.
+    fn mark(self: Arc<Self>) -> BoxFuture<'static, Result<(), Failure>>;
 }
 
 tokio::task_local! {
@@ -28,4 +32,12 @@ pub fn scope<F: Future>(fence: Arc<dyn Fence>, request: F) -> impl Future<Output
 /// The fence of the current request, if it has one.
 pub fn current() -> Option<Arc<dyn Fence>> {
     CURRENT.try_with(Arc::clone).ok()
+}
+
+/// [Marks](Fence::mark) the attempt that makes the current request, if there is one.
+pub async fn mark() -> Result<(), Failure> {
+    match current() {
+        Some(fence) => fence.mark().await,
+        None => Ok(()),
+    }
 }
