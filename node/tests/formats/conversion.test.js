@@ -23,12 +23,9 @@ const CHOICES = ['shared_workers', 'auto_indexes', 'env.result_bytes'];
 const FOUR_GIB = String(4 * 2 ** 30);
 
 const listsOf = (list, names) => Object.fromEntries(names.map((name) => [name, list]));
-/**
- * Under `production`, users keep only a callback that has a rule of its own or that one of them has called with success. They lose
- * `byStatus` all the same, because `@users` would admit the bare order number that 0.6.0 refused.
- */
-const CLOSED = ['barred', 'byNumber', 'byStatus', 'kiosk', 'paid', 'receiver', 'refunded'];
-const SHARED = ['ruled', 'shop'];
+/** Under `production`, users keep only a callback that has a rule of its own or that one of them has called with success. */
+const CLOSED = ['barred', 'byNumber', 'kiosk', 'paid', 'receiver', 'refunded'];
+const SHARED = ['byStatus', 'ruled', 'shop'];
 const HELPERS = ['settle', 'ticket'];
 const PRODUCTION_LISTS = { ...listsOf('@wechat', CLOSED), ...listsOf('@users,@wechat', SHARED) };
 /** Under `open`, only a rule of `false` closed a callback. That also held when another function passed a user's event on. */
@@ -142,6 +139,17 @@ describe('the data folder', () => {
     await setPolicy(env, 'callers.kiosk', '@users,@wechat');
     assert.ok((await buy('kiosk')).payment);
   }, pay));
+
+  test('a bare order number reaches no callback until the owner has listed users', () => withOutside(async () => {
+    for (const one of CONVERTED_ENVS) {
+      const user = await signIn(one);
+      for (const name of SHARED) assert.deepEqual(await refusedEvents(user, `${name} direct`, ['number']), ['number'], `${name} in ${one}`);
+    }
+    const forge = async () => call(await signIn(env), 'ruled', { outTradeNo: 'order-ruled' });
+    await assert.rejects(forge, /policy set callers\.ruled=@users,@wechat/);
+    await setPolicy(env, 'callers.ruled', '@users,@wechat');
+    assert.deepEqual(await forge(), { errcode: 0, outTradeNo: 'order-ruled' });
+  }));
 
   test('a pushed message reaches its handler', async () => {
     assert.equal(await push(env, APP.appid, { Content: 'hello' }), 'success');

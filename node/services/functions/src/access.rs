@@ -14,7 +14,7 @@ use yunbase_base::call::{Failure, Retry};
 use yunbase_base::error_code::ErrorCode;
 use yunbase_base::failure_kind::FailureKind;
 use yunbase_base::functions::call::FunctionCall;
-use yunbase_base::policy::callers::{USERS, USERS_ANY_EVENT, WECHAT};
+use yunbase_base::policy::callers::{self, USERS, USERS_ANY_EVENT, WECHAT};
 use yunbase_base::policy::{INVOKE_DEFAULT, INVOKE_TRIGGERED, Policy};
 use yunbase_base::system_store::Scope;
 use yunbase_insight::traces::{CONDITION, USER_INFO};
@@ -51,6 +51,14 @@ pub(crate) fn refusal(problem: &str, function: &str, entry: &str, may_be_forged:
         })
 }
 
+/// A refusal that ends when the owner confirms the list that the conversion has given `function`.
+fn unconfirmed(problem: &str, function: &str) -> Failure {
+    let setting = callers::setting(function);
+    denied(format!(
+        "{problem}; once `{function}` checks SOURCE before it acts on an order, confirm its callers with `yunbase policy set {setting}={USERS},{WECHAT}`, or declare them in yunbase.json"
+    ))
+}
+
 impl Parts {
     /// The policy that decides a call, and its verdict. Only a user's chain must wait for the conversion of that policy.
     async fn verdict(&self, call: &FunctionCall, sender: Option<&str>) -> Result<(Arc<Policy>, Verdict), Failure> {
@@ -60,7 +68,8 @@ impl Parts {
             Initiator::Owner | Initiator::Wechat => self.map.policy(&call.env).unwrap_or_default(),
         };
         let verdict = Verdict::of(link, policy.callers(&call.function));
-        Ok((policy, verdict))
+        let is_unconfirmed = policy.unconfirmed().contains(&call.function);
+        Ok((policy, if is_unconfirmed { verdict.unconfirmed() } else { verdict }))
     }
 
     /// Applies the list of callers, the invoke rule and the quotas, and refuses a forged event.
@@ -86,12 +95,16 @@ impl Parts {
                 || (is_client(call) && self.is_closed_as_sender(scope, &policy, function).await?);
             admission.admit_call(call, is_triggered).await?;
         }
-        verdict.forbidden_member(&call.event).map_or(Ok(()), |member| {
-            let problem = format!(
-                "an event from a client must not have the member `{member}`, because `{function}` could take it for WeChat's"
-            );
-            Err(refusal(&problem, function, sender.unwrap_or(USERS_ANY_EVENT), true))
-        })
+        let Some(member) = verdict.forbidden_member(&call.event) else {
+            return Ok(());
+        };
+        let problem = format!(
+            "an event from a client must not have the member `{member}`, because `{function}` could take it for WeChat's"
+        );
+        if verdict == Verdict::NoOrderNumber && Verdict::NoImitation.forbidden_member(&call.event).is_none() {
+            return Err(unconfirmed(&problem, function));
+        }
+        Err(refusal(&problem, function, sender.unwrap_or(USERS_ANY_EVENT), true))
     }
 
     /// Whether `function` has the invoke rule of triggered functions, and not the default one, because it sends sign-in codes.
@@ -122,7 +135,8 @@ impl Parts {
             self.trace_refusal(call, USER_INFO, &refusal(problem, function, sender, false));
         }
         // The branch for failed payments would close every order whose number equals `undefined`.
-        if verdict == Verdict::NoImitation && policy.callers(function).is_some_and(|list| list.admits(WECHAT)) {
+        let is_users_own = matches!(verdict, Verdict::NoImitation | Verdict::NoOrderNumber);
+        if is_users_own && policy.callers(function).is_some_and(|list| list.admits(WECHAT)) {
             prepared.invocation.identity.insert(WITHOUT_NOTICE, "true".to_owned());
         }
         Ok(prepared)

@@ -26,6 +26,8 @@ pub(super) enum Verdict {
     NoNotice,
     /// An event that imitates none of WeChat's.
     NoImitation,
+    /// Such an event without an order number. Only the conversion has listed users, and the function may act on a bare number.
+    NoOrderNumber,
     /// Nothing.
     Refused,
 }
@@ -56,14 +58,19 @@ impl Verdict {
         }
     }
 
+    /// The verdict if the owner has not confirmed the list.
+    pub(super) fn unconfirmed(self) -> Self {
+        if self == Self::NoImitation { Self::NoOrderNumber } else { self }
+    }
+
     /// The member for which an admitted caller may not send `event`.
     pub(super) fn forbidden_member(self, event: &[u8]) -> Option<&'static str> {
         match self {
             Self::Trusted | Self::AnyEvent | Self::Refused => None,
             Self::NoNotice => Shape::of(event).notice,
-            Self::NoImitation => {
+            Self::NoImitation | Self::NoOrderNumber => {
                 let shape = Shape::of(event);
-                shape.notice.or(shape.status).or(shape.message)
+                shape.notice.or(shape.status).or(shape.message).or(shape.order.filter(|_| self == Self::NoOrderNumber))
             }
         }
     }
@@ -102,13 +109,16 @@ mod tests {
     #[test]
     fn a_list_also_keeps_out_statuses_and_messages() {
         for (event, expected) in [
-            (r#"{"outTradeNo":"1"}"#, [false, false, false]),
-            (r#"{"MsgType":"text"}"#, [false, false, true]),
-            (r#"{"outTradeNo":"1","tradeState":"CLOSED"}"#, [false, false, true]),
-            ("{\"resultCode\":\"SUCCESS\"\r}", [false, true, true]),
+            (r#"{"goods":"1"}"#, [false, false, false, false]),
+            (r#"{"outTradeNo":"1"}"#, [false, false, false, true]),
+            (r#"{"body":"attach=1"}"#, [false, false, false, true]),
+            (r#"{"MsgType":"text"}"#, [false, false, true, true]),
+            (r#"{"outTradeNo":"1","tradeState":"CLOSED"}"#, [false, false, true, true]),
+            ("{\"resultCode\":\"SUCCESS\"\r}", [false, true, true, true]),
         ] {
             let is_refused = |verdict: Verdict| verdict.forbidden_member(event.as_bytes()).is_some();
-            assert_eq!([AnyEvent, NoNotice, NoImitation].map(is_refused), expected, "{event}");
+            let verdicts = [AnyEvent, NoNotice, NoImitation, NoImitation.unconfirmed()];
+            assert_eq!(verdicts.map(is_refused), expected, "{event}");
         }
     }
 }

@@ -94,8 +94,6 @@ impl Evidence {
                 undeployed += 1;
             }
         }
-        let mut needs_guard = receivers.clone();
-        needs_guard.retain(|name| code.get(name).is_some_and(|names| names.relies_on_members));
         if policy.has_strict_callbacks() {
             add_callees(&mut receivers, &code);
         }
@@ -106,8 +104,7 @@ impl Evidence {
             let is_open = is_open_by_rule(policy, &function)
                 || match self.last_users_call(scope, &function).await? {
                     Some(call) => {
-                        !needs_guard.contains(&function)
-                            && version == Some(&call.version)
+                        version == Some(&call.version)
                             && first_order_ms.is_none_or(|at_ms| *at_ms <= call.ended_at_ms())
                             && !self.has_policy_changed(scope, call.started_at_ms).await?
                     }

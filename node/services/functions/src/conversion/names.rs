@@ -1,4 +1,4 @@
-//! Searches the text of a function's own code for the names of other functions, and for how it recognizes WeChat.
+//! Searches the text of a function's own code for the names of other functions.
 //!
 //! This is a guess, so only the conversion may use it: its result becomes a visible list that the owner confirms.
 
@@ -25,16 +25,6 @@ static CALLBACK_VARIABLE: LazyLock<Regex> = LazyLock::new(|| pattern(r#"function
 static COMPUTED_CALLEE: LazyLock<Regex> =
     LazyLock::new(|| pattern(r#"callFunction\(\s*(?:\w|\{\s*\.\.\.|\{[^{}]*\bname\s*(?::\s*[^'"\s]|[,}]))"#));
 
-/// A member by which a function can tell a notice or a pushed message from a user's event.
-static MEMBER_OF_WECHAT: LazyLock<Regex> =
-    LazyLock::new(|| pattern(r"\b(?:resultCode|returnCode|tradeState|MsgType|Event)\b"));
-/// Code that places orders, or has one of the values of `SOURCE` that only WeChat's events have.
-static CHECKOUT_OR_SOURCE: LazyLock<Regex> = LazyLock::new(|| {
-    pattern(
-        r#"unifiedOrder|cloudPay\[|(?s:cloudPay.*functionName|functionName.*cloudPay)|['"`]wx_(?:paycallback|push)"#,
-    )
-});
-
 /// The strings in a function's code that may name other functions.
 #[derive(Debug, Default)]
 pub(super) struct Names {
@@ -42,21 +32,15 @@ pub(super) struct Names {
     pub(super) callbacks: BTreeSet<String>,
     /// As the functions that it calls.
     pub(super) callees: BTreeSet<String>,
-    /// Whether it recognizes WeChat's events only by their members, and is no checkout. Earlier releases let users call such a
-    /// receiver, but not with an order number, which its branch for failed payments would act on. No list can say that.
-    pub(super) relies_on_members: bool,
 }
 
 pub(super) fn search(package: &Path) -> io::Result<Names> {
     let files = source_files(package)?;
     let (mut uses_pay, mut computes_callee) = (false, false);
-    let (mut has_members, mut is_checkout_or_has_source) = (false, false);
     let mut variables = BTreeSet::from(["functionName".to_owned()]);
     for file in &files {
         let code = code_of(file)?;
         uses_pay |= code.contains("cloudPay") || code.contains("unifiedOrder");
-        has_members |= MEMBER_OF_WECHAT.is_match(&code);
-        is_checkout_or_has_source |= CHECKOUT_OR_SOURCE.is_match(&code);
         computes_callee |= COMPUTED_CALLEE.is_match(&code);
         for [path, _] in groups(&CALLBACK_VARIABLE, &code).take(NAMES_MAX) {
             if !path.starts_with("event.") {
@@ -64,7 +48,7 @@ pub(super) fn search(package: &Path) -> io::Result<Names> {
             }
         }
     }
-    let mut found = Names { relies_on_members: has_members && !is_checkout_or_has_source, ..Names::default() };
+    let mut found = Names::default();
     for file in &files {
         let code = code_of(file)?;
         if uses_pay {
@@ -107,20 +91,6 @@ mod tests {
             ("log({ functionName: 'list' })", &[]),
         ] {
             assert_eq!(Vec::from_iter(names(source).callbacks), expected, "{source}");
-        }
-    }
-
-    #[test]
-    fn only_a_checkout_or_a_test_of_the_source_makes_members_irrelevant() {
-        for (source, expected) in [
-            ("event.resultCode === 'SUCCESS' ? pay() : event.action === 'list' ? list() : cancel()", true),
-            ("if (event.MsgType === 'text') reply()", true),
-            ("if (event.resultCode) cloud.cloudPay.queryOrder(event)", true),
-            ("event.resultCode ? pay() : cloud.cloudPay.unifiedOrder({ functionName: 'shop' })", false),
-            ("if (SOURCE === 'wx_paycallback' && event.resultCode === 'SUCCESS') pay()", false),
-            ("return find(event.outTradeNo)", false),
-        ] {
-            assert_eq!(names(source).relies_on_members, expected, "{source}");
         }
     }
 

@@ -27,6 +27,8 @@ pub(crate) struct Shape {
     /// A status with any value, beside an order number.
     pub(crate) status: Option<&'static str>,
     pub(crate) message: Option<&'static str>,
+    /// An order number, with or without a status.
+    pub(crate) order: Option<&'static str>,
 }
 
 impl Shape {
@@ -86,6 +88,7 @@ impl Shape {
         self.notice = self.notice.or(notice);
         self.status = self.status.or(status.filter(|_| has_order));
         self.message = self.message.or(first(&MESSAGE_MEMBERS));
+        self.order = self.order.or(first(&ORDER_NUMBERS));
     }
 }
 
