@@ -310,7 +310,7 @@ test('the lists refuse every forged event', async () => {
   assert.equal((await call('relay', ann, { to: 'paid', own: 'no-1' })).body.outcome, 'PERMISSION_DENIED');
   assert.equal((await call('unmarked', ann)).body, 403);
   assert.equal((await call('sender', ann)).status, 403);
-  assert.match((await call('paid', ann)).body.message, /because it is a callback of WeChat/);
+  assert.match((await call('paid', ann)).body.message, /because it handles WeChat's events/);
   assert.match((await doctor()).notes, /Functions that should stay closed[^]*\n {4}byNumber/);
   assert.match((await call('byStatus', ann)).body.message, /condition on `no` is undefined/);
 
@@ -357,4 +357,28 @@ test('a list outlasts a rollback, a deploy without it and a restore', async () =
   const listed = JSON.parse(await cluster.cli('fn', 'list', '-o', 'json'));
   assert.deepEqual(['paid', 'server', 'page'].map((name) => listed.find((row) => row.function === name).callers), ['@wechat', '@none', null]);
   assert.equal((await post('/http/prod/server/open')).status, 403);
+});
+
+async function deployListed(name, source, callers) {
+  write(`functions/${name}/index.js`, source);
+  const { status, stderr } = await declare({ [name]: callers }, '--only', name);
+  assert.equal(status, 0, stderr);
+}
+
+test('a rollback does not open a callback to the users of its successor', async () => {
+  await deployListed('billed', "exports.main = async () => 'paid'", ['@wechat']);
+  await deployListed('billed', "exports.main = async () => process.env.TCB_SOURCE === 'wx_paycallback' ? 'paid' : 'listed'", ['@users', '@wechat']);
+  const send = async () => (await call('billed', ann, { outTradeNo: 'no-1' })).body;
+  assert.equal(await send(), 'listed');
+  assert.match(await warningsOf('fn', 'rollback', 'billed'), /change setting callers from @users,@wechat to @wechat/);
+  assert.match((await send()).message, /was rolled back to version 1/);
+  await cluster.cli('fn', 'rollback', 'billed', '--to', '2');
+  assert.equal(await send(), 'listed');
+});
+
+test("doctor offers no edit that opens a callback's helper", async () => {
+  await deployListed('topUp', ECHO, ['billed']);
+  assert.equal((await call('topUp', ann)).status, 403);
+  const { refusals } = (await post('/api/v1/Traces/ListRefusals', KEY, { env: 'prod' })).body;
+  assert.deepEqual(refusals.filter(({ subject }) => subject === 'topUp').map(({ fix, edits = [] }) => [fix, edits]), [['keep_closed', []]]);
 });

@@ -91,6 +91,13 @@ test('--upload is checked before the deploy, and runs miniprogram-ci after it wi
   write({ [program]: '#!/bin/sh\nprintf "%s\\n" "$@" "env=$YUNBASE_ENV" > arguments; echo chatter; test ! -e fail' }, folder);
   fs.chmodSync(path.join(folder, program), 0o755);
   assert.match((await upload('no key')).stderr, /cannot read the key/);
+  const app = (url, env) => write({ 'app.js': `require('./wx-cloud.js').install({ url: '${url}' });\nwx.cloud.init({ env: '${env}' });` }, folder);
+  for (const [url, env, named] of [['https://staging.example.com', yunbase.env, 'https://staging.example.com'], [dev.http[0], 'demo', 'demo']]) {
+    app(url, env);
+    const { status, stderr } = await upload('a key');
+    assert.ok(status === 5 && stderr.includes(`app.js names \`${named}\``), stderr);
+  }
+  app(dev.http[0], yunbase.env);
   assert.equal((await upload('a key', '--dry-run')).status, 0);
   assert.equal((await yunbase.run('fn', 'invoke', 'shipped')).status, 4);
   assert.ok(!fs.existsSync(path.join(folder, 'arguments')));

@@ -108,11 +108,12 @@ test('a second rollback returns to the good version, and names its timer and the
 
   const plan = await json('fn', 'rollback', 'remind', '--dry-run');
   assert.deepEqual(plan.changes.map(({ kind, name }) => `${kind} ${name}`), ['code ', 'timer daily']);
-  assert.deepEqual(plan.kept_variables, [{ kind: 'variable', name: 'DISCOUNT', live: '0.09', target: '0.9' }]);
-  assert.match((await cluster.attempt(['fn', 'rollback', 'remind', '--dry-run'], CHINESE)).stderr, /添加定时触发器 daily[^]*DISCOUNT 保持为 "0.09"/);
+  assert.deepEqual(plan.kept_variables, [{ kind: 'variable', name: 'DISCOUNT', live: '', target: '' }]);
+  assert.match((await cluster.attempt(['fn', 'rollback', 'remind', '--dry-run'], CHINESE)).stderr, /添加定时触发器 daily[^]*不同：DISCOUNT；/);
   const { stderr } = await attempt('fn', 'rollback', 'remind');
-  assert.match(stderr, /add timer daily .*0 0 9[^]*DISCOUNT stays "0.09"/);
-  await cluster.cli(...stderr.match(/yunbase (fn config .*)/)[1].split(' '));
+  assert.match(stderr, /add timer daily .*0 0 9[^]*last live: DISCOUNT;/);
+  assert.doesNotMatch(stderr, /0\.0?9/);
+  await cluster.cli('fn', 'config', 'remind', '--set', 'DISCOUNT=0.9');
 
   await deploy('remind', source('worse'));
   assert.equal((await json('fn', 'rollback', 'remind')).version, 1);

@@ -151,6 +151,14 @@ impl Environment {
         &self.cluster.endpoints
     }
 
+    /// The `public_url` of the cluster, if it has one.
+    pub async fn public_url(&self) -> Result<Option<String>, CliError> {
+        let request = yunbase_client::proto::ListPayMerchantsRequest { env: self.env.clone() };
+        let mut connection = crate::connection::Connection::of(&self.cluster).await?;
+        let notify_url = connection.list_pay_merchants(request).await?.notify_url;
+        Ok(notify_url.rsplit_once("/wechat/pay/").map(|(url, _)| url.to_owned()))
+    }
+
     /// A connected client.
     pub async fn connect(&self) -> Result<Client, CliError> {
         Ok(self.builder().connect().await?)

@@ -10,7 +10,7 @@ use crate::connection::Connection;
 use crate::environment::Environment;
 use crate::failure::CliError;
 use crate::language::Language;
-use crate::output::{Format, OutputArgs, Printed, plain, print_note, print_warning, shell};
+use crate::output::{Format, OutputArgs, Printed, plain, print_note, print_warning};
 use crate::{say, sayln};
 
 /// What a rollback changes.
@@ -68,29 +68,12 @@ impl Plan {
             "从版本 {live} 到版本 {number}：\n  {}",
             lines.join("\n  ")
         );
-        let mut command = format!("yunbase fn config {} --env {}", self.function, self.env);
-        for variable in &plan.kept_variables {
-            let name = &variable.name;
-            let value = |value: Option<&String>| {
-                value.map_or_else(|| say!("unset", "未设置"), |value| json!(value).to_string())
-            };
+        let command = format!("yunbase fn config {} --env {}", self.function, self.env);
+        if !plan.kept_variables.is_empty() {
+            let names = Vec::from_iter(plan.kept_variables.iter().map(|one| one.name.as_str())).join(", ");
             print_warning(say!(
-                "variable {name} stays {}; when version {number} was last live, it was {}",
-                "环境变量 {name} 保持为 {}；版本 {number} 上次在线时，它是 {}",
-                value(variable.live.as_ref()),
-                value(variable.target.as_ref())
-            ));
-            command += &match &variable.target {
-                Some(value) => format!(" --set {}", shell::word(format!("{name}={value}"))),
-                None => format!(" --unset {}", shell::word(name)),
-            };
-        }
-        // A printed command has no control characters, so it would set another value.
-        let mut values = plan.kept_variables.iter().filter_map(|one| one.target.as_ref());
-        if !plan.kept_variables.is_empty() && !values.any(|value| value.contains(char::is_control)) {
-            print_note(say!(
-                "to restore these variables too, run:\n  {command}",
-                "如需一并恢复这些环境变量，请运行：\n  {command}"
+                "these variables stay as they are, and were different when version {number} was last live: {names}; check them with `{command}`",
+                "以下环境变量保持不变，但与版本 {number} 上次在线时不同：{names}；请用 `{command}` 核对"
             ));
         }
         if plan.variables_unknown {

@@ -150,7 +150,7 @@ impl DeployCommand {
     async fn carry_out(&self) -> Result<(Printed, Option<Upload>), CliError> {
         let environment = self.target.resolve()?;
         let project = Project::find(&self.dir, &environment.env)?.only(&self.only)?;
-        let upload = self.upload.check(&project.folder)?;
+        let upload = Box::pin(self.upload.check(&project, &environment)).await?;
         let rows = roll_out(project, &environment, self.how.into()).await?;
         Ok((crate::table::rows(rows, self.output), upload))
     }

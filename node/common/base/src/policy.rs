@@ -217,6 +217,16 @@ impl Policy {
         self
     }
 
+    /// Whether WeChat's events can reach `function` by declared lists, also through other functions.
+    pub fn serves_wechat(&self, function: &str) -> bool {
+        let (mut seen, mut pending) = (BTreeSet::from([function]), vec![function]);
+        while let Some(name) = pending.pop() {
+            let entries = self.callers(name).into_iter().flat_map(Callers::entries);
+            pending.extend(entries.filter(|entry| seen.insert(entry)));
+        }
+        seen.contains(callers::WECHAT)
+    }
+
     /// Refuses to make `function` the receiver of payment notices or pushed messages, unless it has declared that.
     pub fn check_receiver(&self, function: &str) -> Result<(), String> {
         let list = self.callers(function);

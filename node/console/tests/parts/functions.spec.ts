@@ -169,10 +169,10 @@ test('dead letters are retried in order and discarded', async ({ page }) => {
 });
 
 test('a rollback names the variables that stay', async ({ page }) => {
-  const keptVariables = [{ kind: 'variable', name: 'DISCOUNT', live: '0.09', target: '0.9' }];
+  const keptVariables = [{ kind: 'variable', name: 'DISCOUNT', live: '', target: '' }];
   const plan = { live: 7, number: 6, changes: [], omittedFiles: 0, keptVariables, variablesUnknown: false };
   await fake(page, { ...answers, 'FunctionRollbacks/PlanFunctionRollback': () => plan });
   await asOperator(page);
   await page.goto('demo/functions/pay-order/versions?from=7&to=6');
-  await expect(page.getByText('DISCOUNT is "0.09", and was "0.9"')).toBeVisible();
+  await expect(page.getByText('DISCOUNT', { exact: true })).toBeVisible();
 });

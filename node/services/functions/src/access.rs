@@ -4,6 +4,7 @@
 
 mod declarations;
 mod exposure;
+mod limit;
 mod receivers;
 mod rule;
 
@@ -14,13 +15,14 @@ use yunbase_base::call::{Failure, Retry};
 use yunbase_base::error_code::ErrorCode;
 use yunbase_base::failure_kind::FailureKind;
 use yunbase_base::functions::call::FunctionCall;
-use yunbase_base::policy::callers::{self, USERS, USERS_ANY_EVENT, WECHAT};
+use yunbase_base::policy::callers::{self, Callers, USERS, USERS_ANY_EVENT, WECHAT};
 use yunbase_base::policy::{INVOKE_DEFAULT, INVOKE_TRIGGERED, Policy};
 use yunbase_base::system_store::Scope;
 use yunbase_insight::traces::{CONDITION, USER_INFO};
 
 pub(crate) use self::declarations::DeployedFunctions;
 pub use self::exposure::Exposure;
+pub(crate) use self::limit::CallersLimit;
 pub(crate) use self::receivers::Receivers;
 pub(crate) use self::rule::Initiator;
 use self::rule::{Link, Verdict};
@@ -29,7 +31,7 @@ use crate::identity::Prepared;
 
 /// Tells the worker that a user calls a handler, so that the members of WeChat's events are undefined; see `openid.js`.
 const WITHOUT_NOTICE: &str = "YUNBASE_CALL_WITHOUT_NOTICE";
-const CALLBACK_REASON: &str = ", because it is a callback of WeChat, through which users could forge payments";
+const CALLBACK_REASON: &str = ", because it handles WeChat's events, through which users could forge payments";
 
 fn denied(message: String) -> Failure {
     Failure::new(ErrorCode::PermissionDenied, message, Retry::Never)
@@ -60,14 +62,24 @@ fn unconfirmed(problem: &str, function: &str) -> Failure {
 }
 
 impl Parts {
+    fn link<'a>(&self, call: &FunctionCall, resolved: &'a Resolved) -> Link<'a> {
+        Link {
+            initiator: self.identities.initiator(call),
+            is_nested: call.depth > 0,
+            sender: resolved.sender.as_deref(),
+        }
+    }
+
     /// The policy that decides a call, and its verdict. Only a user's chain must wait for the conversion of that policy.
-    async fn verdict(&self, call: &FunctionCall, sender: Option<&str>) -> Result<(Arc<Policy>, Verdict), Failure> {
-        let link = Link { initiator: self.identities.initiator(call), is_nested: call.depth > 0, sender };
+    async fn verdict(&self, call: &FunctionCall, resolved: &Resolved) -> Result<(Arc<Policy>, Verdict), Failure> {
+        let link = self.link(call, resolved);
         let policy = match link.initiator {
             Initiator::User => self.conversions.policy(&call.env).await?,
             Initiator::Owner | Initiator::Wechat => self.map.policy(&call.env).unwrap_or_default(),
         };
-        let verdict = Verdict::of(link, policy.callers(&call.function));
+        let list = policy.callers(&call.function);
+        let limited = resolved.runnable.limit.as_ref().and_then(|limit| limit.apply(list));
+        let verdict = Verdict::of(link, limited.as_deref().map(Callers).or(list));
         let is_unconfirmed = policy.unconfirmed().contains(&call.function);
         Ok((policy, if is_unconfirmed { verdict.unconfirmed() } else { verdict }))
     }
@@ -80,11 +92,24 @@ impl Parts {
         resolved: &Resolved,
     ) -> Result<(), Failure> {
         let (version, sender) = (&resolved.runnable.version, resolved.sender.as_deref());
-        let (function, (policy, verdict)) = (&call.function, self.verdict(call, sender).await?);
+        let (function, (policy, verdict)) = (&call.function, self.verdict(call, resolved).await?);
+        let is_withheld = || {
+            let listed = Verdict::of(self.link(call, resolved), policy.callers(function));
+            listed != Verdict::Refused && listed.forbidden_member(&call.event).is_none()
+        };
+        let withheld = || {
+            denied(format!(
+                "`{function}` was rolled back to version {}, which did not accept this call when it was last live; deploy a version that does",
+                version.number
+            ))
+        };
         if verdict == Verdict::Refused {
+            if is_withheld() {
+                return Err(withheld());
+            }
             let caller = sender.map_or("users".to_owned(), |name| format!("`{name}`"));
             let mut problem = format!("`{function}` does not accept calls from {caller}");
-            let is_callback = policy.callers(function).is_some_and(|list| list.admits(WECHAT));
+            let is_callback = policy.serves_wechat(function);
             if is_callback {
                 problem.push_str(CALLBACK_REASON);
             }
@@ -103,6 +128,9 @@ impl Parts {
         );
         if verdict == Verdict::NoOrderNumber && Verdict::NoImitation.forbidden_member(&call.event).is_none() {
             return Err(unconfirmed(&problem, function));
+        }
+        if is_withheld() {
+            return Err(withheld());
         }
         Err(refusal(&problem, function, sender.unwrap_or(USERS_ANY_EVENT), true))
     }
@@ -128,7 +156,7 @@ impl Parts {
         deadline: Instant,
     ) -> Result<Prepared, Failure> {
         let (runnable, sender) = (&*resolved.runnable, resolved.sender.as_deref());
-        let (function, (policy, verdict)) = (&call.function, self.verdict(call, sender).await?);
+        let (function, (policy, verdict)) = (&call.function, self.verdict(call, resolved).await?);
         let mut prepared = self.identities.invocation(call, runnable, verdict == Verdict::Trusted, deadline).await?;
         if let Some(sender) = sender.filter(|_| prepared.has_lost_claim) {
             let problem = "`openId` and `appId` were removed from `userInfo`, because a user may have chosen them";

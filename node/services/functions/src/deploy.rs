@@ -344,7 +344,7 @@ impl Deployer {
         let name = &deployment.name;
         let now_ms = self.0.clock.now_unix_ms();
         let mut function = match &before.function {
-            Some(kept) => self.changed(&kept.record),
+            Some(kept) => FunctionRecord { callers_limit: None, ..self.changed(&kept.record) },
             None => FunctionRecord {
                 name: name.clone(),
                 version: 0,
@@ -352,6 +352,7 @@ impl Deployer {
                 generation: new_generation(),
                 variables: BTreeMap::new(),
                 secrets: BTreeMap::new(),
+                callers_limit: None,
                 created_at_ms: now_ms,
                 updated_at_ms: now_ms,
             },

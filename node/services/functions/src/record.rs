@@ -7,6 +7,8 @@ use yunbase_base::functions::call::Source;
 use yunbase_files::record::Content;
 use yunbase_workers::LogLine;
 
+use crate::access::CallersLimit;
+
 /// Functions: [`FunctionRecord`], by name.
 pub const FUNCTIONS: &str = "_sys.functions";
 /// Call output and outcomes: [`LogBatch`].
@@ -39,6 +41,9 @@ pub struct FunctionRecord {
     /// Secrets, each encrypted so that only nodes of the cluster can read it.
     #[serde(default)]
     pub secrets: BTreeMap<String, String>,
+    /// Set by a rollback, until the next deploy.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub callers_limit: Option<CallersLimit>,
     /// Milliseconds since 1970.
     pub created_at_ms: i64,
     /// Milliseconds since 1970.

@@ -22,6 +22,7 @@ use yunbase_base::system_store::{Scope, SystemStore, record};
 use yunbase_docdb_core::op::FindOp;
 use yunbase_workers::Version;
 
+use crate::access::CallersLimit;
 use crate::record::{FUNCTIONS, FunctionRecord, VersionRecord};
 use crate::secrets::Secrets;
 use crate::sharing;
@@ -41,6 +42,7 @@ pub(crate) struct Runnable {
     pub(crate) worker: Arc<Version>,
     /// Equal for versions that receive the same secrets.
     pub(crate) secrets_digest: String,
+    pub(crate) limit: Option<CallersLimit>,
 }
 
 /// A function document and its live version.
@@ -226,6 +228,7 @@ impl Registry {
             }),
             version,
             secrets_digest,
+            limit: function.callers_limit.clone(),
         })
     }
 }

@@ -58,18 +58,23 @@ fn has_main(code: &str) -> bool {
     if !code.lines().any(|line| line.contains("export") && line.contains(MAIN)) {
         return false;
     }
+    let mut found = Found(false);
+    // If the code cannot be parsed, loading it as a module gives the best error.
+    !visit(code, SourceType::unambiguous(), &mut found) || found.0
+}
+
+/// Shows the syntax of `code` to `visitor`, and returns whether it could be parsed.
+pub(super) fn visit(code: &str, source_type: SourceType, visitor: &mut (impl for<'a> Visit<'a> + Send)) -> bool {
     let parse = || {
         let allocator = Allocator::default();
         let options = ParseOptions { allow_return_outside_function: true, ..ParseOptions::default() };
-        let parsed = Parser::new(&allocator, code, SourceType::unambiguous()).with_options(options).parse();
-        let mut found = Found(parsed.panicked);
-        found.visit_program(&parsed.program);
-        found.0
+        let parsed = Parser::new(&allocator, code, source_type).with_options(options).parse();
+        visitor.visit_program(&parsed.program);
+        !parsed.panicked
     };
-    // If the code cannot be parsed, loading it as a module gives the best error.
     thread::scope(|scope| {
         let parsing = thread::Builder::new().stack_size(STACK_BYTES).spawn_scoped(scope, parse);
-        parsing.ok().and_then(|parsing| parsing.join().ok()).unwrap_or(true)
+        parsing.ok().and_then(|parsing| parsing.join().ok()).unwrap_or(false)
     })
 }
 

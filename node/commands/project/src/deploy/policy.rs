@@ -1,9 +1,12 @@
 //! Plans and applies a project's policy together with the `callers` of its functions, as one atomic change.
+//!
+//! Callers that are added together with new code may rely on a check in that code, so they are listed only once it is live.
 
 use std::collections::BTreeMap;
 
 use serde_json::{Value, json};
-use yunbase_base::policy::{Preset, callers};
+use yunbase_base::policy::Preset;
+use yunbase_base::policy::callers::{self, Callers};
 use yunbase_cli::declarations::{setting, warn_of_widened_lists};
 use yunbase_cli::environment::Environment;
 use yunbase_cli::failure::CliError;
@@ -25,6 +28,8 @@ type Declared = BTreeMap<String, String>;
 pub(super) struct PolicyPlan {
     /// With its description.
     change: Option<(UpdatePolicyRequest, String)>,
+    /// The lists of callers before the change, by function.
+    lists: BTreeMap<String, String>,
     /// `None` if the project declares nothing.
     pub(super) row: Option<Value>,
 }
@@ -54,7 +59,9 @@ impl PolicyPlan {
         let change = (after != before).then_some((request, text));
         let word = change.as_ref().map_or("unchanged", |_| "changed");
         let row = Some(json!({ "kind": "policy", "name": after.preset, "change": word }));
-        Ok(Self { change, row })
+        let lists = before.settings.into_iter();
+        let lists = lists.filter_map(|one| Some((one.name.strip_prefix(callers::PREFIX)?.to_owned(), one.value)));
+        Ok(Self { change, lists: lists.collect(), row })
     }
 
     /// The change, in words.
@@ -62,18 +69,62 @@ impl PolicyPlan {
         self.change.as_ref().map(|(_, text)| text.as_str())
     }
 
-    /// Makes the change. A function that is `skipped` keeps its list, because the new one may rely on a check in the new code.
-    pub(super) async fn apply(&self, environment: &Environment, skipped: &[Broken]) -> Result<(), CliError> {
+    /// Makes the change, and returns the lists that must wait until the functions in `replaced` have their new versions. A
+    /// function that is `skipped` keeps its list.
+    pub(super) async fn apply(
+        &self,
+        environment: &Environment,
+        replaced: &[&str],
+        skipped: &[Broken],
+    ) -> Result<Vec<PolicyOverride>, CliError> {
         let Some((mut request, text)) = self.change.clone() else {
-            return Ok(());
+            return Ok(Vec::new());
         };
-        request.set.retain(|one| skipped.iter().all(|function| one.name != callers::setting(&function.name)));
+        request.set.retain(|one| !is_list_of(one, skipped));
+        let mut deferred = Vec::new();
+        for one in &mut request.set {
+            if let Some(function) = one.name.strip_prefix(callers::PREFIX).filter(|name| replaced.contains(name)) {
+                let earlier = self.lists.get(function).map(|list| Callers(list));
+                let interim = callers::without_additions(Callers(&one.value), earlier);
+                if interim != one.value {
+                    let value = std::mem::replace(&mut one.value, interim);
+                    deferred.push(PolicyOverride { name: one.name.clone(), value });
+                }
+            }
+        }
         let management = Management::of(&environment.cluster).await?;
-        let updated = management.update_policy(request).await;
-        updated.map_err(|error| interrupted(&text, &error))?;
-        management.warn_of_open_functions(&environment.env).await;
-        Ok(())
+        management.update_policy(request).await.map_err(|error| interrupted(&text, &error))?;
+        if deferred.is_empty() {
+            management.warn_of_open_functions(&environment.env).await;
+        }
+        Ok(deferred)
     }
+}
+
+/// Sets the lists that [`PolicyPlan::apply`] has deferred.
+pub(super) async fn add_callers(
+    mut lists: Vec<PolicyOverride>,
+    environment: &Environment,
+    skipped: &[Broken],
+) -> Result<(), CliError> {
+    if lists.is_empty() {
+        return Ok(());
+    }
+    lists.retain(|one| !is_list_of(one, skipped));
+    let request = UpdatePolicyRequest { env: environment.env.clone(), set: lists, ..UpdatePolicyRequest::default() };
+    let management = Management::of(&environment.cluster).await?;
+    management.update_policy(request).await.map_err(|error| {
+        CliError::failed(say!(
+            "the functions are live, but their new `callers` could not be added: {error}; deploy again",
+            "云函数已生效，但未能添加新的 `callers`：{error}；请重新部署"
+        ))
+    })?;
+    management.warn_of_open_functions(&environment.env).await;
+    Ok(())
+}
+
+fn is_list_of(setting: &PolicyOverride, functions: &[Broken]) -> bool {
+    functions.iter().any(|function| setting.name == callers::setting(&function.name))
 }
 
 /// Lists the changed settings. Those that only follow from a new preset are counted, and the preset is explained.

@@ -17,7 +17,7 @@ use super::installer::{Installer, Target};
 use super::package::{Package, Sent, check_main, overrides};
 use super::package_cache::cache;
 use super::plan::Change;
-use super::policy::{PolicyPlan, note_undeclared_optional};
+use super::policy::{PolicyPlan, add_callers, note_undeclared_optional};
 use super::project::{LocalFunction, Project};
 use super::schema::Schema;
 use super::unknown_names;
@@ -149,6 +149,7 @@ impl Rollout<'_> {
         drop(installer);
         self.announce();
         let changes_schema = self.schema.iter().flat_map(Schema::changes).chain(self.policy.change()).next().is_some();
+        let mut deferred = Vec::new();
         // One atomic request checks its functions itself; anything more needs a check beforehand.
         if !self.how.dry_run && (changes_schema || self.activation.is_split()) {
             self.activation.submit(true).await?;
@@ -156,10 +157,13 @@ impl Rollout<'_> {
             if let Some(schema) = &self.schema {
                 schema.apply(&self.client, self.environment).await?;
             }
-            self.policy.apply(self.environment, &self.activation.broken).await?;
+            let due = self.activation.due.iter().map(|due| due.request.name.as_str());
+            let replaced = Vec::from_iter(due.filter(|name| self.live.contains_key(*name)));
+            deferred = self.policy.apply(self.environment, &replaced, &self.activation.broken).await?;
         }
         let mut answer = self.activation.submit(self.how.dry_run).await?;
         self.refuse_broken()?;
+        Box::pin(add_callers(deferred, self.environment, &self.activation.broken)).await?;
         if self.activation.due.is_empty() && !self.steps.is_empty() {
             // Its answer has only warnings, so a failure does not stop the deploy.
             let asked = Box::pin(self.activation.functions.deploy(Vec::new(), true));

@@ -1,5 +1,7 @@
 //! `yunbase deploy --upload` and `--preview`: sends the Mini Program to WeChat with the project's own `miniprogram-ci`.
 
+mod back_end;
+
 use std::ffi::OsString;
 use std::path::{Path, PathBuf};
 use std::process::Stdio;
@@ -9,11 +11,14 @@ use clap::builder::NonEmptyStringValueParser;
 use tempfile::{NamedTempFile, TempPath};
 use tokio::process::Command;
 
+use self::back_end::{BackEnd, Choices};
 use super::lenient_json;
-use super::project::WECHAT_FILE;
+use super::project::{Project, WECHAT_FILE};
 use super::settings::Members;
+use yunbase_cli::environment::Environment;
 use yunbase_cli::exit::Exit;
 use yunbase_cli::failure::CliError;
+use yunbase_cli::management::Management;
 use yunbase_cli::{say, sayln};
 
 const PROGRAM: &str = match cfg!(windows) {
@@ -51,10 +56,11 @@ pub(super) struct Upload {
 
 impl UploadArgs {
     /// Checks everything that can be checked before the deploy; `None` without `--upload` or `--preview`.
-    pub(super) fn check(&self, project: &Path) -> Result<Option<Upload>, CliError> {
+    pub(super) async fn check(&self, whole: &Project, target: &Environment) -> Result<Option<Upload>, CliError> {
         let Some(key) = &self.upload_key else {
             return Ok(None);
         };
+        let project = whole.folder.as_path();
         let verb = if self.preview { "preview" } else { "upload" };
         // `miniprogram-ci` requires a version for a preview too.
         let version = self.upload_version.as_deref().unwrap_or("0.0.0");
@@ -87,6 +93,8 @@ impl UploadArgs {
         let (key, converted_key) = readable_key(key).map_err(|error| {
             missing(say!("cannot read the key {}: {error}", "无法读取密钥 {}：{error}", key.display()))
         })?;
+        let root = project.join(config.text("miniprogramRoot")?.unwrap_or_default());
+        Choices::read(&root, &whole.root)?.check(&back_end(whole, target).await?)?;
 
         // With `=`, a value that begins with `-` is not taken for an option.
         let option = |name: &str, value: OsString| {
@@ -118,6 +126,16 @@ impl UploadArgs {
         }
         Ok(Some(Upload { command, verb, _converted_key: converted_key }))
     }
+}
+
+/// The addresses and names by which an app can reach what is being deployed.
+async fn back_end(project: &Project, target: &Environment) -> Result<BackEnd, CliError> {
+    let mut urls = Vec::from_iter(target.public_url().await?);
+    urls.extend(target.endpoints().iter().map(|url| url.trim_end_matches('/').to_owned()));
+    let mut envs = vec![target.env.clone()];
+    envs.extend(Management::of(&target.cluster).await?.aliases(&target.env).await?);
+    envs.extend(project.file.iter().flat_map(|file| file.aliases.iter().cloned()));
+    Ok(BackEnd { urls, envs })
 }
 
 /// The path of the key, or of a private copy if the key is not in plain UTF-8, which is all that `miniprogram-ci` reads.

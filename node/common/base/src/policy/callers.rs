@@ -1,6 +1,7 @@
 //! The list with which a function declares who may call it. `yunbase-functions` enforces it.
 //!
-//! It is the policy setting `callers.FUNCTION`, so it is no part of a version, and a rollback cannot change it.
+//! It is the policy setting `callers.FUNCTION`, so it is no part of a version, and a rollback cannot change it. The entries that
+//! are newer than the code are withheld instead; see [`without_additions`].
 
 use std::collections::BTreeSet;
 
@@ -32,6 +33,25 @@ impl<'a> Callers<'a> {
         let mut entries = self.entries();
         entries.any(|one| one == entry || (one == USERS_ANY_EVENT && entry == USERS))
     }
+}
+
+/// The entries of `list` that code which ran under `earlier` was written for, as a stored list. Without a list, a function
+/// expects every caller, but no event that imitates a notice.
+pub fn without_additions(list: Callers<'_>, earlier: Option<Callers<'_>>) -> String {
+    let admitted = |entry: &str| earlier.is_some_and(|earlier| earlier.admits(entry));
+    let was_open = earlier.is_none() || admitted(USERS);
+    let kept = list.entries().filter_map(|entry| match entry {
+        _ if entry == WECHAT || admitted(entry) => Some(entry),
+        USERS_ANY_EVENT => was_open.then_some(USERS),
+        _ => was_open.then_some(entry),
+    });
+    joined(kept)
+}
+
+/// The stored form of entries that are known to be valid.
+pub fn joined<'a>(entries: impl IntoIterator<Item = &'a str>) -> String {
+    let entries = Vec::from_iter(BTreeSet::from_iter(entries));
+    if entries.is_empty() { NONE.to_owned() } else { entries.join(",") }
 }
 
 /// The name of the setting that has the list of `function`.

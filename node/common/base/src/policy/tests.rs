@@ -169,3 +169,28 @@ fn a_converted_list_is_unconfirmed_until_the_owner_sets_or_unsets_it() {
     assert_eq!(is_unconfirmed(&present), [false, false, true]);
     assert_eq!(is_unconfirmed(&converted.with_lists_of(&present)), [false, true, true]);
 }
+
+#[test]
+fn a_function_serves_wechat_through_the_lists_of_its_callers() {
+    let mut policy = Policy::new(Preset::Production);
+    for (function, list) in [("paid", "@wechat"), ("topUp", "paid,log"), ("log", "topUp"), ("cart", "@users,cart")] {
+        policy.set(&callers::setting(function), list).unwrap();
+    }
+    let served = ["paid", "topUp", "log", "cart", "other"].map(|function| policy.serves_wechat(function));
+    assert_eq!(served, [true, true, true, false, false]);
+}
+
+#[test]
+fn older_code_gets_only_the_callers_that_it_was_written_for() {
+    for (list, earlier, expected) in [
+        ("@users,@wechat", Some("@wechat"), "@wechat"),
+        ("@users:any-event,@wechat", Some("@users"), "@users,@wechat"),
+        ("@users:any-event", Some("@users:any-event"), "@users:any-event"),
+        ("@users:any-event,paid", None, "@users,paid"),
+        ("paid,relay", Some("paid"), "paid"),
+        ("@users", Some("@none"), "@none"),
+        ("@wechat", Some("@users,@wechat"), "@wechat"),
+    ] {
+        assert_eq!(callers::without_additions(Callers(list), earlier.map(Callers)), expected, "{list} {earlier:?}");
+    }
+}

@@ -1,7 +1,6 @@
 //! Describes how far live functions are open to callers that they were not written for.
 
 use yunbase_base::call::Failure;
-use yunbase_base::policy::callers::WECHAT;
 use yunbase_base::system_store::Scope;
 
 use crate::calls::Parts;
@@ -17,7 +16,7 @@ pub struct Exposure {
     pub sends_codes: bool,
     /// Whether it has the invoke rule of triggered functions.
     pub is_triggered: bool,
-    /// Whether its list of callers admits WeChat.
+    /// Whether WeChat's events can reach it by declared lists of callers.
     pub is_declared_receiver: bool,
     /// Whether WeChat's events have reached it, and it has no list of callers.
     pub is_undeclared_receiver: bool,
@@ -44,7 +43,7 @@ impl Parts {
                 function: name.clone(),
                 sends_codes,
                 is_triggered: sends_codes || version.config.has_triggers(),
-                is_declared_receiver: policy.callers(name).is_some_and(|list| list.admits(WECHAT)),
+                is_declared_receiver: policy.serves_wechat(name),
                 is_undeclared_receiver: receivers.contains(name) && policy.callers(name).is_none(),
                 reads_openid: with_openid
                     && !is_openid_optional(&function.variables)

@@ -2,7 +2,8 @@
 //!
 //! A version records the one that it replaced, so a rollback never returns to a version that an earlier rollback has left.
 //! Variables belong to the function and stay, because one may hold a key that has been rotated since. A version records those
-//! that it last ran with, so that the plan can name them.
+//! that it last ran with, so that the plan can name them. It never shows their values, which may have become secrets. A version
+//! also records its callers, and admits no others when it returns.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -12,15 +13,20 @@ use serde_json::json;
 use yunbase_base::call::{Failure, Retry};
 use yunbase_base::collections::VERSIONS;
 use yunbase_base::error_code::ErrorCode;
+use yunbase_base::policy::callers::{Callers, USERS, USERS_ANY_EVENT, joined};
 use yunbase_base::system_store::{Changes, Kept, Scope};
 use yunbase_server_proto::{RollbackDifference, RollbackPlan};
 
 use super::{Deployer, Live, Requirement};
+use crate::access::CallersLimit;
 use crate::record::{FunctionRecord, VersionConfig, VersionRecord};
 use crate::registry::{no_function, version_id};
 
 /// The field of [`History::last_variables`].
 pub(super) const LAST_VARIABLES: &str = "last_variables";
+
+/// The field of [`History::last_callers`].
+const LAST_CALLERS: &str = "last_callers";
 
 /// The document of a new version.
 #[derive(Serialize)]
@@ -36,6 +42,8 @@ pub(super) struct NewVersion<'a> {
 struct History {
     replaced: Option<i64>,
     last_variables: Option<BTreeMap<String, String>>,
+    /// The list of callers; empty if there was none. Releases before 0.7.0 do not record it.
+    last_callers: Option<String>,
 }
 
 /// Values by their kind and name.
@@ -48,7 +56,8 @@ impl Deployer {
         let kept = before.function.as_ref().ok_or_else(|| no_function(name))?;
         let version = self.target(scope, &kept.record, number, ErrorCode::InvalidParam);
         let version = version.await?;
-        let function = FunctionRecord { version: version.record.number, ..self.changed(&kept.record) };
+        let callers_limit = self.callers_limit(scope, &kept.record, &version.record).await?;
+        let function = FunctionRecord { version: version.record.number, callers_limit, ..self.changed(&kept.record) };
         let live = Live { function, version: version.record.clone() };
         let mut commit = Changes::default();
         // Guards against concurrent pruning.
@@ -72,16 +81,23 @@ impl Deployer {
         let (function, live) = found.ok_or_else(|| no_function(name))?;
         let (function, code) = (function.record, ErrorCode::FunctionQualifierNotFound);
         let target = self.target(scope, &function, number, code).await?.record;
+        let limit = self.callers_limit(scope, &function, &target).await?;
+        let [live_items, target_items] =
+            [(&live, &function.callers_limit), (&target, &limit)].map(|(version, limit)| {
+                let mut items = items(version);
+                let callers = self.callers(scope, name, limit.as_ref());
+                items.extend(callers.map(|list| (("setting", "callers".to_owned()), list)));
+                items
+            });
         let mut plan = RollbackPlan {
             live: live.number.unsigned_abs(),
             number: target.number.unsigned_abs(),
-            changes: differences(&items(&live), &items(&target)),
+            changes: differences(&live_items, &target_items),
             ..RollbackPlan::default()
         };
         if !with_variables || target.number == live.number {
             return Ok(plan);
         }
-        // A variable may have become a secret, whose earlier value must not be shown.
         let visible = |variables: &BTreeMap<String, String>| -> Items {
             let plain = variables.iter().filter(|(name, _)| !function.secrets.contains_key(*name));
             plain.map(|(name, value)| (("variable", name.clone()), value.clone())).collect()
@@ -89,13 +105,47 @@ impl Deployer {
         match self.history(scope, &target.id).await?.last_variables {
             Some(last) => {
                 plan.kept_variables = differences(&visible(&function.variables), &visible(&last));
+                let values = plan.kept_variables.iter_mut().flat_map(|one| [&mut one.live, &mut one.target]);
+                values.flatten().for_each(String::clear);
             }
             None => plan.variables_unknown = !function.variables.is_empty(),
         }
         Ok(plan)
     }
 
-    /// Adds to `commit` that the live version of `function` ends with its present variables. The commit must expect `function`.
+    /// The list of callers that applies to the function `name` under `limit`.
+    fn callers(&self, scope: &Scope, name: &str, limit: Option<&CallersLimit>) -> Option<String> {
+        let policy = self.0.map.policy(&scope.env).unwrap_or_default();
+        let list = policy.callers(name);
+        limit.and_then(|limit| limit.apply(list)).or_else(|| list.map(|list| list.0.to_owned()))
+    }
+
+    /// The limit that `function` gets when `target` becomes its live version.
+    async fn callers_limit(
+        &self,
+        scope: &Scope,
+        function: &FunctionRecord,
+        target: &VersionRecord,
+    ) -> Result<Option<CallersLimit>, Failure> {
+        if target.number == function.version {
+            return Ok(function.callers_limit.clone());
+        }
+        let recorded = self.history(scope, &target.id).await?.last_callers;
+        let policy = self.0.map.policy(&scope.env).unwrap_or_default();
+        let listed = policy.callers(&function.name);
+        let earlier = match (recorded, listed) {
+            (Some(recorded), _) => Some(recorded).filter(|list| !list.is_empty()),
+            // Nothing shows that this version of a callback was ever safe for users.
+            (None, Some(listed)) if policy.serves_wechat(&function.name) => {
+                Some(joined(listed.entries().filter(|entry| ![USERS, USERS_ANY_EVENT].contains(entry))))
+            }
+            (None, _) => return Ok(None),
+        };
+        Ok(CallersLimit::of(listed, earlier.as_deref().map(Callers)))
+    }
+
+    /// Adds to `commit` that the live version of `function` ends with its present variables and callers. The commit must expect
+    /// `function`.
     pub(super) async fn retire(
         &self,
         scope: &Scope,
@@ -109,6 +159,8 @@ impl Deployer {
         let variables = function.variables.iter();
         let variables: Document = variables.map(|(name, value)| (name.clone(), value.into())).collect();
         kept.record.insert(LAST_VARIABLES, variables);
+        let callers = self.callers(scope, &function.name, function.callers_limit.as_ref());
+        kept.record.insert(LAST_CALLERS, callers.unwrap_or_default());
         commit.put(VERSIONS, &id, &kept.record)
     }
 

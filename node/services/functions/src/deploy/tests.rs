@@ -268,8 +268,8 @@ async fn the_plan_of_a_rollback_names_what_changes_and_the_variables_that_stay()
         (two.config.timeout_s, two.config.http_paths) = (9, vec!["/pay".into()]);
     })
     .await;
-    let secrets = map(&[("KEY", "k")]);
-    deployer.configure(&scope, NAME, none, &secrets, &[]).await.unwrap();
+    let secrets = map(&[("SMS_KEY", "k")]);
+    deployer.configure(&scope, NAME, none, &secrets, &["KEY".to_owned()]).await.unwrap();
 
     let plan = deployer.plan_rollback(&scope, NAME, 0, true).await.unwrap();
     let all = plan.changes.iter().chain(&plan.kept_variables);
@@ -279,9 +279,42 @@ async fn the_plan_of_a_rollback_names_what_changes_and_the_variables_that_stay()
         ("path", "/pay", Some(""), None),
         ("setting", "timeout_s", Some("9"), Some("5")),
         ("timer", "daily", None, Some(timer)),
-        ("variable", "DISCOUNT", Some("0.09"), Some("0.9")),
+        ("variable", "DISCOUNT", Some(""), Some("")),
+        ("variable", "KEY", None, Some("")),
     ];
     assert_eq!((all[0].0, &all[1..]), ("code", &expected[..]));
     let for_viewers = deployer.plan_rollback(&scope, NAME, 0, false).await.unwrap();
     assert!(for_viewers.kept_variables.is_empty());
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_rollback_withholds_the_callers_that_were_listed_for_newer_code() {
+    use yunbase_base::policy::callers::{Callers, setting};
+    use yunbase_base::policy::{Policy, Preset};
+
+    const BOTH: &str = "@users,@wechat";
+    let (kit, scope) = (Kit::new().await, scope());
+    let set_list = |list: &str| {
+        let mut policy = Policy::new(Preset::Production);
+        policy.set(&setting(NAME), list).unwrap();
+        kit.documents.store_policy(&policy);
+    };
+    let admitted = async || {
+        let (function, _) = kit.deployer.live(&scope, NAME).await.unwrap().unwrap();
+        function.record.callers_limit.and_then(|limit| limit.apply(Some(Callers(BOTH))))
+    };
+    set_list("@wechat");
+    kit.deploy_with("trusting", false, |_| ()).await;
+    kit.deploy_with("checking", false, |_| ()).await;
+    set_list(BOTH);
+
+    let plan = kit.deployer.plan_rollback(&scope, NAME, 0, false).await.unwrap();
+    let change = plan.changes.iter().find(|one| one.name == "callers").unwrap();
+    assert_eq!((change.live.as_deref(), change.target.as_deref()), (Some(BOTH), Some("@wechat")));
+    for (number, expected) in [(1, Some("@wechat")), (1, Some("@wechat")), (2, None), (1, Some("@wechat"))] {
+        kit.roll_back(number).await.unwrap();
+        assert_eq!(admitted().await.as_deref(), expected, "version {number}");
+    }
+    kit.deploy_with("repaired", false, |_| ()).await;
+    assert_eq!(admitted().await, None);
 }

@@ -10,15 +10,12 @@ export function KeptVariables({ env, name, number }: { env: string; name: string
   if (error) return <ErrorNote error={error} />;
   if (data?.variablesUnknown) return <Note>{t('versions.variablesUnknown', { number })}</Note>;
   if (!data?.keptVariables.length) return null;
-  const shown = (value: string | undefined) => (value === undefined ? t('versions.unset') : JSON.stringify(value));
   return (
     <Note tone="warn">
       {t('versions.variablesKept', { number })}
-      {data.keptVariables.map(({ name: variable, live, target }) => (
-        <div key={variable}>
-          <Text>{t('versions.variableKept', { variable, live: shown(live), target: shown(target) })}</Text>
-        </div>
-      ))}
+      <div>
+        <Text>{data.keptVariables.map((variable) => variable.name).join(', ')}</Text>
+      </div>
     </Note>
   );
 }
