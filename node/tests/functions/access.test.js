@@ -379,6 +379,6 @@ test('a rollback does not open a callback to the users of its successor', async 
 test("doctor offers no edit that opens a callback's helper", async () => {
   await deployListed('topUp', ECHO, ['billed']);
   assert.equal((await call('topUp', ann)).status, 403);
-  const { refusals } = (await post('/api/v1/Traces/ListRefusals', KEY, { env: 'prod' })).body;
+  const { refusals } = (await post('/yunbase.v1.Traces/ListRefusals', KEY, { env: 'prod' })).body;
   assert.deepEqual(refusals.filter(({ subject }) => subject === 'topUp').map(({ fix, edits = [] }) => [fix, edits]), [['keep_closed', []]]);
 });

@@ -34,7 +34,7 @@ fn add(lines: &mut Vec<String>, refusal: &Refusal, page: &Page<'_>) {
     let offers = Vec::from_iter(refusal.edits.iter().filter_map(|edit| page.offer(edit)));
     // A command would change only this environment, and the next deploy may undo it.
     let advice = Some(page.say(&format!("/fix/{fix}"), subject));
-    let advice = advice.filter(|advice| !subject.is_empty() && (offers.is_empty() || !advice.contains(" --env ")));
+    let advice = advice.filter(|_| !subject.is_empty() && (offers.is_empty() || fix != "change_invoke_rule"));
     let has_trace = (subject.is_empty() || is_thrown) && !request_id.is_empty();
     let trace = has_trace.then(|| format!("yunbase trace {request_id} --env {}", page.env));
     for (english, chinese, detail) in [

@@ -231,8 +231,8 @@ impl Task {
         let error = outcome.err().map(|failure| failure.message);
         let status = if error.is_some() { "fail" } else { "success" };
         let mut lines: Vec<String> = error.or(self.first_error).into_iter().chain(self.notes).collect();
-        if lines.iter().any(|line| line.contains(" --")) {
-            lines.push(format!("note: this API has no such options; to use them, run `yunbase db {command}`"));
+        if !lines.is_empty() {
+            lines.push(format!("note: `yunbase db {command}` has options that this API lacks"));
         }
         let fields = doc! { "status": status, "output": self.output, "error": lines.join("\n") };
         jobs.finish(id, &progress, fields).await;
