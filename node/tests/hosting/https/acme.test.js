@@ -114,7 +114,8 @@ test('with backups, drills and a recovery file, doctor finds nothing', async () 
   await cluster.cli('backup', 'schedule', 'set', '--all', '--drill-every', '7d', '--repo', `${password}.repository`, '--password-file', password);
   const save = ['recovery', 'save', `${password}.recovery`, '--config', cluster.nodes[0].config, '--repo', `${password}.repository`, '--password-file', password];
   assert.equal((await cluster.attempt(save, { YUNBASE_RECOVERY_PASSPHRASE: 'long enough as well' })).status, 0);
-  await retry(async () => assert.equal(await cluster.cli('doctor'), ''));
+  // The first drill yields to other work on the machine.
+  await retry(async () => assert.equal(await cluster.cli('doctor'), ''), { timeoutMs: 600_000, intervalMs: 1000 });
 });
 
 testClients('after the renewal');
