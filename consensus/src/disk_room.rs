@@ -56,6 +56,12 @@ impl Admission {
         let needed = answering.get(voters / 2).or(answering.last());
         needed.copied().unwrap_or(Self::All)
     }
+
+    /// Whether no majority of `voters` would have room, even if all that do not answer had.
+    pub(crate) fn is_majority_short(answering: &[Self], voters: usize) -> bool {
+        let short = answering.iter().filter(|admission| **admission != Self::All).count();
+        short > 0 && 2 * short >= voters
+    }
 }
 
 /// The room as all groups of a host look at it.
@@ -167,6 +173,23 @@ mod tests {
         for set in [DiskRoom::Full, DiskRoom::Low, DiskRoom::Enough] {
             room.set(set);
             assert_eq!(room.get(), set);
+        }
+    }
+
+    #[test]
+    fn one_short_disk_of_three_is_no_majority_even_while_another_node_is_silent() {
+        use Admission::{All, Nothing, Users};
+        for (answering, voters, expected) in [
+            (vec![Users], 1, true),
+            (vec![All, Users], 2, true),
+            (vec![Nothing, All, All], 3, false),
+            (vec![Nothing, All], 3, false),
+            (vec![Nothing], 3, false),
+            (vec![Users, Users], 3, true),
+            (vec![Users, Users, All], 5, false),
+            (vec![], 0, false),
+        ] {
+            assert_eq!(Admission::is_majority_short(&answering, voters), expected, "{answering:?} of {voters}");
         }
     }
 

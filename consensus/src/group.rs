@@ -120,6 +120,18 @@ impl Group {
 
     /// Which commands a majority of the voters has room for. Only the leader knows.
     pub fn majority_admission(&self) -> Admission {
+        let (answering, voters) = self.admissions();
+        Admission::of_majority(answering, voters)
+    }
+
+    /// Whether so many voters have reported a short disk that no majority has room. Only the leader knows.
+    pub fn is_majority_short(&self) -> bool {
+        let (answering, voters) = self.admissions();
+        Admission::is_majority_short(&answering, voters)
+    }
+
+    /// What the voters that answer have room for, and the number of all voters.
+    fn admissions(&self) -> (Vec<Admission>, usize) {
         let room = &self.inner.room;
         let status = self.status();
         // A new leader has heard from nobody yet.
@@ -138,7 +150,7 @@ impl Group {
             let silent_for = status.followers.get(node).and_then(|one| one.silent_for);
             (silent_for.unwrap_or(term_age) < SILENCE_MAX).then(|| room.of_peer(*node))
         });
-        Admission::of_majority(answering.collect(), voters.len())
+        (answering.collect(), voters.len())
     }
 
     /// Which commands the group takes while this node leads it. Its followers learn of a change with the next append.

@@ -3,6 +3,8 @@
 //! The log has a copy of each inserted and deleted document, so without this an emptied database would keep up to
 //! 256 MiB. Only changes that every trigger has processed and the continuous backup has stored are deleted. Other readers
 //! get [`GRACE`] to catch up, and are told if they have not.
+//!
+//! If the disks of a majority stay short even so, the largest backlog of a trigger is deleted.
 
 use std::collections::{BTreeMap, VecDeque};
 use std::sync::Arc;
@@ -33,6 +35,9 @@ const SHRUNK_BYTES_MIN: u64 = 8 << 20;
 /// How far the clock of the node that takes the backup may be ahead of the one that stamped a change.
 const CLOCK_SKEW_MS: i64 = 2000;
 
+/// How long the disks stay short before each deletion of a backlog. Deleting the histories frees their space within a minute.
+const SHORTAGE_BEFORE_DISCARD: Duration = Duration::from_secs(120);
+
 /// What this node has seen of one group.
 #[derive(Debug, Default)]
 struct History {
@@ -43,9 +48,16 @@ struct History {
     marks: VecDeque<(Instant, Position)>,
     /// The log is to be deleted up to here.
     target: Option<Position>,
+    /// Since when this node has led the group with short disks, and deleted no backlog.
+    short_since: Option<Instant>,
 }
 
 impl History {
+    fn is_discard_due(&mut self, now: Instant, is_majority_short: bool) -> bool {
+        self.short_since = is_majority_short.then(|| self.short_since.unwrap_or(now));
+        self.short_since.take_if(|since| now >= *since + SHORTAGE_BEFORE_DISCARD).is_some()
+    }
+
     fn observe(&mut self, now: Instant, document_bytes: u64, last: Position, is_short: bool) {
         self.peak_bytes = self.peak_bytes.max(document_bytes);
         if self.peak_bytes - document_bytes >= SHRUNK_BYTES_MIN && document_bytes <= self.peak_bytes / SHRUNK_DIVISOR {
@@ -93,6 +105,9 @@ async fn look(group: &GroupRuntime, backups: &LocalCluster, history: &mut Histor
     let stats = spawn_blocking(move || database.stats()).await??;
     let is_short = group.group().disk_room() != DiskRoom::Enough;
     history.observe(Instant::now(), stats.document_bytes, stats.last_change, is_short);
+    if history.is_discard_due(Instant::now(), group.is_leader() && group.group().is_majority_short()) {
+        discard_backlog(group).await?;
+    }
     let Some(target) = history.target else {
         return Ok(());
     };
@@ -113,6 +128,21 @@ async fn look(group: &GroupRuntime, backups: &LocalCluster, history: &mut Histor
     });
     if let Some(command) = command.await?? {
         // If it fails, the next look finds the same to do.
+        group.propose(command.into(), Instant::now() + PROPOSAL_TIMEOUT).await;
+    }
+    Ok(())
+}
+
+async fn discard_backlog(group: &GroupRuntime) -> anyhow::Result<()> {
+    let database = group.database().clone();
+    let pending = spawn_blocking(move || database.pending_backlog_discard(now_ms())).await??;
+    // The search can take long enough for the owner to have freed space.
+    if let Some((command, collection)) = pending.filter(|_| group.group().is_majority_short()) {
+        tracing::error!(
+            group = %group.id(),
+            collection,
+            "deleting changes that a trigger has not handled, because the disk stays full; a dead letter will mark the gap"
+        );
         group.propose(command.into(), Instant::now() + PROPOSAL_TIMEOUT).await;
     }
     Ok(())
@@ -156,6 +186,16 @@ mod tests {
             now += GRACE / 2;
         }
         history.target.map(|position| position.log_index)
+    }
+
+    #[test]
+    fn each_backlog_is_discarded_only_after_an_unbroken_shortage() {
+        let (mut history, mut now) = (History::default(), Instant::now());
+        let due = [true, true, false, true, true, true, true, true, true].map(|is_short| {
+            now += SHORTAGE_BEFORE_DISCARD / 2;
+            history.is_discard_due(now, is_short)
+        });
+        assert_eq!(due, [false, false, false, false, false, true, false, false, true]);
     }
 
     #[test]

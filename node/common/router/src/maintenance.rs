@@ -13,7 +13,7 @@ use yunbase_docdb_core::manage::Management;
 
 use futures::future::BoxFuture;
 use tokio::sync::watch;
-use yunbase_consensus::{Admission, DiskRoom, LogEngine, Role};
+use yunbase_consensus::{Admission, LogEngine, Role};
 use yunbase_insight::space::Room;
 
 use crate::Router;
@@ -177,9 +177,10 @@ async fn expire_documents(group: &GroupRuntime, map: &SharedMap, at_ms: i64, tur
     propose(group, "removal of dropped collections", pending).await;
 }
 
-/// Shortens the histories of collections: now and then, and at every look while the disk is short.
+/// Shortens the histories of collections: now and then, and at every look while the disks of a majority are short.
+/// The leader's own disk does not decide, because a deletion reaches every replica.
 async fn trim_histories(group: &GroupRuntime, at_ms: i64, turn: usize) {
-    let is_short = group.group().disk_room() != DiskRoom::Enough || group.group().update_admission() != Admission::All;
+    let is_short = group.group().is_majority_short();
     if !is_short && !turn.is_multiple_of(HISTORY_TURNS) {
         return;
     }

@@ -3,7 +3,8 @@
 //! Realtime watch, triggers and cache invalidation read it from any replica and resume at a position.
 //! It is cut into segments; when the log has too many bytes or a segment is too old, whole segments are
 //! deleted from its front as part of an apply, so all replicas hold the same changes. A reader that
-//! fell behind learns so by a typed error and must read the documents anew.
+//! fell behind learns so by a typed error and must read the documents anew. What triggers have yet to handle
+//! goes to their [`backlog`](crate::backlog) first.
 
 use std::collections::VecDeque;
 
@@ -131,14 +132,16 @@ impl StoredChange {
     }
 }
 
-/// A [`StoredChange`] as borrowed parts, to write one without copying documents first.
-#[derive(Serialize)]
+/// A [`StoredChange`] as borrowed parts, to write or examine one without copying its documents.
+#[derive(Serialize, Deserialize)]
 pub(crate) struct ChangeRef<'a> {
     pub(crate) kind: ChangeKind,
     pub(crate) env: &'a str,
     pub(crate) collection: &'a str,
     pub(crate) now_ms: i64,
+    #[serde(borrow)]
     before: Option<&'a serde_bytes::Bytes>,
+    #[serde(borrow)]
     after: Option<&'a serde_bytes::Bytes>,
 }
 
@@ -146,6 +149,15 @@ impl<'a> ChangeRef<'a> {
     pub(crate) fn new(kind: ChangeKind, env: &'a str, collection: &'a str, now_ms: i64) -> Self {
         let (kind, collection) = stored_as(kind, collection);
         Self { kind, env, collection, now_ms, before: None, after: None }
+    }
+
+    /// The change in `record`, if it is one of a document and triggers see it.
+    pub(crate) fn for_triggers(record: &'a [u8]) -> StorageResult<Option<Self>> {
+        if codec::record_version(record) == Some(WITHOUT_TRIGGERS) {
+            return Ok(None);
+        }
+        let change: Self = codec::decode_borrowed(Magic::Change, record)?;
+        Ok((!change.kind.is_of_collection()).then_some(change))
     }
 
     pub(crate) fn images(mut self, before: Option<&'a RawDocument>, after: Option<&'a RawDocument>) -> Self {
@@ -267,29 +279,22 @@ impl ChangeLog {
         found.map(|segment| segment.last)
     }
 
-    /// Deletes what is beyond the retention at `now_ms`, and the segments that end at or before `up_to`. Returns the last change that is gone now.
-    pub(crate) fn trim(
-        &mut self,
-        draft: &mut Draft<'_>,
-        now_ms: i64,
-        retention: Retention,
-        up_to: Option<Position>,
-    ) -> Option<Position> {
-        let mut trimmed = None;
-        while self.segments.len() > 1 {
-            let (start, oldest) = self.segments[0];
-            let is_old = now_ms.saturating_sub(oldest.last_ms) > retention.age_ms_max;
-            if !is_old && self.bytes <= retention.bytes_max && Some(oldest.last) > up_to {
-                break;
-            }
-            self.segments.pop_front();
+    /// The last change and the bytes of the oldest segment, if it is beyond the retention at `now_ms` or ends at or before `up_to`.
+    pub(crate) fn due(&self, now_ms: i64, retention: Retention, up_to: Option<Position>) -> Option<(Position, u64)> {
+        let (_, oldest) = self.segments.front().filter(|_| self.segments.len() > 1)?;
+        let is_old = now_ms.saturating_sub(oldest.last_ms) > retention.age_ms_max;
+        (is_old || self.bytes > retention.bytes_max || Some(oldest.last) <= up_to)
+            .then_some((oldest.last, oldest.bytes))
+    }
+
+    /// Deletes the oldest segment.
+    pub(crate) fn trim_oldest(&mut self, draft: &mut Draft<'_>) {
+        if let Some((start, oldest)) = self.segments.pop_front() {
             self.first_unsaved = self.first_unsaved.saturating_sub(1);
             self.bytes -= oldest.bytes;
             draft.delete(Family::Meta, keys::segment(start));
             draft.delete_range(Family::Changes, keys::changes(start, oldest.last.next()));
-            trimmed = Some(oldest.last);
         }
-        trimmed
     }
 
     /// Writes the records of segments that have changed.

@@ -33,6 +33,7 @@ pub(crate) enum Magic {
     HistoryRevision = 0xd0,
     /// An error with its kind, on its way from apply to the proposer. It is never stored.
     KindedError = 0xd1,
+    Backlog = 0xd2,
 }
 
 /// The version of structures that have only one so far.
@@ -98,7 +99,26 @@ pub(crate) fn decode_record<T: DeserializeOwned>(magic: Magic, bytes: &[u8]) -> 
 
 /// Like [`decode_record`], for a record that borrows its text and bytes.
 pub(crate) fn decode_borrowed<'a, T: Deserialize<'a>>(magic: Magic, bytes: &'a [u8]) -> StorageResult<T> {
-    decode_as(magic, VERSION, bytes).map_err(|error| StorageError::Corrupt(format!("{magic:?} record: {error}")))
+    decode_borrowed_as(magic, VERSION, bytes)
+}
+
+/// Like [`decode_borrowed`], for a record in a version of its own.
+pub(crate) fn decode_borrowed_as<'a, T: Deserialize<'a>>(
+    magic: Magic,
+    version: u8,
+    bytes: &'a [u8],
+) -> StorageResult<T> {
+    decode_as(magic, version, bytes).map_err(|error| StorageError::Corrupt(format!("{magic:?} record: {error}")))
+}
+
+/// Writes a value that is never stored, with integers of variable width.
+pub(crate) fn encode_compact<T: Serialize>(value: &T) -> Result<Vec<u8>, String> {
+    bincode::DefaultOptions::new().serialize(value).map_err(|error| error.to_string())
+}
+
+/// Reads what [`encode_compact`] wrote.
+pub(crate) fn decode_compact<T: DeserializeOwned>(bytes: &[u8]) -> Result<T, String> {
+    bincode::DefaultOptions::new().deserialize(bytes).map_err(|error| error.to_string())
 }
 
 /// The version of a record; `None` when there is not even a header.

@@ -183,7 +183,10 @@ impl WriteOp {
     pub(crate) fn whole_documents(&self) -> usize {
         match self {
             Self::Guarded { op, .. } => op.whole_documents(),
-            Self::History { step: history::Step::Undo { candidates, .. }, .. } => candidates.len(),
+            Self::History {
+                step: history::Step::Undo { candidates, .. } | history::Step::CheckedUndo { candidates, .. },
+                ..
+            } => candidates.len(),
             Self::Insert { documents, .. } => documents.len(),
             Self::Commit(transaction) => transaction.writes.len(),
             Self::CommitChecked(checked) => checked.transaction.writes.len(),

@@ -160,6 +160,7 @@ fn management_commands() {
         Management::Replace { from: name(), to: "d".into() },
         Management::Discard(name()),
         Management::Move { epoch: 1, step: crate::moving::MoveStep::Resume },
+        Management::DiscardBacklog(name()),
     ];
     check(&variants, include_str!("golden/management.txt"));
 }

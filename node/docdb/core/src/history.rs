@@ -7,46 +7,59 @@
 //! | what | file |
 //! |---|---|
 //! | keys and stored records | `layout` |
-//! | the changed parts of a document | `parts` |
+//! | the changed parts of a document, and of an array | `parts`, `splice` |
 //! | recording, in an apply | `record` |
 //! | the replies to requests and undos | `answer` |
-//! | listing operations and the changes of a document | `list` |
-//! | finding what an undo would write, and writing it | `plan`, `revert`, `undo` |
+//! | listing operations and the changes of a document | `list`, `cut` |
+//! | the pages of a walk through all documents | `page` |
+//! | finding what an undo would write, and writing it | `plan`, `trail`, `arrays`, `revert`, `undo` |
 //! | the budget of days and bytes; erasure | `trim`, `erasure` |
 
 mod answer;
+mod arrays;
+mod cut;
 mod erasure;
 mod layout;
 mod list;
+mod page;
 mod parts;
 mod plan;
 mod record;
 mod revert;
+mod splice;
+mod trail;
 mod trim;
 mod undo;
 
+#[cfg(test)]
+mod arrays_test;
+#[cfg(test)]
+mod later_writes_test;
 #[cfg(test)]
 mod model_test;
 #[cfg(test)]
 pub(crate) mod tests;
 
+use bson::RawDocumentBuf;
 use serde::{Deserialize, Serialize};
 use serde_bytes::ByteBuf;
 
 pub use self::answer::Answer;
 pub use self::erasure::{Erased, Person, Traces};
 pub use self::list::{DocumentChange, DocumentChanges, Operation, Operations, Order, Search};
-pub use self::plan::{Candidate, Plan, Selection, Trigger, Undo};
+pub use self::plan::{Basis, Candidate, Plan, Selection, Trigger, Undo};
 pub(crate) use self::record::{Recorder, begin, begin_all};
 pub use self::revert::{Conflict, Reason, Resolutions};
 pub(crate) use self::trim::{PendingTrim, pending as pending_trims};
 pub use self::undo::{Counts, Reverted};
 use crate::apply::{Executed, Place};
+use crate::backlog;
 use crate::draft::Draft;
 use crate::error::Result;
 use crate::keys::CollectionId;
 use crate::manage::ManageOp;
 use crate::op::{Op, OpReply};
+use crate::raw_bson;
 use crate::read::Snapshot;
 use crate::state::State;
 use crate::write::Failure;
@@ -124,12 +137,17 @@ pub enum Request {
         /// The `next` of the previous answer; empty at first.
         from: ByteBuf,
     },
+    /// Asked of [`backlog::TRIGGERS`], and answered by its triggers that are [behind](backlog::Lag). From feature level 6.
+    Lags {
+        /// A trigger is behind if it has not passed a change from before this time.
+        before_ms: i64,
+    },
 }
 
 /// A write that concerns a collection's history. Variants are only ever appended.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 pub enum Step {
-    /// Reverts the candidates of a [`Plan`]. Answered by [`Reverted`].
+    /// Reverts the candidates of a [`Plan`] below feature level 6. Answered by [`Reverted`].
     Undo {
         /// The undo as an operation.
         author: Author,
@@ -151,6 +169,24 @@ pub enum Step {
     },
     /// Deletes all changes at once.
     Clear,
+    /// Like `Undo`, but it tests documents that have changed since the plan against the filter, and for corrections of counters.
+    CheckedUndo {
+        /// The undo as an operation.
+        author: Author,
+        /// The documents.
+        candidates: Vec<Candidate>,
+        /// The fields that it is limited to; empty = all.
+        fields: Vec<String>,
+        /// What to do about other writes.
+        resolutions: Resolutions,
+        /// Whether change triggers see its writes.
+        runs_triggers: bool,
+        /// What the documents must still match.
+        #[serde(with = "raw_bson")]
+        filter: RawDocumentBuf,
+        /// That of the plan.
+        basis: Basis,
+    },
 }
 
 impl Request {
@@ -181,6 +217,7 @@ pub(crate) fn read(snapshot: &Snapshot<'_>, env: &str, name: &str, request: &Req
         }
         Request::Plan { undo, from } => Answer::Plan(plan::page(snapshot, collection, undo, from)?),
         Request::Traces { person, from } => Answer::Traces(erasure::find(snapshot, collection, person, from)?),
+        Request::Lags { before_ms } => Answer::Lags(backlog::lags(snapshot, collection, *before_ms)?),
     };
     Ok(OpReply::History(Box::new(answer)))
 }
@@ -194,9 +231,14 @@ pub(crate) fn execute(
 ) -> Result<Executed, Failure> {
     let collection = state.catalog.require(env, name)?.clone();
     match step {
-        Step::Undo { author, candidates, fields, resolutions, runs_triggers } => {
+        Step::Undo { author, candidates, fields, resolutions, runs_triggers }
+        | Step::CheckedUndo { author, candidates, fields, resolutions, runs_triggers, .. } => {
             state.author = Some(author.clone());
-            let how = undo::How { fields, resolutions, runs_triggers: *runs_triggers };
+            let checks = match step {
+                Step::CheckedUndo { filter, basis, .. } => Some((&**filter, basis)),
+                _ => None,
+            };
+            let how = undo::How { fields, resolutions, runs_triggers: *runs_triggers, checks };
             let reverted = undo::apply(state, draft, place, &collection, candidates, &how)?;
             return Ok(reverted.to_reply()?.into());
         }

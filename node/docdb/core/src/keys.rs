@@ -9,6 +9,7 @@
 //! | index   | `[index u64][field]...[_id]` | empty |
 //! | index, unique | `[index u64][field]...` | the encoded `_id` |
 //! | index, history | `[collection u64]...` | see `history/layout.rs` |
+//! | index, backlog | `[collection u64]...` | see `backlog/layout.rs` |
 //! | changes | `[log index u64][op u32]` | the change |
 //! | meta    | `[kind u8]...` | a versioned record |
 //!
@@ -43,6 +44,17 @@ impl Position {
     /// The next place in the same entry.
     pub fn next(self) -> Self {
         Self { log_index: self.log_index, op: self.op.saturating_add(1) }
+    }
+
+    /// The form in which a trigger's record has it, such as `12.0`.
+    pub fn to_text(self) -> String {
+        format!("{}.{}", self.log_index, self.op)
+    }
+
+    /// The inverse of [`Self::to_text`].
+    pub fn from_text(text: &str) -> Option<Self> {
+        let (log_index, op) = text.split_once('.')?;
+        Some(Self { log_index: log_index.parse().ok()?, op: op.parse().ok()? })
     }
 }
 

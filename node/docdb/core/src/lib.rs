@@ -20,7 +20,7 @@
 //! | opening, applying, reading | `database`, `digest`, `point_read`, `read`, `statistics`, `total` |
 //! | writes: on the leader, in the log, on every replica | `write_plan`, `dry_run`, `command`, `apply`, `change`, `write`, `validator`, `draft`, `partial_apply` |
 //! | what requests of end users are held to | `guard` |
-//! | what exists, what is remembered | `catalog`, `state`, `session`, `change_log` |
+//! | what exists, what is remembered | `catalog`, `state`, `session`, `change_log`, `backlog` |
 //! | who changed what, and undoing it | `history`, `merge` |
 //! | feature level, dropped collections, restores | `manage`, `semantics`, `definition` |
 //! | indexes | `index_options`, `index_entries`, `index_build`, `owner_index`, `automatic`, `advice`, `text`, `expiry` |
@@ -52,6 +52,7 @@ pub mod advice;
 mod aggregate;
 mod apply;
 pub mod automatic;
+pub mod backlog;
 mod catalog;
 mod change;
 pub mod change_log;

@@ -242,13 +242,16 @@ pub const CHANGE_LOG_BYTES_MAX: u64 = 256 * 1024 * 1024;
 /// Age of changes that a group keeps.
 pub const CHANGE_LOG_AGE_MS_MAX: i64 = 24 * 60 * 60 * 1000;
 
+/// A full disk deletes only the backlogs of triggers that have this size. That much lets writes resume under the default reserve.
+pub(crate) const BACKLOG_LARGE_BYTES: u64 = if cfg!(test) { 64 << 10 } else { 32 << 20 };
+
 /// How long a change stays in its collection's history: a mistake before a holiday is found after it.
 pub const HISTORY_LIFE_MS: i64 = 7 * 24 * 60 * 60 * 1000;
 /// Bytes of history that a group keeps: some 8,000,000 updates, or the removal of 3,000,000 documents of 1 KiB.
 pub(crate) const HISTORY_BYTES_MAX: u64 = if cfg!(test) { 1 << 20 } else { 4 << 30 };
 /// Most fields that an operation lists.
 pub(crate) const HISTORY_FIELDS_MAX: usize = 64;
-/// Records of a history after which a read ends its page: some 20 ms.
+/// Records of a history after which a read ends its page, or twice as many within one document: some 20 ms.
 pub(crate) const HISTORY_PAGE_RECORDS_MAX: u64 = if cfg!(test) { 40 } else { 20_000 };
 /// Bytes of one page of a document's changes; one change may always be taken.
 pub(crate) const HISTORY_PAGE_BYTES_MAX: usize = 1024 * 1024;

@@ -28,7 +28,8 @@ use crate::write::Failure;
 /// collections are retained, definitions are written to the change log, collections have an index on `_openid`, text
 /// indexes exist, and writes use the corrected query semantics. From level 2, new text indexes separate letters from
 /// digits, and writes sort place names by their own readings. From level 4, automatic indexes exist. From level 5,
-/// the collections of apps have a history.
+/// the collections of apps have a history. From level 6, it records large arrays in part, and changes outlive the change log
+/// until their triggers have handled them.
 /// Levels 2 to 6 also enable formats outside the database.
 pub const LEVEL: u32 = 6;
 
@@ -146,6 +147,9 @@ pub enum Management {
         /// What to do.
         step: MoveStep,
     },
+    /// Deletes the changes of the collection with this name that its triggers have yet to handle and the change log no longer
+    /// has. From feature level 6.
+    DiscardBacklog(String),
 }
 
 impl Management {
@@ -194,6 +198,7 @@ pub(crate) fn execute(
             state.raise_level(draft, *level)?;
             history::begin_all(state, draft, place.now_ms)?;
         }
+        Management::DiscardBacklog(name) => crate::backlog::discard(state, draft, env, name)?,
         Management::Check => state.is_check_due = true,
         Management::IndexOwners(name) => owner_index::add_to_existing(state, draft, env, name)?,
         Management::Replace { from, to } => {

@@ -30,7 +30,7 @@ use crate::change_log::{ChangeKind, ChangeRef};
 use crate::draft::Draft;
 use crate::error::{Error, ErrorCode};
 use crate::keys::{self, CollectionId, Position};
-use crate::kv::{Family, StorageResult};
+use crate::kv::{Family, KeyRange, StorageResult};
 use crate::op::OpReply;
 use crate::state::{State, Tally};
 use crate::write::Failure;
@@ -79,6 +79,8 @@ enum Record {
         last_used_ms: i64,
         outcome: Option<ByteBuf>,
     },
+    /// Deletes the keys from this one up to the given rest, or all further keys of its id. From feature level 6.
+    DeleteRange(Key, Option<ByteBuf>),
 }
 
 /// The key of a document or an index entry, with a number within the reserved block in place of its id.
@@ -178,6 +180,11 @@ fn load(state: &mut State, draft: &mut Draft<'_>, base: u64, records: &Records) 
                 let mut value = draft.get(family, &key)?.unwrap_or_default();
                 value.extend_from_slice(more);
                 draft.put(family, key, value);
+            }
+            Record::DeleteRange(first, end) => {
+                let (id, (family, start)) = (base + u64::from(first.number), first.stored(base));
+                let end = end.as_ref().map_or_else(|| keys::id_block(id, 1).end, |rest| keys::joined(id, rest));
+                draft.delete_range(family, KeyRange { start, end });
             }
             Record::Session { id, last_used_ms, outcome } => {
                 let outcome = outcome.as_ref().map(|record| record.as_slice());

@@ -9,6 +9,7 @@ use std::sync::Arc;
 
 use serde::{Deserialize, Serialize};
 
+use crate::backlog;
 use crate::catalog::{Catalog, Collection};
 use crate::change_log::{ChangeLog, ChangeRef, Retention};
 use crate::codec::{self, Magic};
@@ -87,6 +88,12 @@ pub(crate) fn load_tally(view: &dyn View, collection: CollectionId) -> StorageRe
     }
 }
 
+/// Reads the feature level as a view holds it.
+pub(crate) fn load_level(view: &dyn View) -> StorageResult<u32> {
+    let record = view.get(Family::Meta, &keys::level())?;
+    record.map_or(Ok(0), |record| codec::decode_record(Magic::Level, &record))
+}
+
 /// The state of the applying side.
 #[derive(Debug)]
 pub(crate) struct State {
@@ -105,6 +112,9 @@ pub(crate) struct State {
     pub(crate) effects: AppliedEffects,
     /// Of the current command, if it names one.
     pub(crate) author: Option<Author>,
+    /// Bytes of the change log that the current command may still search for the backlogs of triggers. That bounds its time and
+    /// memory when a day's changes expire at once.
+    search_allowance: u64,
     level: u32,
     /// Added to log indexes to give change positions.
     position_offset: u64,
@@ -124,13 +134,12 @@ impl State {
             tallies.insert(CollectionId(id), Tally::decode(cursor.value())?);
         }
         let counters = Counters::load(view)?;
-        let level = view.get(Family::Meta, &keys::level())?;
-        let level = level.map(|record| codec::decode_record(Magic::Level, &record));
         let offset = view.get(Family::Meta, &keys::position_offset())?;
         let offset = offset.map(|record| codec::decode_record(Magic::PositionOffset, &record));
         Ok(Self {
             position_offset: offset.transpose()?.unwrap_or(0),
-            level: level.transpose()?.unwrap_or(0),
+            level: load_level(view)?,
+            search_allowance: 0,
             catalog: Arc::new(Catalog::load(view)?),
             catalog_changed: false,
             builds_moved: false,
@@ -206,9 +215,10 @@ impl State {
         Ok(())
     }
 
-    /// Moves the clock on to a stamped time; it never goes back.
+    /// Begins a command, and moves the clock on to its stamped time. The clock never goes back.
     pub(crate) fn tick(&mut self, now_ms: i64) {
         self.counters.clock_ms = self.counters.clock_ms.max(now_ms);
+        self.search_allowance = self.retention.segment_bytes;
     }
 
     pub(crate) fn clock_ms(&self) -> i64 {
@@ -269,6 +279,7 @@ impl State {
         let position = if last.log_index == log_index { last.next() } else { Position { log_index, op: 0 } };
         self.counters.last_change = position;
         let now_ms = self.counters.clock_ms;
+        self.search_allowance = self.search_allowance.saturating_add(change.len() as u64);
         self.log.append(draft, position, now_ms, change, self.retention);
         self.trim_changes(draft, None)
     }
@@ -276,7 +287,16 @@ impl State {
     /// Deletes the changes that are beyond the retention, and the segments that end at or before `up_to`.
     pub(crate) fn trim_changes(&mut self, draft: &mut Draft<'_>, up_to: Option<Position>) -> StorageResult<()> {
         let now_ms = self.counters.clock_ms;
-        if let Some(trimmed_to) = self.log.trim(draft, now_ms, self.retention, up_to) {
+        while let Some((trimmed_to, bytes)) = self.log.due(now_ms, self.retention, up_to) {
+            if self.level >= backlog::LEVEL {
+                if self.search_allowance < self.retention.segment_bytes {
+                    break;
+                }
+                if backlog::keep(self, draft, trimmed_to)? {
+                    self.search_allowance = self.search_allowance.saturating_sub(bytes);
+                }
+            }
+            self.log.trim_oldest(draft);
             self.counters.trimmed_to = trimmed_to;
             // What an environment brought from other groups is older still.
             for (env, mut residence) in self.catalog.residences.0.clone() {

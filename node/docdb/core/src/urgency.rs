@@ -101,7 +101,7 @@ fn of_op(env: &str, op: &WriteOp) -> Urgency {
         WriteOp::Manage(management) => of_management(management),
         WriteOp::Authored { op, .. } => of_op(env, op),
         WriteOp::History { step, .. } => match step {
-            history::Step::Undo { .. } => Urgency::Ordinary,
+            history::Step::Undo { .. } | history::Step::CheckedUndo { .. } => Urgency::Ordinary,
             _ => Urgency::Owner,
         },
         WriteOp::Automatic { step: Step::Retire { .. }, .. } => Urgency::Owner,
@@ -123,6 +123,7 @@ fn of_management(management: &Management) -> Urgency {
         Management::Move { .. }
         | Management::Erase { .. }
         | Management::Discard(_)
+        | Management::DiscardBacklog(_)
         // Shortening the change log needs level 3.
         | Management::RaiseLevel(_)
         | Management::Check => Urgency::Owner,

@@ -19,7 +19,7 @@ use crate::kv::{Family, StorageError, StorageResult};
 use crate::limits::{COMMAND_WRITTEN_BYTES_MAX, DOCUMENT_BYTES_MAX, ID_BYTES_MAX};
 use crate::state::{State, Tally};
 use crate::value::{encode_value, field, malformed, type_name};
-use crate::{keys, manage, mutant};
+use crate::{backlog, keys, manage, mutant};
 
 /// Inserts of fewer documents do not gain by looking them up together.
 const LOOK_AHEAD_DOCUMENTS_MIN: usize = 8;
@@ -388,6 +388,7 @@ impl Effects {
         for change in self.changes {
             state.log_change(draft, log_index, change)?;
         }
+        backlog::after_write(state, draft, &self.collection)?;
         Ok(())
     }
 }

@@ -11,7 +11,7 @@ use yunbase_base::error_code::ErrorCode;
 use yunbase_base::roles::{Action, Place};
 use yunbase_base::system_store::{Scope, SystemStore};
 use yunbase_docdb_core::ErrorKind;
-use yunbase_docdb_core::history::{self, DocumentChanges, Kind, Operations, Order, Search};
+use yunbase_docdb_core::history::{self, DocumentChange, DocumentChanges, Kind, Operations, Order, Search};
 use yunbase_docdb_core::op::OpReply;
 use yunbase_docdb_core::transaction::id_key;
 use yunbase_server_proto as proto;
@@ -169,10 +169,11 @@ impl HistoryService {
             after => after.parse().map_err(|_| invalid("`after` is not the `next` of an earlier page"))?,
         };
         let read = history::Request::Document { id: id_key(&wrapped)?.into(), before, limit: limit_of(request.limit)? };
-        let page: DocumentChanges = self.read(scope, &request.collection, read).await?;
+        let mut page: DocumentChanges = self.read(scope, &request.collection, read).await?;
+        let cuts: Vec<Vec<String>> = page.changes.iter_mut().map(DocumentChange::cut).collect::<Result<_, _>>()?;
         let last = page.changes.last().filter(|_| page.has_more);
         let next = last.map(|last| last.number.to_string());
-        let changes = page.changes.into_iter().map(|one| proto::HistoryChange {
+        let changes = page.changes.into_iter().zip(cuts).map(|(one, cut_fields)| proto::HistoryChange {
             operation: shown(one.author.operation),
             origin: one.author.origin,
             on_behalf: one.author.on_behalf,
@@ -186,6 +187,8 @@ impl HistoryService {
             before: one.before.into_bytes().into(),
             after: one.after.into_bytes().into(),
             is_undone: one.is_undone,
+            cut_fields,
+            partial_arrays: one.partial_arrays,
         });
         Ok(proto::ListDocumentChangesResponse {
             changes: changes.collect(),

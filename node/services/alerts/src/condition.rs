@@ -52,6 +52,8 @@ pub enum Kind {
     FunctionFailing,
     /// The value is the number of dead letters.
     DeadLetters,
+    /// The subject is the function, the detail is its trigger, and the value is the time of the oldest change that waits.
+    TriggerBehind,
     /// The subject is the collection, and the detail lists its failed indexes.
     IndexFailed,
     /// The value is the time of the next run, and the detail is the name of the timer.

@@ -155,6 +155,12 @@ fn english(condition: &Condition, time: &str) -> (String, String) {
             format!("Node {node} is overloaded"),
             "It refuses some users so that it can serve the others in time. Run `yunbase doctor`.".into(),
         ),
+        Kind::TriggerBehind => (
+            format!("A database trigger of function {subject} of environment {env} is behind"),
+            format!(
+                "Trigger {detail} has not handled the changes since {time}. They are kept unless the disk fills. Check the function's logs and the policy `triggers`, or remove the trigger."
+            ),
+        ),
         Kind::TimerAhead => (
             format!("A timer of function {subject} of environment {env} has stopped"),
             format!(
@@ -271,6 +277,12 @@ fn chinese(condition: &Condition, time: &str) -> (String, String) {
         Kind::NodeOverloaded => (
             format!("节点 {node} 过载"),
             "节点正在拒绝部分用户的请求，以便及时响应其余用户。请运行 `yunbase doctor`。".into(),
+        ),
+        Kind::TriggerBehind => (
+            format!("环境 {env} 的云函数 {subject} 的数据库触发器出现积压"),
+            format!(
+                "触发器 {detail} 尚未处理 {time} 以来的变更。只要磁盘未满，这些变更就会保留。请检查该云函数的日志和策略 `triggers`，或删除该触发器。"
+            ),
         ),
         Kind::TimerAhead => (
             format!("环境 {env} 的云函数 {subject} 的定时触发器已停止"),

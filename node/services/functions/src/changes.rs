@@ -10,7 +10,8 @@
 //! * A failed run is retried as often as the trigger specifies. The change then becomes a dead letter, and the next
 //!   change is delivered. An attempt does not count if the function could not be run because no leader or worker was
 //!   available.
-//! * The log retains one day or 256 MiB. If a trigger falls further behind, a dead letter records the loss.
+//! * The database keeps a change until the stored positions of its triggers have passed it. If a full disk makes it give some
+//!   up, a dead letter records the loss.
 //! * After a pause or an outage, triggers first wait for the payments that are due; see `catch_up`.
 //! * Dropping a collection produces no document changes, and a renamed collection is a different collection.
 //! * **A function that writes to the collection that triggers it triggers itself again.** Nothing stops this loop; a

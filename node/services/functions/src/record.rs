@@ -18,7 +18,7 @@ pub const RUNS: &str = yunbase_base::functions::results::RUNS;
 /// Timers of live versions: [`TimerRecord`].
 pub const TIMERS: &str = "_sys.function_timers";
 /// Database triggers and their change log positions: [`ChangeRecord`].
-pub const CHANGES: &str = "_sys.function_changes";
+pub const CHANGES: &str = yunbase_docdb_core::backlog::TRIGGERS;
 /// Undeliverable changes: [`DeadLetter`].
 pub const DEAD_LETTERS: &str = "_sys.function_dead_letters";
 

@@ -6,19 +6,32 @@ use std::time::{Duration, Instant};
 use tokio::sync::Mutex;
 use yunbase_alerts::{Condition, Kind, Observation};
 use yunbase_api::failed_indexes::collections;
+use yunbase_base::call::Failure;
+use yunbase_base::clock::now_ms;
 use yunbase_base::cluster::map::SharedMap;
 use yunbase_base::policy::names::TRIGGERS;
-use yunbase_base::system_store::{Scope, SystemStore};
+use yunbase_base::retention;
+use yunbase_base::system_store::{Scope, SystemStore, or_empty};
+use yunbase_docdb::backlog::{self, Lag};
+use yunbase_docdb::history::Request;
 use yunbase_functions::Triggers;
 
 use crate::node::replication::Replication;
 use crate::node::services::Services;
+
+/// A running trigger is behind when a change has waited this long.
+const TRIGGER_LAG_MS: i64 = 10 * 60 * 1000;
 
 pub(super) fn start(node: &Replication, services: &Services) {
     let (map, triggers) = (node.map.clone(), Triggers::of(&services.functions));
     services
         .alerts
         .probe("probe-dead-letters", &[Kind::DeadLetters], move || observe_dead_letters(map.clone(), triggers.clone()));
+
+    let (map, documents) = (node.map.clone(), services.documents.clone());
+    services
+        .alerts
+        .probe("probe-triggers", &[Kind::TriggerBehind], move || observe_lags(map.clone(), documents.clone()));
 
     // Describing a collection samples each of its indexes, so this probe reads less often than the others.
     let pause = Duration::from_secs(node.config.alert_delay_s.get().into()) * 2;
@@ -53,6 +66,36 @@ async fn observe_dead_letters(map: SharedMap, triggers: Triggers) -> Observation
             // A restored copy is paused, and has the letters of its original.
             _ => found.undecided.push(letters(0)),
         }
+    }
+    found
+}
+
+async fn lags(documents: &SystemStore, scope: &Scope, before_ms: i64) -> Result<Vec<Lag>, Failure> {
+    let reply = documents.run(scope, Request::Lags { before_ms }.into_op(backlog::TRIGGERS)).await?;
+    Ok(reply.try_into()?)
+}
+
+async fn observe_lags(map: SharedMap, documents: SystemStore) -> Observation {
+    let mut found = Observation::default();
+    if map.lifecycle().level() < backlog::LEVEL {
+        return found;
+    }
+    for scope in scopes(&map) {
+        // Paused triggers are behind on purpose, so only the size of their backlog counts.
+        let before_ms = match map.allows(&scope.env, TRIGGERS) {
+            true => now_ms() - retention::limited_ms(TRIGGER_LAG_MS),
+            false => i64::MIN,
+        };
+        let behind = or_empty(lags(&documents, &scope, before_ms).await);
+        found.is_partial |= behind.is_err();
+        let behind = behind.unwrap_or_default();
+        let mut behind: Vec<_> =
+            behind.iter().filter_map(|lag| Some((lag.trigger.split_once('/')?, lag.oldest_ms))).collect();
+        behind.sort_by_key(|&((function, _), oldest_ms)| (function, oldest_ms));
+        behind.dedup_by_key(|((function, _), _)| *function);
+        found.present.extend(behind.into_iter().map(|((function, trigger), oldest_ms)| {
+            Condition::of_env(Kind::TriggerBehind, &scope.env, oldest_ms).about(function).with_detail(trigger)
+        }));
     }
     found
 }

@@ -76,7 +76,7 @@ fn change_row(one: &HistoryChange) -> Result<Value, CliError> {
     Ok(json!({
         "operation": one.operation, "time": shown(one.at_ms), "origin": one.origin, "for": one.on_behalf,
         "change": one.kind, "before": decoded(&one.before)?, "after": decoded(&one.after)?,
-        "undone": one.is_undone,
+        "undone": one.is_undone, "cut": one.cut_fields, "partial_arrays": one.partial_arrays,
     }))
 }
 

@@ -26,12 +26,13 @@ const CONFLICTS_MAX: usize = 100_000;
 const ATTEMPTS: usize = 3;
 
 /// What helps with each reason of a conflict.
-const REMEDIES: [(&str, &str); 9] = [
+const REMEDIES: [(&str, &str); 10] = [
     ("changed", "add --counter FIELD for a number such as the stock, or --overwrite"),
     (
-        "negative",
-        "leave a counter that was corrected by hand, naming any other fields in --field, or add --overwrite to store the negative number",
+        "corrected",
+        "an operator or a key has changed the counter, so check it by hand, and undo any other fields with --field",
     ),
+    ("negative", "undo only the other fields with --field, or add --overwrite to store the negative number"),
     ("recreated", "add --overwrite to replace the new document"),
     ("removed", "undo that removal first"),
     ("duplicate", "change the document that has the unique value, and undo again"),
@@ -71,7 +72,7 @@ pub(super) struct UndoArgs {
     /// Only documents that match this filter now, as Extended JSON
     #[arg(long, value_name = "JSON")]
     filter: Option<String>,
-    /// These numbers keep what other writes have added or subtracted since, such as the stock
+    /// These numbers keep what functions and users have added or subtracted since, such as the stock
     #[arg(long, value_name = "FIELD", value_delimiter = ',')]
     counter: Vec<String>,
     /// Put back fields even if other writes have changed them since

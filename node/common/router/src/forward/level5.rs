@@ -5,6 +5,7 @@
 //! it, with [`Version`](super::codec::Version), when rolling upgrades from 0.6.0 end.
 
 mod failure;
+mod history;
 mod operation;
 mod request;
 mod response;

@@ -35,6 +35,7 @@ function placeOf({ kind, node, env, subject }: Alert): { to: Target; env?: strin
     case 'index_failed':
       return { to: ['data', subject, 'indexes'], env };
     case 'timer_ahead':
+    case 'trigger_behind':
     case 'function_failing':
       return { to: ['functions', subject, 'logs'], env };
     default:

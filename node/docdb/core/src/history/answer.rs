@@ -5,6 +5,7 @@ use bson::{RawBinaryRef, RawDocumentBuf, cstr};
 use serde::{Deserialize, Serialize};
 
 use super::{DocumentChanges, Operations, Plan, Reverted, Traces};
+use crate::backlog::Lag;
 use crate::codec::{self, Magic};
 use crate::error::{Error, Result};
 use crate::op::OpReply;
@@ -20,6 +21,8 @@ pub enum Answer {
     Plan(Plan),
     /// A page of the changes that concern a person.
     Traces(Traces),
+    /// The triggers that are behind.
+    Lags(Vec<Lag>),
 }
 
 fn unexpected() -> Error {
@@ -47,6 +50,7 @@ from_answer!(Operations, Operations);
 from_answer!(Document, DocumentChanges);
 from_answer!(Plan, Plan);
 from_answer!(Traces, Traces);
+from_answer!(Lags, Vec<Lag>);
 
 impl Reverted {
     /// Sessions store the reply of a write, and replicas compare what they store, so these bytes must never change.

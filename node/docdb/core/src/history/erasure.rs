@@ -8,12 +8,13 @@ use serde_bytes::{ByteBuf, Bytes};
 
 use super::Kind;
 use super::layout::{self, FAMILY, Revision};
+use super::page::{Effort, Start};
 use crate::catalog::Collection;
 use crate::draft::Draft;
 use crate::error::Result;
 use crate::keys::CollectionId;
 use crate::kv::{Direction, StorageResult};
-use crate::limits::{HISTORY_PAGE_RECORDS_MAX, INDEX_STEP_DOCUMENTS_MAX};
+use crate::limits::INDEX_STEP_DOCUMENTS_MAX;
 use crate::query::EMPTY_DOCUMENT;
 use crate::read::Snapshot;
 
@@ -54,39 +55,60 @@ impl Person {
     }
 }
 
+/// How far a walk has come in one document.
+#[derive(Default, Serialize, Deserialize)]
+struct Progress {
+    /// The oldest change that it has passed without knowing whether it is hers.
+    undecided_from: Option<u64>,
+    /// The changes up to this one are hers.
+    hers_to: Option<u64>,
+}
+
+/// Finds the changes of a document oldest first. The one that shows them to be hers is emptied last, so that an erasure that is
+/// interrupted finds the rest again.
 pub(super) fn find(snapshot: &Snapshot<'_>, collection: &Collection, person: &Person, from: &[u8]) -> Result<Traces> {
-    let range = layout::revisions_from(collection.id, from);
-    let mut cursor = snapshot.view.scan(FAMILY, &range, Direction::Forward);
-    let (mut traces, mut found, mut examined) = (Traces::default(), 0, 0);
-    // The oldest changes of the current document. Its last one of hers goes last, so that a next page finds the rest.
-    let (mut document, mut numbers) = (Vec::new(), Vec::new());
+    let start = Start::<Progress>::decode(from)?;
+    let mut cursor = snapshot.view.scan(FAMILY, &start.range(collection.id), Direction::Forward);
+    let (mut document, mut progress, mut effort) = (layout::upright(&start.id), start.state, Effort::default());
+    let (mut traces, mut found) = (Traces::default(), 0);
+    // The undecided changes that this page has read.
+    let mut numbers = Vec::new();
     while cursor.advance()? {
-        examined += 1;
-        snapshot.budget.check_time(examined)?;
-        let inverted = layout::inverted_id(cursor.key());
+        let (inverted, number) = (layout::inverted_id(cursor.key()), layout::number_in(cursor.key())?);
+        let is_full = found >= INDEX_STEP_DOCUMENTS_MAX;
         if inverted != document {
-            if examined > HISTORY_PAGE_RECORDS_MAX {
+            if is_full || effort.is_enough() {
                 traces.next = layout::upright(inverted).into();
                 break;
             }
             inverted.clone_into(&mut document);
+            progress = Progress::default();
             numbers.clear();
+        } else if is_full || effort.is_exhausted() {
+            traces.next = Start::within(&document, number, progress)?;
+            break;
         }
+        effort.add(cursor.value(), snapshot.budget)?;
         let revision = Revision::decode(cursor.value())?;
-        if !revision.is_erased && numbers.len() < INDEX_STEP_DOCUMENTS_MAX {
-            numbers.push(layout::number_in(cursor.key())?);
+        if revision.is_erased {
+            continue;
         }
-        if person.loses(&revision)? {
-            found += numbers.len();
-            let id = ByteBuf::from(layout::upright(&document));
-            let numbers = std::mem::take(&mut numbers);
-            if found >= INDEX_STEP_DOCUMENTS_MAX {
-                traces.next.clone_from(&id);
-            }
-            traces.documents.push(Erased { id, numbers });
-            if !traces.next.is_empty() {
-                break;
-            }
+        numbers.push(number);
+        let oldest = *progress.undecided_from.get_or_insert(number);
+        if Some(number) > progress.hers_to && !person.loses(&revision)? {
+            continue;
+        }
+        if numbers.first() != Some(&oldest) || found + numbers.len() > INDEX_STEP_DOCUMENTS_MAX {
+            let progress = Progress { undecided_from: None, hers_to: Some(number) };
+            traces.next = Start::within(&document, oldest, progress)?;
+            break;
+        }
+        found += numbers.len();
+        progress.undecided_from = None;
+        let id = ByteBuf::from(layout::upright(&document));
+        match traces.documents.last_mut().filter(|last| last.id == id) {
+            Some(last) => last.numbers.append(&mut numbers),
+            None => traces.documents.push(Erased { id, numbers: std::mem::take(&mut numbers) }),
         }
     }
     Ok(traces)
@@ -105,6 +127,7 @@ pub(super) fn apply(draft: &mut Draft<'_>, collection: CollectionId, documents: 
                 after: empty,
                 undone: Vec::new(),
                 is_erased: true,
+                splices: Vec::new(),
                 ..Revision::decode(&record)?
             };
             draft.put(FAMILY, key, revision.encode()?);

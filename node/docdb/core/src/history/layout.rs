@@ -15,6 +15,7 @@ use serde::{Deserialize, Serialize};
 use serde_bytes::Bytes;
 
 use super::Kind;
+use super::splice::Splice;
 use crate::codec::{self, Magic};
 use crate::draft::Draft;
 use crate::keys::{self, CollectionId};
@@ -31,11 +32,13 @@ const BATCHES: u8 = b'o';
 const TIMELINE: u8 = b't';
 /// The collection's id and the letter.
 const PREFIX_BYTES: usize = 9;
+/// The version of a revision that is followed by its splices. From feature level 6.
+const WITH_SPLICES: u8 = 2;
 
 /// The extent of a history.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub(super) struct Header {
-    /// Changes with a lower number are gone. A move may have copied some just before, so readers skip them.
+    /// Changes with a lower number are gone. A move of release 0.6.0 may have copied some just before, so readers skip them.
     pub(super) first: u64,
     /// The number of the next change.
     pub(super) next: u64,
@@ -88,6 +91,9 @@ pub(super) struct Revision<'a> {
     pub(super) undone: Vec<&'a str>,
     /// An erasure has emptied `before` and `after`. The rest stays, so that an undo can say what it lacks.
     pub(super) is_erased: bool,
+    /// The arrays of which `before` and `after` have only the differing elements.
+    #[serde(skip)]
+    pub(super) splices: Vec<Splice>,
 }
 
 impl Header {
@@ -134,11 +140,18 @@ impl<'a> Batch<'a> {
 
 impl<'a> Revision<'a> {
     pub(super) fn decode(record: &'a [u8]) -> StorageResult<Self> {
-        codec::decode_borrowed(Magic::HistoryRevision, record)
+        if codec::record_version(record) != Some(WITH_SPLICES) {
+            return codec::decode_borrowed(Magic::HistoryRevision, record);
+        }
+        let (revision, splices): (Self, _) = codec::decode_borrowed_as(Magic::HistoryRevision, WITH_SPLICES, record)?;
+        Ok(Self { splices, ..revision })
     }
 
     pub(super) fn encode(&self) -> StorageResult<Vec<u8>> {
-        codec::encode_record(Magic::HistoryRevision, self)
+        match self.splices.is_empty() {
+            true => codec::encode_record(Magic::HistoryRevision, self),
+            false => codec::encode_record_as(Magic::HistoryRevision, WITH_SPLICES, &(self, &self.splices)),
+        }
     }
 
     /// `before` and `after` as documents.

@@ -99,6 +99,8 @@ pub struct DocumentChange {
     pub after: RawDocumentBuf,
     /// An undo has reverted it, or some of its fields.
     pub is_undone: bool,
+    /// The arrays of which `before` has only the removed elements, and `after` only the added ones.
+    pub partial_arrays: Vec<String>,
 }
 
 /// Changes of a document, newest first.
@@ -291,6 +293,7 @@ pub(super) fn document(
             before: before.to_owned(),
             after: after.to_owned(),
             is_undone: !revision.undone.is_empty(),
+            partial_arrays: revision.splices.into_iter().map(|splice| splice.field).collect(),
         });
     }
     Ok(page)

@@ -1,4 +1,4 @@
-//! Mixes a mistake with customers' writes and an erasure, and undoes it in pages, with more writes in between and interruptions.
+//! Mixes a mistake with customers' writes, corrections by hand and an erasure, and undoes it in pages, with more writes in between and interruptions.
 //!
 //! The model is a second collection that gets every write except the mistake. A document without a conflict must end as it is there,
 //! and one with a conflict as it would be without the undo.
@@ -10,6 +10,7 @@ use rand::rngs::StdRng;
 use rand::{Rng as _, SeedableRng as _};
 use serde_bytes::ByteBuf;
 
+use super::Author;
 use super::tests::{Report, Shop, counting, insert, remove, undo_of, update};
 use crate::op::{IndexOptions, Op};
 
@@ -87,6 +88,7 @@ impl Run {
             }
             1 if !is_undoing => return self.erase(id),
             _ if self.removed.contains(&id) => return,
+            8 if self.written.contains(&(id, "price")) => return self.correct(id),
             2 => (remove(&filter), ""),
             3 => (set("price"), "price"),
             4 => (set("size.w"), "size.w"),
@@ -97,6 +99,16 @@ impl Run {
         self.contested.extend(self.written.iter().any(meets).then_some(id));
         for shop in [&self.real, &self.ideal, &self.untouched] {
             shop.write(self.operation, op.clone()).unwrap();
+        }
+    }
+
+    /// An operator counts the stock that the mistake has overwritten.
+    fn correct(&mut self, id: i32) {
+        self.contested.insert(id);
+        let author = Author { operation: self.operation, origin: "operator:ann".to_owned(), on_behalf: String::new() };
+        let op = update(&doc! { "_id": id }, &doc! { "$set": { "stock": self.operation as i32 } });
+        for shop in [&self.real, &self.ideal, &self.untouched] {
+            shop.write_as(author.clone(), op.clone()).unwrap();
         }
     }
 

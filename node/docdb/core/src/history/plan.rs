@@ -3,29 +3,26 @@
 //! The page is both the preview and the content of one command. All long work is done here, so that the apply reads only the
 //! selected changes of each document.
 
-use std::collections::BTreeSet;
-
 use bson::{RawDocument, RawDocumentBuf};
 use serde::{Deserialize, Serialize};
 use serde_bytes::ByteBuf;
 
-use super::layout::{self, FAMILY, Header, Revision, WHOLE};
-use super::list::{self, is_from};
-use super::parts::Parts;
-use super::revert::{Case, Conflict, Reason, Resolutions, enclosing, remaining};
-use super::undo::Counts;
-use super::{Kind, UNDO};
+use super::arrays::{self, Obstacle, WholeArray};
+use super::layout::{self, FAMILY, Header, Revision};
+use super::page::{Effort, Start};
+use super::revert::{Case, Conflict, Reason, Resolutions, Selected, filtered};
+use super::trail::Trail;
+use super::undo::{CHECKED_LEVEL, Counts};
+use super::{Author, Kind, Step, list};
 use crate::catalog::Collection;
 use crate::error::{Error, Result};
 use crate::filter::{Filter, FilterContext};
 use crate::keys;
 use crate::kv::{Direction, Family};
-use crate::limits::{
-    HISTORY_FIELDS_MAX, HISTORY_PAGE_RECORDS_MAX, STEP_BYTES_MAX, STEP_DOCUMENTS_MAX, UNDO_CHANGE_BYTES_MAX,
-    UNDO_CHANGES_MAX,
-};
+use crate::limits::{STEP_BYTES_MAX, STEP_DOCUMENTS_MAX, UNDO_CHANGE_BYTES_MAX, UNDO_CHANGES_MAX};
 use crate::raw_bson;
 use crate::read::Snapshot;
+use crate::state::load_level;
 use crate::transaction::fingerprint;
 use crate::write::stored_document;
 
@@ -88,12 +85,20 @@ pub struct Candidate {
     pub(super) fingerprint: Option<[u8; 32]>,
 }
 
+/// What the apply needs besides the candidates, from feature level 6.
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
+pub struct Basis {
+    /// The number of the first change that the plan has not seen.
+    pub(super) unseen: u64,
+    pub(super) arrays: Vec<WholeArray>,
+}
+
 /// A page of an undo.
 #[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize)]
 pub struct Plan {
     /// The history has every change from this time on.
     pub since_ms: i64,
-    /// What to pass to [`Step::Undo`](super::Step::Undo).
+    /// The documents that [`Plan::step`] reverts.
     pub candidates: Vec<Candidate>,
     /// What that would do.
     pub counts: Counts,
@@ -109,87 +114,25 @@ pub struct Plan {
     pub other_collections: Vec<String>,
     /// Where the next page begins; empty after the last.
     pub next: ByteBuf,
+    /// `None` below feature level 6.
+    pub basis: Option<Basis>,
 }
 
-/// What the changes of one document add up to.
-#[derive(Default)]
-struct Trail {
-    numbers: Vec<u64>,
-    changes: Vec<(Kind, Parts)>,
-    bytes: usize,
-    /// Why the document cannot be reverted whatever its values are, and the field if there is one.
-    obstacle: Option<(Reason, String)>,
-    others: BTreeSet<String>,
-    /// The operation that inserted the document, if that insert is selected but stays.
-    kept_insert: Option<u64>,
-    has_undone: bool,
-}
-
-impl Undo {
-    fn selects(&self, revision: &Revision<'_>) -> bool {
-        revision.operation != self.operation
-            && match &self.selection {
-                Selection::Operations(ids) => ids.contains(&revision.operation),
-                Selection::Period { origin, since_ms, until_ms } => {
-                    is_from(revision.origin, origin) && (*since_ms..=*until_ms).contains(&revision.at_ms)
-                }
+impl Plan {
+    /// The write that carries out this page of `undo`.
+    pub fn step(&self, undo: &Undo, author: Author, runs_triggers: bool) -> Result<Step> {
+        let (candidates, fields, resolutions) =
+            (self.candidates.clone(), undo.fields.clone(), undo.resolutions.clone());
+        match self.basis.clone() {
+            Some(basis) => {
+                let filter = undo.filter.clone();
+                Ok(Step::CheckedUndo { author, candidates, fields, resolutions, runs_triggers, filter, basis })
             }
-    }
-}
-
-impl Trail {
-    fn add(&mut self, undo: &Undo, number: u64, record: &[u8]) -> Result<()> {
-        let revision = Revision::decode(record)?;
-        if revision.is_erased {
-            if undo.selects(&revision) && revision.kind == Kind::Update {
-                self.obstacle = Some((Reason::Erased, String::new()));
-            }
-            return Ok(());
+            None if undo.filter.is_empty() => Ok(Step::Undo { author, candidates, fields, resolutions, runs_triggers }),
+            None => Err(Error::invalid(format!(
+                "an undo with a filter needs feature level {CHECKED_LEVEL}, which tests the filter as it writes; complete the upgrade with `yunbase cluster upgrade finalize`"
+            ))),
         }
-        if !undo.selects(&revision) || self.kept_insert == Some(revision.operation) {
-            return self.add_other(&revision);
-        }
-        if let Some(object) = enclosing(&revision, &undo.fields)? {
-            self.obstacle = Some((Reason::Enclosed, object));
-        }
-        let parts = remaining(&revision, &undo.fields)?;
-        if parts.fields.is_empty() {
-            self.has_undone |= !revision.undone.is_empty();
-            // An insert or a removal that is left out is like another write.
-            return match revision.kind {
-                Kind::Update => Ok(()),
-                Kind::Insert | Kind::Remove => self.add_other(&revision),
-            };
-        }
-        // An insert after a selected removal has replaced that document.
-        let replaces = matches!(self.changes.last(), Some((Kind::Remove, _)));
-        if revision.kind == Kind::Insert && !undo.removes_inserted && !replaces {
-            self.kept_insert = Some(revision.operation);
-            return self.add_other(&revision);
-        }
-        self.bytes += record.len();
-        if self.numbers.len() >= UNDO_CHANGES_MAX || self.bytes > UNDO_CHANGE_BYTES_MAX {
-            self.obstacle = Some((Reason::TooMany, String::new()));
-        } else {
-            self.numbers.push(number);
-            self.changes.push((revision.kind, parts));
-        }
-        Ok(())
-    }
-
-    /// A change and its undo cancel each other, until that undo is undone.
-    fn add_other(&mut self, revision: &Revision<'_>) -> Result<()> {
-        if self.numbers.is_empty() || self.others.contains(WHOLE) {
-            return Ok(());
-        }
-        match revision.origin == UNDO {
-            true => self.others.extend(revision.undone.iter().map(|it| (*it).to_owned())),
-            false => self.others.extend(remaining(revision, &[])?.fields),
-        }
-        if self.others.len() > 4 * HISTORY_FIELDS_MAX {
-            self.others = BTreeSet::from([WHOLE.to_owned()]);
-        }
-        Ok(())
     }
 }
 
@@ -200,6 +143,7 @@ struct Planner<'a> {
     filter: Filter,
     triggers: Vec<Filter>,
     plan: Plan,
+    arrays: Vec<WholeArray>,
     /// What applying the plan would read.
     bytes: usize,
     changes: usize,
@@ -218,6 +162,7 @@ pub(super) fn page(snapshot: &Snapshot<'_>, collection: &Collection, undo: &Undo
         filter: parse(&undo.filter)?,
         triggers: triggers.collect::<Result<_>>()?,
         plan: Plan { since_ms: header.since_ms, trigger_runs: vec![0; undo.triggers.len()], ..Plan::default() },
+        arrays: Vec::new(),
         bytes: 0,
         changes: 0,
     };
@@ -226,28 +171,30 @@ pub(super) fn page(snapshot: &Snapshot<'_>, collection: &Collection, undo: &Undo
         planner.plan.other_collections = others_changed(snapshot, collection, ids)?;
     }
     planner.walk(&header, from)?;
-    Ok(planner.plan)
+    let basis = Basis { unseen: header.next, arrays: planner.arrays };
+    Ok(Plan { basis: (load_level(snapshot.view)? >= CHECKED_LEVEL).then_some(basis), ..planner.plan })
 }
 
 impl Planner<'_> {
     fn walk(&mut self, header: &Header, from: &[u8]) -> Result<()> {
         let snapshot = self.snapshot;
-        let range = layout::revisions_from(self.collection.id, from);
-        let mut cursor = snapshot.view.scan(FAMILY, &range, Direction::Forward);
-        let (mut document, mut trail, mut examined) = (Vec::new(), Trail::default(), 0);
+        let start = Start::<Trail>::decode(from)?;
+        let mut cursor = snapshot.view.scan(FAMILY, &start.range(self.collection.id), Direction::Forward);
+        let (mut document, mut trail, mut effort) = (layout::upright(&start.id), start.state, Effort::default());
         while cursor.advance()? {
-            examined += 1;
-            snapshot.budget.check_time(examined)?;
-            let inverted = layout::inverted_id(cursor.key());
+            let (inverted, number) = (layout::inverted_id(cursor.key()), layout::number_in(cursor.key())?);
             if inverted != document {
                 self.decide(&document, std::mem::take(&mut trail))?;
-                if self.is_full() || examined > HISTORY_PAGE_RECORDS_MAX {
+                if self.is_full() || effort.is_enough() {
                     self.plan.next = layout::upright(inverted).into();
                     return Ok(());
                 }
                 inverted.clone_into(&mut document);
+            } else if effort.is_exhausted() {
+                self.plan.next = Start::within(&document, number, trail)?;
+                return Ok(());
             }
-            let number = layout::number_in(cursor.key())?;
+            effort.add(cursor.value(), snapshot.budget)?;
             if number >= header.first {
                 trail.add(self.undo, number, cursor.value())?;
             }
@@ -261,7 +208,58 @@ impl Planner<'_> {
             || self.changes >= UNDO_CHANGES_MAX
     }
 
-    fn decide(&mut self, inverted_id: &[u8], trail: Trail) -> Result<()> {
+    /// The records of these changes of a document, or `None` if the budget has deleted one since an earlier page.
+    fn records(&self, id: &[u8], numbers: &[u64]) -> Result<Option<Vec<Vec<u8>>>> {
+        let (mut records, mut bytes) = (Vec::new(), 0);
+        for number in numbers {
+            let record = self.snapshot.view.get(FAMILY, &layout::revision(self.collection.id, id, *number))?;
+            bytes += record.as_ref().map_or(0, Vec::len);
+            // The numbers come from the caller's position, so their bound is checked again.
+            match record.filter(|_| bytes <= UNDO_CHANGE_BYTES_MAX) {
+                Some(record) => records.push(record),
+                None => return Ok(None),
+            }
+        }
+        Ok(Some(records))
+    }
+
+    /// Reads the selected changes again, if earlier pages have found some of them.
+    fn reload(&self, id: &[u8], trail: &mut Trail) -> Result<()> {
+        if trail.selected.len() == trail.numbers.len() {
+            return Ok(());
+        }
+        trail.selected.clear();
+        let Some(records) = self.records(id, &trail.numbers)? else {
+            trail.obstacle = Some((Reason::Changed, String::new()));
+            return Ok(());
+        };
+        for (number, record) in trail.numbers.iter().zip(&records) {
+            let revision = Revision::decode(record)?;
+            match revision.is_erased {
+                true => trail.obstacle = Some((Reason::Erased, String::new())),
+                false => trail.selected.extend(Selected::of(*number, &revision, &self.undo.fields)?),
+            }
+        }
+        Ok(())
+    }
+
+    fn whole_arrays(
+        &self,
+        id: &[u8],
+        current: Option<&RawDocument>,
+        trail: &Trail,
+    ) -> Result<Result<Vec<WholeArray>, Obstacle>> {
+        let Some(records) = self.records(id, &trail.array_changes)? else {
+            return Ok(Err((Reason::Changed, String::new())));
+        };
+        let mut changes = Vec::new();
+        for (number, record) in trail.array_changes.iter().zip(&records) {
+            changes.push((*number, Revision::decode(record)?));
+        }
+        arrays::restore(current, &changes, &trail.selected, self.snapshot.budget)
+    }
+
+    fn decide(&mut self, inverted_id: &[u8], mut trail: Trail) -> Result<()> {
         let has_changes = !trail.numbers.is_empty() || trail.obstacle.is_some();
         if !has_changes && trail.kept_insert.is_none() && !trail.has_undone {
             return Ok(());
@@ -271,9 +269,8 @@ impl Planner<'_> {
         let key = keys::document(self.collection.id, &id);
         let current = self.snapshot.view.get(Family::Docs, &key)?;
         let current = current.map(stored_document).transpose()?;
-        let mut removals = trail.changes.iter().rev();
-        let removed = removals.find(|(kind, _)| *kind == Kind::Remove);
-        let is_wanted = match current.as_ref().or(removed.map(|(_, parts)| &parts.before)) {
+        self.reload(&id, &mut trail)?;
+        let is_wanted = match filtered(current.as_deref(), &trail.selected) {
             Some(document) => self.filter.matches(document)?,
             None => self.undo.filter.is_empty(),
         };
@@ -285,25 +282,35 @@ impl Planner<'_> {
             self.plan.undone_before += u64::from(trail.has_undone);
             return Ok(());
         }
-        let others: Vec<String> = trail.others.into_iter().collect();
-        let case = Case {
-            id: &id,
-            current: current.as_deref(),
-            changes: &trail.changes,
-            others: &others,
-            resolutions: &self.undo.resolutions,
-        };
-        let outcome = match trail.obstacle {
+        let whole = match trail.obstacle.take() {
             // The erasure has removed the document too, so nothing is left to repair.
             Some((Reason::Erased, _)) if current.is_none() => return Ok(()),
-            Some((reason, field)) => Err(Conflict { field, ..Conflict::new(&id, reason) }),
-            None => case.outcome()?,
+            Some(obstacle) => Err(obstacle),
+            None => self.whole_arrays(&id, current.as_deref(), &trail)?,
+        };
+        let whole = match whole {
+            Ok(whole) => whole,
+            Err((reason, field)) => {
+                self.plan.conflicts.push(Conflict { field, ..Conflict::new(&id, reason) });
+                return Ok(());
+            }
+        };
+        let others: Vec<String> = trail.others.into_iter().collect();
+        let resolutions = &self.undo.resolutions;
+        let outcome = match arrays::complete(trail.selected, &whole)? {
+            Some(changes) => {
+                Case { id: &id, current: current.as_deref(), changes: &changes, others: &others, resolutions }
+                    .outcome()?
+            }
+            None => Err(Conflict::new(&id, Reason::Changed)),
         };
         match outcome {
             Err(conflict) => self.plan.conflicts.push(conflict),
             Ok(result) => {
                 self.count(current.as_deref(), result.as_deref());
                 self.bytes += trail.bytes + current.as_ref().map_or(0, |it| it.as_bytes().len());
+                self.bytes += whole.iter().map(WholeArray::bytes).sum::<usize>();
+                self.arrays.extend(whole);
                 self.changes += trail.numbers.len();
                 self.plan.candidates.push(Candidate {
                     id: id.into(),

@@ -4,6 +4,7 @@ use bson::{RawDocument, RawDocumentBuf};
 use serde_bytes::Bytes;
 
 use super::layout::{self, Batch, FAMILY, Header, Revision};
+use super::splice::{self, Splice};
 use super::{Author, Kind, LEVEL, parts};
 use crate::catalog::Collection;
 use crate::draft::Draft;
@@ -22,11 +23,13 @@ struct Change {
     before: RawDocumentBuf,
     after: RawDocumentBuf,
     fields: Vec<String>,
+    splices: Vec<Splice>,
 }
 
 /// The changes that a command has made so far in one collection.
 pub(crate) struct Recorder {
     now_ms: i64,
+    may_splice: bool,
     changes: Vec<Change>,
 }
 
@@ -50,22 +53,22 @@ pub(crate) fn begin_all(state: &State, draft: &mut Draft<'_>, now_ms: i64) -> St
 impl Recorder {
     /// `None` if the collection has no history.
     pub(crate) fn of(state: &State, collection: &Collection, now_ms: i64) -> Option<Self> {
-        let changes = Vec::new();
-        is_kept(state, collection).then_some(Self { now_ms, changes })
+        let (may_splice, changes) = (state.level() >= splice::LEVEL, Vec::new());
+        is_kept(state, collection).then_some(Self { now_ms, may_splice, changes })
     }
 
     /// Notes a change of the document with this encoded `_id`.
     pub(crate) fn add(&mut self, id: &[u8], before: Option<&RawDocument>, after: Option<&RawDocument>) -> Result<()> {
         let none = RawDocumentBuf::new;
-        let (kind, before, after, fields) = match (before, after) {
-            (None, _) => (Kind::Insert, none(), none(), Vec::new()),
-            (Some(before), None) => (Kind::Remove, before.to_owned(), none(), Vec::new()),
+        let (kind, before, after, fields, splices) = match (before, after) {
+            (None, _) => (Kind::Insert, none(), none(), Vec::new(), Vec::new()),
+            (Some(before), None) => (Kind::Remove, before.to_owned(), none(), Vec::new(), Vec::new()),
             (Some(before), Some(after)) => {
-                let parts = parts::changed(before, after, &|_| true)?;
-                (Kind::Update, parts.before, parts.after, parts.fields)
+                let (parts, splices) = parts::recorded(before, after, self.may_splice)?;
+                (Kind::Update, parts.before, parts.after, parts.fields, splices)
             }
         };
-        self.changes.push(Change { id: id.to_vec(), kind, before, after, fields });
+        self.changes.push(Change { id: id.to_vec(), kind, before, after, fields, splices });
         Ok(())
     }
 
@@ -110,6 +113,7 @@ impl Recorder {
                 after: Bytes::new(change.after.as_bytes()),
                 undone: Vec::new(),
                 is_erased: false,
+                splices: change.splices.clone(),
             };
             let key = layout::revision(collection, &change.id, number);
             let record = revision.encode()?;

@@ -6,9 +6,10 @@ use bson::{RawBson, RawBsonRef, RawDocument, RawDocumentBuf};
 use serde::{Deserialize, Serialize};
 use serde_bytes::ByteBuf;
 
-use super::Kind;
 use super::layout::{Revision, WHOLE};
-use super::parts::{self, Parts};
+use super::list::is_from;
+use super::parts::{self, Parts, at};
+use super::{Kind, UNDO};
 use crate::error::Result;
 use crate::merge::{self, Merged, Resolution};
 use crate::raw_bson;
@@ -21,7 +22,7 @@ const SHOWN_VALUES_BYTES_MAX: usize = 1024;
 /// What an undo does with a field that another write has changed since.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Resolutions {
-    /// These fields keep what other writes have added or subtracted.
+    /// These fields keep what functions and users have added or subtracted.
     pub counters: Vec<String>,
     /// All other fields get their earlier value, instead of being conflicts.
     pub overwrites: bool,
@@ -42,12 +43,32 @@ pub enum Reason {
     Refused,
     /// It has too many selected changes.
     TooMany,
-    /// A counter would fall below zero, as when it was corrected by hand or more was sold than there was.
+    /// A counter would fall below zero, as when more was sold than there was.
     Negative,
     /// An erasure has deleted its earlier values.
     Erased,
     /// A selected field is part of an object that the change wrote as a whole.
     Enclosed,
+    /// An operator or a key has changed a counter, which may have been a correction and not an addition.
+    Corrected,
+}
+
+impl Reason {
+    /// Its name in the API.
+    pub fn name(self) -> &'static str {
+        match self {
+            Self::Changed => "changed",
+            Self::Removed => "removed",
+            Self::Recreated => "recreated",
+            Self::Duplicate => "duplicate",
+            Self::Refused => "refused",
+            Self::TooMany => "too_many",
+            Self::Negative => "negative",
+            Self::Erased => "erased",
+            Self::Enclosed => "enclosed",
+            Self::Corrected => "corrected",
+        }
+    }
 }
 
 /// A document that an undo leaves as it is.
@@ -108,16 +129,58 @@ pub(super) fn remaining(revision: &Revision<'_>, fields: &[String]) -> Result<Pa
             fields: Vec::from_iter(is_left.then(|| WHOLE.to_owned())),
         });
     }
-    parts::changed(before, after, &|path| {
+    let is_wanted = |path: &str| {
         let is_inside = |field: &String| field.len() <= path.len() && overlaps(field, path);
         !revision.undone.contains(&path) && (fields.is_empty() || fields.iter().any(is_inside))
-    })
+    };
+    let mut parts = parts::changed(before, after, &is_wanted)?;
+    // A change that only moves elements removes and adds the same ones.
+    for splice in &revision.splices {
+        if is_wanted(&splice.field) && !parts.fields.contains(&splice.field) {
+            parts.fields.push(splice.field.clone());
+        }
+    }
+    Ok(parts)
 }
 
-/// The value at a path of objects.
-fn at<'a>(document: &'a RawDocument, path: &str) -> Option<RawBsonRef<'a>> {
-    let start = RawBsonRef::Document(document);
-    path.split('.').try_fold(start, |value, name| value.as_document()?.get(name).ok()?)
+/// A change to revert.
+pub(super) struct Selected {
+    pub(super) number: u64,
+    pub(super) kind: Kind,
+    pub(super) parts: Parts,
+    /// Those of its fields of which `parts` has only the differing elements.
+    pub(super) spliced: Vec<String>,
+}
+
+impl Selected {
+    /// `None` if nothing [remains](remaining) of the change.
+    pub(super) fn of(number: u64, revision: &Revision<'_>, fields: &[String]) -> Result<Option<Self>> {
+        let parts = remaining(revision, fields)?;
+        let spliced = revision.splices.iter().map(|splice| &splice.field);
+        let spliced = spliced.filter(|field| parts.fields.contains(field)).cloned().collect();
+        Ok((!parts.fields.is_empty()).then_some(Self { number, kind: revision.kind, parts, spliced }))
+    }
+}
+
+/// The document that an undo's filter is tested on: the current one, or else the one that the changes removed last.
+pub(super) fn filtered<'a>(current: Option<&'a RawDocument>, selected: &'a [Selected]) -> Option<&'a RawDocument> {
+    let removal = selected.iter().rev().find(|one| one.kind == Kind::Remove);
+    current.or(removal.map(|one| &*one.parts.before))
+}
+
+/// The first of `counters` that this later change may have corrected. Subtracting the mistake from a corrected number would
+/// correct it twice. An undo that was undone may have brought a correction back.
+pub(super) fn corrected<'a>(
+    revision: &Revision<'_>,
+    counters: impl IntoIterator<Item = &'a String>,
+) -> Result<Option<&'a String>> {
+    let is_by_hand = ["operator", "key"].iter().any(|kind| is_from(revision.origin, kind));
+    let written: Vec<String> = match revision.kind {
+        Kind::Update if revision.origin == UNDO => revision.undone.iter().map(|field| (*field).to_owned()).collect(),
+        Kind::Insert | Kind::Update if is_by_hand => remaining(revision, &[])?.fields,
+        _ => Vec::new(),
+    };
+    Ok(counters.into_iter().find(|counter| written.iter().any(|field| field == WHOLE || overlaps(field, counter))))
 }
 
 /// An object around one of `fields` that a change wrote as a whole, and that no undo has put back.

@@ -75,7 +75,11 @@ impl Shop {
     }
 
     pub(crate) fn write(&self, operation: u64, op: Op) -> Result<OpReply> {
-        let mut plan = WritePlan::new(ENV, op, None)?.with_author(Some(author(operation)));
+        self.write_as(author(operation), op)
+    }
+
+    pub(crate) fn write_as(&self, author: Author, op: Op) -> Result<OpReply> {
+        let mut plan = WritePlan::new(ENV, op, None)?.with_author(Some(author));
         loop {
             match plan.next(&self.fixture.database, self.now_ms.get(), &|| false)? {
                 crate::Step::Done(reply) => return Ok(reply),
@@ -84,11 +88,11 @@ impl Shop {
         }
     }
 
-    fn set(&self, operation: u64, id: i32, change: &Document) {
+    pub(crate) fn set(&self, operation: u64, id: i32, change: &Document) {
         self.write(operation, update(&doc! { "_id": id }, change)).unwrap();
     }
 
-    fn read<T: TryFrom<OpReply, Error = crate::Error>>(&self, name: &str, request: Request) -> Result<T> {
+    pub(crate) fn read<T: TryFrom<OpReply, Error = crate::Error>>(&self, name: &str, request: Request) -> Result<T> {
         let (op, budget) = (request.into_op(name), Budget::new(&|| false));
         self.fixture.database.read(ENV, &op, &budget, self.now_ms.get())?.try_into()
     }
@@ -104,13 +108,8 @@ impl Shop {
     }
 
     pub(crate) fn carry_out(&self, undo: &Undo, plan: &Plan, report: &mut Report) {
-        let step = Step::Undo {
-            author: Author { operation: undo.operation, origin: UNDO.to_owned(), on_behalf: String::new() },
-            candidates: plan.candidates.clone(),
-            fields: undo.fields.clone(),
-            resolutions: undo.resolutions.clone(),
-            runs_triggers: undo.triggers.is_empty(),
-        };
+        let author = Author { operation: undo.operation, origin: UNDO.to_owned(), on_behalf: String::new() };
+        let step = plan.step(undo, author, undo.triggers.is_empty()).unwrap();
         let reply = self.write(0, step.into_op(COLLECTION)).unwrap();
         let Reverted { counts, conflicts } = reply.try_into().unwrap();
         let late = conflicts.into_iter().map(|(at, reason)| Conflict::new(&plan.candidates[at as usize].id, reason));
@@ -167,7 +166,7 @@ impl Shop {
         }
     }
 
-    fn changes_of(&self, id: i32) -> Vec<DocumentChange> {
+    pub(crate) fn changes_of(&self, id: i32) -> Vec<DocumentChange> {
         let id = crate::write::encode_id(bson::RawBsonRef::Int32(id));
         let request = Request::Document { id: id.unwrap().into(), before: u64::MAX, limit: 5000 };
         let page: DocumentChanges = self.read(COLLECTION, request).unwrap();
@@ -175,7 +174,7 @@ impl Shop {
     }
 
     /// Returns the collections that lost their whole history.
-    fn trim(&self, is_disk_short: bool) -> Vec<String> {
+    pub(crate) fn trim(&self, is_disk_short: bool) -> Vec<String> {
         let database = &self.fixture.database;
         let pending = || database.pending_history_trims(self.now_ms.get(), is_disk_short);
         let mut cleared = Vec::new();

@@ -9,17 +9,23 @@ use bson::RawDocument;
 use serde::{Deserialize, Serialize};
 
 use super::Kind;
+use super::arrays;
 use super::layout::{self, FAMILY, Revision, WHOLE};
-use super::plan::Candidate;
-use super::revert::{Case, Reason, Resolutions, remaining};
+use super::plan::{Basis, Candidate};
+use super::revert::{Case, Reason, Resolutions, Selected, corrected, filtered};
 use crate::apply::Place;
 use crate::catalog::Collection;
 use crate::change_log::ChangeKind;
 use crate::draft::Draft;
 use crate::error::ErrorCode;
+use crate::filter::{Filter, FilterContext};
+use crate::limits::{INDEX_STEP_DOCUMENTS_MAX, STEP_BYTES_MAX};
 use crate::state::State;
 use crate::transaction::fingerprint;
 use crate::write::{Failure, Writer};
+
+/// The feature level from which the apply tests the filter again, and looks for corrections of counters since the plan.
+pub(super) const CHECKED_LEVEL: u32 = 6;
 
 /// Documents by what an undo does with them.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -68,6 +74,17 @@ pub(super) struct How<'a> {
     pub(super) fields: &'a [String],
     pub(super) resolutions: &'a Resolutions,
     pub(super) runs_triggers: bool,
+    /// The filter and the basis of the plan, from [`CHECKED_LEVEL`].
+    pub(super) checks: Option<(&'a RawDocument, &'a Basis)>,
+}
+
+/// What became of one candidate.
+enum Fate {
+    /// Its changes are undone, by this write if one was needed.
+    Undone(Option<Kind>),
+    Conflict(Reason),
+    /// It no longer matches the filter, so it is left out like a document that never did.
+    Excluded,
 }
 
 pub(super) fn apply(
@@ -78,16 +95,22 @@ pub(super) fn apply(
     candidates: &[Candidate],
     how: &How<'_>,
 ) -> Result<Reverted, Failure> {
+    let filter = how.checks.map(|(filter, _)| filter).filter(|filter| !filter.is_empty());
+    let filter = filter.map(|filter| Filter::parse(filter, &FilterContext { now_ms: place.now_ms })).transpose()?;
+    if let Some(filter) = &filter {
+        filter.bind(collection)?;
+    }
     let mut writer = Writer::new(draft, state, collection, place.now_ms);
     writer.runs_triggers = how.runs_triggers;
     let mut reverted = Reverted::default();
     for (at, candidate) in (0..).zip(candidates) {
-        let reason = match writer.attempt(|writer| revert(writer, candidate, how)) {
-            Ok(Ok(write)) => {
+        let reason = match writer.attempt(|writer| revert(writer, candidate, how, filter.as_ref())) {
+            Ok(Fate::Undone(write)) => {
                 reverted.counts.add(write);
                 continue;
             }
-            Ok(Err(reason)) => reason,
+            Ok(Fate::Excluded) => continue,
+            Ok(Fate::Conflict(reason)) => reason,
             Err(Failure::Refused(error)) if error.code == ErrorCode::DuplicateWrite => Reason::Duplicate,
             Err(Failure::Refused(_)) => Reason::Refused,
             Err(failure) => return Err(failure),
@@ -98,35 +121,77 @@ pub(super) fn apply(
     Ok(reverted)
 }
 
-/// Returns the write that it has made, if any, or why the document stays.
+/// Why the counters of the `selected` changes cannot be counted, in view of the document's changes from `unseen` on.
+fn correction_since(
+    writer: &Writer<'_, '_>,
+    (id, unseen): (&[u8], u64),
+    selected: &[Selected],
+    resolutions: &Resolutions,
+) -> Result<Option<Reason>, Failure> {
+    let is_written = |counter: &&String| selected.iter().any(|one| one.parts.fields.contains(counter));
+    let counters: Vec<&String> = resolutions.counters.iter().filter(is_written).collect();
+    if counters.is_empty() {
+        return Ok(None);
+    }
+    let from = |number| layout::revisions_of(writer.collection.id, id, number..u64::MAX);
+    let mut next = unseen;
+    for (key, record) in writer.draft.first_entries(FAMILY, &from(next), INDEX_STEP_DOCUMENTS_MAX, STEP_BYTES_MAX)? {
+        if corrected(&Revision::decode(&record)?, counters.iter().copied())?.is_some() {
+            return Ok(Some(Reason::Corrected));
+        }
+        next = layout::number_in(&key)? + 1;
+    }
+    // What is too much for an apply is left to the next plan.
+    let is_read = writer.draft.first_entries(FAMILY, &from(next), 1, 0)?.is_empty();
+    Ok((!is_read).then_some(Reason::Changed))
+}
+
 fn revert(
     writer: &mut Writer<'_, '_>,
     candidate: &Candidate,
     how: &How<'_>,
-) -> Result<Result<Option<Kind>, Reason>, Failure> {
+    filter: Option<&Filter>,
+) -> Result<Fate, Failure> {
     let id = candidate.id.as_slice();
-    let (mut changes, mut marks) = (Vec::new(), Vec::new());
+    let (mut selected, mut marks) = (Vec::new(), Vec::new());
     for number in &candidate.changes {
         let key = layout::revision(writer.collection.id, id, *number);
         // The budget has deleted it since the plan.
         let Some(record) = writer.draft.get(FAMILY, &key)? else {
-            return Ok(Err(Reason::Changed));
+            return Ok(Fate::Conflict(Reason::Changed));
         };
         let mut revision = Revision::decode(&record)?;
         if revision.is_erased {
-            return Ok(Err(Reason::Erased));
+            return Ok(Fate::Conflict(Reason::Erased));
         }
-        let parts = remaining(&revision, how.fields)?;
-        if !parts.fields.is_empty() {
-            revision.undone.extend(parts.fields.iter().map(String::as_str));
+        if let Some(change) = Selected::of(*number, &revision, how.fields)? {
+            revision.undone.extend(change.parts.fields.iter().map(String::as_str));
             marks.push((key, revision.encode()?));
-            changes.push((revision.kind, parts));
+            selected.push(change);
         }
     }
     let current = writer.get(id)?;
+    let is_as_planned = || current.as_deref().map(fingerprint) == candidate.fingerprint;
+    let basis = how.checks.map(|(_, basis)| basis);
+    if let Some(basis) = basis
+        && (filter.is_some() || !how.resolutions.counters.is_empty())
+        && !selected.is_empty()
+        && !is_as_planned()
+    {
+        if let (Some(filter), Some(document)) = (filter, filtered(current.as_deref(), &selected))
+            && !filter.matches(document)?
+        {
+            return Ok(Fate::Excluded);
+        }
+        if let Some(reason) = correction_since(writer, (id, basis.unseen), &selected, how.resolutions)? {
+            return Ok(Fate::Conflict(reason));
+        }
+    }
+    let Some(changes) = arrays::complete(selected, basis.map_or(&[][..], |basis| &basis.arrays[..]))? else {
+        return Ok(Fate::Conflict(Reason::Changed));
+    };
     // The merge sees what was written since the plan, but the undo of an insert merges nothing.
-    let is_blind = changes.iter().any(|(kind, _)| *kind == Kind::Insert)
-        && current.as_deref().map(fingerprint) != candidate.fingerprint;
+    let is_blind = changes.iter().any(|(kind, _)| *kind == Kind::Insert) && !is_as_planned();
     let whole = [WHOLE.to_owned()];
     let case = Case {
         id,
@@ -137,7 +202,7 @@ fn revert(
     };
     let result = match case.outcome()? {
         Ok(result) => result,
-        Err(conflict) => return Ok(Err(conflict.reason)),
+        Err(conflict) => return Ok(Fate::Conflict(conflict.reason)),
     };
     let write = Counts::kind_of(current.as_deref(), result.as_deref());
     match (&current, &result) {
@@ -151,5 +216,5 @@ fn revert(
     for (key, record) in marks {
         writer.draft.put(FAMILY, key, record);
     }
-    Ok(Ok(write))
+    Ok(Fate::Undone(write))
 }

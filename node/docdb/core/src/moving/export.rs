@@ -7,13 +7,14 @@ use parking_lot::Mutex;
 use serde_bytes::ByteBuf;
 
 use super::residence::{History, Status};
-use super::tracker::{self, Tracker};
+use super::tracker::{self, Rewritten, Tracker};
 use super::{HISTORY, ID_BLOCK, Key, Manifest, MoveStep, Record, Records, history};
+use crate::backlog;
 use crate::catalog::Collection;
 use crate::change_log::{self, ChangesError};
 use crate::codec::{self, Magic};
 use crate::database::Database;
-use crate::error::{Error, Result};
+use crate::error::{Error, ErrorCode, Result};
 use crate::keys::{self, Position};
 use crate::kv::{Direction, Family, KeyRange};
 use crate::limits::CHANGE_LOG_BYTES_MAX;
@@ -25,6 +26,8 @@ use crate::state::load_tally;
 /// Bytes read for a page from each of: rewritten keys, the first pass, and the change log.
 const PART_BYTES: usize = if cfg!(test) { 4 << 10 } else { 512 << 10 };
 const RECORD_OVERHEAD_BYTES: usize = 32;
+/// The feature level from which all replicas know [`Record::DeleteRange`].
+const DELETE_RANGE_LEVEL: u32 = 6;
 /// A copy that has not caught up with the rewritten keys after this many further pages is given up.
 const CATCH_UP_PAGES_MAX: usize = 10_000;
 
@@ -49,6 +52,7 @@ pub struct Export {
     history_read: Position,
     /// Bytes of the oldest changes to leave out, so that repeated moves do not grow the history without limit.
     history_excess: u64,
+    backlog: backlog::Transfer,
     catch_up_pages: usize,
     /// The records of the current page, with their sizes.
     records: Vec<(Record, usize)>,
@@ -71,6 +75,7 @@ impl Export {
             history: History::default(),
             history_read: Position::default(),
             history_excess: inherited.saturating_sub(CHANGE_LOG_BYTES_MAX),
+            backlog: backlog::Transfer::default(),
             catch_up_pages: 0,
             records: Vec::new(),
         };
@@ -126,8 +131,14 @@ impl Export {
     fn read_rewritten(&mut self) -> Result<bool> {
         let (database, mut bytes) = (Arc::clone(&self.database), 0);
         while bytes < PART_BYTES {
-            let Some((family, key)) = self.tracker.lock().take()? else {
-                return Ok(true);
+            let rewritten = self.tracker.lock().take()?;
+            let (family, key) = match rewritten {
+                Some(Rewritten::Key(family, key)) => (family, key),
+                Some(Rewritten::Range(range)) => {
+                    bytes += self.delete_range(&range)?;
+                    continue;
+                }
+                None => return Ok(true),
             };
             let value = database.store().get(family, &key)?;
             bytes += self.add(family, &key, value.as_deref(), &|key| Ok(database.store().get(Family::Meta, key)?))?;
@@ -135,8 +146,23 @@ impl Export {
         Ok(false)
     }
 
+    /// Adds the deletion of a range of the index family to the page, and returns its size.
+    fn delete_range(&mut self, range: &KeyRange) -> Result<usize> {
+        if self.database.level() < DELETE_RANGE_LEVEL {
+            let message = "a history was deleted while the environment was being copied; start the move again";
+            return Err(Error::new(ErrorCode::RequestFailed, message));
+        }
+        let end = keys::split(&range.end).filter(|_| range.end.get(..8) == range.start.get(..8));
+        let record =
+            Record::DeleteRange(self.key(Family::Index, &range.start)?, end.map(|(_, rest)| ByteBuf::from(rest)));
+        let bytes = range.start.len() + range.end.len();
+        self.records.push((record, bytes));
+        Ok(bytes)
+    }
+
     /// Copies retained changes, and returns whether none is left.
     fn read_history(&mut self, snapshot: &Snapshot<'_>) -> Result<bool> {
+        self.backlog.refresh(snapshot, &self.env, self.history_read)?;
         let page = match history::read(snapshot, &self.env, self.history_read, usize::MAX, PART_BYTES) {
             Ok(page) => page,
             Err(ChangesError::TooOld { oldest }) => {
@@ -148,6 +174,10 @@ impl Export {
         let since = snapshot.catalog.residences.of(&self.env).since;
         for (position, change) in page.changes {
             let value = change_log::encode(change)?;
+            if let Some(key) = self.backlog.key_of(position, &value)? {
+                let key = self.key(Family::Index, &key)?;
+                self.set(&key, Some(&value));
+            }
             if self.history_excess > 0 && position < since {
                 self.history_excess = self.history_excess.saturating_sub(value.len() as u64);
                 self.history.trimmed_to = position;
@@ -169,13 +199,11 @@ impl Export {
         value: Option<&[u8]>,
         meta: &impl Fn(&[u8]) -> Result<Option<Vec<u8>>>,
     ) -> Result<usize> {
-        let invalid = || Error::internal("a stored key is too short");
         if family != Family::Meta {
-            let (id, rest) = keys::split(key).ok_or_else(invalid)?;
-            let key = Key { is_index: family == Family::Index, number: self.number(id)?, rest: ByteBuf::from(rest) };
+            let key = self.key(family, key)?;
             self.set(&key, value);
         } else if let Some(outcome) = value.filter(|record| session::is_outcome_of(record, &self.env)) {
-            let id = keys::outcome_session(key).ok_or_else(invalid)?;
+            let id = keys::outcome_session(key).ok_or_else(short_key)?;
             if let Some(session) = meta(&keys::session(id))? {
                 let record = Record::Session {
                     id,
@@ -186,6 +214,12 @@ impl Export {
             }
         }
         Ok(key.len() + value.map_or(0, <[u8]>::len) + RECORD_OVERHEAD_BYTES)
+    }
+
+    /// A stored key of a document or an index entry, as the target gets it.
+    fn key(&mut self, family: Family, stored: &[u8]) -> Result<Key> {
+        let (id, rest) = keys::split(stored).ok_or_else(short_key)?;
+        Ok(Key { is_index: family == Family::Index, number: self.number(id)?, rest: ByteBuf::from(rest) })
     }
 
     fn set(&mut self, key: &Key, value: Option<&[u8]>) {
@@ -230,6 +264,10 @@ impl Export {
         }
         let last_id = database.state().last_id();
         database.with_snapshot(&Budget::new(&|| false), 0, |snapshot| {
+            if let Some((key, header)) = self.backlog.header(snapshot, self.history.trimmed_to)? {
+                let key = self.key(Family::Index, &key)?;
+                self.set(&key, Some(&header));
+            }
             let live: HashSet<u64> = tracker::ids(snapshot.catalog, &self.env).map(|(_, id)| id).collect();
             let deleted = self.numbers.iter().filter(|(id, _)| !live.contains(id));
             let deleted = deleted.map(|(_, number)| *number).collect();
@@ -252,4 +290,8 @@ impl Export {
             })))
         })
     }
+}
+
+fn short_key() -> Error {
+    Error::internal("a stored key is too short")
 }

@@ -46,7 +46,7 @@ impl Database {
         })
     }
 
-    fn read_log(
+    pub(crate) fn read_log(
         &self,
         read: impl FnOnce(&Snapshot<'_>) -> Result<Changes, ChangesError>,
     ) -> Result<Changes, ChangesError> {

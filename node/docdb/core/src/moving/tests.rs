@@ -224,6 +224,56 @@ fn an_undo_works_after_a_move_and_its_skipped_triggers_stay_skipped() {
 }
 
 #[test]
+fn a_history_that_is_cleared_during_the_copy_leaves_nothing_in_the_target() {
+    let (from, to, unmoved) = (filled(300), empty(), filled(300));
+    let mut has_cleared = false;
+    let activate = prepare(&from, &to, 1, |_| {
+        if !has_cleared && entries(&to, Family::Index).len() > 50 {
+            has_cleared = true;
+            for group in [&from, &unmoved] {
+                group.write(crate::history::Step::Clear.into_op(COLLECTION)).unwrap();
+                group.write(increment(&doc! { "_id": 299 })).unwrap();
+            }
+        }
+    });
+    send(&to, 1, activate).unwrap();
+    assert!(has_cleared);
+    assert_eq!(entries(&to, Family::Index), entries(&unmoved, Family::Index));
+}
+
+#[test]
+fn a_trigger_gets_every_change_across_moves_and_floods() {
+    use crate::backlog::LEVEL;
+    use crate::backlog::tests::{flood, followed, group, pay, payments, store_trigger, stored_keys, with_trigger};
+
+    let (first, mut position) = with_trigger(LEVEL);
+    let groups = [first, group(LEVEL)];
+    let (mut paid, mut handled) = (0, 0);
+    for epoch in 1..=3 {
+        let (from, to) = (&groups[(epoch + 1) % 2], &groups[epoch % 2]);
+        pay(from, paid..paid + 30);
+        paid += 30;
+        let activate = prepare(&from.fixture, &to.fixture, epoch as u64, |page| {
+            if page == 2 {
+                (position, handled) = followed(from, position).0[9];
+                store_trigger(from, "f/t", COLLECTION, position);
+                flood(from);
+                pay(from, paid..paid + 30);
+                paid += 30;
+            }
+        });
+        send(&to.fixture, epoch as u64, activate).unwrap();
+        send(&from.fixture, epoch as u64, MoveStep::Release).unwrap();
+        for _ in 0..2 {
+            assert_eq!(payments(to, position), ((handled + 1..paid).collect(), 0), "move {epoch}");
+            flood(to);
+        }
+    }
+    store_trigger(&groups[1], "f/t", COLLECTION, groups[1].fixture.database.last_change().unwrap());
+    assert_eq!((paid, stored_keys(&groups[1])), (180, 0));
+}
+
+#[test]
 fn the_history_is_trimmed_with_the_log() {
     let retention = Retention { bytes_max: 2000, age_ms_max: 1000, segment_bytes: 500 };
     let (from, to) = (filled(1), Fixture::with_options(Options { retention }));

@@ -7,7 +7,7 @@ use std::collections::{BTreeSet, HashSet};
 
 use crate::catalog::Catalog;
 use crate::error::{Error, ErrorCode, Result};
-use crate::kv::{Family, WriteBatch};
+use crate::kv::{Family, KeyRange, WriteBatch};
 use crate::{keys, session};
 
 /// Memory for keys that wait to be copied again.
@@ -19,6 +19,8 @@ pub(crate) struct Tracker {
     /// The environment's collections and indexes.
     ids: HashSet<u64>,
     pending: BTreeSet<(Family, Vec<u8>)>,
+    /// Ranges of the index family that were deleted under an id that stays, as when a history is cleared.
+    deleted: Vec<KeyRange>,
     bytes: usize,
     failure: Option<Error>,
 }
@@ -29,6 +31,7 @@ impl Tracker {
             env: env.to_owned(),
             ids: ids(catalog, env).map(|(_, id)| id).collect(),
             pending: BTreeSet::new(),
+            deleted: Vec::new(),
             bytes: 0,
             failure: None,
         }
@@ -38,6 +41,12 @@ impl Tracker {
     pub(crate) fn record(&mut self, batch: &WriteBatch, catalog: Option<&Catalog>) {
         if let Some(catalog) = catalog {
             self.ids = ids(catalog, &self.env).map(|(_, id)| id).collect();
+        }
+        for (family, range) in &batch.deleted_ranges {
+            if *family == Family::Index && keys::split(&range.start).is_some_and(|(id, _)| self.ids.contains(&id)) {
+                self.bytes += range_bytes(range);
+                self.deleted.push(range.clone());
+            }
         }
         for family in [Family::Docs, Family::Index, Family::Meta] {
             for (key, value) in batch.family(family) {
@@ -61,18 +70,38 @@ impl Tracker {
     /// Makes the copy fail, because writes have been missed.
     pub(crate) fn fail(&mut self, error: Error) {
         self.pending.clear();
+        self.deleted.clear();
         self.bytes = 0;
         self.failure = Some(error);
     }
 
-    /// Takes a key, whose value must be read afterwards.
-    pub(super) fn take(&mut self) -> Result<Option<(Family, Vec<u8>)>> {
+    /// Takes something to copy. Ranges come first, because a key in one may have been written again.
+    pub(super) fn take(&mut self) -> Result<Option<Rewritten>> {
         if let Some(error) = &self.failure {
             return Err(error.clone());
         }
-        let next = self.pending.pop_first();
-        Ok(next.inspect(|(_, key)| self.bytes -= key.len() + KEY_OVERHEAD_BYTES))
+        if let Some(range) = self.deleted.pop() {
+            self.bytes -= range_bytes(&range);
+            return Ok(Some(Rewritten::Range(range)));
+        }
+        let Some((family, key)) = self.pending.pop_first() else {
+            return Ok(None);
+        };
+        self.bytes -= key.len() + KEY_OVERHEAD_BYTES;
+        Ok(Some(Rewritten::Key(family, key)))
     }
+}
+
+/// What was written during a copy.
+pub(super) enum Rewritten {
+    /// Its value must be read after it is taken.
+    Key(Family, Vec<u8>),
+    /// It was deleted from the index family.
+    Range(KeyRange),
+}
+
+fn range_bytes(range: &KeyRange) -> usize {
+    range.start.len() + range.end.len() + KEY_OVERHEAD_BYTES
 }
 
 /// The collections and indexes of `env` that have entries, with the family of those.

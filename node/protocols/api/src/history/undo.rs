@@ -12,7 +12,7 @@ use yunbase_base::call::{Failure, malformed};
 use yunbase_base::clock::now_ms;
 use yunbase_base::system_store::{Scope, raw};
 use yunbase_docdb_core::history::{
-    self, Author, Conflict, Counts, Kind, Plan, Reason, Resolutions, Reverted, Selection, Step, Trigger, Undo,
+    self, Author, Conflict, Counts, Kind, Plan, Resolutions, Reverted, Selection, Trigger, Undo,
 };
 use yunbase_docdb_core::value::decode_value;
 use yunbase_functions::record::{CHANGES, ChangeRecord};
@@ -114,20 +114,9 @@ fn runs_triggers(request: &proto::UndoRequest, records: &[ChangeRecord]) -> Resu
 
 fn described(conflict: Conflict) -> Result<proto::UndoConflict, Failure> {
     let (id, _) = decode_value(&conflict.id, false)?;
-    let reason = match conflict.reason {
-        Reason::Changed => "changed",
-        Reason::Removed => "removed",
-        Reason::Recreated => "recreated",
-        Reason::Duplicate => "duplicate",
-        Reason::Refused => "refused",
-        Reason::TooMany => "too_many",
-        Reason::Negative => "negative",
-        Reason::Erased => "erased",
-        Reason::Enclosed => "enclosed",
-    };
     Ok(proto::UndoConflict {
         document: raw(&doc! { "_id": id })?.into_bytes().into(),
-        reason: reason.to_owned(),
+        reason: conflict.reason.name().to_owned(),
         field: conflict.field,
         values: conflict.values.into_bytes().into(),
     })
@@ -177,18 +166,10 @@ pub(super) async fn run(
     let began = Instant::now();
     loop {
         let from = hex::decode(&cursor.from).map_err(|_| wrong_cursor())?;
-        let (undo, from) = (undo.clone(), from.into());
-        let resolutions = undo.resolutions.clone();
-        let read = history::Request::Plan { undo, from };
+        let read = history::Request::Plan { undo: undo.clone(), from: from.into() };
         let mut plan: Plan = service.read(scope, collection, read).await?;
         if !request.dry_run && !plan.candidates.is_empty() {
-            let step = Step::Undo {
-                author: author.clone(),
-                candidates: plan.candidates.clone(),
-                fields: request.fields.clone(),
-                resolutions,
-                runs_triggers,
-            };
+            let step = plan.step(&undo, author.clone(), runs_triggers)?;
             let reply = service.documents.run(scope, step.into_op(collection)).await?;
             let reverted: Reverted = reply.try_into()?;
             plan.counts = reverted.counts;

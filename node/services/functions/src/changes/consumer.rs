@@ -149,10 +149,10 @@ impl Consumer {
     /// Reads more changes and dispatches those that match.
     async fn read(&mut self) -> Result<Arc<Read>, ChangesError> {
         let after = self.ledger.read();
-        let read = match self.log.read(&self.scope.env, after).await {
+        let read = match self.log.read(&self.scope.env, &self.kept.record.trigger.collection, after).await {
             Err(ChangesError::TooOld { oldest }) => {
                 self.lose(after, oldest).await;
-                self.log.read(&self.scope.env, self.ledger.read()).await?
+                self.log.read(&self.scope.env, &self.kept.record.trigger.collection, self.ledger.read()).await?
             }
             read => read?,
         };
@@ -209,7 +209,7 @@ impl Consumer {
             "Collection": trigger.collection,
             "Lost": { "After": after, "UpTo": up_to },
         });
-        let message = "the trigger fell too far behind and the change log no longer contains the changes between these positions; check the collection for missed changes";
+        let message = "the changes between these positions were deleted before the trigger handled them, as happens when the disk stays full; check the collection for missed changes";
         let event = event.to_string().into();
         let buried = self.delivery.write_dead_letter(&event, &up_to, 0, message.to_owned());
         if buried.await.is_some() {

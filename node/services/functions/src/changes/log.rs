@@ -58,8 +58,20 @@ impl SharedLog {
         self.log.news()
     }
 
-    /// Changes after `after`, which include those of `env`.
-    pub(super) async fn read(&self, env: &str, after: Position) -> Result<Arc<Read>, ChangesError> {
+    /// Changes after `after`, which include those of `collection` in `env`. What the log has dropped comes from their backlog.
+    pub(super) async fn read(&self, env: &str, collection: &str, after: Position) -> Result<Arc<Read>, ChangesError> {
+        let oldest = match self.read_log(env, after).await {
+            Err(ChangesError::TooOld { oldest }) => oldest,
+            read => return read,
+        };
+        let (env, collection, as_of) = (env.to_owned(), collection.to_owned(), *self.log.news().borrow());
+        self.load(after, as_of, move |log| {
+            log.database().backlog((&env, &collection), (after, oldest), CHANGES_READ_MAX, CHANGES_READ_BYTES)
+        })
+        .await
+    }
+
+    async fn read_log(&self, env: &str, after: Position) -> Result<Arc<Read>, ChangesError> {
         let is_shared = || self.log.database().has_log_of(env, after);
         if is_shared() {
             let read = self.read_shared(after).await;

@@ -4,13 +4,12 @@ use yunbase_docdb_core::Position;
 
 /// The text of a position.
 pub(super) fn text(position: Position) -> String {
-    format!("{}.{}", position.log_index, position.op)
+    position.to_text()
 }
 
 /// Parses a position; `None` if it is invalid.
 pub(super) fn parse(text: &str) -> Option<Position> {
-    let (log_index, op) = text.split_once('.')?;
-    Some(Position { log_index: log_index.parse().ok()?, op: op.parse().ok()? })
+    Position::from_text(text)
 }
 
 #[cfg(test)]

@@ -13,6 +13,7 @@ use yunbase_docdb_core::history::{Answer, Request};
 use yunbase_docdb_core::manage::ManageOp;
 use yunbase_docdb_core::op::{FindOp, Op, OpReply};
 
+use super::history::{WireChanges, WirePlan};
 use crate::forward::codec::options;
 
 /// A find in this collection is an [`Op::History`].
@@ -72,9 +73,10 @@ pub(super) fn plain_op(op: Op) -> Result<Op, String> {
 pub(super) fn wire_answer(answer: &Answer) -> Result<OpReply, String> {
     let document = match answer {
         Answer::Operations(page) => pack(HISTORY, page),
-        Answer::Document(page) => pack(HISTORY, page),
-        Answer::Plan(page) => pack(HISTORY, page),
+        Answer::Document(page) => pack(HISTORY, &WireChanges::from(page.clone())),
+        Answer::Plan(page) => pack(HISTORY, &WirePlan::from(page.clone())),
         Answer::Traces(page) => pack(HISTORY, page),
+        Answer::Lags(lags) => pack(HISTORY, lags),
     };
     Ok(OpReply::Described { documents: vec![document?] })
 }
@@ -83,9 +85,10 @@ pub(super) fn plain_answer(request: &Request, documents: &[RawDocumentBuf]) -> R
     let document = documents.first().ok_or("a forwarded reply about a history is empty")?;
     let answer = match request {
         Request::Operations(_) => Answer::Operations(unpack(HISTORY, document)?),
-        Request::Document { .. } => Answer::Document(unpack(HISTORY, document)?),
-        Request::Plan { .. } => Answer::Plan(unpack(HISTORY, document)?),
+        Request::Document { .. } => Answer::Document(unpack::<WireChanges>(HISTORY, document)?.into()),
+        Request::Plan { .. } => Answer::Plan(unpack::<WirePlan>(HISTORY, document)?.into()),
         Request::Traces { .. } => Answer::Traces(unpack(HISTORY, document)?),
+        Request::Lags { .. } => Answer::Lags(unpack(HISTORY, document)?),
     };
     Ok(OpReply::History(Box::new(answer)))
 }
