@@ -1,6 +1,7 @@
 //! Detects the encoding of text and converts it to UTF-8.
 //!
 //! The answer comes from `chardetng`. Where that is known to misread, the text is refused; no other encoding is chosen instead.
+//! It takes all valid UTF-8 for UTF-8, although short Chinese text can be valid UTF-8 by chance, so [`doubt`] checks that case.
 
 use std::io::{self, BufRead, Read};
 use std::ops::RangeInclusive;
@@ -10,8 +11,9 @@ use chardetng::{EncodingDetector, Iso2022JpDetection, Utf8Detection};
 use encoding_rs::{BIG5, Decoder, DecoderResult, GB18030, GBK, UTF_8};
 use serde::Deserialize;
 
-use super::Refusal;
 use super::input::{BUFFER_BYTES, Reader};
+use super::message::{excerpt, message};
+use super::{ROW_BYTES_MAX, Refusal};
 
 /// How much text the detection looks at.
 pub(super) const SAMPLE_BYTES: usize = 64 << 10;
@@ -101,6 +103,69 @@ fn is_frequent_big5(sample: &[u8]) -> bool {
 /// All of Big5 is valid GB 18030, but many of its commonest characters are unassigned there.
 fn is_assigned_gb18030(sample: &[u8]) -> bool {
     !GB18030.decode_without_bom_handling(sample).0.chars().any(|character| PRIVATE_USE.contains(&character))
+}
+
+/// The refusal for UTF-8 without a byte order mark, if all of it may as well be GB 18030 or Big5.
+pub(super) fn doubt(mut reader: impl BufRead) -> io::Result<Option<Refusal>> {
+    let (mut rivals, mut first, mut bytes) = (vec![GB18030, BIG5], None, Vec::new());
+    while (&mut reader).take(ROW_BYTES_MAX as u64).read_until(b'\n', &mut bytes)? > 0 {
+        if !bytes.is_ascii() {
+            // The reader of the table reports invalid bytes, with their line.
+            let Ok(line) = std::str::from_utf8(&bytes) else {
+                return Ok(None);
+            };
+            rivals.retain(|rival| may_be_chinese(line, rival));
+            if rivals.is_empty() {
+                return Ok(None);
+            }
+            first = first.or_else(|| line.split([',', '\t', '\n']).find(|cell| !cell.is_ascii()).map(str::to_owned));
+        }
+        bytes.clear();
+    }
+    Ok(first.map(|cell| {
+        let (other, encoding) = (rivals[0].decode_without_bom_handling(cell.as_bytes()).0, rivals[0].name());
+        let (text, other) = (excerpt(cell.trim()), excerpt(other.trim()));
+        message!(
+            "encoding_undecided",
+            "the file has {text:?} if it is UTF-8, but {other:?} if it is {encoding}; name its encoding with --encoding utf-8, gb18030 or big5 (in the console: Reading options, Encoding), or save it as UTF-8 with a byte order mark",
+            text,
+            other,
+            encoding
+        )
+    }))
+}
+
+/// Whether the bytes of `line` can be Chinese text in `encoding`. They cannot if they are invalid, if they put a Chinese
+/// character inside a Latin word (`M眉ller`), or if they have a rare character where UTF-8 has a word or a symbol.
+fn may_be_chinese(line: &str, encoding: Known) -> bool {
+    let Some(chinese) = encoding.decode_without_bom_handling_and_without_replacement(line.as_bytes()) else {
+        return false;
+    };
+    let characters: Vec<char> = line.chars().collect();
+    // The end of a word proves nothing: `Kitty猫` has the bytes of `Kittyè`.
+    let is_inside_word = |three: &[char]| matches!(three, ['A'..='Z' | 'a'..='z', 'ß'..='ö' | 'ø'..='ÿ', 'a'..='z']);
+    // Neither does a single letter, because a name may have a rare character.
+    let is_word = |pair: &[char]| {
+        matches!(
+            pair,
+            ['A'..='Z' | 'a'..='z', 'À'..='ſ']
+                | ['À'..='ſ', 'A'..='Z' | 'a'..='z']
+                | ['Ά'..='ώ', 'Ά'..='ώ']
+                | ['Ѐ'..='џ', 'Ѐ'..='џ']
+                | ['\u{800}'..=char::MAX, '\u{800}'..=char::MAX]
+        )
+    };
+    let is_symbol = |character: &char| matches!(character, '\u{2000}'..='\u{2bff}' | '\u{10000}'..);
+    let has_word = characters.windows(2).any(is_word) || characters.iter().any(is_symbol);
+    !characters.windows(3).any(is_inside_word) && (!has_word || chinese.chars().all(is_in_general_use))
+}
+
+/// Whether `character` is ASCII, a Chinese character or punctuation of GB 2312, or frequently used in Big5.
+fn is_in_general_use(character: char) -> bool {
+    let text = character.to_string();
+    character.is_ascii()
+        || matches!(*GBK.encode(&text).0, [0xa1 | 0xa3 | 0xb0..=0xf7, 0xa1..=0xfe])
+        || matches!(*BIG5.encode(&text).0, [lead, trail] if BIG5_FREQUENT.contains(&u16::from_be_bytes([lead, trail])))
 }
 
 /// Text converted to UTF-8. A byte order mark is converted like any other character.

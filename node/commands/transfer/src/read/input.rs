@@ -10,6 +10,7 @@ use encoding_rs::{Encoding, UTF_8};
 use flate2::bufread::MultiGzDecoder;
 use tempfile::SpooledTempFile;
 
+use super::Refusal;
 use super::encoding::Decoded;
 
 /// The size of one read.
@@ -215,6 +216,8 @@ pub(super) struct Text {
     pub(super) input: Input,
     pub(super) is_gzip: bool,
     pub(super) encoding: &'static Encoding,
+    /// Set if the text is read as UTF-8 but may be in another encoding. Only the destination can still decide that.
+    pub(super) doubt: Option<Refusal>,
 }
 
 impl Text {
@@ -223,7 +226,7 @@ impl Text {
         let mut beginning = Vec::new();
         input.raw()?.take(3).read_to_end(&mut beginning)?;
         let is_plain_bson = is_bson && matches!(input.origin, Origin::File(_)) && !input.name.ends_with(".gz");
-        Ok(Self { input, is_gzip: beginning == GZIP_MAGIC && !is_plain_bson, encoding: UTF_8 })
+        Ok(Self { input, is_gzip: beginning == GZIP_MAGIC && !is_plain_bson, encoding: UTF_8, doubt: None })
     }
 
     /// Whether offsets in the text are offsets in the input.

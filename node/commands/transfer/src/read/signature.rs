@@ -81,6 +81,10 @@ pub(super) fn identify(input: Input, options: &Options) -> Result<(FileFormat, T
         // JSON lines are not read twice. A row with invalid bytes is rejected when it is reached.
         let sample = if format == FileFormat::Csv { encoding::sample(text.open(0)?)? } else { raw };
         text.encoding = encoding::detect(&sample)?;
+        // The standard of JSON prescribes UTF-8.
+        if format == FileFormat::Csv && text.encoding == UTF_8 && !sample.is_empty() {
+            text.doubt = encoding::doubt(text.open(0)?)?;
+        }
     }
     Ok((format, text))
 }

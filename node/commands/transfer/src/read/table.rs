@@ -205,6 +205,11 @@ pub(super) fn inspect(
     {
         findings.notes.push(messages::types_unknown());
     }
+    if let Some(doubt) = &text.doubt
+        && !plan.matcher.as_ref().is_some_and(|matcher| matcher.confirms_encoding)
+    {
+        return Err(doubt.clone());
+    }
     plan.readings = readings(&surveys, &context, findings)?;
     let mut repeats = (existing != Existing::Keep).then(|| Repeats::new(options));
     if let Some(matcher) = &plan.matcher {

@@ -132,6 +132,48 @@ fn short_text_that_would_be_misread_needs_its_encoding() {
 }
 
 #[test]
+fn chinese_that_is_valid_utf8_by_chance_needs_its_encoding() {
+    let simplified = ["谢谢", "学校", "女", "3楼", "茅台", "Kitty猫", "PE膜", "號", "菈", "谢菈"];
+    let cases = simplified.map(|word| (GB18030, word)).into_iter().chain([(BIG5, "簿"), (BIG5, "撣語")]);
+    for (encoding, word) in cases {
+        let bytes = encoding.encode(&format!("id,note\r\n1,{word}\r\n")).0.into_owned();
+        assert!(std::str::from_utf8(&bytes).is_ok(), "{word}");
+        assert_refused(&bytes, "", "encoding_undecided", "--encoding");
+        let imported = import(&bytes, &format!("--encoding {}", encoding.name()));
+        assert_eq!(imported.documents(), [doc! {"id": "1", "note": word}]);
+    }
+    let thanks = GB18030.encode("note\n谢谢\n").0;
+    assert_refused(thanks, "", "encoding_undecided", r#""лл" if it is UTF-8, but "谢谢" if it is gb18030"#);
+}
+
+#[test]
+fn no_single_character_of_gbk_or_big5_passes_for_utf8() {
+    for character in '\u{80}'..'\u{800}' {
+        let text = format!("note\n{character}\n");
+        assert!(encoding::doubt(text.as_bytes()).unwrap().is_some(), "{character:?}");
+    }
+}
+
+#[test]
+fn utf8_that_cannot_be_chinese_text_needs_no_option() {
+    let late = format!("{}茶", "¥".repeat(encoding::SAMPLE_BYTES));
+    for text in ["谢谢", "你好", "张三", "茶", "😀", "Müller", "São Paulo", "École", "Łódź", "Привет", "Αθήνα", &late]
+    {
+        assert_eq!(import(format!("id,note\n1,{text}\n"), "").documents(), [doc! {"id": "1", "note": text}]);
+    }
+    assert_eq!(import("name\nJosé\nMuñoz\n", "").documents(), [doc! {"name": "José"}, doc! {"name": "Muñoz"}]);
+}
+
+#[test]
+fn a_mark_an_option_or_json_decides_for_utf8() {
+    assert_refused("note\n¥12\n", "", "encoding_undecided", "楼12");
+    for (file, flags) in [("\u{feff}note\n¥12\n", ""), ("note\n¥12\n", "--encoding utf-8"), (r#"{"note":"¥12"}"#, "")]
+    {
+        assert_eq!(import(file, flags).documents(), [doc! {"note": "¥12"}]);
+    }
+}
+
+#[test]
 fn the_encoding_of_a_table_is_found_after_any_amount_of_ascii() {
     let filler = format!("1,{}\n", "x".repeat(1000)).repeat(300);
     let imported = import(GB18030.encode(&format!("id,name\n{filler}2,张三\n3,李四\n")).0, "");

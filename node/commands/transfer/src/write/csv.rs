@@ -11,11 +11,18 @@ use super::{Error, Options, cell};
 
 const BYTE_ORDER_MARK: &[u8] = b"\xef\xbb\xbf";
 
-pub(super) fn write(out: &mut impl Write, columns: &[Column], rows: Rows<'_>, options: &Options) -> Result<(), Error> {
+/// Returns whether all text is ASCII.
+pub(super) fn write(
+    out: &mut impl Write,
+    columns: &[Column],
+    rows: Rows<'_>,
+    options: &Options,
+) -> Result<bool, Error> {
     if columns.is_empty() {
-        return Ok(());
+        return Ok(true);
     }
     let guards = !options.unguarded;
+    let mut is_ascii = columns.iter().all(|column| column.name.is_ascii());
     let mut out = BufWriter::new(out);
     if guards {
         out.write_all(BYTE_ORDER_MARK)?;
@@ -34,12 +41,14 @@ pub(super) fn write(out: &mut impl Write, columns: &[Column], rows: Rows<'_>, op
             separators = index;
             let column = columns[index].classes.column_type(options.precision);
             let text = cell::text(&value, column, options.precision);
+            is_ascii = is_ascii && text.is_ascii();
             write_cell(&mut out, &text, guards && matches!(value, Bson::String(_)))?;
         }
         write_separators(&mut out, columns.len() - 1 - separators)?;
         out.write_all(b"\n")?;
     }
-    Ok(out.flush()?)
+    out.flush()?;
+    Ok(is_ascii)
 }
 
 fn write_separators(out: &mut impl Write, count: usize) -> io::Result<()> {

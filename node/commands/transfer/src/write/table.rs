@@ -87,7 +87,11 @@ impl Table {
             Summary { documents: survey.documents, notes: survey.notes(), import_arguments: survey.import_arguments() };
         let (columns, options) = (&survey.columns, &survey.options);
         let Some(zone) = self.zone else {
-            csv::write(out, columns, &mut rows, options)?;
+            let is_ascii = csv::write(out, columns, &mut rows, options)?;
+            if options.unguarded && !is_ascii {
+                // Without a byte order mark, a short file may not show its encoding.
+                summary.import_arguments.extend(["--encoding", "utf-8"].map(str::to_owned));
+            }
             return Ok(summary);
         };
         let base = survey.base().map(|header| (header, spooled(&file, survey.documents)));

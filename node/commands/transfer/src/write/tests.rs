@@ -222,3 +222,11 @@ fn the_extension_of_an_unsupported_format_is_refused() {
         assert!(refusal.message.contains(".jsonl, .json, .csv, .xlsx or .bson"), "{name}");
     }
 }
+
+#[test]
+fn short_text_that_could_be_gbk_is_imported_again() {
+    let documents = [doc! {"price": "¥12"}];
+    for unguarded in [false, true] {
+        assert_eq!(round_trip(&documents, &Options { unguarded, ..options(Format::Csv) }).unwrap(), documents);
+    }
+}

@@ -56,6 +56,8 @@ pub(super) struct Matcher {
     has_guards: bool,
     /// The file has an empty cell without quotes, so `""` is deliberate.
     has_empty_cells: bool,
+    /// A column name or a cell that is not ASCII is stored as it was read.
+    pub(super) confirms_encoding: bool,
     /// The zone of `--timezone`.
     given_zone: Option<Zone>,
 }

@@ -172,7 +172,7 @@ fn inference_keeps_a_whole_column_as_text_if_one_cell_would_be_damaged() {
     let named = import("邮编,zip,phone_count\n200000,94107,2\n", "--infer-types");
     let expected = doc! {"邮编": "200000", "zip": "94107", "phone_count": 2};
     assert_eq!(named.documents(), [expected]);
-    assert_eq!(import("v\n¥12\n3\n", "--infer-types").notes(), ["amounts_kept"]);
+    assert_eq!(import("v\n¥12\n3\n", "--infer-types --encoding utf-8").notes(), ["amounts_kept"]);
     let mixed = import("k,v\na,1\nb,about 2\n", "--infer-types");
     assert!(mixed.findings.notes[0].message.contains("line 3"));
 }

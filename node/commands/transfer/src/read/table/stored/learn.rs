@@ -122,6 +122,10 @@ impl Sample {
                 let old = stored.as_deref().and_then(|stored| column.value(stored));
                 notation.add(cell, old, pair.record.line, context);
                 matcher.has_empty_cells |= cell == Cell::Empty;
+                if let (Cell::Text(text), Some(old), false) = (cell, old, matcher.confirms_encoding) {
+                    let is_stored_text = !text.is_ascii() && text == compare::exported(old);
+                    matcher.confirms_encoding = is_stored_text || !column.name.is_ascii();
+                }
             }
         }
         if !is_complete {
@@ -194,6 +198,7 @@ impl Sample {
             reformatted: options.reformatted,
             has_guards: false,
             has_empty_cells: false,
+            confirms_encoding: false,
             given_zone: options.timezone.clone(),
         };
         matcher.add_kinds(&self.found.documents);

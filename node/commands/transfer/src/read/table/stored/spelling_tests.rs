@@ -165,3 +165,11 @@ fn numbered_columns_are_said_not_to_become_an_array() {
         assert_eq!(imported.notes().contains(&"columns_numbered"), is_noted, "{names}");
     }
 }
+
+#[test]
+fn stored_text_decides_the_encoding() {
+    let stored = [doc! {"_id": "a", "name": "José"}];
+    assert_eq!(replaced("_id,name\na,José\n", &stored, ""), stored);
+    let refusal = import("_id,name\na,лл\n", &stored, Existing::Merge, "").unwrap_err();
+    assert_eq!(refusal.code, "encoding_undecided");
+}

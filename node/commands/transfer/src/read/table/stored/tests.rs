@@ -214,7 +214,7 @@ fn an_edited_cell_takes_the_type_of_its_field_or_stops_the_import() {
         (vec!["x".into()], "1.10101E+17", Err("digits_lost")),
     ];
     for (values, text, expected) in cases {
-        assert_eq!(cell(&values, text, "--timezone +08:00"), expected, "{text} in {values:?}");
+        assert_eq!(cell(&values, text, "--timezone +08:00 --encoding utf-8"), expected, "{text} in {values:?}");
     }
 }
 
