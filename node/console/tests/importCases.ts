@@ -84,6 +84,7 @@ export const CASES: ImportCase[] = [
     content: gbk('货号,数量,邮编\nB7,2,021000\n'),
     documents: [{ 货号: 'B7', 数量: '2', 邮编: '021000' }],
   },
+  { name: 'gbk-or-utf8.csv', content: gbk('note\n谢谢\n'), refusal: '"谢谢" if it is gb18030' },
   { name: 'unicode.txt', content: Buffer.from(`\ufeff${guestTable('\t')}`, 'utf16le'), documents: guests },
   { name: 'guests.xlsx', content: workbook(guestRows), documents: guests },
   { name: 'dots.csv', content: 'No.,Net (excl. VAT)\n4,9\n', documents: [{ 'No.': '4', 'Net (excl. VAT)': '9' }] },

@@ -24,6 +24,7 @@ use yunbase_api::space::SpaceService;
 use yunbase_api::storage::StorageService;
 use yunbase_api::traces::TraceService;
 use yunbase_api::transfers::Transfers;
+use yunbase_api::workbooks::WorkbookService;
 use yunbase_api::workers::WorkersService;
 use yunbase_auth::audit::service::AuditService;
 use yunbase_auth::grpc::Authenticator;
@@ -158,6 +159,7 @@ fn routes(node: &Replication, services: &Services, monitoring: axum::Router) -> 
     let transfers = Transfers::new(
         authenticator.clone(),
         Enforced::new(services.enforcer.clone(), Arc::new(node.handle())),
+        files.clone(),
         node.data.spill(),
         node.router.recorder().clone(),
         node.config.disk_reserve_bytes,
@@ -366,7 +368,8 @@ fn grpc_services(node: &Replication, services: &Services, files: Arc<FileService
         operators: OperatorsService::new(authenticator()),
         audit: AuditService::new(authenticator()),
         storage: StorageService::new(files.files.clone(), files.links.clone(), authenticator(), now_ms),
-        file_links: FileLinkService::new(files, authenticator()),
+        file_links: FileLinkService::new(files.clone(), authenticator()),
+        workbooks: WorkbookService::new(files, authenticator()),
         functions: services.functions.service(authenticator()),
         workers: WorkersService {
             map: node.map.clone(),

@@ -234,7 +234,7 @@ impl DbCommand {
             Verb::Export(args) => {
                 let moved = args.moved();
                 let dry_run = session.shared.dry_run;
-                let done = args.run(&session.client, dry_run).await?;
+                let done = args.run(&session.client, &session.target, dry_run).await?;
                 if !dry_run {
                     let documents = Some(done.documents);
                     note(&session.target, Movement::Export, &moved, documents).await;

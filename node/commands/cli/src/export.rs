@@ -14,14 +14,16 @@ use bson::Document;
 use clap::Args;
 use serde_json::{Value, json};
 use yunbase_client::{Client, Find, Snapshot};
-use yunbase_transfer::Source;
 use yunbase_transfer::write::{self, Format, Options, Precision, Writer};
+use yunbase_transfer::{Source, WorkbookKey};
 
 use crate::ejson::parse_document;
+use crate::environment::Environment;
 use crate::exit::Exit;
 use crate::failure::CliError;
 use crate::import::{is_gzip_name, moved, plain_name};
 use crate::progress::{Progress, Unit};
+use crate::workbook_key;
 use checkpoint::{Checkpoint, Current};
 use output::Output;
 use pages::Pages;
@@ -79,6 +81,7 @@ pub struct ExportArgs {
 /// Where an export stands.
 struct Export<'a> {
     client: &'a Client,
+    target: &'a Environment,
     args: &'a ExportArgs,
     /// The descriptions of the environment's collections.
     known: &'a [Document],
@@ -106,7 +109,7 @@ impl ExportArgs {
     }
 
     /// Carries out the export. A file is complete or not there.
-    pub async fn run(self, client: &Client, dry_run: bool) -> Result<Exported, CliError> {
+    pub async fn run(self, client: &Client, target: &Environment, dry_run: bool) -> Result<Exported, CliError> {
         if self.resume.is_some() && self.file.is_none() && self.dump.is_none() {
             return Err(CliError::usage(
                 "--resume requires an output file; an export to standard output cannot be resumed",
@@ -136,6 +139,7 @@ impl ExportArgs {
         let first = before + current.map_or(0, |current| current.documents);
         let mut export = Export {
             client,
+            target,
             args: &self,
             known: &known,
             checkpoint,
@@ -283,6 +287,7 @@ impl ExportArgs {
             unguarded: self.unguarded,
             timezone: self.timezone.clone(),
             source: None,
+            key: None,
             temporary_directory: file.and_then(|file| Some(file.parent()?.to_owned())),
         }
     }
@@ -299,6 +304,14 @@ impl Export<'_> {
             return Ok(());
         }
         let args = self.args;
+        let mut options = Options { source: Source::find(self.known, collection), ..args.options() };
+        if options.format == Format::Xlsx {
+            options.key = Box::pin(workbook_key::get(self.target, WorkbookKey::new_salt())).await?;
+            if options.key.is_none() {
+                self.progress
+                    .say(&format!("note: {}, so a merge of this one needs --ignore-base", workbook_key::UNSUPPORTED));
+            }
+        }
         let current = self.checkpoint.current.take();
         let current = current.filter(|current| current.collection == collection);
         let current = current.unwrap_or_default();
@@ -319,7 +332,6 @@ impl Export<'_> {
             write::Error::Invalid(refusal) => CliError::usage(refusal.message),
         };
         let spool = args.resume.as_ref().map(|path| path.with_added_extension("spool"));
-        let options = Options { source: Source::find(self.known, collection), ..args.options() };
         let writer = match &spool {
             Some(spool) => Writer::resume(&options, current.documents, spool),
             None => Writer::new(&options),

@@ -35,7 +35,7 @@ use crate::progress::{Progress, Unit};
 pub use exported::read_documents;
 pub use format::Format;
 pub(crate) use format::{is_gzip_name, plain_name};
-pub use yunbase_transfer::read::{Conversion, FieldType};
+pub use yunbase_transfer::read::Conversion;
 
 use yunbase_base::error_code::ErrorCode;
 
@@ -128,7 +128,7 @@ pub struct Report {
     pub rows: u64,
     /// Documents written.
     pub written: u64,
-    /// Rows whose `_id` existed and was left alone, and unedited rows of deleted documents.
+    /// Rows that needed no write: their document was left alone or has been deleted, or they repeat an earlier row.
     pub skipped: u64,
     /// Rows set aside.
     pub rejected: u64,
@@ -284,7 +284,7 @@ impl ImportArgs {
     ) -> Result<(), CliError> {
         let name = part.path.display().to_string();
         let dry_run = import.report.dry_run;
-        let opened = self.open(client, part, import).await?;
+        let opened = self.open(client, target, part, import).await?;
         let wanted = self.wanted(part, &mut import.report);
         if !dry_run {
             for (collection, wanted) in &wanted {
@@ -298,7 +298,11 @@ impl ImportArgs {
         import.save()?;
         let writer = Writer {
             client: client.clone(),
-            conflict: self.conflict,
+            conflict: if opened.findings.as_ref().is_some_and(|found| found.inserts_only) {
+                Conflict::Fail
+            } else {
+                self.conflict
+            },
             dry_run,
             resumed,
             stable_ids: self.id_seed.clone().or_else(|| self.resume.is_some().then(|| name.clone())),
@@ -330,11 +334,17 @@ impl ImportArgs {
     }
 
     /// Checks a part before anything of it is stored, and says how it is read.
-    async fn open(&self, client: &Client, part: &Part, import: &mut Import) -> Result<OpenPart, CliError> {
+    async fn open(
+        &self,
+        client: &Client,
+        target: &Environment,
+        part: &Part,
+        import: &mut Import,
+    ) -> Result<OpenPart, CliError> {
         let name = part.path.display().to_string();
         let place = Place { offset: import.checkpoint.offset, rows: import.checkpoint.rows };
         let collection = self.collection.as_deref().filter(|_| !import.checkpoint.began_untyped(&part.path));
-        let stored = collection.map(|name| Stored::new(client, name));
+        let stored = collection.map(|name| Stored::new(client, target, name));
         let destination = stored.clone().map(|stored| stored.destination(self.conflict));
         let (part, options) = (part.clone(), self.options.clone());
         let previews = import.report.dry_run && self.dump.is_none();

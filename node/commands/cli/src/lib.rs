@@ -60,6 +60,7 @@ pub mod trace;
 pub mod trials;
 pub mod upstreams;
 pub mod users;
+mod workbook_key;
 
 pub use index_advice::advise_after_import;
 pub use users::secret::read as read_secret;

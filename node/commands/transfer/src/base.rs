@@ -1,18 +1,24 @@
 //! The base of a workbook: the values that its export saw, from which an import tells the owner's edits.
 //!
-//! A hidden sheet has an explanation in its first row, and base64 in the first cell of each further row. Together these
-//! are a gzip stream of BSON documents: a [`Header`], and then the exported fields of each document. Documents are found by
-//! `_id`, so the rows of the visible sheet may be sorted, added and deleted.
+//! The base is a gzip stream of BSON documents: a [`Header`], and then the exported fields of each document. Documents are
+//! found by `_id`, so the rows of the visible sheet may be sorted, added and deleted.
+//!
+//! A hidden sheet has an explanation in its first row, a [label](WorkbookKey::label) in the second, and one encrypted piece
+//! of the stream in each further row, as base64. Whoever gets the workbook thus cannot read the rows and columns that were
+//! deleted from it. Version 1 has no label, and its pieces are not encrypted.
+
+use std::{fmt, io};
 
 use bson::{Bson, Document};
+use ring::aead::{Aad, CHACHA20_POLY1305, LessSafeKey, NONCE_LEN, Nonce, UnboundKey};
 use serde::{Deserialize, Serialize};
 
 /// The name of the hidden sheet.
 pub(crate) const SHEET_NAME: &str = "yunbase_base";
-/// The version of the stream.
-pub(crate) const VERSION: i32 = 1;
+/// The version that is written.
+pub(crate) const VERSION: i32 = 2;
 
-/// Tells a collection from those of the same name in other environments and clusters.
+/// Identifies a collection in its environment.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Source {
     /// The name of the collection.
@@ -28,6 +34,62 @@ impl Source {
         let created = descriptions.iter().find(is_named)?.get_datetime("createdAt");
         Some(Self { name: name.to_owned(), created_ms: created.map_or(0, |created| created.timestamp_millis()) })
     }
+
+    /// Whether this is `exported` at a later time. A rename keeps the time of creation, and a restore keeps the name.
+    pub(crate) fn continues(&self, exported: &Self) -> bool {
+        self.name == exported.name || self.created_ms == exported.created_ms
+    }
+}
+
+/// Encrypts the base of one workbook. The cluster derives it from the salt and from a key that never leaves the cluster.
+#[derive(Clone)]
+pub struct WorkbookKey {
+    /// Stored in the workbook. No two exports may share one, because the nonces are the numbers of the pieces.
+    pub salt: String,
+    /// The key itself.
+    pub bytes: [u8; 32],
+}
+
+impl fmt::Debug for WorkbookKey {
+    fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
+        formatter.debug_struct("WorkbookKey").field("salt", &self.salt).finish_non_exhaustive()
+    }
+}
+
+impl WorkbookKey {
+    /// The salt for a new workbook.
+    pub fn new_salt() -> String {
+        hex::encode(rand::random::<[u8; 16]>())
+    }
+
+    /// The version, the salt, and an empty piece, which tells another environment's workbook from a damaged one.
+    pub(crate) fn label(&self) -> io::Result<String> {
+        let mut check = Vec::new();
+        self.encrypt(0, &mut check)?;
+        Ok(format!("{VERSION} {} {}", self.salt, hex::encode(check)))
+    }
+
+    /// Encrypts the piece with this number. Those of the stream count from 1.
+    pub(crate) fn encrypt(&self, number: u32, piece: &mut Vec<u8>) -> io::Result<()> {
+        self.cipher()?.seal_in_place_append_tag(nonce(number), Aad::empty(), piece).map_err(io::Error::other)
+    }
+
+    pub(crate) fn decrypt(&self, number: u32, piece: &mut Vec<u8>) -> io::Result<()> {
+        let opened = self.cipher()?.open_in_place(nonce(number), Aad::empty(), piece);
+        let length = opened.map_err(|_| io::Error::other("a cell has been changed"))?.len();
+        piece.truncate(length);
+        Ok(())
+    }
+
+    fn cipher(&self) -> io::Result<LessSafeKey> {
+        UnboundKey::new(&CHACHA20_POLY1305, &self.bytes).map(LessSafeKey::new).map_err(io::Error::other)
+    }
+}
+
+fn nonce(number: u32) -> Nonce {
+    let mut bytes = [0; NONCE_LEN];
+    bytes[..size_of::<u32>()].copy_from_slice(&number.to_le_bytes());
+    Nonce::assume_unique_for_key(bytes)
 }
 
 /// The first document of the stream.

@@ -8,4 +8,4 @@ mod base;
 pub mod read;
 pub mod write;
 
-pub use base::Source;
+pub use base::{Source, WorkbookKey};

@@ -42,12 +42,13 @@ pub use numbers::Decimal;
 pub use options::{FileFormat, Options, Reformatted, Separator, Spaces};
 pub use products::Product;
 pub use rows::{Place, Row, Rows};
-pub use types::FieldType;
+pub use types::FieldTypes;
 
 use input::Text;
 use json::JsonPlan;
 use message::message;
 use table::TablePlan;
+use types::FieldType;
 
 /// The largest row. A document of 16 MiB is at most about this long as text.
 pub const ROW_BYTES_MAX: usize = 48 << 20;
@@ -58,6 +59,13 @@ pub const STORED_TYPES_KEY: &str = "the types of the collection";
 fn too_long() -> io::Error {
     let message = format!("a row is longer than {ROW_BYTES_MAX} bytes");
     io::Error::new(io::ErrorKind::InvalidData, message)
+}
+
+fn ids_missing() -> Refusal {
+    Refusal::new(
+        "ids_missing",
+        "the file has no _id, so its rows cannot find their documents; export _id too, name its column with --id-field, or use --conflict skip to add all rows as new documents",
+    )
 }
 
 /// How to read a file that has passed [`inspect`].
@@ -94,6 +102,7 @@ pub fn inspect_for(input: Input, options: &Options, destination: Option<Destinat
             encoding
         ));
     }
+    let merges = destination.as_ref().is_some_and(|to| to.existing == Existing::Merge);
     let content = match format {
         FileFormat::Bson => Content::Bson,
         FileFormat::Json | FileFormat::Jsonl => Content::Json(inspect_json(&text, options, &mut findings)?),
@@ -108,6 +117,9 @@ pub fn inspect_for(input: Input, options: &Options, destination: Option<Destinat
         plan.finisher.skip_types();
     } else {
         plan.check_types(options)?;
+        if merges {
+            plan.check_ids()?;
+        }
     }
     Ok(plan)
 }
@@ -162,12 +174,25 @@ impl Plan {
         Rows::new(self, self.finisher.clone(), place)
     }
 
+    /// Refuses a file whose documents all lack an `_id`. Reads up to the first that has one.
+    fn check_ids(&self) -> Result<(), Refusal> {
+        let mut has_documents = false;
+        for row in Rows::new(self, self.finisher.clone(), Place::default())? {
+            let row = row?;
+            if row.id_bytes.is_some() {
+                return Ok(());
+            }
+            has_documents |= row.document.is_ok();
+        }
+        if has_documents { Err(ids_missing()) } else { Ok(()) }
+    }
+
     /// Reads documents until every entry of `--types` has matched a field.
     fn check_types(&mut self, options: &Options) -> Result<(), Refusal> {
         if options.types.is_empty() {
             return Ok(());
         }
-        let mut unmatched: Vec<&FieldType> = options.types.iter().collect();
+        let mut unmatched: Vec<&FieldType> = options.field_types().collect();
         let mut first_names = None;
         let mut finisher = self.finisher.clone();
         finisher.skip_types();
@@ -185,7 +210,7 @@ impl Plan {
         if let (Some(entry), Some(names)) = (unmatched.first(), first_names) {
             return Err(entry.unmatched(&names));
         }
-        if options.types.iter().any(FieldType::is_date) {
+        if options.field_types().any(FieldType::is_date) {
             self.findings.use_zone(options);
         }
         Ok(())

@@ -22,8 +22,8 @@ use serde::{Deserialize, Serialize};
 use serde_json::Value;
 use yunbase_base::ejson::to_relaxed;
 
-use crate::Source;
 use crate::read::Message;
+use crate::{Source, WorkbookKey};
 pub(crate) use cell::cell_text;
 use table::Table;
 pub(crate) use xlsx::ZONE_NAME;
@@ -124,8 +124,11 @@ pub struct Options {
     pub unguarded: bool,
     /// The time zone of a workbook's date cells, as a name or an offset; by default, this machine's.
     pub timezone: Option<String>,
-    /// The collection that the documents are from. With it, a workbook that has `_id` records its base.
+    /// The collection that the documents are from. With it and `key`, a workbook that has `_id` records its base.
     pub source: Option<Source>,
+    /// Encrypts the base.
+    #[serde(skip)]
+    pub key: Option<WorkbookKey>,
     /// Where temporary files are created; by default, in the system's temporary directory.
     #[serde(skip)]
     pub temporary_directory: Option<PathBuf>,

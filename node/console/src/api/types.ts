@@ -1789,6 +1789,17 @@ export interface GetTransferSettingsResponse {
 
 export type GetUpgradeStatusRequest = Record<string, never>;
 
+export interface GetWorkbookKeyRequest {
+  env?: string | undefined;
+  /** Random text that the workbook stores. */
+  salt?: string | undefined;
+}
+
+export interface GetWorkbookKeyResponse {
+  /** 32 bytes. */
+  key: string;
+}
+
 export interface GroupLoad {
   group: number;
   /** The nodes that should hold it, the preferred leader first. */
@@ -5013,6 +5024,8 @@ export interface Methods {
   'WechatSignIn/TakeWechatScan': { request: TakeWechatScanRequest; answer: TakeWechatScanResponse };
   /** Removes a link. Only owners may remove those of other operators. */
   'WechatSignIn/UnlinkWechat': { request: UnlinkWechatRequest; answer: WechatSignInResponse };
+  /** Returns the key of one workbook. It is derived from a key of the environment that never leaves the cluster. */
+  'Workbooks/GetWorkbookKey': { request: GetWorkbookKeyRequest; answer: GetWorkbookKeyResponse };
   /** Whether each function runs in a shared worker on the node that responds. Needs `schema.view`. */
   'Workers/ListSharing': { request: ListSharingRequest; answer: ListSharingResponse };
 }

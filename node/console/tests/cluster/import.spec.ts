@@ -137,6 +137,8 @@ for (const policy of ['merge', 'replace']) {
     await expect(dialog.getByRole('alert')).toContainText('column "code" has "7" for the stored "007"');
     await dialog.getByText('Reading options').click();
     await dialog.getByLabel('(--reformatted)').selectOption('keep');
+    await expect(dialog.getByRole('alert')).toContainText('would change "price"');
+    await dialog.getByText('(--ignore-base)').click();
     await dialog.getByRole('button', { name: 'Import', exact: true }).click();
     await expect(page.getByText('Imported 1, skipped 0, 0 with errors.')).toBeVisible();
     await expectStored(call, collection, [item('13.5')]);
@@ -156,13 +158,14 @@ test('a merge keeps the other fields of an object', async ({ page }, info) => {
   await signIn(page);
   const dialog = await choose(page, collection, path);
   await dialog.getByRole('combobox').filter({ hasText: 'Merge into' }).selectOption('merge');
+  await dialog.getByText('(--ignore-base)').click();
   await expect(dialog).toContainText('s.h: 2, s.w: 2');
   await dialog.getByRole('button', { name: 'Import', exact: true }).click();
   await expect(page.getByText('Imported 2, skipped 0, 0 with errors.')).toBeVisible();
   await expectStored(call, collection, items({ h: 'x', w: 'y' }, { h: 'x', w: 'y' }));
 });
 
-test('a workbook keeps later sales, and an edit that a sale overtakes is reported', async ({ page }, info) => {
+test('a workbook keeps later sales, and CSV overwrites them only on request', async ({ page }, info) => {
   const call = await apiOf();
   const collection = await newCollection(call);
   const tea = (stock: number) => ({ _id: 'a', stock: { $numberInt: String(stock) } });
@@ -170,6 +173,10 @@ test('a workbook keeps later sales, and an edit that a sale overtakes is reporte
   const merge = async (name: string) => {
     const dialog = await choose(page, collection, info.outputPath(name));
     await dialog.getByRole('combobox').filter({ hasText: 'Merge into' }).selectOption('merge');
+    if (name.endsWith('.csv')) {
+      await expect(dialog.getByRole('alert')).toContainText('would change "stock"');
+      await dialog.getByText('(--ignore-base)').click();
+    }
     await expect(dialog).toContainText(/stock: 1|since the export are kept/);
     await dialog.getByRole('button', { name: 'Import', exact: true }).click();
   };
@@ -184,7 +191,7 @@ test('a workbook keeps later sales, and an edit that a sale overtakes is reporte
   await (await exporting).saveAs(info.outputPath('a.xlsx'));
   await sell();
   await merge('a.xlsx');
-  await expect(page.getByText('Imported 1, skipped 0, 0 with errors.')).toBeVisible();
+  await expect(page.getByText('Imported 0, skipped 1, 0 with errors.')).toBeVisible();
   await expectStored(call, collection, [tea(49)]);
 
   await writeFile(info.outputPath('a.csv'), '_id,stock\na,100\n');
@@ -193,11 +200,8 @@ test('a workbook keeps later sales, and an edit that a sale overtakes is reporte
     await route.continue();
   });
   await merge('a.csv');
-  await expect(page.getByText('Imported 0, skipped 0, 1 with errors.')).toBeVisible();
-  await expectStored(call, collection, [tea(48)]);
-  const saving = page.waitForEvent('download');
-  await page.getByRole('button', { name: 'Download failed rows' }).click();
-  expect(await readFile(await (await saving).path(), 'utf8')).toContain('stock: 49 / 100 / 48');
+  await expect(page.getByText('Imported 1, skipped 0, 0 with errors.')).toBeVisible();
+  await expectStored(call, collection, [tea(100)]);
 });
 
 test('a table is not compared with a system collection', async ({ request }) => {

@@ -21,6 +21,7 @@ pub mod storage;
 pub mod traces;
 pub mod transfers;
 pub mod tunnel;
+pub mod workbooks;
 pub mod workers;
 
 #[cfg(test)]

@@ -17,6 +17,7 @@ use crate::file_links::FileLinkService;
 use crate::insight::service::InsightService;
 use crate::rules::RulesService;
 use crate::storage::StorageService;
+use crate::workbooks::WorkbookService;
 use crate::workers::WorkersService;
 
 /// The services of package `yunbase.v1`.
@@ -32,6 +33,7 @@ pub struct GrpcServices {
     pub audit: AuditService,
     pub storage: StorageService,
     pub file_links: FileLinkService,
+    pub workbooks: WorkbookService,
     pub functions: FunctionService,
     pub workers: WorkersService,
     pub insight: InsightService,
@@ -55,6 +57,7 @@ impl GrpcServices {
             .add_service(self.storage.purge_server())
             .add_service(self.storage.into_server())
             .add_service(self.file_links.into_server())
+            .add_service(self.workbooks.into_server())
             .add_service(self.functions.into_server())
             .add_service(self.workers.into_server())
             .add_service(self.insight.advice_server())

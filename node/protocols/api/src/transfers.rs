@@ -32,6 +32,7 @@ use tokio::sync::Semaphore;
 use yunbase_auth::grpc::{Admitted, Authenticator};
 use yunbase_base::call::Execute;
 use yunbase_base::roles::Action;
+use yunbase_files::FileService;
 use yunbase_insight::Recorder;
 use yunbase_net::status::status_of;
 use yunbase_transfer::read::Message;
@@ -57,6 +58,8 @@ const IDLE_TIMEOUT: Duration = Duration::from_secs(60);
 pub struct Transfers {
     authenticator: Authenticator,
     execute: Arc<dyn Execute>,
+    /// Has the keys of workbooks.
+    files: Arc<FileService>,
     spool: Spool,
 }
 
@@ -70,12 +73,13 @@ impl Transfers {
     pub fn new(
         authenticator: Authenticator,
         execute: Arc<dyn Execute>,
+        files: Arc<FileService>,
         folder: PathBuf,
         recorder: Arc<Recorder>,
         reserve_bytes: u64,
     ) -> Self {
         let spool = Spool { folder, recorder, reserve_bytes, slots: Arc::new(Semaphore::new(REQUESTS_MAX)) };
-        Self { authenticator, execute, spool }
+        Self { authenticator, execute, files, spool }
     }
 
     /// The routes of both endpoints.

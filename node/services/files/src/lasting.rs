@@ -153,6 +153,13 @@ impl LastingLinks {
     }
 }
 
+/// The key of the exported workbook that stores `salt`. Like a link, it outlasts restores. It depends on the environment's
+/// name, so that those who may read a copy cannot read the workbooks of the original.
+pub async fn workbook_key(service: &FileService, scope: &Scope, salt: &str) -> StorageResult<[u8; 32]> {
+    let links = LastingLinks::read_or_create(service, scope).await?;
+    Ok(links.derive("yunbase workbook base v2", &format!("{}/{salt}", scope.env)))
+}
+
 /// Depends on the path too, so that links do not reveal which files have the same owner.
 fn owner_tag(key: &[u8; 32], record: &FileRecord) -> String {
     let key = subkey("yunbase lasting link owner v1", key, &record.path);

@@ -176,6 +176,7 @@ const ofEnvironment = {
   'Deletions/PurgeCollection': { prepare: droppedCollection, message: (id) => ({ id }) },
 
   'FileLinks/GetLastingLinks': { message: { paths: ['id.gif'] } },
+  'Workbooks/GetWorkbookKey': { message: { salt: 'salt' } },
   'FilePurge/PurgeFiles': { message: { dryRun: true } },
 
   'Forms/ListForms': { shows: /"goods"/ },

@@ -7,7 +7,7 @@ const { mkdtempSync, readFileSync, rmSync, writeFileSync } = require('node:fs');
 const { tmpdir } = require('node:os');
 const path = require('node:path');
 const { crc32, inflateRawSync } = require('node:zlib');
-const { collection, yunbase, _ } = require('./cluster');
+const { collection, db, yunbase, _ } = require('./cluster');
 
 const folder = mkdtempSync(path.join(tmpdir(), 'spreadsheets-'));
 test.after(() => rmSync(folder, { recursive: true }));
@@ -59,22 +59,48 @@ for (const conflict of ['merge', 'replace']) {
       { _id: 'b', name: 'black', stock: 18 },
     ]);
 
-    // Another collection gets all cells.
+    // Another collection gets all cells, on request.
     const copy = await collection([{ _id: 'a', name: 'other', stock: 1, size: {} }]);
-    yunbase('db', 'import', copy.collectionName, file, '--conflict', conflict);
+    assert.throws(() => yunbase('db', 'import', copy.collectionName, file, '--conflict', conflict), /another collection.*--ignore-base/);
+    yunbase('db', 'import', copy.collectionName, file, '--conflict', conflict, '--ignore-base');
     assert.deepEqual((await all(copy)).map(({ name, stock }) => [name, stock]), [['white', 50], ['black', 100], ['erased', 7]]);
   });
 }
 
-test('the conditions of an edit match missing fields, nulls, arrays and names with dots', async () => {
+test('a base outlasts a rename and a restore, and its values come back only on request', async () => {
+  const menu = await collection([{ _id: 'a', stock: 30 }]);
+  const [old, file, repo, password] = [menu.collectionName, ...['menu.xlsx', 'repo', 'password'].map((name) => path.join(folder, name))];
+  const stock = async (name) => (await db().collection(name).get()).data[0].stock;
+  const merge = (name, ...flags) => JSON.parse(yunbase('db', 'import', name, file, ...flags, '-o', 'json'));
+  yunbase('db', 'export', old, '-f', file);
+  await menu().doc('a').update({ stock: _.inc(-12) });
+
+  const renamed = `${old}_new`;
+  yunbase('db', 'collection', 'rename', old, renamed);
+  assert.deepEqual(merge(renamed, '--conflict', 'merge'), { rows: 1, written: 0, skipped: 1, rejected: 0, conflicts: 0 });
+  assert.equal(await stock(renamed), 18);
+
+  yunbase('db', 'collection', 'rename', renamed, old);
+  writeFileSync(password, 'a password for the repository');
+  const repository = ['--repo', repo, '--password-file', password];
+  yunbase('backup', 'create', ...repository);
+  yunbase('backup', 'restore', ...repository, '--collection', old, '--yes');
+  assert.equal(merge(old, '--conflict', 'merge').written, 0);
+  assert.throws(() => merge(old, '--conflict', 'replace'), /no edits.*--ignore-base/);
+  assert.equal(await stock(old), 18);
+  assert.equal(merge(old, '--conflict', 'replace', '--ignore-base').written, 1);
+  assert.equal(await stock(old), 30);
+});
+
+test('an edit reaches missing fields, nulls, arrays and names with dots', async () => {
   const goods = await collection();
   const [stored, table] = ['goods.jsonl', 'goods.csv'].map((name) => path.join(folder, name));
   writeFileSync(stored, '{"_id":"a","s":null,"tags":["x"],"gone":1}\n{"_id":"b","No.":1,"kept":"$k"}\n');
   yunbase('db', 'import', goods.collectionName, stored);
   writeFileSync(table, '_id,s.h,tags,added,No.\na,5,"[""y""]",new,\nb,,,,2\n');
-  yunbase('db', 'import', goods.collectionName, table, '--conflict', 'merge');
+  yunbase('db', 'import', goods.collectionName, table, '--conflict', 'merge', '--ignore-base');
   const edited = { _id: 'a', s: { h: '5' }, tags: ['y'], added: 'new' };
   assert.deepEqual(await all(goods), [{ ...edited, gone: 1 }, { _id: 'b', 'No.': 2, kept: '$k' }]);
-  yunbase('db', 'import', goods.collectionName, table, '--conflict', 'replace');
+  yunbase('db', 'import', goods.collectionName, table, '--conflict', 'replace', '--ignore-base');
   assert.deepEqual(await all(goods), [edited, { _id: 'b', 'No.': 2 }]);
 });

@@ -24,9 +24,9 @@ async fn client(fake: &Fake) -> Client {
     Environment::of_fake(fake).connect().await.unwrap()
 }
 
-async fn export(client: &Client, words: &[&str]) -> Result<Option<Value>, CliError> {
+async fn export(fake: &Fake, client: &Client, words: &[&str]) -> Result<Option<Value>, CliError> {
     let parsed = Cli::try_parse_from(["export"].iter().chain(words));
-    let exported = parsed.unwrap().export.run(client, false).await;
+    let exported = parsed.unwrap().export.run(client, &Environment::of_fake(fake), false).await;
     exported.map(|exported| exported.report)
 }
 
@@ -53,7 +53,7 @@ async fn the_name_of_the_file_tells_the_form() {
     {
         let file = folder.path().join(name);
         let words = ["c", "-f", file.to_str().unwrap()];
-        let done = export(&client, &words).await.unwrap().unwrap();
+        let done = export(&fake, &client, &words).await.unwrap().unwrap();
         assert_eq!(done["documents"], 2100, "{name}");
         assert!(file.metadata().unwrap().len() > bytes_min, "{name}");
     }
@@ -64,7 +64,7 @@ async fn the_name_of_the_file_tells_the_form() {
     assert_eq!(first, doc! {"_id": "00000", "n": 0, "d": {"e": "x"}});
     let limited = folder.path().join("b.csv");
     let words = ["c", "-f", limited.to_str().unwrap(), "--limit", "1", "--fields", "d.e,_id"];
-    export(&client, &words).await.unwrap();
+    export(&fake, &client, &words).await.unwrap();
     assert_eq!(std::fs::read_to_string(&limited).unwrap(), "\u{feff}d.e,_id\nx,00000\n");
 }
 
@@ -92,11 +92,11 @@ async fn an_interrupted_export_goes_on_and_is_the_same() {
             // What is there, 14 pages of 2 MB, and then nothing.
             fake.fault_next(0, vec![Fault::None; 1 + 14]);
             fake.fault_next(0, vec![refused; 5]);
-            export(&client, &words).await.unwrap_err();
+            export(&fake, &client, &words).await.unwrap_err();
             fake.clear_faults();
             assert!(checkpoint.exists() && !file.exists());
         }
-        let done = export(&client, &words).await.unwrap().unwrap();
+        let done = export(&fake, &client, &words).await.unwrap().unwrap();
         assert_eq!(done["documents"], 3000, "{name}");
     }
     let read = |name: &str| {
@@ -128,7 +128,7 @@ async fn a_dump_goes_back_in() {
         if gzip {
             words.push("--gzip");
         }
-        let done = export(&source, &words).await.unwrap().unwrap();
+        let done = export(&fake, &source, &words).await.unwrap().unwrap();
         assert_eq!((&done["documents"], &done["collections"]), (&json!(700), &json!(2)));
         assert!(dump.join("demo/c.metadata.json").is_file());
         let other = Fake::start(1).await;
@@ -150,11 +150,11 @@ async fn a_dry_run_and_what_is_missing_write_nothing() {
     let file = folder.path().join("f.jsonl");
     let words = ["export", "c", "-f", file.to_str().unwrap(), "--limit", "3"];
     let args = Cli::try_parse_from(words).unwrap().export;
-    let would = args.run(&client, true).await.unwrap().report.unwrap();
+    let would = args.run(&client, &Environment::of_fake(&fake), true).await.unwrap().report.unwrap();
     assert!(would["would"].as_str().unwrap().contains("3 documents"));
-    let missing = export(&client, &["no", "-f", file.to_str().unwrap()]).await;
+    let missing = export(&fake, &client, &["no", "-f", file.to_str().unwrap()]).await;
     assert_eq!(missing.unwrap_err().exit, Exit::NotFound);
-    let nowhere = export(&client, &["c", "--resume", file.to_str().unwrap()]).await;
+    let nowhere = export(&fake, &client, &["c", "--resume", file.to_str().unwrap()]).await;
     assert_eq!(nowhere.unwrap_err().exit, Exit::Usage);
     assert_eq!(std::fs::read_dir(folder.path()).unwrap().count(), 0);
 }
@@ -177,9 +177,9 @@ async fn a_dump_refuses_collections_that_would_share_a_file() {
     client.create_collection("C").await.unwrap();
     let folder = tempfile::tempdir().unwrap();
     let words = ["--dump", folder.path().to_str().unwrap()];
-    let report = export(&client, &words).await.unwrap().unwrap();
+    let report = export(&fake, &client, &words).await.unwrap().unwrap();
     assert_eq!(report["collections"], 2);
     crate::file_names::FOLDS_ALL.set(true);
-    let message = export(&client, &words).await.unwrap_err().message;
+    let message = export(&fake, &client, &words).await.unwrap_err().message;
     assert!(message.contains("`c`") && message.contains("`C`"), "{message}");
 }

@@ -350,9 +350,9 @@ impl Writer {
             |reason: String| Settled::Rejected(Rejection { is_lost_edit: true, ..self.rejection(row, reason, true) });
         for _ in 0..EDIT_ATTEMPTS {
             let edit = match change {
-                Change::Deleted => return Ok(Settled::Skipped),
+                Change::Deleted | Change::Unchanged => return Ok(Settled::Skipped),
                 Change::Edit(edit) if !self.dry_run => edit,
-                Change::Edit(_) | Change::Unchanged => return Ok(Settled::Written),
+                Change::Edit(_) => return Ok(Settled::Written),
             };
             if is_applied(collection, &edit).await? {
                 return Ok(Settled::Written);
@@ -385,7 +385,7 @@ impl Writer {
                 Err(error)
                     if error.code() == ErrorCode::DatabaseDuplicateWrite && collection.get_raw(id).await?.is_some() =>
                 {
-                    Ok(Settled::Written)
+                    Ok(Settled::Skipped)
                 }
                 inserted => inserted.map(|_| Settled::Written),
             };

@@ -26,7 +26,8 @@ impl ImportArgs {
             resume: None,
             // A repetition stores little or nothing.
             no_room_check: true,
-            options: Options::default(),
+            // The caller replaces documents only if the user asks to overwrite them.
+            options: Options { ignore_base: true, ..Options::default() },
             id_seed: file.file_name().map(|name| name.to_string_lossy().into_owned()),
         }
     }

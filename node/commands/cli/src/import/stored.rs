@@ -7,17 +7,20 @@ use bytes::Bytes;
 use tokio::runtime::Handle;
 use yunbase_base::error_code::ErrorCode;
 use yunbase_client::{Client, Error};
-use yunbase_transfer::Source;
 use yunbase_transfer::read::{Collection, Destination, Existing, Page, Refusal};
+use yunbase_transfer::{Source, WorkbookKey};
 
 use super::Conflict;
+use crate::environment::Environment;
 use crate::failure::CliError;
+use crate::workbook_key;
 
 /// The code of the refusal for a query that has failed.
 const QUERY_FAILED: &str = "query_failed";
 
 pub(super) struct Stored {
     client: Client,
+    target: Environment,
     name: String,
     runtime: Handle,
     /// The last error, with its exit code.
@@ -25,9 +28,10 @@ pub(super) struct Stored {
 }
 
 impl Stored {
-    pub(super) fn new(client: &Client, name: &str) -> Arc<Self> {
+    pub(super) fn new(client: &Client, target: &Environment, name: &str) -> Arc<Self> {
         Arc::new(Self {
             client: client.clone(),
+            target: target.clone(),
             name: name.to_owned(),
             runtime: Handle::current(),
             failure: Mutex::default(),
@@ -55,20 +59,28 @@ impl Stored {
         &self,
         query: impl Future<Output = Result<T, Error>> + Send + 'static,
     ) -> Result<T, Refusal> {
+        self.wait(async move {
+            match query.await {
+                Err(error) if error.code() == ErrorCode::DatabaseCollectionNotExist => Ok(T::default()),
+                outcome => outcome.map_err(CliError::from),
+            }
+        })
+    }
+
+    fn wait<T: Send + 'static>(
+        &self,
+        request: impl Future<Output = Result<T, CliError>> + Send + 'static,
+    ) -> Result<T, Refusal> {
         let failed = |reason: String| Refusal::new(QUERY_FAILED, format!("the collection cannot be queried: {reason}"));
         // A task is cancelled when the runtime ends, where a timer on this thread would panic.
-        let outcome = self.runtime.block_on(self.runtime.spawn(query));
-        match outcome.map_err(|error| failed(error.to_string()))? {
-            Ok(result) => Ok(result),
-            Err(error) if error.code() == ErrorCode::DatabaseCollectionNotExist => Ok(T::default()),
-            Err(error) => {
-                let refusal = failed(error.to_string());
-                if let Ok(mut failure) = self.failure.lock() {
-                    *failure = Some(error.into());
-                }
-                Err(refusal)
+        let outcome = self.runtime.block_on(self.runtime.spawn(request));
+        outcome.map_err(|error| failed(error.to_string()))?.map_err(|error| {
+            let refusal = failed(error.to_string());
+            if let Ok(mut failure) = self.failure.lock() {
+                *failure = Some(error);
             }
-        }
+            refusal
+        })
     }
 }
 
@@ -86,5 +98,15 @@ impl Collection for Stored {
         let client = self.client.clone();
         let known = self.query(async move { client.list_collections().await })?;
         Ok(Source::find(&known, &self.name))
+    }
+
+    fn workbook_key(&self, salt: &str) -> Result<WorkbookKey, Refusal> {
+        let (target, salt) = (self.target.clone(), salt.to_owned());
+        self.wait(async move {
+            let key = Box::pin(workbook_key::get(&target, salt)).await?;
+            key.ok_or_else(|| {
+                CliError::failed(format!("{}; upgrade it, or use --ignore-base", workbook_key::UNSUPPORTED))
+            })
+        })
     }
 }

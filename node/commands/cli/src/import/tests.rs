@@ -70,7 +70,7 @@ async fn conflicts_are_rejected_skipped_or_replaced() {
     assert_eq!(fake.store().documents("c")[0], doc! {"_id": 1, "v": "new"});
     let text = "{\"_id\":1,\"w\":1}\n{\"_id\":3,\"w\":3}\n{\"_id\":2}\n{\"_id\":1,\"a.b\":1}\n";
     let report = import(&fake, text, &["--conflict", "merge"]).await.unwrap();
-    assert_eq!((report.written, report.rejected, report.conflicts), (3, 1, 0));
+    assert_eq!((report.written, report.skipped, report.rejected, report.conflicts), (2, 1, 1, 0));
     let stored = fake.store().documents("c");
     assert_eq!(stored[0], doc! {"_id": 1, "v": "new", "w": 1});
     assert_eq!(stored[1], doc! {"_id": 2, "v": "new"});
@@ -314,33 +314,47 @@ async fn a_resumed_table_is_read_as_in_its_first_run() {
     }
 }
 
+fn teas(stock: i32) -> String {
+    ["a", "b", "c"].map(|id| format!(r#"{{"_id":"{id}","name":"tea","stock":{stock}}}"#)).join("\n")
+}
+
 #[tokio::test]
-async fn a_sale_between_reading_and_writing_a_table_is_kept() {
+async fn a_table_without_a_base_changes_documents_only_on_request() {
+    let fake = Fake::start(1).await;
+    import(&fake, &teas(66), &[]).await.unwrap();
+    let before = fake.store().documents("c");
+    let table = "_id,name,stock\nd,new,1\na,tea,66\nb,tea,70\nb,tea,70\n";
+    let error = import(&fake, table, &["--conflict", "merge"]).await.unwrap_err();
+    assert!(error.message.contains("line 4 would change \"stock\""), "{error}");
+    assert_eq!(fake.store().documents("c"), before);
+    let report = import(&fake, table, &["--conflict", "merge", "--ignore-base"]).await.unwrap();
+    assert_eq!((report.rows, report.written, report.skipped), (4, 2, 2));
+    assert_eq!(fake.store().documents("c")[1], doc! {"_id": "b", "name": "tea", "stock": 70});
+}
+
+#[tokio::test]
+async fn a_sale_during_an_import_that_ignores_the_base_drops_no_row() {
     for conflict in [Conflict::Merge, Conflict::Replace] {
         let fake = Fake::start(1).await;
-        let goods = |stock: i32| {
-            let line = |id| format!(r#"{{"_id":"{id}","name":"tea","stock":{stock}}}"#);
-            ["a", "b", "c"].map(line).join("\n")
-        };
-        import(&fake, &goods(50), &[]).await.unwrap();
-        let client = Environment::of_fake(&fake).connect().await.unwrap();
-        let destination = Stored::new(&client, "c").destination(conflict);
+        import(&fake, &teas(50), &[]).await.unwrap();
+        let target = Environment::of_fake(&fake);
+        let client = target.connect().await.unwrap();
+        let destination = Stored::new(&client, &target, "c").destination(conflict);
         let reading = tokio::task::spawn_blocking(move || {
-            let table = "_id,name,stock\na,green,50\nb,black,100\nc,tea,49\n";
-            let input = Input::stream(table.as_bytes());
-            let plan = inspect_for(input, &Options::default(), Some(destination)).unwrap();
+            let table = "_id,name,stock\na,green,50\nb,black,100\nc,tea,50\n";
+            let options = Options { ignore_base: true, ..Options::default() };
+            let plan = inspect_for(Input::stream(table.as_bytes()), &options, Some(destination)).unwrap();
             let read = plan.rows(Place::default()).unwrap();
             read.map(|row| rows::Row::new(row.unwrap(), "c".into())).collect::<Vec<_>>()
         });
         let rows = reading.await.unwrap();
 
-        import(&fake, &goods(49), &["--conflict", "replace"]).await.unwrap();
+        import(&fake, &teas(49), &["--conflict", "replace"]).await.unwrap();
         let writer = Writer { client, conflict, dry_run: false, resumed: false, stable_ids: None };
         let done = writer.write(batch::Batch { number: 0, rows }).await;
-        let item = |id: &str, name: &str| doc! {"_id": id, "name": name, "stock": 49};
-        assert_eq!(fake.store().documents("c"), [item("a", "green"), item("b", "tea"), item("c", "tea")]);
-        assert_eq!((done.written, done.rejections.len()), (2, 1));
-        let (rejection, values) = (&done.rejections[0], "was 50, is 100 in the table, and is now 49");
-        assert!(rejection.conflict && rejection.reason.contains(values), "{rejection:?}");
+        let item = |id: &str, name: &str, stock: i32| doc! {"_id": id, "name": name, "stock": stock};
+        let expected = [item("a", "green", 49), item("b", "black", 100), item("c", "tea", 49)];
+        assert_eq!(fake.store().documents("c"), expected);
+        assert_eq!((done.written, done.skipped, done.rejections.len()), (2, 1, 0));
     }
 }

@@ -1,7 +1,8 @@
 //! Turns the edits of a row into one conditional write.
 //!
 //! The three-way merge decides what is written. The write names only the fields that it changes, and matches only while they
-//! have the values that the merge saw, so it cannot undo a write that comes in between.
+//! have the values that the merge saw, so it cannot undo a write that comes in between. With `--ignore-base` the
+//! cells are meant to win, so their write has no such condition.
 
 use bson::{Bson, Document, RawBson, RawDocumentBuf, doc};
 use yunbase_base::ejson::to_relaxed;
@@ -15,7 +16,7 @@ use super::message::{excerpt, excerpts, message};
 /// What a merge or a replacement does with a table's row whose document is stored, or was exported.
 #[derive(Debug)]
 pub enum Change {
-    /// Nothing: the row has no edit that the document lacks.
+    /// Nothing: the row has no edit that the document lacks, or it repeats an earlier row.
     Unchanged,
     /// Nothing: the row has no edit, and its document has been deleted since the export.
     Deleted,
@@ -37,12 +38,13 @@ pub struct Edit {
     /// The edited top-level fields before and after the edit.
     base: RawDocumentBuf,
     wanted: RawDocumentBuf,
+    overwrites: bool,
 }
 
 impl Message {
     /// Whether this is the error of a row whose edit conflicts with another write.
     pub fn is_conflict(&self) -> bool {
-        matches!(self.code, "edit_conflict" | "edit_deleted")
+        matches!(self.code, "edit_conflict" | "edit_deleted" | "base_missing")
     }
 }
 
@@ -66,11 +68,17 @@ fn differing(document: &Document, other: &Document) -> Document {
 }
 
 impl Change {
-    /// What the edit from `base` to `wanted`, which have the same `_id`, does to `current`. A conflict is an error.
-    pub(super) fn new(base: &Document, wanted: &Document, current: Option<&Document>) -> Result<Self, Message> {
+    /// What the edit from `base` to `wanted`, which have the same `_id`, does to `current`. A conflict is an error,
+    /// unless the edit `overwrites`.
+    pub(super) fn new(
+        base: &Document,
+        wanted: &Document,
+        current: Option<&Document>,
+        overwrites: bool,
+    ) -> Result<Self, Message> {
         let id = base.get("_id").cloned().unwrap_or_default();
         let (from, to) = (differing(base, wanted), differing(wanted, base));
-        Self::merged(id, raw(&from)?, raw(&to)?, current)
+        Self::merged(id, raw(&from)?, raw(&to)?, current, overwrites)
     }
 
     fn merged(
@@ -78,6 +86,7 @@ impl Change {
         base: RawDocumentBuf,
         wanted: RawDocumentBuf,
         current: Option<&Document>,
+        overwrites: bool,
     ) -> Result<Self, Message> {
         let edited = changed_fields(&base, &wanted).map_err(invalid_document)?;
         let current = match (current, edited.is_empty()) {
@@ -86,7 +95,8 @@ impl Change {
             (Some(_), true) => return Ok(Self::Unchanged),
             (Some(current), false) => current,
         };
-        let merged = merge(&base, &wanted, &raw(current)?, &|_| Resolution::Report);
+        let resolution = if overwrites { Resolution::Overwrite } else { Resolution::Report };
+        let merged = merge(&base, &wanted, &raw(current)?, &|_| resolution);
         let merged = merged.map_err(invalid_document)?;
         if !merged.conflicts.is_empty() {
             return Err(edit_conflict(id, merged.conflicts));
@@ -102,14 +112,16 @@ impl Change {
         } else if paths.expected.is_empty() {
             return Ok(Self::Unchanged);
         } else {
-            filter.extend(paths.expected);
+            if !overwrites {
+                filter.extend(paths.expected);
+            }
             let operators = [("$set", paths.set), ("$unset", paths.unset)].into_iter();
             operators
                 .filter(|(_, operand)| !operand.is_empty())
                 .map(|(name, operand)| (name.to_owned(), operand.into()))
                 .collect()
         };
-        Ok(Self::Edit(Box::new(Edit { id, filter, update, is_replacement, base, wanted })))
+        Ok(Self::Edit(Box::new(Edit { id, filter, update, is_replacement, base, wanted, overwrites })))
     }
 
     /// The approximate memory that this takes.
@@ -126,7 +138,7 @@ impl Change {
 impl Edit {
     /// Merges the same edit into the document as it is now, or `None` if it is gone. A conflict is an error.
     pub fn again(self, current: Option<&Document>) -> Result<Change, Message> {
-        Change::merged(self.id, self.base, self.wanted, current)
+        Change::merged(self.id, self.base, self.wanted, current, self.overwrites)
     }
 }
 

@@ -8,7 +8,7 @@ use serde::Deserialize;
 
 use super::Refusal;
 use super::finish::invalid_document;
-use crate::Source;
+use crate::{Source, WorkbookKey};
 
 /// A search stops once it has found this much.
 pub(super) const FOUND_BYTES_MAX: usize = 8 << 20;
@@ -20,6 +20,9 @@ pub trait Collection: Send + Sync {
 
     /// Which collection this is; `None` if it is missing.
     fn source(&self) -> Result<Option<Source>, Refusal>;
+
+    /// The key that the collection's environment derives from the salt of a workbook.
+    fn workbook_key(&self, salt: &str) -> Result<WorkbookKey, Refusal>;
 }
 
 /// A part of the result of a query.

@@ -32,6 +32,8 @@ pub struct Findings {
     pub columns: Vec<Column>,
     /// The number of rows of a table.
     pub rows: Option<u64>,
+    /// A row without a change must not overwrite a document, because that was created after the table was compared.
+    pub inserts_only: bool,
     /// What the user should know before the import.
     pub notes: Vec<Message>,
 }
@@ -49,7 +51,7 @@ pub struct Column {
 impl Message {
     /// Whether this note says that the import may well do something other than what was meant.
     pub fn is_warning(&self) -> bool {
-        matches!(self.code, "id_column_missing" | "base_foreign" | "cells_misfit" | "columns_numbered")
+        matches!(self.code, "cells_misfit" | "columns_numbered")
     }
 }
 
@@ -68,6 +70,7 @@ impl Findings {
             timezone: None,
             columns: Vec::new(),
             rows: None,
+            inserts_only: false,
             notes: Vec::new(),
         }
     }

@@ -9,8 +9,9 @@ use yunbase_docdb_core::value::check_document;
 
 use super::convert::convert;
 use super::message::message;
+use super::types::FieldType;
 use super::types::Style;
-use super::{Conversion, FieldType, Message, Options};
+use super::{Conversion, Message, Options};
 
 /// The size of an ObjectId, the largest `_id` of fixed size.
 const FIXED_ID_BYTES: usize = 12;
@@ -29,7 +30,7 @@ impl Finisher {
     pub fn new(options: &Options) -> Self {
         Self {
             id_field: options.id_field.clone(),
-            types: options.types.clone(),
+            types: options.field_types().cloned().collect(),
             convert: options.convert.clone(),
             style: Style::of(options),
         }

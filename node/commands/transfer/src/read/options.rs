@@ -7,7 +7,8 @@ use clap::{Args, ValueEnum};
 use serde::{Deserialize, Serialize};
 use tempfile::SpooledTempFile;
 
-use super::{Conversion, DateOrder, Decimal, Encoding, FieldType, JsonOptions, Zone};
+use super::types::FieldType;
+use super::{Conversion, DateOrder, Decimal, Encoding, FieldTypes, JsonOptions, Zone};
 
 /// A temporary file stays in memory up to this size.
 const IN_MEMORY_BYTES_MAX: usize = 4 << 20;
@@ -77,7 +78,7 @@ macro_rules! from_flag_text {
         }
     )*};
 }
-from_flag_text!(Separator, Encoding, Zone, FieldType);
+from_flag_text!(Separator, Encoding, Zone, FieldTypes);
 
 /// How to read a file. Whatever is not set is detected.
 #[derive(Debug, Clone, Default, Args, Deserialize)]
@@ -126,12 +127,12 @@ pub struct Options {
     #[arg(long)]
     pub infer_dates: bool,
     /// Read fields as string, int, double, bool, date, objectid or json, for example `geo.lat:double,born:date` [default: for a table, the types in the collection]
-    #[arg(long, value_name = "FIELD:TYPE,...", value_delimiter = ',')]
-    pub types: Vec<FieldType>,
+    #[arg(long, value_name = "FIELD:TYPE,...")]
+    pub types: Vec<FieldTypes>,
     /// What to do with cells that a spreadsheet may have changed, such as 7 for a stored "007" [default: stop if unclear]
     #[arg(long, value_enum)]
     pub reformatted: Option<Reformatted>,
-    /// Write all cells of an exported workbook, not only the edited ones; this undoes later changes and deletions
+    /// Let a table overwrite whatever is stored, also later changes and deletions; CSV needs this to change documents
     #[arg(long)]
     pub ignore_base: bool,
     /// Time zone of dates without an offset, such as Asia/Shanghai or +08:00 [default: this machine's]
@@ -166,6 +167,11 @@ pub struct Options {
 }
 
 impl Options {
+    /// The entries of `--types`.
+    pub(super) fn field_types(&self) -> impl Iterator<Item = &FieldType> {
+        self.types.iter().flat_map(|entries| &entries.0)
+    }
+
     pub(super) fn temporary_file(&self) -> SpooledTempFile {
         let directory = self.temporary_directory.clone();
         SpooledTempFile::new_in(IN_MEMORY_BYTES_MAX, directory.unwrap_or_else(std::env::temp_dir))

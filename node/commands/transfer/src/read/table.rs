@@ -28,8 +28,8 @@ use super::input::Text;
 use super::rows::TEXT_BYTES_MAX;
 use super::types::{Style, Type};
 use super::{
-    Column, Destination, Existing, FileFormat, Findings, Finisher, Message, Options, Reader, Refusal, Row,
-    STORED_TYPES_KEY,
+    Change, Column, Destination, Existing, FieldTypes, FileFormat, Findings, Finisher, Message, Options, Reader,
+    Refusal, Row, STORED_TYPES_KEY, ids_missing,
 };
 use delimited::{Delimited, Dialect};
 use encode::{ELEMENT_BYTES, Encoder};
@@ -37,7 +37,7 @@ use header::{Header, SAMPLE_ROWS};
 use merged::Filler;
 use names::Field;
 use record::{Cell, Record};
-use repeats::Repeats;
+use repeats::{Lines, Repeats};
 use shape::Shape;
 use sheet::Sheet;
 use stored::{Base, Matcher, Pairs, Sample};
@@ -107,6 +107,8 @@ pub(super) struct TablePlan {
     filler: Option<Filler>,
     /// Set if the destination has documents.
     matcher: Option<Arc<Matcher>>,
+    /// The lines of the rows that a merge or a replacement skips, because an earlier row is equal.
+    repeated: Arc<Lines>,
 }
 
 /// Where the column names are.
@@ -182,17 +184,20 @@ pub(super) fn inspect(
         readings: Vec::new(),
         filler,
         matcher: None,
+        repeated: Arc::default(),
     };
     let existing = destination.as_ref().map_or(Existing::Keep, |to| to.existing);
-    if let Some(sample) = destination.map(Sample::read).transpose()?.flatten() {
+    let sample = destination.map(Sample::read).transpose()?;
+    let is_sheet = matches!(plan.origin, Origin::Sheet(_));
+    let has_documents = sample.as_ref().is_some_and(|sample| !sample.is_empty());
+    findings.inserts_only = existing != Existing::Keep && !options.ignore_base;
+    let mut base = None;
+    if let Some(sample) = sample.as_ref().filter(|_| is_sheet && findings.inserts_only) {
+        base = Base::read(&text.input, sample, options)?;
+    }
+    if let Some(sample) = sample.filter(|_| has_documents || base.is_some()) {
         plan.root = names::tree(&sample.field_names(&names), options.flat_names)?;
-        let (mut zone, mut base) = (None, None);
-        if let Origin::Sheet(_) = plan.origin {
-            zone = workbook::exported_zone(&text.input)?;
-            if existing != Existing::Keep && !options.ignore_base {
-                base = Base::read(&text.input, &sample.destination, options, findings)?;
-            }
-        }
+        let zone = if is_sheet { workbook::exported_zone(&text.input)? } else { None };
         let matcher = sample.learn(plan.records(text, 0)?, &surveys, zone.as_ref(), base, &context, findings)?;
         for column in (0..names.len()).filter(|column| matcher.is_typed(*column)) {
             surveys[column].forget_types();
@@ -210,6 +215,10 @@ pub(super) fn inspect(
     {
         return Err(doubt.clone());
     }
+    let needs_ids = existing == Existing::Merge || (existing == Existing::Replace && has_documents);
+    if needs_ids && shape.rows > 0 && plan.id_column(options).is_none() {
+        return Err(ids_missing());
+    }
     plan.readings = readings(&surveys, &context, findings)?;
     let mut repeats = (existing != Existing::Keep).then(|| Repeats::new(options));
     if let Some(matcher) = &plan.matcher {
@@ -217,7 +226,14 @@ pub(super) fn inspect(
     } else if let Some(repeats) = &mut repeats {
         plan.add_ids(text, options, repeats)?;
     }
-    repeats.map_or(Ok(()), Repeats::check)?;
+    if let Some(repeats) = repeats {
+        plan.repeated = Arc::new(repeats.check()?);
+        let count = plan.repeated.count();
+        findings.notes.extend((count > 0).then(|| messages::rows_repeated(count)));
+    }
+    if findings.inserts_only && plan.matcher.as_ref().is_some_and(|matcher| !matcher.has_whole_base()) {
+        plan.check_unseen(text, options)?;
+    }
     Ok(plan)
 }
 
@@ -273,12 +289,13 @@ fn read_names(records: &mut Records, line: u64, options: &Options) -> Result<Vec
 /// A survey for each column, with the type that `--types` gives it.
 fn surveys(names: &[String], options: &Options) -> Result<Vec<Survey>, Refusal> {
     let mut declared = vec![None; names.len()];
-    for entry in options.types.iter().filter(|_| !names.is_empty()) {
+    for entry in options.field_types().filter(|_| !names.is_empty()) {
         let unescaped = |name: &String| name.replace("\\.", ".") == entry.field;
         let column = names
             .iter()
             .position(|name| *name == entry.field)
             .or_else(|| names.iter().position(unescaped))
+            .or_else(|| names.iter().position(|name| FieldTypes::spelling(name) == entry.field))
             .ok_or_else(|| entry.unmatched(names))?;
         declared[column] = Some(entry.wanted);
     }
@@ -376,11 +393,26 @@ impl TablePlan {
         })
     }
 
+    fn id_column(&self, options: &Options) -> Option<usize> {
+        let name = options.id_field.as_deref().unwrap_or("_id");
+        self.root.children.iter().find(|field| field.name == name)?.column
+    }
+
+    /// Refuses the table if a row would change a field that has no base. Such a row is rejected when it is written, too.
+    fn check_unseen(&self, text: &Text, options: &Options) -> Result<(), Refusal> {
+        let (mut rows, mut finisher) = (self.rows(text, 0)?, Finisher::new(options));
+        finisher.skip_types();
+        while let Some(row) = rows.read(&finisher)? {
+            if let Some(refusal) = row.document.err().filter(|error| error.code == "base_missing") {
+                return Err(refusal);
+            }
+        }
+        Ok(())
+    }
+
     /// Passes the `_id` of each row to `repeats`, for a destination without documents.
     fn add_ids(&self, text: &Text, options: &Options, repeats: &mut Repeats) -> Result<(), Refusal> {
-        let name = options.id_field.as_deref().unwrap_or("_id");
-        let field = self.root.children.iter().find(|field| field.name == name);
-        let Some(column) = field.and_then(|field| field.column) else {
+        let Some(column) = self.id_column(options) else {
             return Ok(());
         };
         let (mut records, mut record) = (self.records(text, 0)?, Record::default());
@@ -388,7 +420,7 @@ impl TablePlan {
             if shape::fits(&record, self.readings.len())
                 && let Ok(Some(id)) = encode::value(record.cell(column), &self.readings[column])
             {
-                repeats.add(&id, record.line)?;
+                repeats.add(&id, &record)?;
             }
         }
         Ok(())
@@ -457,7 +489,9 @@ impl TableRows {
                 false => finisher.finish(bytes, false),
             });
             let finished = finished.and_then(|(bytes, id_bytes)| {
-                change = edited::change(&self.plan.root, &pair, &bytes, matcher.existing())?;
+                if !self.plan.repeated.contains(pair.record.line) {
+                    change = edited::change(&self.plan.root, &pair, &bytes, matcher)?;
+                }
                 Ok((bytes, id_bytes))
             });
             self.record = pair.record;
@@ -468,6 +502,9 @@ impl TableRows {
         } else {
             return Ok(None);
         };
+        if finished.is_ok() && self.plan.repeated.contains(self.record.line) {
+            change = Some(Change::Unchanged);
+        }
         let separator = char::from(self.plan.origin.separator().unwrap_or(b','));
         let shown = || self.record.shown(separator, TEXT_BYTES_MAX);
         Ok(Some(Row {

@@ -273,6 +273,14 @@ fn a_declared_type_must_match_a_field_of_some_document() {
 }
 
 #[test]
+fn a_declared_name_may_have_a_comma() {
+    let options = Flags::parse_from(["import", "--types", "price, net:double,n:int"]).options;
+    let plan = inspect(Input::stream(&b"\"price, net\",n\n1.5,2\n"[..]), &options).unwrap();
+    let kinds: Vec<&str> = plan.findings().columns.iter().map(|column| column.kind).collect();
+    assert_eq!(kinds, ["double", "int"]);
+}
+
+#[test]
 fn options_can_be_given_as_json() {
     let json = serde_json::json!({"separator": "tab", "encoding": "big5", "types": ["a:int"],
         "timezone": "+08:00", "date_order": "dmy", "header_row": 2, "layout": "keyed"});

@@ -45,9 +45,8 @@ impl Type {
 }
 
 /// The type of one field, written `field:type`. The field may be a path such as `stock.left`.
-#[derive(Debug, Clone, PartialEq, Eq, Deserialize)]
-#[serde(try_from = "String")]
-pub struct FieldType {
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(super) struct FieldType {
     pub(super) field: String,
     pub(super) wanted: Type,
 }
@@ -65,6 +64,39 @@ impl FromStr for FieldType {
             .find(|wanted| wanted.name() == name)
             .ok_or_else(|| format!("{name:?} is not string, int, double, bool, date, objectid or json"))?;
         Ok(Self { field: field.to_owned(), wanted })
+    }
+}
+
+/// One value of `--types`: entries that commas separate. A comma that does not follow a type is part of a name.
+#[derive(Debug, Clone, PartialEq, Eq, Deserialize)]
+#[serde(try_from = "String")]
+pub struct FieldTypes(pub(super) Vec<FieldType>);
+
+impl FromStr for FieldTypes {
+    type Err = String;
+
+    fn from_str(text: &str) -> Result<Self, String> {
+        let (mut entries, mut start) = (Vec::new(), 0);
+        for (comma, _) in text.match_indices(',') {
+            if let Ok(entry) = text[start..comma].parse() {
+                entries.push(entry);
+                start = comma + 1;
+            }
+        }
+        entries.push(text[start..].parse()?);
+        Ok(Self(entries))
+    }
+}
+
+impl FieldTypes {
+    /// A form of a column's name that survives a terminal, and that no comma can end early.
+    pub(crate) fn spelling(name: &str) -> String {
+        let escaped = |next: char| match next {
+            ',' => "\\,".to_owned(),
+            _ if next.is_control() => next.escape_default().to_string(),
+            _ => next.to_string(),
+        };
+        name.trim().chars().map(escaped).collect()
     }
 }
 

@@ -1,7 +1,6 @@
 //! The errors and notes of an export.
 
 use super::{COLUMNS_MAX, HEADER_BYTES_MAX, XLSX_CELL_CHARS_MAX, XLSX_DOCUMENTS_MAX};
-use crate::base::SHEET_NAME;
 use crate::read::Message;
 
 /// Column names that a note lists.
@@ -62,13 +61,6 @@ pub(super) fn unknown_zone(zone: &str) -> Message {
 pub(super) fn dates_in_zone(zone: &str) -> Message {
     let message = format!("date cells are in the time zone {zone}; use --timezone to override");
     Message::new("export_timezone", message).with("zone", zone)
-}
-
-pub(super) fn base_recorded() -> Message {
-    let message = format!(
-        "the hidden sheet {SHEET_NAME} has a copy of the values, so that an import writes only your edits; delete that sheet before you share the workbook"
-    );
-    Message::new("export_base", message).with("sheet", SHEET_NAME)
 }
 
 pub(super) fn empty_rows(count: u64) -> Message {

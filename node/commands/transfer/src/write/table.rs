@@ -11,7 +11,7 @@ use super::messages::{self, Loss};
 use super::xlsx::{self, Zone};
 use super::{COLUMNS_MAX, Error, Format, HEADER_BYTES_MAX, Options, Precision, Summary, csv};
 use crate::base::{Header, VERSION};
-use crate::read::Message;
+use crate::read::{FieldTypes, Message};
 
 /// The size of one read or write of the spool.
 const BUFFER_BYTES: usize = 256 << 10;
@@ -94,8 +94,8 @@ impl Table {
             }
             return Ok(summary);
         };
-        let base = survey.base().map(|header| (header, spooled(&file, survey.documents)));
-        summary.notes.extend(base.is_some().then(messages::base_recorded));
+        let base = survey.base().zip(options.key.as_ref());
+        let base = base.map(|(header, key)| (header, key, spooled(&file, survey.documents)));
         if xlsx::write(out, columns, &mut rows, base, options, &zone)?.has_dates {
             summary.notes.push(messages::dates_in_zone(&zone.name));
             let arguments = ["--timezone".to_owned(), zone.name];
@@ -219,7 +219,8 @@ impl Survey {
     fn import_arguments(&self) -> Vec<String> {
         let entries = self.columns.iter().filter_map(|column| {
             let wanted = column.classes.column_type(self.options.precision);
-            (wanted != Type::Text).then(|| format!("{}:{}", column.name, wanted.name()))
+            let name = FieldTypes::spelling(&column.name);
+            (wanted != Type::Text && !name.is_empty()).then(|| format!("{name}:{}", wanted.name()))
         });
         let types = entries.collect::<Vec<_>>().join(",");
         match types.chars().next() {

@@ -230,3 +230,13 @@ fn short_text_that_could_be_gbk_is_imported_again() {
         assert_eq!(round_trip(&documents, &Options { unguarded, ..options(Format::Csv) }).unwrap(), documents);
     }
 }
+
+#[test]
+fn the_printed_types_name_every_column() {
+    let documents = [doc! {"price, net": 1.5, "a:int,b": 2, "two\nlines": true, "x\\,": 3}];
+    for format in [Format::Csv, Format::Xlsx] {
+        assert_eq!(round_trip(&documents, &options(format)).unwrap(), documents);
+    }
+    let arguments = export(&documents, &options(Format::Csv)).unwrap().1.import_arguments;
+    assert!(!arguments.concat().contains('\n'), "{arguments:?}");
+}

@@ -15,7 +15,7 @@ use rust_xlsxwriter::{Format, Workbook, Worksheet, XlsxError};
 use super::cell::{self, Type};
 use super::table::{Column, Row, Rows};
 use super::{Error, Options, Precision, XLSX_CELL_CHARS_MAX, base, messages};
-use crate::base::Header;
+use crate::base::{Header, WorkbookKey};
 
 /// The defined name that holds the time zone of the date cells. Spreadsheets keep it when they save the workbook.
 pub(crate) const ZONE_NAME: &str = "yunbase_timezone";
@@ -83,7 +83,7 @@ pub(super) fn write(
     out: &mut (impl Write + Send),
     columns: &[Column],
     rows: Rows<'_>,
-    base: Option<(Header, impl Iterator<Item = io::Result<Document>>)>,
+    base: Option<(Header, &WorkbookKey, impl Iterator<Item = io::Result<Document>>)>,
     options: &Options,
     zone: &Zone,
 ) -> Result<Written, Error> {
@@ -108,8 +108,8 @@ pub(super) fn write(
             sheet.write_row(number, &row?)?;
         }
         let written = sheet.written;
-        if let Some((header, documents)) = base {
-            base::write(&mut workbook, &header, documents)?;
+        if let Some((header, key, documents)) = base {
+            base::write(&mut workbook, &header, key, documents)?;
         }
         if written.has_dates {
             let formula = format!("=\"{}\"", zone.name);

@@ -48,6 +48,7 @@ pub(super) async fn respond(State(transfers): State<Arc<Transfers>>, request: Re
         allowed.map_err(|failure| status_of(failure, ""))?;
         let collection = Arc::new(Stored {
             execute: transfers.execute.clone(),
+            files: transfers.files.clone(),
             runtime: Handle::current(),
             caller: Arc::downgrade(&caller),
             env: parameters.env.clone(),

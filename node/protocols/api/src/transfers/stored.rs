@@ -10,18 +10,22 @@ use tokio::runtime::Handle;
 use yunbase_base::call::{Call, Caller, Execute, ReadLevel};
 use yunbase_base::error_code::ErrorCode;
 use yunbase_base::identity::random_id;
+use yunbase_base::system_store::Scope;
 use yunbase_docdb_core::limits::READ_RESULT_DOCUMENTS_MAX;
 use yunbase_docdb_core::op::{FindOp, Op, OpReply};
-use yunbase_transfer::Source;
+use yunbase_files::FileService;
 use yunbase_transfer::read::{Collection, Page, Refusal};
+use yunbase_transfer::{Source, WorkbookKey};
 
 use super::error::Limit;
+use crate::workbooks;
 
 /// The time for one query.
 const QUERY_TIMEOUT: Duration = Duration::from_secs(20);
 
 pub(super) struct Stored {
     pub(super) execute: Arc<dyn Execute>,
+    pub(super) files: Arc<FileService>,
     pub(super) runtime: Handle,
     /// Owned by the request's handler, so the queries end when the client leaves.
     pub(super) caller: Weak<Caller>,
@@ -85,5 +89,12 @@ impl Collection for Stored {
         let known = documents.iter().map(|one| Document::from_reader(one.as_bytes()));
         let known: Vec<Document> = known.collect::<Result<_, _>>().map_err(io::Error::other)?;
         Ok(Source::find(&known, &self.collection))
+    }
+
+    fn workbook_key(&self, salt: &str) -> Result<WorkbookKey, Refusal> {
+        let (files, salt) = (self.files.clone(), salt.to_owned());
+        let scope = Scope { env: self.env.clone(), request_id: random_id() };
+        let task = self.runtime.spawn(async move { workbooks::key(&files, &scope, salt).await });
+        self.runtime.block_on(task).map_err(io::Error::other)?.map_err(|status| unanswered(status.message()))
     }
 }

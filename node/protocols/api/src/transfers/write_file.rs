@@ -9,23 +9,32 @@ use axum::response::Response;
 use serde::Deserialize;
 use serde_json::json;
 use yunbase_base::ejson::{self, Root};
+use yunbase_base::identity::random_id;
 use yunbase_base::roles::Action;
+use yunbase_base::system_store::Scope;
 use yunbase_net::limits::Limits;
+use yunbase_transfer::WorkbookKey;
 use yunbase_transfer::read::ROW_BYTES_MAX;
 use yunbase_transfer::write::{Options, Writer};
 
 use super::error::Error;
 use super::{Transfers, convert, parse_options};
+use crate::workbooks;
 
 #[derive(Deserialize)]
 struct Parameters {
+    env: String,
     options: Option<String>,
 }
 
 pub(super) async fn respond(State(transfers): State<Arc<Transfers>>, request: Request) -> Result<Response, Error> {
-    let (Parameters { options }, _, upload) = transfers.accept(request, Action::DataRead).await?;
+    let (Parameters { env, options }, _, upload) = transfers.accept(request, Action::DataRead).await?;
     let spool = transfers.spool.clone();
-    let options = Options { temporary_directory: Some(spool.folder.clone()), ..parse_options(options.as_deref())? };
+    let mut options = Options { temporary_directory: Some(spool.folder.clone()), ..parse_options(options.as_deref())? };
+    if options.source.is_some() {
+        let scope = Scope { env, request_id: random_id() };
+        options.key = Some(workbooks::key(&transfers.files, &scope, WorkbookKey::new_salt()).await?);
+    }
     convert::respond(spool, upload, move |file, out| write(file, &options, out)).await
 }
 

@@ -446,6 +446,20 @@ pub(super) fn id_repeated(first: u64, line: u64, id: &str) -> Message {
     )
 }
 
+pub(super) fn rows_repeated(count: u64) -> Message {
+    message!("rows_repeated", "rows that repeat an earlier row are skipped ({count})", count)
+}
+
+pub(super) fn base_missing(line: u64, field: &str) -> Message {
+    let field = excerpt(field);
+    message!(
+        "base_missing",
+        "line {line} would change {field:?} in a stored document, but the file has no base for that field, so an edit cannot be told from an outdated value; edit an .xlsx export that has the field and its hidden sheet, or use --ignore-base to overwrite what is stored",
+        line,
+        field
+    )
+}
+
 pub(super) fn columns_numbered(column: &str) -> Message {
     let column = excerpt(column);
     message!(

@@ -3,7 +3,7 @@
 //! A cell that shows the stored value gives exactly that value, and any other cell takes the type of its field. The table
 //! is read once to learn the types and once to check every cell, so a cell that does not fit refuses the whole file.
 //! If a workbook has a base, "stored" means as it was at the export.
-//! A declared or inferred type takes precedence, except that inference leaves `_id` alone, so that rows find their documents.
+//! A declared type takes precedence. So does an inferred one, except in a merge, and for `_id`, by which rows find their documents.
 
 mod assemble;
 mod base;
@@ -30,7 +30,7 @@ use super::delimited::is_guarded;
 use super::record::{Cell, Record};
 use super::survey::Reading;
 use super::{TablePlan, encode};
-use crate::base::value_at;
+use crate::base::{Header, value_at};
 use crate::read::finish::invalid_document;
 use crate::read::types::Style;
 use crate::read::{Destination, Existing, Message, Reformatted, Refusal, Zone};
@@ -51,6 +51,8 @@ pub(super) struct Matcher {
     id: Option<usize>,
     id_forms: IdForms,
     base: Option<Base>,
+    /// `--ignore-base` is set.
+    pub(super) ignores_base: bool,
     reformatted: Option<Reformatted>,
     /// The apostrophes of an export are still there, although the byte order mark is not.
     has_guards: bool,
@@ -72,6 +74,8 @@ struct Column {
     kinds: Kinds,
     /// The kind other than text that inference gives the column, if it was asked for.
     inferred: Option<Inferred>,
+    /// Inference also converts values of another kind. A merge keeps the stored types.
+    converts: bool,
     /// `--infer-types` is set, so a column without an inferred kind is text.
     infers: bool,
     /// The cells are Extended JSON, so text is in quotes.
@@ -123,7 +127,7 @@ impl Column {
 
     /// The inferred reading, if the field would give `cell` another kind.
     fn conversion(&self, cell: Cell<&str>, stored: Option<&Document>) -> Option<&Reading> {
-        let Inferred { kind, reading } = self.inferred.as_ref()?;
+        let Inferred { kind, reading } = self.inferred.as_ref().filter(|_| self.converts)?;
         let old = stored.and_then(|document| self.value(document));
         let is_converted = cell.is_filled()
             && !matches!(cell, Cell::Error(_))
@@ -157,6 +161,15 @@ impl Matcher {
 
     pub(super) fn existing(&self) -> Existing {
         self.destination.existing
+    }
+
+    pub(super) fn base_header(&self) -> Option<&Header> {
+        self.base.as_ref().map(|base| &base.header)
+    }
+
+    /// Whether every field has a base.
+    pub(super) fn has_whole_base(&self) -> bool {
+        self.base_header().is_some_and(|header| header.paths.is_empty())
     }
 
     /// The document of a row as BSON, and whether it has its final `_id`.

@@ -12,18 +12,18 @@ use tempfile::SpooledTempFile;
 use yunbase_docdb_core::value::check_document;
 use yunbase_docdb_core::value::key::encoded;
 
-use super::{key, messages};
-use crate::base::{Header, SHEET_NAME, VERSION};
+use super::{Sample, key, messages};
+use crate::base::{Header, SHEET_NAME, VERSION, WorkbookKey};
 use crate::read::bson_rows::{Next, read_document};
 use crate::read::table::record::Record;
 use crate::read::table::sheet::Sheet;
 use crate::read::table::workbook::{self, CONTENT_MIB_MAX};
-use crate::read::{Destination, Findings, Input, Options, Refusal};
+use crate::read::{Collection, Input, Options, Refusal};
 use crate::write::XLSX_DOCUMENTS_MAX;
 
 /// The documents of an export from the destination.
 pub(in crate::read::table) struct Base {
-    header: Header,
+    pub(super) header: Header,
     documents: Mutex<SpooledTempFile>,
     hasher: RandomState,
     /// Sorted by hash. It takes 24 MiB for a full sheet.
@@ -38,27 +38,29 @@ struct Entry {
 }
 
 impl Base {
-    /// `None` unless the workbook has a base and was exported from `destination`.
+    /// `None` if the workbook has no base. The base of another collection is refused, unless there is nothing to overwrite.
     pub(in crate::read::table) fn read(
         input: &Input,
-        destination: &Destination,
+        sample: &Sample,
         options: &Options,
-        findings: &mut Findings,
     ) -> Result<Option<Self>, Refusal> {
         if !workbook::has_base(input)? {
             return Ok(None);
         }
-        let cells = Cells { sheet: Sheet::open(input, SHEET_NAME)?, current: Cursor::default() };
+        let foreign = || if sample.is_empty() { Ok(None) } else { Err(messages::base_foreign()) };
+        let collection = &*sample.destination.collection;
+        let Some(source) = collection.source()? else {
+            return foreign();
+        };
+        let Some(cells) = Cells::open(input, collection)? else {
+            return foreign();
+        };
         let mut stream = BufReader::new(GzDecoder::new(cells));
         let mut bytes = Vec::new();
         next_document(&mut stream, &mut bytes)?;
         let header: Header = bson::deserialize_from_slice(&bytes).map_err(messages::base_damaged)?;
-        if destination.collection.source()?.as_ref() != Some(&header.source) {
-            findings.notes.push(messages::base_foreign(&header.source.name));
-            return Ok(None);
-        }
-        if header.version != VERSION {
-            return Err(messages::base_damaged("a later release wrote it"));
+        if !source.continues(&header.source) {
+            return foreign();
         }
         let mut documents = BufWriter::new(options.temporary_file());
         let (hasher, mut index, mut offset) = (RandomState::new(), Vec::new(), 0);
@@ -135,22 +137,61 @@ fn next_document(stream: &mut BufReader<GzDecoder<Cells>>, bytes: &mut Vec<u8>) 
     }
 }
 
-/// Reads the bytes that the cells below the explanation encode.
+/// Reads the stream from the cells of the hidden sheet.
 struct Cells {
     sheet: Sheet,
+    /// `None` in version 1.
+    key: Option<WorkbookKey>,
+    /// The pieces that have been read.
+    count: u32,
     current: Cursor<Vec<u8>>,
+}
+
+impl Cells {
+    /// `None` if the key is not that of the collection's environment.
+    fn open(input: &Input, collection: &dyn Collection) -> Result<Option<Self>, Refusal> {
+        let mut cells =
+            Self { sheet: Sheet::open(input, SHEET_NAME)?, key: None, count: 0, current: Cursor::default() };
+        let first = cells.next_cell()?.unwrap_or_default();
+        let Some((version, rest)) = first.split_once(' ') else {
+            cells.load(&first).map_err(messages::base_damaged)?;
+            return Ok(Some(cells));
+        };
+        if version != VERSION.to_string() {
+            return Err(messages::base_damaged("it has been changed, or a later release wrote it"));
+        }
+        let key = collection.workbook_key(rest.split(' ').next().unwrap_or_default())?;
+        Ok((key.label()? == first).then_some(Self { key: Some(key), ..cells }))
+    }
+
+    /// The text of the next row below the explanation.
+    fn next_cell(&mut self) -> Result<Option<String>, Refusal> {
+        let mut record = Record::default();
+        while self.sheet.read(&mut record)? {
+            if record.line > 1 && !record.is_blank {
+                return Ok(Some(record.cell(0).to_text()));
+            }
+        }
+        Ok(None)
+    }
+
+    fn load(&mut self, cell: &str) -> io::Result<()> {
+        let mut piece = STANDARD.decode(cell).map_err(io::Error::other)?;
+        self.count += 1;
+        if let Some(key) = &self.key {
+            key.decrypt(self.count, &mut piece)?;
+        }
+        self.current = Cursor::new(piece);
+        Ok(())
+    }
 }
 
 impl Read for Cells {
     fn read(&mut self, buffer: &mut [u8]) -> io::Result<usize> {
-        let mut record = Record::default();
         while self.current.position() == self.current.get_ref().len() as u64
-            && self.sheet.read(&mut record).map_err(io::Error::other)?
+            && let Some(cell) = self.next_cell().map_err(io::Error::other)?
         {
-            if record.line > 1 {
-                let decoded = STANDARD.decode(record.cell(0).to_text());
-                self.current = Cursor::new(decoded.map_err(io::Error::other)?);
-            }
+            self.load(&cell)?;
         }
         self.current.read(buffer)
     }

@@ -2,6 +2,8 @@
 
 use std::io::{Cursor, Read, Write};
 
+use base64::Engine as _;
+use base64::engine::general_purpose::STANDARD;
 use bson::{Bson, Document, doc};
 use rand::rngs::StdRng;
 use rand::seq::SliceRandom;
@@ -9,11 +11,11 @@ use rand::{Rng, SeedableRng};
 use zip::write::SimpleFileOptions;
 use zip::{ZipArchive, ZipWriter};
 
-use super::tests::{plan, set, source};
-use crate::Source;
+use super::tests::{key, plan, set, source};
 use crate::read::{Change, Edit, Existing, Message, Place, Row};
 use crate::write::tests::{export, options};
 use crate::write::{self, Format};
+use crate::{Source, WorkbookKey};
 
 const BASE_PART: &str = "xl/worksheets/sheet2.xml";
 
@@ -21,6 +23,7 @@ fn exported(documents: &[Document], fields: &[&str], source: Source) -> Vec<u8> 
     let options = write::Options {
         fields: fields.iter().map(|field| (*field).to_owned()).collect(),
         source: Some(source),
+        key: Some(key()),
         ..options(Format::Xlsx)
     };
     export(documents, &options).unwrap().0
@@ -113,6 +116,21 @@ fn notes(file: Vec<u8>, stored: &[Document], flags: &str) -> Vec<&'static str> {
     plan.findings().notes.iter().map(|note| note.code).collect()
 }
 
+fn refusal(file: impl Into<Vec<u8>>, stored: &[Document], existing: Existing) -> &'static str {
+    let refusal = plan(file, stored, existing, "").err().unwrap();
+    assert!(refusal.message.contains("--ignore-base"), "{refusal}");
+    refusal.code
+}
+
+/// The only row of `file` with `--ignore-base`.
+fn overwriting(file: impl Into<Vec<u8>>, stored: &[Document], existing: Existing) -> Edit {
+    let mut rows = plan(file, stored, existing, "--ignore-base").unwrap().rows(Place::default()).unwrap();
+    let Some(Change::Edit(edit)) = rows.next().unwrap().unwrap().change else {
+        panic!("the row has no edit");
+    };
+    *edit
+}
+
 fn tea(id: &str, name: &str, stock: i32) -> Document {
     doc! {"_id": id, "name": name, "stock": stock}
 }
@@ -158,20 +176,57 @@ fn a_cell_that_both_sides_changed_is_a_conflict() {
 fn a_write_after_the_read_is_not_lost() {
     let before = [tea("a", "green", 50)];
     let after = [tea("a", "green", 100)];
-    let csv = export(&after, &options(Format::Csv)).unwrap().0;
-    for file in [edited(&before, &after, &[]), csv] {
+    for existing in [Existing::Merge, Existing::Replace] {
+        let Some(Change::Edit(edit)) = rows(edited(&before, &after, &[]), &before, existing).remove(0).change else {
+            panic!("the row has no edit");
+        };
+        let mut renamed = tea("a", "white", 50);
+        assert!(apply(&mut renamed, &edit));
+        assert_eq!(renamed, tea("a", "white", 100));
+        let mut sold = tea("a", "green", 49);
+        assert!(!apply(&mut sold, &edit));
+        assert_eq!(edit.again(Some(&sold)).unwrap_err().code, "edit_conflict");
+    }
+}
+
+#[test]
+fn without_a_base_a_table_cannot_change_a_document() {
+    let (before, now) = ([tea("a", "green", 70)], [tea("a", "green", 66)]);
+    for format in [Format::Csv, Format::Xlsx] {
+        let file = export(&before, &options(format)).unwrap().0;
         for existing in [Existing::Merge, Existing::Replace] {
-            let Some(Change::Edit(edit)) = rows(file.clone(), &before, existing).remove(0).change else {
-                panic!("the row has no edit");
-            };
-            let mut renamed = tea("a", "white", 50);
-            assert!(apply(&mut renamed, &edit));
-            assert_eq!(renamed, tea("a", "white", 100));
-            let mut sold = tea("a", "green", 49);
-            assert!(!apply(&mut sold, &edit));
-            assert_eq!(edit.again(Some(&sold)).unwrap_err().code, "edit_conflict");
+            assert_eq!(refusal(file.clone(), &now, existing), "base_missing");
+            let mut stored = now[0].clone();
+            assert!(apply(&mut stored, &overwriting(file.clone(), &now, existing)));
+            assert_eq!(stored, before[0]);
         }
     }
+    assert_eq!(refusal("_id,coupon\na,spent\n", &now, Existing::Merge), "base_missing");
+    assert_eq!(refusal("_id,name\na,green\n", &now, Existing::Replace), "base_missing");
+    let mut stored = now.to_vec();
+    assert_eq!(import("_id,name,stock\na,green,66\nb,new,1\n".into(), &mut stored, Existing::Merge), []);
+    assert_eq!(stored, [tea("a", "green", 66), tea("b", "new", 1)]);
+}
+
+#[test]
+fn ignoring_the_base_writes_cells_whatever_happens_meanwhile() {
+    let edit = overwriting("_id,name,stock\na,white,100\n", &[tea("a", "green", 50)], Existing::Merge);
+    let mut sold = tea("a", "green", 49);
+    assert!(apply(&mut sold, &edit));
+    assert_eq!(sold, tea("a", "white", 100));
+}
+
+#[test]
+fn replacing_with_an_unedited_workbook_needs_a_decision() {
+    let before = [tea("a", "green", 50), tea("b", "black", 20)];
+    let file = exported(&before, &[], source());
+    for now in [&[tea("a", "green", 25), tea("b", "black", 20)][..], &before[..1], &[]] {
+        assert_eq!(refusal(file.clone(), now, Existing::Replace), "base_unedited");
+        let mut stored = now.to_vec();
+        assert_eq!(import(file.clone(), &mut stored, Existing::Merge), []);
+        assert_eq!(stored, now);
+    }
+    assert_eq!(import(file, &mut before.to_vec(), Existing::Replace), []);
 }
 
 #[test]
@@ -181,42 +236,85 @@ fn only_the_exported_fields_have_a_base() {
     // The owner has added a column.
     let file = exported(&[item(1, 7, "")], &["_id", "s.h", "s.w"], source());
     let file = with_base(&file, &part(&base, BASE_PART));
-    let mut stored = vec![item(5, 6, "new")];
-    assert_eq!(import(file.clone(), &mut stored, Existing::Merge), []);
+    assert_eq!(refusal(file.clone(), &[item(5, 6, "new")], Existing::Merge), "base_missing");
+    let mut stored = vec![doc! {"_id": 1, "s": {"h": 5}, "secret": "new"}];
+    assert_eq!(refusal(file.clone(), &stored, Existing::Replace), "base_missing");
+    assert_eq!(import(file, &mut stored, Existing::Merge), []);
     assert_eq!(stored, [item(5, 7, "new")]);
-    assert_eq!(import(file, &mut stored, Existing::Replace), []);
-    assert_eq!(stored, [doc! {"_id": 1, "s": {"h": 5, "w": 7}}]);
     let other = exported(&[item(1, 3, "other")], &["_id", "s.h"], source());
     assert_eq!(part(&base, BASE_PART), part(&other, BASE_PART));
 }
 
 #[test]
-fn a_base_applies_only_to_its_collection() {
+fn a_base_outlasts_a_rename_and_a_restore() {
+    let (before, now) = ([tea("a", "green", 30)], [tea("a", "green", 18)]);
+    for earlier in [Source { name: "menu".to_owned(), ..source() }, Source { created_ms: 2, ..source() }] {
+        let mut stored = now.to_vec();
+        assert_eq!(import(exported(&before, &[], earlier), &mut stored, Existing::Merge), []);
+        assert_eq!(stored, now);
+    }
+}
+
+#[test]
+fn the_base_of_another_collection_or_environment_is_refused() {
     let (before, now) = ([tea("a", "green", 50)], [tea("a", "green", 49)]);
-    let elsewhere = Source { created_ms: 2, ..source() };
-    let file = exported(&before, &[], elsewhere);
-    assert!(notes(file.clone(), &now, "").contains(&"base_foreign"));
-    let mut stored = now.to_vec();
-    assert_eq!(import(file, &mut stored, Existing::Merge), []);
-    assert_eq!(stored, before);
-    let own = exported(&before, &[], source());
-    assert_eq!(notes(own, &now, "--ignore-base"), ["rows_matched", "cells_changed"]);
+    let other_key = Some(WorkbookKey { bytes: [8; 32], ..key() });
+    let elsewhere = write::Options { source: Some(source()), key: other_key, ..options(Format::Xlsx) };
+    let other = Source { name: "menu".to_owned(), created_ms: 2 };
+    for file in [exported(&before, &[], other), export(&before, &elsewhere).unwrap().0] {
+        assert_eq!(refusal(file.clone(), &now, Existing::Merge), "base_foreign");
+        assert_eq!(notes(file.clone(), &now, "--ignore-base"), ["rows_matched", "cells_changed"]);
+        let mut stored = Vec::new();
+        assert_eq!(import(file, &mut stored, Existing::Merge), []);
+        assert_eq!(stored, before);
+    }
+}
+
+/// The text of the hidden sheet's cells below the explanation.
+fn base_cells(file: &[u8]) -> Vec<String> {
+    let sheet = part(file, BASE_PART);
+    let cells = sheet.split("</t>").filter_map(|cell| cell.rsplit_once("<t>"));
+    cells.skip(1).map(|(_, text)| text.to_owned()).collect()
+}
+
+#[test]
+fn the_hidden_sheet_shows_neither_values_nor_their_length() {
+    let cells = |cost: &str| base_cells(&exported(&[doc! {"_id": "a", "cost": cost}], &[], source()));
+    let (short, long) = (cells("12"), cells("12 yuan from the supplier in Hangzhou"));
+    assert_eq!((short.len(), short[1].len()), (2, long[1].len()));
+    let piece = STANDARD.decode(&short[1]).unwrap();
+    let mut plain = piece.clone();
+    key().decrypt(1, &mut plain).unwrap();
+    let gzip = b"\x1f\x8b\x08";
+    assert!(plain.starts_with(gzip) && !piece.starts_with(gzip));
+}
+
+#[test]
+fn a_workbook_of_base_1_is_merged() {
+    // Release 0.6.0 exported this from `goods`, with the teas of `a_sale_after_the_export_stays`.
+    let file = include_bytes!("base-1.xlsx");
+    let mut stored = vec![tea("a", "green", 49), tea("b", "black", 18)];
+    assert_eq!(import(file.to_vec(), &mut stored, Existing::Merge), []);
+    assert_eq!(stored, [tea("a", "green", 49), tea("b", "black", 18)]);
+    let after = exported(&[tea("a", "green", 50), tea("b", "red", 20), tea("c", "old", 1)], &[], source());
+    assert_eq!(import(with_base(&after, &part(file, BASE_PART)), &mut stored, Existing::Merge), []);
+    assert_eq!(stored, [tea("a", "green", 49), tea("b", "red", 18)]);
 }
 
 #[test]
 fn a_damaged_base_stops_the_import() {
     let before = [tea("a", "green", 50)];
     let file = exported(&before, &[], source());
-    let base = part(&file, BASE_PART);
-    let end = base.rfind("</t>").unwrap();
+    let (base, cells) = (part(&file, BASE_PART), base_cells(&file));
+    let (label, piece) = (&cells[0], &cells[1]);
     for damaged in [
-        format!("{}AAAA{}", &base[..end - 12], &base[end - 8..]),
-        format!("{}{}", &base[..end - 12], &base[end..]),
-        base.replace("H4sI", "茶"),
+        base.replace(piece, &format!("AAAA{}", &piece[4..])),
+        base.replace(piece, &piece[..400]),
+        base.replace(piece, "茶"),
+        base.replace(label, &format!("3{}", &label[1..])),
     ] {
         let file = with_base(&file, &damaged);
-        let refusal = plan(file.clone(), &before, Existing::Merge, "").err();
-        assert_eq!(refusal.unwrap().code, "base_damaged");
+        assert_eq!(refusal(file.clone(), &before, Existing::Merge), "base_damaged");
         assert_eq!(notes(file, &before, "--ignore-base"), ["rows_matched"]);
     }
 }

@@ -25,6 +25,8 @@ impl Matcher {
     ) -> Result<(), Refusal> {
         let (mut pairs, mut existing, mut new, mut deleted) = (Pairs::default(), 0, 0, 0);
         let (mut effects, mut dropped) = (Effects::default(), Dropped::new(&self.columns));
+        let may_put_back = self.base.is_some() && self.existing() == Existing::Replace;
+        let mut is_outdated = false;
         while let Some(pair) = pairs.next(&mut records, self)? {
             if !shape::fits(&pair.record, readings.len()) {
                 continue;
@@ -37,28 +39,32 @@ impl Matcher {
                 (Some(stored), Some(current)) => {
                     existing += 1;
                     self.add_later_changes(stored, current, &mut effects.later);
+                    is_outdated = is_outdated || (may_put_back && stored.to_vec().ok() != current.to_vec().ok());
                 }
             }
             let id = self.check_row(&pair.record, stored, readings, &mut effects)?;
             if let (Some(id), Some(repeats)) = (id, &mut repeats) {
-                repeats.add(&id, pair.record.line)?;
+                repeats.add(&id, &pair.record)?;
             }
             if let (Some(stored), Existing::Replace) = (stored, self.destination.existing) {
                 dropped.add(stored, &mut Vec::new());
             }
         }
+        // Whoever replaces a collection with an unedited export wants the old values back, but the base would keep the new ones.
+        let is_unedited = new == 0 && effects.changed.0.is_empty() && dropped.names.is_empty();
+        if may_put_back && is_unedited && (is_outdated || deleted > 0) {
+            return Err(messages::base_unedited());
+        }
         let named = self.columns.iter().filter(|column| !column.name.is_empty());
         for (shown, column) in findings.columns.iter_mut().zip(named) {
             if column.is_typed() {
-                let inferred = column.inferred.as_ref().filter(|_| column.path != ["_id"]);
+                let inferred = column.inferred.as_ref().filter(|_| column.converts && column.path != ["_id"]);
                 shown.kind = inferred.map_or(column.kinds.type_name(), |one| name_of(one.kind));
             }
         }
         let changed = effects.changed.0.iter().map(|(name, cells)| format!("{name}: {cells}"));
         let notes = &mut findings.notes;
         notes.push(messages::rows_matched(existing, new));
-        let lacks_id = self.id.is_none() && self.existing() != Existing::Keep;
-        notes.extend((lacks_id && new > 0).then(|| messages::id_column_missing(new)));
         notes.extend(listing(changed, messages::cells_changed));
         notes.extend(effects.later.note(messages::base_changed));
         notes.extend((deleted > 0).then(|| messages::base_deleted(deleted)));

@@ -22,7 +22,7 @@ const SAMPLE_DOCUMENTS: usize = 1000;
 const SEARCHED_FIELDS_MAX: usize = 500;
 const SEARCHED_DOCUMENTS: usize = 20;
 
-/// The first documents of a collection that has some.
+/// The first documents of a collection.
 pub(in crate::read::table) struct Sample {
     pub(in crate::read::table) destination: Destination,
     found: Found,
@@ -74,10 +74,13 @@ impl Notation {
 }
 
 impl Sample {
-    /// `None` if the collection is empty.
-    pub(in crate::read::table) fn read(destination: Destination) -> Result<Option<Self>, Refusal> {
+    pub(in crate::read::table) fn read(destination: Destination) -> Result<Self, Refusal> {
         let found = destination.find(&Document::new(), SAMPLE_DOCUMENTS)?;
-        Ok((!found.documents.is_empty()).then_some(Self { destination, found }))
+        Ok(Self { destination, found })
+    }
+
+    pub(in crate::read::table) fn is_empty(&self) -> bool {
+        self.found.documents.is_empty()
     }
 
     /// `names` without a remaining apostrophe, and with the spaces that the stored names have around them.
@@ -135,7 +138,7 @@ impl Sample {
         findings.notes.extend((!unknown.is_empty()).then(|| messages::fields_new(&unknown)));
         matcher.set_notations(&notations, context);
         let has_dates = |column: &Column| {
-            let inferred = column.inferred.as_ref().filter(|_| column.is_typed());
+            let inferred = column.inferred.as_ref().filter(|_| column.is_typed() && column.converts);
             column.kinds.has_dates() || inferred.is_some_and(|one| one.kind == ElementType::DateTime)
         };
         let mut noted = matcher.columns.iter().zip(&notations);
@@ -162,6 +165,7 @@ impl Sample {
                 declared: declared.transpose()?,
                 kinds: Kinds::default(),
                 inferred: inferred(survey, &style.zone, context),
+                converts: self.destination.existing != Existing::Merge,
                 infers: options.infer_types,
                 // Until the notation is known, an id in quotes must find its document too.
                 is_json: true,
@@ -195,6 +199,7 @@ impl Sample {
             id,
             id_forms,
             base: None,
+            ignores_base: options.ignore_base,
             reformatted: options.reformatted,
             has_guards: false,
             has_empty_cells: false,

@@ -147,14 +147,6 @@ pub(super) fn fields_dropped(fields: &[String]) -> Message {
     )
 }
 
-pub(super) fn id_column_missing(count: u64) -> Message {
-    message!(
-        "id_column_missing",
-        "the table has no _id column, so no stored document is changed, and all {count} rows are added as new documents; to edit documents, export _id too, or name its column with --id-field",
-        count
-    )
-}
-
 pub(super) fn cells_respelled(count: u64, columns: &[String]) -> Message {
     let columns = excerpts(columns);
     message!(
@@ -195,12 +187,17 @@ pub(super) fn base_deleted(count: u64) -> Message {
     )
 }
 
-pub(super) fn base_foreign(collection: &str) -> Message {
-    let collection = excerpt(collection);
-    message!(
+pub(super) fn base_foreign() -> Message {
+    Message::new(
         "base_foreign",
-        "the workbook was exported from another collection ({collection:?}), or before this one was restored or renamed, so every cell that differs from its document is written; to write only edits, export this collection again",
-        collection
+        "the workbook was exported from another collection or environment, so its edits cannot be told from outdated values; export this collection and edit that file, or use --ignore-base to overwrite what is stored",
+    )
+}
+
+pub(super) fn base_unedited() -> Message {
+    Message::new(
+        "base_unedited",
+        "the workbook has no edits, so nothing would be written, although the collection has changed since the export; use --ignore-base to put the exported values and documents back",
     )
 }
 

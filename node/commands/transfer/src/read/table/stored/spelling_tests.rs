@@ -2,8 +2,8 @@
 
 use bson::{Bson, Document, doc};
 
-use super::tests::{assert_noted, cell, import, replaced};
-use crate::read::Existing;
+use super::tests::{assert_noted, cell, import, plan, replaced};
+use crate::read::{Change, Existing, Place};
 
 #[test]
 fn a_cell_is_reformatted_only_if_it_can_denote_the_stored_text() {
@@ -85,7 +85,7 @@ fn a_date_or_time_takes_the_pattern_of_its_field() {
     let added = import("day\n2026/3/8\n", &days, Existing::Keep, "").unwrap();
     assert_eq!(added.documents(), [doc! {"day": "2026-03-08"}]);
     assert_eq!(added.notes(), ["rows_matched", "cells_respelled"]);
-    let declared = replaced("day\n2026/3/8\n", &days, "--types day:string");
+    let declared = import("day\n2026/3/8\n", &days, Existing::Keep, "--types day:string").unwrap().documents();
     assert_eq!(declared, [doc! {"day": "2026/3/8"}]);
     for text in ["3月8日", "3/8/2026", "2026/3/8 9:30", "2026/3", "9:30", "46089"] {
         let named = import(format!("day\n{text}\n"), &days, Existing::Keep, "").unwrap();
@@ -139,18 +139,29 @@ fn a_rewritten_id_does_not_become_a_second_document() {
 }
 
 #[test]
-fn a_merge_without_ids_is_warned_of() {
+fn equal_rows_count_once() {
+    let file = "_id,name\na,white\nb,black\na,white\nb,black\n";
     let stored = [doc! {"_id": "a", "name": "green"}];
-    let warnings = |file: &str, existing| {
-        let notes = import(file, &stored, existing, "").unwrap().findings.notes;
-        let warnings = notes.into_iter().filter(|note| note.is_warning());
-        warnings.map(|note| note.code).collect::<Vec<_>>()
-    };
-    for existing in [Existing::Merge, Existing::Replace] {
-        assert_eq!(warnings("name\ngreen\n", existing), ["id_column_missing"]);
-        assert_eq!(warnings("_id,name\n,white\n", existing), [""; 0]);
+    for stored in [&stored[..], &[]] {
+        let plan = plan(file, stored, Existing::Merge, "--ignore-base").unwrap();
+        assert_eq!(plan.findings().notes.last().unwrap().code, "rows_repeated");
+        let rows = plan.rows(Place::default()).unwrap();
+        let skipped: Vec<bool> = rows.map(|row| matches!(row.unwrap().change, Some(Change::Unchanged))).collect();
+        assert_eq!(skipped, [false, false, true, true]);
     }
-    assert_eq!(warnings("name\ngreen\n", Existing::Keep), [""; 0]);
+}
+
+#[test]
+fn a_merge_without_ids_is_refused() {
+    let stored = [doc! {"_id": "a", "name": "green"}];
+    let refusal = |file: &str, existing| import(file, &stored, existing, "").err().map(|refusal| refusal.code);
+    for existing in [Existing::Merge, Existing::Replace] {
+        assert_eq!(refusal("name\ngreen\n", existing), Some("ids_missing"));
+        assert_eq!(refusal("_id,name\n,white\n", existing), None);
+    }
+    assert_eq!(refusal("name\ngreen\n", Existing::Keep), None);
+    assert_eq!(refusal(r#"{"name":"green"}"#, Existing::Merge), Some("ids_missing"));
+    assert_eq!(refusal(r#"[{"name":"green"},{"_id":"a"}]"#, Existing::Merge), None);
 }
 
 #[test]

@@ -10,11 +10,11 @@ use rand::rngs::StdRng;
 use rand::{Rng, SeedableRng};
 
 use super::kinds::{as_double, same_number};
-use crate::Source;
 use crate::read::tests::{Flags, Imported};
 use crate::read::{Change, Collection, Destination, Existing, Input, Page, Place, Plan, Refusal, Row, inspect_for};
 use crate::write::tests::{NAMES, any_value, export, options, value};
 use crate::write::{self, Format, Precision};
+use crate::{Source, WorkbookKey};
 
 /// A collection with small pages.
 struct Memory(Vec<Document>);
@@ -41,6 +41,14 @@ impl Collection for Memory {
     fn source(&self) -> Result<Option<Source>, Refusal> {
         Ok(Some(source()))
     }
+
+    fn workbook_key(&self, salt: &str) -> Result<WorkbookKey, Refusal> {
+        Ok(WorkbookKey { salt: salt.to_owned(), ..key() })
+    }
+}
+
+pub(super) fn key() -> WorkbookKey {
+    WorkbookKey { salt: "salt".to_owned(), bytes: [7; 32] }
 }
 
 pub(super) fn source() -> Source {
@@ -58,13 +66,14 @@ pub(super) fn plan(
     inspect_for(Input::stream(Cursor::new(file.into())), &options, Some(destination))
 }
 
+/// Imports a table that has no base.
 pub(super) fn import(
     file: impl Into<Vec<u8>>,
     stored: &[Document],
     existing: Existing,
     flags: &str,
 ) -> Result<Imported, Refusal> {
-    let plan = plan(file, stored, existing, flags)?;
+    let plan = plan(file, stored, existing, &format!("--ignore-base {flags}"))?;
     // The document of a row, or what a merge sets in a stored one.
     let written = |row: Row| match row.change.filter(|_| existing == Existing::Merge) {
         Some(Change::Edit(edit)) => Ok(edit.update.get_document("$set").unwrap().clone()),
@@ -314,7 +323,7 @@ fn a_merge_into_an_empty_collection_says_that_numbers_become_text() {
 fn rare_fields_and_large_documents_are_found() {
     let mut stored: Vec<Document> = (0..1001).map(|id: i32| doc! {"_id": id}).collect();
     stored[1000].insert("rare", 1);
-    assert_eq!(replaced("rare\n2\n", &stored, ""), [doc! {"rare": 2}]);
+    assert_eq!(import("rare\n2\n", &stored, Existing::Keep, "").unwrap().documents(), [doc! {"rare": 2}]);
     let large = |id: i32| doc! {"_id": id, "n": Bson::Null, "text": "x".repeat(2 << 20)};
     let stored: Vec<Document> = (0..6).map(large).collect();
     let rows = replaced("_id,n\n0,\n1,\n2,\n3,\n4,\n5,\n", &stored, "");
@@ -369,7 +378,7 @@ fn values_without_a_column_are_not_lost_silently() {
 }
 
 #[test]
-fn inference_converts_every_stored_field_but_the_id() {
+fn in_a_replacement_inference_converts_every_stored_field_but_the_id() {
     let stored =
         [doc! {"_id": "1", "p": "12.50", "ok": "true", "n": 1.0, "code": "007"}, doc! {"_id": "2", "p": Bson::Null}];
     let file = "_id,p,ok,n,code\n1,12.50,true,1,007\n2,,,,\n3,8,false,2,8\n";
@@ -380,8 +389,6 @@ fn inference_converts_every_stored_field_but_the_id() {
     ];
     assert_eq!(replaced(file, &stored, "--infer-types"), converted);
     assert_eq!(replaced(file, &stored, "")[..2], stored);
-    let merged = import(file, &stored, Existing::Merge, "--infer-types").unwrap();
-    assert_eq!(merged.documents()[0], doc! {"p": 12.5, "ok": true});
     let sheet = export(&converted, &options(Format::Xlsx)).unwrap().0;
     assert_eq!(replaced(sheet, &stored, "--infer-types"), converted);
 
@@ -397,6 +404,17 @@ fn inference_converts_every_stored_field_but_the_id() {
 }
 
 #[test]
+fn in_a_merge_inference_types_only_new_fields() {
+    let stored = [doc! {"_id": "a", "sku": "1001", "day": "2026-03-05"}];
+    let file = "_id,sku,day,weight\na,1001,2026-03-05,2\nb,1002,2026-03-06,3\n";
+    let merged = import(file, &stored, Existing::Merge, "--infer-types --infer-dates").unwrap();
+    let added = doc! {"_id": "b", "sku": "1002", "day": "2026-03-06", "weight": 3};
+    assert_eq!(merged.documents(), [doc! {"weight": 2}, added]);
+    let kinds: Vec<&str> = merged.findings.columns.iter().map(|column| column.kind).collect();
+    assert_eq!(kinds, ["string", "string", "string", "int"]);
+}
+
+#[test]
 fn new_rows_of_a_numeric_field_name_the_flag_that_stores_text() {
     let stored = [doc! {"_id": "a", "size": 1}];
     let imported = import("size\n1.10\n", &stored, Existing::Keep, "").unwrap();
@@ -405,7 +423,8 @@ fn new_rows_of_a_numeric_field_name_the_flag_that_stores_text() {
     let file = "size\n1.10\nXL\n";
     let refusal = import(file, &stored, Existing::Keep, "").unwrap_err();
     assert!(refusal.message.ends_with("--types \"size:string\""), "{refusal}");
-    assert_eq!(replaced(file, &stored, "--types size:string"), [doc! {"size": "1.10"}, doc! {"size": "XL"}]);
+    let declared = import(file, &stored, Existing::Keep, "--types size:string").unwrap();
+    assert_eq!(declared.documents(), [doc! {"size": "1.10"}, doc! {"size": "XL"}]);
 }
 
 #[test]

@@ -19,10 +19,13 @@ const CHOICES = {
 const TEXTS = ['timezone', 'sheet', 'from', 'id_field'] as const;
 const NUMBERS = ['header_row', 'footer_rows'] as const;
 const LISTS = ['fields', 'types', 'convert'] as const;
-const SWITCHES = ['no_quotes', 'keep_apostrophes', 'flat_names', 'fill_merged', 'keep_last_key', 'ignore_base'] as const;
+const SWITCHES = ['no_quotes', 'keep_apostrophes', 'flat_names', 'fill_merged', 'keep_last_key'] as const;
+const OF_TABLES = ['infer_types', 'infer_dates', 'ignore_base'] as const;
+/** A comma that does not follow a type is part of a column's name. */
+const AFTER_TYPE = /(?<=:(?:string|int|double|bool|date|objectid|json)),/;
 
 type Choice = keyof typeof CHOICES;
-type Name = Choice | (typeof TEXTS | typeof NUMBERS | typeof LISTS | typeof SWITCHES)[number] | 'infer_types' | 'infer_dates';
+type Name = Choice | (typeof TEXTS | typeof NUMBERS | typeof LISTS | typeof SWITCHES | typeof OF_TABLES)[number];
 
 export interface ReadingOptionsProps {
   options: Options;
@@ -42,6 +45,7 @@ export function ReadingOptions({ options, onChange, isTable }: ReadingOptionsPro
       {label(name)}
     </Checkbox>
   );
+  const changesDocuments = options.conflict === 'merge' || options.conflict === 'replace';
   const field = (name: Name, parse: (typed: string) => Options[string], type: 'text' | 'number' = 'text') => (
     <TextField
       key={name}
@@ -53,7 +57,7 @@ export function ReadingOptions({ options, onChange, isTable }: ReadingOptionsPro
   );
   return (
     <>
-      {isTable && (['infer_types', 'infer_dates'] as const).map(checkbox)}
+      {isTable && OF_TABLES.filter((name) => name !== 'ignore_base' || changesDocuments).map(checkbox)}
       <details className={styles.readingOptions}>
         <summary>{t('import.moreOptions')}</summary>
         <div>
@@ -68,7 +72,7 @@ export function ReadingOptions({ options, onChange, isTable }: ReadingOptionsPro
           ))}
           {TEXTS.map((name) => field(name, String))}
           {NUMBERS.map((name) => field(name, Number, 'number'))}
-          {LISTS.map((name) => field(name, (typed) => typed.split(',')))}
+          {LISTS.map((name) => field(name, (typed) => typed.split(name === 'types' ? AFTER_TYPE : ',')))}
           {SWITCHES.map(checkbox)}
         </div>
       </details>

@@ -40,7 +40,8 @@ export async function importFile(source: Source, target: Target, control: Contro
   const writeAll = async (): Promise<void> => {
     await checkRoom({ env: target.env, importBytes: source.file.size });
     let checkedAt = performance.now();
-    const { parts } = await read(source, control.signal);
+    const { findings, parts } = await read(source, control.signal);
+    const policy = findings.inserts_only ? 'reject' : target.policy;
     for await (const { rows, share } of parts) {
       for (let at = 0; at < rows.length; at += BATCH_ROWS) {
         const batch = rows.slice(at, at + BATCH_ROWS);
@@ -49,7 +50,7 @@ export async function importFile(source: Source, target: Target, control: Contro
           checkedAt = performance.now();
         }
         const done: Written = { written: 0, skipped: 0, rejected: [] };
-        const { rejected } = await writeRows(target, batch, done).finally(() => {
+        const { rejected } = await writeRows({ ...target, policy }, batch, done).finally(() => {
           counts.written += done.written;
           counts.skipped += done.skipped;
         });

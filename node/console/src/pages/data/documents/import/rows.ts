@@ -22,10 +22,12 @@ export interface Findings {
   sheet: string | null;
   timezone: string | null;
   columns: { name: string; type: string }[];
+  /** A row without a change must not overwrite a document, because that was created after the table was compared. */
+  inserts_only?: boolean;
   notes: Problem[];
 }
 
-/** An update that matches only while the fields that it changes have the values that the node read. */
+/** An update. Unless the base is ignored, it matches only while the fields that it changes have the values that the node read. */
 export interface Edit {
   filter: BsonDocument;
   update: BsonDocument;

@@ -130,8 +130,9 @@ async function writeOne(target: Target, one: Ready, isKnown: boolean): Promise<'
   const { document, id, row } = one;
   const own = database(env, target.operation);
   if (row.change) {
-    if (typeof row.change === 'object') await writeEdit(own, collection, row.change);
-    return row.change === 'deleted' ? 'skipped' : 'written';
+    if (typeof row.change !== 'object') return 'skipped';
+    await writeEdit(own, collection, row.change);
+    return 'written';
   }
   if (id && policy === 'replace') {
     await own.update({ collection, filter: { _id: encode(id) }, update: document, replace: true, upsert: true });
